@@ -18,6 +18,11 @@
 #define OPEN_ROUND_REQUESTS 1000.0
 #define CARRIED             0.95 /* of the rate: with less, latencies tell of a queue that grows */
 
+/* When a round ends, each connection owes an ACK for its last reply, and the kernel sends those
+ * 40 ms later. For 500 connections that takes 3 ms, a hundredth of a round: without a rest, the p99
+ * of a server told whether the other one had run just before it. */
+#define OPEN_REST_MS 100
+
 struct pair {
     size_t of, against;
 };
@@ -341,6 +346,7 @@ static bool run_rounds(struct comparison *comparison, const struct load_work *wo
     for (size_t round = 0; round < comparison->rounds; round++)
         for (size_t i = 0; i < comparison->count; i++) {
             size_t turn = round % 2 == 0 ? i : comparison->count - 1 - i;
+            if (work->open != NULL) process_stall(OPEN_REST_MS);
             if (!contestant_run(&comparison->contestants[turn], work, round)) return false;
         }
     for (size_t i = 0; i < comparison->count; i++) contestant_end_row(&comparison->contestants[i]);
