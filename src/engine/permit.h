@@ -15,8 +15,8 @@ struct holds;
 enum slot_verdict {
     SLOT_UNASSIGNED,      /* CLUSTERDOWN Hash slot not served */
     SLOT_SERVED,          /* mine */
-    SLOT_MIGRATING_AWAY,  /* mine; keys that are not here any more: ASK `ask_owners` */
-    SLOT_ELSEWHERE,       /* MOVED `owners` */
+    SLOT_MIGRATING_AWAY,  /* mine; keys that are not here any more: ASK its target */
+    SLOT_ELSEWHERE,       /* MOVED to its owner */
     SLOT_ARRIVING,        /* elsewhere, but served here after ASKING */
     SLOT_SHARD,           /* my primary's: reads of READONLY connections, else MOVED */
     SLOT_SHARD_MIGRATING, /* the same while it migrates away */
@@ -33,6 +33,12 @@ enum endpoint_kind {
 };
 struct endpoint {
     const char *texts[ENDPOINT_KIND_COUNT]; /* "host:port", as MOVED and ASK print it; borrowed */
+};
+
+/* Where a slot's clients are sent: indexes in the endpoints. */
+struct slot_route {
+    uint16_t owner;  /* meaningless where the slot is unassigned */
+    uint16_t target; /* while it migrates */
 };
 
 enum pause_kind { PAUSE_NONE, PAUSE_WRITES, PAUSE_ALL };
@@ -71,8 +77,7 @@ struct permit {
     time_ms writes_until_ms;          /* the lease: monotonic; permit_has_lease */
     time_ms lease_awaited_until_ms;   /* until then writes wait for a lease instead of failing */
     uint8_t verdicts[SLOT_COUNT];     /* enum slot_verdict */
-    uint16_t owners[SLOT_COUNT];      /* index in endpoints; meaningless where unassigned */
-    uint16_t ask_owners[SLOT_COUNT];  /* index in endpoints; where a slot migrates to */
+    const struct slot_route *routes;  /* borrowed; one a slot */
     const struct endpoint *endpoints; /* borrowed; replaced as a whole */
     uint32_t endpoint_count;
 };

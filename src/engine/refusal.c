@@ -151,7 +151,8 @@ static void decide_migrating(struct engine *engine, const struct call *call,
     if (missing < keys->count)
         refuse(refusal, "TRYAGAIN Multiple keys request during rehashing of slot");
     else
-        redirect(permit, call->session, "ASK", keys->slot, permit->ask_owners[keys->slot], refusal);
+        redirect(permit, call->session, "ASK", keys->slot, permit->routes[keys->slot].target,
+                 refusal);
 }
 
 static void decide_slot(struct engine *engine, const struct call *call, uint32_t flags,
@@ -162,7 +163,6 @@ static void decide_slot(struct engine *engine, const struct call *call, uint32_t
     bool is_asking = session->flags & SESSION_ASKING || flags & CMD_ASKING;
     bool reads_replica = (session->flags & SESSION_READONLY && !(flags & CMD_WRITE)) ||
                          is_shard_pubsub(call); /* its messages reach the whole shard */
-    uint16_t owner = permit->owners[keys->slot];
 
     switch ((enum slot_verdict)permit->verdicts[keys->slot]) {
     case SLOT_UNASSIGNED: refuse(refusal, slot_unserved); return;
@@ -187,7 +187,7 @@ static void decide_slot(struct engine *engine, const struct call *call, uint32_t
         return;
     case SLOT_ELSEWHERE: break;
     }
-    redirect(permit, session, "MOVED", keys->slot, owner, refusal);
+    redirect(permit, session, "MOVED", keys->slot, permit->routes[keys->slot].owner, refusal);
 }
 
 /* While it waits it needs no key, so a slot on its way is no reason to go; a cluster that is down
@@ -219,7 +219,7 @@ void refusal_of_waiting(struct engine *engine, const struct session *session, ui
         break;
     case SLOT_ELSEWHERE: break;
     }
-    redirect(permit, session, "MOVED", slot, permit->owners[slot], refusal);
+    redirect(permit, session, "MOVED", slot, permit->routes[slot].owner, refusal);
 }
 
 /* A lease that was only just lost, or is only just to be had, is worth waiting for. */

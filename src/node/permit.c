@@ -54,6 +54,7 @@ static void endpoints_free(struct node *node)
 void permit_fini(struct node *node)
 {
     endpoints_free(node);
+    memory_free(node->loans->routes);
     memory_free(node->loans->not_serving);
 }
 
@@ -116,6 +117,9 @@ static void slots_refresh(struct node *node, struct permit *permit)
     ptrdiff_t my_primary = node_id_is_none(&myself.primary_id)
                                ? -1
                                : cluster_peer_find(node->cluster, &myself.primary_id);
+    struct slot_route *routes = node->loans->routes;
+    if (routes == NULL)
+        permit->routes = node->loans->routes = routes = memory_alloc(SLOT_COUNT * sizeof(*routes));
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         struct slot_view view;
         cluster_slot_view(node->cluster, slot, &view);
@@ -124,10 +128,10 @@ static void slots_refresh(struct node *node, struct permit *permit)
         if ((before == SLOT_SHARD || before == SLOT_SHARD_MIGRATING) &&
             permit->verdicts[slot] == SLOT_ELSEWHERE)
             slot_follow_note_stray(node, slot);
-        permit->owners[slot] = (uint16_t)MAX(view.owner, 0);
+        routes[slot].owner = (uint16_t)MAX(view.owner, 0);
         ptrdiff_t partner =
             view.state == SLOT_STABLE ? -1 : cluster_peer_find(node->cluster, &view.partner);
-        permit->ask_owners[slot] = (uint16_t)MAX(partner, 0);
+        routes[slot].target = (uint16_t)MAX(partner, 0);
     }
 }
 

@@ -10,6 +10,7 @@ struct node;
 
 /* What the engine's `struct permit` borrows, and when writes go on. */
 struct loans {
+    struct slot_route *routes;  /* owned; NULL without a cluster */
     struct endpoint *endpoints; /* owned */
     size_t endpoint_count;
     char *not_serving;       /* owned */

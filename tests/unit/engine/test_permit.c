@@ -33,6 +33,7 @@ static const struct command rows[] = {
 #define SLOT_A 15495
 #define SLOT_B 3300
 
+static struct slot_route routes[SLOT_COUNT];
 static const struct endpoint endpoints[] = {
     { .texts = { "10.0.0.1:7001", "[fd::1]:7001", "10.0.0.1:8001", "[fd::1]:8001" } },
     { .texts = { "10.0.0.2:7002", "[fd::2]:7002", "10.0.0.2:8002", "[fd::2]:8002" } },
@@ -43,6 +44,7 @@ static void set_up(void)
     world = world_create_with(true);
     engine_register(world->engine, rows, COUNT_OF(rows));
     permit = engine_permit(world->engine);
+    permit->routes = memset(routes, 0, sizeof(routes));
     permit->endpoints = endpoints;
     permit->endpoint_count = COUNT_OF(endpoints);
     memset(permit->verdicts, SLOT_SERVED, sizeof(permit->verdicts));
@@ -93,7 +95,7 @@ END_TEST
 START_TEST(a_slot_of_another_node_is_pointed_at_in_the_words_of_the_connection)
 {
     permit->verdicts[SLOT_A] = SLOT_ELSEWHERE;
-    permit->owners[SLOT_A] = 1;
+    routes[SLOT_A].owner = 1;
     ASK("one a", "-MOVED 15495 10.0.0.2:7002");
     world->me->endpoint_kind = ENDPOINT_TLS6;
     ASK("store a 1", "-MOVED 15495 [fd::2]:8002");
@@ -105,7 +107,7 @@ START_TEST(a_migrating_slot_asks_for_what_is_gone)
     ASK("store a{t} 1", "+OK");
     unsigned slot = 15891; /* of {t} */
     permit->verdicts[slot] = SLOT_MIGRATING_AWAY;
-    permit->ask_owners[slot] = 1;
+    routes[slot].target = 1;
     ASK("one a{t}", ":1");
     ASK("one b{t}", "-ASK 15891 10.0.0.2:7002");
     ASK("look a{t} b{t}", "-TRYAGAIN Multiple keys request during rehashing of slot");
@@ -116,7 +118,7 @@ END_TEST
 START_TEST(an_arriving_slot_serves_after_asking_once)
 {
     permit->verdicts[SLOT_A] = SLOT_ARRIVING;
-    permit->owners[SLOT_A] = 1;
+    routes[SLOT_A].owner = 1;
     ASK("one a", "-MOVED 15495 10.0.0.2:7002");
     ASK("ASKING", "+OK");
     ASK("store a 1", "+OK");
@@ -131,7 +133,7 @@ END_TEST
 START_TEST(a_replica_serves_reads_of_readonly_connections)
 {
     permit->verdicts[SLOT_A] = SLOT_SHARD;
-    permit->owners[SLOT_A] = 1;
+    routes[SLOT_A].owner = 1;
     permit->is_replica = permit->is_replica_read_only = true;
     ASK("one a", "-MOVED 15495 10.0.0.2:7002");
     ASK("READONLY", "+OK");
@@ -181,7 +183,7 @@ START_TEST(a_slot_that_changes_hands_lets_commands_wait)
     ck_assert_str_eq(world_ask(world, "one a"), "");
     ck_assert_str_eq(world_ask(world, "PING"), "");
     permit->verdicts[SLOT_A] = SLOT_ELSEWHERE;
-    permit->owners[SLOT_A] = 1;
+    routes[SLOT_A].owner = 1;
     permit->generation++;
     engine_turn(world->engine, world->clock, NULL, 0);
     ck_assert_str_eq(world_heard(world, world->me), "-MOVED 15495 10.0.0.2:7002\r\n+PONG\r\n");
