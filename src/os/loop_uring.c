@@ -50,7 +50,7 @@
  * waking up costs a tenth of a GET. They must come fast, one in GATHER_EACH_US: 30,000 a second, of
  * clients that do not wait for each other, can be answered one by one, and each that was held back
  * for the next would take twice as long. */
-#define GATHER_US       50
+#define GATHER_US       100
 #define GATHER_EACH_US  10
 #define GATHER_MAX      32
 #define GATHER_PATIENCE 256
