@@ -11,16 +11,26 @@ add_project_arguments(cc.get_supported_arguments([
   language: 'c')
 add_project_arguments('-DEIR_VERSION="@0@"'.format(meson.project_version()), language: 'c')
 
-if get_option('b_lto') and get_option('tests')
-  # Objects that can be linked without it too: see tests/meson.build.
-  add_project_arguments(cc.get_supported_arguments('-ffat-lto-objects'), language: 'c')
-endif
-
 sanitized = get_option('b_sanitize') != 'none'
 if sanitized
   # Every object is a block of its own then, so that each of its bytes is watched.
   add_project_arguments('-DEIR_SANITIZED=1', '-fno-omit-frame-pointer', language: 'c')
 endif
+
+# A request passes through many small files: optimizing across them saves a tenth of a short script.
+# b_lto cannot depend on the build type, so a release build with gcc gets the same flags here.
+whole_program = get_option('b_lto')
+if (not whole_program and not sanitized and cc.get_id() == 'gcc' and not meson.is_cross_build() and
+    get_option('optimization') == '3' and not get_option('debug'))
+  whole_program = true
+  add_project_arguments('-flto=auto', language: 'c')
+  add_project_link_arguments('-flto=auto', language: 'c')
+endif
+if whole_program and get_option('tests')
+  # Objects that can be linked without it too: see tests/meson.build.
+  add_project_arguments(cc.get_supported_arguments('-ffat-lto-objects'), language: 'c')
+endif
+
 system_malloc = sanitized or get_option('malloc') == 'system'
 if system_malloc
   add_project_arguments('-DEIR_SYSTEM_MALLOC=1', language: 'c')

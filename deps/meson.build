@@ -12,10 +12,28 @@ if not lua_bitop_dep.found()
   assert(import('fs').exists(lua_bitop_module), 'Lua BitOp is missing (Debian: lua-bitop-dev)')
   lua_bitop_dep = declare_dependency(link_args: lua_bitop_module)
 endif
+
+# These are called millions of times a second, and jemalloc's shared library brings all of C++'s
+# along. Their archives are taken where the system has them; README.md says what that saves.
+if get_option('static-libraries') and not meson.is_cross_build()
+  lua_archive = cc.find_library('lua5.1', static: true, required: false)
+  bitop_archive = cc.find_library('lua5.1-bitop', static: true, required: false)
+  if lua_archive.found() and bitop_archive.found() # both, or there would be two copies of Lua
+    lua_dep = [lua_dep.partial_dependency(compile_args: true, includes: true), lua_archive]
+    lua_bitop_dep = bitop_archive
+  endif
+  jemalloc_archive = cc.find_library('jemalloc_pic', static: true, required: false)
+  if jemalloc_archive.found() and not system_malloc
+    jemalloc_dep = [jemalloc_dep.partial_dependency(compile_args: true, includes: true),
+      jemalloc_archive]
+  endif
+endif
+
 lz4_dep = dependency('liblz4', version: '>=1.9')
 math_dep = cc.find_library('m')
 threads_dep = dependency('threads')
 edit_dep = dependency('libedit', required: get_option('cli'))
 uring_dep = dependency('liburing', version: '>=2.3', required: get_option('io-uring'))
 openssl_dep = dependency('openssl', version: '>=3.0', required: get_option('tls'))
+dl_dep = dependency('dl')
 check_dep = dependency('check', required: false)

@@ -8,7 +8,7 @@ add_test_setup('usual', is_default: true, exclude_suites: ['huge'])
 # Programs of tests link what the compiler made of each file: doing the optimization of a whole program
 # (b_lto) again for each of them took a third of a build. Programs that ship have it, and they are what
 # integration, interop and differential tests run.
-test_link_args = get_option('b_lto') ? ['-fno-lto'] : []
+test_link_args = whole_program ? ['-fno-lto'] : []
 
 # Prints the files that fit a pattern, in the folder of the meson.build that asks. A new file is seen
 # after `meson setup --reconfigure`, which tools/test does.

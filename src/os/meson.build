@@ -10,7 +10,7 @@ os_lib = static_library('eir_os',
     'orphans.c', 'pages.c',
     uring_dep.found() ? 'loop_uring.c' : 'loop_uring_absent.c', 'probe.c', 'process.c', 'resolve.c',
     'socket.c', 'symbols.c', 'terminal.c', 'title.c', 'worker.c', 'daemon.c'),
-  openssl_dep.found() ? files('tls.c', 'tls_setup.c') : files('tls_absent.c'),
+  openssl_dep.found() ? files('tls.c', 'tls_library.c', 'tls_setup.c') : files('tls_absent.c'),
   c_args: '-DEIR_HAS_UNWINDER=@0@'.format(has_unwinder.to_int()),
-  include_directories: src_inc, dependencies: [base_dep, uring_dep, openssl_dep])
+  include_directories: src_inc, dependencies: [base_dep, uring_dep, openssl_dep, dl_dep])
 os_dep = declare_dependency(link_with: os_lib, include_directories: src_inc, dependencies: [base_dep])

@@ -6,8 +6,6 @@
 #include "base/memory.h"
 #include "os/tls_internal.h"
 
-#include <openssl/err.h>
-#include <openssl/x509v3.h>
 #include <pthread.h>
 #include <stdio.h>
 
@@ -28,7 +26,7 @@ static BIO_METHOD *method;
 
 static int bio_read(BIO *bio, char *into, size_t capacity, size_t *got)
 {
-    struct tls_link *link = BIO_get_data(bio);
+    struct tls_link *link = openssl.BIO_get_data(bio);
     BIO_clear_retry_flags(bio);
     *got = MIN(capacity, link->input.size);
     if (*got == 0) {
@@ -42,7 +40,7 @@ static int bio_read(BIO *bio, char *into, size_t capacity, size_t *got)
 
 static int bio_write(BIO *bio, const char *data, size_t size, size_t *written)
 {
-    struct tls_link *link = BIO_get_data(bio);
+    struct tls_link *link = openssl.BIO_get_data(bio);
     buffer_append(&link->wire, bytes_of(data, size));
     *written = size;
     return 1;
@@ -55,23 +53,23 @@ static long bio_control(BIO *bio, int order, long number, void *pointer)
 
 static void make_method(void)
 {
-    method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "eir");
+    method = openssl.BIO_meth_new(openssl.BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "eir");
     ensure(method != NULL);
-    BIO_meth_set_read_ex(method, bio_read);
-    BIO_meth_set_write_ex(method, bio_write);
-    BIO_meth_set_ctrl(method, bio_control);
+    openssl.BIO_meth_set_read_ex(method, bio_read);
+    openssl.BIO_meth_set_write_ex(method, bio_write);
+    openssl.BIO_meth_set_ctrl(method, bio_control);
 }
 
 static struct tls_link *link_create(SSL_CTX *context)
 {
     pthread_once(&method_once, make_method);
     struct tls_link *link = memory_alloc_zero(sizeof(*link));
-    link->ssl = SSL_new(context);
-    BIO *bio = BIO_new(method);
+    link->ssl = openssl.SSL_new(context);
+    BIO *bio = openssl.BIO_new(method);
     ensure(link->ssl != NULL && bio != NULL);
-    BIO_set_data(bio, link);
-    BIO_set_init(bio, 1);
-    SSL_set_bio(link->ssl, bio, bio);
+    openssl.BIO_set_data(bio, link);
+    openssl.BIO_set_init(bio, 1);
+    openssl.SSL_set_bio(link->ssl, bio, bio);
     return link;
 }
 
@@ -83,19 +81,19 @@ struct tls_link *tls_accept(const struct tls_setup *setup, enum tls_demand deman
         [TLS_NEEDS_CERTIFICATE] = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
     };
     struct tls_link *link = link_create(setup->accepting);
-    SSL_set_verify(link->ssl, modes[demand], NULL);
+    openssl.SSL_set_verify(link->ssl, modes[demand], NULL);
     /* Resuming shows no certificate: a session of the client port must not open the bus. */
     const unsigned char realm = (unsigned char)demand;
-    SSL_set_session_id_context(link->ssl, &realm, sizeof(realm));
-    SSL_set_accept_state(link->ssl);
+    openssl.SSL_set_session_id_context(link->ssl, &realm, sizeof(realm));
+    openssl.SSL_set_accept_state(link->ssl);
     return link;
 }
 
 struct tls_link *tls_connect(const struct tls_setup *setup, const char *name)
 {
     struct tls_link *link = link_create(setup->connecting);
-    if (name != NULL && !SSL_set_tlsext_host_name(link->ssl, name)) ERR_clear_error();
-    SSL_set_connect_state(link->ssl);
+    if (name != NULL && !SSL_set_tlsext_host_name(link->ssl, name)) openssl.ERR_clear_error();
+    openssl.SSL_set_connect_state(link->ssl);
     return link;
 }
 
@@ -103,8 +101,8 @@ void tls_destroy(struct tls_link *link)
 {
     if (link == NULL) return;
     /* Most clients just close; OpenSSL would forget their sessions for that. */
-    if (link->end != ERR_MALFORMED) SSL_set_shutdown(link->ssl, SSL_SENT_SHUTDOWN);
-    SSL_free(link->ssl);
+    if (link->end != ERR_MALFORMED) openssl.SSL_set_shutdown(link->ssl, SSL_SENT_SHUTDOWN);
+    openssl.SSL_free(link->ssl);
     buffer_fini(&link->wire);
     memory_free(link);
 }
@@ -113,10 +111,10 @@ void tls_destroy(struct tls_link *link)
  * emptied before every call: that costs as much as a short record. */
 static void note_failure(struct tls_link *link)
 {
-    unsigned long fault = ERR_peek_last_error();
-    ERR_clear_error();
+    unsigned long fault = openssl.ERR_peek_last_error();
+    openssl.ERR_clear_error();
     if (SSL_want_read(link->ssl) && link->input.size == 0) return;
-    bool is_goodbye = fault == 0 && (SSL_get_shutdown(link->ssl) & SSL_RECEIVED_SHUTDOWN);
+    bool is_goodbye = fault == 0 && (openssl.SSL_get_shutdown(link->ssl) & SSL_RECEIVED_SHUTDOWN);
     link->end = is_goodbye ? ERR_CLOSED : ERR_MALFORMED;
     link->fault = fault;
 }
@@ -127,14 +125,15 @@ enum err tls_receive(struct tls_link *link, struct bytes input, struct buffer *p
     size_t wire_before = link->wire.size;
     link->input = input;
     if (!link->is_ready) {
-        link->is_ready = SSL_do_handshake(link->ssl) == 1;
+        link->is_ready = openssl.SSL_do_handshake(link->ssl) == 1;
         if (!link->is_ready) note_failure(link);
     }
     /* OpenSSL does not read ahead, and has room for a whole record: so when the input is used up
      * nothing is left inside, and the call that would only say so is saved. */
     while (!link->end && link->input.size > 0) {
         size_t got = 0;
-        if (SSL_read_ex(link->ssl, buffer_reserve(plain, TLS_RECORD_MAX), TLS_RECORD_MAX, &got))
+        if (openssl.SSL_read_ex(link->ssl, buffer_reserve(plain, TLS_RECORD_MAX), TLS_RECORD_MAX,
+                                &got))
             plain->size += got;
         else
             note_failure(link);
@@ -154,15 +153,15 @@ void tls_send(struct tls_link *link, struct bytes plain)
     ensure(link->is_ready);
     size_t written;
     if (plain.size == 0 || link->end == ERR_MALFORMED) return;
-    if (SSL_write_ex(link->ssl, plain.data, plain.size, &written)) return;
+    if (openssl.SSL_write_ex(link->ssl, plain.data, plain.size, &written)) return;
     note_failure(link);
     link->end = ERR_MALFORMED; /* whatever it wants: nothing may follow bytes that were lost */
 }
 
 void tls_say_goodbye(struct tls_link *link)
 {
-    if (link->is_ready && link->end != ERR_MALFORMED && SSL_shutdown(link->ssl) < 0)
-        ERR_clear_error();
+    if (link->is_ready && link->end != ERR_MALFORMED && openssl.SSL_shutdown(link->ssl) < 0)
+        openssl.ERR_clear_error();
 }
 
 struct buffer *tls_wire(struct tls_link *link)
@@ -172,25 +171,26 @@ struct buffer *tls_wire(struct tls_link *link)
 
 void tls_fault(const struct tls_link *link, bool is_short, char *text, size_t capacity)
 {
-    const char *reason = link->fault != 0 ? ERR_reason_error_string(link->fault) : "broken off";
+    const char *reason =
+        link->fault != 0 ? openssl.ERR_reason_error_string(link->fault) : "broken off";
     if (reason != NULL && (is_short || link->fault == 0)) {
         (void)snprintf(text, capacity, "%s", reason);
         return;
     }
-    ERR_error_string_n(link->fault, text, capacity);
+    openssl.ERR_error_string_n(link->fault, text, capacity);
     /* "certificate verify failed" does not tell an expired one from a foreign one. */
-    long verdict = SSL_get_verify_result(link->ssl);
+    long verdict = openssl.SSL_get_verify_result(link->ssl);
     size_t size = strlen(text);
     if (verdict != X509_V_OK)
         (void)snprintf(text + size, capacity - size, ": %s",
-                       X509_verify_cert_error_string(verdict));
+                       openssl.X509_verify_cert_error_string(verdict));
 }
 
 /* A name with a zero in it would read as two, one of them somebody else's. */
 static void append_name(const ASN1_STRING *name, struct buffer *into)
 {
     unsigned char *text = NULL;
-    int size = ASN1_STRING_to_UTF8(&text, name);
+    int size = openssl.ASN1_STRING_to_UTF8(&text, name);
     if (size > 0 && memchr(text, 0, (size_t)size) == NULL) {
         buffer_append(into, bytes_of(text, (size_t)size));
         buffer_append_byte(into, 0);
@@ -200,19 +200,21 @@ static void append_name(const ASN1_STRING *name, struct buffer *into)
 
 void tls_peer_names(const struct tls_link *link, enum tls_name kind, struct buffer *into)
 {
-    const X509 *peer = SSL_get0_peer_certificate(link->ssl);
-    if (peer == NULL || SSL_get_verify_result(link->ssl) != X509_V_OK) return;
+    const X509 *peer = openssl.SSL_get0_peer_certificate(link->ssl);
+    if (peer == NULL || openssl.SSL_get_verify_result(link->ssl) != X509_V_OK) return;
     if (kind == TLS_COMMON_NAME) {
-        const X509_NAME *subject = X509_get_subject_name(peer);
-        int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-        if (at >= 0) append_name(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)), into);
+        const X509_NAME *subject = openssl.X509_get_subject_name(peer);
+        int at = openssl.X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+        if (at >= 0)
+            append_name(openssl.X509_NAME_ENTRY_get_data(openssl.X509_NAME_get_entry(subject, at)),
+                        into);
     } else {
-        GENERAL_NAMES *names = X509_get_ext_d2i(peer, NID_subject_alt_name, NULL, NULL);
+        GENERAL_NAMES *names = openssl.X509_get_ext_d2i(peer, NID_subject_alt_name, NULL, NULL);
         for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
             const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
             if (name->type == GEN_URI) append_name(name->d.uniformResourceIdentifier, into);
         }
-        GENERAL_NAMES_free(names);
+        openssl.GENERAL_NAMES_free(names);
     }
-    ERR_clear_error();
+    openssl.ERR_clear_error();
 }

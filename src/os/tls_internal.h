@@ -3,8 +3,19 @@
 #define EIR_OS_TLS_INTERNAL_H
 
 #include "os/tls.h"
+#include "os/tls_library.h"
 
-#include <openssl/ssl.h>
+/* What OpenSSL's own macros call. Should a later version's call something else, the linker takes
+ * the library in after all: that costs memory and breaks nothing. */
+#define BIO_clear_flags  openssl.BIO_clear_flags
+#define BIO_set_flags    openssl.BIO_set_flags
+#define CRYPTO_free      openssl.CRYPTO_free
+#define OPENSSL_sk_free  openssl.OPENSSL_sk_free
+#define OPENSSL_sk_num   openssl.OPENSSL_sk_num
+#define OPENSSL_sk_value openssl.OPENSSL_sk_value
+#define SSL_CTX_ctrl     openssl.SSL_CTX_ctrl
+#define SSL_ctrl         openssl.SSL_ctrl
+#define SSL_want         openssl.SSL_want
 
 struct tls_setup {
     SSL_CTX *accepting;  /* owned; NULL without a server's certificate */

@@ -8,8 +8,6 @@
 #include "os/tls_internal.h"
 
 #include <dirent.h>
-#include <openssl/err.h>
-#include <openssl/pem.h>
 #include <stdio.h>
 #include <time.h>
 
@@ -24,7 +22,7 @@ static bool is_given(const char *text)
 static bool refuse(struct buffer *why, const char *what, const char *file)
 {
     char reason[160];
-    ERR_error_string_n(ERR_peek_error(), reason, sizeof(reason));
+    openssl.ERR_error_string_n(openssl.ERR_peek_error(), reason, sizeof(reason));
     buffer_printf(why, "%s: %s: %s", what, file, reason);
     return false;
 }
@@ -34,18 +32,18 @@ static bool refuse(struct buffer *why, const char *what, const char *file)
 static int64_t unix_time(const ASN1_TIME *moment)
 {
     struct tm parts;
-    return ASN1_TIME_to_tm(moment, &parts) ? (int64_t)timegm(&parts) : 0;
+    return openssl.ASN1_TIME_to_tm(moment, &parts) ? (int64_t)timegm(&parts) : 0;
 }
 
 static struct certificate describe(const X509 *x509)
 {
-    struct certificate certificate = { .begins_s = unix_time(X509_get0_notBefore(x509)),
-                                       .ends_s = unix_time(X509_get0_notAfter(x509)) };
-    BIGNUM *number = ASN1_INTEGER_to_BN(X509_get0_serialNumber(x509), NULL);
-    char *hex = number != NULL ? BN_bn2hex(number) : NULL;
+    struct certificate certificate = { .begins_s = unix_time(openssl.X509_get0_notBefore(x509)),
+                                       .ends_s = unix_time(openssl.X509_get0_notAfter(x509)) };
+    BIGNUM *number = openssl.ASN1_INTEGER_to_BN(openssl.X509_get0_serialNumber(x509), NULL);
+    char *hex = number != NULL ? openssl.BN_bn2hex(number) : NULL;
     (void)snprintf(certificate.serial, sizeof(certificate.serial), "%s", hex != NULL ? hex : "?");
     OPENSSL_free(hex);
-    BN_free(number);
+    openssl.BN_free(number);
     return certificate;
 }
 
@@ -54,15 +52,17 @@ static struct certificate first_to_end(X509_STORE *store)
 {
     struct certificate first = { 0 };
     bool is_alive = false;
-    STACK_OF(X509) *all = X509_STORE_get1_all_certs(store);
+    STACK_OF(X509) *all = openssl.X509_STORE_get1_all_certs(store);
     for (int i = 0; i < sk_X509_num(all); i++) {
         struct certificate next = describe(sk_X509_value(all, i));
-        bool lives = X509_cmp_current_time(X509_get0_notAfter(sk_X509_value(all, i))) > 0;
+        bool lives =
+            openssl.X509_cmp_current_time(openssl.X509_get0_notAfter(sk_X509_value(all, i))) > 0;
         if (is_alive && (!lives || next.ends_s >= first.ends_s)) continue;
         first = next;
         is_alive = lives;
     }
-    sk_X509_pop_free(all, X509_free);
+    for (int i = 0; i < sk_X509_num(all); i++) openssl.X509_free(sk_X509_value(all, i));
+    sk_X509_free(all);
     return first;
 }
 
@@ -70,14 +70,14 @@ static const char *misfit_of(SSL_CTX *context)
 {
     STACK_OF(X509) *chain = NULL;
     SSL_CTX_get0_chain_certs(context, &chain);
-    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    X509_STORE_CTX *check = openssl.X509_STORE_CTX_new();
     ensure(check != NULL);
-    bool fits = X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(context),
-                                    SSL_CTX_get0_certificate(context), chain) &&
-                X509_verify_cert(check) > 0;
-    int verdict = X509_STORE_CTX_get_error(check);
-    X509_STORE_CTX_free(check);
-    return fits ? NULL : X509_verify_cert_error_string(verdict);
+    bool fits = openssl.X509_STORE_CTX_init(check, openssl.SSL_CTX_get_cert_store(context),
+                                            openssl.SSL_CTX_get0_certificate(context), chain) &&
+                openssl.X509_verify_cert(check) > 0;
+    int verdict = openssl.X509_STORE_CTX_get_error(check);
+    openssl.X509_STORE_CTX_free(check);
+    return fits ? NULL : openssl.X509_verify_cert_error_string(verdict);
 }
 
 /* Without this OpenSSL asks at the terminal, and a server waits there for ever. */
@@ -90,15 +90,16 @@ static int give_pass_phrase(char *into, int capacity, int is_writing, void *phra
 static bool take_identity(SSL_CTX *context, const struct tls_identity *identity, struct buffer *why)
 {
     if (!is_given(identity->certificate_file)) return true;
-    if (SSL_CTX_use_certificate_chain_file(context, identity->certificate_file) != 1)
+    if (openssl.SSL_CTX_use_certificate_chain_file(context, identity->certificate_file) != 1)
         return refuse(why, "Failed to load certificate", identity->certificate_file);
     const char *key =
         is_given(identity->key_file) ? identity->key_file : identity->certificate_file;
-    if (identity->pass_phrase != NULL) SSL_CTX_set_default_passwd_cb(context, give_pass_phrase);
-    SSL_CTX_set_default_passwd_cb_userdata(context, (void *)identity->pass_phrase);
-    bool has_key = SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1 &&
-                   SSL_CTX_check_private_key(context) == 1;
-    SSL_CTX_set_default_passwd_cb_userdata(context, NULL);
+    if (identity->pass_phrase != NULL)
+        openssl.SSL_CTX_set_default_passwd_cb(context, give_pass_phrase);
+    openssl.SSL_CTX_set_default_passwd_cb_userdata(context, (void *)identity->pass_phrase);
+    bool has_key = openssl.SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1 &&
+                   openssl.SSL_CTX_check_private_key(context) == 1;
+    openssl.SSL_CTX_set_default_passwd_cb_userdata(context, NULL);
     if (!has_key) return refuse(why, "Failed to load private key", key);
 
     /* Where the file has no chain, OpenSSL would build and verify one in every handshake. */
@@ -107,7 +108,7 @@ static bool take_identity(SSL_CTX *context, const struct tls_identity *identity,
     if (sk_X509_num(chain) <= 0)
         SSL_CTX_build_cert_chain(context,
                                  SSL_BUILD_CHAIN_FLAG_NO_ROOT | SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR);
-    ERR_clear_error();
+    openssl.ERR_clear_error();
     return true;
 }
 
@@ -132,17 +133,17 @@ static void each_authority(const char *folder, void (*visit)(void *context, cons
 
 static void trust_file(void *store, const char *path)
 {
-    if (!X509_STORE_load_file(store, path)) ERR_clear_error();
+    if (!openssl.X509_STORE_load_file(store, path)) openssl.ERR_clear_error();
 }
 
 static bool take_trust(X509_STORE *store, const struct tls_options *options, struct buffer *why)
 {
-    if (is_given(options->ca_file) && !X509_STORE_load_file(store, options->ca_file))
+    if (is_given(options->ca_file) && !openssl.X509_STORE_load_file(store, options->ca_file))
         return refuse(why, "Failed to configure CA certificate(s) file/directory",
                       options->ca_file);
     each_authority(options->ca_folder, trust_file, store);
     if (options->trusts_system && !is_given(options->ca_file) && !is_given(options->ca_folder))
-        X509_STORE_set_default_paths(store);
+        openssl.X509_STORE_set_default_paths(store);
     return true;
 }
 
@@ -176,7 +177,7 @@ static bool take_protocols(SSL_CTX *context, const char *text, struct buffer *wh
         off &= ~known[i].off;
         oldest = MIN(oldest, known[i].version);
     }
-    SSL_CTX_set_options(context, off);
+    openssl.SSL_CTX_set_options(context, off);
     SSL_CTX_set_min_proto_version(context, oldest);
     return true;
 }
@@ -184,13 +185,13 @@ static bool take_protocols(SSL_CTX *context, const char *text, struct buffer *wh
 static bool take_common(SSL_CTX *context, const struct tls_options *options, struct buffer *why)
 {
     /* A second handshake would run in the loop. */
-    SSL_CTX_set_options(context, SSL_OP_NO_COMPRESSION | SSL_OP_NO_RENEGOTIATION);
+    openssl.SSL_CTX_set_options(context, SSL_OP_NO_COMPRESSION | SSL_OP_NO_RENEGOTIATION);
     /* An idle link keeps no buffers, 33 KB otherwise. */
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
-    if (is_given(options->ciphers) && !SSL_CTX_set_cipher_list(context, options->ciphers))
+    if (is_given(options->ciphers) && !openssl.SSL_CTX_set_cipher_list(context, options->ciphers))
         return refuse(why, "Failed to configure ciphers", options->ciphers);
     if (is_given(options->ciphersuites) &&
-        !SSL_CTX_set_ciphersuites(context, options->ciphersuites))
+        !openssl.SSL_CTX_set_ciphersuites(context, options->ciphersuites))
         return refuse(why, "Failed to configure ciphersuites", options->ciphersuites);
     return take_protocols(context, options->protocols, why);
 }
@@ -198,11 +199,11 @@ static bool take_common(SSL_CTX *context, const struct tls_options *options, str
 static bool take_dh(SSL_CTX *context, const char *name, struct buffer *why)
 {
     if (!is_given(name)) return SSL_CTX_set_dh_auto(context, 1) == 1;
-    BIO *file = BIO_new_file(name, "r");
-    EVP_PKEY *parameters = file != NULL ? PEM_read_bio_Parameters(file, NULL) : NULL;
-    BIO_free(file);
-    if (parameters != NULL && SSL_CTX_set0_tmp_dh_pkey(context, parameters)) return true;
-    EVP_PKEY_free(parameters);
+    BIO *file = openssl.BIO_new_file(name, "r");
+    EVP_PKEY *parameters = file != NULL ? openssl.PEM_read_bio_Parameters(file, NULL) : NULL;
+    openssl.BIO_free(file);
+    if (parameters != NULL && openssl.SSL_CTX_set0_tmp_dh_pkey(context, parameters)) return true;
+    openssl.EVP_PKEY_free(parameters);
     return refuse(why, "Failed to load DH params file", name);
 }
 
@@ -211,26 +212,27 @@ static bool take_dh(SSL_CTX *context, const char *name, struct buffer *why)
 static bool make_accepting(struct tls_setup *setup, const struct tls_options *options,
                            struct buffer *why)
 {
-    SSL_CTX *context = setup->accepting = SSL_CTX_new(TLS_server_method());
+    SSL_CTX *context = setup->accepting = openssl.SSL_CTX_new(openssl.TLS_server_method());
     ensure(context != NULL);
-    SSL_CTX_set1_cert_store(context, SSL_CTX_get_cert_store(setup->connecting));
+    openssl.SSL_CTX_set1_cert_store(context, openssl.SSL_CTX_get_cert_store(setup->connecting));
     if (!take_common(context, options, why) || !take_identity(context, &options->server, why) ||
         !take_dh(context, options->dh_file, why))
         return false;
-    if (options->prefers_own_ciphers) SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE);
-    if (!options->resumes) SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
+    if (options->prefers_own_ciphers)
+        openssl.SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE);
+    if (!options->resumes) openssl.SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
     SSL_CTX_set_session_cache_mode(context,
                                    options->resumes ? SSL_SESS_CACHE_SERVER : SSL_SESS_CACHE_OFF);
     /* The usual second ticket is for browsers, and costs a copy of the client's certificate. */
-    SSL_CTX_set_num_tickets(context, options->resumes ? 1 : 0);
+    openssl.SSL_CTX_set_num_tickets(context, options->resumes ? 1 : 0);
     SSL_CTX_sess_set_cache_size(context, (long)options->session_count_max);
-    SSL_CTX_set_timeout(context, (long)options->session_life_s);
+    openssl.SSL_CTX_set_timeout(context, (long)options->session_life_s);
 
     struct certificate *shown = setup->certificates;
-    shown[CERTIFICATE_SERVER] = describe(SSL_CTX_get0_certificate(context));
+    shown[CERTIFICATE_SERVER] = describe(openssl.SSL_CTX_get0_certificate(context));
     if (is_given(options->client.certificate_file))
-        shown[CERTIFICATE_CLIENT] = describe(SSL_CTX_get0_certificate(setup->connecting));
-    shown[CERTIFICATE_CA] = first_to_end(SSL_CTX_get_cert_store(context));
+        shown[CERTIFICATE_CLIENT] = describe(openssl.SSL_CTX_get0_certificate(setup->connecting));
+    shown[CERTIFICATE_CA] = first_to_end(openssl.SSL_CTX_get_cert_store(context));
     setup->misfit = misfit_of(context);
     if (setup->misfit == NULL) setup->misfit = misfit_of(setup->connecting);
     return true;
@@ -239,22 +241,24 @@ static bool make_accepting(struct tls_setup *setup, const struct tls_options *op
 static bool make_connecting(struct tls_setup *setup, const struct tls_options *options,
                             struct buffer *why)
 {
-    SSL_CTX *context = setup->connecting = SSL_CTX_new(TLS_client_method());
+    SSL_CTX *context = setup->connecting = openssl.SSL_CTX_new(openssl.TLS_client_method());
     if (context == NULL) return refuse(why, "Failed to set up", "OpenSSL");
-    SSL_CTX_set_verify(context, options->trusts_all ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, NULL);
+    openssl.SSL_CTX_set_verify(context, options->trusts_all ? SSL_VERIFY_NONE : SSL_VERIFY_PEER,
+                               NULL);
     bool has_own = is_given(options->client.certificate_file);
     return take_common(context, options, why) &&
-           take_trust(SSL_CTX_get_cert_store(context), options, why) &&
+           take_trust(openssl.SSL_CTX_get_cert_store(context), options, why) &&
            take_identity(context, has_own ? &options->client : &options->server, why);
 }
 
 struct tls_setup *tls_setup_create(const struct tls_options *options, struct buffer *why)
 {
+    if (!tls_library_load(why)) return NULL;
     struct tls_setup *setup = memory_alloc_zero(sizeof(*setup));
     bool is_made = make_connecting(setup, options, why);
     if (is_made && is_given(options->server.certificate_file))
         is_made = make_accepting(setup, options, why);
-    ERR_clear_error();
+    openssl.ERR_clear_error();
     if (is_made) return setup;
     tls_setup_destroy(setup);
     return NULL;
@@ -263,8 +267,8 @@ struct tls_setup *tls_setup_create(const struct tls_options *options, struct buf
 void tls_setup_destroy(struct tls_setup *setup)
 {
     if (setup == NULL) return;
-    SSL_CTX_free(setup->accepting);
-    SSL_CTX_free(setup->connecting);
+    openssl.SSL_CTX_free(setup->accepting);
+    openssl.SSL_CTX_free(setup->connecting);
     memory_free(setup);
 }
 
@@ -290,7 +294,7 @@ static void digest_file(void *sum, const char *path)
         got = fread(piece, 1, sizeof(piece), file);
         digest = crc64(digest, bytes_of(piece, got));
     }
-    OPENSSL_cleanse(piece, sizeof(piece));
+    explicit_bzero(piece, sizeof(piece));
     (void)fclose(file);
     *(uint64_t *)sum += digest;
 }

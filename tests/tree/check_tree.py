@@ -85,7 +85,7 @@ CALL_EXCEPTIONS = {
 # Headers of libraries and of the system, and who may include them.
 INCLUDES = [
     (r"jemalloc/|malloc\.h", MEMORY_DOOR),
-    (r"openssl/", ["src/os/tls.c", "src/os/tls_setup.c", "src/os/tls_internal.h"]),
+    (r"openssl/", ["src/os/tls_library.h"]),
     (r"lzf\.h|lz4", ["src/base/compress.c"]),
     (r"lua|lauxlib|lualib", ["src/script/"]),
     (r"histedit|editline|readline", ["src/tools/prompt.c"]),
@@ -105,6 +105,7 @@ GLOBALS = {
     "src/base/log.c": "the log sink",
     "src/base/ensure.c": "the hook that dumps a trace before the abort, and what it is about",
     "src/os/tls.c": "the kind of BIO that OpenSSL knows us by, made once",
+    "src/os/tls_library.c": "OpenSSL's functions, found once",
     "src/os/crash.c": "a signal handler is given nothing",
     "src/os/terminal.c": "a signal handler is given nothing",
 }

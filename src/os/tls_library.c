@@ -1,0 +1,46 @@
+/* Finds OpenSSL where the system's loader would have, under the name that its headers give. */
+#include "os/tls_library.h"
+
+#include <dlfcn.h>
+#include <pthread.h>
+
+#define LIBRARY "libssl.so." OPENSSL_MSTR(OPENSSL_SHLIB_VERSION)
+
+struct tls_library openssl;
+
+static bool refuse(struct buffer *why)
+{
+    buffer_printf(why, "Failed to load OpenSSL: %s", dlerror());
+    return false;
+}
+
+static bool load(struct buffer *why)
+{
+#define TLS_ROW(name) { #name, &openssl.name },
+    static const struct {
+        const char *name;
+        void *field;
+    } rows[] = { TLS_FUNCTIONS(TLS_ROW) };
+
+    /* Never closed: OpenSSL leaves handlers for the end of threads. dlsym searches libcrypto too,
+     * since libssl needs it. */
+    void *library = dlopen(LIBRARY, RTLD_NOW);
+    if (library == NULL) return refuse(why);
+    for (size_t i = 0; i < COUNT_OF(rows); i++) {
+        void *function = dlsym(library, rows[i].name);
+        if (function == NULL) return refuse(why);
+        memcpy(rows[i].field, &function, sizeof(function));
+    }
+    return true;
+}
+
+/* A failure is not remembered: the library may be installed, and CONFIG SET tried again. */
+bool tls_library_load(struct buffer *why)
+{
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    static bool is_loaded;
+    pthread_mutex_lock(&lock);
+    bool is_usable = is_loaded = is_loaded || load(why);
+    pthread_mutex_unlock(&lock);
+    return is_usable;
+}
