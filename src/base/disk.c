@@ -88,6 +88,11 @@ enum err file_sync(struct file *file)
     return file->ops->sync(file);
 }
 
+void file_write_out(struct file *file)
+{
+    if (file->ops->write_out != NULL) file->ops->write_out(file);
+}
+
 void file_uncache(struct file *file, uint64_t size)
 {
     if (file->ops->uncache != NULL) file->ops->uncache(file, size);

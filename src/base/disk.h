@@ -50,6 +50,7 @@ struct file_ops {
     enum err (*allocate)(struct file *file, uint64_t size);
     enum err (*size)(struct file *file, uint64_t *size);
     enum err (*sync)(struct file *file);
+    void (*write_out)(struct file *file);              /* may be NULL */
     void (*uncache)(struct file *file, uint64_t size); /* may be NULL */
     void (*close)(struct file *file);
 };
@@ -90,6 +91,8 @@ NODISCARD enum err file_truncate(struct file *file, uint64_t size);
 NODISCARD enum err file_allocate(struct file *file, uint64_t size);
 NODISCARD enum err file_size(struct file *file, uint64_t *size);
 NODISCARD enum err file_sync(struct file *file);
+/* Advice: what was written may start on its way to the disk. Only a sync says how that went. */
+void file_write_out(struct file *file);
 /* Advice: nobody will read its first `size` bytes, which are synced. */
 void file_uncache(struct file *file, uint64_t size);
 void file_close(struct file *file); /* NULL is allowed */

@@ -29,8 +29,8 @@
 #include "node/renames.h"
 #include "node/replication.h"
 #include "node/rows.h"
-#include "node/slot_import.h"
 #include "node/secret.h"
+#include "node/slot_import.h"
 #include "node/snapshots.h"
 #include "node/state.h"
 #include "node/stop.h"
@@ -462,9 +462,14 @@ time_ms node_deadline(const struct node *node)
     return due_ms;
 }
 
+bool node_fills_spare_time(const struct node *node)
+{
+    return captures_are_busy(node) || syncs_are_busy(node);
+}
+
 bool node_is_busy(const struct node *node)
 {
-    if (captures_are_busy(node) || syncs_are_busy(node)) return true;
+    if (node_fills_spare_time(node)) return true;
     bool loads = node_is_loading(node) && node->load->next_ms <= node->clock.now_ms;
     return loads || engine_is_busy(node->engine) || follow_is_busy(node);
 }

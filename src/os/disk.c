@@ -77,6 +77,12 @@ static enum err os_file_sync(struct file *file)
     return fdatasync(os_file_of(file)->fd) < 0 ? err_from_errno(errno) : ERR_NONE;
 }
 
+/* Without the flags that wait: those would take an error away from the next sync. */
+static void os_file_write_out(struct file *file)
+{
+    (void)sync_file_range(os_file_of(file)->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+}
+
 static void os_file_uncache(struct file *file, uint64_t size)
 {
     (void)posix_fadvise(os_file_of(file)->fd, 0, (off_t)size, POSIX_FADV_DONTNEED);
@@ -97,6 +103,7 @@ static const struct file_ops os_file_ops = {
     .allocate = os_file_allocate,
     .size = os_file_size,
     .sync = os_file_sync,
+    .write_out = os_file_write_out,
     .uncache = os_file_uncache,
     .close = os_file_close,
 };

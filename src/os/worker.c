@@ -9,7 +9,6 @@
 #include <sched.h>
 #include <signal.h>
 #include <sys/resource.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 /* glibc's usual size. musl gives a thread 128 KB, less than the table that LZF puts there. */
@@ -51,26 +50,14 @@ static void be_nice(void)
     (void)setpriority(PRIO_PROCESS, 0, 19);
 }
 
-/* The first version of the kernel's struct sched_attr, which not every C library declares. */
-struct scheduling {
-    uint32_t size, policy;
-    uint64_t flags;
-    int32_t nice;
-    uint32_t priority;
-    uint64_t runtime_ns, deadline_ns, period_ns;
-};
-
-/* Seven steps leave it a sixth of a core that it shares: enough to keep up with writers. From
- * Linux 6.12 on the runtime is how long it may keep a waking thread off that core; older kernels
- * ignore it. SCHED_IDLE would give way best, but never finish on a busy machine. */
-void worker_give_way(void *unused)
+/* Seven steps leave it a sixth of a core that it shares: enough to keep up with writers. A batch
+ * thread that wakes takes the core from nobody. SCHED_IDLE would never finish on a busy machine. */
+void worker_lower_priority(void *unused)
 {
     if (!process_may_renice()) return;
-    struct scheduling wish = { .size = sizeof(wish),
-                               .policy = SCHED_BATCH,
-                               .nice = MIN(getpriority(PRIO_PROCESS, 0) + 7, 19),
-                               .runtime_ns = 100000 };
-    (void)syscall(SYS_sched_setattr, 0, &wish, 0);
+    const struct sched_param none = { 0 };
+    (void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &none);
+    (void)setpriority(PRIO_PROCESS, 0, MIN(getpriority(PRIO_PROCESS, 0) + 7, 19));
 }
 
 static void *worker_run(void *context)

@@ -5,6 +5,9 @@
 
 /* Written pages are pushed out as it goes, or the sync at the end would stall for all of them. */
 #define SYNC_PERIOD (4 * MIB)
+/* Even that much in one go keeps a core in the kernel for half a millisecond, which clients feel.
+ */
+#define OUT_PERIOD (256 * KIB)
 
 enum save_step { SAVE_OPEN, SAVE_WRITE, SAVE_RENAME };
 
@@ -63,7 +66,9 @@ static enum err file_write(struct sink *sink, struct bytes bytes)
     enum err err = open_once(to);
     if (!err) err = file_append(to->file, bytes);
     to->unsynced += bytes.size;
-    if (err || to->syncs_at_end || to->unsynced < SYNC_PERIOD) return err;
+    if (err || to->syncs_at_end) return err;
+    if (to->unsynced % OUT_PERIOD < bytes.size) file_write_out(to->file);
+    if (to->unsynced < SYNC_PERIOD) return ERR_NONE;
     to->unsynced = 0;
     return file_sync(to->file);
 }

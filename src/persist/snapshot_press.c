@@ -4,10 +4,14 @@
 #include "persist/internal.h"
 #include "persist/snapshot_steps.h"
 
+#define PIECE_BYTES (4 * KIB) /* about 20 microseconds of compressing short strings */
+
 struct press {
     struct rdb_writer out;
     struct sink *packer; /* owned; NULL: the bytes go out as they are */
     bool is_rdb;
+    void (*between)(void); /* may be NULL */
+    size_t piece_bytes;
 };
 
 struct press *press_create(struct sink *sink, const struct snapshot_options *options)
@@ -18,6 +22,11 @@ struct press *press_create(struct sink *sink, const struct snapshot_options *opt
         sink = press->packer = packer_create(PACKED_SNAPSHOT, sink);
     rdb_writer_init(&press->out, sink, true, press->is_rdb && options->has_checksum);
     return press;
+}
+
+void press_pause_by(struct press *press, void (*between)(void))
+{
+    press->between = between;
 }
 
 void press_destroy(struct press *press)
@@ -40,18 +49,23 @@ static void put_string(struct rdb_writer *out, struct bytes text)
 
 static void put_part(void *context, enum draft_part part, struct bytes bytes)
 {
-    struct rdb_writer *out = context;
+    struct press *press = context;
+    struct rdb_writer *out = &press->out;
     if (out->err) return;
     if (part == DRAFT_STRING)
         put_string(out, bytes);
     else
         rdb_put_bytes(out, bytes);
+    press->piece_bytes += bytes.size;
+    if (press->piece_bytes < PIECE_BYTES || press->between == NULL) return;
+    press->piece_bytes = 0;
+    press->between();
 }
 
 enum err press_run(struct press *press, struct draft *draft, bool is_hurried)
 {
     press->out.is_compressed = !is_hurried; /* a draft marks no string that must stay as it is */
-    draft_consume(draft, put_part, &press->out);
+    draft_consume(draft, put_part, press);
     rdb_flush(&press->out);
     return press->out.err;
 }

@@ -11,6 +11,7 @@
 #include "base/slabs.h"
 #include "os/append.h"
 #include "os/clock.h"
+#include "os/courtesy.h"
 #include "os/disk.h"
 #include "os/memory_limit.h"
 #include "os/orphans.h"
@@ -186,6 +187,8 @@ static void server_turn(struct server *server)
     time_ms before_ms = server->clock.now_ms;
     crash_report_delays(server, false);
     size_t count = loop_wait(server->loop, wait_ms, events, EVENTS_A_TURN);
+    /* Here, since the wait has sent the replies: their readers may be waiting for this core. */
+    if (wait_ms == 0 && node_fills_spare_time(server->node)) courtesy_give_way();
     crash_report_delays(server, true);
     server->clock = server_read_clock();
     server_check_gap(server, before_ms, wait_ms);
@@ -252,6 +255,7 @@ static bool server_create_node(struct server *server, struct config *config)
         .measure = server_measure,
         .raise_files = process_raise_file_limit,
         .wait_us = process_wait,
+        .give_way = courtesy_give_way,
         .goes_on = server_goes_on,
         .shell = server,
         .rows = admin_rows,

@@ -106,6 +106,7 @@ GLOBALS = {
     "src/base/ensure.c": "the hook that dumps a trace before the abort, and what it is about",
     "src/os/tls.c": "the kind of BIO that OpenSSL knows us by, made once",
     "src/os/tls_library.c": "OpenSSL's functions, found once",
+    "src/os/courtesy.c": "what a thread has learned about its core",
     "src/os/crash.c": "a signal handler is given nothing",
     "src/os/terminal.c": "a signal handler is given nothing",
 }

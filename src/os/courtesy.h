@@ -1,0 +1,9 @@
+/* Long work that nobody waits for lets others have the core in between. */
+#ifndef EIR_OS_COURTESY_H
+#define EIR_OS_COURTESY_H
+
+/* From any thread, every few ten microseconds of such work. Returns at once on a core that nobody
+ * else wants. */
+void courtesy_give_way(void);
+
+#endif
