@@ -15,7 +15,13 @@
 static uint32_t move_place(const struct cluster *cluster, unsigned slot)
 {
     uint32_t at = 0;
-    while (at < cluster->move_count && cluster->moves[at].slot < slot) at++;
+    for (uint32_t end = cluster->move_count; at < end;) {
+        uint32_t middle = (at + end) / 2;
+        if (cluster->moves[middle].slot < slot)
+            at = middle + 1;
+        else
+            end = middle;
+    }
     return at;
 }
 
@@ -25,6 +31,16 @@ struct slot_move *move_find(const struct cluster *cluster, unsigned slot)
     uint32_t at = move_place(cluster, slot);
     if (at == cluster->move_count || cluster->moves[at].slot != slot) return NULL;
     return &cluster->moves[at];
+}
+
+unsigned cluster_slot_run_end(const struct cluster *cluster, unsigned slot)
+{
+    ensure(slot < SLOT_COUNT);
+    uint32_t at = move_place(cluster, slot);
+    unsigned limit = at < cluster->move_count ? cluster->moves[at].slot : SLOT_COUNT;
+    unsigned end = slot + 1;
+    while (end < limit && cluster->owner[end] == cluster->owner[slot]) end++;
+    return end;
 }
 
 void move_set(struct cluster *cluster, unsigned slot, enum slot_state state, struct peer *partner)

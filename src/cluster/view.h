@@ -13,9 +13,9 @@ struct cluster_peer_view {
     uint16_t flags; /* enum node_flag */
     uint64_t config_epoch;
     uint64_t offset;
-    time_ms ping_sent_wall_ms;     /* 0: none pending */
+    time_ms ping_sent_wall_ms; /* 0: none pending */
     time_ms pong_received_wall_ms;
-    bool is_connected;             /* outbound link up (myself: true) */
+    bool is_connected; /* outbound link up (myself: true) */
     bool is_eir;
     bool lacks_data; /* a replica that has not got yet what its primary wrote: not to be read */
     unsigned slot_count;
@@ -47,6 +47,8 @@ struct slot_view {
     struct node_id partner; /* MIGRATING to, IMPORTING from */
 };
 void cluster_slot_view(const struct cluster *cluster, unsigned slot, struct slot_view *view);
+/* The first slot behind this one whose view may differ, or SLOT_COUNT. */
+unsigned cluster_slot_run_end(const struct cluster *cluster, unsigned slot);
 /* Owner index per slot, SLOT_COUNT entries, -1 where unassigned; borrowed. */
 const int16_t *cluster_slot_owners(const struct cluster *cluster);
 
@@ -59,15 +61,15 @@ enum cluster_guarantee {
 struct cluster_status {
     bool is_ok; /* cluster_state */
     bool is_primary;
-    bool serves;           /* false: formation is not done, or data of the lineage is missing */
-    const char *why_not;   /* static text when it does not */
-    bool looks_for_place;  /* it has no slots and no primary yet, and may get one at any moment */
+    bool serves;            /* false: formation is not done, or data of the lineage is missing */
+    const char *why_not;    /* static text when it does not */
+    bool looks_for_place;   /* it has no slots and no primary yet, and may get one at any moment */
     time_ms lease_until_ms; /* primary, monotonic: what lease_allows_writes wants to know */
     enum cluster_guarantee guarantee;
     uint64_t current_epoch, config_epoch, last_vote_epoch;
     unsigned slots_assigned, slots_ok, slots_pfail, slots_fail;
     unsigned nodes_pfail, nodes_fail, voters_pfail, voters_fail;
-    unsigned size; /* primaries with slots */
+    unsigned size;       /* primaries with slots */
     uint64_t cluster_id; /* 0: unset */
     bool manual_failover_runs;
     bool import_or_migration_open;
@@ -112,12 +114,12 @@ void cluster_counters(const struct cluster *cluster, struct cluster_counters *co
 enum cluster_reader {
     READER_PLAIN = 0, /* IPv4, without TLS */
     READER_IPV6 = 1,
-    READER_TLS = 2,     /* the client speaks TLS */
+    READER_TLS = 2, /* the client speaks TLS */
 };
 /* One line of CLUSTER NODES without its line end. */
 void cluster_print_node(const struct cluster *cluster, size_t index, struct buffer *into);
-void cluster_print_node_for(const struct cluster *cluster, size_t index,
-                            enum cluster_reader reader, struct buffer *into);
+void cluster_print_node_for(const struct cluster *cluster, size_t index, enum cluster_reader reader,
+                            struct buffer *into);
 
 /* The node at the other end of a link; false while it is not known. */
 bool cluster_link_peer(const struct cluster *cluster, link_number link, struct node_id *id);

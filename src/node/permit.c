@@ -110,6 +110,15 @@ static uint8_t slot_verdict(const struct slot_view *view, ptrdiff_t my_primary)
     return view->state == SLOT_MIGRATING ? SLOT_SHARD_MIGRATING : SLOT_SHARD;
 }
 
+/* These slots are elsewhere now: which of them were our primary's? */
+static void note_strays(struct node *node, const struct permit *permit, unsigned first,
+                        unsigned end)
+{
+    for (unsigned slot = first; slot < end; slot++)
+        if (permit->verdicts[slot] == SLOT_SHARD || permit->verdicts[slot] == SLOT_SHARD_MIGRATING)
+            slot_follow_note_stray(node, slot);
+}
+
 static void slots_refresh(struct node *node, struct permit *permit)
 {
     struct cluster_peer_view myself;
@@ -120,18 +129,18 @@ static void slots_refresh(struct node *node, struct permit *permit)
     struct slot_route *routes = node->loans->routes;
     if (routes == NULL)
         permit->routes = node->loans->routes = routes = memory_alloc(SLOT_COUNT * sizeof(*routes));
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+    /* Run by run: a reshard comes here several times for each slot, on every node. */
+    for (unsigned first = 0, end; first < SLOT_COUNT; first = end) {
+        end = cluster_slot_run_end(node->cluster, first);
         struct slot_view view;
-        cluster_slot_view(node->cluster, slot, &view);
-        uint8_t before = permit->verdicts[slot];
-        permit->verdicts[slot] = slot_verdict(&view, my_primary);
-        if ((before == SLOT_SHARD || before == SLOT_SHARD_MIGRATING) &&
-            permit->verdicts[slot] == SLOT_ELSEWHERE)
-            slot_follow_note_stray(node, slot);
-        routes[slot].owner = (uint16_t)MAX(view.owner, 0);
+        cluster_slot_view(node->cluster, first, &view);
+        uint8_t verdict = slot_verdict(&view, my_primary);
+        if (verdict == SLOT_ELSEWHERE) note_strays(node, permit, first, end);
+        memset(permit->verdicts + first, verdict, end - first);
         ptrdiff_t partner =
             view.state == SLOT_STABLE ? -1 : cluster_peer_find(node->cluster, &view.partner);
-        routes[slot].target = (uint16_t)MAX(partner, 0);
+        struct slot_route route = { (uint16_t)MAX(view.owner, 0), (uint16_t)MAX(partner, 0) };
+        for (unsigned slot = first; slot < end; slot++) routes[slot] = route;
     }
 }
 
