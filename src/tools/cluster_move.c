@@ -16,6 +16,12 @@
 #define DOWN_MAX_MS       15000
 #define DOWN_PAUSE_US     50000
 
+/* Keys a MIGRATE. With small values a reshard is nothing but round trips, with large ones clients
+ * wait for each bundle: so it grows only while it is quick. The least is valkey-cli's fixed size. */
+#define BUNDLE_MIN      10
+#define BUNDLE_MAX      160
+#define BUNDLE_QUICK_NS 2000000
+
 size_t migrate_auth(const struct cli_options *options, struct bytes *argv)
 {
     if (options->password == NULL) return 0;
@@ -172,14 +178,30 @@ static bool migrate_all(struct mover *mover, const struct parcel *parcel)
     return is_good;
 }
 
+static int64_t bundle_size(const struct mover *mover)
+{
+    return mover->options->pipeline > 0 ? mover->options->pipeline : MAX(mover->bundle, BUNDLE_MIN);
+}
+
+static bool migrate_timed(struct mover *mover, const struct parcel *parcel)
+{
+    uint64_t start = clock_ticks();
+    bool is_good = migrate_all(mover, parcel);
+    if (clock_ticks() - start > BUNDLE_QUICK_NS)
+        mover->bundle = BUNDLE_MIN;
+    else if ((int64_t)parcel->count >= mover->bundle)
+        mover->bundle = MIN(2 * (int64_t)parcel->count, BUNDLE_MAX);
+    return is_good;
+}
+
 static bool move_keys_of(struct mover *mover, struct server *from, struct server *to, size_t slot,
                          const char *database)
 {
     char number[NUMBER_TEXT_MAX];
     char bundle[NUMBER_TEXT_MAX];
     snprintf(number, sizeof(number), "%zu", slot);
-    snprintf(bundle, sizeof(bundle), "%lld", (long long)mover->options->pipeline);
     for (;;) {
+        snprintf(bundle, sizeof(bundle), "%lld", (long long)bundle_size(mover));
         struct resp_value *keys =
             server_ask(from, "CLUSTER", "GETKEYSINSLOT", number, bundle, NULL);
         if (keys == NULL) return false;
@@ -190,7 +212,7 @@ static bool move_keys_of(struct mover *mover, struct server *from, struct server
                                  .count = keys->count,
                                  .replaces = mover->options->replaces };
         bool is_done = keys->count == 0;
-        bool is_good = is_done || migrate_all(mover, &parcel);
+        bool is_good = is_done || migrate_timed(mover, &parcel);
         for (size_t i = 0; is_good && !mover->is_brief && i < keys->count; ++i)
             voice_say(mover->view->voice, VOICE_PLAIN, ".");
         resp_value_destroy(keys);

@@ -58,7 +58,7 @@ static const struct option_row rows[] = {
 
 void cluster_options_init(struct cluster_options *options)
 {
-    *options = (struct cluster_options){ .timeout_ms = 60000, .pipeline = 10, .threshold = 2 };
+    *options = (struct cluster_options){ .timeout_ms = 60000, .threshold = 2 };
 }
 
 static size_t words_before_option(size_t argc, char **argv)

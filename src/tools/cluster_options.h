@@ -14,7 +14,7 @@ struct cluster_options {
     int64_t replicas;
     int64_t slots;
     int64_t timeout_ms;
-    int64_t pipeline; /* keys a MIGRATE */
+    int64_t pipeline; /* keys a MIGRATE; 0: as many as go quickly */
     double threshold; /* percent */
     const char *from;
     const char *from_user;

@@ -86,7 +86,10 @@ def _always(program: str) -> Figures:
                 gets = _rate(server, "-t get -r 100000 -c 50 -n 50000")
             finally:
                 writers.kill()
-    return {"SETs a second, 50 writers": sets, "GETs a second, 50 readers beside 8 writers": gets}
+        server.call("CONFIG", "SET", "appendonly", "no")
+        ceiling = _rate(server, "-t get -r 100000 -c 50 -n 100000")
+    return {"SETs a second, 50 writers": sets, "GETs a second, 50 readers beside 8 writers": gets,
+            "the same without writers and log": ceiling}
 
 
 def _worst_loss_s(program: str, sync_s: float) -> float:
@@ -120,22 +123,28 @@ def _get_times_us(client: Any, keys: int, goes_on: Callable[[int], bool]) -> lis
             start = time.perf_counter()
             client.call("GET", "key:%d" % (len(times) * 7919 % keys))
             times.append((time.perf_counter() - start) * 1e6)
-    return sorted(times)
+    return times
 
 
 def _rewrite(program: str, keys: int) -> Figures:
+    """One rewrite is over after a few thousand GETs, too few for a p99.9: five are pooled."""
+    idle: list[float] = []
+    busy: list[float] = []
+    took_s = []
     with _server(program) as server:
         client, operator = server.client(), server.client()
         client.call("DEBUG", "POPULATE", keys, "key", 64)
-        idle = _get_times_us(client, keys, lambda count: count < 30000)
-        start = time.monotonic()
-        operator.send("BGREWRITEAOF")
-        busy = _get_times_us(client, keys, lambda count: count == 0 or client.info(
-            "persistence")["aof_rewrite_in_progress"] == "1")
-        took_s = time.monotonic() - start
-    idle_us, busy_us = (times[len(times) * 999 // 1000] for times in (idle, busy))
+        for _ in range(5):
+            idle += _get_times_us(client, keys, lambda count: count < 10000)
+            start = time.monotonic()
+            operator.send("BGREWRITEAOF")
+            busy += _get_times_us(client, keys, lambda count: count == 0 or client.info(
+                "persistence")["aof_rewrite_in_progress"] == "1")
+            took_s.append(time.monotonic() - start)
+    idle_us, busy_us = (sorted(times)[len(times) * 999 // 1000] for times in (idle, busy))
     return {"p99.9 of GET, us: idle": idle_us, "p99.9 of GET, us: rewriting": busy_us,
-            "ratio": busy_us / idle_us, "slowest GET, us": busy[-1], "rewrite, s": took_s}
+            "ratio": busy_us / idle_us, "slowest GET, us": max(busy),
+            "rewrite, s": statistics.median(took_s)}
 
 
 def _load(sets: int, rounds: int) -> dict[str, Any]:

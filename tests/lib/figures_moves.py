@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import itertools
 import json
 import random
 import signal
@@ -128,15 +129,18 @@ def figure_moves(arguments: argparse.Namespace) -> Figure:
 def figure_reshard(arguments: argparse.Namespace) -> Figure:
     count = arguments.keys or 200000
     result: Figure = {"slots": SLOTS, "keys": count}
-    for name, program in programs().items():
-        progress(name)
+    tools = {"eir-cli": eirtest.eir_cli(), "valkey-cli": eirtest.peer("valkey-cli")}
+    for (name, program), (by, tool) in itertools.product(programs().items(), tools.items()):
+        if not tool:
+            continue
+        progress("%s, by %s" % (name, by))
         with filled_cluster(program, count) as cluster:
             source, target = cluster.nodes[:2]
 
             def work() -> bool:
-                reshard(eirtest.peer("valkey-cli") or eirtest.eir_cli(), source, target, SLOTS)
+                reshard(tool, source, target, SLOTS)
                 return bool(target.call("DBSIZE") == count)
-            result[name] = summary([timed(work, source, 200, 1, count)])
+            result["%s, by %s" % (name, by)] = summary([timed(work, source, 200, 1, count)])
     return result
 
 

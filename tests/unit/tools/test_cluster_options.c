@@ -23,7 +23,7 @@ START_TEST(options_take_their_values)
 {
     struct cluster_options options;
     cluster_options_init(&options);
-    ck_assert_int_eq(options.pipeline, 10);
+    ck_assert_int_eq(options.pipeline, 0);
     ck_assert_int_eq(take(&options, 2, "--cluster-replicas", "2"), 2);
     ck_assert_int_eq(options.replicas, 2);
     ck_assert_int_eq(take(&options, 2, "--cluster-yes", "--cluster-simulate"), 1);
