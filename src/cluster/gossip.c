@@ -72,6 +72,14 @@ static void add_drawn(struct cluster *cluster, const struct peer *receiver, uint
 /* A PING may wait long in a path that is broken; its PONG, which tells more, is not made then. */
 #define GOSSIP_PING 16u
 
+/* Who hears of a recent PONG need not ask for one, and an entry is a fiftieth of that exchange. So
+ * up to about a hundred nodes, longer packets make less traffic: Eir nodes hear of a third. */
+static uint32_t gossip_least(const struct cluster *cluster, const struct peer *receiver)
+{
+    if (receiver == NULL || !receiver->is_eir || cluster->options.is_classic) return GOSSIP_MIN;
+    return MAX(MIN(cluster->peer_count / 3, GOSSIP_PING), GOSSIP_MIN);
+}
+
 /* A tenth of the nodes. Every node is pinged at least each half timeout, so within the life of a
  * failure report (two timeouts) two nodes exchange at least 8 packets (4 pings, 4 pongs): about
  * 80% of all nodes are named in them, and every suspect is. */
@@ -81,7 +89,8 @@ static void add_gossip(struct cluster *cluster, const struct peer *receiver, uin
     uint32_t count = cluster->peer_count;
     uint32_t others = count > 2 ? count - 2 : 0;
     uint32_t percent = cluster->options.gossip_percent == 0 ? 10 : cluster->options.gossip_percent;
-    uint32_t wanted = MIN(MIN(MAX(count * percent / 100, GOSSIP_MIN), others), gossip_max);
+    uint32_t wanted =
+        MIN(MIN(MAX(count * percent / 100, gossip_least(cluster, receiver)), others), gossip_max);
     uint32_t suspects_max = gossip_max == GOSSIP_BRIEF ? SUSPECTS_BRIEF : SUSPECTS_FULL;
     if (receiver == NULL || !receiver->is_eir) suspects_max = UINT32_MAX;
     uint32_t suspects = MIN(cluster->suspect_count, suspects_max);

@@ -101,7 +101,10 @@ void clients_accept(struct node *node, struct link *link)
 void clients_received(struct node *node, struct link *link, struct bytes bytes)
 {
     /* A replica that loads for long sends nothing but newlines, which are no command. */
-    if (link->follower != NULL) primary_heard(node->primary, link->follower, node->clock.now_ms);
+    if (link->follower != NULL)
+        primary_heard(node->primary, link->follower, node->clock.now_ms);
+    else
+        node->client_heard_ms = node->clock.now_ms;
     struct clients *clients = &node->clients;
     if (clients->batch_count == clients->batch_capacity) {
         clients->batch_capacity = clients->batch_capacity ? clients->batch_capacity * 2 : 64;

@@ -44,6 +44,10 @@
 #include <stdio.h>
 
 #define CRON_PERIOD_MS 100
+/* Waking up is most of what an idle node costs. Once clients have been silent for long enough that
+ * INFO's rates are zero, the cron rides on other turns and asks for one of its own less often. */
+#define CRON_REST_AFTER_MS  2000
+#define CRON_REST_PERIOD_MS 350
 
 /* A node and its parts are one block of memory. `struct node` only points to them, so that whoever
  * works on one of them need not know the others. */
@@ -370,8 +374,10 @@ static void run_timers(struct node *node)
     follow_timer(node);
     repl_perform(node);
     feed_timer(node);
-    if (node->clock.now_ms < node->next_cron_ms) return;
-    node->next_cron_ms = node->clock.now_ms + CRON_PERIOD_MS;
+    time_ms now_ms = node->clock.now_ms;
+    if (now_ms < MIN(node->next_cron_ms, node->cron_ms + CRON_PERIOD_MS)) return;
+    node->cron_ms = now_ms;
+    node->next_cron_ms = now_ms + CRON_REST_PERIOD_MS;
     if (!node->debug->pauses_cron) node_cron(node);
 }
 
@@ -447,9 +453,16 @@ void node_before_send(struct node *node, struct node_clock clock, struct node_ef
     node->effects = NULL;
 }
 
+static bool is_resting(const struct node *node)
+{
+    if (!node->has_begun || node->is_stopping || node->withheld.count > 0) return false;
+    return node->clock.now_ms - node->client_heard_ms >= CRON_REST_AFTER_MS;
+}
+
 time_ms node_deadline(const struct node *node)
 {
     time_ms due_ms = node->next_cron_ms;
+    if (!is_resting(node)) due_ms = MIN(due_ms, node->cron_ms + CRON_PERIOD_MS);
     due_ms = MIN(due_ms, engine_deadline(node->engine));
     due_ms = MIN(due_ms, primary_deadline(node->primary));
     due_ms = MIN(due_ms, replica_deadline(node->replica));

@@ -69,8 +69,10 @@ struct node {
     struct users *users;
 
     /* How far it is, and what is still to be done. */
-    time_ms next_cron_ms;
-    bool has_begun; /* the data are loaded and the role of nodes.conf is taken up */
+    time_ms cron_ms;         /* when it last ran */
+    time_ms next_cron_ms;    /* at the latest */
+    time_ms client_heard_ms; /* replicas do not count */
+    bool has_begun;          /* the data are loaded and the role of nodes.conf is taken up */
     bool is_stopping;
     bool has_lineage;       /* the data at hand came from a snapshot that names its stream */
     bool has_data_files;    /* at start there was a snapshot or a nodes.conf */
