@@ -6,8 +6,8 @@
 #include "node/nodes_conf.h"
 #include "node/options.h"
 #include "node/permit.h"
-#include "node/snapshots.h"
 #include "node/secret.h"
+#include "node/snapshots.h"
 #include "node/state.h"
 #include "node/users.h"
 #include "repl/primary.h"
@@ -72,10 +72,12 @@ static void carry_out(struct call *call, struct config_set_result *result)
     }
     /* Where nothing may block (EXEC) the reply cannot wait for the answer. */
     bool waits = call_block(call, BLOCK_HOST, TIME_NEVER, NULL);
-    if (result->areas & CONFIG_AREA_DIRECTORY) snapshots_leave_directory(node);
-    options_ask_shell(node, waits ? call->session : NULL, result->areas, result->before,
-                      call->argv + 2, (call->argc - 2) / 2);
+    options_await_shell(node, waits ? call->session : NULL, result->areas, result->before,
+                        call->argv + 2, (call->argc - 2) / 2);
     if (!waits) reply_ok(call);
+    if (strcmp(node->config->dir, result->before->dir) != 0 && aof_move_begin(node)) return;
+    if (result->areas & CONFIG_AREA_DIRECTORY) snapshots_leave_directory(node);
+    options_tell_shell(node);
 }
 
 /* Values of passwords are not for MONITOR and the logs. */
@@ -105,16 +107,16 @@ static bool clients_are_possible(struct call *call, struct config_set_result *re
     return false;
 }
 
-/* The same when a log is open: half of its files would be in another directory. */
+/* The same while a log is being loaded: half of its files would be sought in another directory. */
 static bool directory_is_possible(struct call *call, struct config_set_result *result)
 {
     struct node *node = node_of(call);
     if (strcmp(node->config->dir, result->before->dir) == 0) return true;
-    if (!result->before->appendonly && node->aof->rewrite.state == REWRITE_IDLE) return true;
+    if (!result->before->appendonly || !node_is_loading(node)) return true;
     config_swap(node->config, result->before);
     config_destroy(result->before);
     reply_error(call, "ERR CONFIG SET failed (possibly related to argument 'dir') - The append "
-                      "only file is in use: set appendonly to no first, and to yes afterwards");
+                      "only file is being loaded");
     return false;
 }
 

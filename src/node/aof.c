@@ -261,7 +261,9 @@ void aof_turn(struct node *node)
     }
     aof->fed_writes =
         MAX(aof->fed_writes, engine_last_write(node->engine, !node_data_are_whole(node)));
-    if (node->config->appendonly != (aof->state != AOF_OFF)) follow_option(node);
+    if (aof->move != AOF_STAYS) aof_move_turn(node);
+    if (aof->move == AOF_STAYS && node->config->appendonly != (aof->state != AOF_OFF))
+        follow_option(node);
     if (aof->feed.batch != NULL) {
         aof_feed_collect(node);
         if (is_hopeless(node)) give_up(node);

@@ -9,6 +9,7 @@
 #include "config/config.h"
 #include "node/aof_feed.h"
 #include "node/aof_gather.h"
+#include "node/aof_move.h"
 #include "persist/aof_writer.h"
 
 struct unsafe_reply;
@@ -50,6 +51,7 @@ struct aof_rewrite {
 
 struct aof {
     enum aof_state state;
+    enum aof_move move;
     enum config_fsync policy;  /* `appendfsync` as it counts right now */
     bool has_finished;         /* the process is about to end */
     bool is_relied_on;         /* it was AOF_ON, or was to be from the start */

@@ -364,7 +364,7 @@ void aof_rewrite_turn(struct node *node)
     bool is_slow = rewrite->state == REWRITE_PREPARING && now_ms - rewrite->started_ms >= ANSWER_MS;
     if (rewrite->state == REWRITE_READY || is_slow) answer_client(node, true);
     if (rewrite->state != REWRITE_IDLE || (aof->state == AOF_OFF && !rewrite->is_asked_for)) return;
-    if (!may_begin(node)) {
+    if (!may_begin(node) || aof->move != AOF_STAYS) {
         answer_client(node, true);
         return;
     }

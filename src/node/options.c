@@ -313,8 +313,8 @@ static const struct {
     { CONFIG_AREA_APPENDLOG, "Unable to turn on AOF. Check server logs." },
 };
 
-void options_ask_shell(struct node *node, struct session *session, uint32_t areas,
-                       struct config *before, const struct bytes *pairs, size_t pair_count)
+void options_await_shell(struct node *node, struct session *session, uint32_t areas,
+                         struct config *before, const struct bytes *pairs, size_t pair_count)
 {
     struct config_change *change = node->change;
     ensure(change->before == NULL);
@@ -322,7 +322,11 @@ void options_ask_shell(struct node *node, struct session *session, uint32_t area
     change->session_id = session != NULL ? session->id : 0;
     for (size_t i = 0; i < CONFIG_CHANGE_PARTS; i++)
         change->blamed[i] = config_set_blamed(pairs, pair_count, parts_of_shell[i].area);
-    node_add_effect(node, NODE_APPLY)->count = (int)(areas & AREAS_OF_SHELL);
+}
+
+void options_tell_shell(struct node *node)
+{
+    node_add_effect(node, NODE_APPLY)->count = (int)(node->change->areas & AREAS_OF_SHELL);
 }
 
 static void reply_failure(const struct config_change *change, uint32_t failed_area,
@@ -332,6 +336,7 @@ static void reply_failure(const struct config_change *change, uint32_t failed_ar
     while (parts_of_shell[part].area != failed_area) part++;
     ensure(part < CONFIG_CHANGE_PARTS);
     const char *name = change->blamed[part] != NULL ? change->blamed[part] : "?";
+    if (failed_area == CONFIG_AREA_APPENDLOG) name = "appendonly";
     const char *reason = parts_of_shell[part].reason;
     if (strcmp(name, "bind") == 0 || strcmp(name, "http-bind") == 0)
         reason = "Failed to bind to specified addresses.";
@@ -380,7 +385,6 @@ void options_await_log(struct node *node, struct session *session, uint32_t area
     ensure(node->change->before == NULL && !options_need_shell(areas));
     *node->change =
         (struct config_change){ .before = before, .areas = areas, .session_id = session->id };
-    node->change->blamed[CONFIG_CHANGE_PARTS - 1] = "appendonly";
 }
 
 void options_log_switched(struct node *node, bool is_done)

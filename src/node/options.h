@@ -34,8 +34,9 @@ void options_apply(struct node *node, uint32_t areas);
 /* Listeners and the directory are the shell's: it is asked, and its answer may take the whole
  * change back. `before` is adopted; `session` waits for the reply. */
 bool options_need_shell(uint32_t areas);
-void options_ask_shell(struct node *node, struct session *session, uint32_t areas,
-                       struct config *before, const struct bytes *pairs, size_t pair_count);
+void options_await_shell(struct node *node, struct session *session, uint32_t areas,
+                         struct config *before, const struct bytes *pairs, size_t pair_count);
+void options_tell_shell(struct node *node); /* of the change that waits */
 void options_applied(struct node *node, uint32_t failed_area);
 /* The same for `appendonly`, which the log's thread answers. */
 void options_await_log(struct node *node, struct session *session, uint32_t areas,

@@ -121,6 +121,22 @@ class Files(eirtest.TestCase):
         first.call("CONFIG", "SET", "appendonly", "no")
         self.assertEqual(second.call("CONFIG", "SET", "appendonly", "yes"), "OK")
 
+    def test_the_log_follows_the_directory_and_no_write_is_lost(self):
+        server = self.start_server(appendonly="yes", appendfsync="always",
+                                   enable_protected_configs="yes")
+        moved = self.new_server(appendonly="yes")
+        client = server.client()
+        client.call("DEBUG", "POPULATE", 50000)
+        for folder, is_there in (moved.folder + "/missing", False), (moved.folder, True):
+            wait_rewritten(server)
+            replies = client.pipeline([("INCR", "n"), ("BGREWRITEAOF",),
+                                       ("CONFIG", "SET", "dir", folder), ("INCR", "n")])
+            self.assertEqual(replies[2] == "OK", is_there, replies)
+        server.kill()
+        self.assertEqual(moved.start().client().pipeline([("GET", "n"), ("DBSIZE",)]),
+                         [b"4", 50001])
+        self.assertEqual(server.start().call("GET", "n"), b"3")
+
     def test_a_rewrite_without_a_running_log_leaves_a_base(self):
         server = self.start_server()
         server.call("SET", "a", 1)
