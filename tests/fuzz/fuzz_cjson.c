@@ -15,12 +15,6 @@ static const char check[] =
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static struct interpreter *interpreter;
-    if (interpreter == NULL) interpreter = interpreter_create();
-    struct bytes input = bytes_of(data, size);
-    interpreter_check(interpreter, check, &input, 1);
-    interpreter->used_max = interpreter->used + size % 64 * 100;
-    interpreter_check(interpreter, check, &input, 1);
-    interpreter->used_max = 0;
+    interpreter_fuzz(check, bytes_of(data, size));
     return 0;
 }

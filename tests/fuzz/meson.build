@@ -1,11 +1,12 @@
 # One harness a parser: fuzz_<name>.c defines LLVMFuzzerTestOneInput, corpus/<name>/ holds inputs
 # worth keeping, and one line here names it and what it links. `meson test --suite fuzz` replays
 # the corpus and runs a fixed number of seeded mutations; for a longer hunt see driver.c.
-# Keep entries sorted, each on a line of its own.
+# Keep entries sorted, each on a line of its own; a third word gives a slow one fewer runs.
 fuzz_harnesses = [
   ['acl', commands_dep],
   ['aof', [persist_dep, test_lib_dep]],
   ['aof_manifest', persist_dep],
+  ['bus', node_dep],
   ['cjson', interpreter_dep],
   ['cluster_nodes', cluster_plan_dep],
   ['config', config_dep],
@@ -13,6 +14,7 @@ fuzz_harnesses = [
   ['engine', commands_dep],
   ['functions', [commands_dep, script_dep]],
   ['http', os_dep],
+  ['import', commands_dep, '3000'],
   ['msgpack', interpreter_dep],
   ['packed', base_dep],
   ['pattern', interpreter_dep],
@@ -33,7 +35,8 @@ foreach harness : fuzz_harnesses
     executable('fuzz_' + harness[0], 'fuzz_' + harness[0] + '.c',
       include_directories: [src_inc, tests_inc], link_whole: fuzz_driver,
       dependencies: [harness[1], base_dep], link_args: test_link_args),
-    args: [meson.current_source_dir() / 'corpus' / harness[0], '--runs', '20000', '--seed', '1'],
+    args: [meson.current_source_dir() / 'corpus' / harness[0],
+      '--runs', harness.get(2, '20000'), '--seed', '1'],
     suite: 'fuzz', timeout: 300)
 endforeach
 

@@ -200,3 +200,13 @@ bool interpreter_check(struct interpreter *interpreter, const char *code,
     lua_settop(lua, 0);
     return result == 0;
 }
+
+void interpreter_fuzz(const char *code, struct bytes input)
+{
+    static struct interpreter *interpreter;
+    if (interpreter == NULL) interpreter = interpreter_create();
+    interpreter_check(interpreter, code, &input, 1);
+    interpreter->used_max = interpreter->used + input.size % 64 * 100;
+    interpreter_check(interpreter, code, &input, 1);
+    interpreter->used_max = 0;
+}

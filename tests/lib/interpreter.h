@@ -25,5 +25,7 @@ void interpreter_run(struct interpreter *interpreter, struct bytes script, struc
  * memory ran out. */
 bool interpreter_check(struct interpreter *interpreter, const char *code,
                        const struct bytes *arguments, size_t count);
+/* interpreter_check of one input, and once more with so little memory that it may run out. */
+void interpreter_fuzz(const char *code, struct bytes input);
 
 #endif

@@ -1,0 +1,70 @@
+/* Packets of the bus from anywhere, as the loop reads them and as the thread for heartbeats does.
+ * What is understood can be written and is understood again; a question is the only thing that the
+ * thread answers, however the bytes are cut. */
+#include "base/ensure.h"
+#include "cluster/desk.h"
+#include "cluster/wire.h"
+#include "node/seats.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+#define NOW_MS 5000
+
+static void check_written(const struct cluster_message *message)
+{
+    struct buffer bytes = { 0 };
+    struct cluster_message *again = NULL;
+    size_t used;
+    wire_encode(message, &bytes);
+    ensure(wire_decode(buffer_bytes(&bytes), &again, &used) == WIRE_MESSAGE);
+    ensure(used == bytes.size);
+    ensure(again->type == message->type);
+    message_destroy(again);
+    buffer_fini(&bytes);
+}
+
+/* Answers how many heartbeats there were. */
+static size_t read_all(struct bytes input)
+{
+    size_t beats = 0;
+    while (input.size > 0) {
+        struct cluster_message *message = NULL;
+        size_t used;
+        enum wire_result result = wire_decode(input, &message, &used);
+        if (result == WIRE_MORE || result == WIRE_CLOSE) break;
+        ensure(used > 0 && used <= input.size);
+        input = bytes_from(input, used);
+        if (result == WIRE_IGNORED) continue;
+        check_written(message);
+        beats += message->type == MESSAGE_BEAT;
+        message_destroy(message);
+    }
+    return beats;
+}
+
+static size_t count_answers(struct bytes input, size_t piece_size)
+{
+    struct seat *seat = seat_create();
+    struct buffer unread = { 0 }, said = { 0 };
+    seat_instruct(seat, 2000, NOW_MS);
+    for (size_t at = 0; at < input.size; at += piece_size) {
+        buffer_append(&unread, bytes_of(input.data + at, MIN(piece_size, input.size - at)));
+        if (!seat_serve(seat, &unread, NOW_MS, &said)) break;
+        ensure(unread.size < WIRE_QUESTION_SIZE);
+    }
+    size_t count = read_all(buffer_bytes(&said));
+    ensure(seat_promised_until_ms(seat) == (count > 0 ? NOW_MS + 2000 : 0));
+    buffer_fini(&unread);
+    buffer_fini(&said);
+    seat_destroy(seat);
+    return count;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct bytes input = bytes_of(data, size);
+    size_t answers = count_answers(input, size);
+    ensure(answers <= read_all(input));
+    ensure(answers == count_answers(input, 1 + size % 31));
+    return 0;
+}
