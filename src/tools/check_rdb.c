@@ -65,18 +65,7 @@ static enum err read_all(struct source *source, struct snapshot_reader *reader)
 static struct keyspace *keyspace_new(void)
 {
     return keyspace_create(
-        &(struct keyspace_options){ .database_count = 1,
-                                    .values = { .hash_max_listpack_entries = 512,
-                                                .hash_max_listpack_value = 64,
-                                                .set_max_intset_entries = 512,
-                                                .set_max_listpack_entries = 128,
-                                                .set_max_listpack_value = 64,
-                                                .zset_max_listpack_entries = 128,
-                                                .zset_max_listpack_value = 64,
-                                                .list_max_listpack_size = -2,
-                                                .hll_sparse_max_bytes = 3000,
-                                                .stream_node_max_bytes = 4096,
-                                                .stream_node_max_entries = 100 } });
+        &(struct keyspace_options){ .database_count = 1, .values = value_rules_preset });
 }
 
 /* `name` NULL: no verdict is printed. */

@@ -7,12 +7,8 @@
 
 /* A type that is not built yet has a name only. */
 static const struct value_kind *const kinds[VALUE_TYPE_COUNT] = {
-    [VALUE_STRING] = &string_kind,
-    [VALUE_LIST] = &list_kind,
-    [VALUE_SET] = &set_kind,
-    [VALUE_ZSET] = &zset_kind,
-    [VALUE_HASH] = &hash_kind,
-    [VALUE_STREAM] = &stream_kind,
+    [VALUE_STRING] = &string_kind, [VALUE_LIST] = &list_kind, [VALUE_SET] = &set_kind,
+    [VALUE_ZSET] = &zset_kind,     [VALUE_HASH] = &hash_kind, [VALUE_STREAM] = &stream_kind,
 };
 
 static const struct value_kind *kind_of(enum value_type type)
@@ -71,3 +67,17 @@ const char *value_encoding(enum value_type type, const void *value)
     ensure(kind_of(type)->encoding != NULL);
     return kind_of(type)->encoding(value);
 }
+
+const struct value_rules value_rules_preset = {
+    .hash_max_listpack_entries = 512,
+    .hash_max_listpack_value = 64,
+    .set_max_intset_entries = 512,
+    .set_max_listpack_entries = 128,
+    .set_max_listpack_value = 64,
+    .zset_max_listpack_entries = 128,
+    .zset_max_listpack_value = 64,
+    .list_max_listpack_size = -2,
+    .hll_sparse_max_bytes = 3000,
+    .stream_node_max_bytes = 4096,
+    .stream_node_max_entries = 100,
+};

@@ -38,6 +38,9 @@ struct value_rules {
     size_t stream_node_max_entries; /* 0: no limit */
 };
 
+/* As the options have them by default, for who has no configuration. */
+extern const struct value_rules value_rules_preset;
+
 /* What TYPE answers: "string", "list" ... Static storage. */
 const char *value_type_name(enum value_type type);
 /* The opposite, in any case; false for a word that is no type. */

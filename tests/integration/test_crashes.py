@@ -1,10 +1,13 @@
 """A crash leaves a report that can be sent in, without anybody's data, and is still a crash to
 whoever watches the process."""
 import os
+import re
 import signal
 
 import eirtest
 from eirtest import wait_until
+
+FRAME = r"\(%s(\.[\w.]+)?\+0x"  # the optimizer appends to names
 
 
 class Crashes(eirtest.TestCase):
@@ -25,6 +28,7 @@ class Crashes(eirtest.TestCase):
                  "CURRENT CLIENT INFO", "name=*redacted* ", "argv[0]: \"debug\"",
                  "argv[2]: 10 bytes", "INFO OUTPUT", "# Server", "CLIENT LIST OUTPUT",
                  "CONFIG OUTPUT", "primaryauth (not shown)", "BUG REPORT END"]
+        self.assertRegex(log, FRAME % "debug_segfault")
         places = [log.find(part) for part in parts]
         self.assertNotIn(-1, places, log)
         self.assertEqual(places, sorted(places))
@@ -52,7 +56,7 @@ class Crashes(eirtest.TestCase):
     def test_a_watchdog_shows_what_takes_long(self):
         server = self.start_server(watchdog_period=200)
         server.call("DEBUG", "SLEEP", "0.5")
-        wait_until(lambda: "(server_turn" in server.log(), 20)
+        wait_until(lambda: re.search(FRAME % "server_turn", server.log()), 20)
         self.assertIn("WATCHDOG TIMER EXPIRED", server.log())
         server.call("CONFIG", "SET", "watchdog-period", 0)
         said = server.log()

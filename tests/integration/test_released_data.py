@@ -37,6 +37,11 @@ class Samples(eirtest.TestCase):
         eirtest.wait_until(lambda: node.call("CLUSTER", "COUNTKEYSINSLOT", 1) == 0)
         self.assertEqual(node.call("KEYS", "*"), [eirtest.key_in_slot(9000).encode()])
 
+    def test_a_snapshot_brings_its_functions(self):
+        server = self.new_server()
+        self.copy_into(server, os.path.join(SAMPLES, "functions"))
+        self.assertEqual(server.start().call("FCALL", "count", 1, "n"), 42)
+
     def test_a_cluster_comes_back_on_other_ports_with_every_key(self):
         for folder, expected in self.each_release():
             with self.subTest(release=os.path.basename(folder)):

@@ -97,7 +97,7 @@ static inline void writes_begin(struct writes *writes, uint64_t seed)
     engine_permit(writes->world->engine)->is_cluster = false; /* all slots are served */
     commands_register(writes->world->engine);
     prng_init(&writes->prng, seed);
-    struct value_rules rules = world_value_rules;
+    struct value_rules rules = value_rules_preset;
     rules.list_compress_depth = seed % 3 == 0;
     keyspace_set_value_rules(writes->world->keyspace, &rules);
 }
