@@ -58,6 +58,8 @@ void acl_session_begin(struct engine *engine, struct session *session)
 /* Without a user, no change of rights reaches it. */
 static bool log_in_member(struct engine *engine, struct session *session, struct bytes ticket)
 {
+    /* The rest of the transaction would run with no user whose rights could be asked. */
+    if (session->flags & SESSION_EXECUTING) return false;
     if (engine->is_member == NULL || !engine->is_member(engine->host, ticket)) return false;
     session->user = NULL;
     session->flags = (session->flags & ~(uint32_t)SESSION_RESTRICTED) | SESSION_REPLICATES;

@@ -1,5 +1,6 @@
 /* Connections about themselves and each other: AUTH, HELLO, CLIENT, MULTI with WATCH, pub/sub. */
 #include "engine/acl.h"
+#include "engine/internal.h"
 #include "unit/engine/runner.h"
 #include <stdio.h>
 
@@ -399,12 +400,28 @@ START_TEST(statistics_tell_calls_refusals_and_failures_apart)
 }
 END_TEST
 
+static bool takes_any_ticket(void *host, struct bytes ticket)
+{
+    return true;
+}
+
+START_TEST(a_node_cannot_log_in_amid_a_transaction)
+{
+    world->engine->is_member = takes_any_ticket;
+    world_ask(world, "MULTI");
+    world_ask(world, "AUTH \"" ENGINE_MEMBER "\" ticket");
+    ck_assert_ptr_nonnull(strstr(world_ask(world, "EXEC"), "-WRONGPASS"));
+    ck_assert_str_eq(world_ask(world, "AUTH \"" ENGINE_MEMBER "\" ticket"), "+OK\r\n");
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {
         a_stranger_may_only_introduce_itself,
         a_pipeline_may_begin_with_its_password,
         a_stranger_may_not_send_much,
+        a_node_cannot_log_in_amid_a_transaction,
         hello_authenticates_names_and_switches_in_one,
         client_list_shows_every_field_in_valkeys_order,
         client_kill_ends_those_that_match_and_itself_last,
