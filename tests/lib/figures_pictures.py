@@ -2,7 +2,7 @@
 
 Keys hold 64 bytes. Readers and writers are two eir-benchmark processes on random keys, and the
 latencies are the readers'. Windows with and without a snapshot take turns; each figure is the
-median of its windows. Nothing is pinned to a core.
+median of its windows. Nothing is pinned to a core. Files go to TMPDIR.
 """
 import argparse
 import contextlib
@@ -17,6 +17,7 @@ from typing import Callable, Iterator
 import eirtest
 
 WINDOW_S = 2
+WINDOWS = 7
 LOADS = {  # options of the readers and of the writers
     "20,000 GET and 10,000 SET a second": ("-c 20 --rps 20000", "-c 10 --rps 10000"),
     "GET at full speed, 50,000 SET a second": ("-c 50 -P 16", "-c 10 -P 16 --rps 50000"),
@@ -122,7 +123,7 @@ def figure_bgsave(arguments: argparse.Namespace) -> dict[str, object]:
     for name, server in contestants(keys):
         for load in LOADS:
             pairs = [(window(server, keys, load), window_saving(server, keys, load))
-                     for _ in range(arguments.rounds or 3)]
+                     for _ in range(arguments.rounds or WINDOWS)]
             result["%s, %s" % (name, load)] = medians([pair[0] for pair in pairs])
             result["%s, %s, saving" % (name, load)] = medians([pair[1] for pair in pairs])
         result[name + ", a whole save, no clients"] = whole_save(server, keys, [])
@@ -151,13 +152,25 @@ def sync_once(server: eirtest.Server, keys: int, load: str) -> Figures:
             **medians(windows), "worst p99.9 ms": max(one["p99.9 ms"] for one in windows)}
 
 
+def window_sending(server: eirtest.Server, keys: int, load: str) -> Figures:
+    """The primary's part alone, as with a replica on another machine: the reader loads nothing."""
+    with subprocess.Popen([eirtest.eir_cli(), "-p", str(server.port), "--rdb", "-"],
+                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as reader:
+        figures = window(server, keys, load)
+        reader.kill()
+    eirtest.wait_until(lambda: not is_saving(server), 60)
+    return figures
+
+
 def figure_fullsync(arguments: argparse.Namespace) -> dict[str, object]:
     keys = arguments.keys or 10_000_000
     load = next(iter(LOADS))
     result: dict[str, object] = {"keys": keys, "load": load}
     for name, server in contestants(keys):
-        pairs = [(window(server, keys, load), sync_once(server, keys, load))
-                 for _ in range(arguments.rounds or 3)]
+        pairs = [(window(server, keys, load), window_sending(server, keys, load))
+                 for _ in range(WINDOWS)]
         result[name] = medians([pair[0] for pair in pairs])
-        result[name + ", syncing"] = medians([pair[1] for pair in pairs])
+        result[name + ", sending only"] = medians([pair[1] for pair in pairs])
+        result[name + ", syncing"] = medians([sync_once(server, keys, load)
+                                              for _ in range(arguments.rounds or 3)])
     return result

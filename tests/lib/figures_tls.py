@@ -4,6 +4,7 @@ Certificates are RSA 2048 and shown by both sides. Each server has one core, all
 together; the clients have another."""
 import argparse
 import csv
+import json
 import os
 import resource
 import socket
@@ -44,15 +45,6 @@ class Subject:
         return subprocess.Popen([eirtest.eir_benchmark(), "-p", str(self.port), "--csv",
                                  *self.authority.words(), *map(str, words)],
                                 stdout=subprocess.PIPE, text=True)
-
-    def cpu_ns(self) -> int:
-        return time.clock_gettime_ns((~self.server.process.pid << 3) | 2)  # clock_getcpuclockid
-
-    def cpu_us(self, pipeline: int) -> float:
-        count = 100000 if pipeline == 1 else 800000
-        before = self.cpu_ns()
-        self.load("-t", "get", "-r", 100000, "-n", count, "-P", pipeline).communicate()
-        return (self.cpu_ns() - before) / 1000 / count
 
     def connections_a_second(self) -> float:
         said = self.load("-k", 0, "-n", 1000, "PING").communicate()[0]
@@ -106,11 +98,22 @@ class Subject:
         return grown / count / 1024
 
 
+def cpu_a_request(programs: dict[str, str], authority: Authority) -> dict[str, object]:
+    """In the benchmark's own short turns: a virtual core's speed drifts within seconds."""
+    print("\r\033[KCPU a request", end="", file=sys.stderr, flush=True)
+    said = subprocess.run([eirtest.eir_benchmark(), "--server", programs["eir"], "--compare",
+                           programs["valkey"], *authority.words(),
+                           *"-t set,get -c 50 -P 1,16 -r 100000 --rounds 21 --json".split()],
+                          check=True, stdout=subprocess.PIPE)
+    return {"CPU us a %s, pipeline %d" % (row["test"], row["pipeline"]): {
+        **{name: round(one["cpu_us_per_request"], 2) for name, one in zip(programs, row["servers"])},
+        "ratio": round(row["ratios"][0]["cpu_us_per_request"][1], 2)}
+        for row in json.loads(said.stdout)["rows"]}
+
+
 def measure(subjects: dict[str, Subject], rounds: int, idle: int) -> dict[str, object]:
     result: dict[str, object] = {}
     for what, count, take in (("KB an idle connection", 1, lambda one: one.idle_kb(idle)),
-                              ("CPU us a GET, pipeline 1", rounds, lambda one: one.cpu_us(1)),
-                              ("CPU us a GET, pipeline 16", rounds, lambda one: one.cpu_us(16)),
                               ("new connections a second", rounds, Subject.connections_a_second),
                               ("p99 ms beside 1,000 handshakes", rounds, Subject.p99_in_a_storm)):
         print("\r\033[K" + what, end="", file=sys.stderr, flush=True)
@@ -130,14 +133,14 @@ def figure_tls(arguments: argparse.Namespace) -> dict[str, object]:
         authority = Authority(folder + "/tls", rsa=True)
         programs = ({"eir": with_peers_openssl(peer, folder), "valkey": peer} if peer
                     else {"eir": eirtest.eir_server()})
+        result = cpu_a_request(programs, authority) if peer else {}
         subjects = {name: Subject(program, authority) for name, program in programs.items()}
         try:
             os.sched_setaffinity(0, cores[:1])
             for one in subjects.values():
                 one.server.start()
-                one.load("-t", "set", "-r", 100000, "--sequential", "-P", 100).communicate()
             os.sched_setaffinity(0, cores[-1:])
-            return measure(subjects, arguments.rounds or 5, arguments.keys or 10000)
+            return result | measure(subjects, arguments.rounds or 5, arguments.keys or 10000)
         finally:
             os.sched_setaffinity(0, cores)
             for one in subjects.values():
