@@ -48,7 +48,7 @@ void data_lead(struct sim *sim, struct sim_node *node)
     uint32_t old_primary = data->follows;
     bool was_replica = data->follows_ip != NOBODY;
     data->stream = STREAM_NONE;
-    data->is_drained = false;
+    data->is_draining = data->is_drained = false;
     if (was_replica) {
         check_promoted(sim, node, old_primary);
         data_branch(sim, data);
@@ -67,7 +67,7 @@ void data_follow(struct sim *sim, struct sim_node *node, const struct node_id *i
     bool is_same = target != NOBODY && data->follows == target && data->stream == STREAM_FLOWING;
     data->follows_ip = ip;
     data->follows = target;
-    data->is_drained = false;
+    data->is_draining = data->is_drained = false;
     data->paused_until_ms = 0;
     if (!is_same) {
         data->stream = STREAM_WAITING;
@@ -79,13 +79,14 @@ void data_follow(struct sim *sim, struct sim_node *node, const struct node_id *i
 void data_drain(struct sim *sim, struct sim_node *node)
 {
     time_us took_us = (time_us)prng_below(&sim->prng, 40 * MS);
+    node->data.is_draining = true;
     sim_put(sim, EVENT_DRAINED, node->index, sim->now_us + took_us, node->process);
 }
 
 void data_drained(struct sim *sim, struct sim_node *node)
 {
     struct sim_data *data = &node->data;
-    if (data->follows_ip == NOBODY) return; /* it leads already */
+    if (!data->is_draining) return; /* it leads already, or follows another */
     data->offset = data->received;
     data->is_drained = true;
     node_tell_facts(sim, node);
@@ -188,6 +189,8 @@ static void data_flow(struct sim *sim, struct sim_node *node, struct sim_node *s
         return;
     }
     if (source->state != NODE_RUNNING) return;
+    node->facts_due |= data->is_drained;
+    data->is_drained = false; /* as in repl/replica.c, never while a stream flows */
     /* What the last tick brought is applied now; what is new arrives, all of it or not yet. */
     if (data->offset != data->received) node->facts_due = true;
     data->offset = data->received;

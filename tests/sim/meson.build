@@ -48,6 +48,8 @@ test('sim/histories-serve-empty', sim_program,
   args: ['--seed', '1', '--histories', '100', '--only', 'serve-empty'], suite: 'sim', timeout: 600)
 test('sim/histories', sim_program, args: ['--seed', '1', '--histories', '300'],
   suite: 'sim', timeout: 600)
+# A replica that changes its primary amid a drain, and later has more than its sibling.
+test('sim/history-778', sim_program, args: ['--seed', '778', '--histories', '1'], suite: 'sim')
 
 # A thousand nodes. Sanitizers would make that too long for one test: there the cluster is smaller, and
 # the name of the test says so.

@@ -110,6 +110,7 @@ struct sim_data {
     bool has_synced;
     bool lost_lineage;
     bool was_emptied; /* started without the data that it had, and has not synced since */
+    bool is_draining;
     bool is_drained;
     bool is_stopping;
     time_ms active_ms;       /* local */
