@@ -50,13 +50,14 @@ static void be_nice(void)
     (void)setpriority(PRIO_PROCESS, 0, 19);
 }
 
-/* A batch thread that wakes takes the core from nobody. A lower weight is no help: see courtesy.c.
- */
-void worker_become_batch(void *unused)
+/* Seven steps leave it a sixth of a core that it shares: enough to keep up with writers. A batch
+ * thread that wakes takes the core from nobody. SCHED_IDLE would never finish on a busy machine. */
+void worker_lower_priority(void *unused)
 {
     if (!process_may_renice()) return;
     const struct sched_param none = { 0 };
     (void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &none);
+    (void)setpriority(PRIO_PROCESS, 0, MIN(getpriority(PRIO_PROCESS, 0) + 7, 19));
 }
 
 static void *worker_run(void *context)

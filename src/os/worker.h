@@ -21,6 +21,6 @@ void worker_submit(struct worker *worker, void (*job)(void *context), void *cont
  * none. */
 pthread_t worker_thread(const char *name, void *(*run)(void *context), void *context);
 /* A job: from then on its thread, which computes for long, lets others go first. */
-void worker_become_batch(void *unused);
+void worker_lower_priority(void *unused);
 
 #endif

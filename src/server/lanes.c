@@ -56,7 +56,7 @@ static struct worker *lane_start(enum node_lane lane)
 {
     struct worker *worker = worker_try_create(thread_names[lane]);
     bool computes = lane == LANE_SNAPSHOT || lane == LANE_STREAM;
-    if (worker != NULL && computes) worker_submit(worker, worker_become_batch, NULL);
+    if (worker != NULL && computes) worker_submit(worker, worker_lower_priority, NULL);
     return worker;
 }
 
