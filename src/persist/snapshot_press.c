@@ -10,6 +10,7 @@ struct press {
     struct rdb_writer out;
     struct sink *packer; /* owned; NULL: the bytes go out as they are */
     bool is_rdb;
+    bool is_hurried;       /* this run: memory grows while it waits */
     void (*between)(void); /* may be NULL */
     size_t piece_bytes;
 };
@@ -57,13 +58,14 @@ static void put_part(void *context, enum draft_part part, struct bytes bytes)
     else
         rdb_put_bytes(out, bytes);
     press->piece_bytes += bytes.size;
-    if (press->piece_bytes < PIECE_BYTES || press->between == NULL) return;
+    if (press->piece_bytes < PIECE_BYTES || press->between == NULL || press->is_hurried) return;
     press->piece_bytes = 0;
     press->between();
 }
 
 enum err press_run(struct press *press, struct draft *draft, bool is_hurried)
 {
+    press->is_hurried = is_hurried;
     press->out.is_compressed = !is_hurried; /* a draft marks no string that must stay as it is */
     draft_consume(draft, put_part, press);
     rdb_flush(&press->out);

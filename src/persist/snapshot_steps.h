@@ -35,7 +35,7 @@ struct press;
 
 /* The sink is borrowed. */
 struct press *press_create(struct sink *sink, const struct snapshot_options *options);
-/* press_run shall call this every few kilobytes. */
+/* press_run shall call this every few kilobytes, unless it is hurried. */
 void press_pause_by(struct press *press, void (*between)(void));
 void press_destroy(struct press *press); /* NULL is allowed */
 /* Empties the draft into the sink. In a hurry, strings are left uncompressed. */
