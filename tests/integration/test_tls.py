@@ -1,6 +1,7 @@
 """TLS of one server: who gets in, what arrives, options, renewal, and the tools."""
 import json
 import os
+import pathlib
 import shutil
 import socket
 import ssl
@@ -282,6 +283,17 @@ class Tools(EncryptedCase):
             self.run_tool(eirtest.eir_benchmark(), "-p", server.port, *self.authority.words(), "-n",
                           100, "-c", 5, *more, "INCR", "n")
         self.assertEqual(server.call("GET", "n"), b"200")
+
+
+class Library(eirtest.TestCase):
+    def test_openssl_is_loaded_when_tls_is_first_configured(self):
+        server = self.start_server()
+        maps = pathlib.Path("/proc/%d/maps" % server.process.pid)
+        self.assertNotIn("libcrypto", maps.read_text())
+        options = Authority(server.folder + "/tls").options()
+        server.call("CONFIG", "SET", "tls-port", eirtest.free_port(), *(
+            word for name, value in options.items() for word in (name.replace("_", "-"), value)))
+        self.assertIn("libcrypto", maps.read_text())
 
 
 if __name__ == "__main__":
