@@ -221,8 +221,6 @@ bool follow_is_busy(const struct node *node)
 
 /* ---- a full sync ------------------------------------------------------------------------- */
 
-#define LOAD_PIECE_BYTES (8 * KIB) /* a hundred short keys */
-
 void follow_load_begin(struct node *node)
 {
     node->follow->incoming = data_create_keyspace(node);
@@ -254,15 +252,10 @@ void follow_load_drop(struct node *node)
 
 void follow_load_bytes(struct node *node, struct bytes bytes)
 {
-    /* This takes a whole core for seconds, and nodes that serve often share the machine. */
-    while (bytes.size > 0 && !node->follow->incoming_failed) {
-        struct bytes piece = bytes_of(bytes.data, MIN(bytes.size, LOAD_PIECE_BYTES));
-        size_t consumed;
-        enum err err = snapshot_reader_feed(node->follow->incoming_reader, piece, &consumed);
-        node->follow->incoming_failed = err != ERR_NONE || consumed < piece.size;
-        bytes = bytes_from(bytes, piece.size);
-        if (node->options.give_way != NULL) node->options.give_way();
-    }
+    if (node->follow->incoming_failed) return;
+    size_t consumed;
+    enum err err = snapshot_reader_feed(node->follow->incoming_reader, bytes, &consumed);
+    node->follow->incoming_failed = err != ERR_NONE || consumed < bytes.size;
     pace_received(node, snapshot_reader_result(node->follow->incoming_reader)->keys_loaded);
 }
 

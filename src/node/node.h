@@ -154,7 +154,7 @@ struct node_options {
     size_t (*raise_files)(size_t wanted);
     /* Stands still, where a test tool asks for it. NULL: takes no time. */
     void (*wait_us)(time_us duration_us);
-    /* Between the pieces of a snapshot, on any thread: others may have the core. May be NULL. */
+    /* Between the pieces of a snapshot, on its thread: others may have the core. May be NULL. */
     void (*give_way)(void);
     /* Called now and then while a turn takes long but is no hang. NULL: nobody wants to know. */
     void (*goes_on)(void *shell);

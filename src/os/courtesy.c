@@ -1,8 +1,8 @@
 /* Giving way, as long as the others give the core back soon.
  *
  * A thread that wakes on a busy core often has to wait for the scheduler's next tick, up to 4 ms.
- * That befell the loop behind the snapshot thread, and local clients behind either, and was the
- * whole tail of latencies during a snapshot. Priorities alone do not cure it (nice, SCHED_BATCH and
+ * That befell the loop behind the snapshot thread, and local clients behind either, and was most of
+ * the tail of latencies during a snapshot. Priorities alone do not cure it (nice, SCHED_BATCH and
  * SCHED_IDLE were tried), and cannot be changed under a seccomp filter.
  *
  * But a neighbour that computes keeps the core until the tick each time that it is offered, which

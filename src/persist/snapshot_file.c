@@ -5,8 +5,7 @@
 
 /* Written pages are pushed out as it goes, or the sync at the end would stall for all of them. */
 #define SYNC_PERIOD (4 * MIB)
-/* Even that much in one go keeps a core in the kernel for half a millisecond, which clients feel.
- */
+/* Even that much in one go keeps a core in the kernel for half a millisecond, and clients wait. */
 #define OUT_PERIOD (256 * KIB)
 
 enum save_step { SAVE_OPEN, SAVE_WRITE, SAVE_RENAME };

@@ -9,9 +9,9 @@ struct mover {
     struct view *view;
     const struct cluster_options *options; /* time-out, keys a request, replace */
     size_t moved_count;                    /* slots */
-    int64_t bundle; /* keys that the next MIGRATE may take, as far as is known */
-    bool is_brief;                         /* no dot for each key */
-    bool has_databases;                    /* more than one: keys are counted in one only */
+    int64_t bundle;     /* keys that the next MIGRATE may take, as far as is known */
+    bool is_brief;      /* no dot for each key */
+    bool has_databases; /* more than one: keys are counted in one only */
 };
 
 /* Whether the source can give these slots away: all servers can move an empty slot, one with keys

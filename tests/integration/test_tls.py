@@ -8,7 +8,7 @@ import ssl
 import subprocess
 
 import eirtest
-from certificates import context_of
+from certificates import Authority, context_of
 from eirtest import wait_until
 from encrypted import EncryptedCase
 from pages import ask

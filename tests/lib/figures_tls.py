@@ -106,7 +106,8 @@ def cpu_a_request(programs: dict[str, str], authority: Authority) -> dict[str, o
                            *"-t set,get -c 50 -P 1,16 -r 100000 --rounds 21 --json".split()],
                           check=True, stdout=subprocess.PIPE)
     return {"CPU us a %s, pipeline %d" % (row["test"], row["pipeline"]): {
-        **{name: round(one["cpu_us_per_request"], 2) for name, one in zip(programs, row["servers"])},
+        **{name: round(one["cpu_us_per_request"], 2)
+           for name, one in zip(programs, row["servers"])},
         "ratio": round(row["ratios"][0]["cpu_us_per_request"][1], 2)}
         for row in json.loads(said.stdout)["rows"]}
 
