@@ -109,7 +109,8 @@ class Rules(unittest.TestCase):
                                           "void b(void)\n{\n    send(1);\n}\n"})
 
     def test_libraries_stay_behind_their_doors(self):
-        self.expect({"src/resp/a.c": OPENING + "#include <openssl/ssl.h>\n"}, "src/os/tls.c")
+        self.expect({"src/resp/a.c": OPENING + "#include <openssl/ssl.h>\n"},
+                    "src/os/tls_library.h")
         self.expect({"src/resp/a.c": OPENING + "#include <unistd.h>\n"}, "<unistd.h>")
         self.expect_none({"src/tools/prompt.c": OPENING + "#include <histedit.h>\n",
                           "src/base/output.h": OPENING + "#include <sys/uio.h>\n"})
