@@ -73,16 +73,17 @@ static void add_drawn(struct cluster *cluster, const struct peer *receiver, uint
 #define GOSSIP_PING 16u
 
 /* Who hears of a recent PONG need not ask for one, and an entry is a fiftieth of that exchange. So
- * up to about a hundred nodes, longer packets make less traffic: Eir nodes hear of a third. */
+ * longer packets make less traffic (an eighth less with 40 nodes): Eir nodes hear of a third of
+ * the nodes, as far as a PING has room. */
 static uint32_t gossip_least(const struct cluster *cluster, const struct peer *receiver)
 {
     if (receiver == NULL || !receiver->is_eir || cluster->options.is_classic) return GOSSIP_MIN;
     return MAX(MIN(cluster->peer_count / 3, GOSSIP_PING), GOSSIP_MIN);
 }
 
-/* A tenth of the nodes. Every node is pinged at least each half timeout, so within the life of a
- * failure report (two timeouts) two nodes exchange at least 8 packets (4 pings, 4 pongs): about
- * 80% of all nodes are named in them, and every suspect is. */
+/* At least a tenth of the nodes. Every node is pinged at least each half timeout, so within the
+ * life of a failure report (two timeouts) two nodes exchange at least 8 packets (4 pings, 4 pongs):
+ * about 80% of all nodes are named in them, and every suspect is. */
 static void add_gossip(struct cluster *cluster, const struct peer *receiver, uint32_t gossip_max,
                        struct cluster_message *message)
 {

@@ -113,7 +113,7 @@ void capture_begin(struct node *node, struct capture *capture, const struct capt
                  .destroy = round_over },
         .press = press_create(sink, options),
     };
-    press_pause_by(capture->press, node->options.give_way);
+    press_set_give_way(capture->press, node->options.give_way);
     if (list_is_empty(&captures->all)) captures->turned_at = node->options.ticks();
     list_append(&captures->all, &capture->link);
     captures->begun++;

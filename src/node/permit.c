@@ -127,8 +127,8 @@ static void slots_refresh(struct node *node, struct permit *permit)
                                ? -1
                                : cluster_peer_find(node->cluster, &myself.primary_id);
     struct slot_route *routes = node->loans->routes;
-    if (routes == NULL)
-        permit->routes = node->loans->routes = routes = memory_alloc(SLOT_COUNT * sizeof(*routes));
+    if (routes == NULL) routes = node->loans->routes = memory_alloc(SLOT_COUNT * sizeof(*routes));
+    permit->routes = routes;
     /* Run by run: a reshard comes here several times for each slot, on every node. */
     for (unsigned first = 0, end; first < SLOT_COUNT; first = end) {
         end = cluster_slot_run_end(node->cluster, first);

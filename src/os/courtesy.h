@@ -2,7 +2,7 @@
 #ifndef EIR_OS_COURTESY_H
 #define EIR_OS_COURTESY_H
 
-/* From any thread, every few ten microseconds of such work. Returns at once on a core that nobody
+/* From any thread, between short slices of such work. Returns at once on a core that nobody
  * else wants. */
 void courtesy_give_way(void);
 

@@ -40,7 +40,8 @@ bool tls_library_load(struct buffer *why)
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
     static bool is_loaded;
     pthread_mutex_lock(&lock);
-    bool is_usable = is_loaded = is_loaded || load(why);
+    if (!is_loaded) is_loaded = load(why);
+    bool is_usable = is_loaded;
     pthread_mutex_unlock(&lock);
     return is_usable;
 }

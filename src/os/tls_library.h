@@ -2,7 +2,7 @@
  *
  * Linked in the usual way, its relocations alone cost every process 1.7 MB of resident memory, a
  * quarter of an idle server, whether it encrypts or not. The types are those of OpenSSL's headers,
- * so the compiler checks each call as before. */
+ * so the compiler checks each call. */
 #ifndef EIR_OS_TLS_LIBRARY_H
 #define EIR_OS_TLS_LIBRARY_H
 

@@ -10,8 +10,8 @@ struct press {
     struct rdb_writer out;
     struct sink *packer; /* owned; NULL: the bytes go out as they are */
     bool is_rdb;
-    bool is_hurried;       /* this run: memory grows while it waits */
-    void (*between)(void); /* may be NULL */
+    bool is_hurried;        /* this run: memory grows while it waits */
+    void (*give_way)(void); /* may be NULL */
     size_t piece_bytes;
 };
 
@@ -25,9 +25,9 @@ struct press *press_create(struct sink *sink, const struct snapshot_options *opt
     return press;
 }
 
-void press_pause_by(struct press *press, void (*between)(void))
+void press_set_give_way(struct press *press, void (*give_way)(void))
 {
-    press->between = between;
+    press->give_way = give_way;
 }
 
 void press_destroy(struct press *press)
@@ -58,9 +58,9 @@ static void put_part(void *context, enum draft_part part, struct bytes bytes)
     else
         rdb_put_bytes(out, bytes);
     press->piece_bytes += bytes.size;
-    if (press->piece_bytes < PIECE_BYTES || press->between == NULL || press->is_hurried) return;
+    if (press->piece_bytes < PIECE_BYTES || press->give_way == NULL || press->is_hurried) return;
     press->piece_bytes = 0;
-    press->between();
+    press->give_way();
 }
 
 enum err press_run(struct press *press, struct draft *draft, bool is_hurried)

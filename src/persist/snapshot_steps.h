@@ -36,7 +36,7 @@ struct press;
 /* The sink is borrowed. */
 struct press *press_create(struct sink *sink, const struct snapshot_options *options);
 /* press_run shall call this every few kilobytes, unless it is hurried. */
-void press_pause_by(struct press *press, void (*between)(void));
+void press_set_give_way(struct press *press, void (*give_way)(void));
 void press_destroy(struct press *press); /* NULL is allowed */
 /* Empties the draft into the sink. In a hurry, strings are left uncompressed. */
 NODISCARD enum err press_run(struct press *press, struct draft *draft, bool is_hurried);

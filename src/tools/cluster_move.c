@@ -17,7 +17,7 @@
 #define DOWN_PAUSE_US     50000
 
 /* Keys a MIGRATE. With small values a reshard is nothing but round trips, with large ones clients
- * wait for each bundle: so it grows only while it is quick. valkey-cli always sends ten. */
+ * wait for each bundle: so it grows only while it is quick. Ten is valkey-cli's default. */
 #define BUNDLE_MIN      10
 #define BUNDLE_MAX      160
 #define BUNDLE_QUICK_NS 2000000

@@ -17,8 +17,6 @@ static void set_up(void)
     permit = engine_permit(world->engine);
     permit->endpoints = endpoints;
     permit->endpoint_count = 1;
-    static const struct slot_route routes[SLOT_COUNT];
-    permit->routes = routes;
     memset(permit->verdicts, SLOT_SERVED, sizeof(permit->verdicts));
 }
 

@@ -377,8 +377,6 @@ static struct permit *clustered(void)
     first = world_session(world);
     second = world_session(world);
     struct permit *permit = engine_permit(world->engine);
-    static const struct slot_route routes[SLOT_COUNT];
-    permit->routes = routes;
     memset(permit->verdicts, SLOT_SERVED, sizeof(permit->verdicts));
     permit->endpoints = &endpoint;
     permit->endpoint_count = 1;

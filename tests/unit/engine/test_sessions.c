@@ -360,8 +360,6 @@ START_TEST(shard_channels_are_counted_and_lost_with_their_slot)
     struct permit *permit = engine_permit(world->engine);
     engine_slots_changed(world->engine); /* no cluster: nothing is lost */
     permit->is_cluster = true;
-    static const struct slot_route routes[SLOT_COUNT];
-    permit->routes = routes;
     memset(permit->verdicts, SLOT_SERVED, sizeof(permit->verdicts));
     engine_slots_changed(world->engine);
     HEARD(world->me, "");

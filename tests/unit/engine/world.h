@@ -56,6 +56,8 @@ static inline struct world *world_create_with(bool is_clustered)
                                   .seed = 5,
                                   .ticks = world_ticks,
                                   .settings = { .database_count = 16, .lazy_expire = true } });
+    static const struct slot_route routes[SLOT_COUNT]; /* all to the first endpoint */
+    engine_permit(world->engine)->routes = routes;
     engine_permit(world->engine)->is_cluster = is_clustered;
     engine_propagation_switch(world->engine, true);
     world->me = world_session(world);
