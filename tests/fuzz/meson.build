@@ -14,7 +14,6 @@ fuzz_harnesses = [
   ['engine', commands_dep],
   ['functions', [commands_dep, script_dep]],
   ['http', os_dep],
-  ['import', commands_dep, '3000'],
   ['msgpack', interpreter_dep],
   ['packed', base_dep],
   ['pattern', interpreter_dep],
@@ -26,6 +25,9 @@ fuzz_harnesses = [
   ['snapshot', persist_dep],
   ['struct', interpreter_dep],
 ]
+if check_dep.found() # it borrows the world of the unit tests
+  fuzz_harnesses += [['import', [commands_dep, check_dep], '3000']]
+endif
 
 fuzz_driver = static_library('fuzz_driver', 'driver.c',
   include_directories: src_inc, dependencies: [base_dep])
