@@ -5,6 +5,10 @@
  * what a byte does to the remainder when k more bytes follow it. */
 #include "base/digest.h"
 
+#if defined(__x86_64__)
+#include <wmmintrin.h>
+#endif
+
 // clang-format off
 #define CRC16_BITS_0                                                                               \
     0x1021u, 0x2042u, 0x4084u, 0x8108u, 0x1231u, 0x2462u, 0x48c4u, 0x9188u
@@ -88,7 +92,7 @@ uint16_t crc16(struct bytes bytes)
     return (uint16_t)crc;
 }
 
-uint64_t crc64(uint64_t crc, struct bytes bytes)
+static uint64_t crc64_by_tables(uint64_t crc, struct bytes bytes)
 {
     const uint8_t *at = (const uint8_t *)bytes.data;
     size_t left = bytes.size;
@@ -107,6 +111,33 @@ uint64_t crc64(uint64_t crc, struct bytes bytes)
     }
     for (; left > 0; left--, at++) crc = crc64_tables[0][(crc ^ *at) & 0xff] ^ crc >> 8;
     return crc;
+}
+
+#if defined(__x86_64__)
+#define FOLD_SIZE ((size_t)16)
+
+/* Sixteen bytes leave the same remainder as their halves times x^192 and x^128, added to the next
+ * sixteen: so they are folded forward until the tables can do the rest. The factors are x^191 and
+ * x^127 modulo the polynomial, since a product of reflected numbers comes out times x. */
+__attribute__((target("pclmul"))) static uint64_t crc64_by_folding(uint64_t crc, struct bytes bytes)
+{
+    const __m128i factors = _mm_set_epi64x(0x381d0015c96f4444, (long long)0xd9d7be7d505da32cU);
+    __m128i sum = _mm_loadu_si128((const void *)bytes.data) ^ _mm_cvtsi64_si128((long long)crc);
+    size_t at = FOLD_SIZE;
+    for (; at + FOLD_SIZE <= bytes.size; at += FOLD_SIZE)
+        sum = _mm_clmulepi64_si128(sum, factors, 0x00) ^ _mm_clmulepi64_si128(sum, factors, 0x11) ^
+              _mm_loadu_si128((const void *)(bytes.data + at));
+    return crc64_by_tables(crc64_by_tables(0, bytes_of(&sum, FOLD_SIZE)), bytes_from(bytes, at));
+}
+#endif
+
+uint64_t crc64(uint64_t crc, struct bytes bytes)
+{
+#if defined(__x86_64__)
+    if (bytes.size >= 2 * FOLD_SIZE && __builtin_cpu_supports("pclmul"))
+        return crc64_by_folding(crc, bytes);
+#endif
+    return crc64_by_tables(crc, bytes);
 }
 
 uint16_t key_slot(struct bytes key)
