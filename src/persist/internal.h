@@ -51,6 +51,7 @@ struct rdb_writer {
     struct buffer framed; /* room for a listpack with its frame */
     bool is_compressed;
     bool has_checksum;
+    uint64_t futile; /* short strings since the last one that compressing made shorter */
     uint64_t crc;
     uint64_t bytes; /* given to the sink */
     enum err err;   /* the first failure; nothing is written after it */
@@ -97,6 +98,13 @@ enum rdb_token rdb_take_little(struct rdb_cursor *cursor, size_t size, uint64_t 
 enum rdb_token rdb_take_length(struct rdb_cursor *cursor, uint64_t *length);
 /* Borrowed from the input or from `room`, until the next use of either. */
 enum rdb_token rdb_take_string(struct rdb_cursor *cursor, struct buffer *room, struct bytes *text);
+/* Unpacks nothing: `text` is empty unless the string stands there as it is. */
+enum rdb_token rdb_skip_string(struct rdb_cursor *cursor, struct bytes *text);
+
+/* ---- snapshot_scout.c ---- */
+
+/* `input` begins at an opcode. Returns how many of its bytes need no scouting again. */
+size_t snapshot_scout(const struct keyspace *keyspace, uint32_t db, struct bytes input);
 
 /* ---- rdb_values.c: one row a value type ---- */
 
@@ -114,6 +122,7 @@ struct rdb_codec {
     /* Takes the next piece, an element of a collection, say; sets is_done behind the last. NULL:
      * this build has no such type yet. */
     enum rdb_token (*step)(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
+    bool is_one_string; /* and written today: worth stepping over for snapshot_scout */
 };
 
 struct rdb_decoder {

@@ -150,3 +150,23 @@ enum rdb_token rdb_take_string(struct rdb_cursor *cursor, struct buffer *room, s
     if (length == 3) return take_compressed(cursor, room, text);
     return rdb_bad(cursor, ERR_MALFORMED, "a string of unknown form");
 }
+
+enum rdb_token rdb_skip_string(struct rdb_cursor *cursor, struct bytes *text)
+{
+    uint64_t length = 0;
+    bool is_form;
+    struct bytes skipped;
+    *text = BYTES_EMPTY;
+    enum rdb_token token = take_length_or_form(cursor, &length, &is_form);
+    if (token != RDB_OK) return token;
+    if (is_form) {
+        if (length <= 2) return rdb_take_bytes(cursor, (size_t)1 << length, &skipped);
+        if (length > 3) return rdb_bad(cursor, ERR_MALFORMED, "a string of unknown form");
+        uint64_t unpacked_size;
+        token = rdb_take_length(cursor, &length);
+        if (token == RDB_OK) token = rdb_take_length(cursor, &unpacked_size);
+        if (token != RDB_OK) return token;
+    }
+    if (length > RDB_STRING_MAX) return rdb_bad(cursor, ERR_TOO_LARGE, "a string over 4 GiB");
+    return rdb_take_bytes(cursor, (size_t)length, is_form ? &skipped : text);
+}

@@ -12,6 +12,14 @@
 #define INTEGER_TEXT_MAX  11 /* "-2147483648" */
 #define COMPRESS_SIZE_MIN 21 /* below, what could be saved is less than the header costs */
 
+/* Tokens, digests and identifiers do not compress, and trying was half of the work of saving them.
+ * After a long run of short strings in vain only one in several is tried, until one gets shorter.
+ * Where one in twenty does, such a run has a chance of 0.95^256, two in a million. The step is
+ * prime, so that it does not keep hitting keys and never values. */
+#define FUTILE_SIZE_MAX 256
+#define FUTILE_RUN      256
+#define FUTILE_STEP     13
+
 void rdb_writer_init(struct rdb_writer *writer, struct sink *sink, bool is_compressed,
                      bool has_checksum)
 {
@@ -115,10 +123,14 @@ static bool put_compressed(struct rdb_writer *writer, struct bytes text)
         draft_append_string(writer->draft, text);
         return true;
     }
+    bool is_short = text.size <= FUTILE_SIZE_MAX;
+    if (is_short && ++writer->futile > FUTILE_RUN && writer->futile % FUTILE_STEP != 0)
+        return false;
     buffer_clear(&writer->packed);
     char *packed = buffer_reserve(&writer->packed, text.size);
     size_t size = lzf_pack(text, packed, text.size - 4);
     if (size > 0) {
+        if (is_short) writer->futile = 0;
         rdb_put_byte(writer, 0xc3);
         rdb_put_length(writer, size);
         rdb_put_length(writer, text.size);
