@@ -3,16 +3,31 @@
  * need those of the others: a claim that equals what is bound brings its own. */
 #include "cluster/internal.h"
 
+/* Every step of a reshard has every node go over all slots several times, and they lie in long
+ * runs. Owners are all the same where they equal themselves shifted by one. */
+unsigned slot_owner_run_end(const struct cluster *cluster, unsigned slot, unsigned limit)
+{
+    ensure(slot < limit && limit <= SLOT_COUNT);
+    const unsigned stride = 128;
+    const int16_t *owner = cluster->owner;
+    unsigned end = slot + 1;
+    while (end + stride <= limit && owner[end] == owner[slot] &&
+           memcmp(owner + end - 1, owner + end, stride * sizeof(*owner)) == 0)
+        end += stride;
+    while (end < limit && owner[end] == owner[slot]) end++;
+    return end;
+}
+
 struct slot_map *peer_slot_map(const struct cluster *cluster, struct peer *peer)
 {
     if (peer->slots != NULL || peer->slot_count == 0) return peer->slots;
     struct slot_set set = { { 0 } };
     unsigned left = peer->slot_count;
-    for (unsigned slot = 0; left > 0; slot++) {
-        ensure(slot < SLOT_COUNT);
+    for (unsigned slot = 0, end; left > 0; slot = end) {
+        end = slot_owner_run_end(cluster, slot, SLOT_COUNT);
         if (cluster->owner[slot] != (int16_t)peer->index) continue;
-        slot_set_add(&set, slot);
-        left--;
+        slot_set_fill(&set, slot, end, true);
+        left -= end - slot;
     }
     peer->slots = slot_map_create(&set);
     return peer->slots;

@@ -38,9 +38,7 @@ unsigned cluster_slot_run_end(const struct cluster *cluster, unsigned slot)
     ensure(slot < SLOT_COUNT);
     uint32_t at = move_place(cluster, slot);
     unsigned limit = at < cluster->move_count ? cluster->moves[at].slot : SLOT_COUNT;
-    unsigned end = slot + 1;
-    while (end < limit && cluster->owner[end] == cluster->owner[slot]) end++;
-    return end;
+    return slot_owner_run_end(cluster, slot, MAX(limit, slot + 1));
 }
 
 void move_set(struct cluster *cluster, unsigned slot, enum slot_state state, struct peer *partner)
@@ -125,10 +123,7 @@ static void claim_inherit_moves(struct cluster *cluster, const struct claim *cla
 static void claim_slot(struct cluster *cluster, struct claim *claim, unsigned slot)
 {
     struct peer *owner = slot_owner(cluster, slot);
-    if (owner == claim->claimer) {
-        slot_set_remove(&cluster->unclaimed, slot);
-        return;
-    }
+    ensure(owner != claim->claimer);
     bool is_open = owner == NULL || slot_set_has(&cluster->unclaimed, slot);
     if (!is_open && owner->config_epoch >= claim->epoch) return;
     if (owner == cluster->me) {
@@ -140,6 +135,18 @@ static void claim_slot(struct cluster *cluster, struct claim *claim, unsigned sl
     claim_settle_move(cluster, claim, slot);
     slot_bind(cluster, slot, claim->claimer);
     cluster_save_later(cluster);
+}
+
+static void claim_range(struct cluster *cluster, struct claim *claim, unsigned first,
+                        unsigned limit)
+{
+    for (unsigned end; first < limit; first = end) {
+        end = slot_owner_run_end(cluster, first, limit);
+        if (slot_owner(cluster, first) == claim->claimer)
+            slot_set_fill(&cluster->unclaimed, first, end, false);
+        else
+            for (unsigned slot = first; slot < end; slot++) claim_slot(cluster, claim, slot);
+    }
 }
 
 /* The claimer does not claim a slot that is bound to it. */
@@ -213,15 +220,15 @@ void slots_claim(struct cluster *cluster, struct peer *claimer, uint64_t epoch,
                            .epoch = epoch,
                            .slots = slots,
                            .my_shard = peer_shard_primary(cluster->me) };
-    struct slot_set bound = *peer_slots(cluster, claimer);
+    struct slot_set omitted = *peer_slots(cluster, claimer);
+    for (size_t i = 0; i < sizeof(omitted.bits); i++) omitted.bits[i] &= (uint8_t)~slots->bits[i];
 
     unsigned slot = 0, first, last;
     while (slot_set_next_range(slots, &slot, &first, &last))
-        for (unsigned at = first; at <= last; at++) claim_slot(cluster, &claim, at);
+        claim_range(cluster, &claim, first, last + 1);
     slot = 0;
-    while (slot_set_next_range(&bound, &slot, &first, &last))
-        for (unsigned at = first; at <= last; at++)
-            if (!slot_set_has(slots, at)) claim_omits(cluster, &claim, at);
+    while (slot_set_next_range(&omitted, &slot, &first, &last))
+        for (unsigned at = first; at <= last; at++) claim_omits(cluster, &claim, at);
     claim_inherit_moves(cluster, &claim);
     claim_conclude(cluster, &claim);
 }
@@ -234,8 +241,8 @@ static bool claim_is_bound(const struct cluster *cluster, const struct peer *cla
 {
     unsigned count = 0, slot = 0, first, last;
     while (slot_set_next_range(slots, &slot, &first, &last)) {
-        for (unsigned at = first; at <= last; at++)
-            if (cluster->owner[at] != (int16_t)claimer->index) return false;
+        if (slot_owner(cluster, first) != claimer) return false;
+        if (slot_owner_run_end(cluster, first, last + 1) <= last) return false;
         count += last - first + 1;
     }
     ensure(count <= claimer->slot_count);
@@ -270,11 +277,13 @@ struct peer *slots_newer_owner(const struct cluster *cluster, const struct peer 
     unsigned slot = 0, first, last;
     const struct slot_set *slots = slot_map_set(message->slots);
     while (slot_set_next_range(slots, &slot, &first, &last)) {
-        for (unsigned at = first; at <= last; at++) {
-            struct peer *owner = slot_owner(cluster, at);
+        for (unsigned end; first <= last; first = end) {
+            end = slot_owner_run_end(cluster, first, last + 1);
+            struct peer *owner = slot_owner(cluster, first);
             if (owner == NULL || owner == sender) continue;
-            if (slot_set_has(&cluster->unclaimed, at)) continue;
-            if (owner->config_epoch > message->config_epoch) return owner;
+            if (owner->config_epoch <= message->config_epoch) continue;
+            for (unsigned at = first; at < end; at++)
+                if (!slot_set_has(&cluster->unclaimed, at)) return owner;
         }
     }
     return NULL;

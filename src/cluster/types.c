@@ -27,6 +27,21 @@ static uint64_t slot_set_word(const struct slot_set *set, unsigned index)
     return word;
 }
 
+void slot_set_fill(struct slot_set *set, unsigned first, unsigned end, bool is_member)
+{
+    ensure(first <= end && end <= SLOT_COUNT);
+    for (unsigned slot = first; slot < end;) {
+        unsigned whole_bytes = slot % 8 == 0 ? (end - slot) / 8 : 0;
+        if (whole_bytes > 0)
+            memset(set->bits + slot / 8, is_member ? 0xff : 0, whole_bytes);
+        else if (is_member)
+            slot_set_add(set, slot);
+        else
+            slot_set_remove(set, slot);
+        slot += MAX(8 * whole_bytes, 1U);
+    }
+}
+
 unsigned slot_set_count(const struct slot_set *set)
 {
     unsigned count = 0;

@@ -92,6 +92,8 @@ static inline void slot_set_remove(struct slot_set *set, unsigned slot)
     set->bits[slot >> 3] &= (uint8_t) ~(1u << (slot & 7));
 }
 
+/* Adds or removes the slots from `first` up to, but without, `end`. */
+void slot_set_fill(struct slot_set *set, unsigned first, unsigned end, bool is_member);
 unsigned slot_set_count(const struct slot_set *set);
 bool slot_set_is_empty(const struct slot_set *set);
 /* The next run of set bits at or after *slot: first and last, and *slot behind it; false at the

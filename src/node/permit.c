@@ -114,6 +114,10 @@ static uint8_t slot_verdict(const struct slot_view *view, ptrdiff_t my_primary)
 static void note_strays(struct node *node, const struct permit *permit, unsigned first,
                         unsigned end)
 {
+    /* There are hardly ever any, which memchr finds out much sooner. */
+    if (memchr(permit->verdicts + first, SLOT_SHARD, end - first) == NULL &&
+        memchr(permit->verdicts + first, SLOT_SHARD_MIGRATING, end - first) == NULL)
+        return;
     for (unsigned slot = first; slot < end; slot++)
         if (permit->verdicts[slot] == SLOT_SHARD || permit->verdicts[slot] == SLOT_SHARD_MIGRATING)
             slot_follow_note_stray(node, slot);

@@ -194,6 +194,15 @@ static bool migrate_timed(struct mover *mover, const struct parcel *parcel)
     return is_good;
 }
 
+/* One a key, but not a write for each, which would wake the terminal as often. */
+static void say_dots(struct voice *voice, size_t count)
+{
+    char dots[256];
+    memset(dots, '.', sizeof(dots));
+    for (size_t said = 0; said < count; said += sizeof(dots))
+        voice_say(voice, VOICE_PLAIN, "%.*s", (int)MIN(count - said, sizeof(dots)), dots);
+}
+
 static bool move_keys_of(struct mover *mover, struct server *from, struct server *to, size_t slot,
                          const char *database)
 {
@@ -213,8 +222,7 @@ static bool move_keys_of(struct mover *mover, struct server *from, struct server
                                  .replaces = mover->options->replaces };
         bool is_done = keys->count == 0;
         bool is_good = is_done || migrate_timed(mover, &parcel);
-        for (size_t i = 0; is_good && !mover->is_brief && i < keys->count; ++i)
-            voice_say(mover->view->voice, VOICE_PLAIN, ".");
+        if (is_good && !mover->is_brief) say_dots(mover->view->voice, keys->count);
         resp_value_destroy(keys);
         if (is_done || !is_good) return is_good;
     }

@@ -300,6 +300,22 @@ START_TEST(a_slot_that_its_owner_deleted_can_be_taken_without_a_greater_epoch)
 }
 END_TEST
 
+START_TEST(one_slot_of_another_owner_ends_a_run_from_any_distance)
+{
+    struct toy *toy = formed(3, 3, 1);
+    ck_assert_str_eq(set_slot(toy, 1, 400, SET_SLOT_NODE, 1), "OK");
+    toy_run(toy, 100);
+    all_agree(toy, 400, 1);
+    const struct cluster *third = toy->nodes[2].core;
+    for (unsigned distance = 1; distance <= 400; distance++) {
+        ck_assert_uint_eq(cluster_slot_run_end(third, 400 - distance), 400);
+        ck_assert_uint_eq(cluster_slot_run_end(third, SLOT_COUNT - distance), SLOT_COUNT);
+    }
+    ck_assert_uint_eq(cluster_slot_run_end(third, 400), 401);
+    toy_destroy(toy);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("slots");
@@ -316,6 +332,7 @@ int main(void)
     tcase_add_test(tcase, without_replica_migration_it_stays_an_empty_primary);
     tcase_add_test(tcase, slots_are_added_and_deleted_in_the_words_of_valkey);
     tcase_add_test(tcase, a_slot_that_its_owner_deleted_can_be_taken_without_a_greater_epoch);
+    tcase_add_test(tcase, one_slot_of_another_owner_ends_a_run_from_any_distance);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);

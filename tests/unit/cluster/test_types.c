@@ -73,6 +73,22 @@ START_TEST(a_removed_slot_splits_its_range)
 }
 END_TEST
 
+START_TEST(filling_changes_its_range_and_no_other_slot)
+{
+    for (unsigned first = SLOT_COUNT - 30; first <= SLOT_COUNT; first++) {
+        for (unsigned end = first; end <= SLOT_COUNT; end++) {
+            struct slot_set filled, one_by_one;
+            memset(&filled, _i ? 0 : 0xff, sizeof(filled));
+            one_by_one = filled;
+            slot_set_fill(&filled, first, end, _i);
+            for (unsigned slot = first; slot < end; slot++)
+                (_i ? slot_set_add : slot_set_remove)(&one_by_one, slot);
+            ck_assert_mem_eq(&filled, &one_by_one, sizeof(filled));
+        }
+    }
+}
+END_TEST
+
 int main(void)
 {
     TCase *tcase = tcase_create("types");
@@ -81,6 +97,7 @@ int main(void)
     tcase_add_test(tcase, a_full_set_is_one_range);
     tcase_add_test(tcase, ranges_come_out_in_order_across_word_borders);
     tcase_add_test(tcase, a_removed_slot_splits_its_range);
+    tcase_add_loop_test(tcase, filling_changes_its_range_and_no_other_slot, 0, 2);
     Suite *suite = suite_create("types");
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
