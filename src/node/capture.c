@@ -1,17 +1,12 @@
-/* Captures: how much of a turn they get, and their rounds to the thread and back.
- *
- * Time that no client wants is theirs, in slices so short that whoever comes does not notice. Of a
- * loop that is never idle they take their target's share, evenly: each turn is longer by that. */
+/* Captures: their slices in a turn, and their rounds to the thread and back. */
 #include "node/capture.h"
 
 #include "base/ensure.h"
 #include "node/snapshots.h"
 #include "node/state.h"
 
-#define SLICE_BYTES   (8 * KIB) /* about 10 microseconds of small keys */
-#define QUIET_NS      20000     /* of a turn without commands */
-#define SLICES_MAX    256       /* a turn, whatever the clock says */
-#define EARNED_NS_MAX 1000000   /* a long turn, or a long wait, earns no more */
+#define SLICE_BYTES (8 * KIB) /* about 10 microseconds of small keys */
+#define SLICES_MAX  256       /* a turn, whatever the clock says */
 /* A round is worth the wake-up of two threads from the first size on. */
 #define ROUND_BYTES_MIN (128 * KIB)
 #define ROUND_BYTES_MAX (1 * MIB)
@@ -114,7 +109,7 @@ void capture_begin(struct node *node, struct capture *capture, const struct capt
         .press = press_create(sink, options),
     };
     press_set_give_way(capture->press, node->options.give_way);
-    if (list_is_empty(&captures->all)) captures->turned_at = node->options.ticks();
+    if (list_is_empty(&captures->all)) capture_pace_init(&captures->pace, node->options.ticks());
     list_append(&captures->all, &capture->link);
     captures->begun++;
 }
@@ -178,19 +173,27 @@ static bool captures_step(struct node *node)
     return has_moved;
 }
 
-/* What this turn may spend. Debts are carried over, savings are not: they would come as a pause. */
+static struct capture_shares shares_of(const struct node *node, const struct capture *capture)
+{
+    /* Behind a large value, memory grows with every write until that is read. */
+    if (drafter_aside(capture->drafter) >= HURRY_BYTES || capture->target->is_urgent(node, capture))
+        return (struct capture_shares){ .due_percent = 25, .spare_percent = 90 };
+    return capture->target->shares;
+}
+
 static int64_t credit_now(struct node *node, uint64_t now)
 {
     struct captures *captures = captures_of(node);
     uint64_t before = captures->commands;
     captures->commands = engine_counters(node->engine)->commands;
-    if (captures->commands == before) return QUIET_NS;
-    unsigned percent = 0;
+    struct capture_shares shares = { 0 };
     LIST_EACH(&captures->all, struct capture, capture, link)
-    percent = MAX(percent, capture->target->percent);
-    uint64_t busy_ns = now - captures->turned_at;
-    return MIN(captures->credit_ns, 0) +
-           (int64_t)MIN(busy_ns * percent / (100 - percent), (uint64_t)EARNED_NS_MAX);
+    {
+        if (capture->drafter == NULL) continue;
+        struct capture_shares own = shares_of(node, capture);
+        if (own.due_percent > shares.due_percent) shares = own;
+    }
+    return capture_pace_begin(&captures->pace, shares, now, captures->commands != before);
 }
 
 void captures_turn(struct node *node)
@@ -204,8 +207,7 @@ void captures_turn(struct node *node)
         if (!captures_step(node)) break;
         now = node->options.ticks();
     }
-    captures->credit_ns = credit_ns - (int64_t)(now - start);
-    captures->turned_at = now;
+    capture_pace_end(&captures->pace, now);
     LIST_EACH(&captures->all, struct capture, capture, link)
     {
         capture->memory_peak = MAX(capture->memory_peak, capture_memory(capture));
@@ -216,12 +218,18 @@ void captures_turn(struct node *node)
     node_mark(node, "snapshots");
 }
 
+static bool can_step(const struct node *node, const struct capture *capture)
+{
+    return may_read(node, capture) || has_work(node, capture);
+}
+
 bool captures_are_busy(const struct node *node)
 {
     LIST_EACH(&captures_of(node)->all, const struct capture, capture, link)
     {
         bool must_close = capture->drafter == NULL && !capture->is_out;
-        if (must_close || may_read(node, capture) || has_work(node, capture)) return true;
+        if (must_close) return true;
+        if (!capture_pace_rests(&captures_of(node)->pace) && can_step(node, capture)) return true;
     }
     return false;
 }
@@ -231,7 +239,7 @@ time_ms captures_deadline(const struct node *node)
     time_ms due_ms = TIME_NEVER;
     LIST_EACH(&captures_of(node)->all, const struct capture, capture, link)
     {
-        time_ms next_ms = not_before_ms(capture);
+        time_ms next_ms = can_step(node, capture) ? node->clock.now_ms + 1 : not_before_ms(capture);
         if (next_ms > node->clock.now_ms) due_ms = MIN(due_ms, next_ms);
     }
     return due_ms;

@@ -6,6 +6,7 @@
 #ifndef EIR_NODE_CAPTURE_H
 #define EIR_NODE_CAPTURE_H
 
+#include "node/capture_pace.h"
 #include "node/job.h"
 #include "persist/snapshot_steps.h"
 
@@ -14,7 +15,9 @@ struct capture;
 /* Where the bytes go. Those functions that only a spool needs may be NULL. */
 struct capture_target {
     enum node_lane lane;
-    unsigned percent; /* of the loop's time that it takes where clients want all */
+    struct capture_shares shares;
+    /* Does its end matter more than the latency of clients, just now? Then it gets larger ones. */
+    bool (*is_urgent)(const struct node *node, const struct capture *capture);
     /* Should more of the picture be read? NULL: always, and it ends when all is written. */
     bool (*wants_bytes)(const struct capture *capture);
     /* Work of its own on the loop's thread: is there some, and a slice of it. */
@@ -57,10 +60,9 @@ struct capture {
 /* A part of the node. */
 struct captures {
     struct list all;
-    int64_t credit_ns;  /* negative: more than their share was taken */
-    uint64_t turned_at; /* ticks */
-    uint64_t commands;  /* that had run by then */
-    uint64_t begun;     /* since the last reset */
+    struct capture_pace pace;
+    uint64_t commands; /* that had run by the last turn */
+    uint64_t begun;    /* since the last reset */
     uint64_t keys_early, bytes_spilled;
 };
 

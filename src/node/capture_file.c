@@ -1,9 +1,9 @@
 /* A capture whose target is a file: a snapshot, or the base of an append log. */
 #include "node/capture.h"
 
-/* Nobody waits for a file, so clients come first. The thread needs twice as much again, which on
- * a small machine is theirs too. */
-#define FILE_PERCENT 4
+#include "node/aof.h"
+#include "node/snapshots.h"
+#include "node/state.h"
 
 struct file_capture {
     struct capture capture;
@@ -14,6 +14,15 @@ struct file_capture {
 static struct file_capture *file_of(struct capture *capture)
 {
     return CONTAINER_OF(capture, struct file_capture, capture);
+}
+
+/* As a rule nobody waits for a file. But replicas may, and writers while the log has no base or the
+ * disk has failed them; one file is written at a time, so that holds for whichever it is. */
+static bool file_is_urgent(const struct node *node, const struct capture *capture)
+{
+    const struct snapshots *snapshots = node->snapshots;
+    if (snapshots->for_replicas != NULL || !list_is_empty(&snapshots->syncs.waiting)) return true;
+    return node->aof->state == AOF_NEEDS_BASE || engine_permit(node->engine)->misconf != NULL;
 }
 
 static enum err file_end(struct capture *capture, enum err err)
@@ -34,7 +43,9 @@ static void file_destroy(struct capture *capture)
 
 static const struct capture_target file_target = {
     .lane = LANE_SNAPSHOT,
-    .percent = FILE_PERCENT,
+    /* The thread and the disk need as much again, which on a small machine is the clients' too. */
+    .shares = { .due_percent = 3, .spare_percent = 7 },
+    .is_urgent = file_is_urgent,
     .close = file_end,
     .ended = file_ended,
     .destroy = file_destroy,
@@ -46,6 +57,7 @@ struct capture *capture_to_file(struct node *node, const struct snapshot_file *f
     struct file_capture *to = memory_alloc(sizeof(*to));
     *to = (struct file_capture){ .file = *file, .ended = ended };
     capture_begin(node, &to->capture, &file_target, &to->file.sink, options);
+    to->file.press = to->capture.press;
     return &to->capture;
 }
 

@@ -250,12 +250,21 @@ void follow_load_drop(struct node *node)
     node->follow->incoming = NULL;
 }
 
+/* About 50 microseconds. A turn brings a few milliseconds' worth, and the replica may share its
+ * machine with a primary, whose clients would wait that long. */
+#define LOAD_PIECE_BYTES (16 * KIB)
+
 void follow_load_bytes(struct node *node, struct bytes bytes)
 {
     if (node->follow->incoming_failed) return;
-    size_t consumed;
-    enum err err = snapshot_reader_feed(node->follow->incoming_reader, bytes, &consumed);
-    node->follow->incoming_failed = err != ERR_NONE || consumed < bytes.size;
+    while (bytes.size > 0 && !node->follow->incoming_failed) {
+        struct bytes piece = bytes_of(bytes.data, MIN(bytes.size, LOAD_PIECE_BYTES));
+        bytes = bytes_from(bytes, piece.size);
+        size_t consumed;
+        enum err err = snapshot_reader_feed(node->follow->incoming_reader, piece, &consumed);
+        node->follow->incoming_failed = err != ERR_NONE || consumed < piece.size;
+        if (node->options.give_way != NULL) node->options.give_way();
+    }
     pace_received(node, snapshot_reader_result(node->follow->incoming_reader)->keys_loaded);
 }
 

@@ -475,14 +475,14 @@ time_ms node_deadline(const struct node *node)
     return due_ms;
 }
 
-bool node_fills_spare_time(const struct node *node)
+bool node_makes_snapshots(const struct node *node)
 {
-    return captures_are_busy(node) || syncs_are_busy(node);
+    return !list_is_empty(&node->snapshots->captures.all) || syncs_are_busy(node);
 }
 
 bool node_is_busy(const struct node *node)
 {
-    if (node_fills_spare_time(node)) return true;
+    if (captures_are_busy(node) || syncs_are_busy(node)) return true;
     bool loads = node_is_loading(node) && node->load->next_ms <= node->clock.now_ms;
     return loads || engine_is_busy(node->engine) || follow_is_busy(node);
 }

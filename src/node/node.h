@@ -154,7 +154,7 @@ struct node_options {
     size_t (*raise_files)(size_t wanted);
     /* Stands still, where a test tool asks for it. NULL: takes no time. */
     void (*wait_us)(time_us duration_us);
-    /* Between the pieces of a snapshot, on its thread: others may have the core. May be NULL. */
+    /* Between the pieces of a snapshot, on any thread: others may have the core. May be NULL. */
     void (*give_way)(void);
     /* Called now and then while a turn takes long but is no hang. NULL: nobody wants to know. */
     void (*goes_on)(void *shell);
@@ -197,8 +197,8 @@ void node_turn_done(struct node *node);
 time_ms node_deadline(const struct node *node);
 /* True while it has work of its own left (loading, expiry, a long batch): do not wait. */
 bool node_is_busy(const struct node *node);
-/* Of such work, a snapshot: it keeps the loop from sleeping though no client waits for it. */
-bool node_fills_spare_time(const struct node *node);
+/* For a file or for replicas: long work beside the clients, for which none of them waits. */
+bool node_makes_snapshots(const struct node *node);
 
 /* What waits to be sent, NULL when there is no such connection or nothing may go now. The shell
  * takes slices from it, tells what went by node_sent, and never changes it itself. */

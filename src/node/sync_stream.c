@@ -10,12 +10,12 @@
 
 #include <stdio.h>
 
-/* The changes that wait for the end of a sync pile up, within a limit, while it lasts. */
-#define STREAM_PERCENT 25
-#define PORTION_BYTES  (1 * MIB)  /* out of the spool, in a round */
-#define HANDED_BYTES   (32 * KIB) /* to a connection, in a slice */
-#define SPOOL_USUAL    (8 * MIB)
-#define SPOOL_MAX      (1 * GIB) /* twice the longest string that is allowed by default */
+#define PORTION_BYTES (1 * MIB)  /* out of the spool, in a round */
+#define HANDED_BYTES  (16 * KIB) /* to a connection, in a slice */
+#define SPOOL_USUAL   (8 * MIB)
+#define SPOOL_MAX     (1 * GIB) /* twice the longest string that is allowed by default */
+#define PILE_USUAL                                                                                 \
+    (64 * MIB) /* the default soft limit; where more is allowed, it is still memory */
 
 struct receiver {
     uint64_t job; /* 0: done, or gone */
@@ -35,6 +35,7 @@ struct sync_stream {
     struct list_link link;
     struct spool spool; /* the thread's in a round */
     uint64_t spilled;   /* of that, as last seen */
+    int64_t offset;     /* of the replication stream at the picture's moment */
     bool is_cramped;
     size_t memory_told;
     size_t count;
@@ -109,6 +110,21 @@ static void stream_returned(struct node *node, struct capture *capture)
 }
 
 /* ---- In any turn ---- */
+
+/* The changes that wait for the end of a sync pile up while it lasts, and past the output limit of
+ * replicas it was all in vain. So it is urgent when a larger part of the room is used than of the
+ * keys is done. */
+static bool stream_is_urgent(const struct node *node, const struct capture *capture)
+{
+    const struct config_output_limit *limit =
+        &node->config->client_output_buffer_limit.of[CONFIG_CLIENT_REPLICA];
+    int64_t room = PILE_USUAL;
+    if (limit->soft_bytes > 0) room = MIN(room, limit->soft_bytes);
+    if (limit->hard_bytes > 0) room = MIN(room, limit->hard_bytes / 2);
+    int64_t piled = backlog_lineage(node->backlog)->offset - STREAM_OF(capture)->offset;
+    struct picture_progress progress = drafter_progress(capture->drafter);
+    return (double)piled * (double)progress.keys > (double)room * (double)progress.keys_done;
+}
 
 static bool stream_wants_bytes(const struct capture *capture)
 {
@@ -221,7 +237,8 @@ static void stream_destroy(struct capture *capture)
 
 static const struct capture_target stream_target = {
     .lane = LANE_STREAM,
-    .percent = STREAM_PERCENT,
+    .shares = { .due_percent = 10, .spare_percent = 14 },
+    .is_urgent = stream_is_urgent,
     .wants_bytes = stream_wants_bytes,
     .has_work = stream_has_work,
     .work = stream_work,
@@ -246,6 +263,7 @@ void sync_stream_begin(struct node *node, const struct snapshot_options *options
     (void)snprintf(spool.name, sizeof(spool.name), "temp-%ld.spill", node->options.process_id);
     spool_init(&stream->spool, &spool);
     stream->count = count;
+    stream->offset = backlog_lineage(node->backlog)->offset;
     for (size_t i = 0; i < count; i++) {
         stream->receivers[i].job = jobs[i];
         buffer_reserve(&stream->receivers[i].ready, PORTION_BYTES);

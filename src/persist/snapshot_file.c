@@ -59,14 +59,26 @@ static enum err open_once(struct snapshot_file *to)
     return to->file != NULL ? ERR_NONE : disk_open(to->disk, to->name, DISK_CREATE, &to->file);
 }
 
+/* A kernel need not interrupt its own work: in a row, a write and its pushing out keep whoever
+ * wakes on this core waiting for 0.2 ms. Writing past the cache (O_DIRECT) was no better. */
+static void give_way(const struct snapshot_file *to)
+{
+    if (to->press != NULL) press_give_way(to->press);
+}
+
 static enum err file_write(struct sink *sink, struct bytes bytes)
 {
     struct snapshot_file *to = CONTAINER_OF(sink, struct snapshot_file, sink);
     enum err err = open_once(to);
+    give_way(to);
     if (!err) err = file_append(to->file, bytes);
     to->unsynced += bytes.size;
     if (err || to->syncs_at_end) return err;
-    if (to->unsynced % OUT_PERIOD < bytes.size) file_write_out(to->file);
+    give_way(to);
+    if (to->unsynced % OUT_PERIOD < bytes.size) {
+        file_write_out(to->file);
+        give_way(to);
+    }
     if (to->unsynced < SYNC_PERIOD) return ERR_NONE;
     to->unsynced = 0;
     return file_sync(to->file);

@@ -30,6 +30,12 @@ void press_set_give_way(struct press *press, void (*give_way)(void))
     press->give_way = give_way;
 }
 
+void press_give_way(struct press *press)
+{
+    press->piece_bytes = 0;
+    if (press->give_way != NULL && !press->is_hurried) press->give_way();
+}
+
 void press_destroy(struct press *press)
 {
     if (press == NULL) return;
@@ -58,9 +64,7 @@ static void put_part(void *context, enum draft_part part, struct bytes bytes)
     else
         rdb_put_bytes(out, bytes);
     press->piece_bytes += bytes.size;
-    if (press->piece_bytes < PIECE_BYTES || press->give_way == NULL || press->is_hurried) return;
-    press->piece_bytes = 0;
-    press->give_way();
+    if (press->piece_bytes >= PIECE_BYTES) press_give_way(press);
 }
 
 enum err press_run(struct press *press, struct draft *draft, bool is_hurried)

@@ -37,6 +37,8 @@ struct press;
 struct press *press_create(struct sink *sink, const struct snapshot_options *options);
 /* press_run shall call this every few kilobytes, unless it is hurried. */
 void press_set_give_way(struct press *press, void (*give_way)(void));
+/* For its sink, between the parts of a long write. */
+void press_give_way(struct press *press);
 void press_destroy(struct press *press); /* NULL is allowed */
 /* Empties the draft into the sink. In a hurry, strings are left uncompressed. */
 NODISCARD enum err press_run(struct press *press, struct draft *draft, bool is_hurried);
@@ -48,10 +50,11 @@ NODISCARD enum err press_end(struct press *press);
 /* A sink; the first write creates the file. */
 struct snapshot_file {
     struct sink sink;
-    struct disk *disk; /* borrowed */
-    char *name;        /* owned; while it is written */
-    char *final_name;  /* owned; NULL: it keeps its name */
-    struct file *file; /* owned */
+    struct disk *disk;   /* borrowed */
+    char *name;          /* owned; while it is written */
+    char *final_name;    /* owned; NULL: it keeps its name */
+    struct file *file;   /* owned */
+    struct press *press; /* borrowed: who writes to it, and gives way; may be NULL */
     uint64_t unsynced;
     bool syncs_at_end; /* only; else every few megabytes too */
 };

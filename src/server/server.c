@@ -180,6 +180,16 @@ static void server_check_gap(struct server *server, time_ms before_ms, int wait_
     server->inputs[0] = (struct node_input){ .type = NODE_GAP, .count = (size_t)late_ms };
 }
 
+/* The wait has sent the replies. With a snapshot's thread on another core, the kernel wakes their
+ * readers on ours, where they would stand until its next tick. But a lone request is answered
+ * first: that is quicker than whatever would run in its place. */
+static void give_way_to_readers(const struct loop_event *events, size_t count)
+{
+    size_t requests = 0;
+    for (size_t i = 0; i < count; i++) requests += events[i].type == LOOP_RECEIVED;
+    if (requests != 1) courtesy_give_way();
+}
+
 static void server_turn(struct server *server)
 {
     struct loop_event events[EVENTS_A_TURN];
@@ -187,8 +197,7 @@ static void server_turn(struct server *server)
     time_ms before_ms = server->clock.now_ms;
     crash_report_delays(server, false);
     size_t count = loop_wait(server->loop, wait_ms, events, EVENTS_A_TURN);
-    /* Here, since the wait has sent the replies: their readers may be waiting for this core. */
-    if (wait_ms == 0 && node_fills_spare_time(server->node)) courtesy_give_way();
+    if (node_makes_snapshots(server->node)) give_way_to_readers(events, count);
     crash_report_delays(server, true);
     server->clock = server_read_clock();
     server_check_gap(server, before_ms, wait_ms);

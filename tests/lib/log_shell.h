@@ -47,10 +47,10 @@ static inline void shell_deliver(struct shell *shell, connection_number connecti
     }
 }
 
-static inline void shell_turn(struct shell *shell, const struct node_input *input)
+static inline void shell_turn_of(struct shell *shell, const struct node_input *inputs, size_t count)
 {
     shell->is_in_turn = true;
-    node_turn(shell->node, shell_clock(shell), input, input != NULL, &shell->effects);
+    node_turn(shell->node, shell_clock(shell), inputs, count, &shell->effects);
     shell->is_in_turn = false;
     jobs_gather(&shell->jobs, &shell->effects);
     for (size_t i = 0; i < shell->effects.count; i++) {
@@ -62,6 +62,11 @@ static inline void shell_turn(struct shell *shell, const struct node_input *inpu
         if (effect->type == NODE_EXIT) shell->has_exited = true;
     }
     node_effects_clear(&shell->effects);
+}
+
+static inline void shell_turn(struct shell *shell, const struct node_input *input)
+{
+    shell_turn_of(shell, input, input != NULL);
 }
 
 /* One job, stalled or not; false: there is none. */
