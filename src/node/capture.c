@@ -234,11 +234,21 @@ bool captures_are_busy(const struct node *node)
     return false;
 }
 
+bool captures_are_moving(const struct node *node)
+{
+    LIST_EACH(&captures_of(node)->all, const struct capture, capture, link)
+    {
+        if (capture->is_out || can_step(node, capture)) return true;
+    }
+    return false;
+}
+
 time_ms captures_deadline(const struct node *node)
 {
     time_ms due_ms = TIME_NEVER;
     LIST_EACH(&captures_of(node)->all, const struct capture, capture, link)
     {
+        /* One that could go on rests, or the loop would not wait at all. */
         time_ms next_ms = can_step(node, capture) ? node->clock.now_ms + 1 : not_before_ms(capture);
         if (next_ms > node->clock.now_ms) due_ms = MIN(due_ms, next_ms);
     }

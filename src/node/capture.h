@@ -76,6 +76,8 @@ void captures_init(struct node *node);
 void captures_fini(struct node *node);
 void captures_turn(struct node *node);
 bool captures_are_busy(const struct node *node);
+/* Also while they rest or their threads work; not while all wait for slow replicas. */
+bool captures_are_moving(const struct node *node);
 time_ms captures_deadline(const struct node *node);
 
 /* Of all that are under way. */

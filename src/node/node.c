@@ -477,7 +477,7 @@ time_ms node_deadline(const struct node *node)
 
 bool node_makes_snapshots(const struct node *node)
 {
-    return !list_is_empty(&node->snapshots->captures.all) || syncs_are_busy(node);
+    return captures_are_moving(node) || syncs_are_busy(node);
 }
 
 bool node_is_busy(const struct node *node)

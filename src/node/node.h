@@ -197,7 +197,7 @@ void node_turn_done(struct node *node);
 time_ms node_deadline(const struct node *node);
 /* True while it has work of its own left (loading, expiry, a long batch): do not wait. */
 bool node_is_busy(const struct node *node);
-/* For a file or for replicas: long work beside the clients, for which none of them waits. */
+/* For a file or for replicas: long work beside the clients. */
 bool node_makes_snapshots(const struct node *node);
 
 /* What waits to be sent, NULL when there is no such connection or nothing may go now. The shell

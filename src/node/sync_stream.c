@@ -14,8 +14,8 @@
 #define HANDED_BYTES  (16 * KIB) /* to a connection, in a slice */
 #define SPOOL_USUAL   (8 * MIB)
 #define SPOOL_MAX     (1 * GIB) /* twice the longest string that is allowed by default */
-#define PILE_USUAL                                                                                 \
-    (64 * MIB) /* the default soft limit; where more is allowed, it is still memory */
+/* Of changes: the default soft limit of replicas. Where more is allowed, it is still memory. */
+#define PILE_USUAL (64 * MIB)
 
 struct receiver {
     uint64_t job; /* 0: done, or gone */

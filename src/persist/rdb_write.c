@@ -12,7 +12,7 @@
 #define INTEGER_TEXT_MAX  11 /* "-2147483648" */
 #define COMPRESS_SIZE_MIN 21 /* below, what could be saved is less than the header costs */
 
-/* Tokens, digests and identifiers do not compress, and trying was half of the work of saving them.
+/* Tokens, digests and identifiers do not compress, and trying was a third of the work of a save.
  * After a long run of short strings in vain only one in several is tried, until one gets shorter.
  * Where one in twenty does, such a run has a chance of 0.95^256, two in a million. The step is
  * prime, so that it does not keep hitting keys and never values. */
