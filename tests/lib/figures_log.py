@@ -75,21 +75,25 @@ def _cpu(program: str) -> Figures:
     return figures
 
 
-def _always(program: str) -> Figures:
-    with SlowDisk() as disk, _server(program, environment=disk.environment,
+def _always(program: str, is_local: bool) -> Figures:
+    """Over loopback the clients' own TCP is the limit; a unix socket shows more of the server."""
+    with SlowDisk() as disk, _server(program, environment=disk.environment, unixsocket="socket",
                                      appendfsync="always") as server:
         disk.take(0.001)
-        sets = _rate(server, "-t set -r 100000 -c 50 -n 25000")
-        with subprocess.Popen(_benchmark(server, "-t set -r 100000 -c 8 -n 100000000"),
+        words = "-r 100000 " + ("-s %s/socket " % server.folder if is_local else "")
+        sets = _rate(server, words + "-t set -c 50 --duration 2")
+        with subprocess.Popen(_benchmark(server, words + "-t set -c 8 --duration 3600"),
                               stdout=subprocess.DEVNULL) as writers:
             try:
-                gets = _rate(server, "-t get -r 100000 -c 50 -n 50000")
+                gets = _rate(server, words + "-t get -c 50 --duration 2")
             finally:
                 writers.kill()
         server.call("CONFIG", "SET", "appendonly", "no")
-        ceiling = _rate(server, "-t get -r 100000 -c 50 -n 100000")
-    return {"SETs a second, 50 writers": sets, "GETs a second, 50 readers beside 8 writers": gets,
-            "the same without writers and log": ceiling}
+        ceiling = _rate(server, words + "-t get -c 50 --duration 2")
+    way = "unix: " if is_local else "TCP: "
+    return {way + "SETs a second, 50 writers": sets,
+            way + "GETs a second, 50 beside 8 writers": gets,
+            way + "the same without writers and log": ceiling}
 
 
 def _worst_loss_s(program: str, sync_s: float) -> float:
@@ -167,7 +171,8 @@ def _load(sets: int, rounds: int) -> dict[str, Any]:
 
 LOG_FIGURES: dict[str, Callable[[argparse.Namespace], dict[str, Any]]] = {
     "log-cpu": lambda arguments: _compare(_cpu, arguments.rounds or 3),
-    "log-always": lambda arguments: _compare(_always, arguments.rounds or 3),
+    "log-always": lambda arguments: _compare(
+        lambda program: _always(program, False) | _always(program, True), arguments.rounds or 5),
     "log-load": lambda arguments: _load(arguments.keys or 10000000, arguments.rounds or 3),
     "log-loss": lambda arguments: _compare(_loss, arguments.rounds or 1),
     "log-rewrite": lambda arguments: _compare(

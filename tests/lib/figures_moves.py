@@ -128,20 +128,21 @@ def figure_moves(arguments: argparse.Namespace) -> Figure:
 
 def figure_reshard(arguments: argparse.Namespace) -> Figure:
     count = arguments.keys or 200000
-    result: Figure = {"slots": SLOTS, "keys": count}
+    seen: dict[str, list[Figure]] = {}
     tools = {"eir-cli": eirtest.eir_cli(), "valkey-cli": eirtest.peer("valkey-cli")}
-    for (name, program), (by, tool) in itertools.product(programs().items(), tools.items()):
+    for index, (by, tool), (name, program) in itertools.product(
+            range(arguments.rounds or 5), tools.items(), programs().items()):
         if not tool:
             continue
-        progress("%s, by %s" % (name, by))
+        progress("round %d: %s, by %s" % (index + 1, name, by))
         with filled_cluster(program, count) as cluster:
             source, target = cluster.nodes[:2]
 
             def work() -> bool:
                 reshard(tool, source, target, SLOTS)
                 return bool(target.call("DBSIZE") == count)
-            result["%s, by %s" % (name, by)] = summary([timed(work, source, 200, 1, count)])
-    return result
+            seen.setdefault("%s, by %s" % (name, by), []).append(timed(work, source, 200, 1, count))
+    return {"slots": SLOTS, "keys": count, **{row: summary(one) for row, one in seen.items()}}
 
 
 # ---- kills ----

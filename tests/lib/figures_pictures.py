@@ -11,6 +11,8 @@ import os
 import statistics
 import subprocess
 import sys
+import tempfile
+import threading
 import time
 from typing import Callable, Iterator
 
@@ -18,7 +20,10 @@ import eirtest
 
 WINDOW_S = 2
 WINDOWS = 7
+POLL_S = 0.25  # each look takes a core for 0.4 ms: twenty a second would be the p99.9 themselves
+PLAIN_BYTES_A_SECOND = 40_000_000  # about what a save writes under these loads
 LOADS = {  # options of the readers and of the writers
+    "one reader, 100 SET a second": ("-c 1", "-c 1 --rps 100"),
     "20,000 GET and 10,000 SET a second": ("-c 20 --rps 20000", "-c 10 --rps 10000"),
     "GET at full speed, 50,000 SET a second": ("-c 50 -P 16", "-c 10 -P 16 --rps 50000"),
 }
@@ -42,7 +47,8 @@ def resident(server: eirtest.Server) -> int:
 
 @contextlib.contextmanager
 def running(program: str, keys: int = 0) -> Iterator[eirtest.Server]:
-    server = eirtest.Server(program, repl_diskless_sync_delay=0, loglevel="notice")
+    server = eirtest.Server(program, repl_diskless_sync_delay=0, loglevel="notice",
+                            client_output_buffer_limit="replica 0 0 0")
     try:
         server.start()
         if keys:
@@ -65,12 +71,13 @@ def window(server: eirtest.Server, keys: int, load: str,
            meanwhile: Callable[[], None] | None = None) -> Figures:
     readers, writers = (benchmark(server, keys, "-t %s --duration %d %s" % (test, WINDOW_S, words))
                         for test, words in zip(("get", "set"), LOADS[load]))
+    time.sleep(0.05)  # they connect
     while readers.poll() is None:
-        time.sleep(0.05)
         if meanwhile:
             meanwhile()
         else:
             is_saving(server)  # asking takes a core from somebody: in all windows alike
+        time.sleep(POLL_S)
     read, written = (json.loads(one.communicate()[0])["tests"][0] for one in (readers, writers))
     print(".", end="", file=sys.stderr, flush=True)
     return {"p99.9 ms": read["p999_ms"], "longest ms": read["max_ms"],
@@ -98,6 +105,28 @@ def window_saving(server: eirtest.Server, keys: int, load: str) -> Figures:
     return figures
 
 
+def window_plain_file(server: eirtest.Server, keys: int, load: str) -> Figures:
+    """The machine's part: the server saves nothing, and we write as much, with as many syncs."""
+    is_over = threading.Event()
+
+    def write() -> None:
+        block = os.urandom(1 << 18)
+        started = time.monotonic()
+        with tempfile.TemporaryFile(buffering=0) as file:
+            while not is_over.wait(started + file.tell() / PLAIN_BYTES_A_SECOND - time.monotonic()):
+                file.write(block)
+                if file.tell() % (4 << 20) == 0:
+                    os.fdatasync(file)
+
+    writer = threading.Thread(target=write)
+    writer.start()
+    try:
+        return window(server, keys, load)
+    finally:
+        is_over.set()
+        writer.join()
+
+
 def whole_save(server: eirtest.Server, keys: int, loads: list[str]) -> Figures:
     clients = [benchmark(server, keys, "--duration 3600 " + words) for words in loads]
     before = most = resident(server)
@@ -122,11 +151,13 @@ def figure_bgsave(arguments: argparse.Namespace) -> dict[str, object]:
     result: dict[str, object] = {"keys": keys}
     for name, server in contestants(keys):
         for load in LOADS:
-            pairs = [(window(server, keys, load), window_saving(server, keys, load))
-                     for _ in range(arguments.rounds or WINDOWS)]
-            result["%s, %s" % (name, load)] = medians([pair[0] for pair in pairs])
-            result["%s, %s, saving" % (name, load)] = medians([pair[1] for pair in pairs])
+            rounds = [(window(server, keys, load), window_saving(server, keys, load),
+                       window_plain_file(server, keys, load))
+                      for _ in range(arguments.rounds or WINDOWS)]
+            for kind, windows in zip(("", ", saving", ", a plain file"), zip(*rounds)):
+                result["%s, %s%s" % (name, load, kind)] = medians(list(windows))
         result[name + ", a whole save, no clients"] = whole_save(server, keys, [])
+        result[name + ", a whole save, one reader"] = whole_save(server, keys, ["-t get -c 1"])
         result[name + ", a whole save, SET at full speed"] = whole_save(server, keys,
                                                                         ["-t set -P 16"])
     return result
@@ -164,13 +195,15 @@ def window_sending(server: eirtest.Server, keys: int, load: str) -> Figures:
 
 def figure_fullsync(arguments: argparse.Namespace) -> dict[str, object]:
     keys = arguments.keys or 10_000_000
-    load = next(iter(LOADS))
-    result: dict[str, object] = {"keys": keys, "load": load}
+    result: dict[str, object] = {"keys": keys}
     for name, server in contestants(keys):
-        pairs = [(window(server, keys, load), window_sending(server, keys, load))
-                 for _ in range(WINDOWS)]
-        result[name] = medians([pair[0] for pair in pairs])
-        result[name + ", sending only"] = medians([pair[1] for pair in pairs])
-        result[name + ", syncing"] = medians([sync_once(server, keys, load)
-                                              for _ in range(arguments.rounds or 3)])
+        for load in LOADS:
+            pairs = [(window(server, keys, load), window_sending(server, keys, load))
+                     for _ in range(WINDOWS)]
+            result["%s, %s" % (name, load)] = medians([pair[0] for pair in pairs])
+            result["%s, %s, sending only" % (name, load)] = medians([pair[1] for pair in pairs])
+        # Last: a virtual machine stalls while it gives back the memory of a replica that has ended.
+        for load in LOADS:
+            result["%s, %s, syncing" % (name, load)] = medians(
+                [sync_once(server, keys, load) for _ in range(arguments.rounds or 3)])
     return result
