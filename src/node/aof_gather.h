@@ -3,7 +3,10 @@
  * If the next sync began at once, they would miss it by a round trip, and clients would fall into
  * two groups that take turns: everybody waits for two syncs. So it begins when as many writes have
  * come again as were answered, or after as long as a sync takes. Where they do not come back, the
- * wait is left out for a while. */
+ * wait is left out for a while.
+ *
+ * Syncs that overlap would need no wait, but those of one file hold each other up: on ext4, each of
+ * two took half as long again, and each of four more than twice as long. */
 #ifndef EIR_NODE_AOF_GATHER_H
 #define EIR_NODE_AOF_GATHER_H
 
