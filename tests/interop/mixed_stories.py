@@ -66,6 +66,11 @@ class InPlace(TestCase):
             wait_role(primary, "slave")
             wait_agreed(nodes, len(nodes))
             wait_serving(nodes)
+            # Valkey notices only at its next tick that the child of the replica's full sync has
+            # ended. Until then it refuses SAVE, and warns when it is stopped.
+            with primary.client() as client:
+                eirtest.wait_until(
+                    lambda: client.info("persistence")["rdb_bgsave_in_progress"] == "0")
             self.change(nodes, primary, kind)
             self.writer.wait_progress(20)
         self.assertEqual({kind_of(node) for node in nodes}, {kind})
