@@ -223,9 +223,9 @@ void peer_set_role(struct cluster *cluster, struct peer *peer, enum node_flag ro
 
 /* The slots bound to it: borrowed until one of them changes hands. */
 const struct slot_set *peer_slots(const struct cluster *cluster, struct peer *peer);
+struct slot_map *peer_slot_map(const struct cluster *cluster, struct peer *peer); /* NULL: none */
 /* The first slot behind this one that has another owner; `limit` at most. */
 unsigned slot_owner_run_end(const struct cluster *cluster, unsigned slot, unsigned limit);
-struct slot_map *peer_slot_map(const struct cluster *cluster, struct peer *peer); /* NULL: none */
 /* `map` holds exactly the slots that are bound to it: from now on they are kept there only. */
 void peer_share_slots(struct peer *peer, struct slot_map *map);
 

@@ -4,9 +4,9 @@
  *     clients leave gaps       the spare share, in the gaps: behind the replies, not before them
  *     clients leave none       the due share: each turn is longer by that
  *
- * The gaps are not filled up, though that would end a snapshot sooner. A loop that never sleeps
- * loses its right to take the core at once when a request comes, its thread is kept as busy, and
- * the two use up a container's quota of CPU, after which everybody stands still. */
+ * The usual shares leave most of the gaps empty, though snapshots last longer so. A loop that never
+ * sleeps loses its right to take the core at once when a request comes, its thread is kept as busy,
+ * and the two use up a container's quota of CPU, after which everybody stands still. */
 #ifndef EIR_NODE_CAPTURE_PACE_H
 #define EIR_NODE_CAPTURE_PACE_H
 

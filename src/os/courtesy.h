@@ -1,4 +1,4 @@
-/* Long work that nobody waits for lets others have the core in between. */
+/* Long work beside the clients lets others have the core in between. */
 #ifndef EIR_OS_COURTESY_H
 #define EIR_OS_COURTESY_H
 

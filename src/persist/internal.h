@@ -68,7 +68,7 @@ void rdb_put_byte(struct rdb_writer *writer, uint8_t byte);
 /* Little-endian, `size` bytes of it. */
 void rdb_put_little(struct rdb_writer *writer, uint64_t value, size_t size);
 void rdb_put_length(struct rdb_writer *writer, uint64_t length);
-/* In its shortest form: an integer, compressed, or as it is. */
+/* As an integer, compressed where that is worth a try and shorter, or as it is. */
 void rdb_put_string(struct rdb_writer *writer, struct bytes text);
 /* The same of a text that may be counted (else NULL): a draft only refers to that. */
 void rdb_put_shared(struct rdb_writer *writer, struct bytes text, struct shared *shared);

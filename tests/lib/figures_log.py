@@ -75,12 +75,12 @@ def _cpu(program: str) -> Figures:
     return figures
 
 
-def _always(program: str, is_local: bool) -> Figures:
+def _always(program: str, is_unix: bool) -> Figures:
     """Over loopback the clients' own TCP is the limit; a unix socket shows more of the server."""
     with SlowDisk() as disk, _server(program, environment=disk.environment, unixsocket="socket",
                                      appendfsync="always") as server:
         disk.take(0.001)
-        words = "-r 100000 " + ("-s %s/socket " % server.folder if is_local else "")
+        words = "-r 100000 " + ("-s %s/socket " % server.folder if is_unix else "")
         sets = _rate(server, words + "-t set -c 50 --duration 2")
         with subprocess.Popen(_benchmark(server, words + "-t set -c 8 --duration 3600"),
                               stdout=subprocess.DEVNULL) as writers:
@@ -90,7 +90,7 @@ def _always(program: str, is_local: bool) -> Figures:
                 writers.kill()
         server.call("CONFIG", "SET", "appendonly", "no")
         ceiling = _rate(server, words + "-t get -c 50 --duration 2")
-    way = "unix: " if is_local else "TCP: "
+    way = "unix: " if is_unix else "TCP: "
     return {way + "SETs a second, 50 writers": sets,
             way + "GETs a second, 50 beside 8 writers": gets,
             way + "the same without writers and log": ceiling}
