@@ -11,8 +11,7 @@
  *
  * A node that comes later hears from members that a set of its name and shape is formed, adopts
  * the cluster id, and takes a place where a replica is missing; without such a place it stays a
- * spare and looks again now and then. Which spare takes which place follows from sorted ids, so
- * that several of them do not crowd on one primary. */
+ * spare and looks again now and then (spare.c). */
 #include "cluster/internal.h"
 
 #include "cluster/rules.h"
@@ -117,6 +116,14 @@ static void say_to(struct cluster *cluster, struct peer *peer)
     build(cluster, &payload);
     send_eir(cluster, peer, EIR_FORMATION, buffer_bytes(&payload));
     buffer_fini(&payload);
+}
+
+/* What members said of their roles and slots did not count while I was not one of them. Unasked,
+ * they may not say it again for half a node timeout. */
+static void ask_again(struct cluster *cluster)
+{
+    ensure(cluster->formation.is_done);
+    PEERS_EACH(cluster, peer) if (peer->was_set_aside) peer_ping_soon(cluster, peer);
 }
 
 /* --- carrying out the plan --- */
@@ -230,6 +237,7 @@ static void carry_out(struct cluster *cluster)
     place_me(cluster, &formed);
     formed_fini(&formed);
     ensure(cluster->cluster_id != 0);
+    ask_again(cluster);
     cluster->pong_to_all = true;
     cluster->state_is_due = true;
     cluster_changed(cluster);
@@ -266,6 +274,7 @@ static void leave(struct cluster *cluster, const char *why)
     formation->has_agreement = false;
     formation->is_wanted = false;
     formation->is_done = true;
+    ask_again(cluster);
     cluster_changed(cluster);
     cluster_deadline_set(cluster, DEADLINE_FORMATION, TIME_NEVER);
 }
@@ -306,6 +315,7 @@ static void adopt(struct cluster *cluster)
     trace(cluster, LOG_LEVEL_NOTICE, "joined cluster %016llx as a late comer",
           (unsigned long long)id);
     say_to_all(cluster);
+    ask_again(cluster);
     cluster_changed(cluster);
 }
 
@@ -408,88 +418,15 @@ void formation_on_resolved(struct cluster *cluster, const struct cluster_event *
 
 /* --- late comers --- */
 
-static bool is_spare(const struct cluster *cluster, const struct peer *peer)
-{
-    if (!peer_is_primary(peer) || peer->slot_count > 0 || !peer_is_placed(peer)) return false;
-    if (peer == cluster->me) return true;
-    ensure(cluster->cluster_id != 0);
-    return peer->is_eir && peer->cluster_id == cluster->cluster_id && peer_is_healthy(peer) &&
-           peer_is_connected(peer);
-}
-
-static unsigned my_place_among_spares(const struct cluster *cluster)
-{
-    unsigned before = 0;
-    PEERS_EACH(cluster, peer)
-    {
-        if (peer == cluster->me || !is_spare(cluster, peer)) continue;
-        if (node_id_compare(&peer->id, &cluster->me->id) < 0) before++;
-    }
-    ensure(before < cluster->peer_count);
-    return before;
-}
-
-static unsigned missing_replicas(const struct cluster *cluster, const struct peer *primary)
-{
-    unsigned has = 0;
-    if (!peer_is_voter(primary) || !peer_is_healthy(primary)) return 0;
-    PEERS_EACH(cluster, peer)
-    {
-        if (peer->primary == primary && !peer_is_failed(peer)) has++;
-    }
-    unsigned wanted = cluster->options.replicas_per_shard;
-    ensure(primary != cluster->me);
-    return has < wanted ? wanted - has : 0;
-}
-
-/* Places are numbered: those of the primary that lacks most first, equal ones by id. Spare number
- * n takes place number n, once; then everybody counts anew. */
-static struct peer *find_place(const struct cluster *cluster)
-{
-    unsigned place = my_place_among_spares(cluster);
-    for (unsigned lack = cluster->options.replicas_per_shard; lack > 0; lack--) {
-        struct peer *after = NULL;
-        for (;;) {
-            struct peer *next = NULL;
-            PEERS_EACH(cluster, peer)
-            {
-                if (peer == cluster->me || missing_replicas(cluster, peer) != lack) continue;
-                if (after != NULL && node_id_compare(&peer->id, &after->id) <= 0) continue;
-                if (next == NULL || node_id_compare(&peer->id, &next->id) < 0) next = peer;
-            }
-            if (next == NULL) break;
-            if (place == 0) return next;
-            place--;
-            after = next;
-        }
-    }
-    ensure(place < cluster->peer_count);
-    return NULL;
-}
-
-/* A replica that is neither heard nor failed yet may leave a place: often it is this very node
- * before it lost its files. The verdict takes a node timeout and some gossip; nobody waits for one
- * that does not come. */
-static bool may_place_open(const struct cluster *cluster)
-{
-    time_ms waited_ms = cluster->now_ms - cluster->formation.started_ms;
-    if (waited_ms >= 3 * cluster->options.node_timeout_ms) return false;
-    PEERS_EACH(cluster, peer)
-    {
-        if (peer_is_replica(peer) && !peer_is_failed(peer) && !peer_is_connected(peer)) return true;
-    }
-    return false;
-}
-
 static void look_for_place(struct cluster *cluster)
 {
     struct formation *formation = &cluster->formation;
     if (cluster->now_ms < formation->place_due_ms) return;
     formation->place_due_ms = cluster->now_ms + SPARE_LOOK_MS;
-    if (!is_spare(cluster, cluster->me) || cluster->facts.has_keys) return;
-    if (!cluster->is_ok || cluster->facts.is_stopping) return;
-    struct peer *primary = find_place(cluster);
-    formation->found_no_place = primary == NULL && !may_place_open(cluster);
+    if (!spare_is_me(cluster) || cluster->facts.has_keys) return;
+    if (spare_ask_round(cluster) || !cluster->is_ok || cluster->facts.is_stopping) return;
+    struct peer *primary = spare_find_place(cluster);
+    formation->found_no_place = primary == NULL && !spare_may_place_open(cluster);
     if (primary == NULL) return;
     ensure(primary != cluster->me);
     trace(cluster, LOG_LEVEL_NOTICE, "a replica is missing: following " ID_FORMAT,
@@ -738,8 +675,7 @@ bool formation_looks_for_place(const struct cluster *cluster)
     const struct formation *formation = &cluster->formation;
     ensure(!formation->is_wanted || formation->has_agreement);
     if (is_open(formation) || !formation->has_agreement || cluster->cluster_id == 0) return false;
-    return !formation->found_no_place && !cluster->facts.has_keys &&
-           is_spare(cluster, cluster->me);
+    return !formation->found_no_place && !cluster->facts.has_keys && spare_is_me(cluster);
 }
 
 bool formation_is_fresh(const struct cluster *cluster)

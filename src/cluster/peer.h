@@ -114,6 +114,7 @@ struct peer {
     bool sends_extensions;
     bool has_unclaimed; /* its last claim was not the same as what is bound to it */
     bool failed_hard;   /* FAIL came from hard evidence */
+    bool was_set_aside; /* its last word on role and slots did not count (identity_is_apart) */
     bool wants_ping;    /* a PING is due at once (peer_ping_soon) */
     bool wants_pledge;  /* its promise is due for renewal: pledge.c */
     bool leaves_telling; /* of its failure, to others; I do if nobody did (failure.c) */

@@ -89,7 +89,8 @@ static void apply_common(struct cluster *cluster, const struct arrival *arrival)
 static void apply_claims(struct cluster *cluster, const struct arrival *arrival)
 {
     struct peer *sender = arrival->sender;
-    if (identity_is_apart(cluster, arrival->message)) return;
+    sender->was_set_aside = identity_is_apart(cluster, arrival->message);
+    if (sender->was_set_aside) return;
     apply_flags(cluster, sender, arrival->message);
     apply_role(cluster, sender, arrival->message);
     follow_grand_primary(cluster, sender);

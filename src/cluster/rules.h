@@ -13,6 +13,17 @@ void epochs_on_header(struct cluster *cluster, struct peer *sender,
 /* Two primaries with one config epoch: the one with the smaller id moves on. */
 void epochs_on_collision(struct cluster *cluster, const struct peer *sender);
 
+/* --- spare.c --- */
+
+/* Whether this node is a primary without slots. */
+bool spare_is_me(const struct cluster *cluster);
+/* Asks those who run and whose part is not known. True: an answer is due, so choose later. */
+bool spare_ask_round(struct cluster *cluster);
+/* The primary that lacks this node as a replica, or NULL. */
+struct peer *spare_find_place(const struct cluster *cluster);
+/* Whether a place that is taken may soon be free. */
+bool spare_may_place_open(const struct cluster *cluster);
+
 /* --- slots.c --- */
 
 struct slot_move *move_find(const struct cluster *cluster, unsigned slot); /* NULL: stable */

@@ -125,6 +125,70 @@ START_TEST(a_stranger_at_a_dead_nodes_address_is_not_taken_for_it)
 }
 END_TEST
 
+/* With the default timeout news that nobody asks for take seconds, which 2000 ms would hide. */
+static struct sim *formed_world(int seed)
+{
+    struct sim *sim = sim_create(&(struct sim_options){ .primaries = seed % 2 ? 3 : 12,
+                                                        .replicas = 1,
+                                                        .by_formation = true,
+                                                        .node_timeout_ms = 15000,
+                                                        .seed = (uint64_t)seed });
+    wait_for(sim, sim_is_healthy, 10000, 0);
+    sim_run(sim, 2000);
+    return sim;
+}
+
+static sim_who replica_below(struct sim *sim, sim_who who)
+{
+    do who--;
+    while (sim_is_primary(sim, who));
+    return who;
+}
+
+static struct node_id primary_of(struct sim *sim, sim_who who)
+{
+    struct cluster_peer_view view;
+    cluster_peer_view(sim_core(sim, who), 0, &view);
+    return view.primary_id;
+}
+
+/* It must not give up in between either: a spare tells its supervisor that it is ready. */
+static void expect_back_in_its_place(struct sim *sim, sim_who who, time_ms within_ms)
+{
+    struct node_id before = primary_of(sim, who);
+    sim_crash(sim, who);
+    sim_mark(sim);
+    sim_restart(sim, who, RESTART_WIPED);
+    struct cluster_status status = { .is_primary = true };
+    for (time_ms passed_ms = 0; passed_ms < within_ms && status.is_primary; passed_ms += 10) {
+        ck_assert_msg(!status.serves || status.looks_for_place, "a spare\n%s", sim_trace(sim, who));
+        sim_run(sim, 10);
+        sim_status(sim, who, &status);
+    }
+    sim_expect_no_violation(sim);
+    ck_assert_msg(!status.is_primary, "no place\n%s", sim_trace(sim, who));
+    struct node_id after = primary_of(sim, who);
+    ck_assert_msg(node_id_equal(&before, &after), "another place\n%s", sim_trace(sim, who));
+}
+
+START_TEST(a_replica_that_lost_its_files_finds_the_place_that_it_left)
+{
+    struct sim *sim = formed_world(_i);
+    expect_back_in_its_place(sim, replica_below(sim, sim_node_count(sim)), 2500);
+    sim_destroy(sim);
+}
+END_TEST
+
+START_TEST(a_replica_that_is_slow_to_answer_keeps_its_place_from_a_late_comer)
+{
+    struct sim *sim = formed_world(_i);
+    sim_who wiped = replica_below(sim, sim_node_count(sim));
+    sim_freeze(sim, replica_below(sim, wiped), 3000);
+    expect_back_in_its_place(sim, wiped, 5500);
+    sim_destroy(sim);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tcase = tcase_create("formation");
@@ -136,5 +200,8 @@ int main(void)
     tcase_add_loop_test(tcase, a_cluster_that_is_met_by_mistake_stays_another_cluster, 1, 6);
     tcase_add_loop_test(tcase, all_addresses_may_change_at_once, 1, 6);
     tcase_add_loop_test(tcase, a_stranger_at_a_dead_nodes_address_is_not_taken_for_it, 1, 6);
+    tcase_add_loop_test(tcase, a_replica_that_lost_its_files_finds_the_place_that_it_left, 1, 21);
+    tcase_add_loop_test(tcase, a_replica_that_is_slow_to_answer_keeps_its_place_from_a_late_comer,
+                        1, 21);
     return run_stories(tcase, "formation");
 }
