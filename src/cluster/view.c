@@ -69,6 +69,7 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
         .ping_sent_wall_ms = wall_of(cluster, peer->ping_sent_ms),
         .pong_received_wall_ms = wall_of(cluster, peer->pong_received_ms),
         .is_connected = is_me || peer_is_connected(peer),
+        .has_answered = is_me || peer->answered_ms != 0,
         .is_eir = is_me ? !cluster->options.is_classic : peer->is_eir,
         .lacks_data = lacks_data(cluster, peer),
         .slot_count = peer->slot_count,

@@ -16,6 +16,7 @@ struct cluster_peer_view {
     time_ms ping_sent_wall_ms; /* 0: none pending */
     time_ms pong_received_wall_ms;
     bool is_connected; /* outbound link up (myself: true) */
+    bool has_answered; /* a PING of this run (myself: true) */
     bool is_eir;
     bool lacks_data; /* a replica that has not got yet what its primary wrote: not to be read */
     unsigned slot_count;

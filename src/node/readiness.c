@@ -24,12 +24,31 @@
 static const char why_no_data[] = "the data of the primary are on their way";
 static const char why_no_stream[] = "the primary is there, but its stream does not flow";
 
+static time_ms look_began_ms(const struct node *node)
+{
+    return MAX(node->started.now_ms, node->load->ended_ms);
+}
+
 static bool has_looked_round(const struct node *node)
 {
-    time_ms since_ms = MAX(node->started.now_ms, node->load->ended_ms);
+    time_ms since_ms = MAX(look_began_ms(node), node->awaited_ms);
     time_ms well_ms = node->well_ms;
     if (well_ms != 0) return node->clock.now_ms - well_ms >= LOST_MS;
     return node->clock.now_ms - since_ms >= LOOK_ROUND_MS;
+}
+
+/* Who has taken the connection runs, and its first answer may bring all that is missing: the look
+ * round counts from there. Not for ever, since a proxy takes connections for nobody; and a look
+ * that is over stays over, or each node that starts later would make this one unready. */
+static void await_answers(struct node *node)
+{
+    if (has_looked_round(node) || node->clock.now_ms - look_began_ms(node) >= LOST_MS) return;
+    for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
+        struct cluster_peer_view peer;
+        cluster_peer_view(node->cluster, i, &peer);
+        if (peer.flags & (NODE_PFAIL | NODE_FAIL)) continue;
+        if (peer.is_connected && !peer.has_answered) node->awaited_ms = node->clock.now_ms;
+    }
 }
 
 /* Whether every known node is heard, or every one that has slots. What the cluster says of them is
@@ -92,6 +111,7 @@ static const char *why_not_in_cluster(struct node *node, const struct replica_vi
         if (status.looks_for_place) return "it has no part in the cluster yet";
         return why_not_following(node, replica);
     }
+    await_answers(node);
     if (waits_for_others(node, &status)) return NULL;
     if (is_well) return "it has not heard the others yet";
     return status.serves ? "the cluster is down" : status.why_not;

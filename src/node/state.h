@@ -26,7 +26,8 @@ struct node {
     struct prng prng;
     char run_id[40];
     struct node_clock started;
-    time_ms well_ms; /* readiness.c: when the cluster was last ok and heard; 0: not yet */
+    time_ms well_ms;    /* readiness.c: when the cluster was last ok and heard; 0: not yet */
+    time_ms awaited_ms; /* ... and when a node that runs last owed it a first answer */
     size_t memory_at_start;
 
     /* The cores, owned. */

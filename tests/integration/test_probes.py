@@ -24,6 +24,17 @@ def is_refused(port):
         return probe.connect_ex(("127.0.0.1", port)) == errno.ECONNREFUSED
 
 
+def first_in_role(nodes, role):
+    return next(node for node in nodes if node.client().info()["role"] == role)
+
+
+def restart_without_files(node):
+    node.kill()
+    for name in os.listdir(node.folder):
+        os.remove(os.path.join(node.folder, name))
+    node.start()
+
+
 class Probes(PagesCase):
     def silence(self, server):
         """What /metrics says when the loop does not answer in time; None: it did."""
@@ -120,7 +131,7 @@ class Probes(PagesCase):
             self.assertEqual(info.get("db0"), primary.info().get("db0"))
         return info
 
-    def test_who_comes_back_without_data_is_ready_when_it_has_them_again(self):
+    def form_cluster(self):
         ports = [eirtest.free_port() for _ in range(6)]
         options = dict(cluster_enabled="yes", cluster_shards=3, cluster_replicas_per_shard=1,
                        cluster_seeds=tuple("127.0.0.1:%d" % port for port in ports),
@@ -128,7 +139,31 @@ class Probes(PagesCase):
         nodes = [self.start_with_pages(port=port, **options) for port in ports]
         for node in nodes:
             wait_until(lambda: eirtest.Cluster.node_is_ok(node), 40)
-        node = next(node for node in nodes if node.client().info()["role"] == "master")
+        return nodes
+
+    def expect_not_ready_after_a_look_round(self, node):
+        """For three seconds no node says that it waits for others; this one must not after them."""
+        def has_looked_round():
+            uptime = int(node.client().info()["uptime_in_seconds"])
+            self.assertEqual(ask(node.pages, "/ready")[0], 503, "after %d s" % uptime)
+            return uptime > 4
+        wait_until(has_looked_round)
+
+    def test_who_is_slow_to_answer_is_not_taken_for_absent(self):
+        nodes = self.form_cluster()
+        node = first_in_role(nodes, "slave")
+        nodes.remove(node)
+        for other in nodes:
+            other.signal(signal.SIGSTOP)
+        restart_without_files(node)
+        self.expect_not_ready_after_a_look_round(node)
+        for other in nodes:
+            other.signal(signal.SIGCONT)
+        self.expect_ready_with_data(node)
+
+    def test_who_comes_back_without_data_is_ready_when_it_has_them_again(self):
+        nodes = self.form_cluster()
+        node = first_in_role(nodes, "master")
         node.call("SET", eirtest.key_in_slot(min(eirtest.owned_slots(node.client()))), "v")
         eirtest.wait_replicated(node)
         node.kill()  # its replica takes over
@@ -137,10 +172,7 @@ class Probes(PagesCase):
         others = [other for other in nodes if other is not node]
         for other in others:
             other.signal(signal.SIGSTOP)
-        node.kill()
-        for name in os.listdir(node.folder):
-            os.remove(os.path.join(node.folder, name))
-        node.start()
+        restart_without_files(node)
         for other in others:
             other.signal(signal.SIGCONT)
         self.expect_ready_with_data(node)
