@@ -22,8 +22,8 @@ def renamed(cluster, value):
         for name, stands_for in names.items():
             found = found.replace(name, stands_for)
         for port, index in ports.items():
-            found = found.replace(str(port + eirtest.BUS_OFFSET), "<bus %d>" % index)
-            found = found.replace(str(port), "<port %d>" % index)
+            found = eirtest.replace_port(found, port + eirtest.BUS_OFFSET, "<bus %d>" % index)
+            found = eirtest.replace_port(found, port, "<port %d>" % index)
         return re.sub(r"\b1\d{12}\b", "<time>", found)
 
     def walk(item):
@@ -132,7 +132,7 @@ class Beside(eirtest.TestCase):
 
     def test_nodes(self):
         def ordered(reply):
-            lines = [line.split(" ") for line in reply.splitlines()]
+            lines = [re.findall(r"(?:<[^>]*>|\S)+", line) for line in reply.splitlines()]
             for line in lines:
                 line[4] = line[5] = "<time>"
             return sorted(lines)

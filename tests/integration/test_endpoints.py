@@ -111,18 +111,19 @@ class Endpoints(eirtest.TestCase):
 class Announced(eirtest.TestCase):
     def test_a_cluster_forms_by_announced_bus_ports_and_addresses(self):
         cluster = eirtest.Cluster(shards=3, replicas=0)
+        bus = {node.port: eirtest.free_port() for node in cluster.nodes}
         for node in cluster.nodes:
             self._servers.append(node)
             node.options.update({"cluster-announce-ip": "127.0.0.1",
                                  "cluster-announce-port": node.port,
-                                 "cluster-announce-bus-port": node.port + 9000,
-                                 "cluster-port": node.port + 9000,
+                                 "cluster-announce-bus-port": bus[node.port],
+                                 "cluster-port": bus[node.port],
                                  "cluster-seeds": "127.0.0.1:%d@%d" % (
-                                     cluster.nodes[0].port, cluster.nodes[0].port + 9000)})
+                                     cluster.nodes[0].port, bus[cluster.nodes[0].port])})
         cluster.start()
         for row in eirtest.cluster_nodes(cluster.nodes[2].client()):
             port, bus_port = row["address"].split(":")[1].split("@")
-            self.assertEqual(int(bus_port), int(port) + 9000)
+            self.assertEqual(int(bus_port), bus[int(port)])
 
 
 if __name__ == "__main__":

@@ -202,7 +202,7 @@ class Process(eirtest.TestCase):
         """What ps shows, without the path of the program."""
         with open("/proc/%d/cmdline" % (pid or server.process.pid), encoding="utf-8") as line:
             text = line.read().rstrip("\0")
-        return text.replace(server.program, "PROGRAM").replace(str(server.port), "PORT")
+        return eirtest.replace_port(text.replace(server.program, "PROGRAM"), server.port, "PORT")
 
     def score(self, server, pid=None):
         with open("/proc/%d/oom_score_adj" % (pid or server.process.pid), encoding="utf-8") as file:

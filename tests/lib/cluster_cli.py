@@ -88,7 +88,7 @@ def masked(text, nodes):
         if node.is_running():
             name = node_id(node)
             text = text.replace(name, "<%d>" % index).replace(name[:8] + "...", "<%d>..." % index)
-        text = text.replace(str(node.port), "<port %d>" % index)
+        text = eirtest.replace_port(text, node.port, "<port %d>" % index)
     return text
 
 

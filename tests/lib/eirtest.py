@@ -18,6 +18,7 @@ Servers that a test starts end with it, and die with the test process whatever h
 import ctypes
 import fcntl
 import os
+import re
 import shutil
 import signal
 import socket
@@ -33,7 +34,10 @@ from resp_client import (Client, ClusterClient, Pairs, ProtocolError, Push,  # n
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUS_OFFSET = 10000
-PORT_FIRST, PORT_LAST = 20000, 22700  # with their bus ports below the ephemeral range
+# Above the numbers of slots, which tests must not take for ports in a text. Below 20000, where
+# eir-benchmark (os/probe.h) and unit tests take ports without knowing of our locks. The bus ports
+# are then below theirs, too, and below the ephemeral range.
+PORT_FIRST, PORT_LAST = 17200, 19900
 SKIPPED = 77
 
 # Deadlines are written down as a quiet machine could need at the very most; one with two cores,
@@ -154,6 +158,11 @@ def free_ports(count):
 def free_port():
     """A port that nobody uses, its bus port neither; locked against tests that run beside us."""
     return free_ports(1)
+
+
+def replace_port(text, port, name):
+    """Only where it stands alone: now and then its digits are part of a time or an id."""
+    return re.sub(r"\b%d\b" % port, name, text)
 
 
 def wait_until(condition, seconds=15.0, what=None, patience=PATIENCE):
