@@ -132,6 +132,7 @@ class Beside(eirtest.TestCase):
 
     def test_nodes(self):
         def ordered(reply):
+            # Names such as "<node 0>" hold a blank, at which no field ends.
             lines = [re.findall(r"(?:<[^>]*>|\S)+", line) for line in reply.splitlines()]
             for line in lines:
                 line[4] = line[5] = "<time>"
