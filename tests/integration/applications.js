@@ -3,9 +3,10 @@
 //     node applications.js alone|cluster PORT...
 //
 // Prints the library's name for each round that came out right; anything else ends the process.
+// A line of input is answered with "caught up" once all replies that came before it have been read.
 // All keys are in the slot of {app}, so that one failover meets them all.
 const assert = require('node:assert/strict');
-const { setTimeout: sleep } = require('node:timers/promises');
+const { setImmediate: nextTurn, setTimeout: sleep } = require('node:timers/promises');
 const Bull = require('bull');
 const bullmq = require('bullmq');
 const Redis = require('ioredis');
@@ -54,7 +55,11 @@ const applications = {
     },
 
     bull() {
-        const settings = { guardInterval: 200, retryProcessDelay: 100 };
+        // Bull puts a failed job back by a transaction. A paused primary answers its MULTI and no
+        // more, and ioredis does not repeat what is half answered. The job then waits until Bull
+        // finds it stalled: by default a minute or longer, with Valkey too.
+        const stalling = { lockDuration: 5000, stalledInterval: 5000, maxStalledCount: 100 };
+        const settings = { guardInterval: 200, retryProcessDelay: 100, ...stalling };
         const queue = new Bull('jobs', { createClient: connect, prefix: '{app}:bull', settings });
         queue.on('error', ignore).process(2, double);
         return queueRound(queue, (data, how) => queue.add(data, how));
@@ -100,7 +105,11 @@ const applications = {
 };
 
 let goesOn = true;
-process.stdin.on('end', () => { goesOn = false; }).resume();
+process.stdin.on('end', () => { goesOn = false; }).on('data', async () => {
+    await nextTurn();
+    await nextTurn(); // between two turns, Node polls every socket
+    console.log('caught up');
+});
 Promise.all(Object.entries(applications).map(async ([name, start]) => {
     const play = start();
     for (let round = 1; goesOn; round++) {

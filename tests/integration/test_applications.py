@@ -18,11 +18,14 @@ SLOT = eirtest.key_slot("app")
 ROUNDS = 10
 
 
-def kill_primary(cluster):
-    """Requests are on their way, but the replica has what was acknowledged: counts stay exact."""
+def kill_primary(cluster, read_replies=lambda: None):
+    """Requests are on their way, but the replica has every write that ran, and the client its
+    reply: counts stay exact. A client that meets the closed connection first drops the replies
+    that it has not read, and sends those writes again."""
     primary = cluster.primary_of(SLOT)
     primary.call("CLIENT", "PAUSE", 600000, "WRITE")
     eirtest.wait_replicated(primary)
+    read_replies()
     primary.kill()
 
 
@@ -39,7 +42,11 @@ class OfNode(eirtest.TestCase):
         rounds = collections.Counter()
         threading.Thread(target=rounds.update, args=(map(str.strip, process.stdout),),
                          daemon=True).start()
-        for act in (in_the_middle, process.stdin.close):
+
+        def read_replies():
+            print(file=process.stdin, flush=True)
+            wait_until(lambda: rounds["caught up"], what="all replies are read")
+        for act in (lambda: in_the_middle(read_replies), process.stdin.close):
             for name, wanted in [(name, rounds[name] + ROUNDS) for name in APPLICATIONS]:
                 wait_until(lambda: rounds[name] >= wanted or process.poll() is not None, what=name)
             self.assertIsNone(process.poll())
@@ -48,11 +55,11 @@ class OfNode(eirtest.TestCase):
 
     def test_alone(self):
         server = self.start_server()
-        self.work("alone", [server], lambda: None)
+        self.work("alone", [server], lambda _: None)
 
     def test_over_a_failover(self):
         cluster = self.start_cluster()
-        self.work("cluster", cluster.nodes, lambda: kill_primary(cluster))
+        self.work("cluster", cluster.nodes, lambda read_replies: kill_primary(cluster, read_replies))
 
 
 @unittest.skipUnless(redis, "skipped: python3-redis is missing")
