@@ -58,15 +58,24 @@ static enum err write_in_place(struct disk *disk, const char *name, struct bytes
     return err;
 }
 
+static enum err replace(struct disk *disk, const char *name, const char *model,
+                        struct bytes content, struct buffer *copy)
+{
+    enum err err = copy_write(disk, name, model, content, copy);
+    if (err) return err;
+    err = disk_rename(disk, copy->data, name);
+    if (err) discard(disk, copy->data);
+    return err;
+}
+
 enum err disk_rewrite(struct disk *disk, const char *name, struct bytes content)
 {
     struct buffer copy = { 0 };
-    enum err err = copy_write(disk, name, name, content, &copy);
-    if (!err) {
-        err = disk_rename(disk, copy.data, name);
-        if (err) discard(disk, copy.data);
-    }
-    if (err == ERR_BUSY || err == ERR_PERMISSION) err = write_in_place(disk, name, content, &copy);
+    enum err err = replace(disk, name, name, content, &copy);
+    bool is_foreign = err == ERR_PERMISSION;
+    if (err == ERR_BUSY || is_foreign) err = write_in_place(disk, name, content, &copy);
+    /* Root's read-only file in our own directory: it becomes ours, as with Valkey. */
+    if (err == ERR_PERMISSION && is_foreign) err = replace(disk, name, NULL, content, &copy);
     buffer_fini(&copy);
     return err;
 }

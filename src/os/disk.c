@@ -4,7 +4,11 @@
 #include "os/disk.h"
 
 #include "base/ensure.h"
+#include "base/log.h"
 #include "base/memory.h"
+#include "os/orphans.h"
+#include "os/owner.h"
+#include "os/process.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -115,6 +119,14 @@ static struct file *os_file_create(int fd)
     return &os_file->file;
 }
 
+static bool is_temporary(const char *name)
+{
+    const char *slash = strrchr(name, '/');
+    const char *dot = strrchr(name, '.');
+    return bytes_starts_with(bytes_text(slash != NULL ? slash + 1 : name), BYTES("temp-")) ||
+           (dot != NULL && (strcmp(dot, ".tmp") == 0 || strcmp(dot, ".later") == 0));
+}
+
 static enum err os_disk_open(struct disk *disk, const char *name, enum disk_mode mode,
                              struct file **file)
 {
@@ -125,14 +137,18 @@ static enum err os_disk_open(struct disk *disk, const char *name, enum disk_mode
         [DISK_CREATE] = O_RDWR | O_CREAT | O_TRUNC | O_APPEND,
     };
     int fd = open(name, flags_of[mode] | O_CLOEXEC, 0644);
+    /* A run as root may have left it, and would otherwise block this name for good. */
+    if (fd < 0 && errno == EACCES && mode == DISK_CREATE && is_temporary(name)) {
+        (void)unlink(name);
+        fd = open(name, flags_of[mode] | O_CLOEXEC, 0644);
+    }
     if (fd < 0) return err_from_errno(errno);
     struct stat about;
     if (fstat(fd, &about) == 0 && S_ISDIR(about.st_mode)) {
         close(fd);
         return ERR_IO;
     }
-    /* Until it is closed others can see that somebody writes it: see os/orphans.c. */
-    if (mode == DISK_CREATE) (void)flock(fd, LOCK_SH | LOCK_NB);
+    if (mode == DISK_CREATE) orphans_protect(fd, name);
     *file = os_file_create(fd);
     return ERR_NONE;
 }
@@ -142,7 +158,9 @@ static bool take_rights(int fd, const struct stat *model)
     struct stat own;
     if (fstat(fd, &own) < 0) return false;
     bool has_owner = own.st_uid == model->st_uid && own.st_gid == model->st_gid;
-    if (!has_owner && fchown(fd, model->st_uid, model->st_gid) < 0) return false;
+    /* A filter may kill for fchown. Writing in place keeps the owner without it. */
+    if (!has_owner && (process_has_filter() || fchown(fd, model->st_uid, model->st_gid) < 0))
+        return false;
     return own.st_mode == model->st_mode || fchmod(fd, model->st_mode & 07777) == 0;
 }
 
@@ -179,7 +197,7 @@ static enum err sync_directory_of(const char *name)
     if (fd < 0) return err_from_errno(errno);
     /* Folders that are shared with another machine or system often cannot be synced at all: then
      * the name is as durable as it gets, and what was renamed is in its place. */
-    bool is_failed = fsync(fd) < 0 && errno != EINVAL;
+    bool is_failed = fsync(fd) < 0 && errno != EINVAL && errno != EBADF && errno != ENOTSUP;
     enum err err = is_failed ? err_from_errno(errno) : ERR_NONE;
     close(fd);
     return err;
@@ -228,15 +246,30 @@ static enum err os_disk_make_directory(struct disk *disk, const char *name)
     return mkdir(name, 0755) < 0 ? err_from_errno(errno) : ERR_NONE;
 }
 
+/* NFS without its lock service says ENOLCK, and EBADF of a file that is open for reading only. */
+static bool means_no_locks(int errno_value)
+{
+    return errno_value == ENOLCK || errno_value == ENOSYS || errno_value == ENOTSUP ||
+           errno_value == EINVAL || errno_value == EBADF;
+}
+
 static enum err os_disk_lock(struct disk *disk, const char *name, struct file **file)
 {
     (void)disk;
     int fd = open(name, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+    /* A run as root has left the file. Locking it takes no right to write. */
+    if (fd < 0 && errno == EACCES) {
+        fd = open(name, O_RDONLY | O_CLOEXEC);
+        if (fd < 0) return ERR_PERMISSION;
+    }
     if (fd < 0) return err_from_errno(errno);
-    if (flock(fd, LOCK_EX | LOCK_NB) < 0) {
-        enum err err = errno == EWOULDBLOCK ? ERR_LOCKED : err_from_errno(errno);
+    int refusal = flock(fd, LOCK_EX | LOCK_NB) < 0 ? errno : 0;
+    if (means_no_locks(refusal)) {
+        log_warning("Cannot lock %s (%s): make sure that no other server uses these files", name,
+                    strerror(refusal));
+    } else if (refusal != 0) {
         close(fd);
-        return err;
+        return refusal == EACCES ? ERR_LOCKED : err_from_errno(refusal); /* SMB's word for it */
     }
     *file = os_file_create(fd);
     return ERR_NONE;
@@ -292,9 +325,16 @@ char *os_disk_name_to_replace(const char *name)
     return memory_copy_text(real);
 }
 
-enum err os_disk_copy_rights(const char *name, const char *model)
+enum err os_disk_copy_rights(const char *name, const char *model, bool *has_owner)
 {
     struct stat about;
+    struct stat own;
+    *has_owner = true;
     if (stat(model, &about) < 0) return errno == ENOENT ? ERR_NONE : err_from_errno(errno);
-    return chmod(name, about.st_mode & 0777) < 0 ? err_from_errno(errno) : ERR_NONE;
+    if (stat(name, &own) < 0) return err_from_errno(errno);
+    /* The mode first: it can no longer be changed once the file is somebody else's. */
+    bool has_mode = (own.st_mode & 0777) == (about.st_mode & 0777);
+    if (!has_mode && chmod(name, about.st_mode & 0777) < 0) return err_from_errno(errno);
+    *has_owner = owner_change(name, about.st_uid, about.st_gid) == ERR_NONE;
+    return ERR_NONE;
 }

@@ -2,7 +2,10 @@
  * say, again and again) leaves a file as large as its data each time.
  *
  * The name tells whose it was. A process that we cannot see may live in another container, with
- * this folder on a shared volume: whoever writes a file of ours keeps it locked (os/disk.c). */
+ * this folder on a shared volume: whoever writes such a file keeps it locked.
+ *
+ * The lock is exclusive and on no other file, because SMB enforces locks: a shared one stops the
+ * holder's own writes, and an exclusive one everybody else's reads. */
 #include "os/orphans.h"
 
 #include "base/log.h"
@@ -37,11 +40,21 @@ static bool is_gone(pid_t pid)
     return pid == getpid() || (kill(pid, 0) < 0 && errno == ESRCH);
 }
 
+void orphans_protect(int fd, const char *name)
+{
+    if (writer_of(name) != 0) (void)flock(fd, LOCK_EX | LOCK_NB);
+}
+
+/* Older releases hold a shared lock, which only an exclusive one detects; and NFS grants that only
+ * on a descriptor that is open for writing. */
 static bool is_being_written(int folder, const char *name)
 {
-    int fd = openat(folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    int flags = O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
+    int fd = openat(folder, name, O_RDWR | flags);
+    int kind = fd >= 0 ? LOCK_EX : LOCK_SH;
+    if (fd < 0) fd = openat(folder, name, O_RDONLY | flags);
     if (fd < 0) return false; /* what may not be read may still be removed */
-    bool is_locked = flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK;
+    bool is_locked = flock(fd, kind | LOCK_NB) < 0 && (errno == EWOULDBLOCK || errno == EACCES);
     close(fd);
     return is_locked;
 }

@@ -175,12 +175,12 @@ void process_restart(const char *executable, const char *directory, char *const 
     execv(executable, words);
 }
 
-bool process_may_renice(void)
+bool process_has_filter(void)
 {
     /* Debian's units for servers like this one kill whoever changes a priority, be it to a lower
      * one, and no filter can be asked what it would do. Without a filter this answers 0, and
      * where there can be none -1. */
-    return prctl(PR_GET_SECCOMP, 0, 0, 0, 0) <= 0;
+    return prctl(PR_GET_SECCOMP, 0, 0, 0, 0) > 0;
 }
 
 void process_prepare_signals(void)

@@ -39,8 +39,8 @@ void process_restart(const char *executable, const char *directory, char *const 
 int process_oom_score(void);
 /* False when the system refuses it. */
 bool process_set_oom_score(int score);
-/* False behind a filter of system calls, which might kill us for it. */
-bool process_may_renice(void);
+/* Behind a filter of system calls, which may kill for changing a priority or an owner. */
+bool process_has_filter(void);
 /* Ignores SIGPIPE and SIGHUP, and forgets what a parent had ignored or blocked. */
 void process_prepare_signals(void);
 

@@ -2,6 +2,7 @@
 #include "os/socket.h"
 
 #include "base/ensure.h"
+#include "os/owner.h"
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -106,9 +107,12 @@ enum err socket_listen(const struct socket_address *address, int backlog, int *f
     if (address->is_unix && address->permissions != 0 &&
         chmod(address->ip, address->permissions) < 0)
         return fail_and_close(*fd);
-    if (address->is_unix && address->has_group &&
-        chown(address->ip, (uid_t)-1, (gid_t)address->group) < 0)
-        return fail_and_close(*fd);
+    if (address->is_unix && address->has_group)
+        err = owner_change(address->ip, OWNER_UNCHANGED, address->group);
+    if (err) {
+        close(*fd);
+        return err;
+    }
     if (listen(*fd, backlog) < 0) return fail_and_close(*fd);
     return ERR_NONE;
 }

@@ -44,7 +44,7 @@ static struct job *worker_take_job(struct worker *worker)
 /* Of the calling thread alone: Linux counts threads as processes here. */
 static void be_nice(void)
 {
-    if (!process_may_renice()) return;
+    if (process_has_filter()) return;
     const struct sched_param none = { 0 };
     (void)pthread_setschedparam(pthread_self(), SCHED_OTHER, &none); /* the loop may be real-time */
     (void)setpriority(PRIO_PROCESS, 0, 19);
@@ -54,7 +54,7 @@ static void be_nice(void)
  * thread that wakes takes the core from nobody. SCHED_IDLE would never finish on a busy machine. */
 void worker_lower_priority(void *unused)
 {
-    if (!process_may_renice()) return;
+    if (process_has_filter()) return;
     const struct sched_param none = { 0 };
     (void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &none);
     (void)setpriority(PRIO_PROCESS, 0, MIN(getpriority(PRIO_PROCESS, 0) + 7, 19));

@@ -154,7 +154,9 @@ static enum err write_copy(struct disk *disk, const char *from, const char *to, 
     enum err err = disk_open(disk, from, DISK_READ, &copy.from.file);
     if (!err) err = file_size(copy.from.file, &copy.from.end);
     if (!err) err = disk_open(disk, to, DISK_CREATE, &copy.to);
-    if (!err) err = os_disk_copy_rights(to, from);
+    bool has_owner = true;
+    if (!err) err = os_disk_copy_rights(to, from, &has_owner);
+    if (!has_owner) fprintf(stderr, "Warning: %s will have another owner or group\n", from);
     if (!err) err = filter(&copy);
     if (!err) err = file_sync(copy.to);
     file_close(copy.to);

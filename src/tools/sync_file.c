@@ -24,6 +24,8 @@ struct target {
     const char *path;  /* borrowed: as the person calls it */
     char *name;        /* owned; what it is called in the end, behind links; NULL: no second name */
     char *first_name;  /* owned; while it is incomplete */
+    /* Owned. The file of another user, which a rename would take from him: it is overwritten. */
+    struct file *foreign;
 };
 
 static enum err say_failure(const char *what, const struct target *target, enum err err)
@@ -53,7 +55,9 @@ static enum err target_open(struct target *target, struct disk *disk, const char
         target->first_name = NULL;
         return say_failure("opening", target, err);
     }
-    err = os_disk_copy_rights(target->first_name, target->name);
+    bool has_owner;
+    err = os_disk_copy_rights(target->first_name, target->name, &has_owner);
+    if (!err && !has_owner) err = disk_open(disk, target->name, DISK_APPEND, &target->foreign);
     return err ? say_failure("opening", target, err) : ERR_NONE;
 }
 
@@ -67,12 +71,38 @@ static enum err target_write(struct target *target, struct bytes piece)
     return err ? say_failure("writing", target, err) : ERR_NONE;
 }
 
+static enum err overwrite(struct file *to, struct file *from)
+{
+    char piece[64 * KIB];
+    size_t got = 1;
+    enum err err = file_truncate(to, 0);
+    for (uint64_t at = 0; !err && got > 0; at += got) {
+        err = file_read(from, at, piece, sizeof(piece), &got);
+        if (!err) err = file_append(to, bytes_of(piece, got));
+    }
+    return err ? err : file_sync(to);
+}
+
+/* If this fails, the complete copy is the only one, and stays. */
+static enum err target_copy_in_place(struct target *target)
+{
+    enum err err = overwrite(target->foreign, target->file);
+    if (!err) return ERR_NONE;
+    fprintf(stderr, "The complete snapshot is in %s\n", target->first_name);
+    memory_free(target->first_name);
+    target->first_name = NULL;
+    return err;
+}
+
 /* Everything is on the disk before the name says that it is there. */
 static enum err target_finish(struct target *target)
 {
     enum err err = ERR_NONE;
     if (target->file == NULL && fflush(stdout) != 0) err = ERR_IO;
-    if (target->first_name != NULL) {
+    if (target->foreign != NULL) {
+        err = file_sync(target->file);
+        if (!err) err = target_copy_in_place(target);
+    } else if (target->first_name != NULL) {
         err = file_sync(target->file);
         if (!err) err = disk_rename(target->disk, target->first_name, target->name);
         if (!err) {
@@ -86,6 +116,7 @@ static enum err target_finish(struct target *target)
 static void target_close(struct target *target)
 {
     file_close(target->file);
+    file_close(target->foreign);
     if (target->first_name != NULL) {
         enum err err = disk_remove(target->disk, target->first_name);
         if (err) fprintf(stderr, "%s is left: %s\n", target->first_name, err_text(err));
