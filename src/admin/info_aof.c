@@ -51,7 +51,7 @@ static void print_file(struct node *node, struct info_sink *sink)
           GAUGE("aof_pending_rewrite", "Whether a rewrite is due") },
         { "aof_buffer_length", INT(aof_unwritten(node)),
           GAUGE("aof_buffer_length", "Bytes that wait to be written to it") },
-        { "aof_pending_bio_fsync", INT(aof->sync_jobs),
+        { "aof_pending_bio_fsync", INT(aof->sync_jobs + aof->is_syncing),
           GAUGE("aof_pending_bio_fsync", "Syncs of it that wait") },
         { "aof_delayed_fsync", INT(aof->waits),
           GAUGE("aof_delayed_fsync", "Writes that had to wait for a sync") },

@@ -6,6 +6,7 @@
  * untouched; this file refuses nothing and answers no error. */
 #include "base/ensure.h"
 #include "engine/internal.h"
+#include "engine/unsafe.h"
 #include "keyspace/picture.h"
 
 /* A log that wants to know of commands shorter than this has them measured one by one. Rows whose
@@ -176,6 +177,11 @@ bool engine_run_plain(struct engine *engine, struct session *session, struct bat
         call_note(&call, 0, replied);
     }
     if (call.is_failed) entry->statistics.failed++;
+    if (entry->flags & CMD_WRITE && engine->plain.is_heard) {
+        unsafe_note_write(engine, &call, session);
+        if (session->unsafe_write != 0)
+            unsafe_note_reply(engine, session, session_output_end(session) - replied);
+    }
     session_finish_output(engine, session);
     item->ran_plain = true;
     return true;

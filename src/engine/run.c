@@ -157,7 +157,8 @@ void engine_run_call(struct engine *engine, struct call *call)
     engine->counters.command_ns += taken;
     if (!session_waits(call->session))
         count_call(engine, call, taken, call->writer->output->size - output_before);
-    const struct session *caller = engine->running != NULL ? engine->running : call->session;
+    struct session *caller = engine->running != NULL ? engine->running : call->session;
+    if (call->entry->flags & CMD_WRITE) unsafe_note_write(engine, call, caller);
     if (engine->observers != 0 || caller->flags & SESSION_TRACKING) tell_observers(engine, call);
     call_finish_changes(engine, call, dirty);
     if (call->entry->flags & CMD_FINDS_KEYS)

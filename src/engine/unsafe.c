@@ -17,6 +17,7 @@ struct unsafe_key {
 };
 
 struct unsafe {
+    enum unsafe_tracking tracking;
     uint64_t last;
     uint64_t last_whole;
     uint64_t last_of_all; /* the last write that named no key: FLUSHALL, SWAPDB, FUNCTION LOAD */
@@ -52,8 +53,10 @@ void unsafe_destroy(struct unsafe *unsafe)
     memory_free(unsafe);
 }
 
-void engine_track_unsafe(struct engine *engine, bool is_on)
+void engine_track_unsafe(struct engine *engine, enum unsafe_tracking tracking)
 {
+    engine->unsafe->tracking = tracking;
+    bool is_on = tracking == UNSAFE_READS_AND_WRITES;
     if (is_on == ((engine->observers & OBSERVER_UNSAFE) != 0)) return;
     engine->observers ^= OBSERVER_UNSAFE;
     engine->plain.is_known = false;
@@ -68,6 +71,11 @@ void engine_writes_are_safe(struct engine *engine, uint64_t write)
 {
     ensure(write <= engine->unsafe->last);
     forget_until(engine->unsafe, write);
+}
+
+uint64_t engine_safe_write(const struct engine *engine)
+{
+    return engine->unsafe->safe;
 }
 
 /* ---- calls -------------------------------------------------------------------------------- */
@@ -141,6 +149,16 @@ void unsafe_note_call(struct engine *engine, const struct call *call, struct ses
     caller->unsafe_write = MAX(caller->unsafe_write, write);
 }
 
+/* Nobody waits for the replies to a primary's stream. */
+void unsafe_note_write(struct engine *engine, const struct call *call, struct session *caller)
+{
+    struct unsafe *unsafe = engine->unsafe;
+    if (unsafe->tracking != UNSAFE_WRITES || call->is_failed) return;
+    if (call->entry->flags & CMD_RUNS || session_waits(call->session)) return;
+    if (caller->kind == SESSION_PRIMARY || caller->kind == SESSION_LOADING) return;
+    caller->unsafe_write = ++unsafe->last;
+}
+
 void unsafe_note_evicted(struct engine *engine, struct bytes key)
 {
     engine->unsafe->last++;
@@ -169,15 +187,31 @@ static struct unsafe_reply *reply_add(struct session *session)
     return &session->unsafe->items[session->unsafe->count++];
 }
 
+/* A pipeline of writes takes one item, and one allocation. */
+static bool reply_join(struct session *session, const struct unsafe_reply *reply)
+{
+    struct unsafe_replies *replies = session->unsafe;
+    if (replies == NULL || replies->first == replies->count) return false;
+    struct unsafe_reply *last = &replies->items[replies->count - 1];
+    if (last->turn != reply->turn || last->to != reply->from) return false;
+    last->to = reply->to;
+    last->write = MAX(last->write, reply->write);
+    last->count++;
+    return true;
+}
+
 void unsafe_note_reply(struct engine *engine, struct session *session, uint64_t from)
 {
     struct unsafe_reply reply = { .from = from,
                                   .to = session_output_end(session),
                                   .write = session->unsafe_write,
-                                  .since_ms = engine->clock.now_ms };
+                                  .since_ms = engine->clock.now_ms,
+                                  .turn = engine->turn,
+                                  .count = 1 };
     session->unsafe_write = 0;
     engine->unsafe->last_whole = MAX(engine->unsafe->last_whole, reply.write);
-    if (reply.write > engine->unsafe->safe && reply.to > reply.from) *reply_add(session) = reply;
+    if (reply.write <= engine->unsafe->safe || reply.to <= reply.from) return;
+    if (!reply_join(session, &reply)) *reply_add(session) = reply;
 }
 
 const struct unsafe_reply *session_first_unsafe(const struct engine *engine,
@@ -204,7 +238,7 @@ void session_fail_unsafe(struct engine *engine, struct session *session, const c
         ensure(reply->from >= session->bytes_out + at);
         size_t from = reply->from - session->bytes_out;
         output_append(&session->output, bytes_of(old.data + at, from - at));
-        resp_error(&session->writer, error);
+        for (uint32_t i = 0; i < reply->count; i++) resp_error(&session->writer, error);
         at = reply->to - session->bytes_out;
     }
     output_append(&session->output, bytes_from(buffer_bytes(&old), at));

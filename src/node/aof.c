@@ -2,7 +2,10 @@
  * and what clients feel when the disk is slow or fails.
  *
  * Records go only while no job is out. So the slower the disk, the larger the batches, and under
- * `always` all who wrote during one sync share the next. */
+ * `always` all who wrote during one sync share the next.
+ *
+ * A writer's reply waits for that job under every policy: under `always` for its sync, else for its
+ * write(2), so that a killed process loses nothing that it has acknowledged. */
 #include "node/aof.h"
 
 #include "base/log.h"
@@ -15,8 +18,8 @@
 #include "repl/primary.h"
 #include "repl/replica.h"
 
-/* Between two jobs that nobody waits for. Waking a thread and being woken by it costs about 30 us,
- * as much as a whole turn; this is also what a killed process can lose under `everysec`. */
+/* Between two jobs that nobody waits for, as on a replica. Waking a thread and being woken by it
+ * costs as much as a whole turn. */
 #define WRITE_PERIOD_MS 2
 #define IDLE_PERIOD_MS  100 /* for marks without records */
 #define RETRY_PERIOD_MS 250
@@ -38,6 +41,7 @@ void aof_init(struct node *node)
                              .stem = node->config->appendfilename };
     aof->writer = aof_writer_create(&home, node->options.process_id);
     aof->status = aof_writer_status(aof->writer);
+    list_init(&aof->deferred);
     aof->out_oldest_ms = TIME_NEVER;
     aof->safe_offset = -1;
     aof->rewrite.last_duration_ms = -1;
@@ -46,6 +50,7 @@ void aof_init(struct node *node)
 void aof_fini(struct node *node)
 {
     aof_feed_stop(node);
+    LIST_EACH(&node->aof->deferred, struct node_job, job, link) job->destroy(job);
     aof_writer_destroy(node->aof->writer);
 }
 
@@ -100,6 +105,24 @@ enum err aof_begin(struct node *node, struct file *lock)
 
 /* ---- what clients feel -------------------------------------------------------------------- */
 
+/* Up to which write the kernel has the records. Writes that changed nothing have none. */
+static uint64_t written_writes(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    bool has_all = aof->state == AOF_ON && !aof->status.err && aof_unwritten(node) == 0;
+    return has_all || aof->state == AOF_OFF ? aof->fed_writes : aof->status.written_writes;
+}
+
+static void release_replies(struct node *node)
+{
+    struct aof *aof = node->aof;
+    if (aof->policy == CONFIG_FSYNC_ALWAYS)
+        aof->sync_writes = engine_last_write(node->engine, false);
+    engine_writes_are_safe(node->engine, aof->status.safe_writes);
+    if (engine_safe_write(node->engine) >= aof->sync_writes)
+        engine_writes_are_safe(node->engine, written_writes(node));
+}
+
 /* At the end of a turn, when the batch has all that was written. */
 static void tell_safe(struct node *node)
 {
@@ -113,7 +136,7 @@ static void tell_safe(struct node *node)
         aof->wants_sync = false;
         engine_writes_are_safe(node->engine, aof->fed_writes);
     }
-    engine_writes_are_safe(node->engine, aof->status.safe_writes);
+    release_replies(node);
     if (offset == aof->safe_offset && !is_news) return;
     aof->safe_offset = offset;
     replica_set_durable(node->replica, offset);
@@ -130,11 +153,13 @@ static bool must_writers_wait(const struct node *node)
 }
 
 /* The readers of a replica do not suffer from its disk: the primary has what they read. */
-static bool holds_replies(const struct node *node)
+static enum unsafe_tracking replies_to_hold(const struct node *node)
 {
     const struct aof *aof = node->aof;
-    if (!aof->is_relied_on || aof->policy != CONFIG_FSYNC_ALWAYS) return false;
-    return (aof->state == AOF_ON && aof->trouble == NULL) || !node_is_replica(node);
+    if (!aof->is_relied_on) return UNSAFE_NOTHING;
+    if (node_is_replica(node) && (aof->state != AOF_ON || aof->trouble != NULL))
+        return UNSAFE_NOTHING;
+    return aof->policy == CONFIG_FSYNC_ALWAYS ? UNSAFE_READS_AND_WRITES : UNSAFE_WRITES;
 }
 
 void aof_before_clients(struct node *node)
@@ -144,10 +169,10 @@ void aof_before_clients(struct node *node)
     bool is_suspended = node->config->no_appendfsync_on_rewrite && snapshots_use_disk(node);
     aof->policy = is_suspended ? CONFIG_FSYNC_NO : node->config->appendfsync;
     aof_look_for_trouble(node);
-    bool holds = holds_replies(node);
-    engine_track_unsafe(node->engine, holds);
+    engine_track_unsafe(node->engine, replies_to_hold(node));
     /* Those who wait were promised the disk, whatever has changed since. */
-    if (!holds && node->withheld.count > 0) aof->wants_sync = true;
+    if (aof->policy != CONFIG_FSYNC_ALWAYS && engine_safe_write(node->engine) < aof->sync_writes)
+        aof->wants_sync = true;
     bool waits = must_writers_wait(node);
     if (waits == permit->writers_wait) return;
     aof->waits += waits;
@@ -161,6 +186,7 @@ void aof_before_clients(struct node *node)
 static time_ms sync_due_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;
+    if (aof->is_syncing) return TIME_NEVER;
     if (!aof->status.is_unsynced && aof->feed.batch->size == 0) return TIME_NEVER;
     enum config_fsync policy = aof->policy;
     if (aof->wants_sync || policy == CONFIG_FSYNC_ALWAYS) return 0;
@@ -174,7 +200,7 @@ static time_ms sync_due_ms(const struct node *node)
 static time_ms line_due_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;
-    if (!aof->status.is_untold) return TIME_NEVER;
+    if (!aof->status.is_untold || aof->is_syncing) return TIME_NEVER;
     if (aof->policy == CONFIG_FSYNC_NO) return aof->sync_began_ms + SYNC_PERIOD_MS;
     return aof->status.is_unsynced ? TIME_NEVER : aof->handed_ms + IDLE_PERIOD_MS;
 }
@@ -187,6 +213,9 @@ time_ms aof_deadline(const struct node *node)
     if (aof->policy == CONFIG_FSYNC_ALWAYS && aof->feed.batch->size > 0 &&
         aof_gather_waits(&aof->gather, node->options.ticks(), aof->fed_writes))
         return node->clock.now_ms + 1;
+    if (aof->policy != CONFIG_FSYNC_ALWAYS && aof->feed.batch->size > 0 &&
+        aof->fed_writes > MAX(engine_safe_write(node->engine), aof->status.written_writes))
+        return 0; /* a reply waits */
     time_ms due_ms = MIN(sync_due_ms(node), line_due_ms(node));
     if (aof->feed.batch->size > 0 || aof->saves_told != node->snapshots->saves)
         return MIN(due_ms, aof->handed_ms + WRITE_PERIOD_MS);
@@ -197,12 +226,16 @@ time_ms aof_deadline(const struct node *node)
 
 static void hand_over(struct node *node)
 {
+    struct aof *aof = node->aof;
     time_ms now_ms = node->clock.now_ms;
     bool tells = line_due_ms(node) <= now_ms;
-    bool syncs = sync_due_ms(node) <= now_ms && node->aof->policy != CONFIG_FSYNC_ALWAYS;
-    aof_order(node, syncs)->flush.tells_sync |= tells;
-    if (tells) node->aof->sync_began_ms = now_ms;
-    node->aof->wants_sync = false;
+    bool syncs = sync_due_ms(node) <= now_ms && aof->policy != CONFIG_FSYNC_ALWAYS;
+    if (!aof->is_syncing) aof->wants_sync = false;
+    /* There all writers wait for the sync anyway. */
+    bool is_one_job = aof->policy == CONFIG_FSYNC_ALWAYS || aof->status.err;
+    struct aof_order *order = is_one_job ? aof_order(node, syncs) : aof_order_append(node, syncs);
+    order->flush.tells_sync |= tells;
+    if (tells) aof->sync_began_ms = now_ms;
 }
 
 /* Where writers cannot be made to wait, memory is bounded by beginning anew. */
@@ -256,6 +289,7 @@ void aof_turn(struct node *node)
     if (!node->has_begun) return;
     if (aof->has_finished) {
         if (aof->feed.batch != NULL) log_notice("Calling fsync() on the AOF file.");
+        aof_orders_release(node);
         aof_stop_recording(node);
         return;
     }

@@ -61,10 +61,13 @@ struct aof {
     struct aof_rewrite rewrite;
     uint64_t fed_writes;  /* engine/unsafe.h: the stream or the batch has all up to this one */
     uint64_t void_writes; /* those up to this one went with data that were replaced */
+    uint64_t sync_writes; /* those up to this one were made under `always` */
 
     /* Jobs that are out. */
     unsigned jobs;
     unsigned sync_jobs;
+    bool is_syncing;      /* in the background: only appends go to the writer */
+    struct list deferred; /* owned: other orders wait here meanwhile, and count as jobs */
     uint64_t out_bytes;
     time_ms out_oldest_ms; /* of their records; TIME_NEVER: none */
     time_ms moved_ms;      /* the first one went, or the writer was seen to get on */

@@ -50,9 +50,16 @@ void aof_hurry(struct node *node)
 
 /* ---- trouble ------------------------------------------------------------------------------ */
 
+/* Since when the disk owes an answer; appends that succeed say nothing of a sync that hangs. */
+static time_ms waits_since_ms(const struct aof *aof)
+{
+    time_ms since_ms = aof->jobs > 0 ? aof->moved_ms : TIME_NEVER;
+    return aof->is_syncing ? MIN(since_ms, aof->sync_began_ms) : since_ms;
+}
+
 bool aof_is_stalled(const struct node *node)
 {
-    return node->aof->jobs > 0 && node->clock.now_ms - node->aof->moved_ms >= AOF_PATIENCE_MS;
+    return waits_since_ms(node->aof) <= node->clock.now_ms - AOF_PATIENCE_MS;
 }
 
 /* In the system's words where Valkey has them. */
@@ -95,7 +102,7 @@ void aof_look_for_trouble(struct node *node)
                    "AOF write error looks solved. The server can write again.");
     }
     if (aof->trouble == NULL)
-        aof->trouble_since_ms = aof_is_stalled(node) ? aof->moved_ms : node->clock.now_ms;
+        aof->trouble_since_ms = aof_is_stalled(node) ? waits_since_ms(aof) : node->clock.now_ms;
     aof->trouble = trouble;
     aof->takes_deletions = takes_deletions;
     node->permit_is_stale = true;

@@ -16,6 +16,9 @@ struct aof_order {
     struct aof_batch *batch;   /* owned until it runs; may be NULL */
     struct aof_flush flush;
     uint64_t run;
+    enum err sync_err; /* with `ends_sync` */
+    bool ends_sync;
+    struct aof_sync sync; /* that it has begun */
     struct aof_status status;
 
     /* Between who orders, `act` and `then`. */
@@ -28,8 +31,12 @@ struct aof_order {
     char why[AOF_REASON_SIZE];
 };
 
-/* It runs after the turn: until then the caller may fill in more. */
+/* It runs after the turn, and after a background sync: until then the caller may fill in more. */
 struct aof_order *aof_order(struct node *node, bool syncs);
+/* One that only appends, and so need not wait for a background sync. No job may be out. */
+struct aof_order *aof_order_append(struct node *node, bool begins_sync);
+/* Deferred orders go to the lane, whether the background sync has ended or not. */
+void aof_orders_release(struct node *node);
 /* What was recorded is synced, and nothing is from now on. */
 void aof_stop_recording(struct node *node);
 /* Lets go of the lock. */

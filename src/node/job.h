@@ -16,6 +16,7 @@ struct node;
 enum node_lane {
     LANE_CONF,     /* nodes.conf */
     LANE_LOG,      /* the append log and its manifest */
+    LANE_LOG_SYNC, /* its background syncs, while LANE_LOG goes on appending */
     LANE_TIDY,     /* removing files, which takes long for large ones */
     LANE_SNAPSHOT, /* snapshot files, and bases of the log */
     LANE_STREAM,   /* snapshots for other nodes */

@@ -11,7 +11,8 @@
  * the connection ends without a word.
  *
  * THE DISK. Under `appendfsync always` a reply that tells of a write leaves when that write is
- * synced (engine/unsafe.h); those before it do not wait. */
+ * synced (engine/unsafe.h); those before it do not wait. Under the other policies the reply to a
+ * write leaves when the kernel has the record. */
 #include "node/withhold.h"
 
 #include "engine/unsafe.h"

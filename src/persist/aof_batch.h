@@ -43,6 +43,8 @@ struct aof_batch *aof_batch_create(int64_t offset, int db);
 void aof_batch_destroy(struct aof_batch *batch); /* NULL is allowed */
 void aof_batch_refer(struct aof_batch *batch, struct shared *shared, struct bytes bytes);
 void aof_batch_copy(struct aof_batch *batch, struct bytes bytes);
+/* Makes `next` the end of `batch`, and destroys it. False: it does not continue that one. */
+bool aof_batch_absorb(struct aof_batch *batch, struct aof_batch *next);
 struct bytes aof_batch_piece(const struct aof_batch *batch, size_t index);
 
 #endif

@@ -26,6 +26,14 @@ struct file_end {
     uint64_t writes;
 };
 
+/* What a background sync covers. The writer's own fields tell of what came later. */
+struct syncing {
+    struct file *file; /* NULL: none runs. Owned if it is no longer the writer's */
+    struct file_end end;
+    struct list batches; /* owned */
+    bool has_forgotten;
+};
+
 struct aof_writer {
     struct aof_home home; /* its names are owned */
     long process_id;
@@ -42,7 +50,8 @@ struct aof_writer {
     struct list kept;     /* owned batches: between `good` and `end`, */
     bool has_forgotten;   /* unless some of these were dropped */
     struct list waiting;  /* owned batches */
-    bool is_dirty;        /* records stand behind `good` */
+    bool is_dirty;        /* records stand behind `good`, and no running sync covers them */
+    struct syncing syncing;
     struct buffer stage;
 
     /* What is still to be done, in this order. */
@@ -66,6 +75,7 @@ struct aof_writer *aof_writer_create(const struct aof_home *home, long process_i
     writer->process_id = process_id;
     list_init(&writer->kept);
     list_init(&writer->waiting);
+    list_init(&writer->syncing.batches);
     return writer;
 }
 
@@ -84,6 +94,7 @@ void aof_writer_destroy(struct aof_writer *writer)
 {
     writer->is_listed = true; /* so that no file is touched: the next start tidies up */
     aof_writer_close(writer);
+    file_close(writer->syncing.file);
     memory_free((char *)writer->home.folder);
     memory_free((char *)writer->home.stem);
     memory_free(writer);
@@ -119,8 +130,9 @@ struct aof_status aof_writer_status(const struct aof_writer *writer)
 {
     struct aof_status status = writer->status;
     status.is_short = writer->reserve.is_short;
-    status.is_unsynced = writer->is_dirty || status.queued > 0;
+    status.is_unsynced = writer->is_dirty || writer->syncing.file != NULL || status.queued > 0;
     status.oldest_ms = MIN(oldest_of(&writer->kept), oldest_of(&writer->waiting));
+    status.oldest_ms = MIN(status.oldest_ms, oldest_of(&writer->syncing.batches));
     status.size = writer->size_before + writer->end.tail.size;
     return status;
 }
@@ -184,12 +196,18 @@ enum err aof_writer_resume(struct aof_writer *writer, struct aof_found *found)
     return disk_open(home->disk, aof_path(home, last->name).text, DISK_APPEND, &writer->file);
 }
 
+static void close_file(struct aof_writer *writer)
+{
+    if (writer->file != writer->syncing.file) file_close(writer->file);
+    writer->file = NULL;
+}
+
 void aof_writer_stop(struct aof_writer *writer)
 {
     if (writer->file != NULL && !writer->is_listed)
         remove_quietly(writer, unlisted_path(writer).text);
-    file_close(writer->file);
-    writer->file = NULL;
+    close_file(writer);
+    batches_drop(writer, &writer->syncing.batches);
     batches_drop(writer, &writer->kept);
     batches_drop(writer, &writer->waiting);
     ensure(writer->status.queued == 0);
@@ -300,6 +318,16 @@ static enum err go_finish(struct go *go)
     return go->err;
 }
 
+/* A lone client makes a batch of each command: kept apart, they would take ten times their size. */
+static void keep(struct aof_writer *writer, struct aof_batch *batch)
+{
+    struct list *kept = &writer->kept;
+    list_remove(&batch->link);
+    if (list_is_empty(kept) ||
+        !aof_batch_absorb(CONTAINER_OF(kept->head.previous, struct aof_batch, link), batch))
+        list_append(kept, &batch->link);
+}
+
 /* What waits, up to the batch that begins a file. */
 static enum err write_waiting(struct aof_writer *writer, bool syncs, int64_t wall_s)
 {
@@ -325,8 +353,7 @@ static enum err write_waiting(struct aof_writer *writer, bool syncs, int64_t wal
     {
         if (batch->begins_file) break;
         writer->status.is_untold |= batch->size > 0;
-        list_remove(&batch->link);
-        list_append(&writer->kept, &batch->link);
+        keep(writer, batch);
     }
     return ERR_NONE;
 }
@@ -357,23 +384,89 @@ static void sync_failed(struct aof_writer *writer)
     (void)cut(writer);
 }
 
+static struct aof_sync sync_of(const struct aof_writer *writer, const struct aof_tail *tail)
+{
+    uint64_t steps = tail->size / UNCACHE_STEP * UNCACHE_STEP;
+    return (struct aof_sync){ .file = writer->file,
+                              .uncache_size = steps > tail->synced ? steps : 0 };
+}
+
+enum err aof_sync_run(const struct aof_sync *sync)
+{
+    enum err err = file_sync(sync->file);
+    if (!err && sync->uncache_size > 0) file_uncache(sync->file, sync->uncache_size);
+    return err;
+}
+
+/* What the background sync was to cover is as unsynced as the rest. */
+static void take_back_syncing(struct aof_writer *writer)
+{
+    if (writer->syncing.file != writer->file) return;
+    list_prepend_all(&writer->kept, &writer->syncing.batches);
+    writer->has_forgotten |= writer->syncing.has_forgotten;
+    writer->is_dirty = true;
+}
+
 static enum err sync_file(struct aof_writer *writer)
 {
     ensure(!writer->must_cut);
-    enum err err = step(writer, file_sync(writer->file));
+    take_back_syncing(writer);
+    struct aof_sync sync = sync_of(writer, &writer->end.tail);
+    enum err err = step(writer, aof_sync_run(&sync));
     if (err) {
         sync_failed(writer);
         return err;
     }
     writer->status.syncs++;
-    uint64_t steps = writer->end.tail.size / UNCACHE_STEP * UNCACHE_STEP;
-    if (steps > writer->end.tail.synced) file_uncache(writer->file, steps);
     writer->status.is_untold |= writer->is_dirty;
     writer->end.tail.synced = writer->end.tail.size;
     writer->good = writer->end;
     writer->is_dirty = writer->has_forgotten = false;
     batches_drop(writer, &writer->kept);
     return ERR_NONE;
+}
+
+static void begin_sync(struct aof_writer *writer)
+{
+    struct syncing *syncing = &writer->syncing;
+    ensure(syncing->file == NULL && list_is_empty(&syncing->batches));
+    syncing->file = writer->file;
+    syncing->end = writer->end;
+    syncing->has_forgotten = writer->has_forgotten;
+    list_prepend_all(&syncing->batches, &writer->kept);
+    writer->is_dirty = writer->has_forgotten = false;
+}
+
+struct aof_sync aof_writer_sync_begun(const struct aof_writer *writer)
+{
+    if (writer->syncing.file == NULL) return (struct aof_sync){ .file = NULL };
+    return sync_of(writer, &writer->syncing.end.tail);
+}
+
+static void note_good(struct aof_writer *writer)
+{
+    if (!writer->is_listed) return;
+    writer->status.safe_offset = writer->good.offset;
+    writer->status.safe_writes = writer->good.writes;
+}
+
+void aof_writer_sync_ended(struct aof_writer *writer, enum err err)
+{
+    struct syncing *syncing = &writer->syncing;
+    ensure(syncing->file != NULL && syncing->file == writer->file);
+    if (step(writer, err)) {
+        take_back_syncing(writer);
+        sync_failed(writer);
+        if (writer->status.is_broken) writer->status.err = err;
+    } else {
+        writer->status.syncs++;
+        writer->status.is_untold = true;
+        writer->good = syncing->end;
+        writer->good.tail.synced = writer->end.tail.synced = syncing->end.tail.size;
+        batches_drop(writer, &syncing->batches);
+        note_good(writer);
+    }
+    syncing->file = NULL;
 }
 
 /* Batches without records need no sync: losing their marks loses no data. */
@@ -383,9 +476,7 @@ static void note_safe(struct aof_writer *writer)
     batches_drop(writer, &writer->kept);
     writer->good.offset = writer->end.offset;
     writer->good.writes = writer->end.writes;
-    if (!writer->is_listed) return;
-    writer->status.safe_offset = writer->end.offset;
-    writer->status.safe_writes = writer->end.writes;
+    note_good(writer);
 }
 
 /* ---- from file to file -------------------------------------------------------------------- */
@@ -430,7 +521,7 @@ static enum err leave_file(struct aof_writer *writer)
     enum err err = writer->file != NULL ? sync_file(writer) : ERR_NONE;
     if (!err) err = open_next(writer, head, &file);
     if (err) return err;
-    file_close(writer->file);
+    close_file(writer);
     writer->file = file;
     writer->size_before += writer->end.tail.size;
     writer->end = (struct file_end){ .tail.synced = head.size,
@@ -493,11 +584,15 @@ static enum err advance(struct aof_writer *writer, const struct aof_flush *flush
     }
     if (err || writer->file == NULL) return err;
 
-    err = write_waiting(writer, flush->syncs, flush->wall_s);
-    if (!err && flush->syncs && writer->is_dirty) err = sync_file(writer);
+    bool is_syncing = writer->syncing.file == writer->file;
+    err = write_waiting(writer, flush->syncs || flush->begins_sync, flush->wall_s);
+    if (!err && flush->syncs && (writer->is_dirty || is_syncing)) err = sync_file(writer);
     if (err) return err;
+    if (writer->is_listed) writer->status.written_writes = writer->end.writes;
     if (!writer->is_dirty) {
-        note_safe(writer);
+        if (!is_syncing) note_safe(writer);
+    } else if (flush->begins_sync && !is_syncing) {
+        begin_sync(writer);
     } else if (flush->forgets) {
         batches_drop(writer, &writer->kept);
         writer->has_forgotten = true;

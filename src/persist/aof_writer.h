@@ -1,8 +1,8 @@
 /* The files of a running append log. Everything here may wait for the disk, so a server calls it
- * from the log's lane, one call after the other.
+ * from the log's lane, one call after the other. Only a background sync runs beside these calls.
  *
- *     batches:  dropped      | written, kept | waiting
- *     file:     ==== synced =|== unsynced ===|
+ *     batches:  dropped      | syncing | written, kept | waiting
+ *     file:     ==== synced =|======= unsynced ========|
  *
  * A batch is kept until it is synced. After a failed sync the system may have thrown the pages away
  * and calls them clean, so that a second sync would succeed and mean nothing: the file is cut back,
@@ -29,9 +29,10 @@ struct aof_found {
 
 struct aof_flush {
     bool syncs;
-    bool tells_sync; /* a sync line afterwards, unless the last one says all there is to say */
-    bool tells_time; /* a sync line in any case */
-    bool forgets;    /* no sync is to be expected soon: what is written is not kept */
+    bool begins_sync; /* a background sync: see aof_writer_sync_begun */
+    bool tells_sync;  /* a sync line afterwards, unless the last one says all there is to say */
+    bool tells_time;  /* a sync line in any case */
+    bool forgets;     /* no sync is to be expected soon: what is written is not kept */
     int64_t wall_s;
 };
 
@@ -43,6 +44,7 @@ struct aof_status {
     bool is_untold;    /* see tells_sync */
     time_ms oldest_ms; /* of the batches that are kept or wait; TIME_NEVER: none has records */
     uint64_t queued;   /* their bytes */
+    uint64_t written_writes; /* in the kernel's hands, and in a file that a start would load */
     uint64_t safe_writes;
     int64_t safe_offset;
     uint64_t size;
@@ -74,6 +76,23 @@ void aof_writer_close(struct aof_writer *writer);
 
 void aof_writer_put(struct aof_writer *writer, struct aof_batch *batch);
 void aof_writer_flush(struct aof_writer *writer, const struct aof_flush *flush);
+
+/* ---- a background sync ----
+ *
+ * Records are appended while it runs. From the flush that begins it until aof_writer_sync_ended,
+ * the writer must be asked for nothing else: of two syncs of one file, only one hears of an error.
+ * The exception is the last stop of a process that ends. */
+
+struct aof_sync {
+    struct file *file;     /* borrowed; NULL: there was nothing to sync, or the flush failed */
+    uint64_t uncache_size; /* 0: nothing */
+};
+
+struct aof_sync aof_writer_sync_begun(const struct aof_writer *writer);
+/* On any thread. */
+NODISCARD enum err aof_sync_run(const struct aof_sync *sync);
+/* After an error the next flush should sync: it writes the records again. */
+void aof_writer_sync_ended(struct aof_writer *writer, enum err err);
 
 /* ---- a new base ---- */
 

@@ -14,6 +14,7 @@ struct lanes {
 static const char *const thread_names[LANE_COUNT] = {
     [LANE_CONF] = "eir-write",
     [LANE_LOG] = "eir-log",
+    [LANE_LOG_SYNC] = "eir-log-sync",
     [LANE_TIDY] = "eir-tidy",
     [LANE_SNAPSHOT] = "eir-snapshot",
     [LANE_STREAM] = "eir-stream",

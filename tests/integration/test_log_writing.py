@@ -158,7 +158,13 @@ class Files(eirtest.TestCase):
 
 class Kills(eirtest.TestCase):
     def test_under_always_no_kill_loses_a_write_or_a_value_that_was_read(self):
-        server = self.start_server(appendonly="yes", appendfsync="always",
+        self.kill_under_load("always")
+
+    def test_under_everysec_no_kill_loses_a_write(self):
+        self.kill_under_load("everysec")
+
+    def kill_under_load(self, policy):
+        server = self.start_server(appendonly="yes", appendfsync=policy,
                                    auto_aof_rewrite_min_size="2kb")
         heard = [0] * 5
 
@@ -182,7 +188,8 @@ class Kills(eirtest.TestCase):
             for thread in threads:
                 thread.join()
             found = [int(value) for value in server.start().call("MGET", 1, 1, 2, 3, 4)]
-            self.assertGreaterEqual(found[0], heard[0])
+            if policy == "always":
+                self.assertGreaterEqual(found[0], heard[0])
             for who in range(1, len(heard)):
                 self.assertIn(found[who] - heard[who], (0, 1))
             heard[:] = found

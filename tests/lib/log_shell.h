@@ -21,6 +21,8 @@ struct shell {
     time_ms now_ms;
     connection_number clients[SHELL_CLIENTS];
     struct buffer heard[SHELL_CLIENTS];
+    struct list stalled;    /* jobs of the lane of background syncs, */
+    bool are_syncs_stalled; /* while this is set */
     bool is_in_turn;
     bool has_exited;
 };
@@ -73,6 +75,13 @@ static inline void shell_turn(struct shell *shell, const struct node_input *inpu
 static inline bool shell_step(struct shell *shell)
 {
     struct node_input input;
+    list_prepend_all(&shell->jobs, &shell->stalled);
+    LIST_EACH(&shell->jobs, struct node_job, job, link)
+    {
+        if (!shell->are_syncs_stalled || job->lane != LANE_LOG_SYNC) continue;
+        list_remove(&job->link);
+        list_append(&shell->stalled, &job->link);
+    }
     if (shell->has_exited || !jobs_run_next(&shell->jobs, &input)) return false;
     shell_turn(shell, &input);
     return true;
@@ -120,6 +129,7 @@ static inline void shell_start(struct shell *shell, struct memory_disk *disk, co
 {
     *shell = (struct shell){ .disk = disk, .now_ms = 100000 };
     list_init(&shell->jobs);
+    list_init(&shell->stalled);
     struct node_options options = { .config = config_create(),
                                     .disk = memory_disk_disk(disk),
                                     .rows = admin_rows,
@@ -144,6 +154,7 @@ static inline void shell_start(struct shell *shell, struct memory_disk *disk, co
 static inline void shell_kill(struct shell *shell)
 {
     jobs_drop(&shell->jobs);
+    jobs_drop(&shell->stalled);
     node_destroy(shell->node);
     node_effects_fini(&shell->effects);
     for (int who = 0; who < SHELL_CLIENTS; who++) buffer_fini(&shell->heard[who]);

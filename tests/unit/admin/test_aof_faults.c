@@ -1,6 +1,7 @@
 /* The disk fails at every single operation of a story, and the power is cut before every single
  * operation from there on: a second node must start on what is left, and have all that was
- * acknowledged under the policy, in its order, and nothing twice.
+ * acknowledged under the policy, in its order, and nothing twice. If only the process is killed and
+ * the disk has not failed, that is all that was acknowledged.
  *
  * That takes half a minute with the argument "all". Without, the faults take turns at the
  * operations, and the cuts behind a fault are a sample. */
@@ -25,6 +26,7 @@ struct cut {
     struct memory_disk *disk;
     unsigned operation;
     long promised;
+    bool is_kill;
 };
 
 static unsigned one_cut_in = 80;
@@ -63,11 +65,11 @@ static long promised(void)
     return count;
 }
 
-static void plan_cut(long count)
+static void plan_cut(long count, bool is_kill)
 {
     ensure(story.cut_count < COUNT_OF(story.cuts));
     story.cuts[story.cut_count++] =
-        (struct cut){ memory_disk_snapshot(story.shell.disk), story.operations, count };
+        (struct cut){ memory_disk_snapshot(story.shell.disk), story.operations, count, is_kill };
 }
 
 static void fail_all(enum err err)
@@ -83,7 +85,8 @@ static void before_operation(enum memory_disk_operation kind)
     story.operations++;
     if (story.operations > story.fault_at &&
         (story.fault_at == 0 || prng_chance(&story.prng, 1, one_cut_in)))
-        plan_cut(promised());
+        plan_cut(promised(), false);
+    if (story.fault_at == 0) plan_cut(story.written, true);
     if (story.operations != story.fault_at) return;
     story.heals_ms = story.shell.now_ms + FAULT_MS;
     uint64_t taken = CAPACITY - disk_room(memory_disk_disk(disk), ".").free;
@@ -103,7 +106,7 @@ static void check_cut(const struct cut *cut)
     snprintf(where, sizeof(where), "policy %d, fault %d at operation %u, cut at %u", story.policy,
              story.fault, story.fault_at, cut->operation);
     struct shell next;
-    memory_disk_crash(cut->disk, &story.prng);
+    if (!cut->is_kill) memory_disk_crash(cut->disk, &story.prng);
     shell_start(&next, cut->disk, "");
     if (next.has_exited) ck_abort_msg("%s: no start: %s", where, last_warning);
     const char *at = shell_ask(&next, 0, "SELECT 3\r\nINCRBY count 0\r\nLRANGE list 0 -1\r\n");
@@ -191,7 +194,7 @@ static unsigned tell_story(enum policy policy, enum fault fault, unsigned fault_
     shell_say(&story.shell, 2, "SHUTDOWN\r\n");
     pass(3000);
     if (!story.shell.has_exited) ck_abort_msg("fault %d at %u: no exit", fault, fault_at);
-    plan_cut(story.written); /* an orderly end keeps all, whatever the policy */
+    plan_cut(story.written, false); /* an orderly end keeps all, whatever the policy */
     pass(0);
     memory_disk_watch(disk, NULL);
     shell_kill(&story.shell);

@@ -37,6 +37,18 @@ static void stall(bool is_stalled)
     shell_pass(&shell, 5);
 }
 
+static void stall_syncs(bool are_stalled)
+{
+    shell.are_syncs_stalled = are_stalled;
+    shell_pass(&shell, 5);
+}
+
+static void kill_and_start(void)
+{
+    shell_kill(&shell);
+    shell_start(&shell, disk, "");
+}
+
 static bool holds(const char *name, const char *text)
 {
     struct bytes content = memory_disk_content(disk, name);
@@ -125,7 +137,7 @@ END_TEST
 START_TEST(under_everysec_writers_wait_from_two_seconds_on_and_readers_never)
 {
     shell_start(&shell, disk, "");
-    stall(true);
+    stall_syncs(true);
     ASK(WRITER, "INCR a", ":1\r\n");
     shell_pass(&shell, 1990);
     ASK(WRITER, "INCR a", ":2\r\n");
@@ -135,9 +147,91 @@ START_TEST(under_everysec_writers_wait_from_two_seconds_on_and_readers_never)
     ASK(READER, "GET a\r\nPUBLISH a b\r\nPFCOUNT p\r\nEVAL_RO 'return 7' 0",
         "$1\r\n2\r\n:0\r\n:0\r\n:7\r\n");
     ASK(OTHER, "EVAL \"return server.call('incr', 'b')\" 0", "");
-    stall(false);
+    stall_syncs(false);
     HEARS(WRITER, ":3\r\n");
     HEARS(OTHER, ":1\r\n");
+}
+END_TEST
+
+START_TEST(a_writer_is_answered_when_the_kernel_has_the_record_and_a_reader_at_once)
+{
+    static const char *const writes[][2] = {
+        { "SET a 1\r\n", "+OK\r\n" },
+        { "MSET a 1 b 2\r\n", "+OK\r\n" },
+        { "EVAL \"return server.call('incr', 'a')\" 0\r\n", ":1\r\n" },
+        { "INCR a\r\nPING\r\nQUIT\r\n", ":1\r\n+PONG\r\n+OK\r\n" },
+    };
+    shell_start(&shell, disk, _i % 2 ? "appendfsync no" : "");
+    stall_syncs(true);
+    ASK(OTHER, "SET first 1", "+OK\r\n");
+    shell_pass(&shell, 1100);
+    stall(true);
+    ck_assert_str_eq(shell_ask(&shell, WRITER, writes[_i / 2][0]), "");
+    ASK(READER, "GET a", "$1\r\n1\r\n");
+    ASK(OTHER, "MULTI\r\nSETNX a 2\r\nEXEC", "+OK\r\n+QUEUED\r\n");
+    stall(false);
+    HEARS(WRITER, writes[_i / 2][1]);
+    HEARS(OTHER, "*1\r\n:0\r\n");
+    kill_and_start();
+    ASK(READER, "GET a", "$1\r\n1\r\n");
+}
+END_TEST
+
+START_TEST(replies_to_writes_that_the_kernel_does_not_take_end_after_ten_seconds)
+{
+    shell_start(&shell, disk, "");
+    stall(true);
+    ASK(WRITER, "SET a 1\r\nINCR a\r\nGET a\r\nDEL a", "");
+    shell_pass(&shell, 9900);
+    HEARS(WRITER, "");
+    shell_pass(&shell, 200);
+    HEARS(WRITER, UNSAFE UNSAFE "$1\r\n2\r\n" UNSAFE);
+}
+END_TEST
+
+START_TEST(a_background_sync_that_hangs_is_trouble_though_appends_succeed)
+{
+    shell_start(&shell, disk, "");
+    stall_syncs(true);
+    ASK(WRITER, "SET a 1\r\nWAITAOF 1 0 1", "+OK\r\n*2\r\n:0\r\n:0\r\n");
+    shell_pass(&shell, 1500);
+    ASK(WRITER, "INCR a", ":2\r\n");
+    shell_pass(&shell, 8700);
+    ASK(WRITER, "INCR a", MISCONF("The disk does not answer"));
+    stall_syncs(false);
+    ASK(WRITER, "INCR a", ":3\r\n");
+}
+END_TEST
+
+START_TEST(what_was_written_during_a_sync_that_fails_goes_to_the_new_file_too)
+{
+    shell_start(&shell, disk, "");
+    stall_syncs(true);
+    ASK(WRITER, "INCR a", ":1\r\n");
+    shell_pass(&shell, 1100);
+    ASK(WRITER, "INCR a", ":2\r\n");
+    if (_i == 1) shell_say(&shell, OPERATOR, "BGREWRITEAOF\r\n");
+    memory_disk_fail(disk, MEMORY_DISK_SYNC, 1, ERR_IO);
+    stall_syncs(false);
+    ASK(WRITER, "INCR a\r\nWAITAOF 1 0 0", ":3\r\n*2\r\n:1\r\n:0\r\n");
+    kill_and_start();
+    ASK(READER, "GET a", "$1\r\n3\r\n");
+}
+END_TEST
+
+START_TEST(who_wrote_under_always_waits_for_the_sync_whatever_the_policy_becomes)
+{
+    shell_start(&shell, disk, "appendfsync always");
+    stall(true);
+    ASK(WRITER, "INCR a", "");
+    ASK(OTHER, "INCR a", "");
+    ASK(OPERATOR, "CONFIG SET appendfsync no", "+OK\r\n");
+    shell.are_syncs_stalled = true;
+    stall(false);
+    HEARS(WRITER, ":1\r\n");
+    HEARS(OTHER, "");
+    stall_syncs(false);
+    HEARS(OTHER, ":2\r\n");
 }
 END_TEST
 
@@ -147,10 +241,12 @@ START_TEST(writers_wait_when_the_queue_is_at_its_limit)
     for (unsigned key = 0; key < 30; key++) ck_assert_str_eq(set_large(key), "+OK\r\n");
     shell_pass(&shell, 1000);
     stall(true);
-    for (unsigned key = 0; key < 7; key++) ck_assert_str_eq(set_large(key), "+OK\r\n");
-    ASK(WRITER, "INCR a", "");
+    for (unsigned key = 0; key < 7; key++) ck_assert_str_eq(set_large(key), "");
+    ASK(OTHER, "INCR a", "");
+    ASK(READER, "GET a", "$-1\r\n");
     stall(false);
-    HEARS(WRITER, ":1\r\n");
+    HEARS(WRITER, "+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n");
+    HEARS(OTHER, ":1\r\n");
 }
 END_TEST
 
@@ -219,14 +315,14 @@ START_TEST(waitaof_waits_for_the_sync)
 {
     shell_start(&shell, disk, "");
     ASK(WRITER, "SET a 1\r\nWAITAOF 1 0 0", "+OK\r\n*2\r\n:1\r\n:0\r\n");
-    stall(true);
+    stall_syncs(true);
     if (_i == 0)
         ASK(WRITER, "INCR a", ":2\r\n");
     else
         ASK(WRITER, "EVAL \"server.set_repl(server.REPL_AOF) return server.call('incr', 'a')\" 0",
             ":2\r\n");
     ASK(WRITER, "WAITAOF 1 0 1\r\nWAITAOF 1 0 0", "*2\r\n:0\r\n:0\r\n");
-    stall(false);
+    stall_syncs(false);
     HEARS(WRITER, "*2\r\n:1\r\n:0\r\n");
 }
 END_TEST
@@ -235,7 +331,7 @@ START_TEST(shutdown_does_not_give_up_what_only_the_memory_has)
 {
     shell_start(&shell, disk, "");
     memory_disk_fail_always(disk, MEMORY_DISK_APPEND, ERR_IO);
-    ASK(WRITER, "SET a 1", "+OK\r\n");
+    ASK(WRITER, "SET a 1", "");
     ASK(OPERATOR, "SHUTDOWN", "-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
     ASK(OPERATOR, "SHUTDOWN FORCE", "");
     ck_assert(shell.has_exited);
@@ -264,6 +360,13 @@ int main(void)
     tcase_add_test(tests, a_flush_makes_every_key_unsafe);
     tcase_add_test(tests, held_replies_end_after_ten_seconds_each_in_its_place);
     tcase_add_test(tests, under_everysec_writers_wait_from_two_seconds_on_and_readers_never);
+    tcase_add_loop_test(
+        tests, a_writer_is_answered_when_the_kernel_has_the_record_and_a_reader_at_once, 0, 8);
+    tcase_add_test(tests, replies_to_writes_that_the_kernel_does_not_take_end_after_ten_seconds);
+    tcase_add_test(tests, a_background_sync_that_hangs_is_trouble_though_appends_succeed);
+    tcase_add_loop_test(tests, what_was_written_during_a_sync_that_fails_goes_to_the_new_file_too,
+                        0, 2);
+    tcase_add_test(tests, who_wrote_under_always_waits_for_the_sync_whatever_the_policy_becomes);
     tcase_add_loop_test(tests, writers_wait_when_the_queue_is_at_its_limit, 0, 2);
     tcase_add_test(tests, after_a_failed_sync_the_records_are_safe_only_in_a_new_file);
     tcase_add_test(tests, a_full_disk_takes_deletions_and_then_a_rewrite_frees_it);
