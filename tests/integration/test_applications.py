@@ -59,7 +59,8 @@ class OfNode(eirtest.TestCase):
 
     def test_over_a_failover(self):
         cluster = self.start_cluster()
-        self.work("cluster", cluster.nodes, lambda read_replies: kill_primary(cluster, read_replies))
+        self.work("cluster", cluster.nodes,
+                  lambda read_replies: kill_primary(cluster, read_replies))
 
 
 @unittest.skipUnless(redis, "skipped: python3-redis is missing")
