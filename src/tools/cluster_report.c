@@ -1,6 +1,7 @@
 /* The verbs that only look: info and check. */
 #include "tools/cluster_check.h"
 #include "tools/cluster_json.h"
+#include "tools/cluster_replicas.h"
 #include "tools/cluster_run.h"
 
 struct totals {
@@ -91,6 +92,7 @@ int verb_check(struct cluster_run *run)
     bool is_good = report(view, &json);
     is_good = cluster_is_whole(view, true, &findings) && is_good;
     if (run->options->searches_owners && !check_owners(view, &findings)) is_good = false;
+    if (!check_replicas(view, &json)) is_good = false;
     json_boolean(&json, "ok", is_good);
     findings_write(&findings, &json);
     finish(view, &json);

@@ -18,6 +18,7 @@ if edit_dep.found()
       'benchmark_json.c', 'cluster_adopt.c', 'cluster_backup.c', 'cluster_call.c',
       'cluster_check.c', 'cluster_create.c', 'cluster_fix.c', 'cluster_import.c', 'cluster_join.c',
       'cluster_json.c', 'cluster_membership.c', 'cluster_move.c', 'cluster_rebalance.c',
+      'cluster_replicas.c',
       'cluster_report.c', 'cluster_reshard.c', 'cluster_server.c', 'cluster_verbs.c',
       'cluster_view.c', 'cluster_voice.c', 'sync_file.c'),
     include_directories: src_inc, dependencies: [cluster_plan_dep, resp_dep, os_dep, base_dep, edit_dep],

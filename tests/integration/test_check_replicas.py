@@ -1,0 +1,59 @@
+"""What `--cluster check` says about replicas that do not have their primary's data."""
+import json
+import subprocess
+
+import eirtest
+from eirtest import wait_until
+
+
+def tool(node, *words):
+    command = [eirtest.eir_cli(), *words[:-1], "--cluster", words[-1], "127.0.0.1:%d" % node.port]
+    return subprocess.run(command, capture_output=True, text=True, timeout=60)
+
+
+class CheckReplicas(eirtest.TestCase):
+    def form(self, **options):
+        cluster = self.start_cluster(shards=1, form="commands", repl_diskless_sync_delay=0,
+                                     **options)
+        self.primary, self.replica = cluster.nodes
+        self.address = "127.0.0.1:%d" % self.replica.port
+        wait_until(lambda: tool(self.primary, "check").returncode == 0)
+
+    def expect_refusal(self):
+        self.replica.call("CONFIG", "SET", "primaryauth", "wrong")
+        self.primary.call("CLIENT", "KILL", "TYPE", "replica")
+        wait_until(lambda: self.replica.call("ROLE")[3] != b"connected")
+        result = tool(self.primary, "--json", "check")
+        found = json.loads(result.stdout)
+        self.assertEqual((result.returncode, found["ok"], found["refused_replicas"]),
+                         (1, False, [self.address]))
+        self.assertRegex(result.stderr, self.address + " cannot sync.*primaryauth")
+        self.assertEqual(tool(self.primary, "info").returncode, 0)
+        self.assertEqual(tool(self.primary, "rebalance").returncode, 0)
+        self.replica.call("CONFIG", "SET", "primaryauth", "")
+        wait_until(lambda: tool(self.primary, "check").returncode == 0)
+
+    def test_a_refused_replica_fails_the_check_and_nothing_else(self):
+        self.form()
+        self.assertNotIn("WARNING", tool(self.primary, "check").stdout)
+        self.expect_refusal()
+
+    @eirtest.needs_peer
+    def test_so_does_a_refused_valkey_replica(self):
+        self.form(programs=[eirtest.eir_server(), eirtest.peer("valkey-server")])
+        self.expect_refusal()
+
+    def test_a_sync_that_waits_or_runs_is_a_warning(self):
+        self.form()
+        self.primary.call("MSET", "{a}1", 1, "{a}2", 2, "{a}3", 3)
+        self.primary.call("CONFIG", "SET", "rdb-key-save-delay", 2_000_000_000)
+        self.replica.kill()
+        self.replica.start()
+        wait_until(lambda: self.primary.client().info()["sync_full"] == "2")
+        result = tool(self.primary, "check")
+        self.assertEqual(result.returncode, 0, result.stdout)
+        self.assertRegex(result.stdout, r"\[WARNING\] Replica %s .* sync" % self.address)
+
+
+if __name__ == "__main__":
+    eirtest.main()
