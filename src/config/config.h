@@ -134,6 +134,8 @@ bool config_uses_tls(const struct config *config);
 /* The client port of this kind, or the only one that there is. */
 int64_t config_port(const struct config *config, bool prefers_tls);
 int64_t config_bus_port(const struct config *config);
+/* Where the bus would be if tls-cluster had its other value; 0: at the same port. */
+int64_t config_other_bus_port(const struct config *config);
 
 /* The working directory, once the caller knows its absolute name. */
 void config_directory_set(struct config *config, const char *directory);

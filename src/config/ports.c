@@ -19,3 +19,9 @@ int64_t config_bus_port(const struct config *config)
     if (config->cluster_port != 0) return config->cluster_port;
     return config_port(config, config->tls_cluster) + BUS_ABOVE_CLIENTS;
 }
+
+int64_t config_other_bus_port(const struct config *config)
+{
+    int64_t other = config_port(config, !config->tls_cluster) + BUS_ABOVE_CLIENTS;
+    return config->cluster_port != 0 || other == config_bus_port(config) ? 0 : other;
+}

@@ -587,6 +587,7 @@ enum err bus_create(struct node *node, char *why)
         snprintf(why, 256, "Unrecoverable error: corrupted cluster config file %.60s: %.120s", name,
                  reason);
     bool is_new = text.size == 0;
+    nodes_conf_note_port(node, buffer_bytes(&text));
     memory_free(seeds);
     buffer_fini(&text);
     if (!err) err = bus_take_secret(node, is_new, why);

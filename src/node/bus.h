@@ -17,6 +17,7 @@ struct bus {
     link_number next_inbound;
     struct number_list accepted; /* links that the core has not heard of yet */
     uint64_t seat_terms;         /* seats_review */
+    uint16_t saved_port;         /* node_saved_bus_port */
     uint64_t bytes_in;
     uint64_t bytes_out;
 };

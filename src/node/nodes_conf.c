@@ -11,6 +11,8 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "cluster/conf.h"
+#include "node/bus.h"
 #include "node/effects.h"
 #include "node/state.h"
 #include <stdio.h>
@@ -125,4 +127,20 @@ void nodes_conf_tidy(struct node *node)
     enum err err = disk_remove(node->options.disk, name);
     if (!err) log_verbose("%s of an earlier run is removed", name);
     memory_free(name);
+}
+
+void nodes_conf_note_port(struct node *node, struct bytes text)
+{
+    if (config_other_bus_port(node->config) == 0) return;
+    struct conf conf;
+    char why[CONF_WHY_SIZE];
+    conf_init(&conf);
+    if (!conf_parse(text, &conf, why))
+        node->bus->saved_port = conf.nodes[conf.myself].address.bus_port;
+    conf_fini(&conf);
+}
+
+uint16_t node_saved_bus_port(const struct node *node)
+{
+    return node->bus->saved_port;
 }

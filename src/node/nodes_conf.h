@@ -2,6 +2,7 @@
 #ifndef EIR_NODE_NODES_CONF_H
 #define EIR_NODE_NODES_CONF_H
 
+#include "base/bytes.h"
 #include "base/units.h"
 
 struct node;
@@ -19,5 +20,7 @@ bool nodes_conf_save(struct node *node);
 void nodes_conf_save_later(struct node *node);
 void nodes_conf_finish(struct node *node); /* at the end: saves what is still on its way */
 void nodes_conf_tidy(struct node *node);   /* at start: what was left half done goes */
+/* At start, from the text of the file: see node_saved_bus_port. */
+void nodes_conf_note_port(struct node *node, struct bytes text);
 
 #endif

@@ -20,7 +20,7 @@
 #define TOKEN_OF_NODE (UINT64_C(1) << 63)
 
 #define EVENTS_A_TURN 256
-#define LISTENERS_MAX 52 /* 16 addresses each for clients, TLS and the bus; a unix socket, room */
+#define LISTENERS_MAX 68 /* 16 addresses each for clients, TLS, two bus ports; a unix socket */
 #define SLICES_A_SEND 64
 
 struct connection {
@@ -40,7 +40,7 @@ struct connection {
     struct dialing *dialing; /* owned; NULL unless a name is being tried */
 };
 
-enum purpose { FOR_CLIENTS, FOR_TLS, FOR_UNIX, FOR_BUS, FOR_PAGES };
+enum purpose { FOR_CLIENTS, FOR_TLS, FOR_UNIX, FOR_BUS, FOR_FORMER_BUS, FOR_PAGES };
 
 struct listener {
     loop_handle handle;

@@ -36,6 +36,7 @@ static const char *reason_text(enum err err)
 static int64_t port_of(const struct config *config, enum purpose purpose)
 {
     if (purpose == FOR_BUS) return config->cluster_enabled ? config_bus_port(config) : 0;
+    if (purpose == FOR_FORMER_BUS) return config_other_bus_port(config);
     return purpose == FOR_TLS ? config->tls_port : config->port;
 }
 
@@ -48,6 +49,11 @@ static uint64_t wish_of(const struct config *config, enum purpose purpose)
     return wish;
 }
 
+static bool is_for_bus(enum purpose purpose)
+{
+    return purpose == FOR_BUS || purpose == FOR_FORMER_BUS;
+}
+
 static enum err listeners_add(struct server *server, const struct socket_address *address,
                               enum purpose purpose)
 {
@@ -55,7 +61,8 @@ static enum err listeners_add(struct server *server, const struct socket_address
     static const uint64_t tags[] = { [FOR_CLIENTS] = TAG_CLIENT_LISTENER,
                                      [FOR_TLS] = TAG_TLS_LISTENER,
                                      [FOR_UNIX] = TAG_CLIENT_LISTENER,
-                                     [FOR_BUS] = TAG_BUS_LISTENER };
+                                     [FOR_BUS] = TAG_BUS_LISTENER,
+                                     [FOR_FORMER_BUS] = TAG_BUS_LISTENER };
     const struct config *config = node_config(server->node);
     if (server->listener_count == LISTENERS_MAX) return ERR_TOO_LARGE;
     struct listener *listener = &server->listeners[server->listener_count];
@@ -64,7 +71,7 @@ static enum err listeners_add(struct server *server, const struct socket_address
     if (err) return err;
     listener->purpose = purpose;
     listener->wish = wish_of(config, purpose);
-    if (purpose == FOR_BUS) loop_prefer(server->loop, listener->handle);
+    if (is_for_bus(purpose)) loop_prefer(server->loop, listener->handle);
     server->listener_count++;
     return ERR_NONE;
 }
@@ -135,6 +142,25 @@ static bool listeners_add_for(struct server *server, enum purpose purpose)
     return false;
 }
 
+/* tls-cluster moves the bus from port + 10000 to tls-port + 10000, and back. Peers learn the new
+ * port when this node calls them, but if all move at once, each calls a port that the other has
+ * left. So the former port stays open as long as the client port that it belongs to. It is never
+ * opened unless it has been the bus port: firewalls were not set up for it. */
+static enum purpose purpose_now(const struct config *config, const struct listener *listener)
+{
+    if (!is_for_bus(listener->purpose)) return listener->purpose;
+    return listener->wish == wish_of(config, FOR_BUS) ? FOR_BUS : FOR_FORMER_BUS;
+}
+
+/* The same where tls-cluster was changed by a restart. The node can do without this port. */
+static void listeners_add_former_bus(struct server *server)
+{
+    uint16_t port = node_saved_bus_port(server->node);
+    if (port == 0 || port != port_of(node_config(server->node), FOR_FORMER_BUS)) return;
+    if (!listeners_add_port(server, port, FOR_FORMER_BUS))
+        log_warning("Going on without the former cluster bus port %u", port);
+}
+
 /* Those whose options are the same stay open: switching TLS on must refuse no client of the other
  * port. After a failure the node takes the change back, and this is called again. */
 bool listeners_open(struct server *server)
@@ -144,6 +170,7 @@ bool listeners_open(struct server *server)
     server->listener_count = 0;
     for (size_t i = 0; i < before_count; i++) {
         struct listener listener = server->listeners[i];
+        listener.purpose = purpose_now(node_config(server->node), &listener);
         if (listener.wish != wish_of(node_config(server->node), listener.purpose)) {
             loop_close(server->loop, listener.handle);
             continue;
@@ -158,6 +185,7 @@ bool listeners_open(struct server *server)
                 "Failed applying new configuration of listeners. Restoring previous settings.");
         return false;
     }
+    if (before_count == 0) listeners_add_former_bus(server);
     return true;
 }
 
@@ -184,7 +212,7 @@ void listeners_close(struct server *server)
     /* The bus listener last: while it is open, others hold this node for alive. */
     for (int is_bus = 0; is_bus <= 1; is_bus++)
         for (size_t i = 0; i < server->listener_count; i++)
-            if ((server->listeners[i].purpose == FOR_BUS) == (is_bus == 1))
+            if (is_for_bus(server->listeners[i].purpose) == (is_bus == 1))
                 loop_close(server->loop, server->listeners[i].handle);
     server->listener_count = 0;
 }

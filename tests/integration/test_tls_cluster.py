@@ -2,6 +2,7 @@
 import json
 import os
 import shutil
+import signal
 import socket
 import subprocess
 import time
@@ -168,6 +169,50 @@ class Clusters(ClusterCase):
             cluster.primary_of(0).kill()
             writer.wait_progress(600)
 
+    def test_all_nodes_take_each_step_at_the_same_moment(self):
+        cluster = self.start_cluster()
+        before = epochs(cluster)
+        ports = {node: eirtest.free_port() for node in cluster.nodes}
+        files = [word for pair in self.authority.options().items() for word in pair]
+        clients = [node.client() for node in cluster.nodes]
+
+        def at_once(words):
+            for node in cluster.nodes:
+                node.signal(signal.SIGSTOP)
+            for node, client in zip(cluster.nodes, clients):
+                client.send("CONFIG", "SET", *words(node))
+            for node in cluster.nodes:
+                node.signal(signal.SIGCONT)
+            self.assertEqual([client.read() for client in clients], ["OK"] * 6)
+
+        at_once(lambda node: ["tls-port", ports[node], *files])
+        at_once(lambda node: ["tls-replication", "yes", "tls-cluster", "yes"])
+        wait_until(lambda: all(client.info()["eir_links_plain"] == "0" for client in clients), 30)
+        wait_until(lambda: all(has_links_to(client, ports.values()) for client in clients))
+        cluster.wait_ok()
+        at_once(lambda node: ["port", 0])
+        self.assertRaises(ConnectionRefusedError, socket.create_connection,
+                          ("127.0.0.1", cluster.nodes[0].port + eirtest.BUS_OFFSET))
+        at_once(lambda node: ["port", node.port])
+        at_once(lambda node: ["tls-replication", "no", "tls-cluster", "no"])
+        plain = [node.port for node in cluster.nodes]
+        wait_until(lambda: all(has_links_to(client, plain) for client in clients), 30)
+        cluster.wait_ok()
+        self.assertEqual(epochs(cluster), before)
+
+    def test_all_nodes_restart_into_tls_and_back(self):
+        cluster = self.start_cluster(replicas=0)
+        ports = {node: eirtest.free_port() for node in cluster.nodes}
+        for value, expected in (("yes", ports.values()), ("no", [node.port for node in ports])):
+            for node in cluster.nodes:
+                node.stop()
+            for node in cluster.nodes:
+                node.options.update({"tls-port": ports[node], "tls-cluster": value,
+                                     **self.authority.options()})
+                node.start()
+            wait_until(lambda: all(has_links_to(node, expected) for node in cluster.nodes))
+            cluster.wait_ok()
+
     def test_the_tool_makes_certificates_and_a_cluster(self):
         tool = [os.path.join(eirtest.ROOT, "tools", "cluster"), "--dir", self.folder + "/cluster"]
         self.addCleanup(subprocess.run, [*tool, "down"], capture_output=True)
@@ -179,6 +224,13 @@ class Clusters(ClusterCase):
         for key in "abc":
             self.assertEqual(subprocess.check_output([eirtest.eir_cli(), *words, "INCR", key]),
                              b"1\n")
+
+
+def has_links_to(client, ports):
+    """Whether the node is connected to every node, at the bus ports of these client ports."""
+    lines = client.call("CLUSTER", "NODES").decode().splitlines()
+    return all(any("@%d" % (port + eirtest.BUS_OFFSET) in line and " connected" in line
+                   for line in lines) for port in ports)
 
 
 def wait_for_refusal(node):
