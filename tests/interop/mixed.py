@@ -9,7 +9,7 @@ import eirtest
 from eirtest import wait_until
 from resp_client import ClusterClient, ReplyError
 
-EIR, VALKEY, RELEASED = "eir", "valkey", "released"
+EIR, VALKEY, RELEASED, SECOND_RELEASE = "eir", "valkey", "released", "second release"
 
 # Long enough that no node of a busy machine is taken for dead, short enough for Valkey's elections.
 NODE_TIMEOUT_MS = 4000
@@ -35,12 +35,14 @@ EXPECTED_WARNINGS = [
 
 def program_of(kind):
     programs = {EIR: eirtest.eir_server, VALKEY: lambda: eirtest.peer("valkey-server"),
-                RELEASED: eirtest.released_server}
+                RELEASED: eirtest.released_server,
+                SECOND_RELEASE: lambda: eirtest.released_server(2)}
     return programs[kind]()
 
 
 def kind_of(server):
-    return next(kind for kind in (EIR, VALKEY, RELEASED) if program_of(kind) == server.program)
+    return next(kind for kind in (EIR, VALKEY, RELEASED, SECOND_RELEASE)
+                if program_of(kind) == server.program)
 
 
 def cli(*words, seconds=60.0, typed=""):

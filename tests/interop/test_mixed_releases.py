@@ -1,35 +1,45 @@
-"""Nodes of the first release and of this one are one cluster: they form it, replicate and vote for
-each other, and a cluster is upgraded under a writing client. Every later release has to keep that.
-"""
+"""Nodes of each release and of this one are one cluster: they form it, replicate, vote for each
+other and move slots, and a cluster is upgraded under a writing client. Every later release has to
+keep that."""
 import eirtest
 import mixed_stories
-from mixed import EIR, RELEASED, fill, kind_of, program_of, wait_agreed, wait_serving
+from mixed import (EIR, RELEASED, SECOND_RELEASE, fill, kind_of, program_of, wait_agreed,
+                   wait_serving)
+from slot_moves import Appender, move, wait_whole
 
 
-@eirtest.needs_released
-class Deaths(mixed_stories.Deaths):
+class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
+    """What holds for every release; a subclass names one."""
+    old = None
+
     def test_released_voters_elect_a_replica_of_today(self):
-        self.kill_and_return([RELEASED, RELEASED, RELEASED], EIR)
+        self.kill_and_return([self.old, self.old, self.old], EIR)
 
     def test_voters_of_today_elect_a_released_replica(self):
-        self.kill_and_return([EIR, EIR, EIR], RELEASED)
+        self.kill_and_return([EIR, EIR, EIR], self.old)
 
     def test_one_voter_of_each_elects_the_replica_of_today_of_a_released_primary(self):
-        self.kill_and_return([RELEASED, EIR, RELEASED], EIR)
+        self.kill_and_return([self.old, EIR, self.old], EIR)
 
     def test_one_voter_of_each_elects_the_released_replica_of_a_primary_of_today(self):
-        self.kill_and_return([EIR, EIR, RELEASED], RELEASED)
+        self.kill_and_return([EIR, EIR, self.old], self.old)
 
-
-@eirtest.needs_released
-class Together(mixed_stories.InPlace):
     def test_nodes_of_both_form_a_cluster_by_their_seeds(self):
         cluster = self.start_cluster(shards=3, replicas=1,
-                                     programs=[program_of(EIR), program_of(RELEASED)])
-        self.assertEqual({kind_of(node) for node in cluster.nodes}, {EIR, RELEASED})
+                                     programs=[program_of(EIR), program_of(self.old)])
+        self.assertEqual({kind_of(node) for node in cluster.nodes}, {EIR, self.old})
         wait_agreed(cluster.nodes, 6)
         wait_serving(cluster.nodes)
         fill(cluster.nodes)
+
+    def test_a_released_cluster_is_upgraded_node_by_node(self):
+        cluster = self.start_cluster(shards=3, replicas=1, programs=[program_of(self.old)])
+        self.there_and_back(cluster.nodes, [EIR])
+
+
+@eirtest.needs_released
+class First(WithRelease):
+    old = RELEASED
 
     def test_a_zone_that_the_first_release_cannot_read_parts_nobody(self):
         """It drops whole packets that have such a name in them."""
@@ -50,10 +60,37 @@ class Together(mixed_stories.InPlace):
                 eirtest.wait_until(lambda: heard() > before, 20)
         cluster.wait_ok()
 
-    def test_a_released_cluster_is_upgraded_node_by_node(self):
-        cluster = self.start_cluster(shards=3, replicas=1, programs=[program_of(RELEASED)])
-        self.there_and_back(cluster.nodes, [EIR])
 
+@eirtest.needs_released
+class Second(WithRelease):
+    old = SECOND_RELEASE
+
+    def test_an_upgrade_is_taken_back_node_by_node(self):
+        cluster = self.start_cluster(shards=3, replicas=1)
+        self.there_and_back(cluster.nodes, [self.old])
+
+    def test_nodes_of_three_versions_form_a_cluster_by_their_seeds(self):
+        kinds = [EIR, RELEASED, SECOND_RELEASE]
+        cluster = self.start_cluster(programs=[program_of(kind) for kind in kinds])
+        wait_agreed(cluster.nodes, 6)
+        wait_serving(cluster.nodes)
+        fill(cluster.nodes)
+
+    def test_slots_move_there_and_back_under_writes(self):
+        """Each end has a replica of the other version."""
+        kinds = [EIR, self.old, EIR, self.old, EIR, self.old]
+        cluster = self.start_cluster(form="commands", repl_diskless_sync_delay=0,
+                                     programs=[program_of(kind) for kind in kinds])
+        wait_whole(cluster)
+        new, old = cluster.nodes[:2]
+        with Appender(cluster, range(100)) as writer:
+            for source, target in [(new, old), (old, new)] * 2:
+                writer.wait_progress()
+                move(source, target, 0, 99)
+        self.assertEqual((writer.audit(), writer.errors), ((0, 0), {"MOVED"}))
+
+
+del WithRelease  # or unittest would run it without a release
 
 if __name__ == "__main__":
     eirtest.main()

@@ -3,7 +3,7 @@
 A test is a file of standard unittest cases that ends with `eirtest.main()`. Meson sets
   EIR_SERVER, EIR_CLI, EIR_BENCHMARK, EIR_CHECK    paths of our programs
   EIR_PEER    folder with valkey-server and valkey-cli; peer tests are skipped without it
-  EIR_RELEASED    folder with the eir-server of the first release; the same
+  EIR_RELEASES    folders with the eir-server of each release, oldest first, as in PATH; the same
 and `tools/test --loop` EIR_LOOP, the back end of the event loop that servers of ours run with.
 Nothing here sleeps for luck: wait_until polls a condition against a deadline.
 
@@ -78,16 +78,17 @@ def peer(name):
     return path if path and os.access(path, os.X_OK) else None
 
 
-def released_server():
-    """Path of the first release's eir-server, or None."""
-    folder = os.environ.get("EIR_RELEASED")
+def released_server(number=1):
+    """Path of the eir-server of the first release (ad034d2), the second (3ff8a21)..., or None."""
+    folders = os.environ.get("EIR_RELEASES", "").split(os.pathsep)
+    folder = folders[number - 1] if number <= len(folders) else None
     path = folder and os.path.join(folder, "eir-server")
     return path if path and os.access(path, os.X_OK) else None
 
 
 def needs_released(decorated):
-    """Decorator of a test or a class that needs the first release."""
-    return unittest.skipUnless(released_server(), "skipped: EIR_RELEASED is not set")(decorated)
+    """Decorator of a test or a class that needs the releases."""
+    return unittest.skipUnless(released_server(), "skipped: EIR_RELEASES is not set")(decorated)
 
 
 def needs_peer(decorated):
