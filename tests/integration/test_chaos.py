@@ -1,0 +1,106 @@
+"""tools/chaos with real processes: a short run finds no violation in Eir, finds one when data
+vanish, and leaves nothing behind. Skipped where it cannot make its network."""
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import eirtest
+from eirtest import wait_until
+
+CHAOS = os.path.join(eirtest.ROOT, "tools", "chaos")
+# Short timeouts, so that faults which outlast them are short too.
+QUICK = ["--option", "cluster-node-timeout=2000", "--option", "cluster-silence-timeout=1000",
+         "--option", "repl-diskless-sync-delay=0"]
+
+
+def children_of(pid):
+    found = []
+    for name in filter(str.isdigit, os.listdir("/proc")):
+        try:
+            with open("/proc/%s/stat" % name, errors="replace") as stat:
+                if int(stat.read().rsplit(")", 1)[1].split()[1]) == pid:
+                    found.append(int(name))
+        except (FileNotFoundError, ProcessLookupError):
+            pass
+    return found
+
+
+class Chaos(unittest.TestCase):
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.directory = directory.name
+
+    def start(self, *words, prefix=()):
+        loop = os.environ.get("EIR_LOOP")
+        process = subprocess.Popen(
+            [*prefix, sys.executable, CHAOS, "--server", eirtest.eir_server(), *QUICK, *words,
+             *(["--option", "loop-backend=" + loop] if loop else [])],
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+            env={**os.environ, "TMPDIR": self.directory})
+        self.enterContext(process)
+        self.addCleanup(process.kill)
+        return process
+
+    def finish(self, process):
+        output, errors = process.communicate()
+        if process.returncode == eirtest.SKIPPED:
+            self.skipTest(errors)
+        return process.returncode, output, errors
+
+    def wait_for_line(self, process, text):
+        if not any(text in line for line in process.stderr):
+            self.fail(self.finish(process))
+
+    def test_data_that_vanish_fail_the_run_and_the_logs_are_kept(self):
+        process = self.start("--shards", "2", "--replicas", "0", "--faults", "migrate", "--json",
+                             "--rounds", "4", "--option", "cluster-node-timeout=15000")
+        self.wait_for_line(process, "#1 migrate: over")
+        process.send_signal(signal.SIGSTOP)  # so that the run cannot end before the flush
+        for address in "10.77.0.2", "10.77.1.2":
+            subprocess.run(["nsenter", "--net=/proc/%d/ns/net" % process.pid, eirtest.eir_cli(),
+                            "-h", address, "FLUSHALL"], capture_output=True, check=True)
+        process.send_signal(signal.SIGCONT)
+        status, output, errors = self.finish(process)
+        self.assertEqual(status, 1, errors + output)
+        result = json.loads(output)
+        self.assertGreater(result["anomalies"]["older_keys_lost"], 0)
+        self.assertGreater(result["anomalies"]["confirmed_writes_lost"], 0)
+        self.assertEqual(sorted(os.listdir(result["kept_in"])),
+                         ["history-1.jsonl", "node-0.log", "node-1.log"])
+
+    def test_nothing_is_left_after_a_signal(self):
+        for number, status in (signal.SIGTERM, 130), (signal.SIGKILL, -signal.SIGKILL):
+            process = self.start("--shards", "2", "--replicas", "0", "--faults", "pause")
+            self.wait_for_line(process, "SIGSTOP")
+            children = children_of(process.pid)
+            self.assertGreaterEqual(len(children), 2)
+            process.send_signal(number)
+            self.assertEqual(process.wait(), status)
+            wait_until(lambda: all(map(eirtest.is_dead, children)))
+            self.assertEqual(os.listdir(self.directory), [])
+
+    def test_what_cannot_run_is_refused_with_the_reason(self):
+        for words, why in ((["--faults", "flood"], "no fault is called 'flood'"),
+                           (["--shards", "0"], "must be a number from 1"),
+                           (["--server", "/none"], "cannot run /none"),
+                           (["--option", "no-such-option=1"], "no-such-option"),
+                           (["--replicas", "0", "--faults", "kill"], "kill needs replicas")):
+            status, output, errors = self.finish(self.start(*words))
+            self.assertEqual((status, output), (2, ""), errors)
+            self.assertIn(why, errors)
+
+    def test_without_the_privilege_it_says_so(self):
+        prefix = ["setpriv", "--bounding-set=-sys_admin"] if os.geteuid() == 0 else []
+        process = self.start(prefix=prefix)
+        _, errors = process.communicate()
+        self.assertEqual(process.returncode, eirtest.SKIPPED, errors)
+        self.assertRegex(errors, "run as root|is missing; install")
+
+
+if __name__ == "__main__":
+    eirtest.main()

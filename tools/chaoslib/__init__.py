@@ -1,0 +1,22 @@
+"""The parts of tools/chaos; docs/chaos.md is its manual.
+
+    run       one run: form a cluster, start clients, inject a fault, audit, repeat
+    faults    the kinds of fault, one row each
+    clients   the workload
+    audit     reads every copy of the data between two faults
+    topology  what an operator sees and does: form, wait for recovery, restore the shape
+    nodes     the server processes
+    network   their namespaces, and cuts between them
+    history   what was recorded: plain data
+    checker   finds anomalies in a history; pure
+    report    prints the result
+"""
+import os
+import sys
+
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.realpath(__file__))))
+sys.path.insert(0, os.path.join(ROOT, "tests", "lib"))  # for resp_client
+
+
+class Failure(Exception):
+    """The run cannot be made. This says nothing about the server's safety."""

@@ -1,0 +1,89 @@
+"""Between two faults: waits until the cluster is healthy, and records every copy of the keys.
+
+A later full sync would hide a replica that has diverged, and a loss should be charged to the fault
+that caused it, so this is done after every fault and not only at the end."""
+from collections.abc import Iterable
+
+from resp_client import ReplyError, key_in_slot, key_slot
+
+from .clients import Workload, values_of
+from .history import UNKNOWN, Audit, Copies, Values, Write
+from .nodes import Node
+from .topology import NotYet, Shard, replica_offset
+
+SPREAD_KEYS = 200  # over all slots
+KEYS_PER_LANE = 20  # in the slots that are moved
+BATCH = 200
+
+
+def read_lists(node: Node, keys: list[str]) -> list[Values]:
+    lists = []
+    with node.connect() as client:
+        client.call("READONLY")
+        for first in range(0, len(keys), BATCH):
+            for reply in client.pipeline([("LRANGE", key, 0, -1)
+                                          for key in keys[first:first + BATCH]]):
+                if isinstance(reply, ReplyError):
+                    raise reply
+                lists.append(values_of(reply))
+    return lists
+
+
+class Auditor:
+    def __init__(self, workload: Workload) -> None:
+        self.workload, self.cluster, self.history = workload, workload.cluster, workload.history
+        # No client touches these: they are written once, and again if they were lost.
+        self.older_keys = ["older:%d" % number for number in range(SPREAD_KEYS)]
+        self.older_keys += ["%s:%d" % (key_in_slot(slot, "older"), number)
+                            for slot in workload.slots for number in range(KEYS_PER_LANE)]
+        self.writes_audited = 0
+
+    def audit(self, is_last: bool = False) -> list[Shard]:
+        """Reads the older keys and what was written since the last audit; at last, everything."""
+        count = len(self.history.writes)
+        keys = {write.key for write in self.history.writes[0 if is_last else self.writes_audited:]}
+        self.writes_audited = count
+        shards = self.cluster.retry(lambda: self.record(keys.union(self.older_keys)))
+        missing = {copies.key for copies in self.history.audits[-1].copies
+                   if not copies.primary}.intersection(self.older_keys)
+        if missing and not is_last:
+            self.cluster.retry(lambda: self.write_older(missing))
+            shards = self.cluster.retry(lambda: self.record(missing))
+        return shards
+
+    def write_older(self, keys: Iterable[str]) -> None:
+        for shard in self.cluster.healthy_shards():
+            with shard.primary.connect() as client:
+                for key in sorted(key for key in keys if shard.owns(key_slot(key))):
+                    # Only an audit vouches for these, so the reply is not recorded.
+                    value, now = next(self.workload.values), self.workload.now()
+                    self.history.writes.append(
+                        Write(key, value, shard.primary.index, now, now, UNKNOWN))
+                    client.call("RPUSH", key, value)
+
+    def record(self, keys: Iterable[str]) -> list[Shard]:
+        shards = self.cluster.healthy_shards()
+        start = self.workload.now()
+        copies = [row for shard in shards for row in self.read_shard(
+            shard, sorted(key for key in keys if shard.owns(key_slot(key))))]
+        # A busy machine can cause a failover at any time, and copies may then differ.
+        if self.cluster.healthy_shards() != shards:
+            raise NotYet("the cluster changed during the audit")
+        self.history.audits.append(Audit(start, copies))
+        return shards
+
+    def read_shard(self, shard: Shard, keys: list[str]) -> list[Copies]:
+        before = read_lists(shard.primary, keys)
+        offset = int(shard.primary.info("replication")["master_repl_offset"])
+
+        def check_caught_up() -> None:
+            if shard.primary.info("replication")["role"] != "master":
+                return  # `record` will see the change
+            for replica in shard.replicas:
+                if replica_offset(replica, shard.primary) < offset:
+                    raise NotYet("%s stays behind %s" % (replica, shard.primary))
+        self.cluster.retry(check_caught_up)
+        replicas = {replica.index: read_lists(replica, keys) for replica in shard.replicas}
+        after = read_lists(shard.primary, keys)
+        return [Copies(key, before[at], {node: lists[at] for node, lists in replicas.items()},
+                       after[at]) for at, key in enumerate(keys)]

@@ -1,0 +1,257 @@
+"""Finds anomalies in a history. Nothing here reads a clock, a file or a socket.
+
+The checker may miss an anomaly, but must not invent one. So a write without a reply may be present
+or absent; two operations have an order only if one ended before the other started; and a write
+counts as lost only if an audit that started after its acknowledgement lacks it."""
+import bisect
+import collections
+import dataclasses
+import itertools
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+from .history import ACKNOWLEDGED, REFUSED, Copies, History, Read, Values, Write, lane_of
+
+OUTAGE_MIN_SECONDS = 0.25  # anything shorter may be a busy machine
+
+
+class Anomaly(NamedTuple):
+    kind: str
+    time: float
+    text: str
+
+
+class Outage(NamedTuple):
+    start: float
+    end: float
+
+
+@dataclasses.dataclass
+class Key:
+    """All that the history says about one key."""
+    name: str
+    writes: dict[int, Write] = dataclasses.field(default_factory=dict)  # by value
+    reads: list[Read] = dataclasses.field(default_factory=list)
+    audits: list[tuple[float, Copies]] = dataclasses.field(default_factory=list)
+
+    def acknowledged(self) -> list[Write]:
+        return [write for write in self.writes.values() if write.outcome == ACKNOWLEDGED]
+
+    def surviving(self) -> list[Write]:
+        """Acknowledged writes that some audit found, by the time of their acknowledgement."""
+        found = {value for _, copies in self.audits for value in copies.primary}
+        return sorted((write for write in self.acknowledged() if write.value in found),
+                      key=lambda write: write.end)
+
+    def lists(self) -> Iterator[tuple[float, Values]]:
+        """The lists that were seen, without those that merely begin another one."""
+        seen = [(read.end, read.values) for read in self.reads]
+        seen += [(time, values) for time, copies in self.audits
+                 for values in (copies.primary, *copies.replicas.values())]
+        longest: list[Values] = []
+        for time, values in sorted(seen, key=lambda pair: (-len(pair[1]), pair[0])):
+            if not any(is_prefix(values, other) for other in longest):
+                longest.append(values)
+                yield time, values
+
+    def replicated_and_lost(self) -> dict[int, float]:
+        """Values that one audit found on every node of the shard, and when one missed them."""
+        safe: set[int] = set()
+        lost: dict[int, float] = {}
+        for time, copies in self.audits:
+            for value in safe.difference(copies.primary):
+                lost.setdefault(value, time)
+            safe |= set(copies.primary).intersection(*copies.replicas.values())
+        return lost
+
+    def lost(self) -> Iterator[tuple[float, Write]]:
+        """Acknowledged writes, each with the time of the first later audit that lacks it."""
+        audits = [(time, set(copies.primary)) for time, copies in self.audits]
+        for write in self.acknowledged():
+            for time, found in audits:
+                if write.end < time and write.value not in found:
+                    yield time, write
+                    break
+
+
+Found = Iterator[tuple[float, str]]
+
+
+def is_prefix(short: Values, long: Values) -> bool:
+    return long[:len(short)] == short
+
+
+def describe(write: Write) -> str:
+    return "value %d (node %d, epoch %d, at %.3f s)" % (write.value, write.node, write.epoch,
+                                                        write.end)
+
+
+def older_keys_lost(key: Key) -> Found:
+    lost = key.replicated_and_lost()
+    for time in sorted(set(lost.values())):
+        count = sum(when == time for when in lost.values())
+        yield time, "lacks %d values that every node of its shard had at an earlier audit" % count
+
+
+def confirmed_writes_lost(key: Key) -> Found:
+    for time, write in key.lost():
+        if write.is_confirmed:
+            yield time, "lacks " + describe(write)
+
+
+def other_writes_lost(key: Key) -> Found:
+    older = key.replicated_and_lost()
+    for time, write in key.lost():
+        if not write.is_confirmed and write.value not in older:
+            yield time, "lacks " + describe(write)
+
+
+def duplicated_writes(key: Key) -> Found:
+    found = {value: time for time, values in key.lists()
+             for value, count in collections.Counter(values).items() if count > 1}
+    for value, time in found.items():
+        yield time, "holds value %d more than once" % value
+
+
+def reordered_writes(key: Key) -> Found:
+    """A write is executed once, so every list that has it has it where its reply said, and before
+    all writes that were sent after that reply."""
+    found = {}
+    for time, values in key.lists():
+        latest_start = float("-inf")
+        if len(set(values)) < len(values):
+            continue  # a duplicate shifts all that follows
+        for position, value in enumerate(values, 1):
+            write = key.writes.get(value)
+            if write is None:
+                continue
+            if write.outcome == ACKNOWLEDGED and write.position != position:
+                found[value] = time, "holds %s at position %d; its reply said %d" % (
+                    describe(write), position, write.position)
+            elif write.outcome == ACKNOWLEDGED and write.end < latest_start:
+                found[value] = time, "holds %s behind one that was sent later" % describe(write)
+            latest_start = max(latest_start, write.start)
+    yield from found.values()
+
+
+def unexpected_values(key: Key) -> Found:
+    found = {value: time for time, values in key.lists() for value in values
+             if value not in key.writes or key.writes[value].outcome == REFUSED}
+    for value, time in found.items():
+        yield time, "holds value %d, which was %s" % (
+            value, "refused" if value in key.writes else "never sent to it")
+
+
+def is_superseded(operation: Read | Write, write: Write) -> bool:
+    """Whether the node of `operation` had been replaced by that of `write` when it started.
+
+    Data alone cannot tell: a successor may lack its predecessor's last writes, and those may
+    even come back if the predecessor is elected again. The epochs say who succeeded whom."""
+    return (write.end < operation.start and operation.node != write.node
+            and operation.epoch < write.epoch and not operation.is_asking)
+
+
+def stale_reads(key: Key) -> Found:
+    surviving = key.surviving()
+    ends = [write.end for write in surviving]
+    furthest = list(itertools.accumulate(
+        surviving, lambda one, other: max(one, other, key=lambda write: write.position)))
+    for read in key.reads:
+        count = bisect.bisect_left(ends, read.start)
+        if count == 0 or furthest[count - 1].value in read.values:
+            continue  # the usual case, which spares a look at every earlier write
+        for write in surviving[:count]:
+            is_same_primary = (read.node, read.epoch) == (write.node, write.epoch)
+            if (is_same_primary or is_superseded(read, write)) and write.value not in read.values:
+                yield read.start, "was read at node %d (epoch %d) without %s" % (
+                    read.node, read.epoch, describe(write))
+                break
+
+
+def two_writers(key: Key) -> Found:
+    surviving = key.surviving()
+    for _, late in key.lost():
+        first = next((write for write in surviving if is_superseded(late, write)), None)
+        if first:
+            yield late.start, "took %s after %s" % (describe(late), describe(first))
+
+
+def diverged_replicas(key: Key) -> Found:
+    for time, copies in key.audits:
+        for node, values in copies.replicas.items():
+            if not (is_prefix(copies.primary, values) and is_prefix(values, copies.primary_after)):
+                yield time, "differs between replica %d (%d values) and its primary (%d)" % (
+                    node, len(values), len(copies.primary))
+
+
+class Kind(NamedTuple):
+    name: str
+    find: Callable[[Key], Found] | None  # None: the run records it as an incident
+    is_violation: bool = True
+
+
+KINDS = [
+    Kind("older_keys_lost", older_keys_lost),
+    Kind("confirmed_writes_lost", confirmed_writes_lost),
+    Kind("other_writes_lost", other_writes_lost, is_violation=False),
+    Kind("duplicated_writes", duplicated_writes),
+    Kind("reordered_writes", reordered_writes),
+    Kind("unexpected_values", unexpected_values),
+    Kind("stale_reads", stale_reads),
+    Kind("two_writers", two_writers),
+    Kind("diverged_replicas", diverged_replicas),
+    Kind("crashes", None),
+    Kind("failed_recoveries", None),
+]
+
+
+def keys_of(history: History) -> list[Key]:
+    keys: dict[str, Key] = {}
+
+    def key_of(name: str) -> Key:
+        return keys.get(name) or keys.setdefault(name, Key(name))
+    for write in history.writes:
+        key_of(write.key).writes[write.value] = write
+    for read in history.reads:
+        key_of(read.key).reads.append(read)
+    for audit in history.audits:
+        for copies in audit.copies:
+            key_of(copies.key).audits.append((audit.start, copies))
+    return list(keys.values())
+
+
+def find_anomalies(history: History) -> list[Anomaly]:
+    found = [Anomaly(kind.name, time, "%s %s" % (key.name, text))
+             for key in keys_of(history) for kind in KINDS if kind.find
+             for time, text in kind.find(key)]
+    found += [Anomaly(*incident) for incident in history.incidents]
+    return sorted(found, key=lambda anomaly: anomaly.time)
+
+
+def lane_outages(writes: list[Write]) -> Iterator[Outage]:
+    """From the first attempt after an acknowledgement to the next acknowledgement. Time in which
+    no client tried does not count."""
+    acknowledged_at, first_attempt = float("-inf"), float("inf")
+    for write in sorted(writes, key=lambda write: write.end):
+        first_attempt = min(first_attempt, max(write.start, acknowledged_at))
+        if write.outcome == ACKNOWLEDGED:
+            yield Outage(first_attempt, write.end)
+            acknowledged_at, first_attempt = write.end, float("inf")
+    if first_attempt != float("inf"):
+        yield Outage(first_attempt, max(write.end for write in writes))
+
+
+def find_outages(history: History) -> list[Outage]:
+    """The times in which some slot took no write from any client; they do not overlap."""
+    lanes = collections.defaultdict(list)
+    for write in history.writes:
+        if lane := lane_of(write.key):
+            lanes[lane].append(write)
+    merged: list[Outage] = []
+    for outage in sorted(outage for writes in lanes.values() for outage in lane_outages(writes)
+                         if outage.end - outage.start >= OUTAGE_MIN_SECONDS):
+        if merged and outage.start <= merged[-1].end:
+            merged[-1] = Outage(merged[-1].start, max(merged[-1].end, outage.end))
+        else:
+            merged.append(outage)
+    return merged

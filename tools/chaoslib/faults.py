@@ -1,0 +1,297 @@
+"""The kinds of fault. To add one, write a function that injects and ends it, and a row in FAULTS.
+
+Each begins in a healthy cluster whose replicas are in sync, and none may destroy the data of all
+nodes of a shard. That is why the checker needs no excuse for a confirmed write that is lost."""
+import contextlib
+import dataclasses
+import random
+import signal
+import time
+from collections.abc import Callable, Iterator
+from typing import ContextManager, NamedTuple
+
+from .network import Network, packets
+from .nodes import BUS_PORT, PORT, Node
+from .topology import Cluster, NotYet, Shard, owner_of, view_of
+
+FAILOVER_SECONDS = 6.0  # a server gives a manual failover up after five
+
+
+@dataclasses.dataclass
+class Scene:
+    """What a fault works with."""
+    cluster: Cluster
+    network: Network
+    shards: list[Shard]  # as they were before the fault
+    slots: list[int]  # that clients use
+    node_timeout: float
+    random: random.Random
+    tell: Callable[[str], None]
+
+    def name(self, node: Node) -> str:
+        is_primary = any(shard.primary is node for shard in self.shards)
+        return "%s %d" % ("primary" if is_primary else "replica", node.index)
+
+    def shard_of(self, node: Node) -> Shard:
+        return next(shard for shard in self.shards if node in (shard.primary, *shard.replicas))
+
+    def victim(self) -> Node:
+        shard = self.random.choice(self.shards)
+        if shard.replicas and self.random.random() < 0.25:
+            return self.random.choice(shard.replicas)
+        return shard.primary
+
+    def others(self, *nodes: Node) -> list[int]:
+        return [node.index for node in self.cluster.nodes if node not in nodes]
+
+    def hold(self) -> None:
+        """Lets a fault last: too short for any timeout, past Eir's 2 s, or past all of them."""
+        spans = [(0.0, 1.0), (2.0, 6.0), (self.node_timeout + 2, self.node_timeout * 1.5 + 3)]
+        seconds = self.random.uniform(*self.random.choices(spans, (3, 5, 2))[0])
+        self.tell("wait %.1f s" % seconds)
+        time.sleep(seconds)
+
+    def moment(self) -> None:
+        """0.3 ms to 0.3 s, each order of magnitude as often: the steps of a move are short."""
+        time.sleep(0.3 * 10 ** self.random.uniform(-3, 0))
+
+    def command(self, node: Node, *words: object) -> None:
+        reply = node.attempt(*words)
+        self.tell("%s at %s: %s" % (" ".join(str(word)[:14] for word in words), self.name(node),
+                                    reply))
+
+
+# --- What can happen to one node, for as long as the context lasts ---
+
+Disturbance = Callable[[Scene, Node], ContextManager[None]]
+
+
+@contextlib.contextmanager
+def killed(scene: Scene, node: Node) -> Iterator[None]:
+    node.kill()
+    scene.tell("SIGKILL to " + scene.name(node))
+    yield
+    node.start()
+
+
+@contextlib.contextmanager
+def stopped(scene: Scene, node: Node) -> Iterator[None]:
+    scene.tell("SIGTERM to " + scene.name(node))
+    node.stop()
+    yield
+    node.start()
+
+
+@contextlib.contextmanager
+def paused(scene: Scene, node: Node) -> Iterator[None]:
+    node.signal(signal.SIGSTOP)
+    scene.tell("SIGSTOP to " + scene.name(node))
+    yield
+    node.signal(signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def cut(scene: Scene, text: str, *rules: str) -> Iterator[None]:
+    with scene.network.dropping(*rules):
+        scene.tell(text)
+        yield
+
+
+def both_ways(one: list[int], other: list[int], *ports: int) -> tuple[str, str]:
+    return packets(one, other, ports), packets(other, one, ports)
+
+
+def isolated(scene: Scene, node: Node) -> ContextManager[None]:
+    return cut(scene, "cut off " + scene.name(node), *both_ways([node.index], scene.others(node)))
+
+
+def bus_cut(scene: Scene, node: Node) -> ContextManager[None]:
+    return cut(scene, "cut the cluster bus of " + scene.name(node),
+               *both_ways([node.index], scene.others(node), BUS_PORT))
+
+
+def link_cut(scene: Scene, node: Node) -> ContextManager[None]:
+    other = scene.cluster.nodes[scene.random.choice(scene.others(node))]
+    return cut(scene, "cut %s from %s" % (scene.name(node), scene.name(other)),
+               *both_ways([node.index], [other.index]))
+
+
+def one_way_cut(scene: Scene, node: Node) -> ContextManager[None]:
+    one, others, ports = [node.index], scene.others(node), (PORT, BUS_PORT)
+    text, rule = scene.random.choice([
+        ("packets from", packets(one, others)), ("packets to", packets(others, one)),
+        ("connections from", packets(one, others, ports)),
+        ("connections to", packets(others, one, ports))])
+    return cut(scene, "drop %s %s" % (text, scene.name(node)), rule)
+
+
+def partitioned(scene: Scene, node: Node) -> ContextManager[None]:
+    others = scene.others(node)
+    scene.random.shuffle(others)
+    count = scene.random.randint(min(1, len(others) - 1), len(others) // 2)
+    side, rest = sorted([node.index, *others[:count]]), sorted(others[count:])
+    return cut(scene, "cut nodes %s from %s" % (side, rest), *both_ways(side, rest))
+
+
+@contextlib.contextmanager
+def failed_over(scene: Scene, node: Node, *words: str) -> Iterator[None]:
+    """A replica of the node's shard is told to take over."""
+    replica = scene.random.choice(scene.shard_of(node).replicas)
+    scene.command(replica, "CLUSTER", "FAILOVER", *words)
+    yield
+    deadline = time.monotonic() + FAILOVER_SECONDS
+    while time.monotonic() < deadline and "master" not in str(replica.attempt("ROLE")):
+        time.sleep(0.05)
+
+
+# --- The faults ---
+
+
+def lasting(disturbance: Disturbance) -> Callable[[Scene], None]:
+    def inject(scene: Scene) -> None:
+        with disturbance(scene, scene.victim()):
+            scene.hold()
+    return inject
+
+
+def blackout(scene: Scene) -> None:
+    with cut(scene, "cut all links", packets(scene.others(), scene.others())):
+        scene.hold()
+
+
+def failover(scene: Scene) -> None:
+    with failed_over(scene, scene.victim(), *scene.random.choice([(), ("FORCE",)])):
+        pass
+
+
+def wipe(scene: Scene) -> None:
+    cluster, node = scene.cluster, scene.victim()
+    if cluster.shard_count < 3:  # too few voters to replace a primary
+        node = scene.shard_of(node).replicas[0]
+    old_id = cluster.retry(node.id)
+    with killed(scene, node):
+        node.wipe()
+        scene.tell("delete its files")
+        scene.hold()
+    others = [cluster.nodes[index] for index in scene.others(node)]
+
+    def forget() -> None:
+        views = [(other, view_of(other)) for other in others]
+        for other, view in views:
+            if old_id in view and view[old_id].ranges:
+                raise NotYet("%s knows no successor of the wiped %s" % (other, node))
+        for other, view in views:
+            if old_id in view:
+                other.call("CLUSTER", "FORGET", old_id)
+    cluster.retry(forget)
+    cluster.retry(node.id)
+    scene.command(others[0], "CLUSTER", "MEET", node.address, PORT)
+    cluster.restore_shape()
+
+
+def change_shard(scene: Scene) -> None:
+    cluster = scene.cluster
+    old, new = scene.random.sample(scene.shards, 2)
+    new_id = cluster.retry(new.primary.id)
+    cluster.replicas_max += 1
+    scene.command(scene.random.choice(old.replicas), "CLUSTER", "REPLICATE", new_id)
+    scene.moment()
+    with scene.random.choice([killed, stopped, paused, isolated])(scene, new.primary):
+        scene.hold()
+    cluster.restore_shape()
+    cluster.replicas_max -= 1
+
+
+def choose_move(scene: Scene) -> tuple[int, Shard, Shard]:
+    slot = scene.random.choice(scene.slots)
+    source = owner_of(scene.shards, slot)
+    return slot, source, scene.random.choice([shard for shard in scene.shards if shard != source])
+
+
+def migrate(scene: Scene, disturbances: tuple[Disturbance, ...] = ()) -> None:
+    slot, source, target = choose_move(scene)
+    target_id = scene.cluster.retry(target.primary.id)
+    victim = scene.random.choice([source, target, target]).primary
+    disturbance = scene.random.choice(disturbances) if disturbances else None
+    with contextlib.ExitStack() as stack:
+        if disturbance is bus_cut:  # data still flow, and the new owner's claim goes unheard
+            stack.enter_context(bus_cut(scene, victim))
+        scene.command(source.primary, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot,
+                      "NODE", target_id)
+        if disturbance and disturbance is not bus_cut:
+            scene.moment()
+            stack.enter_context(disturbance(scene, victim))
+        if disturbance:
+            scene.hold()
+
+
+def migrate_disturbed(scene: Scene) -> None:
+    migrate(scene, (killed, killed, stopped, paused, isolated, bus_cut, failed_over))
+
+
+def reshard(scene: Scene) -> None:
+    """Moves a slot key by key, and goes on at the new primary if a shard fails over meanwhile."""
+    slot, *ends = choose_move(scene)
+    scene.tell("move slot %d from %s to %s with MIGRATE"
+               % (slot, scene.name(ends[0].primary), scene.name(ends[1].primary)))
+
+    def primary_of(shard: Shard) -> Node:
+        found = [node for node in (shard.primary, *shard.replicas)
+                 if node.call("ROLE")[0] == b"master"]
+        if len(found) != 1:
+            raise NotYet("the shard of %s has %d primaries" % (shard.primary, len(found)))
+        return found[0]
+
+    def move(batches: int) -> None:
+        source, target = map(primary_of, ends)
+        if not any(first <= slot <= last for first, last in view_of(target)[target.id()].ranges):
+            target.call("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id())
+            source.call("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id())
+            while keys := source.call("CLUSTER", "GETKEYSINSLOT", slot, 10):
+                source.call("MIGRATE", target.address, PORT, "", 0, 3000, "REPLACE", "KEYS", *keys)
+                if (batches := batches - 1) == 0:
+                    return
+            if [source, target] != list(map(primary_of, ends)):
+                raise NotYet("a primary changed during the move")
+        for node in (target, source):
+            node.call("CLUSTER", "SETSLOT", slot, "NODE", target.id())
+
+    scene.cluster.retry(lambda: move(batches=1))
+    scene.moment()
+    if ends[0].replicas and scene.random.random() < 0.5:
+        with failed_over(scene, scene.random.choice(ends).primary):
+            pass
+    scene.cluster.retry(lambda: move(batches=-1))
+
+
+class Fault(NamedTuple):
+    name: str
+    summary: str
+    inject: Callable[[Scene], None]
+    shards_min: int = 1
+    replicas_min: int = 0
+    command: str = "cluster"  # that every server must have
+
+
+FAULTS = [
+    Fault("kill", "SIGKILL, and a restart", lasting(killed), replicas_min=1),
+    Fault("stop", "SIGTERM, and a restart", lasting(stopped), replicas_min=1),
+    Fault("pause", "SIGSTOP, and SIGCONT", lasting(paused)),
+    Fault("wipe", "SIGKILL, and a restart without files under a new id", wipe, replicas_min=1),
+    Fault("isolate", "one node is cut from all others", lasting(isolated)),
+    Fault("partition", "the nodes are cut into two groups", lasting(partitioned)),
+    Fault("cut-link", "two nodes are cut from each other", lasting(link_cut)),
+    Fault("cut-bus", "one node loses the cluster bus only", lasting(bus_cut)),
+    Fault("cut-one-way", "one node loses packets or connections in one direction",
+          lasting(one_way_cut)),
+    Fault("blackout", "all links are cut", blackout),
+    Fault("failover", "CLUSTER FAILOVER, with or without FORCE", failover, replicas_min=1),
+    Fault("change-shard", "a replica moves to another shard, whose primary then fails",
+          change_shard, shards_min=2, replicas_min=1),
+    Fault("migrate", "CLUSTER MIGRATESLOTS", migrate, shards_min=2,
+          command="cluster|migrateslots"),
+    Fault("migrate-fault", "the same, while source or target fails or fails over",
+          migrate_disturbed, shards_min=2, replicas_min=1, command="cluster|migrateslots"),
+    Fault("reshard", "SETSLOT and MIGRATE, with or without a planned failover halfway", reshard,
+          shards_min=2, command="migrate"),
+]

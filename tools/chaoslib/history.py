@@ -1,0 +1,89 @@
+"""What a run records. Times are seconds of one monotonic clock.
+
+Every key is a list, and every write appends a value that is never sent again. A read therefore
+shows which writes a node has, and in which order. `start` is taken before a request is sent and
+`end` after its reply has come, so a slow client only widens the interval."""
+import dataclasses
+import json
+from typing import NamedTuple, TextIO
+
+Values = tuple[int, ...]
+
+ACKNOWLEDGED = "acknowledged"
+REFUSED = "refused"  # by an error that says that the command was not executed
+UNKNOWN = "unknown"  # no reply: it may be executed at any later time, or never
+
+
+class Write(NamedTuple):
+    key: str
+    value: int
+    node: int
+    start: float
+    end: float
+    outcome: str = ACKNOWLEDGED
+    position: int = 0  # the length of the list that the reply gave
+    epoch: int = 0  # the node's config epoch, asked between the command and `end`
+    is_confirmed: bool = False  # WAIT counted every replica of the shard
+    is_asking: bool = False  # sent after ASK, to a node that does not own the slot yet
+
+
+class Read(NamedTuple):
+    """A read that a primary answered."""
+    key: str
+    values: Values
+    node: int
+    start: float
+    end: float
+    epoch: int = 0
+    is_asking: bool = False
+
+
+class Copies(NamedTuple):
+    """One key in a healthy cluster. The primary is read, then the replicas once they have reached
+    its offset, then the primary again, because clients go on writing."""
+    key: str
+    primary: Values
+    replicas: dict[int, Values]
+    primary_after: Values
+
+
+class Audit(NamedTuple):
+    start: float
+    copies: list[Copies]
+
+
+class Episode(NamedTuple):
+    """A fault, from its injection to the end of the audit after it."""
+    number: int
+    kind: str
+    steps: list[str]
+    start: float
+    end: float
+
+
+class Incident(NamedTuple):
+    kind: str  # "crashes" or "failed_recoveries"
+    time: float
+    text: str
+
+
+@dataclasses.dataclass
+class History:
+    """Of one cluster. Threads only append to these lists."""
+    writes: list[Write] = dataclasses.field(default_factory=list)
+    reads: list[Read] = dataclasses.field(default_factory=list)
+    audits: list[Audit] = dataclasses.field(default_factory=list)
+    episodes: list[Episode] = dataclasses.field(default_factory=list)
+    incidents: list[Incident] = dataclasses.field(default_factory=list)
+
+    def dump(self, file: TextIO) -> None:
+        """One JSON object a line."""
+        for field in dataclasses.fields(self):
+            for record in getattr(self, field.name):
+                row = {"type": type(record).__name__.lower(), **record._asdict()}
+                file.write(json.dumps(row) + "\n")
+
+
+def lane_of(key: str) -> str | None:
+    """The hash tag of a key that clients write to; None for a key that only audits write."""
+    return key[key.index("{"):key.index("}") + 1] if key.startswith("list{") else None

@@ -1,0 +1,138 @@
+"""The server processes: started in their namespaces, and ended with this process."""
+import contextlib
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from resp_client import Client, ReplyError
+
+from . import Failure
+from .network import Network, address_of
+
+PORT, BUS_PORT = 6379, 16379
+REPLY_SECONDS = 5.0
+STOP_SECONDS = 60.0
+
+# What a request to a node raises while the node is down, busy or in another role.
+NOT_NOW = (OSError, ReplyError)
+
+
+class Workspace(NamedTuple):
+    directory: str
+    pipe: int  # the directory is removed when no process has this open any more
+
+
+@contextlib.contextmanager
+def workspace() -> Iterator[Workspace]:
+    """A temporary directory. Another process removes it, so that happens after SIGKILL too."""
+    directory = tempfile.mkdtemp(prefix="eir-chaos-")
+    with subprocess.Popen(["sh", "-c", 'read -r _; rm -rf -- "$0"', directory],
+                          stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
+                          stderr=subprocess.DEVNULL, start_new_session=True) as remover:
+        assert remover.stdin
+        yield Workspace(directory, remover.stdin.fileno())
+
+
+def version_of(program: str) -> str:
+    try:
+        done = subprocess.run([program, "--version"], capture_output=True, text=True, timeout=30,
+                              stdin=subprocess.DEVNULL, errors="replace", check=True)
+    except (OSError, subprocess.SubprocessError) as error:
+        raise Failure("cannot run %s: %s" % (program, error)) from error
+    return done.stdout.strip()
+
+
+class Node:
+    def __init__(self, index: int, command: list[str], network: Network, space: Workspace) -> None:
+        self.index, self.command, self.network, self.space = index, command, network, space
+        self.address = address_of(index)
+        self.directory = os.path.join(space.directory, "node-%d" % index)
+        self.log_path = self.directory + ".log"
+        self.process: subprocess.Popen[bytes] | None = None  # None: ended on purpose
+        self.crashes: list[str] = []  # not yet recorded in the history
+
+    def __str__(self) -> str:
+        return "node %d" % self.index
+
+    def note(self, text: str) -> None:
+        """Adds a line to the node's log, so that faults can be read beside their effects."""
+        now = time.time()
+        with open(self.log_path, "a", encoding="utf-8") as log:
+            log.write("chaos: %s.%03d %s\n" % (time.strftime("%H:%M:%S", time.localtime(now)),
+                                               now % 1 * 1000, text))
+
+    def log_end(self, lines: int = 5) -> str:
+        with open(self.log_path, encoding="utf-8", errors="replace") as log:
+            return "".join(log.readlines()[-lines:])
+
+    def start(self) -> None:
+        """Call it from the main thread: the server is killed when the calling thread ends."""
+        assert self.process is None
+        os.makedirs(self.directory, exist_ok=True)
+        with open(self.log_path, "ab") as log, self.network.inside(self.index):
+            self.process = subprocess.Popen(
+                ["setpriv", "--pdeathsig", "KILL", *self.command], cwd=self.directory,
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, pass_fds=[self.space.pipe],
+                start_new_session=True)
+
+    def has_crashed(self) -> bool:
+        """Whether it ended by itself. That is noted once, and it can then be started again."""
+        if self.process is None or self.process.poll() is None:
+            return False
+        self.crashes.append("%s ended with status %d:\n%s"
+                            % (self, self.process.returncode, self.log_end()))
+        self.process = None
+        return True
+
+    def signal(self, number: int) -> None:
+        if self.process:
+            self.process.send_signal(number)
+
+    def kill(self) -> None:
+        """With its children, such as one that writes a snapshot."""
+        if self.has_crashed() or self.process is None:
+            return
+        os.killpg(self.process.pid, signal.SIGKILL)
+        self.process.wait()
+        self.process = None
+
+    def stop(self) -> None:
+        if self.has_crashed() or self.process is None:
+            return
+        self.process.terminate()
+        try:
+            if self.process.wait(STOP_SECONDS) in (0, -signal.SIGTERM):
+                self.process = None
+        except subprocess.TimeoutExpired:
+            self.crashes.append("%s still ran %d s after SIGTERM" % (self, STOP_SECONDS))
+        self.kill()
+
+    def wipe(self) -> None:
+        assert self.process is None
+        shutil.rmtree(self.directory, ignore_errors=True)
+
+    def connect(self) -> Any:
+        return Client(PORT, self.address, timeout=REPLY_SECONDS)
+
+    def call(self, *words: object) -> Any:
+        with self.connect() as client:
+            return client.call(*words)
+
+    def attempt(self, *words: object) -> Any:
+        """The reply, or the error in its place."""
+        try:
+            return self.call(*words)
+        except NOT_NOW as error:
+            return error
+
+    def info(self, section: str) -> dict[str, str]:
+        with self.connect() as client:
+            return dict(client.info(section))
+
+    def id(self) -> str:
+        return str(self.call("CLUSTER", "MYID").decode())

@@ -1,0 +1,206 @@
+"""One run: forms a cluster, and injects one fault after another while clients work.
+
+A cluster that does not recover is reported and replaced by a new one, with a history of its own."""
+import contextlib
+import os
+import random
+import shutil
+import time
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+from . import Failure
+from .audit import Auditor
+from .clients import Workload
+from .faults import FAULTS, Fault, Scene
+from .history import Episode, History, Incident
+from .network import Network, address_of
+from .nodes import PORT, Node, Workspace
+from .topology import Cluster, NoRecovery, Shard
+
+CALM_SECONDS = 1.0  # of writes before each fault
+
+
+class Settings(NamedTuple):
+    servers: list[str]  # given to the nodes in turn
+    shards: int
+    replicas: int
+    options: list[str]  # NAME=VALUE
+    by_seeds: bool
+    faults: list[Fault]  # empty: all that fit
+    seed: int
+    seconds: float
+    rounds: int | None  # of all faults; takes the place of `seconds`
+    rate: float
+    recovery_seconds: float
+
+    @property
+    def node_count(self) -> int:
+        return self.shards * (1 + self.replicas)
+
+
+def command_of(settings: Settings, index: int) -> list[str]:
+    # Replicas must stay where they are put: a write is confirmed by the number of its replicas.
+    words = [settings.servers[index % len(settings.servers)], "--port", str(PORT),
+             "--bind", address_of(index), "--protected-mode", "no", "--save", "",
+             "--cluster-enabled", "yes", "--cluster-allow-replica-migration", "no"]
+    if settings.by_seeds:
+        words += ["--cluster-seeds", *("%s:%d" % (address_of(seed), PORT)
+                                       for seed in range(min(settings.node_count, 3))),
+                  "--cluster-shards", str(settings.shards),
+                  "--cluster-replicas-per-shard", str(settings.replicas)]
+    for option in settings.options:
+        name, _, value = option.partition("=")
+        words += ["--" + name.lstrip("-"), *value.split(" ")]
+    return words
+
+
+def why_unfit(fault: Fault, cluster: Cluster) -> str | None:
+    if cluster.shard_count < fault.shards_min:
+        return "needs %d shards" % fault.shards_min
+    if cluster.replica_count < fault.replicas_min:
+        return "needs replicas"
+    if any(node.attempt("COMMAND", "INFO", fault.command) == [None] for node in cluster.nodes):
+        return "needs the command " + fault.command.replace("|", " ").upper()
+    return None
+
+
+class Plan:
+    """The faults, shuffled in rounds, so that a short run has as many kinds as it can."""
+
+    def __init__(self, faults: list[Fault], settings: Settings) -> None:
+        self.faults, self.settings = faults, settings
+        self.random = random.Random(settings.seed)
+        self.round: list[Fault] = []
+        self.taken = 0
+        self.end = time.monotonic() + settings.seconds
+
+    def is_over(self) -> bool:
+        if self.settings.rounds:
+            return self.taken == self.settings.rounds * len(self.faults)
+        return self.taken > 0 and time.monotonic() >= self.end
+
+    def take(self) -> tuple[int, Fault]:
+        self.round = self.round or self.random.sample(self.faults, len(self.faults))
+        self.taken += 1
+        return self.taken, self.round.pop(0)
+
+
+class Run:
+    def __init__(self, settings: Settings, network: Network, space: Workspace,
+                 say: Callable[[str], None]) -> None:
+        self.settings, self.network, self.space, self.say = settings, network, space, say
+        self.nodes = [Node(index, command_of(settings, index), network, space)
+                      for index in range(settings.node_count)]
+        self.histories: list[History] = []
+        self.began = time.monotonic()
+
+    def now(self) -> float:
+        return time.monotonic() - self.began
+
+    def tell(self, text: str) -> None:
+        line = "%8.3f s  %s" % (self.now(), text)
+        self.say(line)
+        for node in self.nodes:
+            node.note(line.strip())
+
+    def execute(self) -> None:
+        with self.formed_cluster() as cluster:
+            plan = Plan(self.choose_faults(cluster), self.settings)
+            self.exercise(cluster, plan)
+        while not plan.is_over():
+            with self.formed_cluster() as cluster:
+                self.exercise(cluster, plan)
+
+    @contextlib.contextmanager
+    def formed_cluster(self) -> Iterator[Cluster]:
+        settings = self.settings
+        cluster = Cluster(self.nodes, settings.shards, settings.recovery_seconds)
+        self.tell("forming a cluster of %dx%d nodes" % (settings.shards, settings.replicas + 1))
+        try:
+            for node in self.nodes:
+                node.wipe()
+                node.start()
+            try:
+                if not settings.by_seeds:
+                    cluster.form_by_commands()
+                cluster.retry(cluster.healthy_shards)
+            except NoRecovery as error:
+                raise Failure("the cluster did not form: %s" % error) from error
+            cluster.restarts_crashed = True
+            yield cluster
+        finally:
+            for node in self.nodes:
+                node.kill()
+
+    def choose_faults(self, cluster: Cluster) -> list[Fault]:
+        chosen = []
+        for fault in self.settings.faults or FAULTS:
+            why = why_unfit(fault, cluster)
+            if why is None:
+                chosen.append(fault)
+            elif self.settings.faults:
+                raise Failure("the fault %s %s" % (fault.name, why))
+            else:
+                self.tell("leaving out %s, which %s" % (fault.name, why))
+        return chosen
+
+    def exercise(self, cluster: Cluster, plan: Plan) -> None:
+        history = History()
+        self.histories.append(history)
+        workload = Workload(cluster, history, self.settings.rate, self.began)
+        auditor = Auditor(workload)
+        try:
+            shards = auditor.audit()
+        except NoRecovery as error:
+            raise Failure("the new cluster does not work: %s" % error) from error
+        try:
+            with workload.running(self.settings.seed):
+                while not plan.is_over():
+                    time.sleep(CALM_SECONDS)
+                    shards = self.episode(*plan.take(), shards, auditor)
+            auditor.audit(is_last=True)
+        except NoRecovery as error:
+            self.tell("no recovery: %s" % error)
+            history.incidents.append(Incident("failed_recoveries", self.now(), str(error)))
+            for node in self.nodes:
+                view = node.attempt("CLUSTER", "NODES")
+                node.note("CLUSTER NODES\n%s" % (view.decode() if type(view) is bytes else view))
+        self.record_crashes(history)
+
+    def episode(self, number: int, fault: Fault, shards: list[Shard],
+                auditor: Auditor) -> list[Shard]:
+        cluster, start = auditor.cluster, self.now()
+        steps: list[str] = []
+
+        def tell(text: str) -> None:
+            steps.append(text)
+            self.tell("#%d %s: %s" % (number, fault.name, text))
+        try:
+            timeout = cluster.retry(
+                lambda: self.nodes[0].call("CONFIG", "GET", "cluster-node-timeout"))
+            fault.inject(Scene(cluster, self.network, shards, auditor.workload.slots,
+                               int(timeout[1]) / 1000,
+                               random.Random("%d/%d" % (self.settings.seed, number)), tell))
+            self.tell("#%d %s: over" % (number, fault.name))
+            shards = auditor.audit()
+        finally:
+            self.record_crashes(auditor.history)
+            auditor.history.episodes.append(Episode(number, fault.name, steps, start, self.now()))
+        self.tell("healthy; primaries are %s" % [shard.primary.index for shard in shards])
+        return shards
+
+    def record_crashes(self, history: History) -> None:
+        for node in self.nodes:
+            history.incidents += [Incident("crashes", self.now(), text) for text in node.crashes]
+            node.crashes.clear()
+
+    def keep(self, directory: str) -> None:
+        """Copies the logs there, and writes the histories."""
+        for node in self.nodes:
+            if os.path.exists(node.log_path):
+                shutil.copy(node.log_path, directory)
+        for number, history in enumerate(self.histories, 1):
+            path = os.path.join(directory, "history-%d.jsonl" % number)
+            with open(path, "w", encoding="utf-8") as file:
+                history.dump(file)

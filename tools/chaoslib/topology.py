@@ -1,0 +1,162 @@
+"""The cluster as an operator sees it: who owns and follows what, and whether all is well again."""
+import time
+from collections.abc import Callable
+from typing import NamedTuple, TypeVar
+
+from resp_client import SLOT_COUNT
+
+from .nodes import NOT_NOW, PORT, Node
+
+POLL_SECONDS = 0.1
+JOB_ENDS = (b"success", b"failed", b"cancelled")
+
+Result = TypeVar("Result")
+
+
+class NotYet(Exception):
+    """Why the cluster is not as it should be."""
+
+
+class NoRecovery(Exception):
+    """The last NotYet, when the time is up."""
+
+
+class Member(NamedTuple):
+    """A line of CLUSTER NODES, less what differs from node to node in a healthy cluster."""
+    primary: str  # "-" for a primary
+    ranges: tuple[tuple[int, int], ...]
+    epoch: int  # 0 for a replica
+    troubles: tuple[str, ...]
+
+
+class Shard(NamedTuple):
+    primary: Node
+    replicas: tuple[Node, ...]
+    ranges: tuple[tuple[int, int], ...]
+    epoch: int
+
+    def owns(self, slot: int) -> bool:
+        return any(first <= slot <= last for first, last in self.ranges)
+
+
+def view_of(node: Node) -> dict[str, Member]:
+    view = {}
+    for line in node.call("CLUSTER", "NODES").decode().splitlines():
+        name, _, flags, primary, _, _, epoch, link, *slots = line.split()
+        troubles = [word for word in (*flags.split(","), link, *slots) if word.startswith("[")
+                    or word in ("fail", "fail?", "handshake", "noaddr", "disconnected")]
+        ranges = tuple((int(word.split("-")[0]), int(word.split("-")[-1]))
+                       for word in slots if not word.startswith("["))
+        view[name] = Member(primary, ranges, int(epoch) if ranges else 0, tuple(troubles))
+    return view
+
+
+def owner_of(shards: list[Shard], slot: int) -> Shard:
+    return next(shard for shard in shards if shard.owns(slot))
+
+
+def check_no_jobs(node: Node) -> None:
+    jobs = node.attempt("CLUSTER", "GETSLOTMIGRATIONS")
+    for job in jobs if isinstance(jobs, list) else []:
+        state = dict(zip(job[::2], job[1::2]))[b"state"]
+        if state not in JOB_ENDS:
+            raise NotYet("%s has a slot migration in the state %s" % (node, state.decode()))
+
+
+def replica_offset(replica: Node, primary: Node) -> int:
+    info = replica.info("replication")
+    if (info.get("master_host"), info.get("master_link_status")) != (primary.address, "up"):
+        raise NotYet("%s does not replicate from %s" % (replica, primary))
+    return int(info["slave_repl_offset"])
+
+
+class Cluster:
+    def __init__(self, nodes: list[Node], shard_count: int, recovery_seconds: float) -> None:
+        self.nodes, self.shard_count, self.recovery_seconds = nodes, shard_count, recovery_seconds
+        self.replica_count = len(nodes) // shard_count - 1
+        # No shard has more replicas than this. Clients read it: it is what WAIT has to count.
+        self.replicas_max = self.replica_count
+        self.restarts_crashed = False
+
+    def retry(self, attempt: Callable[[], Result]) -> Result:
+        deadline = time.monotonic() + self.recovery_seconds
+        while True:
+            for node in self.nodes:
+                if node.has_crashed():
+                    if not self.restarts_crashed or len(node.crashes) > 1:
+                        raise NoRecovery(node.crashes[-1])
+                    node.start()
+            try:
+                return attempt()
+            except (NotYet, *NOT_NOW) as error:
+                if time.monotonic() > deadline:
+                    raise NoRecovery("after %d s: %s" % (self.recovery_seconds, error)) from error
+            time.sleep(POLL_SECONDS)
+
+    def agreed_view(self) -> tuple[dict[str, Node], dict[str, Member]]:
+        nodes = {node.id(): node for node in self.nodes}
+        views = [view_of(node) for node in self.nodes]
+        for node, view in zip(self.nodes, views):
+            for name, member in view.items():
+                if member.troubles:
+                    raise NotYet("%s shows %s as %s" % (node, nodes.get(name, name),
+                                                        " ".join(member.troubles)))
+            if view.keys() != nodes.keys():
+                raise NotYet("%s does not know exactly the %d nodes" % (node, len(nodes)))
+            if view != views[0]:
+                raise NotYet("%s and %s differ on slots, epochs or roles" % (self.nodes[0], node))
+        return nodes, views[0]
+
+    def shards(self) -> list[Shard]:
+        """By their lowest slot. NotYet unless all nodes agree and serve, and replicas are in sync.
+        """
+        nodes, view = self.agreed_view()
+        shards = [Shard(nodes[name], tuple(node for other, node in nodes.items()
+                                           if view[other].primary == name),
+                        member.ranges, member.epoch)
+                  for name, member in view.items() if member.ranges]
+        for node in self.nodes:
+            if b"cluster_state:ok" not in node.call("CLUSTER", "INFO"):
+                raise NotYet("%s says cluster_state:fail" % node)
+        if sum(last - first + 1 for shard in shards for first, last in shard.ranges) < SLOT_COUNT:
+            raise NotYet("some slots have no owner")
+        for shard in shards:
+            check_no_jobs(shard.primary)
+            for replica in shard.replicas:
+                replica_offset(replica, shard.primary)
+        return sorted(shards, key=lambda shard: shard.ranges)
+
+    def healthy_shards(self) -> list[Shard]:
+        """Like `shards`, and the cluster has the shape that it began with."""
+        shards = self.shards()
+        counts = [len(shard.replicas) for shard in shards]
+        if counts != [self.replica_count] * self.shard_count:
+            raise NotYet("the shards have %s replicas" % counts)
+        return shards
+
+    def restore_shape(self) -> None:
+        """Gives spare nodes and surplus replicas to the shards that lack one."""
+        def step() -> None:
+            shards = self.shards()
+            members = [node for shard in shards for node in (shard.primary, *shard.replicas)]
+            free = [node for node in self.nodes if node not in members]
+            free += [node for shard in shards for node in shard.replicas[self.replica_count:]]
+            places = [shard.primary for shard in shards
+                      for _ in range(self.replica_count - len(shard.replicas))]
+            for node, primary in zip(free, places):
+                node.call("CLUSTER", "REPLICATE", primary.id())
+            if places:
+                raise NotYet("the shard of %s lacks a replica" % places[0])
+        self.retry(step)
+
+    def form_by_commands(self) -> None:
+        for node in self.nodes:
+            self.retry(lambda: node.call("CLUSTER", "MYID"))
+            node.attempt("CLUSTER", "SET-CONFIG-EPOCH", node.index + 1)
+        for index, node in enumerate(self.nodes[:self.shard_count]):
+            self.retry(lambda: node.call("CLUSTER", "ADDSLOTSRANGE",
+                                         index * SLOT_COUNT // self.shard_count,
+                                         (index + 1) * SLOT_COUNT // self.shard_count - 1))
+        for node in self.nodes[1:]:
+            self.retry(lambda: self.nodes[0].call("CLUSTER", "MEET", node.address, PORT))
+        self.restore_shape()
