@@ -1,215 +1,286 @@
-/* Clients: each writes growing numbers under its own keys, follows redirects, and remembers what
- * was acknowledged. */
-#include "internal.h"
+/* The clients: see client.h. Each has one request at a time, and keeps its connections. */
+#include "client.h"
 
-#include "base/log.h"
+#include "ledger.h"
+#include "look.h"
+#include "resp/read.h"
+#include "trace.h"
 #include <stdio.h>
-#include <string.h>
 
 #define ANSWER_TIMEOUT_MS 800
-#define THINK_MS          4
+#define WAIT_MS           300
+#define THINK_MS_MAX      80
 
-static void client_schedule(struct deep *deep, unsigned who, time_ms in_ms)
-{
-    deep_schedule(deep, in_ms, DEEP_CLIENT_TURN)->who = who;
-}
+#define SCRIPT "return {redis.call('append',KEYS[1],ARGV[1]),redis.call('append',KEYS[2],ARGV[2])}"
+
+/* One that only reads is never held up by a write, and so stays with a primary that was replaced.
+ * One that does not wait goes on writing while a replica is away. */
+enum habit { READS, WRITES, WRITES_AND_WAITS };
+static const enum habit habits[DEEP_CLIENTS] = {
+    READS, WRITES, WRITES, WRITES_AND_WAITS, WRITES_AND_WAITS, WRITES_AND_WAITS,
+};
+
+enum request_type { REQUEST_GET, REQUEST_APPEND, REQUEST_MULTI, REQUEST_EVAL };
+enum phase { IDLE, CONNECTING, ASKED };
+
+struct client {
+    unsigned number;
+    uint64_t wires[DEEP_NODES_MAX]; /* 0: none */
+    unsigned routes[GROUP_COUNT];   /* whom it takes for the owner */
+    struct buffer input;
+
+    /* The request at hand. */
+    enum phase phase;
+    enum request_type type;
+    unsigned key, target;
+    bool is_asking;       /* it follows an ASK */
+    unsigned ask_target;  /* the next request will; or DEEP_NOBODY */
+    unsigned write;       /* the number of its first write */
+    unsigned replies_due; /* up to that of the command itself */
+    bool waits;           /* the reply of WAIT follows those */
+    node_set shard;       /* of the target, when it was sent */
+    time_ms since_ms;
+};
+
+struct clients_state {
+    struct client all[DEEP_CLIENTS];
+    bool is_paused;
+    unsigned focus;
+    time_ms hurry_until_ms;
+};
 
 void clients_create(struct deep *deep)
 {
-    for (unsigned who = 0; who < deep->options.clients; who++) {
-        struct deep_client *client = &deep->clients[who];
-        client->number = who;
-        client->values = memory_alloc_zero(DEEP_KEYS * sizeof(uint64_t));
-        client->acked_ms = memory_alloc_zero(DEEP_KEYS * sizeof(time_ms));
-        client->next_value = 1;
-        client_schedule(deep, who, prng_between(&deep->prng, 1, 50));
+    deep->clients = memory_alloc_zero(sizeof(*deep->clients));
+    deep->clients->is_paused = true;
+    for (unsigned who = 0; who < DEEP_CLIENTS; who++) {
+        deep->clients->all[who].number = who;
+        deep->clients->all[who].ask_target = DEEP_NOBODY;
+        deep_schedule(deep, 1, DEEP_CLIENT_TURN)->who = who;
     }
 }
 
 void clients_destroy(struct deep *deep)
 {
-    buffer_fini(&deep->writes);
-    for (unsigned who = 0; who < deep->options.clients; who++) {
-        buffer_fini(&deep->clients[who].input);
-        memory_free(deep->clients[who].values);
-        memory_free(deep->clients[who].acked_ms);
+    for (unsigned who = 0; who < DEEP_CLIENTS; who++) buffer_fini(&deep->clients->all[who].input);
+    memory_free(deep->clients);
+}
+
+void clients_pause(struct deep *deep, bool is_paused)
+{
+    deep->clients->is_paused = is_paused;
+}
+
+bool clients_are_idle(struct deep *deep)
+{
+    for (unsigned who = 0; who < DEEP_CLIENTS; who++)
+        if (deep->clients->all[who].phase != IDLE) return false;
+    return true;
+}
+
+void clients_focus(struct deep *deep, unsigned group)
+{
+    deep->clients->focus = group;
+}
+
+void clients_hurry(struct deep *deep, time_ms duration_ms)
+{
+    deep->clients->hurry_until_ms = deep->now_ms + duration_ms;
+}
+
+/* ---- requests ---- */
+
+static unsigned write_count(const struct client *client)
+{
+    return client->type == REQUEST_GET ? 0 : client->type == REQUEST_APPEND ? 1 : 2;
+}
+
+static void try_another_node(struct deep *deep, struct client *client)
+{
+    client->routes[client->key / KEYS_A_GROUP] =
+        (unsigned)prng_below(&deep->prng, deep->node_count);
+}
+
+static void print_command(struct deep *deep, struct client *client, struct buffer *text)
+{
+    const char *key = deep->ledger->keys[client->key];
+    const char *partner = deep->ledger->keys[client->key ^ 1];
+    unsigned write = client->write;
+    switch (client->type) {
+    case REQUEST_GET: buffer_printf(text, "GET %s\r\n", key); break;
+    case REQUEST_APPEND: buffer_printf(text, "APPEND %s " TOKEN_FORMAT "\r\n", key, write); break;
+    case REQUEST_MULTI:
+        buffer_printf(text, "MULTI\r\nAPPEND %s " TOKEN_FORMAT "\r\n", key, write);
+        buffer_printf(text, "APPEND %s " TOKEN_FORMAT "\r\nEXEC\r\n", partner, write + 1);
+        client->replies_due += 3;
+        break;
+    case REQUEST_EVAL:
+        buffer_printf(text, "EVAL \"" SCRIPT "\" 2 %s %s " TOKEN_FORMAT " " TOKEN_FORMAT "\r\n",
+                      key, partner, write, write + 1);
+        break;
     }
+    client->replies_due++;
 }
 
-void deep_clients_pause(struct deep *deep, bool is_paused)
+static void send_request(struct deep *deep, struct client *client, struct wire *wire)
 {
-    deep->clients_paused = is_paused;
-}
-
-static void client_hang_up(struct deep *deep, struct deep_client *client)
-{
-    struct wire *wire = client->wire ? wire_find(deep, client->wire) : NULL;
-    client->wire = 0;
-    client->is_waiting = false;
-    buffer_clear(&client->input);
-    if (wire != NULL && wire->ends[0].is_open) wire_close(deep, wire, 0, CLOSE_BY_PEER);
-}
-
-void client_closed(struct deep *deep, unsigned who)
-{
-    struct deep_client *client = &deep->clients[who];
-    client->wire = 0;
-    client->is_waiting = false;
-    buffer_clear(&client->input);
-    client->target = (unsigned)prng_below(&deep->prng, deep->node_count);
-}
-
-static void client_print_key(const struct deep_client *client, uint64_t key, struct buffer *into)
-{
-    buffer_printf(into, "c%u:%llu", client->number, (unsigned long long)key);
-}
-
-static void client_write(struct deep *deep, struct deep_client *client, struct wire *wire)
-{
-    struct buffer key = { 0 };
+    unsigned writes = write_count(client);
+    if (writes > 0) client->write = ledger_sent(deep, client->key, writes == 2);
+    if (writes > 1) ledger_sent(deep, client->key ^ 1, false);
     struct buffer text = { 0 };
-    client->key = prng_below(&deep->prng, DEEP_KEYS);
-    client->value = client->next_value++;
-    client_print_key(client, client->key, &key);
-    buffer_printf(&text, deep->options.moves_slots ? "APPEND %.*s (%llu)\r\n" : "SET %.*s %llu\r\n",
-                  (int)key.size, key.data, (unsigned long long)client->value);
-    if (deep->options.waits_for_replica) buffer_append_text(&text, "WAIT 1 500\r\n");
-    client->is_waiting = true;
-    client->awaits_wait = false;
-    client->asked_ms = deep->now_ms;
+    client->replies_due = client->is_asking;
+    if (client->is_asking) buffer_append_text(&text, "ASKING\r\n");
+    print_command(deep, client, &text);
+    client->waits = writes > 0 && habits[client->number] == WRITES_AND_WAITS;
+    if (client->waits) {
+        client->shard = look_shard(deep, wire->ends[1].who);
+        int replicas = MAX(__builtin_popcount(client->shard) - 1, 0);
+        buffer_printf(&text, "WAIT %d %d\r\n", replicas, WAIT_MS);
+    }
+    if (deep->options.trace == TRACE_CLIENTS)
+        trace_note(deep, "c%u > n%u %.*s", client->number, wire->ends[1].who, (int)text.size,
+                   text.data);
+    client->phase = ASKED;
+    client->since_ms = deep->now_ms;
     wire_send(deep, wire, 0, buffer_bytes(&text));
-    buffer_fini(&key);
     buffer_fini(&text);
 }
 
-static void client_connect(struct deep *deep, struct deep_client *client)
+static void choose_request(struct deep *deep, struct client *client)
 {
-    struct deep_node *shell = &deep->nodes[client->target];
-    struct wire *wire = wire_open(deep, DEEP_CLIENT(client->number), 1, shell->ip, 7000);
-    client->wire = wire->number;
-    client->asked_ms = deep->now_ms;
+    static const enum request_type types[] = { REQUEST_GET,    REQUEST_APPEND, REQUEST_APPEND,
+                                               REQUEST_APPEND, REQUEST_MULTI,  REQUEST_EVAL };
+    struct prng *prng = &deep->prng;
+    client->phase = CONNECTING;
+    client->since_ms = deep->now_ms;
+    client->is_asking = client->ask_target != DEEP_NOBODY;
+    if (client->is_asking) {
+        client->target = client->ask_target;
+        client->ask_target = DEEP_NOBODY;
+        return;
+    }
+    unsigned group = deep->clients->focus;
+    if (prng_chance(prng, 1, 3)) group = (unsigned)prng_below(prng, GROUP_COUNT);
+    client->key = group * KEYS_A_GROUP + (unsigned)prng_below(prng, KEYS_A_GROUP);
+    client->type = types[habits[client->number] == READS ? 0 : prng_below(prng, COUNT_OF(types))];
+    if (prng_chance(prng, 1, 50)) try_another_node(deep, client);
+    client->target = client->routes[group];
+}
+
+static void give_up(struct deep *deep, struct client *client, struct wire *wire)
+{
+    if (wire != NULL && wire->ends[0].is_open) wire_close(deep, wire, 0, CLOSE_BY_PEER);
+    client->wires[client->target] = 0;
+    client->phase = IDLE;
+    buffer_clear(&client->input);
+    try_another_node(deep, client);
 }
 
 void client_turn(struct deep *deep, unsigned who)
 {
-    struct deep_client *client = &deep->clients[who];
-    client_schedule(deep, who, prng_between(&deep->prng, 1, 2 * THINK_MS));
-    bool is_late = deep->now_ms - client->asked_ms > ANSWER_TIMEOUT_MS;
-    if (client->is_waiting && !is_late) return;
-    if (client->is_waiting) {
-        client_hang_up(deep, client);
-        client->target = (unsigned)prng_below(&deep->prng, deep->node_count);
-    }
-    if (deep->clients_paused) return;
-    struct wire *wire = client->wire ? wire_find(deep, client->wire) : NULL;
-    if (wire == NULL) {
-        client->wire = 0;
-        client_connect(deep, client);
-    } else if (wire->ends[1].is_open) {
-        client_write(deep, client, wire);
-    } else if (is_late) {
-        client_hang_up(deep, client);
-        client->target = (unsigned)prng_below(&deep->prng, deep->node_count);
+    struct client *client = &deep->clients->all[who];
+    time_ms think_ms = deep->now_ms < deep->clients->hurry_until_ms ? 3 : THINK_MS_MAX;
+    deep_schedule(deep, prng_between(&deep->prng, 1, think_ms), DEEP_CLIENT_TURN)->who = who;
+    bool is_new = client->phase == IDLE;
+    if (is_new && deep->clients->is_paused) return;
+    if (is_new) choose_request(deep, client);
+    struct wire *wire = wire_find(deep, client->wires[client->target]);
+    bool is_open = wire != NULL && wire->ends[0].is_open;
+    if (is_new && !is_open) {
+        wire = wire_open(deep, DEEP_CLIENT(who), 1, deep->nodes[client->target].ip, 7000);
+        client->wires[client->target] = wire->number;
+    } else if (!is_open || deep->now_ms - client->since_ms > ANSWER_TIMEOUT_MS) {
+        give_up(deep, client, wire);
+    } else if (client->phase == CONNECTING && wire->ends[1].is_open) {
+        send_request(deep, client, wire);
     }
 }
 
-/* "MOVED 1234 10.0.0.3:7000" */
-static void client_redirect(struct deep *deep, struct deep_client *client, struct bytes error)
+/* ---- replies ---- */
+
+/* "MOVED 1234 10.0.0.103:7000", or the same with ASK. */
+static void take_error(struct deep *deep, struct client *client, struct bytes error)
 {
-    char text[128];
-    char ip[46];
+    char text[128] = "", code[16], ip[46];
     bytes_to_text(error, text, sizeof(text));
-    unsigned slot;
-    unsigned target = UINT32_MAX;
-    if (sscanf(text, "MOVED %u %45[^:]", &slot, ip) == 2) target = node_by_ip(deep, ip);
-    client_hang_up(deep, client);
-    if (target == UINT32_MAX) target = (unsigned)prng_below(&deep->prng, deep->node_count);
-    client->target = target;
+    unsigned target = DEEP_NOBODY;
+    if (sscanf(text, "%15s %*u %45[^:]", code, ip) == 2) target = node_by_ip(deep, ip);
+    if (target != DEEP_NOBODY && strcmp(code, "ASK") == 0)
+        client->ask_target = target;
+    else if (target != DEEP_NOBODY)
+        client->routes[client->key / KEYS_A_GROUP] = target;
+    else if (!bytes_starts_with(error, BYTES("EXECABORT")) && prng_chance(&deep->prng, 1, 2))
+        try_another_node(deep, client);
 }
 
-static void client_acknowledged(struct deep *deep, struct deep_client *client)
+/* The reply of the command itself; `rest` is what follows its first line. */
+static void take_result(struct deep *deep, struct client *client, struct author author,
+                        struct resp_head head, struct bytes rest)
 {
-    client->values[client->key] = client->value;
-    client->acked_ms[client->key] = deep->now_ms;
-    if (!deep->options.moves_slots) return;
-    struct deep_write made = { client->number, (unsigned)client->key, client->value, deep->now_ms };
-    buffer_append(&deep->writes, bytes_of(&made, sizeof(made)));
-}
-
-/* One line of an answer; true when the write is over, well or not. */
-static bool client_line(struct deep *deep, struct deep_client *client, struct bytes line)
-{
-    if (line.data[0] == '-') {
-        struct bytes error = bytes_from(line, 1);
-        if (bytes_starts_with(error, BYTES("MOVED"))) {
-            client_redirect(deep, client, error);
-            return true;
+    unsigned writes = write_count(client);
+    if (head.type == RESP_ERROR) {
+        for (unsigned i = 0; i < writes; i++)
+            ledger_write_at(deep->ledger, client->write + i)->state = WRITE_REFUSED;
+        return;
+    }
+    if (!client->is_asking)
+        ledger_served(deep, client->key / KEYS_A_GROUP, author, client->since_ms, writes > 0);
+    if (writes == 0)
+        ledger_read(deep, client->key, author, client->since_ms,
+                    bytes_of(rest.data, (size_t)MAX(head.number, 0)));
+    for (unsigned i = 0; i < writes; i++) {
+        bool is_read = writes == 1 || resp_head_read(rest, &head) == RESP_READY;
+        if (!is_read || head.type != RESP_INTEGER) {
+            deep_violate(deep, "half a transaction or script: n%u answered write %u with %.*s",
+                         author.who, client->write + i, (int)head.text.size, head.text.data);
+            return;
         }
-        /* The WAIT behind a refused SET still answers: hang up rather than count lines. */
-        client_hang_up(deep, client);
-        return true;
-    }
-    if (!deep->options.waits_for_replica) {
-        client_acknowledged(deep, client);
-        return true;
-    }
-    if (!client->awaits_wait) {
-        client->awaits_wait = true;
-        return false;
-    }
-    if (line.data[0] == ':' && line.data[1] != '0')
-        client_acknowledged(deep, client);
-    return true;
-}
-
-void client_received(struct deep *deep, unsigned who, struct bytes bytes)
-{
-    struct deep_client *client = &deep->clients[who];
-    if (!client->is_waiting) return;
-    buffer_append(&client->input, bytes);
-    for (;;) {
-        struct bytes all = buffer_bytes(&client->input);
-        ptrdiff_t end = bytes_index_of(all, '\n');
-        if (end < 1) return;
-        struct bytes line = bytes_of(all.data, (size_t)end - 1);
-        bool is_over = client_line(deep, client, line);
-        if (client->wire == 0) return; /* hung up: the input is gone */
-        buffer_consume(&client->input, (size_t)end + 1);
-        if (is_over) client->is_waiting = false;
+        if (writes > 1) rest = bytes_from(rest, head.consumed);
+        ledger_acknowledged(deep, client->write + i, author.who, (size_t)head.number);
     }
 }
 
-/* ---- at the end --------------------------------------------------------------------------- */
-
-static void verify_key(struct deep *deep, const struct deep_client *client, uint64_t key,
-                       struct deep_counts *counts)
+/* A replica that joined or left the shard meanwhile must have been counted too. */
+static void take_wait(struct deep *deep, struct client *client, unsigned who, struct resp_head head)
 {
-    uint64_t expected = client->values[key];
-    if (expected == 0) return;
-    counts->acknowledged++;
-    struct buffer name = { 0 };
-    client_print_key(client, key, &name);
-    unsigned owner = deep_owner_of(deep, key_slot(buffer_bytes(&name)));
-    char command[64];
-    snprintf(command, sizeof(command), "GET %.*s", (int)name.size, name.data);
-    buffer_fini(&name);
-    /* A later write may be there, unacknowledged; an earlier one means loss. */
-    unsigned long long found = 0;
-    const char *answer = owner == UINT32_MAX ? "" : deep_ask(deep, owner, command);
-    const char *line = strchr(answer, '\n');
-    if (answer[0] == '$' && line != NULL) sscanf(line + 1, "%llu", &found);
-    if (found >= expected) return;
-    counts->lost++;
-    if (deep->options.is_verbose)
-        log_notice("key c%u:%llu at node %u: %llu, acknowledged was %llu at %lld ms",
-                   client->number, (unsigned long long)key, owner, found,
-                   (unsigned long long)expected, (long long)client->acked_ms[key]);
+    node_set shard = look_shard(deep, who);
+    if (head.type != RESP_INTEGER || head.number < __builtin_popcount(shard | client->shard) - 1)
+        return;
+    for (unsigned i = 0; i < write_count(client); i++)
+        if (ledger_write_at(deep->ledger, client->write + i)->state == WRITE_ACKNOWLEDGED)
+            ledger_confirmed(deep, client->write + i, shard & client->shard);
 }
 
-void deep_verify(struct deep *deep, struct deep_counts *counts)
+static void take_reply(struct deep *deep, struct client *client, struct author author,
+                       struct bytes reply)
 {
-    memset(counts, 0, sizeof(*counts));
-    for (unsigned who = 0; who < deep->options.clients; who++)
-        for (uint64_t key = 0; key < DEEP_KEYS; key++)
-            verify_key(deep, &deep->clients[who], key, counts);
+    struct resp_head head;
+    enum resp_result result = resp_head_read(reply, &head);
+    ensure(result == RESP_READY);
+    if (deep->options.trace == TRACE_CLIENTS) {
+        size_t shown = head.type == RESP_BULK ? MIN(reply.size, 4 * TOKEN_SIZE + 2) : reply.size;
+        trace_note(deep, "c%u < n%u %.*s", client->number, author.who, (int)shown,
+                   reply.data + reply.size - shown);
+    }
+    if (client->replies_due == 0) {
+        take_wait(deep, client, author.who, head);
+        client->phase = IDLE;
+        return;
+    }
+    if (head.type == RESP_ERROR) take_error(deep, client, head.text);
+    if (--client->replies_due > 0) return;
+    take_result(deep, client, author, head, bytes_from(reply, head.consumed));
+    if (!client->waits) client->phase = IDLE;
+}
+
+void client_received(struct deep *deep, unsigned who, const struct deep_event *event)
+{
+    struct client *client = &deep->clients->all[who];
+    if (client->phase != ASKED || event->wire != client->wires[client->target]) return;
+    buffer_append(&client->input, buffer_bytes(&event->bytes));
+    size_t size;
+    while (client->phase == ASKED && resp_skip(buffer_bytes(&client->input), &size) == RESP_READY) {
+        take_reply(deep, client, event->author, bytes_of(client->input.data, size));
+        buffer_consume(&client->input, size);
+    }
 }

@@ -1,182 +1,146 @@
-/* Histories: formation, then faults one after another under load, then peace and judgement.
- *
- * With WAIT 1 and one thing going wrong at a time, no write that was acknowledged may be missing
- * at the end. The next fault comes when the cluster is whole again, as that promise needs. */
+/* One history: a cluster, its first keys, and then episodes of fault, healing and audit. */
 #include "history.h"
 
-#include "base/log.h"
-#include "internal.h"
-#include "moves.h"
-#include "restarts.h"
+#include "client.h"
+#include "look.h"
+#include "operator.h"
+#include "trace.h"
 #include <stdio.h>
-#include <string.h>
 
-#define FORM_MS 20000
-#define HEAL_MS 60000
+#define EPISODES_MAX 4
+#define REST_MS      30000
 
-enum fault {
-    FAULT_KILL_PRIMARY,
-    FAULT_KILL_REPLICA,
-    FAULT_POWER_OFF,
-    FAULT_TERMINATE,
-    FAULT_STOP,
-    FAULT_CUT,
-    FAULT_FAILOVER,
-    FAULT_KILL_AT_ONCE_AGAIN, /* killed and started within milliseconds */
-    FAULT_SLOW,               /* a command that takes long, maybe longer than the lease */
-    FAULT_LAG,                /* delays that grow a hundredfold within two seconds */
-    FAULT_COUNT
-};
-
-static bool is_primary(struct deep *deep, unsigned who)
+static const struct fault *draw_fault(struct prng *prng, uint64_t kinds)
 {
-    const char *replication = deep_ask(deep, who, "INFO replication");
-    return strstr(replication, "role:master") != NULL;
-}
-
-static unsigned draw_node(struct deep *deep, bool wants_primary)
-{
-    unsigned start = (unsigned)prng_below(&deep->prng, deep->node_count);
-    for (unsigned i = 0; i < deep->node_count; i++) {
-        unsigned who = (start + i) % deep->node_count;
-        if (is_primary(deep, who) == wants_primary) return who;
+    const struct fault *drawn = NULL;
+    unsigned total = 0;
+    for (size_t i = 0; faults[i].name != NULL; i++) {
+        if (!(kinds >> i & 1)) continue;
+        total += faults[i].weight;
+        if (prng_chance(prng, faults[i].weight, total)) drawn = &faults[i];
     }
-    return start;
+    ensure(drawn != NULL);
+    return drawn;
 }
 
-static void cut_off(struct deep *deep, unsigned who)
+static size_t draw_episodes(struct prng *prng, const struct history_plan *plan,
+                            struct episode episodes[EPISODES_MAX])
 {
-    bool outward = !prng_chance(&deep->prng, 1, 4);
-    bool inward = !outward || !prng_chance(&deep->prng, 1, 4);
-    for (unsigned other = 0; other < deep->node_count; other++) {
-        if (other == who) continue;
-        if (outward) deep_cut(deep, who, other);
-        if (inward) deep_cut(deep, other, who);
+    size_t count = plan->point != POINT_ANY ? 1 : (size_t)prng_between(prng, 2, EPISODES_MAX);
+    for (size_t i = 0; i < count; i++) {
+        episodes[i] =
+            (struct episode){ .fault = draw_fault(prng, plan->kinds), .point = plan->point };
+        if (!(episodes[i].fault->needs & NEEDS_TO_BE_ALONE)) continue;
+        episodes[0] = episodes[i];
+        return 1;
+    }
+    return count;
+}
+
+static struct deep_options draw_options(struct prng *prng, const struct history_plan *plan,
+                                        unsigned needs)
+{
+    struct deep_options options = {
+        .seed = plan->seed,
+        .pictures_miss = plan->pictures_miss,
+        .keeps_id = plan->keeps_id,
+        .trace = plan->trace,
+    };
+    options.shards = prng_chance(prng, 3, 4) ? 3 : (unsigned)prng_between(prng, 4, 5);
+    options.replicas = prng_chance(prng, 2, 3) ? 1 : 2;
+    options.node_timeout_ms = prng_chance(prng, 1, 2) ? 1000 : 3000;
+    options.silence_timeout_ms = prng_between(prng, 0, 3) * 700;
+    options.has_seeds = prng_chance(prng, 1, 2);
+    options.saves = prng_chance(prng, 1, 2);
+    options.has_aof = prng_chance(prng, 1, 3) || needs & NEEDS_AOF;
+    if (needs & NEEDS_TWO_REPLICAS) options.replicas = 2;
+    if (needs & NEEDS_FOUR_SHARDS) options.shards = MAX(options.shards, 4);
+    if (needs & NEEDS_SHORT_SILENCE) {
+        options.node_timeout_ms = 6000;
+        options.silence_timeout_ms = 1000;
+    }
+    return options;
+}
+
+/* The last key of each group is left to the clients, so that some keys are born during a fault. */
+static void write_first_keys(struct deep *deep)
+{
+    for (unsigned key = 0; key < KEY_COUNT; key++) {
+        if (key % KEYS_A_GROUP == KEYS_A_GROUP - 1) continue;
+        unsigned owner = look_owner(deep, deep->ledger->slots[key / KEYS_A_GROUP]);
+        unsigned number = ledger_sent(deep, key, false);
+        if (operator_call(deep, owner, "APPEND %s " TOKEN_FORMAT, deep->ledger->keys[key], number))
+            ledger_acknowledged(deep, number, owner, TOKEN_SIZE);
     }
 }
 
-static void let_delays_grow(struct deep *deep)
+static bool is_quiet(struct deep *deep)
 {
-    time_ms first_ms = prng_between(&deep->prng, 1, 30);
-    for (time_ms step = 1; step <= 10; step++) {
-        deep->lag_ms = first_ms * step * step;
-        deep_run(deep, 200);
+    for (unsigned who = 0; who < deep->node_count; who++) deep_start(deep, who);
+    return clients_are_idle(deep) && look_is_at_rest(deep);
+}
+
+static void heal_and_audit(struct deep *deep)
+{
+    if (deep_violation(deep) != NULL || !operator_heal(deep)) return;
+    deep_run(deep, 200);
+    clients_pause(deep, true);
+    if (deep_run_until(deep, is_quiet, REST_MS)) {
+        trace_note(deep, "audit");
+        ledger_audit(deep);
+    } else if (operator_heal(deep)) {
+        deep_violate(deep, "no recovery: replicas do not catch up");
     }
 }
 
-static void inject(struct deep *deep, enum fault fault)
+static void play(struct deep *deep, struct episode *episode)
 {
-    time_ms timeout_ms = deep->options.node_timeout_ms;
-    time_ms pause_ms = prng_between(&deep->prng, 10, 4 * timeout_ms);
-    unsigned who = draw_node(deep, fault != FAULT_KILL_REPLICA && fault != FAULT_FAILOVER);
-    if (deep->options.is_verbose)
-        log_notice("---- at %lld ms: fault %d on node %u for %lld ms", (long long)deep->now_ms,
-                   (int)fault, who, (long long)pause_ms);
-    switch (fault) {
-    case FAULT_KILL_PRIMARY:
-    case FAULT_KILL_REPLICA: deep_kill(deep, who); break;
-    case FAULT_POWER_OFF: deep_power_off(deep, who); break;
-    case FAULT_TERMINATE: deep_terminate(deep, who); break;
-    case FAULT_STOP: deep_stop(deep, who, pause_ms); break;
-    case FAULT_CUT: cut_off(deep, who); break;
-    case FAULT_FAILOVER: deep_ask(deep, who, "CLUSTER FAILOVER"); break;
-    case FAULT_KILL_AT_ONCE_AGAIN:
-        deep_kill(deep, who);
-        deep_run(deep, prng_between(&deep->prng, 0, 100));
-        deep_start(deep, who);
-        break;
-    case FAULT_SLOW: deep_slow(deep, who, pause_ms / 2); break;
-    case FAULT_LAG: let_delays_grow(deep); break;
-    case FAULT_COUNT: break;
-    }
-    deep_run(deep, pause_ms);
-    time_ms lag_ms = deep->lag_ms;
-    deep->lag_ms = 0;
-    deep_run(deep, lag_ms); /* what is on its way */
-    deep_heal(deep);
-    for (unsigned at = 0; at < deep->node_count; at++) deep_start(deep, at);
+    while (operator_spread_replicas(deep) && deep_violation(deep) == NULL) heal_and_audit(deep);
+    episode->group = (unsigned)prng_below(&deep->prng, GROUP_COUNT);
+    episode->slot = deep->ledger->slots[episode->group];
+    clients_focus(deep, episode->group);
+    clients_pause(deep, false);
+    deep_run(deep, prng_between(&deep->prng, 200, 1500));
+    if (!operator_heal(deep)) return;
+    episode->primary = look_owner(deep, episode->slot);
+    trace_note(deep, "EPISODE %s: slot %u at n%u", episode->fault->name, episode->slot,
+               episode->primary);
+    episode->fault->play(deep, episode);
+    heal_and_audit(deep);
 }
 
-static void fail(struct deep *deep, struct history_result *result, const char *text)
-{
-    result->is_kept = false;
-    const char *violation = deep_violation(deep);
-    snprintf(result->why, sizeof(result->why), "%.200s%s%.250s", text, violation ? ": " : "",
-             violation ? violation : "");
-}
-
-static bool heal(struct deep *deep, struct history_result *result, const char *after)
-{
-    if (deep_run_until(deep, moves_are_over, HEAL_MS)) return true;
-    char text[256];
-    snprintf(text, sizeof(text), "not healthy %d s after %s, at %lld ms", HEAL_MS / 1000, after,
-             (long long)deep->now_ms);
-    fail(deep, result, text);
-    if (deep->options.is_verbose)
-        for (unsigned who = 0; who < deep->node_count; who++) {
-            printf("node %u: %s", who, deep_ask(deep, who, "CLUSTER INFO"));
-            printf("%s", deep_ask(deep, who, "INFO replication"));
-            printf("%s", deep_ask(deep, who, "CLUSTER NODES"));
-        }
-    return false;
-}
-
-static bool play(struct deep *deep, struct history_result *result)
-{
-    if (!heal(deep, result, "the start")) return false;
-    unsigned faults = 2 + (unsigned)prng_below(&deep->prng, 4);
-    for (unsigned i = 0; i < faults; i++) {
-        deep_run(deep, prng_between(&deep->prng, 50, 1000));
-        enum fault fault = (enum fault)prng_below(&deep->prng, FAULT_COUNT);
-        if (deep->options.moves_slots) moves_begin(deep);
-        inject(deep, fault);
-        char after[32];
-        snprintf(after, sizeof(after), "fault %d", (int)fault);
-        if (!heal(deep, result, after)) return false;
-    }
-    return true;
-}
-
-static void judge(struct deep *deep, struct history_result *result)
-{
-    struct deep_counts counts;
-    if (deep->options.moves_slots) {
-        moves_judge(deep, &counts);
-    } else {
-        deep_clients_pause(deep, true);
-        deep_run(deep, 2000);
-        deep_verify(deep, &counts);
-    }
-    result->acknowledged = counts.acknowledged;
-    result->lost = counts.lost;
-    if (counts.lost > 0 && deep->options.waits_for_replica)
-        fail(deep, result, "acknowledged writes are missing");
-}
-
-void history_run(uint64_t seed, struct history_kind kind, struct history_result *result)
+void history_run(const struct history_plan *plan, struct history_result *result)
 {
     struct prng prng;
-    prng_init(&prng, seed);
-    struct deep_options options = {
-        .seed = seed,
-        .shards = 3,
-        .replicas = 1 + (unsigned)prng_below(&prng, 2),
-        .clients = 1 + (unsigned)prng_below(&prng, 4),
-        .node_timeout_ms = prng_chance(&prng, 1, 2) ? 1000 : 3000,
-        .silence_timeout_ms = (time_ms)(seed % 4) * 700,
-        .waits_for_replica = prng_chance(&prng, 3, 4),
-        .saves = prng_chance(&prng, 1, 2),
-        .moves_slots = kind.moves_slots,
-        .pictures_miss = kind.pictures_miss,
-        .logs = kind.logs,
-        .keeps_id = kind.keeps_id,
-        .is_verbose = kind.is_verbose,
-    };
-    *result = (struct history_result){ .is_kept = true };
+    prng_init(&prng, ~plan->seed); /* the world draws from the seed itself */
+    struct episode episodes[EPISODES_MAX];
+    size_t count = draw_episodes(&prng, plan, episodes);
+    unsigned needs = 0;
+    for (size_t i = 0; i < count; i++) needs |= episodes[i].fault->needs;
+    struct deep_options options = draw_options(&prng, plan, needs);
+
     struct deep *deep = deep_create(&options);
-    if (play(deep, result)) judge(deep, result);
-    if (result->is_kept && kind.logs && !kind.moves_slots) restarts_play(deep);
-    if (deep_violation(deep) != NULL && result->is_kept) fail(deep, result, "");
-    result->digest = deep_digest(deep);
+    trace_note(deep, "%u shards, %u replicas each, timeouts %lld and %lld ms%s%s%s", options.shards,
+               options.replicas, (long long)options.node_timeout_ms,
+               (long long)options.silence_timeout_ms, options.has_seeds ? ", seeds" : "",
+               options.saves ? ", snapshots" : "", options.has_aof ? ", AOF" : "");
+    operator_create_cluster(deep);
+    if (operator_heal(deep)) write_first_keys(deep);
+    heal_and_audit(deep);
+    *result = (struct history_result){ .is_past_last_step = true };
+    const char *stage = "formation";
+    for (size_t i = 0; i < count && deep_violation(deep) == NULL; i++) {
+        stage = episodes[i].fault->name;
+        play(deep, &episodes[i]);
+        result->episodes++;
+        result->is_past_last_step = episodes[i].is_past_last_step;
+    }
+    if (deep_violation(deep) != NULL) {
+        snprintf(result->why, sizeof(result->why), "[%s, %lld ms] %s", stage,
+                 (long long)(deep->now_ms - DEEP_START_MS), deep_violation(deep));
+        trace_nodes(deep);
+    }
+    result->digest = deep->digest;
+    result->counts = deep->ledger->counts;
     deep_destroy(deep);
 }

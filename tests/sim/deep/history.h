@@ -1,28 +1,27 @@
-/* Histories of the deep world: faults drawn by chance from a seed, and what must hold in the end.
- */
+/* Histories of the deep world: a cluster and faults drawn from a seed, and an audit after each. */
 #ifndef EIR_TESTS_DEEP_HISTORY_H
 #define EIR_TESTS_DEEP_HISTORY_H
 
-#include "deep.h"
+#include "faults.h"
+#include "ledger.h"
+
+struct history_plan {
+    uint64_t seed;
+    uint64_t kinds;     /* bits by the rows of `faults`: those to draw from */
+    unsigned point;     /* unless POINT_ANY, there is one episode, with this point */
+    bool pictures_miss; /* these three: see deep_options */
+    bool keeps_id;
+    enum deep_trace trace;
+};
 
 struct history_result {
-    bool is_kept;  /* every promise was kept */
-    char why[512]; /* else */
+    char why[600]; /* empty: every promise was kept */
     uint64_t digest;
-    uint64_t acknowledged;
-    uint64_t lost; /* without WAIT some may be */
-    unsigned failovers;
+    unsigned episodes;
+    bool is_past_last_step; /* no later point is left to try */
+    struct ledger_counts counts;
 };
 
-struct history_kind {
-    bool is_verbose;
-    bool moves_slots; /* these two: see deep_options */
-    bool pictures_miss;
-    bool logs; /* nodes have append logs, and restarts.c follows the other faults */
-    bool keeps_id;
-};
-
-/* One history: formation, writes, faults, healing, and everything looked at. */
-void history_run(uint64_t seed, struct history_kind kind, struct history_result *result);
+void history_run(const struct history_plan *plan, struct history_result *result);
 
 #endif

@@ -7,6 +7,7 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "cluster/types.h"
 #include "deep.h"
 #include "node/seats.h"
 
@@ -14,13 +15,21 @@
 #define DEEP_CLIENT(i) (DEEP_NODES_MAX + (i))
 
 enum deep_event_type {
-    DEEP_BYTES,       /* wire, side: bytes arrive there */
+    DEEP_BYTES,       /* wire, side: bytes arrive there; author */
     DEEP_OPENED,      /* wire: the connect succeeded; told to side 0 */
     DEEP_CLOSED,      /* wire, side: the other end is gone; cause */
     DEEP_RESOLVED,    /* who; number: token */
     DEEP_JOB,         /* who; number: lane */
     DEEP_RESUME,      /* who: SIGCONT */
+    DEEP_START,       /* who: its supervisor starts it */
     DEEP_CLIENT_TURN, /* who */
+};
+
+/* What the node was that sent a reply, at that moment. */
+struct author {
+    unsigned who;
+    uint64_t config_epoch;
+    bool has_lease_guarantee;
 };
 
 struct deep_event {
@@ -34,7 +43,8 @@ struct deep_event {
     uint64_t number;
     enum close_cause cause;
     struct buffer bytes;
-    char host[256];
+    struct author author;
+    char host[32];
 };
 
 /* One connection. Side 0 made it. */
@@ -49,17 +59,33 @@ struct wire_end {
     bool has_ended;        /* the end arrived behind those bytes */
     enum close_cause ended;
     time_ms last_ms; /* when the last bytes sent to this end arrive: they never overtake */
+    uint64_t lost_from; /* bytes for this end are lost from this event on; 0: none */
 };
 
 struct wire {
     struct list_link link;
     uint64_t number;
     bool is_bus;
+    bool is_established; /* before that, output stays with the node */
     struct wire_end ends[2];
+};
+
+enum membership {
+    MEMBER,
+    APPLICANT, /* it has a member as its seed, and may join or stay out */
+    FOREIGNER, /* of another cluster */
+    RETIRED,   /* it is never started again */
 };
 
 struct deep_node {
     unsigned number;
+    enum membership membership;
+    char config[256];         /* its own lines */
+    struct node_id id, shard; /* as last seen */
+    bool has_loaded;          /* this process has read its files */
+    time_ms due_ms;           /* of its next turn without input */
+    uint64_t turn_order;      /* of the first event that its last turn made */
+    struct buffer wires;      /* uint64_t: the number of the wire, by a connection's place */
     struct node *node; /* NULL: down */
     struct memory_disk *disk;
     uint32_t incarnation;
@@ -74,28 +100,6 @@ struct deep_node {
     struct list lanes[LANE_COUNT]; /* owned: jobs that have not run */
 };
 
-struct deep_client {
-    unsigned number;
-    uint64_t wire;   /* 0: not connected */
-    unsigned target; /* the node it talks to */
-    struct buffer input;
-    uint64_t key; /* of the write that waits for its answer */
-    uint64_t value;
-    bool is_waiting;
-    bool awaits_wait; /* SET was answered, WAIT not yet */
-    time_ms asked_ms;
-    uint64_t *values;  /* owned: last acknowledged value by key; 0: none */
-    time_ms *acked_ms; /* owned: when, for the reader of a failure */
-    uint64_t next_value;
-};
-
-/* One that was acknowledged. */
-struct deep_write {
-    unsigned client, key;
-    uint64_t value;
-    time_ms acked_ms;
-};
-
 struct deep {
     struct deep_options options;
     struct prng prng;
@@ -104,19 +108,23 @@ struct deep {
     uint64_t next_wire;
     struct heap events;
     struct list wires;
+    struct buffer wires_by_number; /* struct wire *; NULL: it has ended */
     struct deep_node nodes[DEEP_NODES_MAX];
     unsigned node_count;
-    struct deep_client clients[DEEP_CLIENTS_MAX];
-    bool clients_paused;
-    struct buffer writes; /* struct deep_write, while slots move */
-    bool cut[DEEP_NODES_MAX][DEEP_NODES_MAX];
+    unsigned running; /* the node whose code runs, for the trace; or DEEP_NOBODY */
+    struct clients_state *clients; /* owned */
+    struct ledger *ledger;         /* owned */
+    /* Called between any two steps of the world, unless NULL. It must not run the world. */
+    void (*watch)(struct deep *deep, void *context);
+    void *watch_context;
+    uint8_t cut[DEEP_NODES_MAX][DEEP_NODES_MAX]; /* enum deep_cut */
     time_ms lag_ms; /* between nodes, beyond the usual: up to so much */
     uint64_t digest;
     char violation[512];
     struct buffer answer;
 };
 
-#define DEEP_KEYS 512
+#define DEEP_START_MS 1000000
 
 /* ---- world.c ---- */
 struct deep_event *deep_schedule(struct deep *deep, time_ms in_ms, enum deep_event_type type);
@@ -132,8 +140,9 @@ struct wire *wire_open(struct deep *deep, unsigned who, connection_number connec
 void wire_send(struct deep *deep, struct wire *wire, int from_side, struct bytes bytes);
 /* This side closes: the other hears it behind the bytes that are on their way. */
 void wire_close(struct deep *deep, struct wire *wire, int side, enum close_cause cause);
-/* Everything of a process that died; hosts that lost power say nothing. */
-void wires_of_dead(struct deep *deep, unsigned who, bool is_silent);
+/* Everything of a process that died; hosts that lost power say nothing. What it sent from
+ * the event `lost_from` on does not arrive; 0: all does. */
+void wires_of_dead(struct deep *deep, unsigned who, bool is_silent, uint64_t lost_from);
 bool wire_is_cut(const struct deep *deep, const struct wire *wire, int to_side);
 /* Hands over what waited at this end. */
 void wire_release(struct deep *deep, struct wire *wire, int side);
@@ -144,18 +153,10 @@ void wire_event(struct deep *deep, struct deep_event *event);
 void node_shell_turn(struct deep *deep, struct deep_node *shell, const struct node_input *inputs,
                      size_t count);
 struct node_clock node_shell_clock(const struct deep *deep, const struct deep_node *shell);
-time_ms node_shell_deadline(const struct deep_node *shell);
 void node_shell_event(struct deep *deep, struct deep_event *event);
 void node_shell_create(struct deep *deep, unsigned who);
 void node_shell_destroy(struct deep *deep, unsigned who);
 bool node_shell_runs(const struct deep_node *shell);
 unsigned node_by_ip(const struct deep *deep, const char *ip);
-
-/* ---- client.c ---- */
-void clients_create(struct deep *deep);
-void clients_destroy(struct deep *deep);
-void client_received(struct deep *deep, unsigned who, struct bytes bytes);
-void client_closed(struct deep *deep, unsigned who);
-void client_turn(struct deep *deep, unsigned who);
 
 #endif

@@ -1,96 +1,262 @@
-/* Looking at the nodes as an operator would: by commands, at once. */
-#include "internal.h"
+/* Looking into the nodes: see look.h. */
+#include "look.h"
 
-#include <stdio.h>
-#include <string.h>
+#include "cluster/view.h"
+#include "keyspace/keyspace.h"
+#include "node/moves.h"
+#include "node/state.h"
+#include "repl/replica.h"
 
-const char *deep_ask(struct deep *deep, unsigned who, const char *command)
+static const struct cluster *cluster_of(const struct deep *deep, unsigned who)
 {
-    struct deep_node *shell = &deep->nodes[who];
-    buffer_clear(&deep->answer);
-    if (node_shell_runs(shell)) {
-        struct endpoint_names names = { .remote_ip = "127.0.0.1", .local_ip = "127.0.0.1" };
-        struct node_clock clock = node_shell_clock(deep, shell);
-        connection_number number = node_accept(shell->node, CONNECTION_CLIENT, &names, clock);
-        char line[256];
-        int size = snprintf(line, sizeof(line), "%s\r\n", command);
-        struct node_input input = { .type = NODE_RECEIVED,
-                                    .connection = number,
-                                    .bytes = bytes_of(line, (size_t)size) };
-        node_shell_turn(deep, shell, &input, 1);
-        /* Without a wire the answer stays in the output of the connection. */
-        if (node_shell_runs(shell)) {
-            const struct output *output = node_output(shell->node, number);
-            if (output != NULL) output_copy(output, &deep->answer);
-            input = (struct node_input){ .type = NODE_CLOSED, .connection = number };
-            node_shell_turn(deep, shell, &input, 1);
-        }
+    return deep->nodes[who].node->cluster;
+}
+
+static bool is_running_member(const struct deep *deep, unsigned who)
+{
+    return deep_is_up(deep, who) && deep->nodes[who].membership != FOREIGNER;
+}
+
+void look_refresh(struct deep *deep, unsigned who)
+{
+    if (!deep_is_up(deep, who)) return;
+    struct cluster_peer_view myself;
+    cluster_peer_view(cluster_of(deep, who), 0, &myself);
+    deep->nodes[who].id = myself.id;
+    deep->nodes[who].shard = myself.shard_id;
+}
+
+struct author look_author(struct deep *deep, unsigned who)
+{
+    struct cluster_status status;
+    cluster_status(cluster_of(deep, who), &status);
+    return (struct author){ .who = who,
+                            .config_epoch = status.config_epoch,
+                            .has_lease_guarantee = status.guarantee == GUARANTEE_LEASE };
+}
+
+/* ---- roles ---- */
+
+bool look_is_primary(struct deep *deep, unsigned who)
+{
+    return deep_is_up(deep, who) && cluster_peer_flags(cluster_of(deep, who), 0) & NODE_PRIMARY;
+}
+
+unsigned look_primary_of(struct deep *deep, unsigned who)
+{
+    ptrdiff_t index = deep_is_up(deep, who) ? cluster_peer_primary(cluster_of(deep, who), 0) : -1;
+    if (index < 0) return DEEP_NOBODY;
+    const struct node_id *id = cluster_peer_id(cluster_of(deep, who), (size_t)index);
+    for (unsigned other = 0; other < deep->node_count; other++)
+        if (node_id_equal(id, &deep->nodes[other].id)) return other;
+    return DEEP_NOBODY;
+}
+
+node_set look_shard(struct deep *deep, unsigned who)
+{
+    node_set shard = 0;
+    look_refresh(deep, who);
+    for (unsigned other = 0; other < deep->node_count; other++) {
+        look_refresh(deep, other);
+        if (deep->nodes[other].membership == RETIRED) continue;
+        if (node_id_equal(&deep->nodes[other].shard, &deep->nodes[who].shard))
+            shard |= NODE_BIT(other);
     }
-    buffer_append_byte(&deep->answer, 0);
-    return deep->answer.data;
+    return shard;
 }
 
-/* Each node's line "who ip:port flags ... slots", without what differs from node to node. */
-static void print_owners(struct deep *deep, unsigned who, struct buffer *into)
+node_set look_replicas(struct deep *deep, unsigned who)
 {
-    char nodes[8192];
-    snprintf(nodes, sizeof(nodes), "%s", deep_ask(deep, who, "CLUSTER SLOTS"));
-    buffer_append_text(into, nodes);
+    node_set replicas = 0;
+    for (unsigned other = 0; other < deep->node_count; other++)
+        if (look_primary_of(deep, other) == who) replicas |= NODE_BIT(other);
+    return replicas;
 }
 
-static uint64_t owners_digest(struct deep *deep, unsigned who)
+bool look_is_attached(struct deep *deep, unsigned who)
 {
-    /* First and last slots with the owner's id; the replicas behind it may be listed in any
-     * order, so that only lines of ranges and the first id after each count. */
-    struct buffer text = { 0 };
-    print_owners(deep, who, &text);
-    buffer_append_byte(&text, 0);
-    uint64_t digest = 0;
-    int numbers = 0;
-    for (char *line = strtok(text.data, "\r\n"); line != NULL; line = strtok(NULL, "\r\n")) {
-        if (line[0] == '*') {
-            numbers = strcmp(line, "*4") == 0 && numbers >= 2 ? numbers : 0;
-        } else if (line[0] == ':' && numbers < 2) {
-            digest = digest * 31 + crc64(0, bytes_text(line));
-            numbers++;
-        } else if (strlen(line) == 40 && numbers == 2) {
-            digest = digest * 31 + crc64(0, bytes_text(line));
-            numbers++;
-        }
-    }
-    buffer_fini(&text);
-    return digest;
+    if (!deep_is_up(deep, who)) return false;
+    struct replica_view view;
+    replica_look(deep->nodes[who].node->replica, &view);
+    return view.state == REPLICA_CONNECTED;
 }
 
-bool deep_is_healthy(struct deep *deep)
+node_set look_owners(struct deep *deep)
 {
-    uint64_t expected = 0;
-    unsigned primaries = 0;
+    node_set owners = 0;
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (is_running_member(deep, who) && cluster_peer_slot_count(cluster_of(deep, who), 0) > 0)
+            owners |= NODE_BIT(who);
+    return owners;
+}
+
+static bool claims(const struct deep *deep, unsigned who, unsigned slot)
+{
+    return is_running_member(deep, who) && cluster_slot_owners(cluster_of(deep, who))[slot] == 0;
+}
+
+unsigned look_owner(struct deep *deep, unsigned slot)
+{
+    struct author best = { .who = DEEP_NOBODY };
     for (unsigned who = 0; who < deep->node_count; who++) {
-        if (!node_shell_runs(&deep->nodes[who])) return false;
-        if (strstr(deep_ask(deep, who, "CLUSTER INFO"), "cluster_state:ok") == NULL) return false;
-        const char *replication = deep_ask(deep, who, "INFO replication");
-        if (strstr(replication, "role:slave") != NULL) {
-            if (strstr(replication, "master_link_status:up") == NULL) return false;
-        } else if (strstr(replication, "connected_slaves:0") == NULL) {
-            primaries++;
-            if (strstr(replication, "state=online") == NULL) return false;
-        }
-        uint64_t digest = owners_digest(deep, who);
-        if (who > 0 && digest != expected) return false;
-        expected = digest;
+        if (!claims(deep, who, slot)) continue;
+        struct author author = look_author(deep, who);
+        if (best.who == DEEP_NOBODY || author.config_epoch > best.config_epoch) best = author;
     }
-    return deep->options.replicas == 0 || primaries == deep->options.shards;
+    return best.who;
 }
 
-unsigned deep_owner_of(struct deep *deep, unsigned slot)
+bool look_keeps_slot(struct deep *deep, unsigned who, unsigned slot)
 {
-    char command[64];
-    snprintf(command, sizeof(command), "CLUSTER SLOT-STATS SLOTSRANGE %u %u", slot, slot);
-    for (unsigned who = 0; who < deep->node_count; who++) {
-        const char *replication = deep_ask(deep, who, "INFO replication");
-        if (strstr(replication, "role:master") == NULL) continue;
-        if (strncmp(deep_ask(deep, who, command), "*1", 2) == 0) return who;
+    const struct cluster *cluster = cluster_of(deep, who);
+    struct slot_view view;
+    cluster_slot_view(cluster, slot, &view);
+    if (view.state == SLOT_IMPORTING) return true;
+    if (view.owner < 0) return false;
+    struct cluster_peer_view myself, owner;
+    cluster_peer_view(cluster, 0, &myself);
+    cluster_peer_view(cluster, (size_t)view.owner, &owner);
+    return node_id_equal(&myself.shard_id, &owner.shard_id);
+}
+
+static bool takes_writes(struct deep *deep, unsigned who)
+{
+    struct cluster_status status;
+    cluster_status(cluster_of(deep, who), &status);
+    return node_shell_runs(&deep->nodes[who]) && status.is_ok && status.serves &&
+           lease_allows_writes(status.lease_until_ms, deep->now_ms);
+}
+
+bool look_is_served(struct deep *deep, unsigned slot)
+{
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (claims(deep, who, slot) && takes_writes(deep, who)) return true;
+    return false;
+}
+
+static bool knows(const struct deep *deep, unsigned who, unsigned other)
+{
+    return cluster_peer_find(cluster_of(deep, who), &deep->nodes[other].id) >= 0;
+}
+
+bool look_is_known(struct deep *deep, unsigned who)
+{
+    for (unsigned other = 0; other < deep->node_count; other++) {
+        if (deep->nodes[other].membership != MEMBER || !deep_is_up(deep, other)) continue;
+        if (!knows(deep, other, who) || (deep_is_up(deep, who) && !knows(deep, who, other)))
+            return false;
     }
-    return UINT32_MAX;
+    return true;
+}
+
+/* ---- health ---- */
+
+static bool agree_on_owners(const struct cluster *one, const struct cluster *other)
+{
+    for (unsigned slot = 0; slot < SLOT_COUNT;) {
+        int16_t mine = cluster_slot_owners(one)[slot], theirs = cluster_slot_owners(other)[slot];
+        if (mine < 0 || theirs < 0) return false;
+        if (!node_id_equal(cluster_peer_id(one, (size_t)mine),
+                           cluster_peer_id(other, (size_t)theirs)))
+            return false;
+        unsigned my_end = cluster_slot_run_end(one, slot);
+        unsigned their_end = cluster_slot_run_end(other, slot);
+        slot = MIN(my_end, their_end);
+    }
+    return true;
+}
+
+/* It knows every other member as running, and in the role which that one has. */
+static bool knows_the_members(struct deep *deep, unsigned who)
+{
+    const struct cluster *cluster = cluster_of(deep, who);
+    for (unsigned other = 0; other < deep->node_count; other++) {
+        if (deep->nodes[other].membership != MEMBER) continue;
+        ptrdiff_t index = cluster_peer_find(cluster, &deep->nodes[other].id);
+        if (index < 0) return false;
+        struct cluster_peer_view seen, itself;
+        cluster_peer_view(cluster, (size_t)index, &seen);
+        cluster_peer_view(cluster_of(deep, other), 0, &itself);
+        if (seen.flags & (NODE_PFAIL | NODE_FAIL) || !seen.is_connected) return false;
+        if (!node_id_equal(&seen.primary_id, &itself.primary_id)) return false;
+    }
+    return true;
+}
+
+static const char *why_not_running(struct deep *deep, unsigned who)
+{
+    const struct deep_node *shell = &deep->nodes[who];
+    if (!node_shell_runs(shell) || shell->node->is_stopping) return "does not run";
+    return shell->has_loaded ? NULL : "is loading";
+}
+
+static const char *why_not_serving(struct deep *deep, unsigned who)
+{
+    struct cluster_status status;
+    cluster_status(cluster_of(deep, who), &status);
+    if (!status.is_ok) return "says that the cluster is down";
+    if (status.manual_failover_runs) return "is in a planned failover";
+    if (slot_jobs_run(&deep->nodes[who].node->moves->jobs)) return "has a running slot migration";
+    if (look_is_primary(deep, who)) {
+        bool is_owner = cluster_peer_slot_count(cluster_of(deep, who), 0) > 0;
+        return is_owner && !takes_writes(deep, who) ? "takes no writes" : NULL;
+    }
+    unsigned primary = look_primary_of(deep, who);
+    if (primary == DEEP_NOBODY || !look_is_primary(deep, primary)) return "follows no primary";
+    return look_is_attached(deep, who) ? NULL : "has no stream from its primary";
+}
+
+static const char *why_not_agreeing(struct deep *deep, unsigned who)
+{
+    if (!knows_the_members(deep, who)) return "misses a member, or mistakes its role";
+    unsigned owner = look_owner(deep, 0);
+    if (owner == DEEP_NOBODY || !agree_on_owners(cluster_of(deep, who), cluster_of(deep, owner)))
+        return "disagrees on the owners of slots";
+    return NULL;
+}
+
+const char *look_why_unhealthy(struct deep *deep, unsigned *who)
+{
+    /* Each may rely on those before it, for all nodes. */
+    static const char *(*const checks[])(struct deep *, unsigned) = {
+        why_not_running,
+        why_not_serving,
+        why_not_agreeing,
+    };
+    for (size_t i = 0; i < COUNT_OF(checks); i++)
+        for (*who = 0; *who < deep->node_count; ++*who) {
+            const char *why = deep->nodes[*who].membership == MEMBER ? checks[i](deep, *who) : NULL;
+            if (why != NULL) return why;
+        }
+    return NULL;
+}
+
+bool look_is_healthy(struct deep *deep)
+{
+    unsigned who;
+    return look_why_unhealthy(deep, &who) == NULL;
+}
+
+bool look_is_at_rest(struct deep *deep)
+{
+    if (!look_is_healthy(deep)) return false;
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        if (deep->nodes[who].membership != MEMBER || look_is_primary(deep, who)) continue;
+        const struct node *primary = deep->nodes[look_primary_of(deep, who)].node;
+        if (backlog_lineage(deep->nodes[who].node->backlog)->offset !=
+            backlog_lineage(primary->backlog)->offset)
+            return false;
+    }
+    return true;
+}
+
+struct bytes look_value(struct deep *deep, unsigned who, const char *key)
+{
+    struct keyspace *keyspace = deep->nodes[who].node->keyspace;
+    struct key found = keyspace_key(keyspace, 0, bytes_text(key));
+    const struct entry *entry = keyspace_peek(keyspace, &(struct access){ 0 }, &found);
+    if (entry == NULL) return BYTES_EMPTY;
+    ensure(!entry_is_integer(entry)); /* or its text would lie in the scratch */
+    struct scratch scratch;
+    return entry_string(entry, &scratch);
 }

@@ -1,82 +1,210 @@
-/* The deep simulator as a program: any number of histories from any seed.
- *
- *   deep [--seed S] [--histories N] [--verbose] [--repeat] [--moves [--plant-picture]]
- *        [--log [--plant-id]] */
+/* The deep simulator as a program: histories by number or by time, or a sweep over a move. */
 #include "history.h"
 
-#include "base/log.h"
+#include "os/clock.h"
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
+#include <unistd.h>
 
-struct arguments {
-    uint64_t seed;
-    unsigned histories;
-    struct history_kind kind;
-    bool repeats; /* each seed twice: the digests must be equal */
+#define PROGRESS_MS 30000
+
+static const char usage[] =
+    "usage: deep [OPTION...]\n"
+    "  --seed S          the first seed (1; with --minutes, a fresh one)\n"
+    "  --histories N     so many seeds in a row (1)\n"
+    "  --minutes N       as many as fit into this time\n"
+    "  --only KIND,...   draw from these kinds of fault only\n"
+    "  --except KIND,... draw from all others\n"
+    "  --sweep N         of one kind of move: every Nth combination of step, victim and harm\n"
+    "  --point P         one such combination\n"
+    "  --trace           print faults, commands and the logs of the nodes\n"
+    "  --trace-clients   and every request\n"
+    "  --repeat          run each history twice: the runs must be equal\n"
+    "  --expect TEXT     succeed only if a violation with this text is found\n"
+    "  --plant-picture, --plant-id   plant a bug that must be found\n"
+    "kinds:";
+
+struct run {
+    struct history_plan plan;
+    char selection[512]; /* the options that chose the kinds, for a line that repeats a failure */
+    uint64_t histories_wanted, stride;
+    double minutes;
+    bool has_seed, repeats;
+    const char *expected;
+
+    uint64_t histories, episodes, failed;
+    bool has_found_expected;
+    struct ledger_counts counts;
 };
 
-static void quiet(void *context, enum log_level level, const char *message)
+/* The options that repeat the history at hand. A failed assertion ends the program with them. */
+static char current[640];
+
+static void on_crash(int signal_number)
 {
-    (void)context;
-    (void)level;
-    (void)message;
+    (void)!write(STDERR_FILENO, current, strlen(current));
+    (void)!write(STDERR_FILENO, ": crashed\n", strlen(": crashed\n"));
+    signal(signal_number, SIG_DFL);
+    raise(signal_number);
 }
 
-static bool parse(int count, char **words, struct arguments *arguments)
+/* ---- options ---- */
+
+static bool parse_kinds(const char *text, uint64_t *kinds)
+{
+    *kinds = 0;
+    struct bytes rest = bytes_text(text), name;
+    while (bytes_next_part(&rest, ',', &name)) {
+        size_t i = 0;
+        while (faults[i].name != NULL && !bytes_equal(name, bytes_text(faults[i].name))) i++;
+        if (faults[i].name == NULL) return false;
+        *kinds |= (uint64_t)1 << i;
+    }
+    return *kinds != 0;
+}
+
+static bool parse_valued(struct run *run, const char *name, const char *value)
+{
+    uint64_t number = 0;
+    bool is_number = number_parse_unsigned(bytes_text(value), &number);
+    bool is_only = strcmp(name, "--only") == 0;
+    if (is_only || strcmp(name, "--except") == 0) {
+        snprintf(run->selection, sizeof(run->selection), " %s %s", name, value);
+        if (!parse_kinds(value, &number)) return false;
+        run->plan.kinds = is_only ? number : ~number;
+        return true;
+    }
+    if (strcmp(name, "--minutes") == 0)
+        return number_parse_double(bytes_text(value), &run->minutes) && run->minutes > 0;
+    if (strcmp(name, "--expect") == 0) {
+        run->expected = value;
+        return true;
+    }
+    if (strcmp(name, "--seed") == 0) {
+        run->plan.seed = number;
+        run->has_seed = true;
+    } else if (strcmp(name, "--histories") == 0) {
+        run->histories_wanted = number;
+    } else if (strcmp(name, "--sweep") == 0 && number > 0 && number < POINT_ANY) {
+        run->stride = number;
+    } else if (strcmp(name, "--point") == 0 && number < POINT_ANY) {
+        run->plan.point = (unsigned)number;
+    } else {
+        return false;
+    }
+    return is_number;
+}
+
+static bool parse(int count, char **words, struct run *run)
 {
     for (int i = 1; i < count; i++) {
-        bool has_value = i + 1 < count;
-        if (strcmp(words[i], "--seed") == 0 && has_value)
-            arguments->seed = strtoull(words[++i], NULL, 10);
-        else if (strcmp(words[i], "--histories") == 0 && has_value)
-            arguments->histories = (unsigned)strtoul(words[++i], NULL, 10);
-        else if (strcmp(words[i], "--verbose") == 0)
-            arguments->kind.is_verbose = true;
-        else if (strcmp(words[i], "--moves") == 0)
-            arguments->kind.moves_slots = true;
+        if (strcmp(words[i], "--trace") == 0)
+            run->plan.trace = TRACE_NODES;
+        else if (strcmp(words[i], "--trace-clients") == 0)
+            run->plan.trace = TRACE_CLIENTS;
         else if (strcmp(words[i], "--plant-picture") == 0)
-            arguments->kind.pictures_miss = true;
-        else if (strcmp(words[i], "--log") == 0)
-            arguments->kind.logs = true;
+            run->plan.pictures_miss = true;
         else if (strcmp(words[i], "--plant-id") == 0)
-            arguments->kind.keeps_id = true;
+            run->plan.keeps_id = true;
         else if (strcmp(words[i], "--repeat") == 0)
-            arguments->repeats = true;
+            run->repeats = true;
+        else if (i + 1 < count && parse_valued(run, words[i], words[i + 1]))
+            i++;
         else
             return false;
     }
-    return true;
+    bool has_any = false, needs_points = run->stride > 0 || run->plan.point != POINT_ANY;
+    for (size_t i = 0; faults[i].name != NULL; i++) {
+        if (!(run->plan.kinds >> i & 1)) continue;
+        if (needs_points && (has_any || !faults[i].has_points)) return false;
+        has_any = true;
+    }
+    return has_any;
 }
 
-static bool run_seed(uint64_t seed, const struct arguments *arguments)
+/* ---- running ---- */
+
+static void run_history(struct run *run, struct history_result *result)
 {
-    struct history_result result;
-    history_run(seed, arguments->kind, &result);
-    if (!result.is_kept) {
-        printf("seed %llu: %s\n", (unsigned long long)seed, result.why);
-        return false;
+    int size = snprintf(current, sizeof(current), "--seed %llu%s",
+                        (unsigned long long)run->plan.seed, run->selection);
+    if (run->plan.point != POINT_ANY)
+        snprintf(current + size, sizeof(current) - (size_t)size, " --point %u", run->plan.point);
+    history_run(&run->plan, result);
+    if (run->repeats && result->why[0] == 0) {
+        uint64_t digest = result->digest;
+        history_run(&run->plan, result);
+        if (result->digest != digest) snprintf(result->why, sizeof(result->why), "two runs differ");
     }
-    if (!arguments->repeats) return true;
-    uint64_t digest = result.digest;
-    history_run(seed, arguments->kind, &result);
-    if (result.digest == digest) return true;
-    printf("seed %llu: two runs differ\n", (unsigned long long)seed);
-    return false;
+    run->histories++;
+    run->episodes += result->episodes;
+    run->counts.acknowledged += result->counts.acknowledged;
+    run->counts.confirmed += result->counts.confirmed;
+    run->counts.reads += result->counts.reads;
+    run->counts.lost_unconfirmed += result->counts.lost_unconfirmed;
+    run->counts.lost_in_restarts += result->counts.lost_in_restarts;
+    if (result->why[0] == 0) return;
+    run->failed++;
+    if (run->expected != NULL && strstr(result->why, run->expected)) run->has_found_expected = true;
+    printf("%s: %s\n", current, result->why);
+    fflush(stdout);
+}
+
+/* Up to the first step that the move does not reach. Seeds in a row begin at different points. */
+static void run_sweep(struct run *run)
+{
+    struct history_result result = { .is_past_last_step = false };
+    for (uint64_t point = run->plan.seed % run->stride; !result.is_past_last_step;
+         point += run->stride) {
+        run->plan.point = (unsigned)point;
+        run_history(run, &result);
+    }
+}
+
+static void print_totals(const struct run *run)
+{
+    printf("%llu histories, %llu faults, %llu violations; %llu reads, %llu writes acknowledged, "
+           "%llu confirmed; allowed losses: %llu unconfirmed, %llu whose holders all restarted\n",
+           (unsigned long long)run->histories, (unsigned long long)run->episodes,
+           (unsigned long long)run->failed, (unsigned long long)run->counts.reads,
+           (unsigned long long)run->counts.acknowledged, (unsigned long long)run->counts.confirmed,
+           (unsigned long long)run->counts.lost_unconfirmed,
+           (unsigned long long)run->counts.lost_in_restarts);
+    fflush(stdout);
+}
+
+static void run_seeds(struct run *run)
+{
+    time_ms told_ms = clock_now_ms();
+    time_ms until_ms = told_ms + (time_ms)(run->minutes * 60000);
+    for (uint64_t done = 0; !run->has_found_expected; done++, run->plan.seed++) {
+        if (run->minutes > 0 ? clock_now_ms() >= until_ms : done >= run->histories_wanted) break;
+        struct history_result result;
+        if (run->stride > 0)
+            run_sweep(run);
+        else
+            run_history(run, &result);
+        if (clock_now_ms() - told_ms < PROGRESS_MS) continue;
+        told_ms = clock_now_ms();
+        print_totals(run);
+    }
 }
 
 int main(int count, char **words)
 {
-    struct arguments arguments = { .seed = 1, .histories = 10 };
-    if (!parse(count, words, &arguments)) {
-        fprintf(stderr, "usage: deep [--seed S] [--histories N] [--verbose] [--repeat] "
-                        "[--moves [--plant-picture]] [--log [--plant-id]]\n");
+    struct run run = { .plan = { .seed = 1, .kinds = UINT64_MAX, .point = POINT_ANY },
+                       .histories_wanted = 1 };
+    if (!parse(count, words, &run)) {
+        fputs(usage, stderr);
+        for (size_t i = 0; faults[i].name != NULL; i++)
+            fprintf(stderr, "%s%s", i % 6 == 0 ? "\n  " : " ", faults[i].name);
+        fputs("\n", stderr);
         return 2;
     }
-    if (!arguments.kind.is_verbose) log_set_sink(quiet, NULL);
-    unsigned failed = 0;
-    for (unsigned i = 0; i < arguments.histories; i++)
-        failed += !run_seed(arguments.seed + i, &arguments);
-    printf("%u histories, %u broke a promise\n", arguments.histories, failed);
-    return failed > 0;
+    if (run.minutes > 0 && !run.has_seed) run.plan.seed = (uint64_t)clock_wall_ms();
+    signal(SIGABRT, on_crash);
+    run_seeds(&run);
+    print_totals(&run);
+    return run.expected != NULL ? !run.has_found_expected : run.failed > 0;
 }

@@ -1,19 +1,22 @@
-# The deep simulation: whole nodes. `deep` runs histories of any number.
+# The deep simulation: whole nodes. `deep --help` lists its options and the kinds of fault.
 deep_program = executable('deep',
-  files('client.c', 'history.c', 'look.c', 'main.c', 'moves.c', 'node.c', 'restarts.c',
-    'wire.c', 'world.c'),
-  include_directories: [src_inc, tests_inc], dependencies: [admin_dep, test_lib_dep, base_dep])
+  files('audit.c', 'client.c', 'faults.c', 'harm.c', 'history.c', 'ledger.c', 'look.c', 'main.c',
+    'members.c', 'moves.c', 'node.c', 'operator.c', 'restarts.c', 'syncs.c', 'trace.c', 'wire.c',
+    'world.c'),
+  include_directories: [src_inc, tests_inc],
+  dependencies: [admin_dep, os_dep, test_lib_dep, base_dep])
 
-test('deep histories', deep_program, args: ['--seed', '1', '--histories', '20'],
-  suite: 'sim', timeout: 600)
-test('deep histories repeat', deep_program, args: ['--seed', '501', '--histories', '3', '--repeat'],
-  suite: 'sim', timeout: 600)
-test('deep restarts from logs', deep_program, args: ['--log', '--seed', '1', '--histories', '4'],
-  suite: 'sim', timeout: 600)
-test('deep restarts find a kept id', deep_program, should_fail: true,
-  args: ['--log', '--plant-id', '--seed', '1', '--histories', '1'], suite: 'sim', timeout: 600)
-test('deep histories with moving slots', deep_program,
-  args: ['--moves', '--seed', '1', '--histories', '10'], suite: 'sim', timeout: 600)
-test('deep histories find a picture that misses a change', deep_program, should_fail: true,
-  args: ['--moves', '--plant-picture', '--seed', '1', '--histories', '10'], suite: 'sim',
-  timeout: 600)
+deep_runs = {
+  'histories': ['--histories', '20', '--only',
+    'kill,restart,power-off,pause,shutdown,failover,replica,slow-command,lag,wipe'],
+  'histories repeat': ['--seed', '501', '--histories', '3', '--only', 'kill,shutdown', '--repeat'],
+  'restarts from the AOF': ['--only', 'aof-restarts', '--histories', '2'],
+  'moves': ['--only', 'move-slots', '--histories', '10'],
+  'finds a kept replication id': ['--only', 'aof-restarts', '--histories', '5', '--plant-id',
+    '--expect', 'in sync with other data'],
+  'finds a snapshot that misses a change': ['--only', 'move-slots', '--histories', '20',
+    '--plant-picture', '--expect', 'duplicate'],
+}
+foreach name, arguments : deep_runs
+  test('deep ' + name, deep_program, args: arguments, suite: 'sim', timeout: 600)
+endforeach

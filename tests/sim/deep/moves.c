@@ -1,160 +1,314 @@
-/* Clients append here, so a key tells of every write: one that is missing, and one that came twice,
- * as it does when a picture holds a change that also follows it.
+/* Slots move, and a harm hits one of the nodes concerned at one step of the move.
  *
- * The judgement is stricter than the promise: nobody votes on the new owner, so a fault within a
- * hand-over may lose writes (docs/moving-slots.md). Such a history is reported like any other. */
-#include "moves.h"
+ * A step is any change in what some node knows or holds of the move: the state of a job, the slot's
+ * owner, its keys, an epoch. So the steps need no list, and a new phase of the protocol is tried as
+ * soon as it exists. A *point* numbers a step, a victim and a harm; a sweep tries them all. */
+#include "faults.h"
 
+#include "base/hash.h"
+#include "client.h"
 #include "cluster/view.h"
-#include "internal.h"
-#include "keyspace/hidden.h"
+#include "keyspace/keyspace.h"
+#include "ledger.h"
+#include "look.h"
 #include "node/moves.h"
 #include "node/state.h"
 #include "node/switches.h"
-#include <stdio.h>
+#include "operator.h"
+#include "trace.h"
 
 #define SLOTS_MOVED_MAX 1500
-#define MOVE_MS         20000
+#define MOVE_MS         30000
+#define STEPS_DRAWN     36 /* about as many as a move has; the rest are moves without a harm */
 
-/* Some slots in a row, never the last ones of a shard; returns their owner, or NULL. */
-static struct node *order_move(struct deep *deep)
+enum victim { SOURCE, TARGET, SOURCE_REPLICA, TARGET_REPLICA, VICTIM_COUNT };
+
+struct move {
+    unsigned group, slot;
+    unsigned nodes[VICTIM_COUNT];
+    bool is_by_keys;
+    bool takes_all; /* every slot of the source */
+    /* The trap. */
+    unsigned steps_left;
+    enum victim victim;
+    enum harm harm;
+    uint64_t signature;
+    bool has_struck;
+};
+
+/* ---- steps ---- */
+
+static uint64_t mix(uint64_t signature, uint64_t number)
 {
-    unsigned first = (unsigned)prng_below(&deep->prng, SLOT_COUNT);
-    unsigned source = deep_owner_of(deep, first);
-    unsigned target = deep_owner_of(deep, (unsigned)prng_below(&deep->prng, SLOT_COUNT));
-    if (source == target || source == UINT32_MAX || target == UINT32_MAX) return NULL;
-    struct node *node = deep->nodes[source].node;
-    unsigned most = MIN(SLOTS_MOVED_MAX, cluster_peer_slot_count(node->cluster, 0) / 4);
-    unsigned last = first;
-    while (last + 1 < MIN(first + most, SLOT_COUNT) &&
-           cluster_slot_owners(node->cluster)[last + 1] == 0)
-        last++;
-    node->debug->slot_pictures_miss = deep->options.pictures_miss;
-    /* Virtual work takes no time: without a delay no write would ever meet an open picture. */
-    deep_ask(deep, source, "CONFIG SET rdb-key-save-delay 2000");
-    deep_ask(deep, source,
-             prng_chance(&deep->prng, 1, 2) ? "CONFIG SET repl-compression yes"
-                                            : "CONFIG SET repl-compression no");
-    char command[128];
-    snprintf(command, sizeof(command), "CLUSTER MIGRATESLOTS SLOTSRANGE %u %u NODE %.40s", first,
-             last, cluster_peer_id(deep->nodes[target].node->cluster, 0)->hex);
-    return deep_ask(deep, source, command)[0] == '+' ? node : NULL;
+    return hash_integer(signature * 31 + number);
 }
 
-/* It lives as long as its node: a history has fewer jobs than a node remembers. */
-static const struct slot_job *begin_one(struct deep *deep)
+static uint64_t signature_of(const struct deep *deep, unsigned slot)
 {
-    for (int tries = 0; tries < 200; tries++) {
-        struct node *node = order_move(deep);
-        if (node != NULL) return LIST_FIRST(&node->moves->jobs.all, struct slot_job, link);
-    }
-    deep_violate(deep, "no slot migration is accepted");
-    return NULL;
-}
-
-static void run_until_state(struct deep *deep, const struct slot_job *job,
-                            enum slot_job_state state)
-{
-    for (time_ms ms = 0; job != NULL && job->state < state && ms < MOVE_MS; ms++) deep_run(deep, 1);
-}
-
-void moves_begin(struct deep *deep)
-{
-    static const enum slot_job_state states[] = {
-        EXPORT_CONNECTING, EXPORT_COPYING, EXPORT_STREAMING, EXPORT_PAUSED,
-        EXPORT_GRANTED,    EXPORT_GRANTED, SLOT_JOB_ENDED,
-    };
-    const struct slot_job *job = NULL;
-    for (int64_t left = prng_between(&deep->prng, 1, 3); left > 0; left--) job = begin_one(deep);
-    run_until_state(deep, job, states[prng_below(&deep->prng, COUNT_OF(states))]);
-    deep_run(deep, prng_between(&deep->prng, 0, 3));
-}
-
-bool moves_are_over(struct deep *deep)
-{
-    for (unsigned who = 0; who < deep->node_count && deep->options.moves_slots; who++) {
-        deep_start(deep, who); /* one that was told to stop may have taken its time */
-        const struct node *node = deep->nodes[who].node;
-        if (node == NULL || node->is_stopping || slot_jobs_run(&node->moves->jobs)) return false;
-    }
-    return deep_is_healthy(deep);
-}
-
-/* ---- the judgement ---- */
-
-/* Not the node that others believe in, but any that believes in itself. */
-static struct node *only_owner(struct deep *deep, unsigned slot)
-{
-    struct node *owner = NULL;
-    unsigned count = 0;
+    uint64_t signature = 0;
     for (unsigned who = 0; who < deep->node_count; who++) {
-        if (cluster_slot_owners(deep->nodes[who].node->cluster)[slot] != 0) continue;
-        owner = deep->nodes[who].node;
-        count++;
+        const struct node *node = deep->nodes[who].node;
+        if (node == NULL) continue;
+        struct slot_view view;
+        cluster_slot_view(node->cluster, slot, &view);
+        signature = mix(signature, (uint64_t)view.owner << 8 | view.state);
+        signature = mix(signature, keyspace_slot_count(node->keyspace, 0, slot));
+        const struct slot_job *job = LIST_FIRST(&node->moves->jobs.all, struct slot_job, link);
+        if (job == NULL) continue;
+        struct cluster_status status;
+        cluster_status(node->cluster, &status);
+        signature = mix(signature, status.current_epoch << 8 | job->state);
     }
-    if (count != 1) deep_violate(deep, "slot %u has %u owners", slot, count);
-    return owner;
+    return signature;
 }
 
-static unsigned times_applied(struct node *node, struct bytes name, uint64_t value)
+static void watch_steps(struct deep *deep, void *context)
 {
-    struct key key = keyspace_key(node->keyspace, 0, name);
-    const struct entry *entry = keyspace_peek(node->keyspace, &(struct access){ 0 }, &key);
-    if (entry == NULL) return 0;
-    char word[32];
-    snprintf(word, sizeof(word), "(%llu)", (unsigned long long)value);
-    struct scratch scratch;
-    unsigned count = 0;
-    for (struct bytes text = entry_string(entry, &scratch); text.size > 0;
-         text = bytes_from(text, 1))
-        count += bytes_starts_with(text, bytes_text(word));
-    return count;
+    struct move *move = context;
+    uint64_t signature = signature_of(deep, move->slot);
+    if (signature == move->signature) return;
+    move->signature = signature;
+    if (move->steps_left-- > 0) return;
+    deep->watch = NULL;
+    move->has_struck = true;
+    harm_apply(deep, move->harm, move->nodes[move->victim]);
+    /* What one end has acknowledged may be with the other end alone by now. */
+    node_set ends = NODE_BIT(move->nodes[SOURCE]) | NODE_BIT(move->nodes[TARGET]);
+    if (deep->ledger->failed & ends) ledger_excuse(deep, ends);
 }
 
-static void judge_write(struct deep *deep, const struct deep_write *write,
-                        struct deep_counts *counts)
+static void set_trap(struct deep *deep, struct move *move, unsigned point)
 {
-    char name[32];
-    snprintf(name, sizeof(name), "c%u:%u", write->client, write->key);
-    unsigned slot = key_slot(bytes_text(name));
-    struct node *owner = only_owner(deep, slot);
-    unsigned times = owner == NULL ? 0 : times_applied(owner, bytes_text(name), write->value);
-    counts->acknowledged++;
-    counts->lost += times == 0;
-    if (times > 1 || (times == 0 && deep->options.waits_for_replica))
-        deep_violate(deep, "a write to %s (slot %u), acknowledged at %lld ms, is there %u times",
-                     name, slot, (long long)write->acked_ms, times);
+    if (point == POINT_ANY)
+        point =
+            (unsigned)prng_below(&deep->prng, (uint64_t)STEPS_DRAWN * VICTIM_COUNT * HARM_COUNT);
+    move->harm = (enum harm)(point % HARM_COUNT);
+    move->victim = (enum victim)(point / HARM_COUNT % VICTIM_COUNT);
+    move->steps_left = point / HARM_COUNT / VICTIM_COUNT;
+    move->signature = signature_of(deep, move->slot);
+    trace_note(deep, "slot %u moves from n%u to n%u; %s of n%d at step %u", move->slot,
+               move->nodes[SOURCE], move->nodes[TARGET], harm_name(move->harm),
+               (int)move->nodes[move->victim], move->steps_left);
+    deep->watch = watch_steps;
+    deep->watch_context = move;
 }
 
-/* No key is left hidden, and a replica has as many in each slot as its owner. */
-static void judge_node(struct deep *deep, unsigned who)
+/* ---- CLUSTER MIGRATESLOTS ---- */
+
+static bool order_migration(struct deep *deep, const struct move *move)
 {
-    const struct node *node = deep->nodes[who].node;
-    if (keyspace_shown_count(node->keyspace, 0) != keyspace_count(node->keyspace, 0))
-        deep_violate(deep, "node %u still hides keys", who);
-    ptrdiff_t primary = MAX(cluster_peer_primary(node->cluster, 0), 0);
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
-        const struct node *owner = only_owner(deep, slot);
-        bool is_here = owner != NULL && cluster_slot_owners(node->cluster)[slot] == primary;
-        size_t wanted = is_here ? keyspace_slot_count(owner->keyspace, 0, slot) : 0;
-        size_t count = keyspace_slot_count(node->keyspace, 0, slot);
-        if (count != wanted)
-            deep_violate(deep, "node %u has %zu keys of slot %u, not %zu", who, count, slot,
-                         wanted);
+    unsigned source = move->nodes[SOURCE];
+    struct node *node = deep->nodes[source].node;
+    struct buffer ranges = { 0 };
+    for (unsigned slot = move->takes_all ? 0 : move->slot; slot < SLOT_COUNT;) {
+        unsigned end = cluster_slot_run_end(node->cluster, slot);
+        unsigned most = MAX(cluster_peer_slot_count(node->cluster, 0) / 4, 1);
+        if (!move->takes_all) end = MIN(end, slot + MIN(most, SLOTS_MOVED_MAX));
+        if (cluster_slot_owners(node->cluster)[slot] == 0)
+            buffer_printf(&ranges, " %u %u", slot, end - 1);
+        slot = move->takes_all ? end : SLOT_COUNT;
     }
+    node->debug->slot_pictures_miss = deep->options.pictures_miss;
+    /* Virtual work takes no time: without a delay no write would ever meet an open snapshot. */
+    operator_ask(deep, source, "CONFIG SET rdb-key-save-delay 3000 repl-compression %s",
+                 prng_chance(&deep->prng, 1, 2) ? "yes" : "no");
+    const char *reply =
+        operator_ask(deep, source, "CLUSTER MIGRATESLOTS SLOTSRANGE%.*s NODE %.40s",
+                     (int)ranges.size, ranges.data, ID_OF(deep, move->nodes[TARGET]));
+    buffer_fini(&ranges);
+    return reply[0] == '+';
 }
 
-void moves_judge(struct deep *deep, struct deep_counts *counts)
+static bool is_struck_or_over(struct deep *deep)
 {
-    *counts = (struct deep_counts){ 0 };
-    const struct slot_job *job = begin_one(deep);
-    run_until_state(deep, job, SLOT_JOB_ENDED);
-    if (job != NULL && (job->state != SLOT_JOB_ENDED || job->end != END_SUCCESS))
-        deep_violate(deep, "a migration in peace is %s", slot_job_state_text(job));
-    deep_clients_pause(deep, true);
-    deep_run(deep, 2000);
-    const struct deep_write *writes = (const void *)deep->writes.data;
-    for (size_t i = 0; i < deep->writes.size / sizeof(*writes); i++)
-        judge_write(deep, &writes[i], counts);
-    for (unsigned who = 0; who < deep->node_count; who++) judge_node(deep, who);
+    return deep->watch == NULL || look_is_healthy(deep);
+}
+
+static void migrate_slots(struct deep *deep, struct move *move)
+{
+    if (!order_migration(deep, move)) deep_violate(deep, "no move: MIGRATESLOTS is refused");
+    deep_run_until(deep, is_struck_or_over, MOVE_MS);
+}
+
+/* ---- key by key ---- */
+
+/* As `--cluster reshard` does it: any error ends it. `--cluster fix` replaces keys. */
+static bool migrate_keys(struct deep *deep, const struct move *move, unsigned source,
+                         unsigned target, bool is_repair)
+{
+    unsigned slot = move->slot;
+    if (!operator_call(deep, target, "CLUSTER SETSLOT %u IMPORTING %.40s", slot,
+                       ID_OF(deep, source)) ||
+        !operator_call(deep, source, "CLUSTER SETSLOT %u MIGRATING %.40s", slot,
+                       ID_OF(deep, target)))
+        return false;
+    for (unsigned i = 0; i < KEYS_A_GROUP; i++) {
+        deep_run(deep, prng_between(&deep->prng, 0, 10));
+        const char *key = deep->ledger->keys[move->group * KEYS_A_GROUP + i];
+        if (!deep_is_up(deep, source)) return false;
+        if (look_value(deep, source, key).size == 0) continue;
+        if (!operator_call(deep, source, "MIGRATE %s 7000 \"\" 0 5000 %s KEYS %s",
+                           deep->nodes[target].ip, is_repair ? "REPLACE" : "", key))
+            return false;
+    }
+    const char *id = ID_OF(deep, target);
+    if (!operator_call(deep, source, "CLUSTER COUNTKEYSINSLOT %u", slot) ||
+        strcmp(deep->answer.data, ":0\r\n") != 0 ||
+        !operator_call(deep, target, "CLUSTER SETSLOT %u NODE %.40s", slot, id))
+        return false;
+    /* A source that has lost its last slot may be a replica by now, and refuses. */
+    operator_call(deep, source, "CLUSTER SETSLOT %u NODE %.40s", slot, id);
+    return true;
+}
+
+static unsigned primary_now(struct deep *deep, unsigned who)
+{
+    return look_is_primary(deep, who) ? who : look_primary_of(deep, who);
+}
+
+static bool is_open_at(struct deep *deep, unsigned who, unsigned slot)
+{
+    struct slot_view view;
+    cluster_slot_view(deep->nodes[who].node->cluster, slot, &view);
+    return view.state != SLOT_STABLE;
+}
+
+/* Finishes an interrupted move, towards whichever shard does not own the slot. */
+static void repair_open_slot(struct deep *deep, const struct move *move)
+{
+    for (int tries = 0; tries < 5 && operator_heal(deep); tries++) {
+        unsigned owner = look_owner(deep, move->slot);
+        unsigned source = primary_now(deep, move->nodes[SOURCE]);
+        unsigned target = primary_now(deep, move->nodes[TARGET]);
+        if (owner == source && source != target) {
+            migrate_keys(deep, move, source, target, true);
+            continue;
+        }
+        if (!is_open_at(deep, source, move->slot) && !is_open_at(deep, target, move->slot)) return;
+        operator_call(deep, source, "CLUSTER SETSLOT %u STABLE", move->slot);
+        operator_call(deep, target, "CLUSTER SETSLOT %u STABLE", move->slot);
+    }
+    deep_violate(deep, "no move: slot %u stays open", move->slot);
+}
+
+/* ---- the kinds ---- */
+
+static bool has_primary(struct deep *deep, unsigned shard)
+{
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (shard & NODE_BIT(who) && look_is_primary(deep, who)) return true;
+    return false;
+}
+
+/* A target that has died with keys of the slot is replaced, even if it owns no slot yet. */
+static void expect_successor(struct deep *deep, const struct move *move)
+{
+    unsigned replica = move->nodes[TARGET_REPLICA];
+    if (move->victim != TARGET || move->harm != HARM_KILL || replica == DEEP_NOBODY) return;
+    if (keyspace_slot_count(deep->nodes[replica].node->keyspace, 0, move->slot) == 0) return;
+    if (!deep_await(deep, has_primary, look_shard(deep, replica), MOVE_MS))
+        deep_violate(deep, "no service: nobody replaces the importing n%u", move->nodes[TARGET]);
+}
+
+static void play_move(struct deep *deep, struct episode *episode, struct move move, unsigned target)
+{
+    move.group = episode->group;
+    move.slot = episode->slot;
+    move.nodes[SOURCE] = episode->primary;
+    move.nodes[TARGET] = target;
+    move.nodes[SOURCE_REPLICA] = harm_draw_node(deep, look_replicas(deep, episode->primary));
+    move.nodes[TARGET_REPLICA] = harm_draw_node(deep, look_replicas(deep, target));
+    clients_hurry(deep, 250);
+    deep_run(deep, 80);
+    set_trap(deep, &move, episode->point);
+    if (move.is_by_keys) {
+        migrate_keys(deep, &move, episode->primary, target, false);
+        deep_run_until(deep, is_struck_or_over, MOVE_MS);
+    } else {
+        migrate_slots(deep, &move);
+    }
+    deep->watch = NULL;
+    episode->is_past_last_step = !move.has_struck;
+    if (!move.has_struck && look_owner(deep, move.slot) != target)
+        deep_violate(deep, "no move: slot %u does not reach n%u, without a fault", move.slot,
+                     target);
+    if (move.has_struck) deep_run(deep, harm_draw_duration(deep));
+    if (move.has_struck && move.is_by_keys) expect_successor(deep, &move);
+    if (move.is_by_keys) repair_open_slot(deep, &move);
+}
+
+/* Another owner; nobody if the cluster could be left with too few voters for an election. */
+static unsigned draw_target(struct deep *deep, unsigned source, bool takes_all)
+{
+    node_set others = look_owners(deep) & ~NODE_BIT(source);
+    bool is_last = takes_all || cluster_peer_slot_count(deep->nodes[source].node->cluster, 0) == 1;
+    return is_last && __builtin_popcount(others) < 3 ? DEEP_NOBODY : harm_draw_node(deep, others);
+}
+
+static void move_to_owner(struct deep *deep, struct episode *episode, struct move move)
+{
+    unsigned target = draw_target(deep, episode->primary, move.takes_all);
+    if (target != DEEP_NOBODY) play_move(deep, episode, move, target);
+}
+
+void fault_move_slots(struct deep *deep, struct episode *episode)
+{
+    move_to_owner(deep, episode, (struct move){ .is_by_keys = false });
+}
+
+void fault_move_keys(struct deep *deep, struct episode *episode)
+{
+    move_to_owner(deep, episode, (struct move){ .is_by_keys = true });
+}
+
+void fault_scale_in(struct deep *deep, struct episode *episode)
+{
+    move_to_owner(deep, episode, (struct move){ .takes_all = true });
+}
+
+/* Other migrations run at the same time, maybe between the same nodes or in a circle. */
+void fault_crossing_moves(struct deep *deep, struct episode *episode)
+{
+    node_set sources = NODE_BIT(episode->primary);
+    struct move moves[3] = { { .slot = episode->slot, .nodes[SOURCE] = episode->primary } };
+    clients_hurry(deep, 250);
+    deep_run(deep, 80);
+    for (size_t i = 0; i < COUNT_OF(moves); i++) {
+        struct move *move = &moves[i];
+        if (i > 0) move->slot = deep->ledger->slots[prng_below(&deep->prng, GROUP_COUNT)];
+        unsigned source = move->nodes[SOURCE] = look_owner(deep, move->slot);
+        move->nodes[TARGET] = draw_target(deep, source, false);
+        if (move->nodes[TARGET] != DEEP_NOBODY) order_migration(deep, move);
+        sources |= NODE_BIT(source);
+    }
+    deep_run(deep, prng_between(&deep->prng, 0, 80));
+    enum harm harm = harm_draw(deep);
+    harm_apply(deep, harm, harm_draw_node(deep, look_owners(deep)));
+    if (deep->ledger->failed != 0) ledger_excuse(deep, sources);
+    deep_run(deep, harm_draw_duration(deep));
+}
+
+/* Scale-out: a new primary with a replica gets its first slots. */
+static void move_to_new_shard(struct deep *deep, struct episode *episode, struct move move)
+{
+    if (draw_target(deep, episode->primary, false) == DEEP_NOBODY) return;
+    unsigned primary = operator_start_node(deep);
+    operator_introduce(deep, primary);
+    unsigned replica = operator_start_node(deep);
+    operator_introduce(deep, replica);
+    /* With seeds, either may have found a shard that lacks a replica. */
+    if (!operator_heal(deep) || !operator_replicate(deep, replica, primary)) return;
+    if (!operator_heal(deep) || !look_is_primary(deep, primary)) return;
+    episode->primary = look_owner(deep, episode->slot);
+    play_move(deep, episode, move, primary);
+}
+
+void fault_first_slot(struct deep *deep, struct episode *episode)
+{
+    move_to_new_shard(deep, episode, (struct move){ .is_by_keys = false });
+}
+
+void fault_first_keys(struct deep *deep, struct episode *episode)
+{
+    move_to_new_shard(deep, episode, (struct move){ .is_by_keys = true });
 }

@@ -4,7 +4,11 @@
 #include "admin/admin.h"
 #include "base/slabs.h"
 #include "config/config.h"
+#include "ledger.h"
 #include "lib/jobs.h"
+#include "look.h"
+#include "node/state.h"
+#include "trace.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -17,11 +21,6 @@ struct node_clock node_shell_clock(const struct deep *deep, const struct deep_no
 {
     return (struct node_clock){ .now_ms = deep->now_ms,
                                 .wall_ms = deep->now_ms + shell->wall_offset_ms };
-}
-
-time_ms node_shell_deadline(const struct deep_node *shell)
-{
-    return node_is_busy(shell->node) ? 0 : node_deadline(shell->node);
 }
 
 unsigned node_by_ip(const struct deep *deep, const char *ip)
@@ -47,8 +46,8 @@ static void send_output(struct deep *deep, struct deep_node *shell, connection_n
     int side;
     struct wire *wire = wire_of(deep, shell->number, connection, &side);
     const struct output *output = node_output(shell->node, connection);
-    /* Without a wire it is a question of deep_ask, which takes the answer itself. */
-    if (wire == NULL || output == NULL || output->size == 0) return;
+    /* Without a wire it is a command of the operator, who takes the answer itself. */
+    if (wire == NULL || !wire->is_established || output == NULL || output->size == 0) return;
     struct buffer bytes = { 0 };
     output_copy(output, &bytes);
     bytes.size = MIN(bytes.size, node_sendable(shell->node, connection));
@@ -148,7 +147,7 @@ static void perform(struct deep *deep, struct deep_node *shell, const struct nod
     case NODE_RESOLVE: {
         struct deep_event *event = schedule_at_node(deep, shell, 1, DEEP_RESOLVED);
         event->number = effect->token;
-        snprintf(event->host, sizeof(event->host), "%s", effect->host);
+        snprintf(event->host, sizeof(event->host), "%.31s", effect->host);
         break;
     }
     case NODE_FREE: effect->garbage_free(effect->garbage); break;
@@ -174,13 +173,23 @@ void node_shell_turn(struct deep *deep, struct deep_node *shell, const struct no
 {
     ensure(node_shell_runs(shell));
     struct node_clock clock = node_shell_clock(deep, shell);
+    deep->running = shell->number;
+    shell->turn_order = deep->next_order;
     node_turn(shell->node, clock, inputs, count, &shell->effects);
     bool is_slow = shell->slow_ms > 0 && count > 0 && is_of_client(deep, shell, &inputs[0]);
     if (is_slow) clock.now_ms += shell->slow_ms;
     node_before_send(shell->node, clock, &shell->effects);
     for (size_t i = 0; i < shell->effects.count; i++)
         perform(deep, shell, &shell->effects.items[i]);
+    if (count > 0 && inputs[0].type == NODE_CONNECTED)
+        send_output(deep, shell, inputs[0].connection);
     node_effects_clear(&shell->effects);
+    deep->running = DEEP_NOBODY;
+    shell->due_ms = node_is_busy(shell->node) ? 0 : node_deadline(shell->node);
+    if (!shell->has_loaded && shell->node->has_begun) {
+        shell->has_loaded = true;
+        ledger_node_loaded(deep, shell->number);
+    }
     if (is_slow) {
         shell->is_busy = true;
         deep_stop(deep, shell->number, shell->slow_ms);
@@ -189,6 +198,7 @@ void node_shell_turn(struct deep *deep, struct deep_node *shell, const struct no
     if (!shell->wants_exit) return;
     shell->wants_exit = false;
     jobs_finish(shell);
+    trace_note(deep, "n%u exits", shell->number);
     deep_kill(deep, shell->number);
 }
 
@@ -250,28 +260,26 @@ void node_shell_event(struct deep *deep, struct deep_event *event)
     case DEEP_BYTES:
     case DEEP_OPENED:
     case DEEP_CLOSED:
+    case DEEP_START:
     case DEEP_CLIENT_TURN: ensure_unreachable();
     }
 }
 
 /* ---- life and death ----------------------------------------------------------------------- */
 
-static struct config *node_shell_config(const struct deep *deep)
+static struct config *node_shell_config(const struct deep *deep, const struct deep_node *shell)
 {
     const struct deep_options *options = &deep->options;
     struct buffer text = { 0 };
     buffer_printf(&text,
                   "port 7000\ncluster-enabled yes\ncluster-node-timeout %lld\n"
                   "cluster-silence-timeout %lld\n"
-                  "cluster-shards %u\ncluster-replicas-per-shard %u\n"
-                  "cluster-seeds node0:7000 node1:7000\n"
-                  "protected-mode no\nrepl-backlog-size 64kb\nsave %s\n",
+                  "protected-mode no\nrepl-backlog-size 16kb\nenable-debug-command yes\n"
+                  "repl-diskless-sync-delay %d\nsave %s\n%s",
                   (long long)options->node_timeout_ms, (long long)options->silence_timeout_ms,
-                  options->shards, options->replicas,
-                  options->saves ? "1 1" : "\"\"");
-    if (options->logs)
-        buffer_append_text(
-            &text, "appendonly yes\nauto-aof-rewrite-min-size 32kb\nenable-debug-command yes\n");
+                  options->seed % 5 == 0, options->saves ? "2 1" : "\"\"", shell->config);
+    if (options->has_aof)
+        buffer_append_text(&text, "appendonly yes\nauto-aof-rewrite-min-size 16kb\n");
     struct config *config = config_create();
     struct config_error error;
     config_error_init(&error);
@@ -297,8 +305,10 @@ void node_shell_create(struct deep *deep, unsigned who)
     shell->has_no_power = false;
     shell->is_busy = false;
     shell->stopped_since_ms = 0;
+    shell->slow_ms = 0;
+    shell->due_ms = 0;
     struct node_options options = {
-        .config = node_shell_config(deep),
+        .config = node_shell_config(deep, shell),
         .disk = memory_disk_disk(shell->disk),
         .rows = admin_rows,
         .seed = prng_next(&deep->prng),
@@ -310,8 +320,30 @@ void node_shell_create(struct deep *deep, unsigned who)
         .memory_total = 1 * GIB,
     };
     char why[256];
+    deep->running = who;
     enum err err = node_create(&options, node_shell_clock(deep, shell), &shell->node, why);
-    if (err) deep_violate(deep, "node %u does not start: %s", who, why);
+    deep->running = DEEP_NOBODY;
+    if (err) {
+        deep_violate(deep, "n%u does not start: %s", who, why);
+        return;
+    }
+    look_refresh(deep, who);
+    trace_note(deep, "n%u starts at %s", who, shell->ip);
+}
+
+unsigned deep_add_node(struct deep *deep, const char *config)
+{
+    ensure(deep->node_count < DEEP_NODES_MAX);
+    unsigned who = deep->node_count++;
+    struct deep_node *shell = &deep->nodes[who];
+    shell->number = who;
+    shell->disk = memory_disk_create();
+    shell->wall_offset_ms = 1700000000000 + prng_between(&deep->prng, -2000, 2000);
+    node_effects_init(&shell->effects);
+    snprintf(shell->ip, sizeof(shell->ip), "10.0.0.%u", 100 + who);
+    snprintf(shell->config, sizeof(shell->config), "%s", config);
+    node_shell_create(deep, who);
+    return who;
 }
 
 void node_shell_destroy(struct deep *deep, unsigned who)
@@ -322,6 +354,7 @@ void node_shell_destroy(struct deep *deep, unsigned who)
         node_destroy(shell->node);
     }
     shell->node = NULL;
+    shell->has_loaded = false;
 }
 
 bool deep_is_up(const struct deep *deep, unsigned who)
@@ -329,21 +362,38 @@ bool deep_is_up(const struct deep *deep, unsigned who)
     return deep->nodes[who].node != NULL;
 }
 
-void deep_kill(struct deep *deep, unsigned who)
+static void end_process(struct deep *deep, unsigned who)
+{
+    look_refresh(deep, who);
+    ledger_note_holders(deep);
+    node_shell_destroy(deep, who);
+}
+
+static void kill_process(struct deep *deep, unsigned who, uint64_t lost_from)
 {
     if (!deep_is_up(deep, who)) return;
-    node_shell_destroy(deep, who);
+    end_process(deep, who);
     memory_disk_process_end(deep->nodes[who].disk);
-    wires_of_dead(deep, who, false);
+    wires_of_dead(deep, who, false, lost_from);
+}
+
+void deep_kill(struct deep *deep, unsigned who)
+{
+    kill_process(deep, who, 0);
+}
+
+void deep_crash(struct deep *deep, unsigned who)
+{
+    kill_process(deep, who, deep->nodes[who].turn_order);
 }
 
 void deep_power_off(struct deep *deep, unsigned who)
 {
     if (!deep_is_up(deep, who)) return;
-    node_shell_destroy(deep, who);
+    end_process(deep, who);
     memory_disk_crash(deep->nodes[who].disk, &deep->prng);
     deep->nodes[who].has_no_power = true;
-    wires_of_dead(deep, who, true);
+    wires_of_dead(deep, who, true, deep->nodes[who].turn_order);
 }
 
 void deep_terminate(struct deep *deep, unsigned who)
@@ -356,7 +406,13 @@ void deep_terminate(struct deep *deep, unsigned who)
 
 void deep_start(struct deep *deep, unsigned who)
 {
-    if (!deep_is_up(deep, who)) node_shell_create(deep, who);
+    if (!deep_is_up(deep, who) && deep->nodes[who].membership != RETIRED)
+        node_shell_create(deep, who);
+}
+
+void deep_start_later(struct deep *deep, unsigned who, time_ms in_ms)
+{
+    deep_schedule(deep, in_ms, DEEP_START)->who = who;
 }
 
 void deep_stop(struct deep *deep, unsigned who, time_ms duration_ms)

@@ -1,10 +1,11 @@
 /* Three restarts in one shard, each after a power cut. The test writes itself here, records of one
  * size: a replica that continued in a wrong history would then find whole commands, and only its
  * data would show it. */
-#include "restarts.h"
-
 #include "base/digest.h"
-#include "internal.h"
+#include "client.h"
+#include "faults.h"
+#include "look.h"
+#include "operator.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -13,29 +14,25 @@
 
 static unsigned owner(struct deep *deep)
 {
-    return deep_owner_of(deep, key_slot(BYTES("tail")));
+    return look_owner(deep, key_slot(BYTES("tail")));
 }
 
 static bool follows(struct deep *deep, unsigned who, unsigned primary)
 {
     char line[96];
     snprintf(line, sizeof(line), "master_host:%s\r", deep->nodes[primary].ip);
-    return strstr(deep_ask(deep, who, "INFO replication"), line) != NULL;
+    return strstr(operator_ask(deep, who, "INFO replication"), line) != NULL;
 }
 
 static long full_syncs(struct deep *deep, unsigned who)
 {
-    const char *field = strstr(deep_ask(deep, who, "INFO stats"), "sync_full:");
+    const char *field = strstr(operator_ask(deep, who, "INFO stats"), "sync_full:");
     return field != NULL ? strtol(field + strlen("sync_full:"), NULL, 10) : -1;
 }
 
 static void write_keys(struct deep *deep, unsigned who, char name, int64_t count)
 {
-    for (int i = 0; i < count; i++) {
-        char command[64];
-        snprintf(command, sizeof(command), "SET {tail}%c%02d 1", name, i);
-        deep_ask(deep, who, command);
-    }
+    for (int i = 0; i < count; i++) operator_ask(deep, who, "SET {tail}%c%02d 1", name, i);
     deep_run(deep, 100);
 }
 
@@ -44,14 +41,15 @@ static bool settle(struct deep *deep)
 {
     for (unsigned who = 0; who < deep->node_count; who++) deep_start(deep, who);
     deep_run(deep, SETTLE_MS);
-    if (!deep_run_until(deep, deep_is_healthy, HEAL_MS))
+    if (!deep_run_until(deep, look_is_healthy, HEAL_MS))
         deep_violate(deep, "not healthy after a restart");
     if (deep_violation(deep) != NULL) return false;
     unsigned primary = owner(deep);
     char digest[64];
-    snprintf(digest, sizeof(digest), "%s", deep_ask(deep, primary, "DEBUG DIGEST"));
+    snprintf(digest, sizeof(digest), "%s", operator_ask(deep, primary, "DEBUG DIGEST"));
     for (unsigned who = 0; who < deep->node_count; who++)
-        if (follows(deep, who, primary) && strcmp(digest, deep_ask(deep, who, "DEBUG DIGEST")) != 0)
+        if (follows(deep, who, primary) &&
+            strcmp(digest, operator_ask(deep, who, "DEBUG DIGEST")) != 0)
             deep_violate(deep, "replica %u is in sync with other data than primary %u", who,
                          primary);
     return deep_violation(deep) == NULL;
@@ -86,7 +84,7 @@ static void a_replica_with_more_takes_over(struct deep *deep)
     lose_tail(deep, primary, 'd');
     if (!settle(deep)) return;
     unsigned heir = owner(deep);
-    if (deep_ask(deep, heir, "EXISTS {tail}d00")[1] != '1')
+    if (operator_ask(deep, heir, "EXISTS {tail}d00")[1] != '1')
         deep_violate(deep, "a tail is lost that a replica had");
     else if (full_syncs(deep, heir) != before[heir])
         deep_violate(deep, "a deposed primary did not continue from its log");
@@ -107,8 +105,11 @@ static void a_lost_tail_ends_the_id(struct deep *deep)
     settle(deep);
 }
 
-void restarts_play(struct deep *deep)
+void fault_aof_restarts(struct deep *deep, struct episode *episode)
 {
+    (void)episode;
+    clients_pause(deep, true);
+    deep_run(deep, 1000);
     write_keys(deep, owner(deep), 'a', 1);
     if (settle(deep)) replicas_continue(deep);
     if (deep_violation(deep) == NULL) a_replica_with_more_takes_over(deep);

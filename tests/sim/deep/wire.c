@@ -4,6 +4,8 @@
  * power says nothing; a killed process's host closes its sockets. */
 #include "internal.h"
 
+#include "client.h"
+#include "look.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -15,29 +17,39 @@ static time_ms draw_delay(struct deep *deep)
                                            : prng_between(&deep->prng, 0, 1);
 }
 
+static struct wire **wire_place(struct deep *deep, uint64_t number)
+{
+    ensure(number >= 1 && number < deep->next_wire);
+    return (struct wire **)(void *)deep->wires_by_number.data + (number - 1);
+}
+
 struct wire *wire_find(struct deep *deep, uint64_t number)
 {
-    LIST_EACH(&deep->wires, struct wire, wire, link)
-    {
-        if (wire->number == number) return wire;
-    }
-    return NULL;
+    return number == 0 ? NULL : *wire_place(deep, number);
+}
+
+static uint64_t *connection_place(struct deep_node *shell, connection_number connection)
+{
+    size_t place = connection & CONNECTION_PLACE_MASK;
+    uint64_t none = 0;
+    while (shell->wires.size <= place * sizeof(none))
+        buffer_append(&shell->wires, bytes_of(&none, sizeof(none)));
+    return (uint64_t *)(void *)shell->wires.data + place;
 }
 
 struct wire *wire_of(struct deep *deep, unsigned who, connection_number connection, int *side)
 {
-    LIST_EACH(&deep->wires, struct wire, wire, link)
-    {
-        for (*side = 0; *side < 2; ++*side) {
-            const struct wire_end *end = &wire->ends[*side];
-            if (end->who == who && end->is_open && end->connection == connection) return wire;
-        }
+    struct wire *wire = wire_find(deep, *connection_place(&deep->nodes[who], connection));
+    for (*side = 0; wire != NULL && *side < 2; ++*side) {
+        const struct wire_end *end = &wire->ends[*side];
+        if (end->who == who && end->is_open && end->connection == connection) return wire;
     }
     return NULL;
 }
 
-static void wire_destroy(struct wire *wire)
+static void wire_destroy(struct deep *deep, struct wire *wire)
 {
+    *wire_place(deep, wire->number) = NULL;
     list_remove(&wire->link);
     seat_destroy(wire->ends[1].seat);
     buffer_fini(&wire->ends[0].waiting);
@@ -49,8 +61,9 @@ void wires_destroy(struct deep *deep)
 {
     LIST_EACH(&deep->wires, struct wire, wire, link)
     {
-        wire_destroy(wire);
+        wire_destroy(deep, wire);
     }
+    buffer_fini(&deep->wires_by_number);
 }
 
 static bool end_is_node(const struct wire_end *end)
@@ -62,7 +75,10 @@ bool wire_is_cut(const struct deep *deep, const struct wire *wire, int to_side)
 {
     const struct wire_end *from = &wire->ends[1 - to_side];
     const struct wire_end *to = &wire->ends[to_side];
-    return end_is_node(from) && end_is_node(to) && deep->cut[from->who][to->who];
+    if (!end_is_node(from) || !end_is_node(to)) return false;
+    if (!wire->is_bus) return deep->cut[from->who][to->who] & CUT_DATA;
+    return deep->cut[from->who][to->who] & CUT_BUS ||
+           deep->cut[wire->ends[0].who][wire->ends[1].who] & CUT_DIALS;
 }
 
 /* An end hears of something: its event, never before what is already on its way there. */
@@ -97,6 +113,8 @@ struct wire *wire_open(struct deep *deep, unsigned who, connection_number connec
     struct wire *wire = memory_alloc_zero(sizeof(*wire));
     wire->number = deep->next_wire++;
     list_append(&deep->wires, &wire->link);
+    buffer_append(&deep->wires_by_number, bytes_of(&wire, sizeof(wire)));
+    if (who < DEEP_NODES_MAX) *connection_place(&deep->nodes[who], connection) = wire->number;
     wire->is_bus = port >= 10000;
     uint32_t incarnation = who < DEEP_NODES_MAX ? deep->nodes[who].incarnation : 0;
     wire->ends[0] = (struct wire_end){
@@ -131,7 +149,9 @@ void wire_send(struct deep *deep, struct wire *wire, int from_side, struct bytes
         schedule_at_end(deep, wire, from_side, DEEP_CLOSED)->cause = CLOSE_RESET;
         return;
     }
-    buffer_append(&schedule_at_end(deep, wire, to, DEEP_BYTES)->bytes, bytes);
+    struct deep_event *event = schedule_at_end(deep, wire, to, DEEP_BYTES);
+    buffer_append(&event->bytes, bytes);
+    if (!end_is_node(&wire->ends[to])) event->author = look_author(deep, wire->ends[from_side].who);
 }
 
 void wire_close(struct deep *deep, struct wire *wire, int side, enum close_cause cause)
@@ -144,19 +164,23 @@ void wire_close(struct deep *deep, struct wire *wire, int side, enum close_cause
         return;
     }
     /* Events that still name it find nothing. */
-    wire_destroy(wire);
+    wire_destroy(deep, wire);
 }
 
-void wires_of_dead(struct deep *deep, unsigned who, bool is_silent)
+void wires_of_dead(struct deep *deep, unsigned who, bool is_silent, uint64_t lost_from)
 {
     LIST_EACH(&deep->wires, struct wire, wire, link)
     {
-        int side = wire->ends[0].who == who ? 0 : wire->ends[1].who == who ? 1 : -1;
-        if (side < 0 || !wire->ends[side].is_open) continue;
-        if (is_silent)
-            wire->ends[side].is_open = false;
-        else
-            wire_close(deep, wire, side, CLOSE_BY_PEER);
+        /* A node that has taken another's address may be at both ends. */
+        uint64_t number = wire->number;
+        for (int side = 0; side < 2 && wire_find(deep, number) != NULL; side++) {
+            if (wire->ends[side].who != who || !wire->ends[side].is_open) continue;
+            wire->ends[1 - side].lost_from = lost_from;
+            if (is_silent)
+                wire->ends[side].is_open = false;
+            else
+                wire_close(deep, wire, side, CLOSE_BY_PEER);
+        }
     }
 }
 
@@ -187,10 +211,6 @@ static void serve_seat(struct deep *deep, struct wire *wire, int side, struct by
 static void hear_bytes(struct deep *deep, struct wire *wire, int side, struct bytes bytes)
 {
     struct wire_end *end = &wire->ends[side];
-    if (!end_is_node(end)) {
-        client_received(deep, end->who - DEEP_NODES_MAX, bytes);
-        return;
-    }
     if (end->seat != NULL) {
         serve_seat(deep, wire, side, bytes);
         return;
@@ -209,12 +229,9 @@ static void hear_end(struct deep *deep, struct wire *wire, int side, enum close_
     end->is_open = false;
     end->has_ended = true;
     bool was_seated = end->seat != NULL;
-    if (!wire->ends[1 - side].is_open) wire_destroy(wire);
+    if (!wire->ends[1 - side].is_open) wire_destroy(deep, wire);
     if (was_seated) return;
-    if (who >= DEEP_NODES_MAX) {
-        client_closed(deep, who - DEEP_NODES_MAX);
-        return;
-    }
+    if (who >= DEEP_NODES_MAX) return; /* a client finds out at its next turn */
     struct node_input input = { .type = NODE_CLOSED, .connection = connection, .cause = cause };
     node_shell_turn(deep, &deep->nodes[who], &input, 1);
 }
@@ -247,9 +264,10 @@ static void accept_wire(struct deep *deep, struct wire *wire)
     const char *remote = end_is_node(near) ? deep->nodes[near->who].ip : "10.0.1.1";
     snprintf(names.remote_ip, sizeof(names.remote_ip), "%s", remote);
     snprintf(names.local_ip, sizeof(names.local_ip), "%s", shell->ip);
-    far->is_open = true;
+    far->is_open = wire->is_established = true;
     far->connection = node_accept(shell->node, wire->is_bus ? CONNECTION_BUS : CONNECTION_CLIENT,
                                   &names, node_shell_clock(deep, shell));
+    *connection_place(shell, far->connection) = wire->number;
     if (!end_is_node(near)) return;
     struct endpoint_names mine = names;
     snprintf(mine.remote_ip, sizeof(mine.remote_ip), "%s", shell->ip);
@@ -293,6 +311,11 @@ void wire_event(struct deep *deep, struct deep_event *event)
     if (event->type == DEEP_CLOSED) {
         end->has_ended = true;
         end->ended = event->cause;
+    } else if (end->lost_from != 0 && event->order >= end->lost_from && event->bytes.size > 0) {
+        return;
+    } else if (!end_is_node(end)) {
+        client_received(deep, end->who - DEEP_NODES_MAX, event);
+        return;
     } else {
         buffer_append(&end->waiting, buffer_bytes(&event->bytes));
     }
@@ -301,9 +324,12 @@ void wire_event(struct deep *deep, struct deep_event *event)
 
 /* ---- faults ------------------------------------------------------------------------------- */
 
-void deep_cut(struct deep *deep, unsigned from, unsigned to)
+void deep_cut(struct deep *deep, node_set from, node_set to, unsigned what)
 {
-    deep->cut[from][to] = true;
+    for (unsigned one = 0; one < DEEP_NODES_MAX; one++)
+        for (unsigned other = 0; other < DEEP_NODES_MAX; other++)
+            if (one != other && from & NODE_BIT(one) && to & NODE_BIT(other))
+                deep->cut[one][other] |= (uint8_t)what;
 }
 
 void deep_heal(struct deep *deep)

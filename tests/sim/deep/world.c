@@ -3,6 +3,9 @@
 
 #include "base/digest.h"
 #include "base/hash.h"
+#include "client.h"
+#include "ledger.h"
+#include "trace.h"
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -16,11 +19,9 @@ void deep_violate(struct deep *deep, const char *format, ...)
     if (deep->violation[0] != 0) return; /* the first one counts */
     va_list arguments;
     va_start(arguments, format);
-    int size = snprintf(deep->violation, sizeof(deep->violation),
-                        "seed %llu, at %lld ms: ", (unsigned long long)deep->options.seed,
-                        (long long)deep->now_ms);
-    vsnprintf(deep->violation + size, sizeof(deep->violation) - (size_t)size, format, arguments);
+    vsnprintf(deep->violation, sizeof(deep->violation), format, arguments);
     va_end(arguments);
+    trace_note(deep, "VIOLATION: %s", deep->violation);
 }
 
 /* Two events of one moment are done in the order in which they were made: the heap knows times
@@ -43,23 +44,14 @@ struct deep *deep_create(const struct deep_options *options)
 {
     struct deep *deep = memory_alloc_zero(sizeof(*deep));
     deep->options = *options;
-    deep->now_ms = 1000000;
+    deep->now_ms = DEEP_START_MS;
+    deep->running = DEEP_NOBODY;
     deep->next_wire = 1;
     prng_init(&deep->prng, options->seed);
     heap_init(&deep->events);
     list_init(&deep->wires);
-    deep->node_count = options->shards * (options->replicas + 1);
-    ensure(deep->node_count <= DEEP_NODES_MAX);
-    ensure(options->clients <= DEEP_CLIENTS_MAX);
-    for (unsigned who = 0; who < deep->node_count; who++) {
-        struct deep_node *shell = &deep->nodes[who];
-        shell->number = who;
-        shell->disk = memory_disk_create();
-        shell->wall_offset_ms = 1700000000000 + prng_between(&deep->prng, -2000, 2000);
-        node_effects_init(&shell->effects);
-        snprintf(shell->ip, sizeof(shell->ip), "10.0.0.%u", who + 1);
-        node_shell_create(deep, who);
-    }
+    trace_begin(deep);
+    deep->ledger = ledger_create();
     clients_create(deep);
     return deep;
 }
@@ -69,10 +61,13 @@ void deep_destroy(struct deep *deep)
     for (unsigned who = 0; who < deep->node_count; who++) {
         node_shell_destroy(deep, who);
         node_effects_fini(&deep->nodes[who].effects);
+        buffer_fini(&deep->nodes[who].wires);
         memory_disk_destroy(deep->nodes[who].disk);
     }
     clients_destroy(deep);
+    ledger_destroy(deep->ledger);
     wires_destroy(deep);
+    trace_end();
     for (struct heap_node *at; (at = heap_peek(&deep->events)) != NULL;) {
         struct deep_event *event = CONTAINER_OF(at, struct deep_event, node);
         heap_remove(&deep->events, at);
@@ -94,6 +89,7 @@ static void do_event(struct deep *deep, struct deep_event *event)
     case DEEP_OPENED:
     case DEEP_CLOSED: wire_event(deep, event); break;
     case DEEP_CLIENT_TURN: client_turn(deep, event->who); break;
+    case DEEP_START: deep_start(deep, event->who); break;
     case DEEP_RESOLVED:
     case DEEP_JOB:
     case DEEP_RESUME: node_shell_event(deep, event); break;
@@ -108,7 +104,7 @@ static struct deep_node *next_deadline(struct deep *deep, time_ms *due_ms)
     for (unsigned who = 0; who < deep->node_count; who++) {
         struct deep_node *shell = &deep->nodes[who];
         if (!node_shell_runs(shell)) continue;
-        time_ms at_ms = node_shell_deadline(shell);
+        time_ms at_ms = shell->due_ms;
         if (at_ms >= *due_ms) continue;
         *due_ms = at_ms;
         next = shell;
@@ -137,42 +133,51 @@ static bool deep_step(struct deep *deep, time_ms until_ms)
         deep_note(deep, shell->number);
         node_shell_turn(deep, shell, NULL, 0);
     }
+    if (deep->watch != NULL) deep->watch(deep, deep->watch_context);
     return true;
 }
+
+/* Far more than any burst of work takes: somebody is always due, and the clock would stand. */
+#define STEPS_A_MS_MAX 200000
+#define POLL_MS        20
 
 void deep_run(struct deep *deep, time_ms duration_ms)
 {
     time_ms until_ms = deep->now_ms + duration_ms;
-    while (deep->violation[0] == 0 && deep_step(deep, until_ms)) continue;
-    deep->now_ms = MAX(deep->now_ms, until_ms);
+    time_ms last_ms = deep->now_ms;
+    unsigned steps = 0;
+    while (deep->violation[0] == 0 && deep_step(deep, until_ms)) {
+        steps = deep->now_ms == last_ms ? steps + 1 : 0;
+        last_ms = deep->now_ms;
+        if (steps > STEPS_A_MS_MAX) deep_violate(deep, "a node spins without waiting");
+    }
+    if (deep->violation[0] == 0) deep->now_ms = MAX(deep->now_ms, until_ms);
 }
 
 bool deep_run_until(struct deep *deep, bool (*holds)(struct deep *deep), time_ms duration_ms)
 {
     time_ms until_ms = deep->now_ms + duration_ms;
-    while (deep->now_ms < until_ms && deep->violation[0] == 0) {
+    while (deep->violation[0] == 0) {
         if (holds(deep)) return true;
-        deep_run(deep, 20);
+        if (deep->now_ms >= until_ms) break;
+        deep_run(deep, POLL_MS);
     }
-    return holds(deep);
+    return false;
 }
 
-time_ms deep_now_ms(const struct deep *deep)
+bool deep_await(struct deep *deep, bool (*holds)(struct deep *deep, unsigned which), unsigned which,
+                time_ms duration_ms)
 {
-    return deep->now_ms;
-}
-
-uint64_t deep_digest(const struct deep *deep)
-{
-    return deep->digest;
+    time_ms until_ms = deep->now_ms + duration_ms;
+    while (deep->violation[0] == 0) {
+        if (holds(deep, which)) return true;
+        if (deep->now_ms >= until_ms) break;
+        deep_run(deep, POLL_MS);
+    }
+    return false;
 }
 
 const char *deep_violation(const struct deep *deep)
 {
     return deep->violation[0] ? deep->violation : NULL;
-}
-
-unsigned deep_node_count(const struct deep *deep)
-{
-    return deep->node_count;
 }

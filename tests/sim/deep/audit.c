@@ -1,0 +1,178 @@
+/* The audit: the ledger against what the nodes hold, while the cluster is at rest. */
+#include "ledger.h"
+
+#include "keyspace/hidden.h"
+#include "look.h"
+#include "node/state.h"
+#include <stdio.h>
+
+static long long shown_ms(time_ms ms)
+{
+    return ms - DEEP_START_MS;
+}
+
+static unsigned owner_of_key(struct deep *deep, unsigned key)
+{
+    return look_owner(deep, deep->ledger->slots[key / KEYS_A_GROUP]);
+}
+
+/* ---- copies ---- */
+
+/* It has the values of its shard's primary, and no key of another shard. */
+static void audit_node(struct deep *deep, unsigned who)
+{
+    const struct keyspace *keyspace = deep->nodes[who].node->keyspace;
+    unsigned primary = look_is_primary(deep, who) ? who : look_primary_of(deep, who);
+    for (unsigned key = 0; key < KEY_COUNT; key++) {
+        const char *name = deep->ledger->keys[key];
+        struct bytes value = look_value(deep, who, name);
+        if (owner_of_key(deep, key) != primary && value.size > 0)
+            deep_violate(deep, "stray key: n%u has %s, of another shard", who, name);
+        if (!bytes_equal(value, look_value(deep, primary, name)))
+            deep_violate(deep, "diverged: n%u and its primary n%u differ in %s", who, primary,
+                         name);
+    }
+    if (keyspace_count(keyspace, 0) != keyspace_count(deep->nodes[primary].node->keyspace, 0))
+        deep_violate(deep, "diverged: n%u and its primary n%u differ in size", who, primary);
+    if (keyspace_shown_count(keyspace, 0) != keyspace_count(keyspace, 0))
+        deep_violate(deep, "stray key: n%u still hides keys", who);
+}
+
+/* ---- values ---- */
+
+/* Each write stands once, where its reply said, and behind all that were acknowledged before it
+ * was sent. Sets `found` to the nodes of the shard. */
+static void audit_value(struct deep *deep, unsigned key)
+{
+    struct ledger *ledger = deep->ledger;
+    const char *name = ledger->keys[key];
+    unsigned owner = owner_of_key(deep, key);
+    node_set shard = NODE_BIT(owner) | look_replicas(deep, owner);
+    struct bytes value = look_value(deep, owner, name);
+    time_ms last_sent_ms = 0;
+    for (size_t at = 0; at < value.size; at += TOKEN_SIZE) {
+        unsigned number = ledger_token(ledger, key, value, at);
+        if (number == UINT32_MAX) {
+            deep_violate(deep, "damaged: %s holds what nobody wrote to it", name);
+            return;
+        }
+        struct write *write = ledger_write_at(ledger, number);
+        if (write->found != 0)
+            deep_violate(deep, "duplicate: write %u is twice in %s", number, name);
+        write->found = shard;
+        if (write->state == WRITE_REFUSED)
+            deep_violate(deep, "refused write applied: write %u is in %s", number, name);
+        bool is_late = write->end != 0 && write->acknowledged_ms < last_sent_ms;
+        if (is_late || (write->end != 0 && write->end != at + TOKEN_SIZE))
+            deep_violate(deep, "reordered: write %u ends at byte %zu of %s; n%u had said %zu",
+                         number, at + TOKEN_SIZE, name, write->author, write->end);
+        last_sent_ms = MAX(last_sent_ms, write->sent_ms);
+    }
+}
+
+/* A read has seen each lasting write that was acknowledged before it was sent. */
+static void audit_read(struct deep *deep, const struct read *read)
+{
+    struct ledger *ledger = deep->ledger;
+    const char *name = ledger->keys[read->key];
+    struct bytes value = look_value(deep, owner_of_key(deep, read->key), name);
+    size_t same = 0;
+    while (same < MIN(read->size, value.size) &&
+           ledger->read_values.data[read->start + same] == value.data[same])
+        same++;
+    for (size_t at = same - same % TOKEN_SIZE; at < value.size; at += TOKEN_SIZE) {
+        unsigned number = ledger_token(ledger, read->key, value, at);
+        const struct write *write = ledger_write_at(ledger, number);
+        if (write->end == 0 || write->state == WRITE_GONE) continue;
+        if (write->acknowledged_ms >= read->sent_ms) continue;
+        deep_violate(deep, "stale read: %s at n%u at %lld ms lacks write %u, by n%u at %lld ms",
+                     name, read->author, shown_ms(read->sent_ms), number, write->author,
+                     shown_ms(write->acknowledged_ms));
+        return;
+    }
+}
+
+/* ---- losses ---- */
+
+static void report_loss(struct deep *deep, unsigned number, const char *what)
+{
+    const struct write *write = ledger_write_at(deep->ledger, number);
+    struct buffer holders = { 0 };
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (write->holders & NODE_BIT(who)) buffer_printf(&holders, " n%u", who);
+    deep_violate(
+        deep, "%s lost: write %u to %s (slot %u), by n%u at %lld ms; held by%.*s; owner n%u", what,
+        number, deep->ledger->keys[write->key], deep->ledger->slots[write->key / KEYS_A_GROUP],
+        write->author, shown_ms(write->acknowledged_ms), (int)holders.size, holders.data,
+        owner_of_key(deep, write->key));
+    buffer_fini(&holders);
+}
+
+static void audit_missing(struct deep *deep, unsigned number)
+{
+    struct ledger *ledger = deep->ledger;
+    const struct write *write = ledger_write_at(ledger, number);
+    switch (write->state) {
+    case WRITE_SENT:
+    case WRITE_REFUSED:
+    case WRITE_GONE: break;
+    case WRITE_ACKNOWLEDGED:
+        if (ledger->failed & NODE_BIT(write->author))
+            ledger->counts.lost_unconfirmed++;
+        else
+            report_loss(deep, number, "acknowledged write of a primary that did not fail");
+        break;
+    case WRITE_CONFIRMED:
+    case WRITE_OLD:
+        if (write->holders == 0)
+            ledger->counts.lost_in_restarts++;
+        else
+            report_loss(deep, number, write->state == WRITE_OLD ? "older key" : "confirmed write");
+        break;
+    }
+}
+
+static void audit_writes(struct deep *deep)
+{
+    struct ledger *ledger = deep->ledger;
+    unsigned count = ledger_write_count(ledger);
+    for (unsigned i = 0; i < count; i++)
+        if (ledger_write_at(ledger, i)->found == 0) audit_missing(deep, i);
+    for (unsigned i = 0; i < count; i++) {
+        const struct write *write = ledger_write_at(ledger, i);
+        if (write->has_partner && (write[0].found == 0) != (write[1].found == 0))
+            deep_violate(deep, "half a transaction or script: of writes %u and %u to %s and %s", i,
+                         i + 1, ledger->keys[write[0].key], ledger->keys[write[1].key]);
+    }
+}
+
+/* What is on every node of its shard now is older data to the faults that follow. */
+static void close_period(struct ledger *ledger)
+{
+    for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
+        struct write *write = ledger_write_at(ledger, i);
+        write->holders = write->found;
+        if (write->found != 0)
+            write->state = WRITE_OLD;
+        else if (write->state != WRITE_REFUSED)
+            write->state = WRITE_GONE;
+    }
+    ledger->failed = 0;
+    buffer_clear(&ledger->reads);
+    buffer_clear(&ledger->read_values);
+}
+
+void ledger_audit(struct deep *deep)
+{
+    struct ledger *ledger = deep->ledger;
+    ensure(look_is_at_rest(deep));
+    for (unsigned i = 0; i < ledger_write_count(ledger); i++) ledger_write_at(ledger, i)->found = 0;
+    for (unsigned key = 0; key < KEY_COUNT; key++) audit_value(deep, key);
+    if (deep_violation(deep) != NULL) return;
+    audit_writes(deep);
+    const struct read *reads = (const void *)ledger->reads.data;
+    for (size_t i = 0; i < ledger->reads.size / sizeof(*reads); i++) audit_read(deep, &reads[i]);
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (deep->nodes[who].membership == MEMBER) audit_node(deep, who);
+    close_period(ledger);
+}

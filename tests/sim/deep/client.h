@@ -1,0 +1,21 @@
+/* The clients: they append, alone, in transactions and in scripts, ask WAIT, read, and follow
+ * redirects. All that they see goes into the ledger. They never send a write twice. */
+#ifndef EIR_TESTS_DEEP_CLIENT_H
+#define EIR_TESTS_DEEP_CLIENT_H
+
+#include "internal.h"
+
+void clients_create(struct deep *deep);
+void clients_destroy(struct deep *deep);
+/* Paused clients finish their request and send no other. */
+void clients_pause(struct deep *deep, bool is_paused);
+bool clients_are_idle(struct deep *deep);
+/* Most requests go to this group of keys from now on. */
+void clients_focus(struct deep *deep, unsigned group);
+/* For so long they hardly wait between requests: a moment of milliseconds is to meet some. */
+void clients_hurry(struct deep *deep, time_ms duration_ms);
+
+void client_received(struct deep *deep, unsigned who, const struct deep_event *event);
+void client_turn(struct deep *deep, unsigned who);
+
+#endif

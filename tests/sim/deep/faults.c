@@ -1,0 +1,147 @@
+/* The table of kinds, and those kinds that need no preparation. */
+#include "faults.h"
+
+#include "ledger.h"
+#include "look.h"
+#include "operator.h"
+
+/* Beyond the timeouts: a few saves of nodes.conf on disks that may take two seconds each. */
+#define ELECTION_MS 10000
+
+void fault_expect_service(struct deep *deep, unsigned slot)
+{
+    time_ms limit_ms = 2 * deep->options.node_timeout_ms + ELECTION_MS;
+    if (!deep_await(deep, look_is_served, slot, limit_ms))
+        deep_violate(deep, "no service: slot %u takes no write for %lld ms, though a replica could",
+                     slot, (long long)limit_ms);
+}
+
+/* The primary keeps its lease, or is replaced. */
+static void harm_primary(struct deep *deep, struct episode *episode)
+{
+    bool has_replica = look_replicas(deep, episode->primary) != 0;
+    harm_apply(deep, episode->fault->harm, episode->primary);
+    deep_run(deep, harm_draw_duration(deep));
+    if (!has_replica || prng_chance(&deep->prng, 1, 2)) return;
+    fault_expect_service(deep, episode->slot);
+    deep_run(deep, 500);
+}
+
+static void harm_replica(struct deep *deep, struct episode *episode)
+{
+    enum harm harm = harm_draw(deep);
+    harm_apply(deep, harm, harm_draw_node(deep, look_replicas(deep, episode->primary)));
+    deep_run(deep, harm_draw_duration(deep));
+}
+
+static void force_failover(struct deep *deep, struct episode *episode)
+{
+    unsigned replica = harm_draw_node(deep, look_replicas(deep, episode->primary));
+    ledger_excuse(deep, NODE_BIT(episode->primary));
+    if (prng_chance(&deep->prng, 1, 2)) harm_apply(deep, HARM_CUT, episode->primary);
+    operator_ask(deep, replica, "CLUSTER FAILOVER FORCE");
+    deep_run(deep, harm_draw_duration(deep));
+}
+
+/* A command that takes long, maybe longer than the lease. */
+static void slow_command(struct deep *deep, struct episode *episode)
+{
+    time_ms duration_ms = harm_draw_duration(deep);
+    ledger_excuse(deep, NODE_BIT(episode->primary));
+    deep_slow(deep, episode->primary, duration_ms);
+    deep_run(deep, duration_ms + 500);
+}
+
+/* Delays that grow a hundredfold within two seconds. */
+static void lag(struct deep *deep, struct episode *episode)
+{
+    (void)episode;
+    ledger_excuse(deep, ALL_NODES);
+    time_ms first_ms = prng_between(&deep->prng, 1, 30);
+    for (time_ms step = 1; step <= 10; step++) {
+        deep->lag_ms = first_ms * step * step;
+        deep_run(deep, 200);
+    }
+    deep_run(deep, harm_draw_duration(deep));
+    time_ms lag_ms = deep->lag_ms;
+    deep->lag_ms = 0;
+    deep_run(deep, lag_ms); /* what is on its way */
+}
+
+/* Any two sets of nodes lose each other. */
+static void partition(struct deep *deep, struct episode *episode)
+{
+    node_set side = (node_set)prng_next(&deep->prng) & (node_set)prng_next(&deep->prng);
+    side |= NODE_BIT(episode->primary);
+    ledger_excuse(deep, ALL_NODES);
+    deep_cut(deep, side, ~side, CUT_BUS | CUT_DATA);
+    deep_cut(deep, ~side, side, CUT_BUS | CUT_DATA);
+    deep_run(deep, harm_draw_duration(deep));
+}
+
+/* All nodes of a shard end together, and return one by one. */
+static void restart_shard(struct deep *deep, struct episode *episode)
+{
+    static const enum harm ends[] = { HARM_KILL, HARM_POWER_OFF, HARM_SHUTDOWN };
+    node_set shard = look_shard(deep, episode->primary);
+    ledger_excuse(deep, shard);
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        if (!(shard & NODE_BIT(who))) continue;
+        harm_apply(deep, ends[prng_below(&deep->prng, COUNT_OF(ends))], who);
+        deep_start_later(deep, who, harm_draw_duration(deep));
+    }
+    deep_run(deep, harm_draw_duration(deep));
+}
+
+/* The next harm comes before the last one is overcome, mostly in the same shard. */
+static void overlap(struct deep *deep, struct episode *episode)
+{
+    node_set shard = look_shard(deep, episode->primary);
+    ledger_excuse(deep, ALL_NODES);
+    for (int64_t left = prng_between(&deep->prng, 2, 3); left > 0; left--) {
+        node_set among = prng_chance(&deep->prng, 1, 4) ? look_owners(deep) : shard;
+        enum harm harm = harm_draw(deep);
+        harm_apply(deep, harm, harm_draw_node(deep, among));
+        deep_run(deep, harm_draw_duration(deep) / 2);
+    }
+}
+
+/* clang-format off */
+const struct fault faults[] = {
+    { "kill",            harm_primary,          .weight = 1, .harm = HARM_KILL },
+    { "restart",         harm_primary,          .weight = 1, .harm = HARM_RESTART },
+    { "power-off",       harm_primary,          .weight = 1, .harm = HARM_POWER_OFF },
+    { "pause",           harm_primary,          .weight = 1, .harm = HARM_PAUSE },
+    { "cut",             harm_primary,          .weight = 1, .harm = HARM_CUT },
+    { "cut-bus",         harm_primary,          .weight = 1, .harm = HARM_CUT_BUS },
+    { "cut-one-way",     harm_primary,          .weight = 1, .harm = HARM_CUT_ONE_WAY },
+    { "no-dial",         harm_primary,          .weight = 1, .harm = HARM_NO_DIAL },
+    { "shutdown",        harm_primary,          .weight = 1, .harm = HARM_SHUTDOWN },
+    { "failover",        harm_primary,          .weight = 1, .harm = HARM_FAILOVER },
+    { "forced-failover", force_failover,        .weight = 1 },
+    { "replica",         harm_replica,          .weight = 1 },
+    { "slow-command",    slow_command,          .weight = 1 },
+    { "lag",             lag,                   .weight = 1 },
+    { "partition",       partition,             .weight = 1 },
+    { "shard-restart",   restart_shard,         .weight = 2 },
+    { "overlap",         overlap,               .weight = 3 },
+    { "change-shard",    fault_change_shard,    .weight = 3 },
+    { "slow-sync",       fault_slow_sync,       .weight = 2 },
+    { "old-history",     fault_old_history,     .weight = 1, .needs = NEEDS_TWO_REPLICAS },
+    { "short-pause",     fault_short_pause,     .weight = 1, .needs = NEEDS_SHORT_SILENCE },
+    { "wipe",            fault_wipe,            .weight = 1 },
+    { "reused-address",  fault_reused_address,  .weight = 2 },
+    { "fresh-nodes",     fault_fresh_nodes,     .weight = 1 },
+    { "foreign-cluster", fault_foreign_cluster, .weight = 1 },
+    { "move-slots",      fault_move_slots,      .weight = 5, .has_points = true },
+    { "move-keys",       fault_move_keys,       .weight = 4, .has_points = true },
+    { "crossing-moves",  fault_crossing_moves,  .weight = 2 },
+    { "first-slot",      fault_first_slot,      .weight = 2, .has_points = true },
+    { "first-keys",      fault_first_keys,      .weight = 2, .has_points = true },
+    { "scale-in",        fault_scale_in,        .weight = 2, .has_points = true,
+      .needs = NEEDS_FOUR_SHARDS },
+    { "aof-restarts",    fault_aof_restarts,    .weight = 1,
+      .needs = NEEDS_AOF | NEEDS_TO_BE_ALONE },
+    { .name = NULL },
+};
+/* clang-format on */

@@ -1,0 +1,64 @@
+/* The kinds of fault, as rows. A history is a few episodes, each of one kind.
+ *
+ * An episode begins with the cluster at rest and the clients at work. It does its harm and lets
+ * time pass; the history then heals what is left, and audits. */
+#ifndef EIR_TESTS_DEEP_FAULTS_H
+#define EIR_TESTS_DEEP_FAULTS_H
+
+#include "harm.h"
+
+#define POINT_ANY UINT32_MAX
+
+struct episode {
+    const struct fault *fault;
+    unsigned group, slot; /* the clients' focus */
+    unsigned primary;     /* its owner at the beginning */
+    /* Of a move: which harm hits which node at which step. POINT_ANY: drawn by chance. */
+    unsigned point;
+    bool is_past_last_step; /* set by the episode: the move ended before that step */
+};
+
+/* What a kind asks of its history. */
+enum fault_need {
+    NEEDS_AOF = 1,
+    NEEDS_TWO_REPLICAS = 2,
+    NEEDS_FOUR_SHARDS = 4,
+    NEEDS_SHORT_SILENCE = 8, /* a silence timeout far below the node timeout */
+    NEEDS_TO_BE_ALONE = 16,  /* no other episode */
+};
+
+struct fault {
+    const char *name;
+    void (*play)(struct deep *deep, struct episode *episode);
+    unsigned weight; /* its share among the episodes */
+    unsigned needs;
+    enum harm harm;  /* for kinds that are one harm to a primary */
+    bool has_points; /* it can be swept */
+};
+
+extern const struct fault faults[]; /* closed by a row without a name */
+
+/* A violation unless the slot is served again within the time that an election may take. */
+void fault_expect_service(struct deep *deep, unsigned slot);
+
+/* syncs.c */
+void fault_change_shard(struct deep *deep, struct episode *episode);
+void fault_slow_sync(struct deep *deep, struct episode *episode);
+void fault_old_history(struct deep *deep, struct episode *episode);
+void fault_short_pause(struct deep *deep, struct episode *episode);
+/* members.c */
+void fault_wipe(struct deep *deep, struct episode *episode);
+void fault_reused_address(struct deep *deep, struct episode *episode);
+void fault_fresh_nodes(struct deep *deep, struct episode *episode);
+void fault_foreign_cluster(struct deep *deep, struct episode *episode);
+/* moves.c */
+void fault_move_slots(struct deep *deep, struct episode *episode);
+void fault_move_keys(struct deep *deep, struct episode *episode);
+void fault_crossing_moves(struct deep *deep, struct episode *episode);
+void fault_first_slot(struct deep *deep, struct episode *episode);
+void fault_first_keys(struct deep *deep, struct episode *episode);
+void fault_scale_in(struct deep *deep, struct episode *episode);
+/* restarts.c */
+void fault_aof_restarts(struct deep *deep, struct episode *episode);
+
+#endif

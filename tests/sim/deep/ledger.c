@@ -1,0 +1,175 @@
+/* Keeping the ledger: see ledger.h. */
+#include "ledger.h"
+
+#include "look.h"
+#include "trace.h"
+#include <stdio.h>
+
+struct ledger *ledger_create(void)
+{
+    struct ledger *ledger = memory_alloc_zero(sizeof(*ledger));
+    /* A tag for each part of the slot range, so that every shard has keys. */
+    for (unsigned tag = 0, group = 0; group < GROUP_COUNT; tag++) {
+        char text[12];
+        snprintf(text, sizeof(text), "%u", tag);
+        unsigned slot = key_slot(bytes_text(text));
+        if (slot / (SLOT_COUNT / GROUP_COUNT) != group) continue;
+        ledger->slots[group] = slot;
+        for (unsigned i = 0; i < KEYS_A_GROUP; i++)
+            snprintf(ledger->keys[group * KEYS_A_GROUP + i], sizeof(ledger->keys[0]), "{%s}%c",
+                     text, 'a' + i);
+        group++;
+    }
+    return ledger;
+}
+
+void ledger_destroy(struct ledger *ledger)
+{
+    buffer_fini(&ledger->writes);
+    buffer_fini(&ledger->reads);
+    buffer_fini(&ledger->read_values);
+    memory_free(ledger);
+}
+
+unsigned ledger_write_count(const struct ledger *ledger)
+{
+    return (unsigned)(ledger->writes.size / sizeof(struct write));
+}
+
+struct write *ledger_write_at(const struct ledger *ledger, unsigned number)
+{
+    ensure(number < ledger_write_count(ledger));
+    return (struct write *)(void *)ledger->writes.data + number;
+}
+
+unsigned ledger_token(const struct ledger *ledger, unsigned key, struct bytes value, size_t at)
+{
+    if (at + TOKEN_SIZE > value.size || value.data[at + TOKEN_SIZE - 1] != ',') return UINT32_MAX;
+    unsigned number = 0;
+    for (size_t i = at; i < at + TOKEN_SIZE - 1; i++)
+        number = number * 10 + (unsigned)(value.data[i] - '0');
+    bool is_known = number < ledger_write_count(ledger);
+    return is_known && ledger_write_at(ledger, number)->key == key ? number : UINT32_MAX;
+}
+
+/* ---- what clients see ---- */
+
+unsigned ledger_sent(struct deep *deep, unsigned key, bool has_partner)
+{
+    struct write write = { .key = key, .has_partner = has_partner, .sent_ms = deep->now_ms };
+    buffer_append(&deep->ledger->writes, bytes_of(&write, sizeof(write)));
+    return ledger_write_count(deep->ledger) - 1;
+}
+
+void ledger_acknowledged(struct deep *deep, unsigned number, unsigned author, size_t end)
+{
+    struct write *write = ledger_write_at(deep->ledger, number);
+    ensure(write->state == WRITE_SENT);
+    write->state = WRITE_ACKNOWLEDGED;
+    write->author = author;
+    write->end = end;
+    write->acknowledged_ms = deep->now_ms;
+    write->holders |= NODE_BIT(author);
+    deep->ledger->counts.acknowledged++;
+}
+
+void ledger_confirmed(struct deep *deep, unsigned number, node_set shard)
+{
+    struct write *write = ledger_write_at(deep->ledger, number);
+    ensure(write->state == WRITE_ACKNOWLEDGED);
+    write->state = WRITE_CONFIRMED;
+    write->holders |= shard;
+    deep->ledger->counts.confirmed++;
+}
+
+void ledger_read(struct deep *deep, unsigned key, struct author author, time_ms sent_ms,
+                 struct bytes value)
+{
+    struct ledger *ledger = deep->ledger;
+    ledger->counts.reads++;
+    if (!author.has_lease_guarantee) return;
+    struct read read = { .key = key,
+                         .author = author.who,
+                         .sent_ms = sent_ms,
+                         .start = ledger->read_values.size,
+                         .size = value.size };
+    buffer_append(&ledger->reads, bytes_of(&read, sizeof(read)));
+    buffer_append(&ledger->read_values, value);
+}
+
+void ledger_served(struct deep *deep, unsigned group, struct author author, time_ms sent_ms,
+                   bool is_write)
+{
+    struct ledger *ledger = deep->ledger;
+    struct author latest = ledger->writers[group].author;
+    time_ms since_ms = ledger->writers[group].since_ms;
+    if (is_write && author.config_epoch > latest.config_epoch) {
+        ledger->writers[group].author = author;
+        ledger->writers[group].since_ms = deep->now_ms;
+    }
+    bool is_replaced = author.who != latest.who && author.config_epoch < latest.config_epoch;
+    if (!is_replaced || sent_ms <= since_ms || !author.has_lease_guarantee) return;
+    deep_violate(deep, "%s: n%u (epoch %llu) served slot %u, %lld ms after n%u (epoch %llu) wrote",
+                 is_write ? "two writers" : "stale read", author.who,
+                 (unsigned long long)author.config_epoch, ledger->slots[group],
+                 (long long)(sent_ms - since_ms), latest.who,
+                 (unsigned long long)latest.config_epoch);
+}
+
+/* ---- what happens to nodes ---- */
+
+void ledger_excuse(struct deep *deep, node_set nodes)
+{
+    deep->ledger->failed |= nodes;
+}
+
+/* Sets `found` of each write to those of these nodes that have it in memory. */
+static void search(struct deep *deep, node_set nodes)
+{
+    struct ledger *ledger = deep->ledger;
+    for (unsigned i = 0; i < ledger_write_count(ledger); i++) ledger_write_at(ledger, i)->found = 0;
+    for (unsigned who = 0; who < deep->node_count; who++)
+        for (unsigned key = 0; key < KEY_COUNT && nodes & NODE_BIT(who); key++) {
+            struct bytes value = look_value(deep, who, ledger->keys[key]);
+            for (size_t at = 0; at < value.size; at += TOKEN_SIZE) {
+                unsigned number = ledger_token(ledger, key, value, at);
+                if (number != UINT32_MAX) ledger_write_at(ledger, number)->found |= NODE_BIT(who);
+            }
+        }
+}
+
+/* A node stops being a holder when its slot or the node itself has gone to another shard, but only
+ * while the write is safe with others. One that drops a write in any other way stays a holder, so
+ * that no later restart can excuse the loss. */
+void ledger_note_holders(struct deep *deep)
+{
+    struct ledger *ledger = deep->ledger;
+    node_set loaded = 0, keepers[GROUP_COUNT] = { 0 };
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        if (!deep->nodes[who].has_loaded) continue;
+        loaded |= NODE_BIT(who);
+        for (unsigned group = 0; group < GROUP_COUNT; group++)
+            if (look_keeps_slot(deep, who, ledger->slots[group])) keepers[group] |= NODE_BIT(who);
+    }
+    search(deep, loaded);
+    for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
+        struct write *write = ledger_write_at(ledger, i);
+        node_set keeping = keepers[write->key / KEYS_A_GROUP];
+        if ((write->found & keeping) == 0) continue;
+        write->holders = (write->holders & (keeping | ~loaded)) | (write->found & keeping);
+    }
+}
+
+void ledger_node_loaded(struct deep *deep, unsigned who)
+{
+    struct ledger *ledger = deep->ledger;
+    unsigned missing = 0;
+    search(deep, NODE_BIT(who));
+    for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
+        struct write *write = ledger_write_at(ledger, i);
+        if (write->found != 0 || !(write->holders & NODE_BIT(who))) continue;
+        write->holders &= ~NODE_BIT(who);
+        missing++;
+    }
+    if (missing > 0) trace_note(deep, "n%u has restarted without %u writes", who, missing);
+}

@@ -1,0 +1,95 @@
+/* The ledger: every write that a client sent, what became of it, and which nodes hold it.
+ *
+ * A write appends its own number to a key, so a value tells which writes were applied, how often
+ * and in which order. Keys come in groups that share a slot. ledger.c keeps the record, audit.c
+ * compares it with what the nodes hold. The rules are in docs/design.md, 18. */
+#ifndef EIR_TESTS_DEEP_LEDGER_H
+#define EIR_TESTS_DEEP_LEDGER_H
+
+#include "internal.h"
+
+#define GROUP_COUNT  32
+#define KEYS_A_GROUP 4
+#define KEY_COUNT    (GROUP_COUNT * KEYS_A_GROUP)
+#define TOKEN_FORMAT "%06u,"
+#define TOKEN_SIZE   7
+
+enum write_state {
+    WRITE_SENT,         /* no answer: it may be there or not */
+    WRITE_REFUSED,      /* it must not be there */
+    WRITE_ACKNOWLEDGED, /* it may be lost with its primary */
+    WRITE_CONFIRMED,    /* WAIT counted every replica of its shard */
+    WRITE_OLD,          /* an earlier audit found it on every node of its shard */
+    WRITE_GONE,         /* an earlier audit did not find it, and that was allowed */
+};
+
+struct write {
+    enum write_state state;
+    unsigned key;
+    bool has_partner; /* the next write is of the same transaction or script */
+    unsigned author;  /* the node that acknowledged it */
+    size_t end;       /* the size of the value behind it, by the reply; 0: unknown */
+    time_ms sent_ms, acknowledged_ms;
+    node_set holders; /* who had it, and has neither restarted without it nor given the slot up */
+    node_set found;   /* scratch of a search */
+};
+
+struct read {
+    unsigned key, author;
+    time_ms sent_ms;
+    size_t start, size; /* of its reply, in `read_values` */
+};
+
+struct ledger_counts {
+    uint64_t acknowledged, confirmed, reads;
+    uint64_t lost_unconfirmed; /* with a primary that failed */
+    uint64_t lost_in_restarts; /* every holder restarted without them */
+};
+
+struct ledger {
+    char keys[KEY_COUNT][16];
+    unsigned slots[GROUP_COUNT];
+    struct buffer writes;             /* struct write, by number */
+    struct buffer reads, read_values; /* since the last audit */
+    struct {
+        struct author author; /* the latest owner that has acknowledged a write */
+        time_ms since_ms;
+    } writers[GROUP_COUNT];
+    node_set failed; /* since the last audit: their unconfirmed writes may be lost */
+    struct ledger_counts counts;
+};
+
+struct ledger *ledger_create(void);
+void ledger_destroy(struct ledger *ledger);
+unsigned ledger_write_count(const struct ledger *ledger);
+/* Borrowed until the next write is added. */
+struct write *ledger_write_at(const struct ledger *ledger, unsigned number);
+/* The number in the token at this place of a value; UINT32_MAX: that is no write to this key. */
+unsigned ledger_token(const struct ledger *ledger, unsigned key, struct bytes value, size_t at);
+
+/* ---- what clients see ---- */
+
+/* Returns its number. */
+unsigned ledger_sent(struct deep *deep, unsigned key, bool has_partner);
+void ledger_acknowledged(struct deep *deep, unsigned number, unsigned author, size_t end);
+void ledger_confirmed(struct deep *deep, unsigned number, node_set shard);
+void ledger_read(struct deep *deep, unsigned key, struct author author, time_ms sent_ms,
+                 struct bytes value);
+/* A node served a request as the owner of the group's slot. A violation if a later owner had
+ * acknowledged a write before the request was sent. */
+void ledger_served(struct deep *deep, unsigned group, struct author author, time_ms sent_ms,
+                   bool is_write);
+
+/* ---- what happens to nodes ---- */
+
+/* These nodes fail in a way that may lose what they acknowledged without confirmation. */
+void ledger_excuse(struct deep *deep, node_set nodes);
+/* Before a process ends. */
+void ledger_note_holders(struct deep *deep);
+/* A process has read its files. */
+void ledger_node_loaded(struct deep *deep, unsigned who);
+
+/* With the cluster at rest: checks all that happened since the last audit (audit.c). */
+void ledger_audit(struct deep *deep);
+
+#endif

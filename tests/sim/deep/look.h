@@ -1,0 +1,42 @@
+/* What the nodes are and hold, read from their memory: that takes no turn, and also works for a
+ * process that is paused. */
+#ifndef EIR_TESTS_DEEP_LOOK_H
+#define EIR_TESTS_DEEP_LOOK_H
+
+#include "internal.h"
+
+/* Brings the id and the shard of a running node up to date in its shell. */
+void look_refresh(struct deep *deep, unsigned who);
+struct author look_author(struct deep *deep, unsigned who);
+
+bool look_is_primary(struct deep *deep, unsigned who);
+/* Whom it follows, or DEEP_NOBODY. */
+unsigned look_primary_of(struct deep *deep, unsigned who);
+/* The nodes of its shard, each by its own account; one that is down, by its last. */
+node_set look_shard(struct deep *deep, unsigned who);
+/* The running nodes that follow it. */
+node_set look_replicas(struct deep *deep, unsigned who);
+/* A replica whose stream flows. */
+bool look_is_attached(struct deep *deep, unsigned who);
+/* The running members that claim slots. */
+node_set look_owners(struct deep *deep);
+/* The running member that claims this slot with the highest epoch, or DEEP_NOBODY. */
+unsigned look_owner(struct deep *deep, unsigned slot);
+/* In its own view, its shard owns or imports the slot. */
+bool look_keeps_slot(struct deep *deep, unsigned who, unsigned slot);
+/* Some node would run a write to this slot now. */
+bool look_is_served(struct deep *deep, unsigned slot);
+/* Every running member knows this node by its id. */
+bool look_is_known(struct deep *deep, unsigned who);
+
+/* NULL: all members run, serve and agree, replicas are attached, and no slot migration runs.
+ * Otherwise static text, and the node that it is about. */
+const char *look_why_unhealthy(struct deep *deep, unsigned *who);
+bool look_is_healthy(struct deep *deep);
+/* Healthy, and each replica has applied all that its primary wrote. */
+bool look_is_at_rest(struct deep *deep);
+
+/* A string of database 0; empty when absent. Borrowed until the node's next turn. */
+struct bytes look_value(struct deep *deep, unsigned who, const char *key);
+
+#endif

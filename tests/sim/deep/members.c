@@ -1,0 +1,138 @@
+/* Faults of identity: an address or a seed leads to somebody else than it did, or should. */
+#include "faults.h"
+
+#include "cluster/view.h"
+#include "ledger.h"
+#include "look.h"
+#include "node/state.h"
+#include "operator.h"
+#include "trace.h"
+#include <stdio.h>
+
+#define FORM_MS 20000
+
+/* A node returns at its address with an empty disk, and so with a new id. */
+void fault_wipe(struct deep *deep, struct episode *episode)
+{
+    if (look_replicas(deep, episode->primary) == 0) return;
+    unsigned who = harm_draw_node(deep, look_shard(deep, episode->primary));
+    struct node_id former = deep->nodes[who].id;
+    harm_apply(deep, HARM_KILL, who);
+    memory_disk_wipe(deep_disk(deep, who));
+    deep_run(deep, harm_draw_duration(deep) / 4);
+    deep_start(deep, who);
+    fault_expect_service(deep, episode->slot);
+    deep_run(deep, 1000);
+    operator_forget(deep, former);
+    operator_introduce(deep, who);
+    unsigned owner = look_owner(deep, episode->slot);
+    if (owner != DEEP_NOBODY && look_is_primary(deep, who)) operator_replicate(deep, who, owner);
+}
+
+static void swap_addresses(struct deep *deep, unsigned one, unsigned other)
+{
+    ensure(!deep_is_up(deep, one) && !deep_is_up(deep, other));
+    char ip[sizeof(deep->nodes[one].ip)];
+    memcpy(ip, deep->nodes[one].ip, sizeof(ip));
+    memcpy(deep->nodes[one].ip, deep->nodes[other].ip, sizeof(ip));
+    memcpy(deep->nodes[other].ip, ip, sizeof(ip));
+    trace_note(deep, "n%u and n%u swap their addresses", one, other);
+}
+
+/* Two nodes go down together, and one is soon back at the address of the other, as pods do. */
+void fault_reused_address(struct deep *deep, struct episode *episode)
+{
+    unsigned other = harm_draw_node(deep, look_owners(deep) & ~NODE_BIT(episode->primary));
+    if (prng_chance(&deep->prng, 1, 3)) other = harm_draw_node(deep, look_shard(deep, other));
+    harm_apply(deep, HARM_KILL, episode->primary);
+    harm_apply(deep, HARM_KILL, other);
+    swap_addresses(deep, episode->primary, other);
+    deep_run(deep, prng_between(&deep->prng, 0, 1000));
+    deep_start(deep, other);
+    deep_run(deep, harm_draw_duration(deep) + 2000);
+}
+
+/* Enough empty nodes for a cluster of their own, whose seeds are one of them and a member. */
+static node_set start_strangers(struct deep *deep, unsigned seed, unsigned shards,
+                                enum membership membership)
+{
+    char config[200];
+    snprintf(config, sizeof(config),
+             "cluster-shards %u\ncluster-replicas-per-shard 0\n"
+             "cluster-seeds node%u:7000 node%u:7000\n%s",
+             shards, seed, deep->node_count, membership == FOREIGNER ? "cluster-name other\n" : "");
+    node_set strangers = 0;
+    for (unsigned i = 0; i < shards; i++) {
+        unsigned who = deep_add_node(deep, config);
+        deep->nodes[who].membership = membership;
+        strangers |= NODE_BIT(who);
+    }
+    return strangers;
+}
+
+static void retire(struct deep *deep, node_set nodes)
+{
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        if (!(nodes & NODE_BIT(who))) continue;
+        deep_kill(deep, who);
+        deep->nodes[who].membership = RETIRED;
+    }
+}
+
+/* They join or stay out, but never form beside the cluster, even if their seed is slow. */
+void fault_fresh_nodes(struct deep *deep, struct episode *episode)
+{
+    unsigned seed = harm_draw_node(deep, look_shard(deep, episode->primary));
+    if (prng_chance(&deep->prng, 1, 3)) harm_apply(deep, HARM_PAUSE, seed);
+    node_set fresh =
+        start_strangers(deep, seed, (unsigned)prng_between(&deep->prng, 3, 4), APPLICANT);
+    deep_run(deep, 2 * deep->options.node_timeout_ms + 4000);
+    node_set owners = look_owners(deep) & fresh;
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        if (!(fresh & NODE_BIT(who))) continue;
+        if (owners & NODE_BIT(who) && (look_shard(deep, who) & ~fresh) == 0)
+            deep_violate(deep, "second cluster: the fresh node n%u has given itself slots", who);
+        if (look_is_known(deep, who)) deep->nodes[who].membership = MEMBER;
+    }
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (deep->nodes[who].membership == APPLICANT) {
+            retire(deep, NODE_BIT(who));
+            operator_forget(deep, deep->nodes[who].id);
+        }
+}
+
+static bool owns_slots(struct deep *deep, unsigned who)
+{
+    return cluster_peer_slot_count(deep->nodes[who].node->cluster, 0) > 0;
+}
+
+static void expect_apart(struct deep *deep, node_set foreigners)
+{
+    for (unsigned who = 0; who < deep->node_count; who++)
+        for (unsigned other = 0; other < deep->node_count && deep_is_up(deep, who); other++) {
+            if (!(foreigners & NODE_BIT(who)) == !(foreigners & NODE_BIT(other))) continue;
+            if (cluster_peer_find(deep->nodes[who].node->cluster, &deep->nodes[other].id) >= 0)
+                deep_violate(deep, "clusters mix: n%u knows n%u", who, other);
+        }
+}
+
+/* A cluster of another name forms with a member among its seeds. Then one of its nodes takes the
+ * address of a primary. */
+void fault_foreign_cluster(struct deep *deep, struct episode *episode)
+{
+    node_set foreigners = start_strangers(deep, episode->primary, 3, FOREIGNER);
+    unsigned foreigner = harm_draw_node(deep, foreigners);
+    if (!deep_await(deep, owns_slots, foreigner, FORM_MS))
+        deep_violate(deep, "no formation: a seed of another cluster keeps n%u waiting", foreigner);
+    deep_run(deep, 1000);
+    expect_apart(deep, foreigners);
+    deep_kill(deep, foreigner);
+    harm_apply(deep, HARM_KILL, episode->primary);
+    swap_addresses(deep, episode->primary, foreigner);
+    deep_start(deep, foreigner);
+    deep_run(deep, harm_draw_duration(deep));
+    deep_start(deep, episode->primary);
+    deep_run(deep, 2000);
+    expect_apart(deep, foreigners);
+    retire(deep, foreigners);
+}

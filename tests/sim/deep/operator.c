@@ -1,0 +1,171 @@
+/* The operator: see operator.h. Its connections have no wire: the reply stays in the node's output,
+ * and is taken from there. */
+#include "operator.h"
+
+#include "look.h"
+#include "trace.h"
+#include <stdarg.h>
+#include <stdio.h>
+
+#define CALL_MS 6000
+#define JOIN_MS 30000
+#define HEAL_MS 90000 /* above repl-timeout, which ends the links to a host without power */
+
+static void converse(struct deep *deep, unsigned who, const char *command, time_ms patience_ms,
+                     struct buffer *reply)
+{
+    struct deep_node *shell = &deep->nodes[who];
+    struct endpoint_names names = { .remote_ip = "127.0.0.1", .local_ip = "127.0.0.1" };
+    uint32_t incarnation = shell->incarnation;
+    struct node_input input = {
+        .type = NODE_RECEIVED,
+        .connection =
+            node_accept(shell->node, CONNECTION_CLIENT, &names, node_shell_clock(deep, shell)),
+        .bytes = bytes_text(command),
+    };
+    node_shell_turn(deep, shell, &input, 1);
+    for (time_ms waited_ms = 0;; waited_ms++) {
+        if (shell->node == NULL || shell->incarnation != incarnation) return;
+        const struct output *output = node_output(shell->node, input.connection);
+        if (output != NULL && node_shell_runs(shell)) output_copy(output, reply);
+        if (reply->size > 0 || waited_ms >= patience_ms) break;
+        deep_run(deep, 1);
+    }
+    input = (struct node_input){ .type = NODE_CLOSED, .connection = input.connection };
+    if (node_shell_runs(shell)) node_shell_turn(deep, shell, &input, 1);
+}
+
+static const char *ask(struct deep *deep, unsigned who, time_ms patience_ms, const char *format,
+                       va_list arguments)
+{
+    char command[1024];
+    int size = vsnprintf(command, sizeof(command) - 2, format, arguments);
+    ensure(size > 0 && (size_t)size < sizeof(command) - 2);
+    memcpy(command + size, "\r\n", 3);
+    struct buffer reply = { 0 };
+    if (who != DEEP_NOBODY && node_shell_runs(&deep->nodes[who]))
+        converse(deep, who, command, patience_ms, &reply);
+    buffer_append_byte(&reply, 0);
+    bool is_data = strncmp(command, "APPEND", 6) == 0 || strncmp(command, "SET ", 4) == 0;
+    if (!is_data || reply.data[0] == '-')
+        trace_note(deep, "n%d: %.150s-> %.100s", (int)who, command, reply.data);
+    buffer_fini(&deep->answer);
+    deep->answer = reply;
+    return reply.data;
+}
+
+const char *operator_ask(struct deep *deep, unsigned who, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    const char *reply = ask(deep, who, 0, format, arguments);
+    va_end(arguments);
+    return reply;
+}
+
+bool operator_call(struct deep *deep, unsigned who, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    const char *reply = ask(deep, who, CALL_MS, format, arguments);
+    va_end(arguments);
+    return reply[0] != 0 && reply[0] != '-';
+}
+
+/* ---- members ---- */
+
+unsigned operator_start_node(struct deep *deep)
+{
+    char config[128] = "";
+    if (deep->options.has_seeds)
+        snprintf(config, sizeof(config),
+                 "cluster-shards %u\ncluster-replicas-per-shard %u\n"
+                 "cluster-seeds node0:7000 node1:7000\n",
+                 deep->options.shards, deep->options.replicas);
+    return deep_add_node(deep, config);
+}
+
+static bool has_loaded(struct deep *deep, unsigned who)
+{
+    return deep->nodes[who].has_loaded;
+}
+
+static void meet(struct deep *deep, unsigned who)
+{
+    deep_await(deep, has_loaded, who, JOIN_MS);
+    operator_ask(deep, who == 0 ? 1 : 0, "CLUSTER MEET %s 7000", deep->nodes[who].ip);
+}
+
+static void await_known(struct deep *deep, unsigned who)
+{
+    if (!deep_await(deep, look_is_known, who, JOIN_MS))
+        deep_violate(deep, "no join: n%u and the members do not get to know each other", who);
+}
+
+void operator_introduce(struct deep *deep, unsigned who)
+{
+    if (!deep->options.has_seeds) meet(deep, who);
+    await_known(deep, who);
+}
+
+bool operator_replicate(struct deep *deep, unsigned who, unsigned primary)
+{
+    return operator_call(deep, who, "CLUSTER REPLICATE %.40s", ID_OF(deep, primary));
+}
+
+void operator_forget(struct deep *deep, struct node_id id)
+{
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (deep->nodes[who].membership == MEMBER)
+            operator_ask(deep, who, "CLUSTER FORGET %.40s", id.hex);
+}
+
+void operator_create_cluster(struct deep *deep)
+{
+    unsigned shards = deep->options.shards;
+    for (unsigned i = 0; i < shards * (deep->options.replicas + 1); i++) operator_start_node(deep);
+    if (deep->options.has_seeds) return;
+    for (unsigned who = 0; who < shards; who++) {
+        deep_await(deep, has_loaded, who, JOIN_MS);
+        operator_ask(deep, who, "CLUSTER SET-CONFIG-EPOCH %u", who + 1);
+        operator_ask(deep, who, "CLUSTER ADDSLOTSRANGE %u %u", who * SLOT_COUNT / shards,
+                     (who + 1) * SLOT_COUNT / shards - 1);
+    }
+    for (unsigned who = 1; who < deep->node_count; who++) meet(deep, who);
+    for (unsigned who = 0; who < deep->node_count; who++) await_known(deep, who);
+    for (unsigned who = shards; who < deep->node_count; who++)
+        if (!operator_replicate(deep, who, who % shards))
+            deep_violate(deep, "no join: n%u does not become a replica", who);
+}
+
+/* A node that was told to stop may take its time, so starting is repeated. */
+static bool is_healthy_once_started(struct deep *deep)
+{
+    for (unsigned who = 0; who < deep->node_count; who++) deep_start(deep, who);
+    return look_is_healthy(deep);
+}
+
+bool operator_heal(struct deep *deep)
+{
+    trace_note(deep, "healing");
+    deep->lag_ms = 0;
+    deep_heal(deep);
+    if (deep_run_until(deep, is_healthy_once_started, HEAL_MS)) return true;
+    unsigned who;
+    const char *why = look_why_unhealthy(deep, &who);
+    if (why != NULL) deep_violate(deep, "no recovery: n%u %s", who, why);
+    return false;
+}
+
+bool operator_spread_replicas(struct deep *deep)
+{
+    node_set owners = look_owners(deep);
+    unsigned poor = DEEP_NOBODY, spare = DEEP_NOBODY;
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        if (deep->nodes[who].membership != MEMBER) continue;
+        if (owners & NODE_BIT(who) && look_replicas(deep, who) == 0) poor = who;
+        unsigned primary = look_primary_of(deep, who);
+        if (primary != DEEP_NOBODY && look_replicas(deep, primary) != NODE_BIT(who)) spare = who;
+    }
+    return poor != DEEP_NOBODY && spare != DEEP_NOBODY && operator_replicate(deep, spare, poor);
+}

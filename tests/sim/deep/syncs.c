@@ -1,0 +1,123 @@
+/* Faults around a full sync that takes long: meanwhile the replica holds data, and an offset, that
+ * say nothing about its shard. */
+#include "faults.h"
+
+#include "cluster/view.h"
+#include "ledger.h"
+#include "look.h"
+#include "node/state.h"
+#include "operator.h"
+
+/* A shard has about thirty keys, so a sync takes about six seconds. */
+#define SLOW_KEY_US 200000
+
+static void set_sync_speed(struct deep *deep, node_set nodes, bool is_slow)
+{
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (nodes & NODE_BIT(who))
+            operator_ask(deep, who, "CONFIG SET rdb-key-save-delay %d", is_slow ? SLOW_KEY_US : 0);
+}
+
+/* Writes more than the backlog holds, and leaves no key. */
+static void overrun_backlog(struct deep *deep, unsigned primary, unsigned group)
+{
+    const char *key = deep->ledger->keys[group * KEYS_A_GROUP];
+    for (int i = 0; i < 100; i++) operator_ask(deep, primary, "SET %s:filler x%0900d", key, i);
+    operator_ask(deep, primary, "DEL %s:filler", key);
+}
+
+/* These replicas miss so much that they will need a full sync, once the cut is healed. */
+static void leave_behind(struct deep *deep, const struct episode *episode, node_set replicas)
+{
+    deep_cut(deep, NODE_BIT(episode->primary), replicas, CUT_DATA);
+    deep_cut(deep, replicas, NODE_BIT(episode->primary), CUT_DATA);
+    operator_ask(deep, episode->primary, "CLIENT KILL TYPE replica");
+    deep_run(deep, 100);
+    overrun_backlog(deep, episode->primary, episode->group);
+    deep_run(deep, 100);
+}
+
+static void harm_during_sync(struct deep *deep, unsigned primary, node_set slowed)
+{
+    deep_run(deep, prng_between(&deep->prng, 0, prng_chance(&deep->prng, 1, 4) ? 20 : 3000));
+    harm_apply(deep, harm_draw(deep), primary);
+    deep_run(deep, harm_draw_duration(deep));
+    set_sync_speed(deep, slowed, false);
+}
+
+/* The newcomer's offset is mostly the higher one, as if its old shard had been the busier. */
+void fault_change_shard(struct deep *deep, struct episode *episode)
+{
+    unsigned group = (unsigned)prng_below(&deep->prng, GROUP_COUNT);
+    for (unsigned i = 0; i < GROUP_COUNT; i++)
+        if (look_owner(deep, deep->ledger->slots[group]) == episode->primary)
+            group = (group + 1) % GROUP_COUNT;
+    unsigned former = look_owner(deep, deep->ledger->slots[group]);
+    unsigned newcomer = harm_draw_node(deep, look_replicas(deep, former));
+    if (former == episode->primary || newcomer == DEEP_NOBODY) return;
+    if (prng_chance(&deep->prng, 3, 4)) overrun_backlog(deep, former, group);
+    deep_run(deep, 100);
+    set_sync_speed(deep, NODE_BIT(episode->primary), true);
+    operator_replicate(deep, newcomer, episode->primary);
+    if (prng_chance(&deep->prng, 1, 4)) harm_apply(deep, HARM_RESTART, newcomer);
+    harm_during_sync(deep, episode->primary, NODE_BIT(episode->primary));
+}
+
+void fault_slow_sync(struct deep *deep, struct episode *episode)
+{
+    unsigned replica = harm_draw_node(deep, look_replicas(deep, episode->primary));
+    if (replica == DEEP_NOBODY) return;
+    set_sync_speed(deep, NODE_BIT(episode->primary), true);
+    leave_behind(deep, episode, NODE_BIT(replica));
+    if (prng_chance(&deep->prng, 1, 3)) harm_apply(deep, HARM_RESTART, replica);
+    deep_heal(deep);
+    harm_during_sync(deep, episode->primary, NODE_BIT(episode->primary));
+}
+
+/* The primary and maybe one replica get ahead, and are away while another replica takes over. They
+ * return with the higher offset of an abandoned history, and then the successor is harmed. */
+void fault_old_history(struct deep *deep, struct episode *episode)
+{
+    node_set shard = look_shard(deep, episode->primary);
+    node_set behind = look_replicas(deep, episode->primary);
+    if (__builtin_popcount(behind) < 2) return;
+    if (prng_chance(&deep->prng, 1, 2)) behind &= ~NODE_BIT(harm_draw_node(deep, behind));
+    node_set ahead = shard & ~behind;
+    ledger_excuse(deep, shard);
+    leave_behind(deep, episode, behind);
+    deep_cut(deep, ahead, ~ahead, CUT_BUS | CUT_DATA);
+    deep_cut(deep, ~ahead, ahead, CUT_BUS | CUT_DATA);
+    deep_run(deep, deep->options.node_timeout_ms);
+    fault_expect_service(deep, episode->slot);
+    deep_run(deep, 1000);
+    set_sync_speed(deep, behind, true);
+    unsigned successor = look_owner(deep, episode->slot);
+    deep_heal(deep);
+    harm_during_sync(deep, successor, behind);
+}
+
+/* No replica is current, and the primary pauses for longer than the silence timeout but not the
+ * node timeout. Valkey would sit that out, so nothing is lost and the other shards serve. */
+void fault_short_pause(struct deep *deep, struct episode *episode)
+{
+    node_set replicas = look_replicas(deep, episode->primary);
+    node_set others = look_owners(deep) & ~NODE_BIT(episode->primary);
+    set_sync_speed(deep, NODE_BIT(episode->primary), true);
+    leave_behind(deep, episode, replicas);
+    if (prng_chance(&deep->prng, 1, 2)) deep_heal(deep);
+    deep_run(deep, 3500);
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (replicas & NODE_BIT(who) && look_is_attached(deep, who))
+            ledger_excuse(deep, NODE_BIT(episode->primary));
+    bool must_stay = deep->ledger->failed == 0;
+    time_ms pause_ms = deep->options.node_timeout_ms / 2;
+    deep_stop(deep, episode->primary, pause_ms);
+    deep_run(deep, pause_ms - 1);
+    struct cluster_status status;
+    cluster_status(deep->nodes[harm_draw_node(deep, others)].node->cluster, &status);
+    if (must_stay && !status.is_ok)
+        deep_violate(deep, "no service: a pause of n%u below the node timeout stops the cluster",
+                     episode->primary);
+    deep_run(deep, 500);
+    set_sync_speed(deep, NODE_BIT(episode->primary), false);
+}
