@@ -61,6 +61,10 @@ static bool find_owner(struct call *call, const struct slot_ranges *ranges, ptrd
     const struct node *node = node_of(call);
     SLOT_RANGES_EACH(ranges, slot)
     {
+        if (cluster_slot_is_in_transfer(node->cluster, slot)) {
+            reply_error_format(call, "ERR I am already migrating slot %u.", slot);
+            return false;
+        }
         if (cluster_slot_owners(node->cluster)[slot] >= 0) continue;
         reply_error_format(call, "ERR Slot %u has no node served.", slot);
         return false;

@@ -80,6 +80,7 @@ static void rules_init(struct cluster *cluster)
     vote_init(cluster);
     manual_init(cluster);
     migration_init(cluster);
+    transfer_init(cluster);
     lineage_init(cluster);
     formation_init(cluster);
 }

@@ -10,6 +10,8 @@
  *   FAREWELL | n 4 | n x (id 40, count 8) |
  *   TWIN     | incarnation 8 | ip 46 | port 2 |
  *   BEATS    | incarnation 8 |
+ *   BALLOT   | kind 1 | round 4 | epoch 8 | known epoch 8 | source 40 | target 40 | slots 2048 |
+ *   VERDICT  | round 4 | verdict 1 |
  *   PLEDGE   | answer 1 | sequence 4 | promise 4 |
  *   FORMATION| phase 1 | name size 1 | name | shards 4 | replicas 4 | set 8 |
  *            | round 4 | refused n 4 | n x 8 | heard n 4 | n x (id 40, ip 46, ports 3 x 2) |
@@ -229,6 +231,50 @@ enum err eir_beats_read(struct bytes payload, uint64_t *incarnation)
 {
     struct cursor cursor = { .left = payload };
     *incarnation = take_number(&cursor, 8);
+    return cursor_end(&cursor);
+}
+
+void eir_ballot_write(const struct eir_ballot *ballot, struct buffer *into)
+{
+    ensure(ballot->kind < BALLOT_KIND_COUNT);
+    put_number(into, ballot->kind, 1);
+    put_number(into, ballot->round, 4);
+    put_number(into, ballot->epoch, 8);
+    put_number(into, ballot->known_epoch, 8);
+    put_id(into, &ballot->source);
+    put_id(into, &ballot->target);
+    buffer_append(into, bytes_of(ballot->slots.bits, sizeof(ballot->slots.bits)));
+}
+
+enum err eir_ballot_read(struct bytes payload, struct eir_ballot *ballot)
+{
+    struct cursor cursor = { .left = payload };
+    *ballot = (struct eir_ballot){ 0 };
+    ballot->kind = (uint8_t)take_number(&cursor, 1);
+    if (ballot->kind >= BALLOT_KIND_COUNT) cursor.failed = true;
+    ballot->round = (uint32_t)take_number(&cursor, 4);
+    ballot->epoch = take_number(&cursor, 8);
+    ballot->known_epoch = take_number(&cursor, 8);
+    take_id(&cursor, &ballot->source);
+    take_id(&cursor, &ballot->target);
+    const char *bits = take(&cursor, sizeof(ballot->slots.bits));
+    if (bits != NULL) memcpy(ballot->slots.bits, bits, sizeof(ballot->slots.bits));
+    return cursor_end(&cursor);
+}
+
+void eir_verdict_write(const struct eir_verdict *verdict, struct buffer *into)
+{
+    ensure(verdict->verdict < BALLOT_VERDICT_COUNT);
+    put_number(into, verdict->round, 4);
+    put_number(into, verdict->verdict, 1);
+}
+
+enum err eir_verdict_read(struct bytes payload, struct eir_verdict *verdict)
+{
+    struct cursor cursor = { .left = payload };
+    verdict->round = (uint32_t)take_number(&cursor, 4);
+    verdict->verdict = (uint8_t)take_number(&cursor, 1);
+    if (verdict->verdict >= BALLOT_VERDICT_COUNT) cursor.failed = true;
     return cursor_end(&cursor);
 }
 

@@ -18,6 +18,8 @@ enum eir_type {
     EIR_FAREWELL = 8,  /* who was forgotten for good, and who was asked back in */
     EIR_TWIN = 9,      /* another process has the id of this message's receiver */
     EIR_BEATS = 16,    /* the first message of a link for heartbeats */
+    EIR_BALLOT = 17,   /* slot transfer: a question to a voter, or to the other end */
+    EIR_VERDICT = 18,  /* slot transfer: a voter's answer */
 };
 
 /* Capabilities in the Eir header. */
@@ -30,6 +32,7 @@ enum eir_capability {
     EIR_CAN_REMEMBER = 16, /* keeps farewells, and reads names of any letters */
     EIR_CAN_YIELD = 64,    /* a primary that hears of a forced election pauses, and shows that */
     EIR_CAN_BEAT = 1024,   /* has a silence timeout, and a desk that answers heartbeats */
+    EIR_CAN_TRANSFER = 512, /* votes on slot transfers and config epochs */
 };
 
 /* EIR_NACK */
@@ -83,6 +86,39 @@ NODISCARD enum err eir_twin_read(struct bytes payload, struct eir_twin *twin);
 /* EIR_BEATS: the process that is called. */
 void eir_beats_write(uint64_t incarnation, struct buffer *into);
 NODISCARD enum err eir_beats_read(struct bytes payload, uint64_t *incarnation);
+
+/* EIR_BALLOT */
+enum ballot_kind {
+    BALLOT_VOTE,    /* may I claim my slots and these with this epoch? */
+    BALLOT_CONFIRM, /* have you saved that these slots are mine with this epoch? */
+    BALLOT_INQUIRE, /* to the other end: has a majority confirmed you? */
+    BALLOT_SETTLED, /* its answer */
+    BALLOT_KIND_COUNT
+};
+struct eir_ballot {
+    uint8_t kind;
+    uint32_t round;
+    uint64_t epoch;
+    uint64_t known_epoch;          /* a vote overrules no claim to these slots that is newer */
+    struct node_id source, target; /* both the sender, when it only wants a new epoch */
+    struct slot_set slots;
+};
+void eir_ballot_write(const struct eir_ballot *ballot, struct buffer *into);
+NODISCARD enum err eir_ballot_read(struct bytes payload, struct eir_ballot *ballot);
+
+/* EIR_VERDICT */
+enum ballot_verdict {
+    BALLOT_AGREED,
+    BALLOT_REFUSED,   /* for now */
+    BALLOT_OVERTAKEN, /* only a higher epoch can succeed */
+    BALLOT_VERDICT_COUNT
+};
+struct eir_verdict {
+    uint32_t round;
+    uint8_t verdict;
+};
+void eir_verdict_write(const struct eir_verdict *verdict, struct buffer *into);
+NODISCARD enum err eir_verdict_read(struct bytes payload, struct eir_verdict *verdict);
 
 /* The body of a MESSAGE_PLEDGE. */
 struct eir_pledge {

@@ -706,6 +706,15 @@ void election_on_facts(struct cluster *cluster, const struct cluster_facts *befo
     ensure(election->state < ELECTION_STATE_COUNT);
 }
 
+/* The voters have judged the slots that the request named. The winner would take these too, and
+ * their source may have taken them back already. */
+void election_on_primary_grew(struct cluster *cluster, struct peer *primary)
+{
+    ensure(primary != cluster->me);
+    if (cluster->election.state != ELECTION_STANDING) return;
+    wait_for_retry(cluster, RETRY_LOW_MS, "the primary has more slots than were asked for");
+}
+
 void election_on_suspended(struct cluster *cluster)
 {
     struct election *election = &cluster->election;

@@ -90,6 +90,7 @@ void election_on_facts(struct cluster *cluster, const struct cluster_facts *befo
 /* CLUSTER_SUSPENDED: votes that waited meanwhile must not make me win. */
 void election_on_suspended(struct cluster *cluster);
 /* The node is about to be forgotten: drop every pointer to it. */
+void election_on_primary_grew(struct cluster *cluster, struct peer *primary);
 void election_on_peer_removed(struct cluster *cluster, struct peer *peer);
 /* For my Eir header: EIR_STANDING and EIR_ELIGIBLE. */
 bool election_is_standing(const struct cluster *cluster);

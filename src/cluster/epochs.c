@@ -1,11 +1,6 @@
 /* Epochs: whose word about slots is newer. They only ever grow. */
 #include "cluster/rules.h"
 
-unsigned cluster_quorum(const struct cluster *cluster)
-{
-    return cluster->size / 2 + 1;
-}
-
 uint64_t epochs_highest(const struct cluster *cluster)
 {
     uint64_t highest = cluster->current_epoch;
@@ -45,6 +40,11 @@ void epochs_on_header(struct cluster *cluster, struct peer *sender,
     }
     /* A replica shows its primary's epoch: its own stays what it was. */
     if (message->config_epoch <= sender->config_epoch) return;
+    /* A primary's epoch is taken only with its slots. A replica that knew the one without the other
+     * would look current to voters, and be elected without slots that its primary has gained. */
+    bool has_claim = message->type == MESSAGE_PING || message->type == MESSAGE_PONG ||
+                     message->type == MESSAGE_MEET;
+    if (!has_claim && peer_is_primary(sender) && !cluster->options.is_classic) return;
     sender->config_epoch = message->config_epoch;
     if (cluster->current_epoch < message->config_epoch)
         cluster->current_epoch = message->config_epoch;
@@ -52,19 +52,29 @@ void epochs_on_header(struct cluster *cluster, struct peer *sender,
     cluster_changed(cluster);
 }
 
-void epochs_on_collision(struct cluster *cluster, const struct peer *sender)
+bool epochs_can_be_voted(const struct cluster *cluster)
 {
-    struct peer *me = cluster->me;
-    if (!peer_is_primary(sender) || !peer_is_primary(me)) return;
-    if (formation_is_open(cluster)) return; /* the plan gives each its epoch */
-    if (sender->config_epoch != me->config_epoch) return;
-    if (node_id_compare(&sender->id, &me->id) <= 0) return;
-    if (cluster->facts.gives_slots) return; /* a new epoch would claim them back */
-    cluster->current_epoch++;
-    ensure(cluster->current_epoch > me->config_epoch);
-    me->config_epoch = cluster->current_epoch;
-    cluster_save_first(cluster);
-    cluster_changed(cluster);
-    trace(cluster, LOG_LEVEL_VERBOSE, "config epoch collision with " ID_FORMAT ": mine is %llu now",
-          ID_TEXT(sender->id), (unsigned long long)me->config_epoch);
+    if (cluster->options.is_classic) return false;
+    unsigned able = 0;
+    VOTERS_EACH(cluster, peer)
+    {
+        /* One that has not spoken in this run is waited for. */
+        bool has_spoken = peer->is_eir || peer->answered_ms > 0;
+        able += !has_spoken || (peer->is_eir && (peer->eir_capabilities & EIR_CAN_TRANSFER));
+    }
+    ensure(able <= cluster->size);
+    return able >= cluster_quorum(cluster);
+}
+
+bool epochs_may_rise(struct cluster *cluster)
+{
+    const struct peer *me = cluster->me;
+    if (cluster->options.is_classic || me->replica_count == 0) return true;
+    if (me->slot_count > 0) return lease_holds(cluster);
+    /* A node without slots has no lease. After a restart it hears its replicas first. */
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer->primary == me && peer->answered_ms == 0 && !peer_is_failed(peer)) return false;
+    }
+    return true;
 }

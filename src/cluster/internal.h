@@ -8,6 +8,7 @@
  *
  *   cluster orders receive settle restore                 event, order, text -> rules, notices
  *   election vote manual migration formation lineage      rules of their own
+ *   transfer ballot collision                             slots that change their shard
  *   heartbeat gossip handshake farewell extensions beat   what the spec calls the bus
  *   schedule evidence failure state slots epochs publish twin  ... and what it decides by
  *   lease promise desk                                    promises, got and given
@@ -58,6 +59,7 @@ enum notice_kind {
     NOTICE_PEER_PLACED,     /* known under its real id now, or first seen to be Eir */
     NOTICE_PEER_RESTARTED,  /* the same id shows another incarnation */
     NOTICE_SLOTS_RESTORED,  /* my nodes.conf was too old to know of my slots: others told me */
+    NOTICE_PRIMARY_GREW,    /* my primary has claimed further slots */
     NOTICE_PEER_REMOVED,    /* forget every pointer to it; it is freed when the step ends */
 };
 
@@ -154,6 +156,7 @@ struct cluster {
     struct formation formation;
     struct lineage lineage;
     struct migration migration;
+    struct transfer transfer;
 };
 
 /* --- effects.c: what leaves the core --- */
@@ -278,7 +281,6 @@ uint64_t epochs_highest(const struct cluster *cluster);
 bool epochs_bump(struct cluster *cluster);
 /* The current epoch, which was just raised, becomes that of my slots. */
 void epochs_adopt(struct cluster *cluster);
-unsigned cluster_quorum(const struct cluster *cluster); /* size / 2 + 1 */
 
 /* --- gossip.c --- */
 

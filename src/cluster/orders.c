@@ -261,6 +261,15 @@ static void set_slot_owner(struct cluster *cluster, unsigned slot, struct peer *
     }
 }
 
+/* The operator gives this node one slot, not its whole shard back: an epoch is about whose winner
+ * is unknown. In a cluster that is down the command is a repair, and is obeyed. */
+static bool may_outbid_successor(struct cluster *cluster)
+{
+    if (!cluster->is_ok || epochs_may_rise(cluster)) return false;
+    PEERS_EACH(cluster, peer) if (peer->config_epoch >= cluster->current_epoch) return false;
+    return true;
+}
+
 static void set_slot_node(struct cluster *cluster, const struct cluster_order *order,
                           struct cluster_answer *answer)
 {
@@ -279,6 +288,10 @@ static void set_slot_node(struct cluster *cluster, const struct cluster_order *o
                "ERR Can't assign hashslot %u to a different node while I still hold keys for "
                "this hash slot.",
                order->slot);
+        return;
+    }
+    if (owner == cluster->me && !is_mine && may_outbid_successor(cluster)) {
+        refuse(answer, "TRYAGAIN This node has no lease, and a replica may have taken over");
         return;
     }
     ensure(order->slot < SLOT_COUNT);
@@ -306,7 +319,7 @@ static void order_set_slot(struct cluster *cluster, const struct cluster_order *
     }
 }
 
-/* Without consent, as Valkey does it. This is the one place where a migration changes the owner. */
+/* Without consent, as Valkey does it: where an end or the voters cannot do better (transfer.c). */
 static void order_take_slots(struct cluster *cluster, const struct cluster_order *order,
                              struct cluster_answer *answer)
 {
@@ -436,6 +449,8 @@ static void (*const handlers[])(struct cluster *, const struct cluster_order *,
     [ORDER_SAVE_CONFIG] = order_save_config,
     [ORDER_SERVE_EMPTY] = order_serve_empty,
     [ORDER_TAKE_SLOTS] = order_take_slots,
+    [ORDER_GRANT_SLOTS] = transfer_on_order,
+    [ORDER_CLAIM_SLOTS] = transfer_on_order,
 };
 
 /* A reshard tells every node of every slot, one after the other. Only the two primaries that it

@@ -19,6 +19,8 @@ enum cluster_order_type {
     ORDER_SAVE_CONFIG,
     ORDER_SERVE_EMPTY, /* an owner that lost its data shall serve without it */
     ORDER_TAKE_SLOTS,  /* the end of a migration: `slots` are mine, by a new epoch above `epoch` */
+    ORDER_GRANT_SLOTS, /* the same with votes, at the source: node `id` may claim `slots` */
+    ORDER_CLAIM_SLOTS, /* ... and at the target: `id` granted them at its config epoch `epoch` */
 };
 
 enum failover_kind { FAILOVER_PLAIN, FAILOVER_FORCE, FAILOVER_TAKEOVER };

@@ -5,6 +5,7 @@
  *   eir-refused     sets that it will never lock
  *   eir-lineage     the data that its slots are made of (lineage.c)
  *   eir-votes       votes whose candidates may still win (vote.c)
+ *   eir-transfer    slots whose change of owner is in doubt (transfer.c)
  *   eir-secret      "required": a restart must not open the bus to everybody
  *   eir-promise-ms  no promise of this node lasts longer (promise.c)
  *   eir-farewells   nodes that were forgotten for good, or asked back (farewell.c) */
@@ -51,6 +52,7 @@ static const struct field {
     { "eir-refused", formation_write_refused, formation_read_refused },
     { "eir-lineage", lineage_write_record, lineage_read_record },
     { "eir-votes", vote_write_casts, vote_read_casts },
+    { "eir-transfer", transfer_write_record, transfer_read_record },
     { "eir-secret", write_secret, read_secret },
     { "eir-promise-ms", promises_write_record, promises_read_record },
     { "eir-farewells", farewell_write, farewell_read },

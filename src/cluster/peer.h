@@ -7,6 +7,7 @@
 #include "cluster/cluster.h"
 #include "cluster/election.h"
 #include "cluster/lease.h"
+#include "cluster/transfer.h"
 #include "cluster/twin.h"
 
 /* --- deadlines: everything that wants to be called later, in one heap --- */
@@ -20,6 +21,7 @@ enum deadline_kind {
     DEADLINE_VOTE,
     DEADLINE_MANUAL,
     DEADLINE_MIGRATION,
+    DEADLINE_TRANSFER,
     DEADLINE_LEASE,
     DEADLINE_BEAT,
     DEADLINE_FORMATION,
@@ -154,6 +156,7 @@ struct peer {
     struct election_peer election;
     struct lease_peer lease;
     struct beat_peer beat;
+    struct transfer_peer transfer;
 };
 
 static inline bool peer_is_primary(const struct peer *peer)

@@ -91,6 +91,7 @@ static void apply_claims(struct cluster *cluster, const struct arrival *arrival)
     struct peer *sender = arrival->sender;
     sender->was_set_aside = identity_is_apart(cluster, arrival->message);
     if (sender->was_set_aside) return;
+    bool was_my_replica = sender->primary == cluster->me;
     apply_flags(cluster, sender, arrival->message);
     apply_role(cluster, sender, arrival->message);
     follow_grand_primary(cluster, sender);
@@ -98,7 +99,7 @@ static void apply_claims(struct cluster *cluster, const struct arrival *arrival)
     /* Only by the epoch in this very message. A late one of my predecessor calls it a primary, when
      * it has shown my epoch as my replica since: a new epoch would outbid my own successor. */
     if (arrival->message->config_epoch == sender->config_epoch)
-        epochs_on_collision(cluster, sender);
+        epochs_on_collision(cluster, sender, arrival->message, was_my_replica);
     gossip_on_entries(cluster, sender, arrival->message);
     ensure(!sender->is_removed);
     extensions_on_message(cluster, sender, arrival->message);
@@ -274,6 +275,8 @@ static void on_eir(struct cluster *cluster, struct arrival *arrival)
     case EIR_SUSPECT: failure_on_suspect_message(cluster, arrival->sender, message); break;
     case EIR_NACK:
     case EIR_OFFSET: election_on_eir(cluster, arrival->sender, message); break;
+    case EIR_BALLOT:
+    case EIR_VERDICT: transfer_on_eir(cluster, arrival->sender, message); break;
     case EIR_FORMATION: formation_on_eir(cluster, arrival->sender, message); break;
     case EIR_CASTS: vote_on_eir(cluster, arrival->sender, message); break;
     case EIR_HAND_OVER: manual_on_eir(cluster, arrival->sender, message); break;

@@ -10,8 +10,16 @@
 /* Raises the current epoch, and what is known of the sender's, to what its header shows. */
 void epochs_on_header(struct cluster *cluster, struct peer *sender,
                       const struct cluster_message *message);
+/* Voters that answer ballots are a majority. */
+bool epochs_can_be_voted(const struct cluster *cluster);
+/* No replica of mine can have taken over unheard, so a new epoch would outbid no successor. */
+bool epochs_may_rise(struct cluster *cluster);
+
+/* --- collision.c --- */
+
 /* Two primaries with one config epoch: the one with the smaller id moves on. */
-void epochs_on_collision(struct cluster *cluster, const struct peer *sender);
+void epochs_on_collision(struct cluster *cluster, struct peer *sender,
+                         const struct cluster_message *message, bool was_my_replica);
 
 /* --- spare.c --- */
 
@@ -32,6 +40,9 @@ void move_clear(struct cluster *cluster, unsigned slot);
 /* A primary claims these slots with this epoch. */
 void slots_claim(struct cluster *cluster, struct peer *claimer, uint64_t epoch,
                  const struct slot_set *slots);
+/* A transfer of these slots has ended in favour of `owner`: their keys go. */
+void slots_release(struct cluster *cluster, const struct slot_set *slots, struct peer *owner,
+                   bool was_source);
 /* The claims in a PING, PONG or MEET; answers with an UPDATE where the sender is behind. */
 void slots_on_header(struct cluster *cluster, struct peer *sender,
                      const struct cluster_message *message);

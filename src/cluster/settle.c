@@ -42,6 +42,7 @@ static void on_role_changed(struct cluster *cluster, struct peer *unused)
     ensure(unused == NULL);
     election_on_primary_back(cluster);
     manual_on_role_changed(cluster);
+    transfer_on_role_changed(cluster);
     lineage_on_role_changed(cluster);
     vote_on_role_changed(cluster);
     const struct peer *primary = cluster->me->primary;
@@ -106,7 +107,7 @@ static void (*const notice_handlers[])(struct cluster *, struct peer *) = {
     [NOTICE_ROLE_CHANGED] = on_role_changed,     [NOTICE_PEER_FAILED] = on_peer_failed,
     [NOTICE_PEER_BACK] = on_peer_back,           [NOTICE_PEER_PLACED] = on_peer_placed,
     [NOTICE_PEER_RESTARTED] = on_peer_restarted, [NOTICE_PEER_REMOVED] = on_peer_removed,
-    [NOTICE_SLOTS_RESTORED] = on_slots_restored,
+    [NOTICE_SLOTS_RESTORED] = on_slots_restored, [NOTICE_PRIMARY_GREW] = election_on_primary_grew,
 };
 
 static void hand_out_notices(struct cluster *cluster)
@@ -141,6 +142,7 @@ static void (*const deadline_handlers[DEADLINE_COUNT])(struct cluster *) = {
     [DEADLINE_VOTE] = vote_on_deadline,
     [DEADLINE_MANUAL] = manual_on_deadline,
     [DEADLINE_MIGRATION] = migration_on_deadline,
+    [DEADLINE_TRANSFER] = transfer_on_deadline,
     [DEADLINE_LEASE] = lease_on_deadline,
     [DEADLINE_BEAT] = beat_on_deadline,
     [DEADLINE_FORMATION] = formation_on_deadline,

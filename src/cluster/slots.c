@@ -87,6 +87,7 @@ struct claim {
     unsigned lost_count;
     unsigned given_count; /* of those: I was moving them away */
     bool took_from_my_shard;
+    bool took_any;
 };
 
 /* The state of a slot on the move that `claimer` takes now. */
@@ -126,12 +127,18 @@ static void claim_slot(struct cluster *cluster, struct claim *claim, unsigned sl
     ensure(owner != claim->claimer);
     bool is_open = owner == NULL || slot_set_has(&cluster->unclaimed, slot);
     if (!is_open && owner->config_epoch >= claim->epoch) return;
-    if (owner == cluster->me) {
+    claim->took_any = true;
+    /* Its keys stay, and so does this node, until the transfer is settled: slots_release. */
+    bool is_in_doubt = cluster->transfer.is_in_doubt &&
+                       slot_set_has(&cluster->transfer.slots, slot) &&
+                       !peers_share_shard(claim->claimer, cluster->me);
+    if (owner == cluster->me && !is_in_doubt) {
         slot_set_add(&claim->lost, slot);
         claim->lost_count++;
         claim->given_count += cluster->facts.gives_slots || move_find(cluster, slot) != NULL;
     }
-    if (owner != NULL && owner == claim->my_shard) claim->took_from_my_shard = true;
+    if (owner != NULL && owner == claim->my_shard && !is_in_doubt)
+        claim->took_from_my_shard = true;
     claim_settle_move(cluster, claim, slot);
     slot_bind(cluster, slot, claim->claimer);
     cluster_save_later(cluster);
@@ -153,9 +160,12 @@ static void claim_range(struct cluster *cluster, struct claim *claim, unsigned f
 static void claim_omits(struct cluster *cluster, const struct claim *claim, unsigned slot)
 {
     ensure(slot_owner(cluster, slot) == claim->claimer);
+    /* A late header, from before the claimer got the slot, must not open it to stale claims. */
+    if (claim->epoch < claim->claimer->config_epoch && !cluster->options.is_classic) return;
     const struct slot_move *move = move_find(cluster, slot);
     bool is_mine_to_take = move != NULL && move->state == SLOT_IMPORTING &&
-                           move->partner == claim->claimer && peer_is_primary(cluster->me);
+                           move->partner == claim->claimer && peer_is_primary(cluster->me) &&
+                           epochs_may_rise(cluster);
     if (!is_mine_to_take) {
         slot_set_add(&cluster->unclaimed, slot);
         return;
@@ -211,6 +221,24 @@ static void claim_conclude(struct cluster *cluster, const struct claim *claim)
     }
 }
 
+void slots_release(struct cluster *cluster, const struct slot_set *slots, struct peer *owner,
+                   bool was_source)
+{
+    ensure(owner != cluster->me);
+    struct claim claim = { .claimer = owner,
+                           .epoch = owner->config_epoch,
+                           .my_shard = cluster->me };
+    /* A target that is left empty stays a primary, unless it was replaced. */
+    claim.took_from_my_shard = (was_source && peer_is_primary(owner)) ||
+                               peers_share_shard(successor_of_shard(cluster, &claim), cluster->me);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        if (!slot_set_has(slots, slot) || slot_owner(cluster, slot) == cluster->me) continue;
+        slot_set_add(&claim.lost, slot);
+        claim.given_count = ++claim.lost_count;
+    }
+    claim_conclude(cluster, &claim);
+}
+
 void slots_claim(struct cluster *cluster, struct peer *claimer, uint64_t epoch,
                  const struct slot_set *slots)
 {
@@ -230,6 +258,10 @@ void slots_claim(struct cluster *cluster, struct peer *claimer, uint64_t epoch,
     while (slot_set_next_range(&omitted, &slot, &first, &last))
         for (unsigned at = first; at <= last; at++) claim_omits(cluster, &claim, at);
     claim_inherit_moves(cluster, &claim);
+    if (claim.took_any && claimer == cluster->me->primary)
+        cluster_notice(cluster, NOTICE_PRIMARY_GREW, claimer);
+    if (claim.took_any && cluster->transfer.role != TRANSFER_NONE)
+        cluster_deadline_set(cluster, DEADLINE_TRANSFER, cluster->now_ms);
     claim_conclude(cluster, &claim);
 }
 

@@ -53,6 +53,19 @@ unsigned cluster_slot_run_end(const struct cluster *cluster, unsigned slot);
 /* Owner index per slot, SLOT_COUNT entries, -1 where unassigned; borrowed. */
 const int16_t *cluster_slot_owners(const struct cluster *cluster);
 
+/* The end of a slot migration, while voters decide it (transfer.c). */
+struct transfer_view {
+    const struct slot_set *slots; /* borrowed; their keys are neither served nor deleted */
+    bool is_source;
+    bool is_saved;
+};
+bool cluster_transfer_view(const struct cluster *cluster, struct transfer_view *view); /* or none */
+bool cluster_slot_is_in_transfer(const struct cluster *cluster, unsigned slot);
+/* That node and a majority of voters take part in such a transfer. */
+bool cluster_can_transfer(const struct cluster *cluster, size_t index);
+/* It is a replica, or a successor has all its slots. */
+bool cluster_peer_is_replaced(const struct cluster *cluster, size_t index);
+
 enum cluster_guarantee {
     GUARANTEE_LEASE,   /* enough Eir voters: a stale primary stops before its successor starts */
     GUARANTEE_CLASSIC, /* a quorum of Valkey voters could elect without knowing of the lease */

@@ -18,6 +18,11 @@ const struct voters *cluster_voters(const struct cluster *cluster)
     return voters;
 }
 
+unsigned cluster_quorum(const struct cluster *cluster)
+{
+    return cluster->size / 2 + 1;
+}
+
 void voters_fini(struct cluster *cluster)
 {
     if (cluster->voters == NULL) return;

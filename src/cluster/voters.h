@@ -14,6 +14,7 @@ struct voters {
 };
 
 const struct voters *cluster_voters(const struct cluster *cluster);
+unsigned cluster_quorum(const struct cluster *cluster); /* size / 2 + 1 */
 void voters_fini(struct cluster *cluster);
 
 #define VOTERS_EACH(cluster, name)                                                                 \

@@ -8,7 +8,7 @@
 
 static bool holds_are_firm(const struct holds *holds)
 {
-    return holds->keys.count > 0 || holds->slot_counts[HOLD_FIRMLY] > 0;
+    return holds->keys.count > 0 || holds->slot_counts[HOLD_FIRMLY] > 0 || holds->has_waiting_slots;
 }
 
 static void holds_lend(const struct holds *holds, struct engine *engine)
@@ -55,6 +55,14 @@ void holds_set_slot(struct holds *holds, struct engine *engine, unsigned slot, e
     holds->slot_counts[hold]++;
     holds->slots[slot] = (uint8_t)hold;
     if (hold == HOLD_NONE) wake_writers(engine);
+    holds_lend(holds, engine);
+}
+
+void holds_set_waiting_slots(struct holds *holds, struct engine *engine, bool has_any)
+{
+    if (holds->has_waiting_slots == has_any) return;
+    holds->has_waiting_slots = has_any;
+    if (!has_any) wake_writers(engine);
     holds_lend(holds, engine);
 }
 

@@ -23,12 +23,14 @@ struct holds {
     struct number_map keys;
     uint8_t slots[SLOT_COUNT];        /* enum slot_hold */
     uint32_t slot_counts[HOLD_KINDS]; /* that of HOLD_NONE means nothing */
+    bool has_waiting_slots; /* with the verdict SLOT_WAIT, which stops only who names their keys */
 };
 
 void holds_fini(struct holds *holds);
 /* A key is held firmly, and by one holder: a second one is a writer, and waits. */
 void holds_set_key(struct holds *holds, struct engine *engine, struct bytes key, bool is_held);
 void holds_set_slot(struct holds *holds, struct engine *engine, unsigned slot, enum slot_hold hold);
+void holds_set_waiting_slots(struct holds *holds, struct engine *engine, bool has_any);
 
 /* For refusal.c: must this call wait? `flags` are those of all that it stands for. */
 bool holds_stop(const struct holds *holds, const struct call *call, uint32_t flags);

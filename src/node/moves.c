@@ -2,10 +2,12 @@
 #include "node/moves.h"
 
 #include "base/memory.h"
+#include "cluster/view.h"
 #include "engine/import.h"
 #include "engine/later.h"
 #include "node/data.h"
 #include "node/nodes_conf.h"
+#include "node/permit.h"
 #include "node/slot_export.h"
 #include "node/slot_import.h"
 #include "node/slot_owner.h"
@@ -104,7 +106,9 @@ static void drop_strays(struct node *node)
     moves->has_strays = false;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(&moves->strays, slot)) continue;
-        if (permit->verdicts[slot] == SLOT_UNASSIGNED) { /* its new owner is failing over */
+        /* Its new owner is failing over, or is not confirmed yet. */
+        if (permit->verdicts[slot] == SLOT_UNASSIGNED ||
+            cluster_slot_is_in_transfer(node->cluster, slot)) {
             moves->has_strays = true;
             moves->strays_generation = permit->generation;
             continue;
@@ -126,6 +130,14 @@ static void jobs_turn(struct node *node)
     node_mark(node, "slot migration");
 }
 
+static void end_doubt(struct node *node)
+{
+    struct transfer_view transfer;
+    if (cluster_transfer_view(node->cluster, &transfer)) return;
+    node->moves->has_doubt = false;
+    permit_refresh(node);
+}
+
 void moves_turn(struct node *node)
 {
     confirm_turn(node);
@@ -136,6 +148,7 @@ void moves_turn(struct node *node)
     if (node->moves->has_strays) drop_strays(node);
     clients_propagate(node);
     if (slot_jobs_run(&node->moves->jobs)) jobs_turn(node);
+    if (node->moves->has_doubt) end_doubt(node);
     slot_jobs_trim(&node->moves->jobs, (size_t)node->config->cluster_slot_migration_log_max_len);
 }
 

@@ -16,6 +16,8 @@ struct moves {
     struct buffer import_notes, state_notes; /* of slot_notes.c */
     struct buffer synced_states;             /* of a full sync, for slot_states.c */
     bool has_synced_states;
+    struct slot_set slots_in_doubt; /* of slot_doubt.c */
+    bool has_doubt;
     struct slot_set strays; /* of slot_follow.c */
     bool has_strays;
     uint32_t strays_generation; /* of the permit, by which those that are left have no owner */

@@ -13,6 +13,7 @@
 #include "node/effects.h"
 #include "node/feed.h"
 #include "node/follow.h"
+#include "node/slot_doubt.h"
 #include "node/slot_follow.h"
 #include "node/slot_stats.h"
 #include "node/snapshots.h"
@@ -174,6 +175,7 @@ static void cluster_refresh(struct node *node, struct permit *permit)
     permit->reads_while_down = node->config->cluster_allow_reads_when_down;
     permit->shard_pubsub_while_down = node->config->cluster_allow_pubsubshard_when_down;
     slots_refresh(node, permit);
+    slot_doubt_apply(node, permit);
     engine_slots_changed(node->engine);
 }
 

@@ -44,6 +44,7 @@ void settle_slots(struct node *node)
         struct slot_view view;
         cluster_slot_view(node->cluster, slot, &view);
         if (view.owner == 0 || view.state == SLOT_IMPORTING) continue;
+        if (cluster_slot_is_in_transfer(node->cluster, slot)) continue;
         if (keys_in_slot(node, slot) == 0) continue;
         /* Half an import is no claim, even where nodes.conf was saved before it knew the source.
          * The job drops these keys when it ends. */

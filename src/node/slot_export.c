@@ -11,6 +11,7 @@
  *
  * To an Eir target the source says CAPA eir. Its ACKs then tell how many bytes it has applied, so
  * that the pause begins when nothing waits in any buffer on the way, and it says why it gives up.
+ * With REQUEST-FAILOVER 1 it says that it will ask the voters before it claims.
  */
 #include "node/slot_export.h"
 
@@ -38,6 +39,7 @@ struct slot_export {
     connection_number connection;
     struct session *shown; /* owned; stands for the connection in CLIENT LIST and CLIENT KILL */
     bool is_eir;           /* the target */
+    bool was_primary;      /* the target, when the job began */
     bool is_asked;         /* for the failover */
     uint64_t applied_size; /* of the stream, as far as is known */
     struct slot_stream stream;
@@ -58,6 +60,7 @@ void slot_export_start(struct node *node, const struct node_id *target, struct s
     job->target = *target;
     struct slot_export *export = job->export = memory_alloc_zero(sizeof(*export));
     export->is_eir = peer.is_eir;
+    export->was_primary = peer.flags & NODE_PRIMARY;
     if (peer.address.ip[0] != '\0')
         export->connection = target_connect(node, peer.address.ip,
                                             address_port(&peer.address, node->config->tls_cluster));
@@ -172,6 +175,7 @@ static void take_word(struct node *node, struct slot_job *job, const struct requ
         slot_job_move(node, job, EXPORT_CATCHING_UP);
     } else if (bytes_is_word(word, "request-failover") && job->state == EXPORT_PAUSED) {
         export->is_asked = true;
+        job->is_voted = request->argc > 3 && bytes_is_word(request->argv[3], "1");
     } else if (!bytes_is_word(word, "capa")) {
         break_off(job, END_PROTOCOL, "Unexpected state machine transition");
     }
@@ -308,8 +312,11 @@ static void advance(struct node *node, struct slot_job *job, struct link *link, 
     if (job->state == EXPORT_QUEUED && may_copy) open_picture(node, job);
     if (job->state == EXPORT_COPYING) read_picture(node, job);
     if (job->state < EXPORT_PAUSED) pace(node, job, link);
-    if (job->state == EXPORT_PAUSED && export->is_asked && slot_owner_may_give(node))
-        say(export, "FAILOVER-GRANTED", (int64_t)slot_owner_give(node, job));
+    uint64_t epoch;
+    if (job->state == EXPORT_PAUSED && export->is_asked && slot_owner_give(node, job, &epoch))
+        say(export, "FAILOVER-GRANTED", (int64_t)epoch);
+    if (job->state == EXPORT_GRANTED && job->is_voted)
+        hold(node, job, HOLD_NONE); /* slot_doubt.c */
     send_slice(node, job, link);
 }
 
@@ -331,12 +338,20 @@ static void watch(struct node *node, struct slot_job *job, const struct link *li
     ptrdiff_t owner = slot_ranges_owner(node, &job->ranges);
     ptrdiff_t target = cluster_peer_find(node->cluster, &job->target);
     time_ms now_ms = node->clock.now_ms;
+    if (slot_owner_is_undecided(node, job)) return;
+    bool is_replaced = target > 0 && job->export->was_primary &&
+                       cluster_peer_is_replaced(node->cluster, (size_t)target);
+    bool is_taken_back = job->state == EXPORT_GRANTED && job->is_voted;
     if (owner > 0 && job->state == EXPORT_GRANTED && share_shard(node, owner, target))
         slot_job_decide(job, END_SUCCESS, "%s", "");
     else if (owner != 0 || node_is_replica(node))
         slot_job_decide(job, END_OWNER, "Slots are no longer owned by myself");
     else if (target < 0)
         slot_job_decide(job, END_OWNER, "The target node was forgotten");
+    else if (is_replaced && (job->state != EXPORT_GRANTED || is_taken_back))
+        slot_job_decide(job, END_OWNER, "A failover occurred at the target");
+    else if (is_taken_back)
+        slot_job_decide(job, END_TIMEOUT, "Unpaused before failover completed");
     else if (link == NULL && job->state == EXPORT_CONNECTING)
         break_off(job, END_CONNECTION, "Unable to connect to target node");
     else if (link == NULL || (shown != NULL && shown->close != SESSION_STAYS))

@@ -230,7 +230,7 @@ static void apply_slice(struct node *node, struct slot_job *job, struct session 
     const struct request_limits limits = { .bulk_size_max = STRING_SIZE_MAX };
     struct bytes rest = buffer_bytes(&import->commands);
     engine_begin(node->engine, node_engine_clock(node));
-    while (rest.size > 0 && !slot_job_is_decided(job)) {
+    while (rest.size > 0 && !slot_job_is_decided(job) && job->state != IMPORT_CLAIMING) {
         enum request_result result = request_parse(&import->parser, rest, &limits, &request);
         if (result == REQUEST_MORE) break;
         if (result != REQUEST_READY && result != REQUEST_SKIP) {
@@ -271,7 +271,9 @@ static void advance(struct node *node, struct slot_job *job, struct link *link)
     }
     if (job->state == IMPORT_COMPLETE && !node->debug->prevents_slot_failover &&
         copies_are_ready(node, job, REPLICAS_AWAITED_PAUSED_MS) && slot_owner_may_ask(node, job)) {
-        say(node, link, "REQUEST-FAILOVER", -1);
+        size_t source = (size_t)cluster_peer_find(node->cluster, &job->source);
+        job->is_voted = job->import->is_eir && cluster_can_transfer(node->cluster, source);
+        say(node, link, "REQUEST-FAILOVER", job->is_voted ? 1 : -1);
         slot_job_move(node, job, IMPORT_REQUESTED);
     }
 }
@@ -332,11 +334,24 @@ static void hang_up(struct node *node, struct slot_job *job, struct link *link)
     regulate(node, job, link);
 }
 
+static bool is_with_my_shard(const struct node *node, const struct slot_job *job)
+{
+    ptrdiff_t owner = slot_ranges_owner(node, &job->ranges);
+    return owner == 0 || (owner > 0 && owner == cluster_peer_primary(node->cluster, 0));
+}
+
 static void connected_turn(struct node *node, struct slot_job *job)
 {
     struct link *link = node_link_find(node, job->import->connection);
-    watch(node, job, link);
-    if (!slot_job_is_decided(job) && !engine_is_paused(node->engine)) advance(node, job, link);
+    if (job->state != IMPORT_CLAIMING) {
+        watch(node, job, link);
+        if (!slot_job_is_decided(job) && !engine_is_paused(node->engine)) advance(node, job, link);
+    }
+    if (job->state == IMPORT_CLAIMING) { /* the connection no longer matters */
+        if (slot_owner_is_undecided(node, job)) return;
+        if (is_with_my_shard(node, job)) slot_job_decide(job, END_SUCCESS, "%s", "");
+        slot_job_decide(job, END_OWNER, "No majority of the primaries confirmed the new owner");
+    }
     if (!slot_job_is_decided(job)) {
         acknowledge(node, job, link);
         regulate(node, job, link);
@@ -382,7 +397,7 @@ void slot_imports_turn(struct node *node)
     LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
     {
         if (job->import != NULL) connected_turn(node, job);
-        if (job->import != NULL) continue;
+        if (job->import != NULL || slot_owner_is_undecided(node, job)) continue;
         if (!node_is_replica(node)) {
             /* One that may lack data has no say yet: its offset is compared with its replicas'. */
             if (!engine_is_paused(node->engine) && engine_permit(node->engine)->not_serving == NULL)
@@ -398,6 +413,7 @@ time_ms slot_imports_deadline(const struct node *node)
 {
     LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
     {
+        if (job->state == IMPORT_CLAIMING) continue;
         if (job->import != NULL && job->import->has_more && !engine_is_paused(node->engine))
             return node->clock.now_ms;
     }

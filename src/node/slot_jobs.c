@@ -215,6 +215,7 @@ const char *slot_job_state_text(const struct slot_job *job)
         [IMPORT_STREAMING] = "waiting-for-paused",
         [IMPORT_COMPLETE] = "failover-requested",
         [IMPORT_REQUESTED] = "failover-requested",
+        [IMPORT_CLAIMING] = "failover-requested",
         [IMPORT_CLEANING] = "cleaning-up",
         [IMPORT_ON_PRIMARY] = "occurring-on-primary",
     };

@@ -26,6 +26,7 @@ enum slot_job_state {
     IMPORT_STREAMING,
     IMPORT_COMPLETE, /* its replicas catch up with the rest */
     IMPORT_REQUESTED,
+    IMPORT_CLAIMING, /* the voters decide */
     IMPORT_CLEANING,
     IMPORT_ON_PRIMARY,
     SLOT_JOB_ENDED,
@@ -66,6 +67,7 @@ struct slot_job {
     struct node_id name;
     struct node_id source, target; /* none where a replica only follows the job */
     bool is_export;
+    bool is_voted; /* its owner changes by cluster/transfer.c, not by Valkey's rule */
     struct slot_ranges ranges;
     struct slot_set *slots; /* owned; the same, while it runs */
     enum slot_job_state state;

@@ -4,9 +4,10 @@
  * has asked and an export that was granted exclude each other. Where both are ready, the job with
  * the lesser name goes first: nodes that exchange slots in a circle never all wait.
  *
- * A target may save its claim and die before anybody hears it. If it returned with that, the source
- * would drop keys that nobody else has any more. So a grant is remembered until the target was
- * heard again; if the cluster gives the target up first, the source takes an epoch above it. */
+ * Without votes, a target may save its claim and die before anybody hears it. If it returned with
+ * that, the source would drop keys that nobody else has any more. So a grant is remembered until
+ * the target was heard again; if the cluster gives the target up first, the source takes an epoch
+ * above it. */
 #include "node/slot_owner.h"
 
 #include "base/memory.h"
@@ -36,9 +37,12 @@ static uint64_t current_epoch(const struct node *node)
     return status.current_epoch;
 }
 
-/* One that may have been replaced must neither raise its epoch nor give away what it has. */
+/* One that may have been replaced must neither raise its epoch nor give away what it has. The core
+ * takes part in one transfer at a time. */
 static bool is_in_office(const struct node *node)
 {
+    struct transfer_view transfer;
+    if (cluster_transfer_view(node->cluster, &transfer)) return false;
     const struct permit *permit = engine_permit(node->engine);
     return permit_has_lease(permit, node->clock.now_ms) && permit->not_serving == NULL &&
            permit->pause == PAUSE_NONE && !node_is_replica(node) && !node->is_stopping;
@@ -55,6 +59,24 @@ static void claim(struct node *node, const struct slot_set *slots, uint64_t abov
     bus_order(node, &order, answer);
 }
 
+static void begin_transfer(struct node *node, const struct slot_job *job, uint64_t source_epoch)
+{
+    struct cluster_order order = { .type = job->is_export ? ORDER_GRANT_SLOTS : ORDER_CLAIM_SLOTS,
+                                   .now_ms = node->clock.now_ms,
+                                   .wall_ms = node->clock.wall_ms,
+                                   .id = job->is_export ? job->target : job->source,
+                                   .slots = job->slots,
+                                   .epoch = source_epoch };
+    struct cluster_answer answer;
+    bus_order(node, &order, &answer);
+    ensure(!answer.is_error);
+}
+
+bool slot_owner_is_undecided(const struct node *node, const struct slot_job *job)
+{
+    return cluster_slot_is_in_transfer(node->cluster, job->ranges.items[0].first);
+}
+
 /* ---- the target ---- */
 
 bool slot_owner_may_ask(const struct node *node, const struct slot_job *job)
@@ -65,13 +87,15 @@ bool slot_owner_may_ask(const struct node *node, const struct slot_job *job)
         if (other->state == EXPORT_PAUSED && node_id_compare(&other->name, &job->name) < 0)
             return false;
     }
-    return is_in_office(node);
+    /* A second grant could come while the voters decide about the first. */
+    return is_in_office(node) &&
+           slot_jobs_in_state(&node->moves->jobs.imports, IMPORT_REQUESTED) == NULL;
 }
 
 void slot_owner_take(struct node *node, struct slot_job *job, uint64_t epoch)
 {
     ensure(job->state == IMPORT_REQUESTED);
-    if (node->clock.now_ms - job->changed_ms > GRANT_USED_MS) {
+    if (!job->is_voted && node->clock.now_ms - job->changed_ms > GRANT_USED_MS) {
         slot_job_decide(job, END_TIMEOUT, "The failover was granted too late to be safe");
         return;
     }
@@ -79,8 +103,14 @@ void slot_owner_take(struct node *node, struct slot_job *job, uint64_t epoch)
         slot_job_decide(job, END_OWNER, "The target is stopping, or has lost its lease");
         return;
     }
+    epoch = MIN(epoch, current_epoch(node) + EPOCHS_AHEAD_MAX);
+    if (job->is_voted) {
+        slot_job_move(node, job, IMPORT_CLAIMING);
+        begin_transfer(node, job, epoch);
+        return;
+    }
     struct cluster_answer answer;
-    claim(node, job->slots, MIN(epoch, current_epoch(node) + EPOCHS_AHEAD_MAX), &answer);
+    claim(node, job->slots, epoch, &answer);
     slot_job_decide(job, answer.is_error ? END_OWNER : END_SUCCESS, "%s",
                     answer.is_error ? answer.text : "");
 }
@@ -93,9 +123,25 @@ bool slot_owner_may_give(const struct node *node)
            slot_jobs_in_state(&node->moves->jobs.imports, IMPORT_REQUESTED) == NULL;
 }
 
-uint64_t slot_owner_give(struct node *node, struct slot_job *job)
+static bool give_with_votes(struct node *node, struct slot_job *job, uint64_t *epoch)
+{
+    /* To take these slots back it would raise its epoch, and claim those of the other job too. */
+    if (slot_jobs_in_state(&node->moves->jobs.exports, EXPORT_GRANTED) != NULL) return false;
+    struct cluster_status status;
+    cluster_status(node->cluster, &status);
+    *epoch = status.config_epoch;
+    slot_job_move(node, job, EXPORT_GRANTED);
+    begin_transfer(node, job, *epoch);
+    /* A grant that a restart would forget is not sent; the slots are taken back in due course. */
+    struct transfer_view transfer;
+    return cluster_transfer_view(node->cluster, &transfer) && transfer.is_saved;
+}
+
+bool slot_owner_give(struct node *node, struct slot_job *job, uint64_t *epoch)
 {
     ensure(job->state == EXPORT_PAUSED);
+    if (!slot_owner_may_give(node)) return false;
+    if (job->is_voted) return give_with_votes(node, job, epoch);
     struct cluster_peer_view target;
     cluster_peer_view(node->cluster, (size_t)cluster_peer_find(node->cluster, &job->target),
                       &target);
@@ -111,7 +157,8 @@ uint64_t slot_owner_give(struct node *node, struct slot_job *job)
                              .until_wall_ms = node->clock.wall_ms + left_ms };
     list_append(&node->moves->grants, &grant->link);
     slot_job_move(node, job, EXPORT_GRANTED);
-    return current_epoch(node);
+    *epoch = current_epoch(node);
+    return true;
 }
 
 static bool has_heir(const struct node *node, const struct grant *grant)

@@ -41,6 +41,18 @@ static void check_small(struct bytes input)
         ensure(bytes_equal(buffer_bytes(&again), input));
     }
     buffer_clear(&again);
+    struct eir_ballot ballot;
+    if (!eir_ballot_read(input, &ballot)) {
+        eir_ballot_write(&ballot, &again);
+        ensure(bytes_equal(buffer_bytes(&again), input));
+    }
+    buffer_clear(&again);
+    struct eir_verdict verdict;
+    if (!eir_verdict_read(input, &verdict)) {
+        eir_verdict_write(&verdict, &again);
+        ensure(bytes_equal(buffer_bytes(&again), input));
+    }
+    buffer_clear(&again);
     struct eir_offset offset;
     if (!eir_offset_read(input, &offset)) {
         eir_offset_write(&offset, &again);

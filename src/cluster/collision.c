@@ -1,0 +1,53 @@
+/* Two primaries with one config epoch. In Valkey the one with the smaller id takes the next epoch.
+ * That claims all its slots anew, also those that a successor serves by now; so a primary that can
+ * have one asks the voters for the epoch (transfer.c). */
+#include "cluster/rules.h"
+
+static bool claims_slots_of_mine(struct cluster *cluster, const struct cluster_message *message)
+{
+    const struct slot_set *mine = peer_slots(cluster, cluster->me);
+    const struct slot_set *its = slot_map_set(message->slots);
+    for (size_t i = 0; i < sizeof(mine->bits); i++)
+        if (mine->bits[i] & its->bits[i]) return true;
+    return false;
+}
+
+void epochs_on_collision(struct cluster *cluster, struct peer *sender,
+                         const struct cluster_message *message, bool was_my_replica)
+{
+    struct peer *me = cluster->me;
+    if (!peer_is_primary(sender) || !peer_is_primary(me)) return;
+    if (formation_is_open(cluster)) return; /* the plan gives each its epoch */
+    if (sender->config_epoch != me->config_epoch) return;
+    bool is_rival = !cluster->options.is_classic && peers_share_shard(sender, me) &&
+                    claims_slots_of_mine(cluster, message);
+    bool is_promoted = cluster->transfer.promoted_epoch == me->config_epoch;
+    if (is_rival && was_my_replica && !is_promoted) {
+        /* It was elected by voters that had not heard how I raised my epoch without them. */
+        trace(cluster, LOG_LEVEL_WARNING,
+              "Replica " ID_FORMAT " has taken over with this node's config epoch; following it",
+              ID_TEXT(sender->id));
+        role_follow(cluster, sender);
+        slots_claim(cluster, sender, sender->config_epoch, slot_map_set(message->slots));
+        return;
+    }
+    if (node_id_compare(&sender->id, &me->id) <= 0) return;
+    /* A new epoch would claim them back. */
+    if (cluster->facts.gives_slots || cluster->transfer.role != TRANSFER_NONE) return;
+    /* Of two that were promoted to one place, one must move on whatever the voters think. */
+    if (!(is_rival && is_promoted)) {
+        if (!epochs_may_rise(cluster)) return;
+        if (me->slot_count > 0 && me->replica_count > 0 && epochs_can_be_voted(cluster)) {
+            cluster->transfer.wants_epoch = true;
+            cluster_deadline_set(cluster, DEADLINE_TRANSFER, cluster->now_ms);
+            return;
+        }
+    }
+    cluster->current_epoch++;
+    ensure(cluster->current_epoch > me->config_epoch);
+    me->config_epoch = cluster->current_epoch;
+    cluster_save_first(cluster);
+    cluster_changed(cluster);
+    trace(cluster, LOG_LEVEL_VERBOSE, "config epoch collision with " ID_FORMAT ": mine is %llu now",
+          ID_TEXT(sender->id), (unsigned long long)me->config_epoch);
+}

@@ -1,0 +1,312 @@
+/* The end of a slot migration, with a fault at every step of it; and other config epochs that must
+ * not give a replaced node its slots back. */
+#include "unit/cluster/toy_story.h"
+
+/* Three shards; node i + 3 replicates node i. */
+enum { SOURCE, TARGET, VOTER, SOURCE_REPLICA, TARGET_REPLICA, VOTER_REPLICA, NODES };
+#define MOVED       100  /* a slot of the source */
+#define OF_TARGET   6000 /* one that never moves */
+#define STEPS       7    /* milliseconds: a transfer without a fault is over by then */
+#define REPAIRED_MS 7000
+
+enum fault { CRASH, QUICK_RESTART, CUT, PLANNED_FAILOVER, FAULTS };
+
+struct story {
+    struct toy *toy;
+    int winner; /* the shard that has served the slot since the grant, or has seen its keys go */
+    bool has_failed_over[3];
+};
+
+static bool is_in_doubt(struct toy *toy, int index)
+{
+    return toy_lives(toy, index) && cluster_slot_is_in_transfer(toy->nodes[index].core, MOVED);
+}
+
+static bool serves(struct toy *toy, int index)
+{
+    return toy_executes(toy, index, MOVED) && toy_status(toy, index).is_ok &&
+           !is_in_doubt(toy, index);
+}
+
+static void decide(struct story *story, int shard)
+{
+    if (story->winner < 0) story->winner = shard;
+    ck_assert_int_eq(story->winner, shard);
+}
+
+/* Once one shard has served the slot, the other never does; nor does a replaced primary. */
+static void watch(struct story *story, time_ms for_ms)
+{
+    for (time_ms end_ms = story->toy->now_ms + for_ms; story->toy->now_ms < end_ms;) {
+        toy_run(story->toy, for_ms > 100 ? 5 : 1);
+        for (int i = 0; i < NODES; i++) {
+            if (serves(story->toy, i)) decide(story, i % 3);
+            if (!toy_executes(story->toy, i, (unsigned)(i % 3) * 6000)) continue;
+            if (i >= 3) story->has_failed_over[i % 3] = true;
+            if (i < 3 && story->has_failed_over[i]) ck_abort_msg("node %d is back in office", i);
+        }
+    }
+}
+
+static void order(struct toy *toy, int index, enum cluster_order_type type, int partner)
+{
+    struct slot_set slots = { { 0 } };
+    slot_set_add(&slots, MOVED);
+    struct cluster_order order = { .type = type,
+                                   .id = toy_id(toy, partner),
+                                   .slots = &slots,
+                                   .epoch = toy_self(toy, SOURCE).config_epoch };
+    ck_assert_str_eq(toy_do(toy, index, order), "OK");
+}
+
+static struct story begin(uint64_t seed)
+{
+    struct toy *toy = toy_settled(NODES, 3, seed);
+    toy_run(toy, 1000);
+    ck_assert(cluster_can_transfer(toy->nodes[TARGET].core, 1));
+    order(toy, SOURCE, ORDER_GRANT_SLOTS, TARGET);
+    return (struct story){ .toy = toy, .winner = -1 };
+}
+
+static void all_agree(struct story *story)
+{
+    struct toy *toy = story->toy;
+    int owner = toy_executor(toy, MOVED);
+    ck_assert_int_ge(owner, 0);
+    decide(story, owner % 3);
+    struct node_id id = toy_id(toy, owner);
+    unsigned primaries = 0;
+    for (int i = 0; i < NODES; i++) {
+        const struct cluster *core = toy->nodes[i].core;
+        ck_assert_int_eq(cluster_slot_owners(core)[MOVED], cluster_peer_find(core, &id));
+        ck_assert(!is_in_doubt(toy, i) && toy_status(toy, i).is_ok);
+        primaries += toy_status(toy, i).is_primary;
+    }
+    ck_assert_uint_eq(primaries, 3);
+    toy_destroy(toy);
+}
+
+START_TEST(the_target_serves_and_the_source_deletes_only_when_a_majority_has_saved_the_owner)
+{
+    struct story story = begin(1);
+    struct toy *toy = story.toy;
+    order(toy, TARGET, ORDER_CLAIM_SLOTS, SOURCE);
+    while (!toy_owns(toy, TARGET, MOVED)) watch(&story, 1);
+    toy->nodes[SOURCE].save_fails = toy->nodes[VOTER].save_fails = true;
+    watch(&story, 100);
+    ck_assert(is_in_doubt(toy, SOURCE) && is_in_doubt(toy, TARGET));
+    ck_assert_uint_eq(toy->nodes[SOURCE].drops, 0);
+    toy->nodes[SOURCE].save_fails = toy->nodes[VOTER].save_fails = false;
+    watch(&story, 1000);
+    ck_assert_int_eq(story.winner, TARGET);
+    ck_assert_uint_eq(toy->nodes[SOURCE].drops, 1);
+    all_agree(&story);
+}
+END_TEST
+
+START_TEST(a_transfer_without_a_fault_takes_a_few_trips)
+{
+    struct story story = begin(2);
+    order(story.toy, TARGET, ORDER_CLAIM_SLOTS, SOURCE);
+    watch(&story, STEPS - 1);
+    ck_assert_int_eq(story.winner, TARGET);
+    all_agree(&story);
+}
+END_TEST
+
+START_TEST(a_claim_that_comes_after_the_source_has_resumed_loses)
+{
+    struct story story = begin(3);
+    struct toy *toy = story.toy;
+    struct slot_set slots = { { 0 } };
+    slot_set_add(&slots, MOVED);
+    struct cluster_order late = { .type = ORDER_CLAIM_SLOTS,
+                                  .id = toy_id(toy, SOURCE),
+                                  .slots = &slots,
+                                  .epoch = toy_self(toy, SOURCE).config_epoch };
+    watch(&story, 2400 + 20 * _i); /* around the end of the source's patience */
+    toy_do(toy, TARGET, late);
+    watch(&story, 3000);
+    if (_i == 0) ck_assert_int_eq(story.winner, TARGET);
+    if (_i == 9) ck_assert_int_eq(story.winner, SOURCE);
+    all_agree(&story);
+}
+END_TEST
+
+static void inflict(struct story *story, enum fault fault, int victim)
+{
+    struct toy *toy = story->toy;
+    if (fault == PLANNED_FAILOVER) {
+        struct cluster_order failover = { .type = ORDER_FAILOVER };
+        if (victim >= 3) failover.failover = FAILOVER_FORCE;
+        toy_set_offset(toy, victim % 3 + 3, 1000);
+        toy_do(toy, victim % 3 + 3, failover);
+    } else if (fault == CUT) {
+        toy->nodes[victim].is_cut = true;
+        watch(story, REPAIRED_MS);
+        toy->nodes[victim].is_cut = false;
+    } else {
+        toy_crash(toy, victim);
+        watch(story, fault == CRASH ? REPAIRED_MS : 1);
+        toy_restart(toy, victim);
+        toy_facts(toy, victim);
+    }
+}
+
+START_TEST(a_fault_of_any_node_at_any_step_leaves_one_owner_that_has_the_keys)
+{
+    int victim = _i % NODES;
+    enum fault fault = (enum fault)(_i / NODES % FAULTS);
+    struct story story = begin((uint64_t)_i);
+    struct toy *toy = story.toy;
+    order(toy, TARGET, ORDER_CLAIM_SLOTS, SOURCE);
+    watch(&story, _i / NODES / FAULTS);
+    inflict(&story, fault, victim);
+    watch(&story, REPAIRED_MS);
+    /* A replaced source drops the keys of its other slots, too. */
+    if (toy->nodes[SOURCE].drops > 0 && !story.has_failed_over[SOURCE]) decide(&story, TARGET);
+    all_agree(&story);
+}
+END_TEST
+
+/* The claim stands in nodes.conf and has reached nobody, or only one node. */
+START_TEST(a_claim_that_was_saved_and_hardly_heard_wins_nothing_back)
+{
+    int hearer = _i % NODES;
+    struct story story = begin((uint64_t)_i);
+    struct toy *toy = story.toy;
+    order(toy, TARGET, ORDER_CLAIM_SLOTS, SOURCE);
+    watch(&story, 1);
+    for (int i = 0; i < NODES; i++) toy->nodes[i].is_cut = i != TARGET && i != hearer;
+    watch(&story, 1);
+    ck_assert(toy_owns(toy, TARGET, MOVED));
+    for (int i = 0; i < NODES; i++) toy->nodes[i].is_cut = i == TARGET;
+    if (_i >= NODES) toy_crash(toy, TARGET);
+    watch(&story, REPAIRED_MS);
+    ck_assert(story.has_failed_over[TARGET] && story.winner >= 0);
+    toy->nodes[TARGET].is_cut = false;
+    if (_i >= NODES) toy_restart(toy, TARGET);
+    watch(&story, REPAIRED_MS);
+    all_agree(&story);
+}
+END_TEST
+
+START_TEST(a_source_keeps_its_place_until_its_last_slots_are_confirmed_elsewhere)
+{
+    struct toy *toy = toy_create(2, 4);
+    toy_meet(toy, SOURCE, TARGET);
+    toy_add_slots(toy, SOURCE, MOVED, MOVED);
+    toy_run(toy, 3000);
+    order(toy, SOURCE, ORDER_GRANT_SLOTS, TARGET);
+    order(toy, TARGET, ORDER_CLAIM_SLOTS, SOURCE);
+    while (toy_owns(toy, SOURCE, MOVED)) toy_run(toy, 1);
+    ck_assert(toy_status(toy, SOURCE).is_primary && is_in_doubt(toy, TARGET));
+    toy_run(toy, 10);
+    ck_assert(!toy_status(toy, SOURCE).is_primary && !is_in_doubt(toy, TARGET));
+    toy_destroy(toy);
+}
+END_TEST
+
+/* By SETSLOT NODE, or by a hand-over with Valkey: both ids get their turn as the lesser one. */
+START_TEST(an_unheard_epoch_without_votes_loses_against_the_elected_successor)
+{
+    struct toy *toy = toy_settled(NODES, 3, (uint64_t)_i);
+    struct story story = { .toy = toy, .winner = SOURCE };
+    struct slot_set none = { { 0 } };
+    toy->nodes[TARGET].is_cut = true;
+    toy_do(toy, TARGET, (struct cluster_order){ .type = ORDER_TAKE_SLOTS, .slots = &none });
+    if (_i % 2) toy_crash(toy, TARGET);
+    watch(&story, REPAIRED_MS);
+    ck_assert(toy_executes(toy, TARGET_REPLICA, OF_TARGET));
+    toy->nodes[TARGET].is_cut = false;
+    if (_i % 2) toy_restart(toy, TARGET);
+    watch(&story, REPAIRED_MS);
+    ck_assert(toy_executes(toy, TARGET_REPLICA, OF_TARGET));
+    all_agree(&story);
+}
+END_TEST
+
+START_TEST(a_replaced_node_does_not_finish_the_import_that_its_nodes_conf_remembers)
+{
+    struct toy *toy = toy_settled(NODES, 3, (uint64_t)_i);
+    struct story story = { .toy = toy, .winner = TARGET };
+    struct cluster_order set = { .type = ORDER_SET_SLOT,
+                                 .slot = MOVED,
+                                 .set_slot = SET_SLOT_IMPORTING,
+                                 .id = toy_id(toy, SOURCE) };
+    ck_assert_str_eq(toy_do(toy, TARGET, set), "OK");
+    toy_crash(toy, TARGET);
+    toy_run(toy, 3000);
+    set.set_slot = SET_SLOT_NODE;
+    set.id = toy_id(toy, TARGET_REPLICA);
+    ck_assert_str_eq(toy_do(toy, TARGET_REPLICA, set), "OK");
+    toy_run(toy, 100);
+    toy->nodes[TARGET_REPLICA].is_cut = true; /* so that it hears the source first */
+    toy_restart(toy, TARGET);
+    watch(&story, 100);
+    toy->nodes[TARGET_REPLICA].is_cut = false;
+    watch(&story, REPAIRED_MS);
+    ck_assert(toy_executes(toy, TARGET_REPLICA, OF_TARGET));
+    all_agree(&story);
+}
+END_TEST
+
+START_TEST(a_collision_of_primaries_with_replicas_is_resolved_by_a_vote)
+{
+    struct toy *toy = toy_settled(NODES, 3, 5);
+    struct slot_set none = { { 0 } };
+    for (int i = SOURCE; i <= TARGET; i++)
+        toy_do(toy, i, (struct cluster_order){ .type = ORDER_TAKE_SLOTS, .slots = &none });
+    ck_assert_uint_eq(toy_self(toy, SOURCE).config_epoch, toy_self(toy, TARGET).config_epoch);
+    toy_run(toy, 100);
+    ck_assert_uint_ne(toy_self(toy, SOURCE).config_epoch, toy_self(toy, TARGET).config_epoch);
+    ck_assert(toy_trace_has(toy, SOURCE, "with the votes") !=
+              toy_trace_has(toy, TARGET, "with the votes"));
+    toy_destroy(toy);
+}
+END_TEST
+
+START_TEST(forgetting_the_partner_ends_a_doubt_that_outlasts_restarts)
+{
+    struct toy *toy = toy_settled(2, 2, 6);
+    order(toy, SOURCE, ORDER_GRANT_SLOTS, TARGET);
+    struct node_id target = toy_id(toy, TARGET);
+    toy_crash(toy, TARGET);
+    toy_crash(toy, SOURCE);
+    toy_restart(toy, SOURCE);
+    toy_run(toy, 10000);
+    ck_assert(is_in_doubt(toy, SOURCE));
+    toy_do(toy, SOURCE, (struct cluster_order){ .type = ORDER_FORGET, .id = target });
+    toy_run(toy, 1000);
+    ck_assert(!is_in_doubt(toy, SOURCE) && toy_owns(toy, SOURCE, MOVED));
+    toy_destroy(toy);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("transfer");
+    TCase *tests = tcase_create("transfer");
+    tcase_set_timeout(tests, 60);
+    tcase_add_test(
+        tests, the_target_serves_and_the_source_deletes_only_when_a_majority_has_saved_the_owner);
+    tcase_add_test(tests, a_transfer_without_a_fault_takes_a_few_trips);
+    tcase_add_loop_test(tests, a_claim_that_comes_after_the_source_has_resumed_loses, 0, 10);
+    tcase_add_loop_test(tests, a_fault_of_any_node_at_any_step_leaves_one_owner_that_has_the_keys,
+                        0, NODES * FAULTS * STEPS);
+    tcase_add_loop_test(tests, a_claim_that_was_saved_and_hardly_heard_wins_nothing_back, 0,
+                        2 * NODES);
+    tcase_add_test(tests, a_source_keeps_its_place_until_its_last_slots_are_confirmed_elsewhere);
+    tcase_add_loop_test(tests, an_unheard_epoch_without_votes_loses_against_the_elected_successor,
+                        0, 8);
+    tcase_add_loop_test(
+        tests, a_replaced_node_does_not_finish_the_import_that_its_nodes_conf_remembers, 0, 4);
+    tcase_add_test(tests, a_collision_of_primaries_with_replicas_is_resolved_by_a_vote);
+    tcase_add_test(tests, forgetting_the_partner_ends_a_doubt_that_outlasts_restarts);
+    suite_add_tcase(suite, tests);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_ENV);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? 0 : 1;
+}
