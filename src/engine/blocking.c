@@ -87,7 +87,7 @@ static bool serve(struct engine *engine, struct waiter *waiter)
 static bool may_be_served(struct engine *engine, const struct awaited_key *key,
                           const struct waiter *waiter)
 {
-    if (waiter->session->close != SESSION_STAYS) return false;
+    if (waiter->session->close != SESSION_STAYS || waiter->session->has_ended) return false;
     if (waiter->wakes_when_gone) return true;
     struct access access = { .wall_ms = engine->clock.wall_ms };
     struct key place = awaited_key_place(key, engine->keyspace);

@@ -15,6 +15,34 @@ void session_close(struct engine *engine, struct session *session, enum session_
     session_has_output(engine, session);
 }
 
+void session_end_input(struct engine *engine, struct session *session)
+{
+    time_ms until_ms;
+    session->has_ended = true;
+    /* A worker that gave up during CLIENT PAUSE or a failover could not tell that from waiting for
+     * an element; Valkey pops nothing for it either. */
+    bool is_paused =
+        session->blocked.reason == BLOCK_PAUSED && engine_pause(engine, &until_ms) != PAUSE_NONE;
+    if (is_paused && session->last_command->flags & CMD_BLOCKING)
+        session_close(engine, session, SESSION_CLOSES_FLUSHED);
+}
+
+bool session_has_requests(const struct session *session)
+{
+    if (session->kind != SESSION_CLIENT || session->close != SESSION_STAYS) return false;
+    if (session->flags & (SESSION_IMPORTS | SESSION_EXPORTS)) return false;
+    switch ((enum block_reason)session->blocked.reason) {
+    case BLOCK_NONE: return list_link_is_in(&session->work_link);
+    case BLOCK_KEYS:
+    case BLOCK_WAIT: return false;
+    case BLOCK_PAUSED:
+    case BLOCK_LAST:
+    case BLOCK_SCRIPT:
+    case BLOCK_HOST: return true;
+    }
+    ensure_unreachable();
+}
+
 struct session *engine_take_ready(struct engine *engine)
 {
     if (list_is_empty(&engine->ready)) return NULL;

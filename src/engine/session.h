@@ -136,6 +136,7 @@ struct session {
     size_t input_told;  /* of its capacity, see session_tell_input */
     size_t input_start; /* what stands before it is executed; half a request begins at 0 */
     struct request_parser parser;
+    bool has_ended;        /* no more will come: session_end_input */
     bool is_full;          /* its connection is not to be read for now: engine_take_flow */
     uint64_t fed_turn;     /* the engine's turn that last brought bytes, */
     uint32_t fed_pieces;   /* in so many pieces */
@@ -222,6 +223,12 @@ void session_detach(struct engine *engine, struct session *session);
 
 /* Asks for the connection's end; the node learns of it from engine_take_ready. */
 void session_close(struct engine *engine, struct session *session, enum session_close close);
+/* Its client has closed its side. It is served no more in a command that blocks: nobody may be
+ * there to take what is popped. */
+void session_end_input(struct engine *engine, struct session *session);
+/* A client's request runs or waits for the server: for a lease, a pause, a script, a slot, its
+ * share of a turn. One that waits for other clients (BLPOP, WAIT) does not count. */
+bool session_has_requests(const struct session *session);
 /* Output was written outside of the session's own command: it will be offered for sending. */
 void session_has_output(struct engine *engine, struct session *session);
 /* Stops parsing its input until engine_unblock; TIME_NEVER: no time-out. */

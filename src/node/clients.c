@@ -55,6 +55,19 @@ static enum endpoint_kind endpoint_kind_of(const struct endpoint_names *names)
     return names->is_tls ? ENDPOINT_TLS4 : ENDPOINT_TCP4;
 }
 
+/* Clients that time out during a long pause and connect again must not lock the others out: the
+ * one that left first gives up its place, and its requests. False: there is none. */
+static bool drop_oldest_ended(struct node *node)
+{
+    struct link *link = LIST_FIRST(&node->clients.ended, struct link, ended_link);
+    if (link == NULL) return false;
+    log_verbose("Client id=%llu addr=%s had closed; its requests are dropped for maxclients",
+                (unsigned long long)link->session->id, link->session->address);
+    list_remove(&link->ended_link);
+    session_close(node->engine, link->session, SESSION_CLOSES_NOW);
+    return true;
+}
+
 void clients_accept(struct node *node, struct link *link)
 {
     char address[LINK_ADDRESS_SIZE];
@@ -82,7 +95,9 @@ void clients_accept(struct node *node, struct link *link)
     link->stalled_since_ms = node->clock.now_ms; /* never before it came */
     node->traffic.connections_received++;
     node->clients.count++;
-    if ((int64_t)node->clients.count + node->links.bus_count > node->config->maxclients) {
+    list_link_init(&link->ended_link);
+    if ((int64_t)node->clients.count + node->links.bus_count > node->config->maxclients &&
+        !drop_oldest_ended(node)) {
         refuse_client(node, link,
                       node->cluster != NULL
                           ? "-ERR max number of clients + cluster connections reached\r\n"
@@ -122,15 +137,55 @@ static void client_forget(struct node *node, struct link *link)
 {
     if (link->follower != NULL) feed_closed(node, link);
     client_memory_forget(node, link);
-    session_destroy(node->engine, link->session);
-    link->session = NULL;
+    if (list_link_is_in(&link->ended_link)) list_remove(&link->ended_link);
+    struct session *session = link->session;
+    link->session = NULL; /* first: a crash report walks the links */
+    session_destroy(node->engine, session);
     node->clients.count--;
+}
+
+/* False: none of its requests is left to be executed. */
+static bool stays_for_requests(struct node *node, struct link *link)
+{
+    if (!link->session->has_ended) {
+        session_end_input(node->engine, link->session);
+        list_append(&node->clients.ended, &link->ended_link);
+    }
+    return session_has_requests(link->session);
+}
+
+/* `echo SET a 1 | nc ...` closes its side at once, and waits for the reply. */
+static bool is_owed_replies(const struct link *link)
+{
+    const struct session *session = link->session;
+    return !link->is_gone && session->kind == SESSION_CLIENT && session->output.size > 0;
+}
+
+void clients_ended(struct node *node, struct link *link)
+{
+    ensure(link->kind == CONNECTION_CLIENT);
+    if (!stays_for_requests(node, link) && !is_owed_replies(link)) clients_close(node, link);
 }
 
 void clients_closed(struct node *node, struct link *link)
 {
-    client_forget(node, link);
-    node_link_release(node, link);
+    link->is_gone = true;
+    if (stays_for_requests(node, link))
+        link->session->flags |= SESSION_REPLY_OFF;
+    else
+        clients_close(node, link);
+}
+
+/* Those whose last request has run, or waits in a command that blocks. */
+static void close_ended(struct node *node)
+{
+    LIST_EACH(&node->clients.ended, struct link, link, ended_link)
+    {
+        if (session_has_requests(link->session)) continue;
+        list_remove(&link->ended_link);
+        session_close(node->engine, link->session,
+                      is_owed_replies(link) ? SESSION_CLOSES_FLUSHED : SESSION_CLOSES_NOW);
+    }
 }
 
 void clients_close(struct node *node, struct link *link)
@@ -145,7 +200,7 @@ static void clients_hold(struct node *node)
     struct session *session;
     while ((session = engine_take_flow(node->engine)) != NULL) {
         struct link *link = session->host;
-        if (link->is_held == session->is_full) continue;
+        if (link->is_held == session->is_full || link->is_gone) continue;
         link->is_held = session->is_full;
         node_add_effect(node, link->is_held ? NODE_HOLD : NODE_UNHOLD)->connection = link->number;
     }
@@ -217,9 +272,11 @@ static void take_ready(struct node *node, bool is_bounded)
         if (session->fault != FAULT_NONE) limits_tell_fault(node, session);
         if (session->unsafe != NULL && session_first_unsafe(node->engine, session) != NULL)
             node_link_hold_back(node, link, HOLD_DISK);
+        bool closes_now = session->close == SESSION_CLOSES_NOW ||
+                          (session->close == SESSION_CLOSES_FLUSHED && link->is_gone);
         if (link->kind == CONNECTION_PRIMARY)
             follow_cut(node, link);
-        else if (session->close == SESSION_CLOSES_NOW || limits_are_passed(node, link))
+        else if (closes_now || limits_are_passed(node, link))
             clients_close(node, link);
         else if (session->close == SESSION_CLOSES_FLUSHED)
             node_link_close_flushed(node, link);
@@ -233,6 +290,7 @@ void clients_take_ready(struct node *node)
     bool is_bounded = client_memory_limit(node) > 0;
     waiting_check(node);
     engine_settle(node->engine);
+    close_ended(node);
     take_ready(node, is_bounded);
     if (is_bounded && client_memory_evict(node)) take_ready(node, is_bounded);
 }

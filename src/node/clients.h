@@ -15,11 +15,15 @@ struct clients {
     size_t batch_count;
     size_t batch_capacity;
     struct list waiting; /* sessions blocked in WAIT */
+    struct list ended;   /* links whose input has ended and whose requests wait; oldest first */
 };
 
 void clients_fini(struct node *node);
 void clients_accept(struct node *node, struct link *link);
 void clients_received(struct node *node, struct link *link, struct bytes bytes);
+/* The client has closed its side, or the connection is gone. Requests that arrived whole are
+ * executed in both cases, however long they must wait. */
+void clients_ended(struct node *node, struct link *link);
 void clients_closed(struct node *node, struct link *link);
 void clients_close(struct node *node, struct link *link);
 /* Runs the batch of this turn and hands out what it caused. */

@@ -97,7 +97,8 @@ void node_link_release(struct node *node, struct link *link)
 
 void node_link_close(struct node *node, struct link *link)
 {
-    if (node->effects != NULL) node_add_effect(node, NODE_CLOSE)->connection = link->number;
+    if (node->effects != NULL && !link->is_gone)
+        node_add_effect(node, NODE_CLOSE)->connection = link->number;
     node_link_release(node, link);
 }
 
@@ -109,7 +110,7 @@ void node_link_close_flushed(struct node *node, struct link *link)
 
 void node_link_wants_send(struct node *node, struct link *link)
 {
-    if (link->wants_send) return;
+    if (link->wants_send || link->is_gone) return;
     link->wants_send = true;
     number_list_add(&node->links.sends, link->number);
 }

@@ -35,6 +35,10 @@ struct link {
 
     time_ms over_soft_since_ms; /* CLIENT: over the soft limit of its output; 0: not */
 
+    /* CLIENT that sends no more, while its last requests wait: see clients.c */
+    struct list_link ended_link;
+    bool is_gone; /* the shell has no such connection any more */
+
     /* CLIENT: see client_memory.c */
     struct list_link memory_link; /* in a bucket, unless it is protected */
     size_t memory_counted;

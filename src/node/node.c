@@ -179,6 +179,7 @@ enum err node_create(const struct node_options *options, struct node_clock clock
     prng_init(&node->prng, options->seed);
     prng_hex(&node->prng, node->run_id, sizeof(node->run_id));
     list_init(&node->clients.waiting);
+    list_init(&node->clients.ended);
     node_links_init(node);
     turns_init(node);
     captures_init(node);
@@ -312,6 +313,9 @@ static void take_one(struct node *node, const struct node_input *input)
     case NODE_SECURED:
         if (link != NULL) link->names.is_tls = true;
         if (link != NULL) users_certified(node, link->session, input->bytes);
+        break;
+    case NODE_ENDED:
+        if (link != NULL) clients_ended(node, link);
         break;
     case NODE_CLOSED:
         if (link != NULL) input_closed(node, input, link);

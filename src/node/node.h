@@ -53,6 +53,7 @@ enum node_input_type {
     NODE_CONNECTED,     /* a connection made by NODE_CONNECT is up; names */
     NODE_SECURED,       /* an accepted one has finished its TLS handshake; bytes: the users that
                            its certificate names, a zero behind each */
+    NODE_ENDED,         /* a client sends no more, and may still read; the node closes it */
     NODE_CLOSED,        /* the connection is gone, or never came up; cause */
     NODE_RESOLVED,      /* token, addresses */
     NODE_SIGNAL,        /* count: enum node_signal */

@@ -186,11 +186,9 @@ void loop_hold(struct loop *loop, loop_handle handle, bool is_held)
     }
 }
 
-void loop_owe(struct loop *loop, loop_handle handle, bool is_owed)
+void loop_allow_half_close(struct loop *loop, loop_handle handle)
 {
-    struct place *place = loop_place(loop, handle);
-    place->is_owed = is_owed;
-    if (!is_owed && place->is_end_kept) read_later(loop, handle);
+    loop_place(loop, handle)->allows_half_close = true;
 }
 
 void loop_close(struct loop *loop, loop_handle handle)

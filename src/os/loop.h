@@ -37,6 +37,7 @@ enum loop_event_type {
     LOOP_CONNECTED, /* an outbound connection is up */
     LOOP_RECEIVED,  /* bytes: valid until the next loop_wait */
     LOOP_SENT,      /* count bytes of an earlier loop_send are gone: call it again for the rest */
+    LOOP_ENDED,     /* the peer sends no more, and may still read: see loop_allow_half_close */
     LOOP_CLOSED,    /* cause; the handle is free at the next loop_wait, nothing is sent before. A
                        listener, too, can be closed from outside (ss --kill) */
     LOOP_SIGNALLED, /* count: the signal's number */
@@ -101,8 +102,9 @@ void loop_send_last(struct loop *loop, loop_handle handle, struct bytes bytes);
 void loop_prefer(struct loop *loop, loop_handle handle);
 /* Stops and resumes reading; the peer feels it as a full window. */
 void loop_hold(struct loop *loop, loop_handle handle, bool is_held);
-/* While an answer is owed, a peer that has only finished sending is not told as closed. */
-void loop_owe(struct loop *loop, loop_handle handle, bool is_owed);
+/* The end of the peer's stream is told once, as LOOP_ENDED, and the connection stays open for
+ * sending. LOOP_CLOSED follows only if it breaks. */
+void loop_allow_half_close(struct loop *loop, loop_handle handle);
 /* At once, unsent bytes are lost; no event follows. */
 void loop_close(struct loop *loop, loop_handle handle);
 

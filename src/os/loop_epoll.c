@@ -87,7 +87,7 @@ static size_t place_stream(struct loop *loop, loop_handle handle, uint32_t ready
     }
     if (ready & STREAM_ENDED) place->has_ended = true;
     if (ready & EPOLLPRI) place->has_urgent = true;
-    if (place->is_held && !place->is_receiving) {
+    if ((place->is_held || place->is_half_closed) && !place->is_receiving) {
         /* Nobody reads it, so the end must be taken from epoll itself. */
         if (ready & (EPOLLHUP | EPOLLERR)) place_closed(loop, handle, ERR_IO, &events[count++]);
         return count;

@@ -36,8 +36,8 @@ struct place {
     uint32_t interest;   /* what epoll watches */
     bool is_watched;     /* by epoll */
     bool is_held;
-    bool is_owed;     /* see loop_owe */
-    bool is_end_kept; /* its end came meanwhile, and must be read again */
+    bool allows_half_close;
+    bool is_half_closed; /* LOOP_ENDED was handed out: it is not read any more */
     bool wants_write;
     bool is_pipe;
     bool is_preferred;
@@ -119,8 +119,9 @@ void place_unwatch(struct loop *loop, loop_handle handle);
 /* Hands out LOOP_CLOSED. The place is not given to another connection before the caller has seen
  * the whole batch: an event before this one may still make it send or close here. */
 void place_closed(struct loop *loop, loop_handle handle, enum err cause, struct loop_event *event);
-/* True: this end is not to be told yet. */
-bool place_keeps_end(struct place *place, enum err cause);
+/* True: this end leaves the connection open, and LOOP_ENDED is handed out. */
+bool place_half_closes(struct loop *loop, loop_handle handle, enum err cause,
+                       struct loop_event *event);
 void place_free_closed(struct loop *loop);
 
 /* ---- loop_uring.c ---- */

@@ -76,10 +76,14 @@ void place_closed(struct loop *loop, loop_handle handle, enum err cause, struct 
     loop->first_closed = handle;
 }
 
-bool place_keeps_end(struct place *place, enum err cause)
+bool place_half_closes(struct loop *loop, loop_handle handle, enum err cause,
+                       struct loop_event *event)
 {
-    place->is_end_kept = place->is_owed && cause == ERR_CLOSED;
-    return place->is_end_kept;
+    struct place *place = loop_place(loop, handle);
+    if (!place->allows_half_close || cause != ERR_CLOSED) return false;
+    place->is_half_closed = true;
+    *event = (struct loop_event){ .type = LOOP_ENDED, .handle = handle, .tag = place->tag };
+    return true;
 }
 
 void place_free_closed(struct loop *loop)

@@ -94,7 +94,7 @@ static size_t place_read(struct loop *loop, loop_handle handle, char *into,
     size_t got;
     enum err err = read_now(place, into, READ_SIZE, &got);
     if (err) {
-        if (place_keeps_end(place, err)) return 0;
+        if (place_half_closes(loop, handle, err, event)) return 0;
         if (place->is_ringed) place_unwatch(loop, handle);
         place_closed(loop, handle, err, event);
         return 0;
@@ -124,6 +124,7 @@ static size_t read_line(struct loop *loop, bool is_preferred, struct loop_event 
         place->is_in_line = false;
         /* Who is held comes back when that is over. */
         if (place->kind != PLACE_STREAM || place->is_held || place->is_receiving) continue;
+        if (place->is_half_closed) continue;
         into += place_read(loop, (uint32_t)ticket, into, &events[count]);
         count += events[count].handle != LOOP_HANDLE_NONE;
     }

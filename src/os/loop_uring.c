@@ -313,7 +313,7 @@ static size_t receive_ended(struct loop *loop, loop_handle handle, struct loop_e
         number_list_add(&uring->ended, place_ticket(loop, handle));
         return 0;
     }
-    if (place_keeps_end(&loop->places[handle], place->ended_by)) return 0;
+    if (place_half_closes(loop, handle, place->ended_by, event)) return 1;
     place_unwatch(loop, handle);
     place_closed(loop, handle, place->ended_by, event);
     return 1;
@@ -327,7 +327,7 @@ static size_t tell_ended(struct loop *loop, struct loop_event *events, size_t ca
     size_t kept = 0;
     for (size_t i = 0; i < ended->count; i++) {
         const struct place *place = connection_of(loop, ended->items[i]);
-        if (place == NULL || place->is_receiving) continue;
+        if (place == NULL || place->is_receiving || place->is_half_closed) continue;
         if (count == capacity)
             ended->items[kept++] = ended->items[i];
         else

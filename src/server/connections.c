@@ -62,6 +62,17 @@ void connection_end(struct server *server, connection_number number)
     connection_forget(server, connection);
 }
 
+void connection_end_secure(struct server *server, connection_number number)
+{
+    const struct connection *connection = connection_find(server, number);
+    if (connection == NULL) return;
+    if (connection->kind == CONNECTION_CLIENT && connection->is_up &&
+        connection->has_said_goodbye)
+        server_add_input(server, NODE_ENDED)->connection = number;
+    else
+        connection_end(server, number);
+}
+
 /* True when all is gone. */
 static bool send_plain(struct server *server, struct connection *connection)
 {
@@ -91,10 +102,6 @@ void connection_send(struct server *server, connection_number number)
 {
     struct connection *connection = connection_find(server, number);
     if (connection == NULL || connection->handle == LOOP_HANDLE_NONE) return;
-    /* `echo SET a 1 | socat ...` closes its side at once, and waits for the reply. */
-    bool is_owed = node_sendable(server->node, number) != SIZE_MAX;
-    if (is_owed != connection->is_owed) loop_owe(server->loop, connection->handle, is_owed);
-    connection->is_owed = is_owed;
     if (connection->is_sending) return;
     if (connection->closes_when_sent) server->is_ending = true;
     bool is_gone = connection->secure != NULL ? secure_send(server, connection)
@@ -252,6 +259,7 @@ void connection_accepted(struct server *server, const struct loop_event *event)
     connection->is_unjudged = is_bus;
     connection->is_up = !is_bus;
     if (names->is_tls) accept_tls(server, connection, names);
+    if (!is_bus && !names->is_tls) loop_allow_half_close(server->loop, event->handle);
     int64_t keepalive_s = node_config(server->node)->tcp_keepalive_s;
     if (keepalive_s > 0 && !names->is_unix)
         loop_set_keepalive(server->loop, event->handle, (int)keepalive_s);
@@ -338,6 +346,7 @@ void connection_event(struct server *server, const struct loop_event *event)
         connection_send(server, event->tag);
         seat_if_at_rest(server, connection);
         break;
+    case LOOP_ENDED: server_add_input(server, NODE_ENDED)->connection = event->tag; break;
     case LOOP_CLOSED: connection_lost(server, connection, event); break;
     case LOOP_ACCEPTED: /* of listeners and of the loop itself */
     case LOOP_SIGNALLED:

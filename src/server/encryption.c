@@ -54,6 +54,6 @@ void encryption_after_turn(struct server *server)
         if (encryption->keyring.setup != NULL) bus_gate_end_plain(server);
     }
     for (size_t i = 0; i < encryption->ending.count; i++)
-        connection_end(server, encryption->ending.items[i]);
+        connection_end_secure(server, encryption->ending.items[i]);
     encryption->ending.count = 0;
 }

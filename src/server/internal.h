@@ -29,7 +29,6 @@ struct connection {
     bool is_up;
     bool is_sending; /* LOOP_SENT is awaited */
     bool closes_when_sent;
-    bool is_owed;            /* replies that the node holds back */
     uint8_t kind;            /* enum connection_kind */
     bool is_ours;            /* we made it */
     bool is_unjudged;        /* of the bus, and its first byte has not come: see bus_gate.c */
@@ -133,6 +132,8 @@ void connection_resolved(struct server *server, struct resolved *resolved);
 void connection_close(struct server *server, connection_number number);
 /* The same when it is the shell's idea: the node hears of it. */
 void connection_end(struct server *server, connection_number number);
+/* TLS will decrypt nothing more of it. A client that has said goodbye still gets its replies. */
+void connection_end_secure(struct server *server, connection_number number);
 void connection_close_flushed(struct server *server, connection_number number);
 /* NODE_SEAT: it goes to the thread that answers heartbeats. */
 void connection_seat(struct server *server, const struct node_effect *effect);

@@ -218,6 +218,8 @@ static void succeed(struct server *server, struct connection *connection)
     list_remove(&handshake->in_list);
     list_append(&server->encryption.spent, &handshake->in_list);
     connection->is_up = connection->handle != LOOP_HANDLE_NONE;
+    if (connection->is_up && connection->kind == CONNECTION_CLIENT)
+        loop_allow_half_close(server->loop, connection->handle);
 
     enum config_tls_user field = node_config(server->node)->tls_auth_clients_user;
     if (connection->kind == CONNECTION_CLIENT && field != CONFIG_TLS_USER_OFF)

@@ -145,6 +145,7 @@ static void server_add_event(struct server *server, const struct loop_event *eve
     case LOOP_CONNECTED:
     case LOOP_RECEIVED:
     case LOOP_SENT:
+    case LOOP_ENDED:
     case LOOP_CLOSED:
         if (event->tag == TAG_CLIENT_LISTENER || event->tag == TAG_BUS_LISTENER ||
             event->tag == TAG_TLS_LISTENER)

@@ -434,6 +434,7 @@ static void handle_event(struct load *load, const struct loop_event *event)
     case LOOP_SENT: client_send_rest(load, client); break;
     case LOOP_CLOSED: client_closed(load, client, event->cause); break;
     case LOOP_ACCEPTED: /* nobody listens, or waits for signals */
+    case LOOP_ENDED:
     case LOOP_SIGNALLED:
     case LOOP_WOKEN: ensure_unreachable();
     }

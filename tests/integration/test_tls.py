@@ -117,6 +117,23 @@ class Clients(EncryptedCase):
                     pass
         self.assertEqual(server.call("GET", "n"), b"20")
 
+    def test_a_command_that_waits_is_answered_after_the_clients_goodbye(self):
+        server = self.start_encrypted()
+        admin = server.client()
+        admin.call("CLIENT", "PAUSE", 1000000, "WRITE")
+        with connect(server, self.authority.context()) as link:
+            link.sendall(encode("PING"))
+            self.assertEqual(link.recv(100), b"+PONG\r\n")
+            link.sendall(encode("INCR", "n"))
+            link.setblocking(False)
+            with self.assertRaises(ssl.SSLWantReadError):
+                link.unwrap()
+            link.settimeout(30)
+            wait_until(lambda: admin.info("clients")["blocked_clients"] == "1")
+            admin.pipeline([("PING",), ("PING",)])
+            admin.call("CLIENT", "UNPAUSE")
+            self.assertEqual(link.recv(100), b":1\r\n")
+
     def test_both_ends_say_goodbye(self):
         server = self.start_encrypted()
         with connect(server, self.authority.context(), suppress_ragged_eofs=False) as link:

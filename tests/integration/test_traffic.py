@@ -74,6 +74,25 @@ class Pipelines(eirtest.TestCase):
             client.socket.shutdown(socket.SHUT_WR)
             self.assertEqual(client.read_until_closed(), b"+OK\r\n$1\r\nv\r\n")
 
+    def test_a_client_that_has_shut_its_side_is_answered_after_a_pause(self):
+        for backend in ("epoll", "auto"):
+            server = self.start_server(loop_backend=backend)
+            admin = server.client()
+            admin.call("SETRANGE", "large", 20 * MIB - 1, "x")
+            admin.call("CLIENT", "PAUSE", 1000000, "WRITE")
+            reader, leaver, quitter = (server.client() for _ in range(3))
+            for client in reader, leaver, quitter:
+                client.send_bytes(encode("INCR", "n") + encode("GET", "large"))
+                client.socket.shutdown(socket.SHUT_WR)
+            leaver.close()
+            eirtest.wait_until(lambda: admin.info("clients")["blocked_clients"] == "3")
+            admin.call("CLIENT", "UNPAUSE")
+            self.assertEqual([reader.read() in (1, 2, 3), len(reader.read())], [True, 20 * MIB])
+            self.assertEqual(reader.read_until_closed(), b"")
+            quitter.close()
+            eirtest.wait_until(lambda: admin.info("clients")["connected_clients"] == "1")
+            self.assertEqual(admin.call("GET", "n"), b"3")
+
 
 class BigValues(eirtest.TestCase):
     def test_a_value_of_100_megabytes_comes_back(self):

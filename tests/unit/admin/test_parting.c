@@ -1,0 +1,126 @@
+/* Clients that close while their requests wait, on a whole node in virtual time. Each case runs for
+ * a client that has closed only its sending side, and for one whose connection is gone. */
+#include "lib/log_shell.h"
+
+enum { ADMIN, LEAVER, OTHER };
+
+static struct shell shell;
+static struct memory_disk *disk;
+
+static void set_up(void)
+{
+    log_set_level(LOG_LEVEL_NOTHING);
+    disk = memory_disk_create();
+    shell_start(&shell, disk, "appendonly no");
+}
+
+static void tear_down(void)
+{
+    shell_kill(&shell);
+    memory_disk_destroy(disk);
+}
+
+static void leave(bool is_gone)
+{
+    struct node_input input = { .type = is_gone ? NODE_CLOSED : NODE_ENDED,
+                                .connection = shell.clients[LEAVER] };
+    shell_turn(&shell, &input);
+}
+
+static void expect_answer(int who, const char *lines, const char *answer)
+{
+    ck_assert_str_eq(shell_ask(&shell, who, lines), answer);
+}
+
+static bool has_left(void)
+{
+    const struct link *link = node_link_find(shell.node, shell.clients[LEAVER]);
+    return link == NULL || link->is_closing;
+}
+
+START_TEST(requests_run_after_a_pause_but_not_half_a_request_or_transaction)
+{
+    expect_answer(ADMIN, "CLIENT PAUSE 1000 WRITE\r\n", "+OK\r\n");
+    expect_answer(LEAVER, "INCR n\r\nEVAL \"redis.call('incr','n')\" 0\r\nMULTI\r\nINCR n\r\nEXE",
+                  "");
+    leave(_i);
+    ck_assert(!has_left());
+    shell_pass(&shell, 1100);
+    ck_assert_str_eq(shell_heard(&shell, LEAVER), _i ? "" : ":1\r\n$-1\r\n+OK\r\n+QUEUED\r\n");
+    ck_assert(has_left());
+    expect_answer(ADMIN, "GET n\r\n", "$1\r\n2\r\n");
+}
+END_TEST
+
+START_TEST(a_blocked_command_pops_nothing_and_ends_the_pipeline)
+{
+    expect_answer(LEAVER, "BLPOP list 0\r\nINCR n\r\n", "");
+    leave(_i);
+    ck_assert(has_left());
+    expect_answer(ADMIN, "RPUSH list a\r\nLLEN list\r\nEXISTS n\r\n", ":1\r\n:1\r\n:0\r\n");
+}
+END_TEST
+
+START_TEST(a_command_that_blocks_after_the_pause_pops_nothing)
+{
+    expect_answer(ADMIN, "CLIENT PAUSE 1000 WRITE\r\n", "+OK\r\n");
+    expect_answer(LEAVER, "INCR n\r\nBLPOP list 0\r\n", "");
+    expect_answer(OTHER, "RPUSH list a\r\n", "");
+    leave(_i);
+    shell_pass(&shell, 1100);
+    ck_assert(has_left());
+    expect_answer(ADMIN, "LLEN list\r\nEXISTS n\r\n", ":1\r\n:1\r\n");
+}
+END_TEST
+
+START_TEST(a_paused_blocking_command_pops_nothing)
+{
+    expect_answer(ADMIN, "RPUSH list a\r\nCLIENT PAUSE 1000 WRITE\r\n", ":1\r\n+OK\r\n");
+    expect_answer(LEAVER, "BLPOP list 0\r\n", "");
+    leave(_i);
+    shell_pass(&shell, 1100);
+    ck_assert(has_left());
+    expect_answer(ADMIN, "LLEN list\r\n", ":1\r\n");
+}
+END_TEST
+
+START_TEST(requests_run_behind_one_that_waits_for_the_node)
+{
+    memory_disk_set_stalled(disk, true);
+    expect_answer(LEAVER, "CONFIG SET appendonly yes\r\nINCR n\r\n", "");
+    leave(_i);
+    memory_disk_set_stalled(disk, false);
+    shell_pass(&shell, 1000);
+    ck_assert(has_left());
+    expect_answer(ADMIN, "GET n\r\n", "$1\r\n1\r\n");
+}
+END_TEST
+
+START_TEST(who_has_left_keeps_no_new_client_out)
+{
+    expect_answer(ADMIN, "CONFIG SET maxclients 4\r\nCLIENT PAUSE 1000 WRITE\r\n",
+                  "+OK\r\n+OK\r\n");
+    expect_answer(LEAVER, "INCR n\r\n", "");
+    leave(_i);
+    struct endpoint_names names = { .remote_ip = "127.0.0.1", .local_ip = "127.0.0.1" };
+    shell.clients[OTHER] = node_accept(shell.node, CONNECTION_CLIENT, &names, shell_clock(&shell));
+    expect_answer(OTHER, "PING\r\n", "+PONG\r\n");
+    ck_assert(has_left());
+}
+END_TEST
+
+int main(void)
+{
+    const TTest *const tests[] = {
+        requests_run_after_a_pause_but_not_half_a_request_or_transaction,
+        a_blocked_command_pops_nothing_and_ends_the_pipeline,
+        a_command_that_blocks_after_the_pause_pops_nothing,
+        a_paused_blocking_command_pops_nothing,
+        requests_run_behind_one_that_waits_for_the_node,
+        who_has_left_keeps_no_new_client_out,
+    };
+    TCase *tcase = tcase_create("parting");
+    tcase_add_checked_fixture(tcase, set_up, tear_down);
+    for (size_t i = 0; i < COUNT_OF(tests); i++) tcase_add_loop_test(tcase, tests[i], 0, 2);
+    return suite_run("admin/parting", tcase);
+}
