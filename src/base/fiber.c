@@ -7,7 +7,9 @@
  * Work starts as a plain call on the other stack. If it never leaves, calls and returns pair up,
  * and the processor predicts them all.
  *
- * Processors other than x86-64 and aarch64 get swapcontext(); -DFIBER_BY_CONTEXT asks for it.
+ * Processors other than x86-64 and aarch64 get swapcontext(); -DFIBER_BY_CONTEXT asks for it. So
+ * does a process that runs with a shadow stack: there each stack needs a shadow of its own, which
+ * the C library provides, and a return on another stack would end the process.
  */
 #include "base/fiber.h"
 
@@ -18,6 +20,12 @@
 
 #if !defined(__x86_64__) && !defined(__aarch64__)
 #define FIBER_BY_CONTEXT 1
+#endif
+
+/* The compiler marks this file as fit for shadow stacks; whether one is in use shows at run time.
+ */
+#if defined(__GLIBC__) && ((defined(__CET__) && __CET__ & 2) || defined(__ARM_FEATURE_GCS_DEFAULT))
+#define MAY_HAVE_SHADOW_STACK 1
 #endif
 
 #if defined(__has_feature)
@@ -45,6 +53,7 @@ struct fiber {
     void (*work)(void *context);
     void *context;
     bool is_done;
+    bool is_by_context;
     char *stack; /* owned, with the guard below it */
     size_t size;
 
@@ -54,11 +63,20 @@ struct fiber {
     size_t outside_size;
 };
 
-#if defined(FIBER_BY_CONTEXT)
+static void *run_work(struct fiber *fiber)
+{
+    SWITCH_ENDED(fiber->fake_stack, &fiber->outside_bottom, &fiber->outside_size);
+    fiber->work(fiber->context);
+    fiber->is_done = true;
+    SWITCH_BEGINS(&fiber->fake_stack, fiber->outside_bottom, fiber->outside_size);
+    return fiber->outside;
+}
+
+#if defined(FIBER_BY_CONTEXT) || defined(MAY_HAVE_SHADOW_STACK)
 #include <ucontext.h>
 
 /* As below, the registers are kept on the stack that is left. */
-static void fiber_switch(void **left, void *to)
+static void context_switch(void **left, void *to)
 {
     ucontext_t here;
     *left = &here;
@@ -66,30 +84,38 @@ static void fiber_switch(void **left, void *to)
     *left = NULL;
 }
 
-struct start {
-    void *(*run)(struct fiber *);
-    struct fiber *fiber;
-};
-
 /* makecontext() passes only ints. */
-static void enter(unsigned high, unsigned low)
+static void context_enter(unsigned high, unsigned low)
 {
-    const struct start *start = (void *)(uintptr_t)((uint64_t)high << 32 | low);
-    setcontext(start->run(start->fiber));
-    ensure_unreachable();
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr) */
+    struct fiber *fiber = (void *)(uintptr_t)((uint64_t)high << 32 | low);
+    for (;;) context_switch(&fiber->inside, run_work(fiber));
 }
 
-static void fiber_call(void **left, void *top, void *(*run)(struct fiber *), struct fiber *fiber)
+/* One context serves all work: makecontext() maps a shadow stack that is never given back. */
+static void context_call(struct fiber *fiber)
 {
-    struct start start = { run, fiber };
+    if (fiber->inside != NULL) {
+        context_switch(&fiber->outside, fiber->inside);
+        return;
+    }
     ucontext_t context;
     ensure(getcontext(&context) == 0);
-    context.uc_stack = (stack_t){ .ss_sp = (char *)top - fiber->size, .ss_size = fiber->size };
+    context.uc_stack = (stack_t){ .ss_sp = fiber->stack, .ss_size = fiber->size };
     context.uc_link = NULL;
-    uint64_t address = (uintptr_t)&start;
-    makecontext(&context, (void (*)(void))enter, 2, (unsigned)(address >> 32), (unsigned)address);
-    fiber_switch(left, &context);
+    uint64_t address = (uintptr_t)fiber;
+    makecontext(&context, (void (*)(void))context_enter, 2, (unsigned)(address >> 32),
+                (unsigned)address);
+    context_switch(&fiber->outside, &context);
 }
+#else
+#define context_switch(left, to) ensure_unreachable()
+#define context_call(fiber)      ensure_unreachable()
+#endif
+
+#if defined(FIBER_BY_CONTEXT)
+#define fiber_switch(left, to)            ensure_unreachable()
+#define fiber_call(left, top, run, fiber) ensure_unreachable()
 #else
 /* Keeps the registers on the stack, its pointer in *left, and goes on at `to`. */
 void fiber_switch(void **left, void *to) __asm__("eir_fiber_switch");
@@ -176,6 +202,32 @@ FUNCTION("eir_fiber_switch", SAVE RESTORE);
 FUNCTION("eir_fiber_call", SAVE CALL RESTORE);
 #endif
 
+/* Both instructions do nothing where the processor or the process has no shadow stack. */
+static bool needs_context(void)
+{
+#if defined(FIBER_BY_CONTEXT)
+    return true;
+#elif defined(MAY_HAVE_SHADOW_STACK) && defined(__x86_64__)
+    uint64_t shadow_pointer = 0;
+    __asm__ volatile("rdsspq %0" : "+r"(shadow_pointer));
+    return shadow_pointer != 0;
+#elif defined(MAY_HAVE_SHADOW_STACK)
+    register uint64_t lacking __asm__("x16") = 1; /* CHKFEAT clears this bit if GCS is on */
+    __asm__ volatile("hint #40" : "+r"(lacking));
+    return lacking == 0;
+#else
+    return false;
+#endif
+}
+
+static void switch_stacks(const struct fiber *fiber, void **left, void *to)
+{
+    if (fiber->is_by_context)
+        context_switch(left, to);
+    else
+        fiber_switch(left, to);
+}
+
 struct fiber *fiber_create(size_t stack_size)
 {
     ensure(stack_size % (size_t)sysconf(_SC_PAGESIZE) == 0);
@@ -185,6 +237,7 @@ struct fiber *fiber_create(size_t stack_size)
     ensure(mprotect(memory, GUARD_SIZE, PROT_NONE) == 0);
     struct fiber *fiber = memory_alloc(sizeof(*fiber));
     *fiber = (struct fiber){ .stack = memory + GUARD_SIZE, .size = stack_size, .is_done = true };
+    fiber->is_by_context = needs_context();
     return fiber;
 }
 
@@ -196,15 +249,6 @@ void fiber_destroy(struct fiber *fiber)
     memory_free(fiber);
 }
 
-static void *run_work(struct fiber *fiber)
-{
-    SWITCH_ENDED(fiber->fake_stack, &fiber->outside_bottom, &fiber->outside_size);
-    fiber->work(fiber->context);
-    fiber->is_done = true;
-    SWITCH_BEGINS(&fiber->fake_stack, fiber->outside_bottom, fiber->outside_size);
-    return fiber->outside;
-}
-
 bool fiber_run(struct fiber *fiber, void (*work)(void *context), void *context)
 {
     void *fake_stack;
@@ -213,7 +257,10 @@ bool fiber_run(struct fiber *fiber, void (*work)(void *context), void *context)
     fiber->work = work;
     fiber->context = context;
     SWITCH_BEGINS(&fake_stack, fiber->stack, fiber->size);
-    fiber_call(&fiber->outside, fiber->stack + fiber->size, run_work, fiber);
+    if (fiber->is_by_context)
+        context_call(fiber);
+    else
+        fiber_call(&fiber->outside, fiber->stack + fiber->size, run_work, fiber);
     SWITCH_ENDED(fake_stack, NULL, NULL);
     return fiber->is_done;
 }
@@ -223,7 +270,7 @@ bool fiber_resume(struct fiber *fiber)
     void *fake_stack;
     ensure(!fiber->is_done);
     SWITCH_BEGINS(&fake_stack, fiber->stack, fiber->size);
-    fiber_switch(&fiber->outside, fiber->inside);
+    switch_stacks(fiber, &fiber->outside, fiber->inside);
     SWITCH_ENDED(fake_stack, NULL, NULL);
     return fiber->is_done;
 }
@@ -232,6 +279,6 @@ void fiber_leave(struct fiber *fiber)
 {
     ensure(!fiber->is_done);
     SWITCH_BEGINS(&fiber->fake_stack, fiber->outside_bottom, fiber->outside_size);
-    fiber_switch(&fiber->inside, fiber->outside);
+    switch_stacks(fiber, &fiber->inside, fiber->outside);
     SWITCH_ENDED(fiber->fake_stack, &fiber->outside_bottom, &fiber->outside_size);
 }
