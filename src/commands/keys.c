@@ -27,9 +27,11 @@ static void exists(struct call *call)
 static void touch(struct call *call)
 {
     int64_t count = 0;
+    struct access access = *call->access;
+    access.keeps_clock = false; /* CLIENT NO-TOUCH is about all other commands */
     for (uint32_t i = 1; i < call->argc; i++) {
         struct key key = call_key(call, i);
-        if (keyspace_find_for_read(call->keyspace, call->access, &key) != NULL) count++;
+        if (keyspace_find_for_read(call->keyspace, &access, &key) != NULL) count++;
     }
     reply_integer(call, count);
 }

@@ -345,11 +345,13 @@ static void run(struct sort *sort, const struct entry *entry, size_t count)
     sort_items_fini(&items);
 }
 
-/* A set in a table has no order: to be stored, and the same on a replica, it gets one. */
+/* A set in a table has no order: to be stored, and the same on a replica, it gets one. So it does
+ * in a script, as in Valkey. */
 static void order_stored_set(struct sort *sort, const struct entry *entry)
 {
     if (entry == NULL || entry_type(entry) != VALUE_SET) return;
-    if (!sort->is_unordered || sort->store == 0) return;
+    if (!sort->is_unordered) return;
+    if (sort->store == 0 && sort->call->session->kind != SESSION_SCRIPT) return;
     sort->is_unordered = false;
     sort->is_alpha = true;
     sort->by = (struct bytes){ 0 };

@@ -31,7 +31,7 @@ static const struct config_row rows[] = {
       .more = "In a cluster the nodes arrange this among themselves, and a line here is refused. "
               "The user and the password for a primary that asks for them stand below." },
     { .name = "primaryuser", .alias = "masteruser", .kind = &config_text, CONFIG_FIELD(primaryuser),
-      .preset = "", .area = CONFIG_AREA_REPLICATION,
+      .preset = "", .flags = CONFIG_SECRET, .area = CONFIG_AREA_REPLICATION,
       .text = "User as whom to log in at the primary; empty is the default user." },
     { .name = "primaryauth", .alias = "masterauth", .kind = &config_any_bytes,
       CONFIG_FIELD(primaryauth),

@@ -14,10 +14,12 @@ bool client_name_is_valid(struct bytes name)
     return true;
 }
 
+/* The old one is freed last: a crash report may read it at any moment. */
 void client_set_text(char **text, struct bytes value)
 {
-    memory_free(*text);
+    char *old = *text;
     *text = bytes_copy_text(value);
+    memory_free(old);
 }
 
 /* --- about itself ------------------------------------------------------------------------ */

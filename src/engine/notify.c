@@ -23,6 +23,8 @@ static uint32_t notify_kinds(const struct engine *engine)
         if (engine->notified & told[i].class) kinds |= 1u << i;
     /* Who caches wants to know of whatever happens to a key. */
     if (engine->tracking.client_count > 0) kinds |= ~(1u << CHANGE_MISSED);
+    /* The keys that they read stay in the table when the last one has stopped. */
+    if (engine->tracking.keys != NULL) kinds |= 1u << CHANGE_FLUSHED;
     return kinds;
 }
 

@@ -135,9 +135,21 @@ static void redirect(const struct permit *permit, const struct session *session,
     refuse_format(refusal, "%s %d %s", word, slot, text);
 }
 
+static bool names_channels(const struct command *command)
+{
+    return command->keys != NULL && command->key_flags & KEY_IS_CHANNEL;
+}
+
+/* Asked of requests that have a slot. A transaction is so if only channels have given it one. */
 static bool is_shard_pubsub(const struct call *call)
 {
-    return call->command->keys != NULL && call->command->key_flags & KEY_IS_CHANNEL;
+    if (!(call->command->flags & CMD_IS_EXEC)) return names_channels(call->command);
+    if (call->session->queue_flags_any & CMD_WRITE) return false;
+    for (const struct queued_command *queued = call->session->queue_first; queued != NULL;
+         queued = queued->next)
+        if (queued->entry->key_shape != KEYS_ABSENT && !names_channels(queued->entry->command))
+            return false;
+    return true;
 }
 
 /* Migrating away: keys that are gone already are asked for at the new owner. */

@@ -1,6 +1,7 @@
 /* How a session begins and ends, and how RESET makes a new one of an old one. */
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "engine/client.h"
 #include "engine/internal.h"
 #include "engine/multi.h"
 
@@ -79,8 +80,7 @@ void session_reset_state(struct engine *engine, struct session *session)
                       SESSION_REPLICATES;
     session->db = 0;
     session->writer.protocol = 2;
-    memory_free(session->name);
-    session->name = memory_copy_text("");
+    client_set_text(&session->name, BYTES_EMPTY);
     acl_session_begin(engine, session);
 }
 
@@ -104,11 +104,11 @@ void session_destroy(struct engine *engine, struct session *session)
         leave_to_script(engine, session);
         return;
     }
+    list_remove(&session->link); /* first: a crash report reads whoever is listed */
     if (session->blocked.reason != BLOCK_NONE) session_unblock(engine, session);
     session_reset_state(engine, session);
     propagation_forget_session(engine, session);
     session_index_remove(engine, session);
-    list_remove(&session->link);
     list_remove(&session->send_link);
     list_remove(&session->work_link);
     list_remove(&session->flow_link);

@@ -64,19 +64,29 @@ uint64_t keyspace_scan(const struct keyspace *keyspace, const struct access *acc
     return cursor;
 }
 
+/* Whoever moves a slot deletes the keys that it was given and asks again. From a fixed start each
+ * walk would cross all buckets emptied so far, so the start jumps with the number of keys. */
 size_t keyspace_visit_slot(const struct keyspace *keyspace, uint32_t db, uint32_t slot,
                            size_t count, keyspace_visit visit, void *context)
 {
     const struct database *database = keyspace_database(keyspace, db);
     if (database->count == 0) return 0;
-    struct table_walk walk = { 0 };
-    size_t visited = 0;
-    for (; visited < count; visited++) {
-        struct table_cell *cell = table_walk_next(database_table(database, slot), &walk);
-        if (cell == NULL) break;
+    const struct table *table = database_table(database, slot);
+    count = MIN(count, table_count(table));
+    if (count == 0) return 0;
+    struct prng start;
+    prng_init(&start, table_count(table));
+    struct table_walk walk = { .bucket = (uint32_t)prng_below(&start, table_bucket_count(table)) };
+    for (size_t visited = 0; visited < count;) {
+        struct table_cell *cell = table_walk_next(table, &walk);
+        if (cell == NULL) {
+            walk = (struct table_walk){ 0 };
+            continue;
+        }
         visit(context, table_cell_entry(cell));
+        visited++;
     }
-    return visited;
+    return count;
 }
 
 /* Each with a chance that goes with its number of keys; SLOT_COUNT when all keys are hidden. */

@@ -274,7 +274,8 @@ bool stream_group_lag(const struct stream *stream, const struct stream_group *gr
     if (added == 0) return true;
     if (read == STREAM_READ_UNKNOWN || stream_has_deleted_from(stream, group->last_id))
         read = stream_count_until(stream, group->last_id);
-    *lag = added - read;
+    /* What was trimmed before the group read it will never be delivered. */
+    *lag = MIN(added - read, (int64_t)stream->length);
     return read != STREAM_READ_UNKNOWN;
 }
 
