@@ -4,6 +4,7 @@
 #include "admin/rows.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "engine/slices.h"
 #include "node/effects.h"
 #include "node/state.h"
 #include "persist/dump.h"
@@ -14,8 +15,10 @@ static bool debug_is_allowed(struct call *call)
 {
     const struct node *node = node_of(call);
     enum config_who who = node->config->enable_debug_command;
-    const char *address = call->session->address;
-    bool is_local = (call->session->flags & SESSION_UNIX) != 0 ||
+    const struct slices *slices = engine_slices(call->engine);
+    const struct session *caller = slices->state == SLICES_INSIDE ? slices->caller : call->session;
+    const char *address = caller->address;
+    bool is_local = (caller->flags & SESSION_UNIX) != 0 ||
                     strncmp(address, "127.", 4) == 0 || strncmp(address, "[::1]", 5) == 0;
     if (who == CONFIG_WHO_EVERYBODY || (who == CONFIG_WHO_LOCAL && is_local)) return true;
     reply_error(call, "ERR DEBUG command not allowed. If the enable-debug-command option is set to "

@@ -48,6 +48,12 @@ static void set_output_is_list(struct call *call, bool is_on)
     apply(call, 0);
 }
 
+static void set_scripts_may_debug(struct call *call, bool is_on)
+{
+    switches_of(call)->scripts_may_debug = is_on;
+    apply(call, 0);
+}
+
 static void set_closes_on_drop(struct call *call, bool is_on)
 {
     switches_of(call)->closes_on_drop = is_on;
@@ -80,8 +86,8 @@ bool debug_switch(struct call *call)
         { "close-cluster-link-on-packet-drop", set_closes_on_drop },
         { "disable-cluster-random-ping", set_skips_random_ping },
         { "disable-cluster-reconnection", set_skips_reconnection },
+        { "set-disable-deny-scripts", set_scripts_may_debug },
         { "aof-flush-sleep", NULL },            /* the loop never flushes */
-        { "set-disable-deny-scripts", NULL },   /* what scripts may call is fixed */
         { "dict-resizing", NULL },              /* no table ever resizes as a whole */
         { "hashtable-can-abort-shrink", NULL }, /* so no shrinking can be given up */
         { "force-free-primary-async", NULL },   /* a link is freed when its turn ends, always */

@@ -147,21 +147,35 @@ static void read_error_code(struct bytes text, char code[ERROR_CODE_MAX])
         if (*at < '!' || *at > '~' || *at == ':' || *at == '#') *at = '_';
 }
 
-void engine_count_error(struct engine *engine, struct bytes text)
+/* NULL: there are `count_max` codes already, and this is none of them. */
+static struct error_count *error_count_of(struct engine *engine, const char *code,
+                                          uint32_t count_max)
+{
+    for (uint32_t i = 0; i < engine->error_count; i++)
+        if (strcmp(engine->errors[i].code, code) == 0) return &engine->errors[i];
+    if (engine->error_count >= count_max) return NULL;
+    struct error_count *error = &engine->errors[engine->error_count++];
+    *error = (struct error_count){ .count = 0 };
+    bytes_to_text(bytes_text(code), error->code, sizeof(error->code));
+    return error;
+}
+
+/* The last place is kept for the count of all that find none. */
+static void count_error(struct engine *engine, struct bytes text, bool is_own)
 {
     char code[ERROR_CODE_MAX];
     read_error_code(text, code);
+    is_own = is_own || strcmp(code, "ERR") == 0;
+    struct error_count *error =
+        error_count_of(engine, code, is_own ? ERROR_CODES_MAX - 1 : ERROR_CODES_OPEN);
+    if (error == NULL) error = error_count_of(engine, "ERRORSTATS_OVERFLOW", ERROR_CODES_MAX);
+    error->count++;
     engine->counters.error_replies++;
-    for (uint32_t i = 0; i < engine->error_count; i++) {
-        if (strcmp(engine->errors[i].code, code) != 0 && i < ERROR_CODES_MAX - 1) continue;
-        engine->errors[i].count++;
-        return;
-    }
-    if (engine->error_count == ERROR_CODES_MAX - 1) /* the last place counts all that find none */
-        bytes_to_text(BYTES("ERRORSTATS_OVERFLOW"), code, sizeof(code));
-    struct error_count *error = &engine->errors[engine->error_count++];
-    memcpy(error->code, code, sizeof(code));
-    error->count = 1;
+}
+
+void engine_count_error(struct engine *engine, struct bytes text)
+{
+    count_error(engine, text, true);
 }
 
 void engine_error(struct engine *engine, struct resp_writer *writer, const char *text)
@@ -179,7 +193,7 @@ void reply_error(struct call *call, const char *text)
 void reply_error_bytes(struct call *call, struct bytes text, bool is_new)
 {
     call->is_failed = true;
-    if (is_new) engine_count_error(call->engine, text);
+    if (is_new) count_error(call->engine, text, false);
     resp_error_bytes(call->writer, text);
 }
 

@@ -42,6 +42,7 @@ struct engine_settings {
     bool lazy_flush;        /* lazyfree-lazy-user-flush: only counted */
     bool dump_is_unchecked; /* DEBUG SET-SKIP-CHECKSUM-VALIDATION */
     bool output_is_list;    /* DEBUG CLIENT-ENFORCE-REPLY-LIST: no block of replies is the first */
+    bool scripts_may_debug; /* DEBUG SET-DISABLE-DENY-SCRIPTS */
     bool dump_is_relaxed;   /* rdb-version-check relaxed */
     bool is_lfu;            /* an LFU policy: OBJECT FREQ instead of IDLETIME */
     struct commandlog_limits logs[COMMANDLOG_KINDS];

@@ -35,6 +35,7 @@ static const char *refused_by_slot(struct engine *engine, struct call *call, str
     if (inner->slot < 0) inner->slot = keys.slot;
     if (inner->slot != keys.slot && inner->flags & INNER_ONE_SLOT)
         return "ERR Script attempted to access keys that do not hash to the same slot";
+    if (inner->slot != keys.slot) inner->has_crossed = true;
     return NULL;
 }
 
@@ -83,12 +84,27 @@ static bool is_replayed(const struct engine *engine)
     return engine->running->kind == SESSION_PRIMARY || engine->running->kind == SESSION_LOADING;
 }
 
+/* What test suites call after DEBUG SET-DISABLE-DENY-SCRIPTS. Anything else that is denied could
+ * take the data, the session or the interpreter away from under the script. */
+static bool is_for_tests(const struct call *call)
+{
+    static const char *const debug_words[] = {
+        "protocol", "error", "log", "sleep", "object", "digest", "digest-value", "set-active-expire"
+    };
+    const char *name = call->entry->name;
+    if (strcmp(name, "debug") != 0) return strcmp(name, "config|get") == 0;
+    for (size_t i = 0; i < COUNT_OF(debug_words); i++)
+        if (call_arg_is(call, 1, debug_words[i])) return true;
+    return false;
+}
+
 /* What no script may do, whoever runs it and whenever. */
 static const char *refused_by_row(const struct call *call)
 {
     const struct command_entry *entry = call->entry;
     if (!command_takes(entry->command, call->argc))
         return "ERR Wrong number of args calling command from script";
+    if (call->engine->settings.scripts_may_debug && is_for_tests(call)) return NULL;
     if (entry->flags & CMD_NO_SCRIPT) return not_allowed;
     /* An order to the cluster may change the node's role, which nothing does inside a script. */
     if (entry->flags & CMD_LAST && entry->flags & CMD_ADMIN) return not_allowed;

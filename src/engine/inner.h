@@ -20,6 +20,7 @@ struct inner {
     int32_t slot;            /* of the keys so far, those that were declared included; -1: none */
     uint32_t readers;        /* enum inner_reader: who is told what it writes */
     bool has_written;        /* a command that writes has run: what follows belongs to it */
+    bool has_crossed;        /* it has used keys of more than one slot */
     bool has_failed;         /* the last one answered an error */
     struct output *replies;  /* borrowed */
 };

@@ -26,7 +26,9 @@
 #define TURN_LIMIT_NS 3000000
 
 #define ERROR_CODE_MAX  24
-#define ERROR_CODES_MAX 128 /* as Valkey: scripts can make up codes */
+/* Scripts can make up codes: theirs get a line while there are fewer than this, as in Valkey. */
+#define ERROR_CODES_OPEN 128
+#define ERROR_CODES_MAX  192 /* the server has about thirty of its own */
 
 struct error_count {
     char code[ERROR_CODE_MAX];
@@ -242,6 +244,8 @@ struct slot_request {
 };
 void slot_counts_request(struct engine *engine, const struct call *call,
                          const struct slot_request *request);
+/* A request that blocked is counted when its waiting ends, in whatever way. */
+void slot_counts_waited(struct engine *engine, const struct waiter *waiter);
 /* An element of the stream, of so many bytes. */
 void slot_counts_stream(struct engine *engine, uint32_t argc, const struct bytes *argv,
                         size_t size);

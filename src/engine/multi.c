@@ -101,6 +101,7 @@ static void run_queue(struct call *exec)
          queued = queued->next) {
         struct call call;
         call_init(&call, engine, session, queued->entry, queued->argv, queued->argc);
+        call.slot = exec->slot;
         call.writer = session->close == SESSION_STAYS ? exec->writer : &engine->nowhere_writer;
         if (engine->slicer.cancelled != NULL) break; /* slices.c answers for all of it */
         /* Rules, user and database may all have changed since it was queued. */

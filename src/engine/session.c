@@ -94,6 +94,7 @@ void session_block(struct engine *engine, struct session *session, enum block_re
 
 static void stop_waiting(struct engine *engine, struct session *session)
 {
+    if (engine->observers & OBSERVER_SLOTS) slot_counts_waited(engine, session->blocked.waiter);
     session->held_bytes -= session->blocked.waiter->memory;
     waiter_destroy(&engine->waiting, session->blocked.waiter);
     session->blocked.waiter = NULL;

@@ -1,7 +1,6 @@
 /* How a session begins and ends, and how RESET makes a new one of an old one. */
 #include "base/ensure.h"
 #include "base/memory.h"
-#include "engine/client.h"
 #include "engine/internal.h"
 #include "engine/multi.h"
 
@@ -80,7 +79,9 @@ void session_reset_state(struct engine *engine, struct session *session)
                       SESSION_REPLICATES;
     session->db = 0;
     session->writer.protocol = 2;
-    client_set_text(&session->name, BYTES_EMPTY);
+    char *name = session->name;
+    session->name = memory_copy_text("");
+    memory_free(name); /* last: a crash report may read it */
     acl_session_begin(engine, session);
 }
 

@@ -12,6 +12,8 @@
  * on top of them finds about what the main stack has. Only touched pages are memory. */
 #define STACK_SIZE     (8 * MIB)
 #define ARGUMENTS_KEPT (64 * KIB)
+/* TCP does not tell a client that has left from one that has sent all and waits for the reply. */
+#define HALF_CLOSED_PATIENCE_MS 500
 
 #define EXCHANGE(one, other)                                                                       \
     do {                                                                                           \
@@ -243,6 +245,18 @@ static void run_slice(struct engine *engine)
         stop_midway(engine, older);
 }
 
+/* Only a script that is declared to only read is of no use without its client. The rest of a
+ * transaction may write. */
+static bool is_abandoned(const struct engine *engine)
+{
+    const struct slices *slices = &engine->slicer.shown;
+    if (!(slices->script->inner->flags & INNER_ONLY_READS)) return false;
+    if (engine->slicer.item.entry->flags & CMD_IS_EXEC) return false;
+    if (slices->caller->close != SESSION_STAYS) return true;
+    return slices->caller->has_ended &&
+           engine->clock.now_ms - slices->started_ms >= HALF_CLOSED_PATIENCE_MS;
+}
+
 /* What has written nothing is ended when nobody wants it any more. */
 static void end_unwanted(struct engine *engine)
 {
@@ -250,7 +264,7 @@ static void end_unwanted(struct engine *engine)
     struct sliced_script *script = slices->script;
     time_ms timeout_ms = engine->settings.script_read_timeout_ms;
     if (script->ending != NULL || script->inner->has_written) return;
-    if (slices->caller->close != SESSION_STAYS && slices->write_count == 0)
+    if (is_abandoned(engine))
         slices_cancel(engine, "ERR Script ended: its client is gone.");
     else if (timeout_ms > 0 && engine->clock.now_ms - script->started_ms >= timeout_ms)
         script->ending = "ERR Script ended: it ran longer than 'script-read-timeout'.";

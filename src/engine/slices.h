@@ -12,6 +12,8 @@
 
 #include "engine/inner.h"
 
+struct scripts;
+
 enum slices_state {
     SLICES_NONE,
     SLICES_INSIDE, /* a slice runs */
@@ -26,7 +28,9 @@ struct sliced_script {
     const struct inner *inner;
     const char *ending; /* the error that it shall end with; NULL: it goes on */
     time_ms started_ms;
-    size_t memory_max; /* since its first write; 0: no limit */
+    size_t memory_max; /* of the data, since its first write; 0: no limit */
+    size_t (*own_memory)(const struct scripts *scripts); /* what the interpreters take now */
+    size_t own_memory_max;
 };
 
 /* What the folders above see of it. Only `state` and the counts have a meaning at all times. */

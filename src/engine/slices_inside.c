@@ -7,13 +7,33 @@
 
 #define OVERRUN_PART 10 /* of maxmemory */
 
+/* Memory in use, without what the script gives back at its end: that of the interpreter, and what
+ * it has for the stream. maxmemory-scripts bounds each of the two. */
+static size_t data_memory(const struct engine *engine, const struct sliced_script *script)
+{
+    const struct propagation_list *list = &engine->propagation;
+    size_t records = memory_class(list->bytes.capacity) +
+                     memory_class(list->capacity * sizeof(*list->records)) +
+                     memory_class(engine->pubsub.publication_bytes.capacity);
+    size_t passing = script->own_memory(engine->scripts) + MIN(records, script->own_memory_max);
+    size_t used = memory_lasting();
+    return used - MIN(used, passing);
+}
+
+/* The first test is the cheap one, and nearly always the only one. */
+static bool has_overrun(const struct engine *engine, const struct sliced_script *script)
+{
+    return script->memory_max > 0 && memory_lasting() > script->memory_max &&
+           data_memory(engine, script) > script->memory_max;
+}
+
 static bool go_on_at(struct engine *engine, uint64_t ticks)
 {
     struct slicer *slicer = &engine->slicer;
     if (slicer->shown.state != SLICES_INSIDE) return true;
     struct sliced_script *script = slicer->shown.script;
     if (script->ending != NULL) return false;
-    if (script->memory_max > 0 && memory_lasting() > script->memory_max)
+    if (has_overrun(engine, script))
         script->ending = "OOM Script ended: used memory passed 'maxmemory' by a tenth. What it has "
                          "written stays.";
     else if (ticks - slicer->slice_ticks >= SLICE_NS)
@@ -54,13 +74,12 @@ void slices_script_end(struct engine *engine)
     slices->script = NULL;
 }
 
-/* Who finds the node beyond the limit already may have come to clean up: it has a tenth of what is
- * in use, and enough for its own tables. */
-static size_t overrun_limit(size_t memory_max)
+/* Nothing is evicted inside a script, so one that adds data for ever would end the process. Who
+ * finds the node beyond maxmemory already has a tenth of what is in use. */
+static size_t overrun_limit(size_t memory_max, size_t used)
 {
-    size_t limit = memory_max + memory_max / OVERRUN_PART;
-    size_t used = memory_lasting();
-    return used <= limit ? limit : used + MAX(used / OVERRUN_PART, (size_t)MIB);
+    size_t start = MAX(memory_max, used);
+    return start + MAX(start / OVERRUN_PART, (size_t)MIB);
 }
 
 void slices_count_write(struct engine *engine)
@@ -71,6 +90,9 @@ void slices_count_write(struct engine *engine)
     const struct engine_settings *settings = &engine->settings;
     if (settings->memory_max == 0 || slices->script == NULL) return;
     if (engine->permit.is_replica && settings->replica_ignores_memory) return;
-    if (slices->script->memory_max == 0)
-        slices->script->memory_max = overrun_limit(settings->memory_max);
+    struct sliced_script *script = slices->script;
+    if (script->memory_max > 0 || script->inner->flags & INNER_PASSES_MEMORY) return;
+    size_t used = memory_lasting();
+    if (used > settings->memory_max) used = data_memory(engine, script);
+    script->memory_max = overrun_limit(settings->memory_max, used);
 }

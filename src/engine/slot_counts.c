@@ -86,10 +86,19 @@ void slot_counts_request(struct engine *engine, const struct call *call,
     }
     if (slot < 0) return;
     struct slot_count *count = &engine->slot_counts.of[slot];
+    if (session_waits(call->session)) count = &call->session->blocked.waiter->uncounted;
     count->ticks += request->ticks;
     count->bytes_in += bytes_in;
     count->bytes_out += request->bytes_out;
     if (call->entry->flags & CMD_IS_EXEC) count->bytes_in += MULTI_BYTES;
+}
+
+void slot_counts_waited(struct engine *engine, const struct waiter *waiter)
+{
+    if (waiter->slot < 0) return;
+    struct slot_count *count = &engine->slot_counts.of[waiter->slot];
+    count->ticks += waiter->uncounted.ticks;
+    count->bytes_in += waiter->uncounted.bytes_in;
 }
 
 void slot_counts_stream(struct engine *engine, uint32_t argc, const struct bytes *argv, size_t size)

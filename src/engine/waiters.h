@@ -5,6 +5,7 @@
 
 #include "base/list.h"
 #include "base/table.h"
+#include "engine/slot_counts.h"
 #include "keyspace/keyspace.h"
 
 struct block_wish;
@@ -58,6 +59,7 @@ struct waiter {
     uint32_t argc;
     uint32_t wait_count; /* a key that is named twice is waited for once */
     int32_t slot;
+    struct slot_count uncounted; /* what it has cost its slot so far */
     uint8_t type;
     bool wakes_when_gone;
     bool is_waiting; /* false while its row runs again, unless the row wants to wait on */

@@ -112,6 +112,7 @@ void options_engine(const struct node *node, struct engine_settings *settings)
         .dump_is_plain = config->rdbcompression == CONFIG_COMPRESSION_NO,
         .lazy_flush = config->lazyfree_lazy_user_flush,
         .dump_is_unchecked = node->debug->skips_checksums,
+        .scripts_may_debug = node->debug->scripts_may_debug,
         .output_is_list = node->debug->counts_output_as_list,
         .dump_is_relaxed = config->rdb_version_check == CONFIG_VERSION_RELAXED,
         .availability_zone = config->availability_zone,

@@ -10,6 +10,7 @@ struct debug_switches {
     bool pauses_cron;
     bool skips_checksums; /* of snapshots and of RESTORE */
     bool counts_output_as_list;
+    bool scripts_may_debug;
     bool skips_random_ping;
     bool skips_reconnection;
     bool drops_messages; /* of the bus: of this type, -2 being all */

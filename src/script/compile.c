@@ -34,7 +34,7 @@ static const char *read_piece(lua_State *lua, void *context, size_t *size)
     return piece;
 }
 
-bool script_compile(lua_State *lua, struct bytes code, const char *name)
+static bool compile(lua_State *lua, struct bytes code, const char *name)
 {
     if (code.size > CODE_SIZE_MAX) {
         lua_pushliteral(lua, "code is too long");
@@ -46,6 +46,18 @@ bool script_compile(lua_State *lua, struct bytes code, const char *name)
     int status = lua_load(lua, read_piece, &source, name);
     lua_remove(lua, -2);
     return status == 0;
+}
+
+bool script_compile(lua_State *lua, struct bytes code, const char *name)
+{
+    if (compile(lua, code, name)) return true;
+    const char *message = lua_type(lua, -1) == LUA_TSTRING ? lua_tostring(lua, -1) : "";
+    if (strstr(message, "nesting of [[...]] is deprecated") == NULL) return false;
+    lua_pop(lua, 1);
+    long_brackets_push_raised(lua, code);
+    bool is_compiled = compile(lua, script_text_at(lua, -1), name);
+    lua_remove(lua, -2);
+    return is_compiled;
 }
 
 static void count_instructions(lua_State *lua, lua_Debug *place)

@@ -17,12 +17,57 @@ static int run_stock(lua_State *lua)
     return stock(lua);
 }
 
+/* --- work that grows with a value ---------------------------------------------------------- */
+
+/* To the hook a call is one instruction, however long it takes; and a result that exists already
+ * takes no memory, so the allocator does not hear of it either. */
+static void count_size(lua_State *lua, int index)
+{
+    int type = lua_type(lua, index);
+    if (type != LUA_TSTRING && type != LUA_TTABLE) return;
+    size_t steps = lua_objlen(lua, index) * (type == LUA_TTABLE ? 16 : 1);
+    if (steps >= STEPS_GATHERED) script_steps(lua, (uint32_t)MIN(steps, UINT32_MAX));
+}
+
+static int by_argument(lua_State *lua)
+{
+    count_size(lua, 1);
+    return run_stock(lua);
+}
+
+static int by_result(lua_State *lua)
+{
+    int count = run_stock(lua);
+    count_size(lua, -1);
+    return count;
+}
+
+static int by_both(lua_State *lua)
+{
+    count_size(lua, 1);
+    return by_result(lua);
+}
+
+/* Nothing tells how many entries a table has. */
+static int by_call(lua_State *lua)
+{
+    script_steps(lua, STEPS_GATHERED);
+    return run_stock(lua);
+}
+
 /* --- around metatables --------------------------------------------------------------------- */
 
 static int on_real(lua_State *lua)
 {
     if (view_push_real(lua, 1)) lua_replace(lua, 1);
     return run_stock(lua);
+}
+
+/* With a function in C, no instruction of Lua runs meanwhile. */
+static int for_each(lua_State *lua)
+{
+    script_steps(lua, STEPS_GATHERED);
+    return on_real(lua);
 }
 
 static int not_on_view(lua_State *lua)
@@ -71,6 +116,7 @@ static int unpack(lua_State *lua)
     int64_t count = last - first + 1;
     if (count > LUAI_MAXCSTACK || !lua_checkstack(lua, (int)count))
         return luaL_error(lua, "too many results to unpack");
+    if (count >= STEPS_GATHERED / 4) script_steps(lua, (uint32_t)count);
     for (int64_t i = first; i <= last; i++) lua_rawgeti(lua, 1, (int)i);
     return (int)count;
 }
@@ -234,11 +280,19 @@ void guards_install(lua_State *lua)
         { "_G", "rawget", on_real },
         { "_G", "rawset", not_on_view },
         { "_G", "setmetatable", not_on_view },
+        { "_G", "tonumber", by_argument },
         { "_G", "unpack", unpack },
         { "_G", "xpcall", call_with_handler },
         { "coroutine", "wrap", wrap, "resume" },
         { "coroutine", "resume", resume },
-        { "table", "foreach", on_real },
+        { "string", "format", by_both },
+        { "string", "lower", by_argument },
+        { "string", "reverse", by_argument },
+        { "string", "sub", by_result },
+        { "string", "upper", by_argument },
+        { "table", "concat", by_both },
+        { "table", "foreach", for_each },
+        { "table", "maxn", by_call },
     };
     for (size_t i = 0; i < COUNT_OF(guards); i++) {
         lua_getglobal(lua, guards[i].library);

@@ -149,6 +149,8 @@ void server_table_push(lua_State *lua, enum server_use use);
 /* register.c */
 int register_function(lua_State *lua);
 
+/* long_brackets.c: pushes the same code without long brackets of level 0. */
+void long_brackets_push_raised(lua_State *lua, struct bytes code);
 /* compile.c: pushes the function; false: a message instead. */
 bool script_compile(lua_State *lua, struct bytes code, const char *name);
 /* Does work in Lua that is no run, with a deadline. False: its message was appended to `error`. */

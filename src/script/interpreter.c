@@ -15,6 +15,14 @@
 /* Steps before the first look at the deadline. A small library never gets that far, so that it
  * loads however busy the machine is. */
 #define STEPS_UNTIMED 100000
+/* The two parts of a table in Lua 5.1, each of which has a power of two of cells: a tagged value;
+ * two of them and a link. */
+#define ARRAY_CELL_SIZE                                                                            \
+    (sizeof(struct {                                                                               \
+        lua_Number value;                                                                          \
+        int type;                                                                                  \
+    }))
+#define HASH_CELL_SIZE (2 * ARRAY_CELL_SIZE + sizeof(void *))
 
 bool interpreter_has_room(const struct interpreter *interpreter, size_t size)
 {
@@ -25,21 +33,60 @@ bool interpreter_has_room(const struct interpreter *interpreter, size_t size)
            scripts->limit_lifts > 0;
 }
 
+void interpreter_pause(lua_State *lua)
+{
+    const struct interpreter *interpreter = interpreter_of(lua);
+    struct engine *engine = interpreter->scripts->engine;
+    if (interpreter->scripts->run == NULL) return;
+    int count = lua_gethookcount(lua);
+    if (interpreter->memory >= INTERPRETER_LARGE) count = MIN(count, HOOK_INSTRUCTIONS_LARGE);
+    if (!slices_go_on(engine)) {
+        slices_pause(engine);
+        count = 1;
+    }
+    if (count != lua_gethookcount(lua)) lua_sethook(lua, lua_gethook(lua), LUA_MASKCOUNT, count);
+}
+
+static bool is_power_of_two_times(size_t size, size_t unit)
+{
+    size_t count = size / unit;
+    return size % unit == 0 && count > 0 && (count & (count - 1)) == 0;
+}
+
+/* A rehash first enlarges the array part of a table, then makes a new hash part, and only then
+ * moves the entries. If the second step fails, empty cells of the array hide entries for good. So
+ * it is granted beyond the limit; the old hash part, which is half as large at least, goes next. */
+static bool completes_rehash(const struct interpreter *interpreter, size_t before, size_t after)
+{
+    return interpreter->has_grown_array && before == 0 && after / 2 <= interpreter->memory &&
+           is_power_of_two_times(after, HASH_CELL_SIZE);
+}
+
+static size_t footprint_of(size_t size)
+{
+    return size <= SPARE_SIZE_MAX ? spare_size(size) : memory_class(size);
+}
+
 static void *allocate(void *context, void *block, size_t before, size_t after)
 {
     struct interpreter *interpreter = context;
+    struct scripts *scripts = interpreter->scripts;
     if (after == before) return block; /* mostly none: the parts of an empty table */
-    if (after > before && !interpreter_has_room(interpreter, after - before)) {
-        interpreter->scripts->has_lacked_memory = true;
+    bool is_refused = after > before && !interpreter_has_room(interpreter, after - before) &&
+                      !completes_rehash(interpreter, before, after);
+    interpreter->has_grown_array =
+        !is_refused && after > before && is_power_of_two_times(after, ARRAY_CELL_SIZE);
+    if (is_refused) {
+        scripts->has_lacked_memory = true;
         return NULL;
     }
-    /* One instruction may copy a hundred megabytes: the hook would come too late. */
-    struct scripts *scripts = interpreter->scripts;
-    if (after >= before + GROWTH_NOTABLE && scripts->run != NULL && scripts->limit_lifts == 0 &&
-        !slices_go_on(scripts->engine))
-        return NULL;
     interpreter->memory += after - before;
-    return spares_resize(&interpreter->spares, block, before, after);
+    interpreter->footprint += footprint_of(after) - footprint_of(before);
+    block = spares_resize(&interpreter->spares, block, before, after);
+    /* One instruction may copy a hundred megabytes: the hook would come too late. */
+    if (after >= before + GROWTH_NOTABLE && scripts->run != NULL && scripts->limit_lifts == 0)
+        interpreter_pause(interpreter->lua);
+    return block;
 }
 
 /* Without it Lua would end the process with exit(). */

@@ -32,6 +32,8 @@ enum kept {
 
 /* From so much memory on, one pass over it takes milliseconds. */
 #define INTERPRETER_LARGE (8 * MIB)
+/* With large values one instruction can take milliseconds and allocate nothing: `a < b`. */
+#define HOOK_INSTRUCTIONS_LARGE 40
 
 struct interpreter {
     lua_State *lua;          /* owned; NULL: not needed yet */
@@ -39,7 +41,9 @@ struct interpreter {
     bool is_for_functions;
     bool is_retuned; /* a script has changed the settings of the collector */
     struct spares spares;
-    size_t memory;
+    size_t memory;         /* as Lua counts it */
+    size_t footprint;      /* the same in the allocator's size classes */
+    bool has_grown_array;  /* the last allocation may have been the first half of a rehash */
     size_t memory_settled; /* after the last whole collection that we asked for */
 };
 
@@ -56,6 +60,10 @@ void interpreter_forget(struct interpreter *interpreter, int reference);
 void interpreter_collect(lua_State *lua);
 /* After foreign code ran: undoes its settings, and collects if it left much. */
 void interpreter_tidy(struct interpreter *interpreter);
+/* Lets the server serve others, and always returns: a script that must end does so at one of its
+ * next instructions. It touches nothing of Lua but the hook's count, so the allocator may call it.
+ */
+void interpreter_pause(lua_State *lua);
 /* Outside of a run nobody can end what takes too long: raises an error after `deadline_ticks`. */
 void interpreter_check_deadline(lua_State *lua, uint32_t steps);
 

@@ -12,7 +12,7 @@
 static double random_fraction(struct script_random *random)
 {
     random->state = (random->state * 0x5DEECE66D + 0xB) & STATE_MASK;
-    return (double)(random->state >> 17 & VALUE_MAX) / VALUE_MAX;
+    return (double)((random->state >> 17) % VALUE_MAX) / VALUE_MAX;
 }
 
 static struct script_random *random_of(lua_State *lua)

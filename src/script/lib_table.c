@@ -15,7 +15,6 @@
  * written. */
 static void move_up(lua_State *lua, int position, int last)
 {
-    struct steps steps = { .lua = lua };
     bool is_empty = true; /* at `at` */
     for (int64_t at = last; at >= position; --at) {
         lua_rawgeti(lua, 1, (int)at);
@@ -25,7 +24,7 @@ static void move_up(lua_State *lua, int position, int last)
         else
             lua_rawseti(lua, 1, (int)at + 1);
         is_empty = is_nil;
-        steps_add(&steps, 1);
+        steps_amid_moves(lua, (size_t)(last - at));
     }
 }
 
@@ -52,15 +51,14 @@ static int table_insert(lua_State *lua)
 static int table_remove_at(lua_State *lua)
 {
     luaL_checktype(lua, 1, LUA_TTABLE);
-    struct steps steps = { .lua = lua };
     int last = (int)lua_objlen(lua, 1); /* 0 of a view, so none is written to */
     int at = luaL_optint(lua, 2, last);
     if (at < 1 || at > last) return 0;
     lua_rawgeti(lua, 1, at);
-    for (; at < last; at++) {
+    for (size_t moves = 0; at < last; at++) {
         lua_rawgeti(lua, 1, at + 1);
         lua_rawseti(lua, 1, at);
-        steps_add(&steps, 2);
+        steps_amid_moves(lua, moves++);
     }
     lua_pushnil(lua);
     lua_rawseti(lua, 1, last);
@@ -89,12 +87,32 @@ static int table_for_each(lua_State *lua)
 /* So few are sorted in milliseconds, in the worst order. */
 #define SORT_UNCOUNTED 500
 
+/* Comparing two strings takes as long as they are alike. */
+static size_t steps_of_value(lua_State *lua, int index)
+{
+    return lua_type(lua, index) == LUA_TSTRING ? lua_objlen(lua, index) / 16 : 0;
+}
+
+static bool is_quickly_sorted(lua_State *lua)
+{
+    size_t count = lua_objlen(lua, 1);
+    size_t steps = 0;
+    if (count > SORT_UNCOUNTED) return false;
+    for (size_t at = 1; at <= count; at++) {
+        lua_rawgeti(lua, 1, (int)at);
+        steps += steps_of_value(lua, -1);
+        lua_pop(lua, 1);
+    }
+    if (count > 16) script_steps(lua, (uint32_t)count); /* it may be called in a loop */
+    return steps < STEPS_GATHERED;
+}
+
 /* In place of `<`, and of a comparison that is a C function (the first upvalue). */
 static int compare(lua_State *lua)
 {
     struct steps *steps = lua_touserdata(lua, lua_upvalueindex(2));
     steps->lua = lua;
-    steps_add(steps, 8);
+    steps_add(steps, 8 + steps_of_value(lua, 1));
     if (lua_isnil(lua, lua_upvalueindex(1))) {
         lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
     } else {
@@ -111,10 +129,10 @@ static int table_sort(lua_State *lua)
 {
     lua_CFunction sort = lua_tocfunction(lua, lua_upvalueindex(1));
     bool is_counted = lua_isnoneornil(lua, 2) || lua_iscfunction(lua, 2);
-    if (is_counted && lua_istable(lua, 1) && lua_objlen(lua, 1) > SORT_UNCOUNTED) {
+    if (is_counted && lua_istable(lua, 1) && !is_quickly_sorted(lua)) {
         lua_settop(lua, 2);
         struct steps *steps = lua_newuserdata(lua, sizeof(*steps));
-        *steps = (struct steps){ .lua = lua };
+        *steps = (struct steps){ .lua = lua, .count = STEPS_GATHERED };
         lua_pushcclosure(lua, compare, 2);
     }
     return sort(lua);

@@ -3,6 +3,7 @@
 #include "script/internal.h"
 
 #include "base/ensure.h"
+#include "base/number.h"
 
 /* Whatever the script made of its end, its client hears the reason. */
 static void reply_ended(const struct run *run, const char *ending, struct output_mark start)
@@ -14,8 +15,19 @@ static void reply_ended(const struct run *run, const char *ending, struct output
         buffer_printf(&text, " script: on @user_%s:%d.", run->is_function ? "function" : "script",
                       run->ended_line);
     output_rewind(call->writer->output, start);
-    reply_error_bytes(call, buffer_bytes(&text), !call->is_failed);
+    if (call->is_failed) /* counted already */
+        reply_error_bytes(call, buffer_bytes(&text), false);
+    else
+        reply_error_format(call, "%.*s", (int)text.size, text.data);
     buffer_fini(&text);
+}
+
+static size_t own_memory(const struct scripts *scripts)
+{
+    size_t arguments = scripts->argv_capacity * (sizeof(*scripts->argv) + NUMBER_DOUBLE_MAX);
+    return scripts->eval.footprint + scripts->functions.footprint +
+           memory_class(scripts->text.capacity) + memory_class(scripts->reader.whole.capacity) +
+           arguments;
 }
 
 void script_run(struct interpreter *interpreter, struct run *run)
@@ -23,7 +35,9 @@ void script_run(struct interpreter *interpreter, struct run *run)
     struct scripts *scripts = interpreter->scripts;
     struct sliced_script sliced = { .name = run->name,
                                     .is_function = run->is_function,
-                                    .inner = &run->inner };
+                                    .inner = &run->inner,
+                                    .own_memory = own_memory,
+                                    .own_memory_max = scripts->memory_max };
     struct output_mark start = resp_begin(run->call->writer);
     ensure(scripts->run == NULL);
     scripts->run = run;
@@ -31,6 +45,8 @@ void script_run(struct interpreter *interpreter, struct run *run)
     slices_script_begin(scripts->engine, &sliced);
     script_invoke(interpreter, run);
     if (sliced.ending != NULL) reply_ended(run, sliced.ending, start);
+    /* For CLUSTER SLOT-STATS: one that declared no key belongs to the slot that it has used. */
+    if (run->call->slot < 0 && !run->inner.has_crossed) run->call->slot = run->inner.slot;
     slices_script_end(scripts->engine);
     scripts->run = NULL;
 }

@@ -5,8 +5,6 @@
 
 /* Some microseconds of Lua; the look at the clock costs a hundredth of them. */
 #define HOOK_INSTRUCTIONS 1000
-/* With large values one instruction can take milliseconds and allocate nothing: `a < b`. */
-#define HOOK_INSTRUCTIONS_LARGE 40
 
 static void hook(lua_State *lua, lua_Debug *place);
 
@@ -40,6 +38,14 @@ void script_steps(lua_State *lua, uint32_t count)
         raise_end(lua, scripts->run);
     else
         steps_watch(lua);
+}
+
+void script_moves(lua_State *lua, size_t moves)
+{
+    if (moves <= interpreter_of(lua)->memory / sizeof(lua_Number))
+        interpreter_pause(lua);
+    else
+        script_steps(lua, STEPS_GATHERED);
 }
 
 static void hook(lua_State *lua, lua_Debug *place)

@@ -36,4 +36,14 @@ static inline void steps_add(struct steps *steps, size_t count)
     if (steps->count >= STEPS_GATHERED) steps_tell(steps);
 }
 
+/* The same as script_steps for a loop that shifts the elements of a table and has made so many
+ * moves. Ending there would leave an element twice in a table that may outlive the script. So a
+ * script ends only after more moves than there can be elements. */
+void script_moves(lua_State *lua, size_t moves);
+
+static inline void steps_amid_moves(lua_State *lua, size_t moves)
+{
+    if (moves % STEPS_GATHERED == STEPS_GATHERED - 1) script_moves(lua, moves);
+}
+
 #endif

@@ -116,6 +116,11 @@ void push_reply(lua_State *lua, struct tape_reader *reader)
         push_pairs(lua, reader, value.value, false);
         wrap(lua, KEPT_SET);
         return;
+    case '|': /* scripts do not see attributes, only the reply behind them */
+        push_pairs(lua, reader, value.value, true);
+        lua_pop(lua, 1);
+        push_reply(lua, reader);
+        return;
     case '_':
         /* An array of the older form shall have no holes. */
         if (interpreter_of(lua)->scripts->session->writer.protocol == 2)

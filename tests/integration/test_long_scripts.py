@@ -164,20 +164,44 @@ class Ending(Case):
         release(server)
         self.assertEqual(caller.read(), "OK")
 
-    def test_without_its_client_it_ends_unless_it_wrote(self):
+    def test_without_its_client_it_ends_only_if_it_is_declared_read_only(self):
         server = self.start_server()
-        caller = server.client()
-        caller.pipeline([("MULTI",), ("EVAL", LOOP, 0), ("SET", "k", "v")])
-        caller.send("EXEC")
-        wait_running(server)
-        caller.close()
-        self.assertEqual(server.call("DBSIZE"), 0)
+        for words in (("EVAL_RO", LOOP, 0), ("EVAL", "#!lua flags=no-writes\n" + LOOP, 0)):
+            begin(server, *words).close()
+            self.assertEqual(server.call("DBSIZE"), 0)
+        for script in (("EVAL", GATE, 0), ("EVAL_RO", GATE, 0)):
+            server.call("CONFIG", "RESETSTAT")
+            caller = server.client()
+            caller.pipeline([("MULTI",), script, ("INCR", "n")])
+            caller.send("EXEC")
+            wait_running(server)
+            caller.close()
+            age_ms = int(info(server)["eir_script_age_ms"])
+            wait_until(lambda: int(info(server)["eir_script_age_ms"]) > age_ms + 600)
+            release(server)
+        self.assertEqual(server.call("GET", "n"), b"2")
+        server.call("CONFIG", "RESETSTAT")
         caller = between_writes(server)
         server.call("CLIENT", "KILL", "ID", info(server)["eir_script_client_id"])
         self.assertEqual(caller.read_until_closed(), b"")
         release(server)
         self.assertEqual(written(server), BOTH)
         self.assertEqual(server.stop(), 0)
+
+    def test_what_it_gives_back_at_its_end_does_not_count_against_maxmemory(self):
+        primary, replica = self.start_pair(maxmemory="10mb")
+        for work in ("local t = {} for i = 1, 2e5 do t[i] = {i, ('x'):rep(105) .. i} end",
+                     "local s = ('x'):rep(3e7)",
+                     "local s = ('x'):rep(1e4) for i = 1, 3e3 do redis.call('set', 'same', s) end"):
+            script = f"redis.call('incr', 'first') {work} return redis.call('incr', 'second')"
+            self.assertEqual(primary.call("EVAL", script, 0), int(primary.call("GET", "first")))
+        wait_until(lambda: replica.call("GET", "second") == b"3")
+
+    def test_allow_oom_is_not_ended_for_its_data(self):
+        script = "#!lua flags=allow-oom\nfor i = 1, 2e3 do redis.call('set', i, ARGV[1]) end"
+        server = self.start_server(maxmemory="10mb")
+        server.call("EVAL", script, 0, "x" * 10000)
+        self.assertEqual(server.call("DBSIZE"), 2000)
 
     def test_a_tenth_over_maxmemory_ends_it_and_the_writes_stay(self):
         primary, replica = self.start_pair(maxmemory="20mb")

@@ -33,6 +33,23 @@ class Scripts(script_stories.Stories):
         self.assertIn("non local key", str(refused))
         self.assertEqual((done, node.call("EVAL", "return redis.call('incr', 'b')", 0)), (1, 1))
 
+    def test_a_transaction_in_a_cluster_knows_its_slot(self):
+        primary, replica = self.start_primary_and_replica()
+        script = "#!lua\nreturn redis.call('incr', KEYS[1])"
+        replies = primary.client().pipeline([("MULTI",), ("EVAL", script, 1, "a"), ("EXEC",)])
+        self.assertEqual(replies[-1], [1])
+        publish = ("SPUBLISH", "{a}channel", "x")
+        client = replica.client()
+        self.assertEqual(client.pipeline([("MULTI",), publish, ("PING",), ("EXEC",)])[-1],
+                         [0, "PONG"])
+        client.pipeline([("READONLY",), ("MULTI",), publish, ("GET", "a")])
+        self.assertEqual(len(client.call("EXEC")), 2)
+
+    def start_primary_and_replica(self):
+        cluster = self.start_cluster(shards=1, replicas=1)
+        primary = cluster.primary_of(0)
+        return primary, cluster.replicas_of(primary)[0]
+
     def test_every_command_can_be_called_or_is_refused(self):
         node = self.start_cluster(shards=1, replicas=0).nodes[0]
         for server in self.start(), node:

@@ -66,6 +66,24 @@ class Stats:
         self.assertEqual(self.stat()[2], len(whole))
         self.assertGreater(self.stat()[3], 0)
 
+    def test_a_blocked_command_counts_when_it_is_served(self):
+        pop, push = encode("BLPOP", self.key, 0), encode("LPUSH", self.key, "x")
+        with self.server.client() as popper:
+            popper.send_bytes(pop)
+            wait_until(lambda: self.client.info("clients")["blocked_clients"] == "1")
+            self.assertEqual(self.stat(), [0, 0, 0, 0])
+            self.client.send_bytes(push)
+            popper.read()
+        self.assertEqual(self.stat()[2], len(pop) + len(push))
+
+    def test_a_script_counts_for_the_slot_that_it_uses_without_declaring_it(self):
+        script = "#!lua%s\nfor i = 1, 1e5 do end for _,k in next,ARGV do redis.call('get', k) end"
+        self.client.call("EVAL", script % " flags=allow-cross-slot-keys", 0, self.key,
+                         key_in_slot(1))
+        self.assertEqual(self.stat()[1], 0)
+        self.client.call("EVAL", script % "", 0, self.key)
+        self.assertGreater(self.stat()[1], 0)
+
     def test_messages_of_a_shard_channel_count_for_each_who_hears_them(self):
         message = encode("smessage", self.key, "m")
         with self.server.client() as one, self.server.client() as other:

@@ -40,6 +40,11 @@ void script_steps(lua_State *lua, uint32_t count)
         luaL_error(lua, "too many steps");
 }
 
+void script_moves(lua_State *lua, size_t moves)
+{
+    script_steps(lua, STEPS_GATHERED);
+}
+
 static void open_string_and_table(lua_State *lua)
 {
     static const char *const replaced[] = { "find", "match", "gmatch", "gsub", "rep" };

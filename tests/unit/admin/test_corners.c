@@ -1,0 +1,129 @@
+/* Corners of commands and scripts that need a whole node, in virtual time. */
+#include "lib/log_shell.h"
+#include <stdio.h>
+
+static struct shell shell;
+static struct memory_disk *disk;
+
+static void set_up(void)
+{
+    log_set_level(LOG_LEVEL_NOTHING);
+    disk = memory_disk_create();
+    shell_start(&shell, disk, "appendonly no\nenable-debug-command local");
+}
+
+static void tear_down(void)
+{
+    shell_kill(&shell);
+    memory_disk_destroy(disk);
+}
+
+/* What the last of these inline requests answers must hold this text. */
+static void expect_part(const char *lines, const char *part)
+{
+    char request[512];
+    (void)snprintf(request, sizeof(request), "%s\r\n", lines);
+    const char *answer = shell_ask(&shell, 0, request);
+    ck_assert_msg(strstr(answer, part) != NULL, "%s: %s", lines, answer);
+}
+
+START_TEST(a_long_string_may_hold_an_opening_bracket)
+{
+    expect_part("EVAL 'return [[a[[b]]' 0", "$4\r\na[[b\r\n");
+    expect_part("EVAL 'return [[[[]=]]' 0", "$4\r\n[[]=\r\n");
+    expect_part("EVAL 'return \"\\\"[[\" .. [==[]]]==] .. [[[[]]' 0", "$7\r\n\"[[]][[\r\n");
+    expect_part("EVAL \"-- '[[\\n--[[ [[\\n]] return x\" 0", "user_script:3:");
+    expect_part("EVAL 'return loadstring(ARGV[1])()' 0 'return [[[[]]'", "$2\r\n[[\r\n");
+    expect_part("EVAL 'return [[ [[' 0", "unfinished long string");
+}
+END_TEST
+
+START_TEST(the_largest_random_number_stays_in_range)
+{
+    expect_part("EVAL 'math.randomseed(-495151153) return math.random(6)' 0", ":1\r\n");
+}
+END_TEST
+
+START_TEST(codes_of_scripts_leave_room_for_those_of_the_server)
+{
+    for (int i = 0; i < 200; i++) {
+        char line[64];
+        (void)snprintf(line, sizeof(line), "EVAL 'return {err = \"E%d x\"}' 0", i);
+        expect_part(line, "-E");
+    }
+    expect_part("SET k v\r\nLPUSH k v\r\nINFO errorstats", "errorstat_WRONGTYPE:count=1");
+    expect_part("INFO errorstats", "errorstat_ERRORSTATS_OVERFLOW:count=72");
+}
+END_TEST
+
+START_TEST(a_script_gets_the_members_of_a_set_in_order)
+{
+    expect_part("SADD s b a c\r\nEVAL \"return redis.call('sort', 's', 'by', 'nosort')\" 0",
+                "a\r\n$1\r\nb\r\n$1\r\nc");
+}
+END_TEST
+
+START_TEST(a_switch_lets_scripts_call_what_is_harmless_of_debug)
+{
+    const char *script =
+        "EVAL \"redis.setresp(3) return redis.call('debug', 'protocol', 'attrib')\" 0";
+    expect_part(script, "not allowed from script");
+    expect_part("DEBUG SET-DISABLE-DENY-SCRIPTS 1", "+OK");
+    expect_part(script, "Some real reply following the attribute");
+    expect_part("EVAL \"return redis.call('debug', 'reload')\" 0", "not allowed from script");
+    expect_part("EVAL \"return redis.call('eval', '', 0)\" 0", "not allowed from script");
+    expect_part("DEBUG SET-DISABLE-DENY-SCRIPTS 0", "+OK");
+    expect_part(script, "not allowed from script");
+}
+END_TEST
+
+START_TEST(trimmed_entries_are_no_lag)
+{
+    expect_part("XADD x 1 a b\r\nXADD x 2 a b\r\nXADD x 3 a b\r\nXGROUP CREATE x g 0\r\n"
+                "XREADGROUP GROUP g c COUNT 1 STREAMS x >\r\nXINFO GROUPS x",
+                "lag\r\n:2");
+    expect_part("XTRIM x MAXLEN 1\r\nXINFO GROUPS x", "lag\r\n:1");
+    expect_part("XTRIM x MAXLEN 0\r\nXINFO STREAM x FULL", "lag\r\n:0");
+}
+END_TEST
+
+START_TEST(a_flush_empties_the_tracking_table_when_nobody_tracks)
+{
+    expect_part("CLIENT TRACKING on\r\nGET k\r\nCLIENT TRACKING off\r\nINFO",
+                "tracking_total_keys:1");
+    expect_part("FLUSHALL\r\nINFO", "tracking_total_keys:0");
+}
+END_TEST
+
+START_TEST(touch_touches_after_client_no_touch)
+{
+    expect_part("SET k v\r\nCLIENT NO-TOUCH on", "+OK");
+    shell_pass(&shell, 5000);
+    expect_part("GET k\r\nOBJECT IDLETIME k", ":5\r\n");
+    expect_part("TOUCH k\r\nOBJECT IDLETIME k", ":0\r\n");
+}
+END_TEST
+
+START_TEST(the_slow_log_hides_the_user_for_the_primary)
+{
+    expect_part(
+        "CONFIG SET slowlog-log-slower-than 0\r\nCONFIG SET masteruser bob\r\nSLOWLOG GET 1",
+        "masteruser\r\n$10\r\n(redacted)");
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tcase = tcase_create("corners");
+    tcase_add_checked_fixture(tcase, set_up, tear_down);
+    tcase_add_test(tcase, a_long_string_may_hold_an_opening_bracket);
+    tcase_add_test(tcase, the_largest_random_number_stays_in_range);
+    tcase_add_test(tcase, codes_of_scripts_leave_room_for_those_of_the_server);
+    tcase_add_test(tcase, a_script_gets_the_members_of_a_set_in_order);
+    tcase_add_test(tcase, a_switch_lets_scripts_call_what_is_harmless_of_debug);
+    tcase_add_test(tcase, trimmed_entries_are_no_lag);
+    tcase_add_test(tcase, a_flush_empties_the_tracking_table_when_nobody_tracks);
+    tcase_add_test(tcase, touch_touches_after_client_no_touch);
+    tcase_add_test(tcase, the_slow_log_hides_the_user_for_the_primary);
+    return suite_run("admin/corners", tcase);
+}
