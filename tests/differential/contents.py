@@ -24,7 +24,7 @@ def group_of(rows):
 
 def stream_of(reply):
     """XINFO STREAM FULL, without what depends on time, or on where the stream was cut."""
-    words = replies.without_times(reply)
+    words = replies.told_of_stream(reply)
     found = dict(zip(words[::2], words[1::2]))
     found[b"groups"] = [group_of(group) for group in found[b"groups"]]
     return [found[name] for name in sorted(found) if not name.startswith(b"radix-tree")]
