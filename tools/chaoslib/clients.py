@@ -3,9 +3,11 @@
 A lane is one slot that clients use. Every host has a client for every lane, so any cut has clients
 on both sides, and a client that waits for one shard does not keep another shard idle."""
 import contextlib
+import functools
 import itertools
 import random
 import re
+import sys
 import threading
 import time
 from collections.abc import Iterator
@@ -26,9 +28,14 @@ REFUSALS = ("MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "MASTERDOWN", 
             "NOREPLICAS", "MISCONF", "OOM")
 
 
-def values_of(reply: list[bytes]) -> Values:
+@functools.lru_cache(maxsize=65536)  # so the reads of a history share their numbers in memory
+def value_of(word: bytes) -> int:
     """-1 stands for anything that is no number: no client has sent that."""
-    return tuple(int(word) if word.isdigit() else -1 for word in reply)
+    return int(word) if word.isdigit() else -1
+
+
+def values_of(reply: list[bytes]) -> Values:
+    return tuple(map(value_of, reply))
 
 
 class Workload:
@@ -48,7 +55,7 @@ class Workload:
         return time.monotonic() - self.began
 
     def key(self, slot: int) -> str:
-        return "%s:%d" % (key_in_slot(slot, "list"), self.now() / self.key_seconds)
+        return sys.intern("%s:%d" % (key_in_slot(slot, "list"), self.now() / self.key_seconds))
 
     @contextlib.contextmanager
     def running(self, seed: int) -> Iterator[None]:

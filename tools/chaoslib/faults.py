@@ -258,10 +258,10 @@ def reshard(scene: Scene) -> None:
 
     scene.cluster.retry(lambda: move(batches=1))
     scene.moment()
-    if ends[0].replicas and scene.random.random() < 0.5:
-        with failed_over(scene, scene.random.choice(ends).primary):
-            pass
-    scene.cluster.retry(lambda: move(batches=-1))
+    with contextlib.ExitStack() as stack:
+        if ends[0].replicas and scene.random.random() < 0.5:  # it meets keys in flight
+            stack.enter_context(failed_over(scene, scene.random.choice(ends).primary))
+        scene.cluster.retry(lambda: move(batches=-1))
 
 
 class Fault(NamedTuple):
