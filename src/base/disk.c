@@ -98,6 +98,11 @@ void file_uncache(struct file *file, uint64_t size)
     if (file->ops->uncache != NULL) file->ops->uncache(file, size);
 }
 
+int64_t file_modified_ns(struct file *file)
+{
+    return file->ops->modified_ns != NULL ? file->ops->modified_ns(file) : 0;
+}
+
 void file_close(struct file *file)
 {
     if (file != NULL) file->ops->close(file);

@@ -52,6 +52,7 @@ struct file_ops {
     enum err (*sync)(struct file *file);
     void (*write_out)(struct file *file);              /* may be NULL */
     void (*uncache)(struct file *file, uint64_t size); /* may be NULL */
+    int64_t (*modified_ns)(struct file *file);         /* may be NULL */
     void (*close)(struct file *file);
 };
 
@@ -95,6 +96,8 @@ NODISCARD enum err file_sync(struct file *file);
 void file_write_out(struct file *file);
 /* Advice: nobody will read its first `size` bytes, which are synced. */
 void file_uncache(struct file *file, uint64_t size);
+/* Unix time of its last write, which a copy changes; 0: not known. */
+int64_t file_modified_ns(struct file *file);
 void file_close(struct file *file); /* NULL is allowed */
 
 /* The whole file at the end of `into`; ERR_TOO_LARGE over size_max. */

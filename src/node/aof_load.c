@@ -1,8 +1,11 @@
-/* Log or snapshot?
+/* AOF or snapshot?
  *
- * A log tells its age at its end, so it is loaded first, and nearly always that is all. If the
- * snapshot may be younger, that is loaded in its place and the two are compared by digest: a Valkey
- * that was shut down leaves a log without times beside a snapshot of the same data. */
+ * An AOF tells its age at its end, so it is loaded first, and nearly always that is all. If the
+ * snapshot may be newer, that is loaded in its place and the two are compared by digest: a Valkey
+ * that was shut down leaves an AOF without times beside a snapshot of the same data.
+ *
+ * Being newer does not make a snapshot the right one: a single start with the wrong options writes
+ * an empty one. It replaces the AOF only if it continues the AOF's replication stream. */
 #include "node/aof_load.h"
 
 #include "base/log.h"
@@ -63,6 +66,17 @@ enum err aof_load_open(struct aof_load *load, struct node *node, char *why)
         log_warning("*** FATAL AOF MANIFEST FILE ERROR *** %s", aof_manifest_path(&home).text);
         return err;
     }
+    struct aof_path unlisted = { .text = "" };
+    if (load->manifest.count == 0) unlisted = aof_folder_find_unlisted(&home);
+    if (unlisted.text[0] != 0) {
+        log_warning(
+            "Found %s, but not the manifest %s. Nothing was changed. Put the manifest back; "
+            "or, to start without the data of the AOF, run in %s: mv '%s' '%s.unused'",
+            unlisted.text, aof_manifest_path(&home).text, node->config->dir, home.folder,
+            home.folder);
+        snprintf(why, AOF_REASON_SIZE, "Fatal error: the AOF has lost its manifest. Exiting.");
+        return ERR_INVALID;
+    }
     if (is_upgraded)
         log_notice("Successfully migrated an old-style AOF into the AOF directory (%s).",
                    home.folder);
@@ -107,10 +121,33 @@ static bool was_never_written(const struct aof_load *load, struct node *node)
            !node_has_keys(node) && data_digest(node) == 0;
 }
 
+static int64_t modified_ns(struct disk *disk, const char *path)
+{
+    struct file *file = NULL;
+    int64_t time_ns = disk_open(disk, path, DISK_READ, &file) ? 0 : file_modified_ns(file);
+    file_close(file);
+    return time_ns;
+}
+
+/* Valkey's records say neither time nor offset, so the date of their file is all there is. A copy
+ * that loses the dates makes the AOF the newer one, which is what Valkey itself would load. */
+static bool is_newer_by_date(const struct aof_replay *replay, const char *snapshot,
+                             int64_t created_s)
+{
+    const struct aof_story *story = &replay->story;
+    if (story->lineage.is_known || (story->is_dated && created_s > story->written_s)) return false;
+    struct disk *disk = replay->home.disk;
+    int64_t log_ns = modified_ns(disk, aof_path(&replay->home, replay->part->name).text);
+    if (log_ns == 0) return false;
+    return log_ns >= modified_ns(disk, snapshot) ||
+           (created_s > 0 && log_ns / 1000000000 > created_s);
+}
+
 bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
 {
     const char *snapshot = node->config->dbfilename;
-    if (aof_has_noted_snapshot(&load->replay.home, snapshot)) return false;
+    if (load->overrules_snapshot || aof_has_noted_snapshot(&load->replay.home, snapshot))
+        return false;
     int64_t created_s;
     struct snapshot_lineage lineage;
     enum err err = intake_peek(node, snapshot, &created_s, &lineage);
@@ -121,9 +158,10 @@ bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
         return false;
     }
     load->age = was_never_written(load, node)
-                    ? AOF_SNAPSHOT_IS_YOUNGER
+                    ? AOF_SNAPSHOT_DESCENDS
                     : aof_age_compare(&load->replay.story, created_s, &lineage);
     if (load->age == AOF_LOG_IS_YOUNGER) return false;
+    load->is_newer_by_date = is_newer_by_date(&load->replay, snapshot, created_s);
     log_notice("The snapshot %s (Unix time %lld) may be younger than the append log (%lld%s): "
                "loading it to compare",
                snapshot, (long long)created_s, (long long)load->replay.story.written_s,
@@ -133,20 +171,30 @@ bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
     return true;
 }
 
+static enum err load_log_again(struct aof_load *load, struct node *node)
+{
+    load->has_data = load->overrules_snapshot = true;
+    data_flush(node);
+    aof_replay_fini(&load->replay, node);
+    return aof_replay_init(&load->replay, node, &load->manifest);
+}
+
 enum err aof_load_choose(struct aof_load *load, struct node *node)
 {
     const char *snapshot = node->config->dbfilename;
     const char *folder = load->replay.home.folder;
     load->has_data = data_digest(node) == load->digest;
     if (load->has_data) log_notice("%s and the append log hold the same data", snapshot);
-    if (load->has_data || load->age == AOF_SNAPSHOT_IS_YOUNGER) return ERR_NONE;
-    log_warning("The snapshot %s and the append log in %s hold different data, and they do not say "
-                "which is younger. Nothing was changed.",
-                snapshot, folder);
-    log_warning(
-        "To start from the log, move %s away: that is right if Valkey ran here last, with "
-        "'appendonly yes'. To start from the snapshot, move %s away, or set 'appendonly no'.",
-        snapshot, folder);
+    if (load->has_data || load->age == AOF_SNAPSHOT_DESCENDS) return ERR_NONE;
+    if (load->is_newer_by_date) return load_log_again(load, node);
+    log_warning("The snapshot %s and the AOF %s hold different data, and nothing shows that one "
+                "continues the other. Nothing was changed.",
+                snapshot, aof_manifest_path(&load->replay.home).text);
+    log_warning("To start from the AOF, as Valkey would, run in %s: mv '%s' '%s.unused'",
+                node->config->dir, snapshot, snapshot);
+    log_warning("To start from the snapshot, which is right if the data were last changed with "
+                "'appendonly no', run in %s: mv '%s' '%s.unused'",
+                node->config->dir, folder, folder);
     return ERR_INVALID;
 }
 
@@ -188,11 +236,25 @@ static enum err sync_last_part(const struct aof_replay *replay)
     return err;
 }
 
+/* File dates are weak evidence, so the next save must not destroy what they spoke against. */
+static void set_snapshot_aside(const struct node *node)
+{
+    const char *snapshot = node->config->dbfilename;
+    struct aof_path aside;
+    snprintf(aside.text, sizeof(aside.text), "%s.replaced-%lld", snapshot,
+             (long long)(node->clock.wall_ms / 1000));
+    enum err err = disk_rename(node->options.disk, snapshot, aside.text);
+    log_warning("The snapshot %s holds other data than the AOF, whose file is newer. The AOF was "
+                "loaded, and the snapshot %s renamed to %s",
+                snapshot, err ? "could not be" : "was", aside.text);
+}
+
 static enum err resume_log(struct aof_load *load, struct node *node)
 {
     const struct aof_replay *replay = &load->replay;
     enum err err = replay->is_torn ? cut_torn_end(replay) : sync_last_part(replay);
     if (err) return err;
+    if (load->overrules_snapshot) set_snapshot_aside(node);
     struct aof_found found = { .manifest = load->manifest,
                                .lock = load->lock,
                                .base_size = replay->base_size,

@@ -11,7 +11,9 @@ struct aof_load {
     struct aof_replay replay;
     bool has_data; /* the log is what the node goes on with, as far as is known yet */
     enum aof_age age;
-    uint64_t digest; /* of what the log held, while the snapshot is loaded in its place */
+    bool is_newer_by_date;   /* of its file: it wins where its marks leave the age unknown */
+    bool overrules_snapshot; /* it has won so, and is loaded again */
+    uint64_t digest;         /* of what the log held, while the snapshot is loaded in its place */
 };
 
 /* With `appendonly no`, in the place of all others. */
@@ -21,7 +23,8 @@ void aof_load_pass_over(const struct node *node);
 NODISCARD enum err aof_load_open(struct aof_load *load, struct node *node, char *why);
 /* The log is replayed. True: the snapshot may be younger; the node is empty again, to load it. */
 bool aof_load_wants_snapshot(struct aof_load *load, struct node *node);
-/* That is done. An error (logged): they differ, and nobody can tell which is younger. */
+/* That is done. An error (logged): they differ, and neither is known to be the right one. With
+ * `overrules_snapshot` the node is empty again, and the replay at its start. */
 NODISCARD enum err aof_load_choose(struct aof_load *load, struct node *node);
 /* The node has its data and their lineage: only now files change. Errors are logged. */
 NODISCARD enum err aof_load_finish(struct aof_load *load, struct node *node);

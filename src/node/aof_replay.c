@@ -111,11 +111,21 @@ static enum err begin_part(struct aof_replay *replay, struct node *node)
     return ERR_NONE;
 }
 
+static void tell_conversion(const struct aof_replay *replay)
+{
+    char head[8];
+    size_t got;
+    if (file_read(replay->file, 0, head, sizeof(head), &got)) return;
+    const char *conversion = aof_conversion_of(bytes_of(head, got));
+    if (conversion != NULL) log_warning("The file %s %s", replay->part->name, conversion);
+}
+
 static enum err read_preamble(struct aof_replay *replay, struct node *node)
 {
     struct intake *intake = &replay->intake;
     enum err err = intake_slice(intake, node, replay->file);
     replay->loaded = replay->size_before + intake->offset;
+    if (err) tell_conversion(replay);
     if (err)
         log_warning("Error reading the RDB base file %s, AOF loading aborted: %s. Restore it from "
                     "a backup or a replica, or see what 'eir-check --fix %s' can save.",
@@ -159,6 +169,10 @@ static enum err refuse_damage(const struct aof_replay *replay, const struct aof_
     log_warning("%s reading the append only file %s: %s%s.",
                 is_short ? "Unexpected end of file" : "Bad file format", replay->part->name, what,
                 is_last ? "" : "; it is not the last file");
+    if (damage->conversion != NULL) {
+        log_warning("Nothing was changed. Convert the file back, or restore it from a backup.");
+        return ERR_MALFORMED;
+    }
     const char *other = "";
     if (is_last && damage->verdict == AOF_TORN)
         other = " With 'aof-load-truncated yes' the server does that itself.";

@@ -176,6 +176,7 @@ static void fail(struct node *node, enum err err, const char *why)
 
 static void act_commit(struct aof_order *order)
 {
+    aof_folder_mark_unfinished(aof_writer_home(order->writer));
     order->err = aof_writer_commit(order->writer, order->is_snapshot);
     aof_writer_flush(order->writer, &order->flush);
     order->manifest = aof_writer_copy_manifest(order->writer);
@@ -392,6 +393,7 @@ enum err aof_rewrite_now(struct node *node)
     aof_writer_put(aof->writer, first);
     enum err err = snapshots_base_now(node, path.text, is_snapshot);
     if (!err) aof_writer_flush(aof->writer, &flush);
+    if (!err) aof_folder_mark_unfinished(aof_writer_home(aof->writer));
     if (!err) err = aof_writer_commit(aof->writer, is_snapshot);
     if (err) {
         enum err ignored = disk_remove(node->options.disk, path.text);

@@ -2,6 +2,7 @@
  *
  *     LOAD_LOG ----------------------------------> over
  *        '-> may be older -> LOAD_SNAPSHOT ------> over
+ *                               '-> differs, and is older by date -> LOAD_LOG -> over
  *
  * Nothing is overwritten before all is loaded. */
 #include "node/load.h"
@@ -142,6 +143,10 @@ static enum err snapshot_slice(struct node *node)
     if (err || !load->intake.is_done) return err;
     tell_loaded(node, "disk");
     if (has_rival) err = aof_load_choose(load->log, node);
+    if (!err && has_rival && load->log->overrules_snapshot) {
+        begin_stage(node, LOAD_LOG, load->log->replay.size);
+        return ERR_NONE;
+    }
     return err ? err : finish(node, &snapshot_reader_result(load->intake.reader)->lineage);
 }
 

@@ -92,6 +92,14 @@ static void os_file_uncache(struct file *file, uint64_t size)
     (void)posix_fadvise(os_file_of(file)->fd, 0, (off_t)size, POSIX_FADV_DONTNEED);
 }
 
+static int64_t os_file_modified_ns(struct file *file)
+{
+    struct stat about;
+    if (fstat(os_file_of(file)->fd, &about) < 0) return 0;
+    if (about.st_mtim.tv_sec < 0 || about.st_mtim.tv_sec >= INT64_MAX / 1000000000) return 0;
+    return (int64_t)about.st_mtim.tv_sec * 1000000000 + about.st_mtim.tv_nsec;
+}
+
 static void os_file_close(struct file *file)
 {
     struct os_file *os_file = os_file_of(file);
@@ -109,6 +117,7 @@ static const struct file_ops os_file_ops = {
     .sync = os_file_sync,
     .write_out = os_file_write_out,
     .uncache = os_file_uncache,
+    .modified_ns = os_file_modified_ns,
     .close = os_file_close,
 };
 

@@ -28,19 +28,18 @@ static bool is_one_stream(const struct snapshot_lineage *log,
 enum aof_age aof_age_compare(const struct aof_story *log, int64_t created_s,
                              const struct snapshot_lineage *lineage)
 {
-    if (created_s > 0 && created_s < log->written_s) return AOF_LOG_IS_YOUNGER;
     bool has_same_id = is_one_stream(&log->lineage, lineage);
-    if (has_same_id && log->lineage.is_known && lineage->offset == log->lineage.offset)
-        return AOF_LOG_IS_YOUNGER;
-    /* Time before offsets: a clustered primary of the first release ignores the log, and continues
-     * the id of an old snapshot. */
-    if (log->is_dated && created_s > log->written_s) return AOF_SNAPSHOT_IS_YOUNGER;
+    if (has_same_id && log->lineage.is_known && lineage->offset >= log->lineage.offset)
+        return lineage->offset > log->lineage.offset ? AOF_SNAPSHOT_DESCENDS : AOF_LOG_IS_YOUNGER;
+    if (created_s > 0 && created_s < log->written_s) return AOF_LOG_IS_YOUNGER;
+    /* Time before a lower offset: a clustered primary of the first release ignores the log, and
+     * continues the id of an old snapshot. */
+    if (log->is_dated && created_s > log->written_s) return AOF_AGE_UNKNOWN;
 
     /* The same second, or records that nothing dates: the log of a process that was killed, beside
      * a snapshot of its own. An offset that is not known exactly is off by a SELECT or by what
      * another writer added, and too great in both cases. */
-    if (has_same_id)
-        return lineage->offset > log->lineage.offset ? AOF_SNAPSHOT_IS_YOUNGER : AOF_LOG_IS_YOUNGER;
+    if (has_same_id && lineage->offset <= log->lineage.offset) return AOF_LOG_IS_YOUNGER;
     if (is_one_stream(&log->former, lineage) && lineage->offset <= log->former.offset)
         return AOF_LOG_IS_YOUNGER;
     return AOF_AGE_UNKNOWN;
@@ -52,6 +51,7 @@ static uint64_t entry_digest(const struct entry *entry, uint32_t db, struct buff
     struct hash_key key = { { db, 0 } };
     uint64_t sum = 0;
     struct aof_entry_cursor *cursor = aof_entry_cursor_create(entry, 1);
+    aof_entry_cursor_omit_unlogged(cursor);
     for (; aof_entry_next(cursor, command); buffer_clear(command)) {
         sum += hash_bytes(&key, buffer_bytes(command));
         key.words[1] += entry_type(entry) == VALUE_LIST;

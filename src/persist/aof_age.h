@@ -1,5 +1,5 @@
-/* Which is younger, a log or the snapshot beside it? Only what the files say counts: copies and
- * restored volumes change their dates. */
+/* Does the snapshot beside an AOF come before it, or continue it? Here only what the files say
+ * counts: copies and restored volumes change their dates. */
 #ifndef EIR_PERSIST_AOF_AGE_H
 #define EIR_PERSIST_AOF_AGE_H
 
@@ -17,14 +17,18 @@ struct aof_story {
 void aof_story_date(struct aof_story *story, int64_t wall_s);
 void aof_story_change_id(struct aof_story *story, const char *id);
 
-enum aof_age { AOF_LOG_IS_YOUNGER, AOF_SNAPSHOT_IS_YOUNGER, AOF_AGE_UNKNOWN };
+enum aof_age {
+    AOF_LOG_IS_YOUNGER,
+    AOF_SNAPSHOT_DESCENDS, /* it has all that the AOF has, and what came later */
+    AOF_AGE_UNKNOWN,       /* also of a later snapshot that may come from other data */
+};
 /* `created_s` (0: not told) and `lineage` are the snapshot's. Of two equals the log is younger. */
 enum aof_age aof_age_compare(const struct aof_story *log, int64_t created_s,
                              const struct snapshot_lineage *lineage);
 
 /* Where age cannot be told it does not matter if both hold the same. This is equal for equal keys
- * and functions, in whatever order and encoding. `about` brings the functions and hears of
- * progress. */
+ * and functions, in whatever order and encoding, and leaves out what Valkey does not log. `about`
+ * brings the functions and hears of progress. */
 uint64_t aof_data_digest(const struct keyspace *keyspace, const struct snapshot_options *about);
 
 #endif

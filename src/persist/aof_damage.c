@@ -8,6 +8,10 @@
 #include "persist/aof_marks.h"
 #include <stdio.h>
 
+#define SECTOR_SIZE 512
+/* A power cut may expose a block's former content. More than that is somebody's data. */
+#define GARBAGE_MAX (4 * KIB)
+
 /* Moves `at` to the next such byte, or to the end of the file. */
 static enum err find_byte(struct aof_window *window, char byte, uint64_t *at)
 {
@@ -62,15 +66,92 @@ static enum err find_record(struct aof_window *window, const struct aof_damage *
     return err;
 }
 
+/* ---- what no interrupted write leaves ----------------------------------------------------- */
+
+const char *aof_conversion_of(struct bytes head)
+{
+    static const char *const signatures[][2] = {
+        { "\x1f\x8b", "is compressed with gzip" },
+        { "\x28\xb5\x2f\xfd", "is compressed with zstd" },
+        { "\xfd\x37zXZ", "is compressed with xz" },
+        { "BZh", "is compressed with bzip2" },
+        { "\x04\x22\x4d\x18", "is compressed with lz4" },
+        { "PK\x03\x04", "is a zip archive" },
+        { "\xef\xbb\xbf", "has a byte-order mark" },
+        { "\xff\xfe", "was saved as UTF-16" },
+        { "\xfe\xff", "was saved as UTF-16" },
+    };
+    for (size_t i = 0; i < COUNT_OF(signatures); i++)
+        if (bytes_starts_with(head, bytes_text(signatures[i][0]))) return signatures[i][1];
+    return NULL;
+}
+
+/* The first line of a record or comment has no room for CR or LF but at its end. */
+static bool has_other_line_end(struct bytes record)
+{
+    if (record.size == 0 || (record.data[0] != '*' && record.data[0] != '#')) return false;
+    for (size_t i = 1; i < record.size && record.data[i] != 0; i++) {
+        if (record.data[i] == '\n') return true;
+        if (record.data[i] != '\r') continue;
+        return i + 1 < record.size && record.data[i + 1] != '\n' && record.data[i + 1] != 0;
+    }
+    return false;
+}
+
+static enum err find_conversion(struct aof_window *window, struct aof_damage *damage)
+{
+    enum err err = aof_window_hold(window, damage->at, AOF_MARK_MAX);
+    if (err) return err;
+    struct bytes head = aof_window_at(window, damage->at);
+    head.size = MIN(head.size, AOF_MARK_MAX);
+    damage->conversion =
+        has_other_line_end(head) ? "has other line ends than CRLF" : aof_conversion_of(head);
+    return ERR_NONE;
+}
+
+/* Sectors that never reached the disk read as zeros. The parser has stopped at or behind the byte
+ * that it could not take. */
+static enum err find_hole(struct aof_window *window, const struct aof_damage *damage, bool *is_hole)
+{
+    ensure(damage->at < damage->end && damage->end <= window->end);
+    uint64_t at = damage->end - 1;
+    enum err err = aof_window_hold(window, at, 1 + SECTOR_SIZE);
+    if (err) return err;
+    if (aof_window_at(window, at).data[0] != 0) at++;
+    uint64_t end = MIN(at - at % SECTOR_SIZE + SECTOR_SIZE, window->end);
+    *is_hole = at < end;
+    for (; at < end && *is_hole; at++) *is_hole = aof_window_at(window, at).data[0] == 0;
+    return ERR_NONE;
+}
+
+/* No sync line follows the damage, so only its own shape can speak for a torn write. */
+static enum err judge_by_shape(struct aof_window *window, struct aof_damage *damage)
+{
+    bool is_bad = damage->fault == AOF_FAULT_FORMAT;
+    bool is_hole = false;
+    bool has_record = false;
+    enum err err = is_bad ? find_hole(window, damage, &is_hole) : ERR_NONE;
+    bool is_garbage = is_bad && !is_hole;
+    if (!err && (is_garbage || !damage->has_marks)) err = find_record(window, damage, &has_record);
+    if (has_record)
+        damage->verdict = AOF_IN_MIDDLE;
+    else if (damage->conversion != NULL || (is_bad && damage->at == 0) ||
+             (is_garbage && window->end - damage->end > GARBAGE_MAX))
+        damage->verdict = AOF_FOREIGN;
+    return err;
+}
+
 enum err aof_damage_judge(struct aof_window *window, struct aof_damage *damage)
 {
     ensure(damage->checked_size <= damage->sound_size);
     bool has_line = false;
-    bool has_record = false;
     uint64_t synced = 0;
+    damage->verdict = AOF_TORN;
     enum err err = find_synced(window, damage, &has_line, &synced);
-    if (!err && !has_line && !damage->has_marks) err = find_record(window, damage, &has_record);
-    damage->verdict = has_record ? AOF_IN_MIDDLE : AOF_TORN;
+    /* Within a file that has its sync lines, such bytes are chance. */
+    if (!err && (!has_line || damage->at == 0) && damage->fault != AOF_FAULT_CHECKSUM)
+        err = find_conversion(window, damage);
+    if (!err && !has_line) err = judge_by_shape(window, damage);
     if (synced > damage->sound_size) {
         damage->verdict = AOF_WAS_SYNCED;
         if (damage->fault == AOF_FAULT_CHECKSUM) damage->sound_size = damage->checked_size;
@@ -94,10 +175,15 @@ void aof_damage_describe(const struct aof_damage *damage, char *text)
         [AOF_TORN] = "",
         [AOF_WAS_SYNCED] = ", in a part that was synced to the disk",
         [AOF_IN_MIDDLE] = ", and whole records follow it",
+        [AOF_FOREIGN] = ", which no interrupted write explains",
     };
     uint64_t at = damage->fault == AOF_FAULT_TRANSACTION ? damage->sound_size : damage->at;
-    snprintf(text, AOF_REASON_SIZE, "%s at offset %llu%s", faults[damage->fault],
-             (unsigned long long)at, verdicts[damage->verdict]);
+    if (damage->conversion != NULL)
+        snprintf(text, AOF_REASON_SIZE, "the file %s (at offset %llu)", damage->conversion,
+                 (unsigned long long)damage->at);
+    else
+        snprintf(text, AOF_REASON_SIZE, "%s at offset %llu%s", faults[damage->fault],
+                 (unsigned long long)at, verdicts[damage->verdict]);
 }
 
 /* ---- cutting ------------------------------------------------------------------------------ */

@@ -16,6 +16,7 @@ enum aof_verdict {
     AOF_TORN,       /* the end of a write that was never finished */
     AOF_WAS_SYNCED, /* a sync line says that these bytes were on the disk */
     AOF_IN_MIDDLE,  /* there are no sync lines, and whole records follow */
+    AOF_FOREIGN,    /* no interrupted write leaves such bytes */
 };
 
 struct aof_damage {
@@ -26,10 +27,13 @@ struct aof_damage {
     uint64_t checked_size; /* so much has passed its checksums */
     bool has_marks;        /* the writer of this file leaves sync lines */
     enum aof_verdict verdict;
+    const char *conversion; /* static; NULL: none. What was done to the file: cutting is no cure */
 };
 
 /* Looks at what follows: sets `verdict`, and may move `sound_size` to the start of a torn write. */
 NODISCARD enum err aof_damage_judge(struct aof_window *window, struct aof_damage *damage);
+/* What a file that begins so was turned into, as "is compressed with gzip"; or NULL. Static. */
+const char *aof_conversion_of(struct bytes head);
 /* What and where, into AOF_REASON_SIZE. */
 void aof_damage_describe(const struct aof_damage *damage, char *text);
 

@@ -21,6 +21,7 @@ struct aof_entry_cursor {
     const void *value; /* borrowed; NULL for a string */
     time_ms expiry_ms;
     unsigned items_max;
+    bool omits_unlogged;
     struct buffer words; /* of the command at hand, as bulk strings */
     size_t word_count;
     union {
@@ -177,6 +178,33 @@ static void step_expiring_field(struct aof_entry_cursor *cursor)
 
 static void step_group(struct aof_entry_cursor *cursor);
 
+/* In place of the consumers: who has which entry. A base of commands cannot say that of an entry
+ * that was deleted. */
+static void step_owner(struct aof_entry_cursor *cursor)
+{
+    const struct stream_group *group = stream_group_at(cursor->value, cursor->group_index);
+    if (cursor->consumer_index == group->consumer_count) {
+        cursor->group_index++;
+        cursor->step = step_group;
+        return;
+    }
+    const struct stream_consumer *consumer = group->consumers[cursor->consumer_index];
+    const struct stream_id *id = cursor->pending_id == NULL
+                                     ? id_map_first(&consumer->pending, &cursor->pending_place)
+                                     : id_map_next(&consumer->pending, &cursor->pending_place);
+    cursor->pending_id = id;
+    if (id == NULL) {
+        cursor->consumer_index++;
+        return;
+    }
+    stream_walk_init(&cursor->walk.stream, cursor->value, *id, *id, false);
+    if (!stream_walk_next(&cursor->walk.stream)) return;
+    put_keyed(cursor, "XCLAIM");
+    put(cursor, group->name);
+    put(cursor, consumer->name);
+    put_id(cursor, *id);
+}
+
 /* A claim for each entry that is pending for the consumer; one without any is created. */
 static void step_consumer(struct aof_entry_cursor *cursor)
 {
@@ -217,9 +245,9 @@ static void step_group(struct aof_entry_cursor *cursor)
     put_keyed(cursor, "CREATE");
     put(cursor, group->name);
     put_id(cursor, group->last_id);
-    put_option(cursor, "ENTRIESREAD", group->entries_read);
+    if (!cursor->omits_unlogged) put_option(cursor, "ENTRIESREAD", group->entries_read);
     cursor->consumer_index = 0;
-    cursor->step = step_consumer;
+    cursor->step = cursor->omits_unlogged ? step_owner : step_consumer;
 }
 
 static void step_stream_figures(struct aof_entry_cursor *cursor)
@@ -294,6 +322,11 @@ struct aof_entry_cursor *aof_entry_cursor_create(const struct entry *entry, unsi
     default: ensure_unreachable();
     }
     return cursor;
+}
+
+void aof_entry_cursor_omit_unlogged(struct aof_entry_cursor *cursor)
+{
+    cursor->omits_unlogged = true;
 }
 
 void aof_entry_cursor_destroy(struct aof_entry_cursor *cursor)

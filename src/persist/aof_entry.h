@@ -18,6 +18,9 @@ void aof_string_write_after(const struct entry *entry, struct buffer *into);
  * cursor lives; key and expiry are copied. */
 struct aof_entry_cursor;
 struct aof_entry_cursor *aof_entry_cursor_create(const struct entry *entry, unsigned items_max);
+/* For comparing: leaves out what commands that only read, or that are not logged exactly, change in
+ * a stream's groups. Before the first command. */
+void aof_entry_cursor_omit_unlogged(struct aof_entry_cursor *cursor);
 void aof_entry_cursor_destroy(struct aof_entry_cursor *cursor);
 /* False: there was no command left. */
 bool aof_entry_next(struct aof_entry_cursor *cursor, struct buffer *into);

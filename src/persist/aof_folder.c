@@ -110,6 +110,41 @@ size_t aof_folder_tidy(const struct aof_home *home)
     return count;
 }
 
+/* ---- files without a manifest ------------------------------------------------------------- */
+
+/* The mark is the manifest's temporary file, so saving the manifest removes it. Where it cannot be
+ * made, a crash at the wrong moment costs a refused start. */
+static void mark_unfinished(const struct aof_home *home)
+{
+    struct aof_path path = aof_temporary_path(home, "manifest");
+    (void)(disk_write_synced(home->disk, path.text, BYTES("")) ||
+           disk_sync_name(home->disk, path.text));
+}
+
+void aof_folder_mark_unfinished(const struct aof_home *home)
+{
+    if (!exists(home->disk, aof_manifest_path(home).text)) mark_unfinished(home);
+}
+
+/* Not what was cut off, nor an operator's copy. */
+static bool is_whole_part(const char *stem, const char *name)
+{
+    const char *ending = strrchr(name, '.');
+    if (strcmp(name, stem) == 0) return true;
+    return is_part(stem, name) && (strcmp(ending, ".aof") == 0 || strcmp(ending, ".rdb") == 0);
+}
+
+struct aof_path aof_folder_find_unlisted(const struct aof_home *home)
+{
+    struct aof_path path = { .text = "" };
+    if (exists(home->disk, aof_temporary_path(home, "manifest").text)) return path;
+    struct gathering gathering = { .stem = home->stem, .wants = is_whole_part };
+    enum err err = disk_list(home->disk, home->folder, gather, &gathering);
+    if (!err && gathering.found.count > 0) path = aof_path(home, gathering.found.parts[0].name);
+    aof_manifest_fini(&gathering.found);
+    return path;
+}
+
 /* ---- setting a log aside ------------------------------------------------------------------ */
 
 static enum err move_files(const struct aof_home *home, const struct aof_manifest *files,
@@ -141,6 +176,7 @@ enum err aof_folder_set_aside(const struct aof_home *home, const struct aof_mani
                                    .wants = is_part,
                                    .found = aof_manifest_copy(manifest) };
     enum err err = disk_list(home->disk, home->folder, gather, &gathering);
+    if (!err && gathering.found.count > 0) mark_unfinished(home);
     /* Beside the folder; or within, since files cannot be renamed out of a volume. */
     if (!err && gathering.found.count > 0 && move_files(home, &gathering.found, '.', wall_s, aside))
         err = move_files(home, &gathering.found, '/', wall_s, aside);

@@ -10,6 +10,11 @@ struct aof_path aof_folder_find(const struct aof_home *home);
 /* Reads the manifest, which is empty if there is no log. A single file becomes the base first. */
 NODISCARD enum err aof_folder_open(const struct aof_home *home, struct aof_manifest *manifest,
                                    bool *is_upgraded, char *why);
+/* Before the files of a first base get their names: until the manifest is saved, a start shall take
+ * them for unfinished work, not for an AOF that has lost its manifest. */
+void aof_folder_mark_unfinished(const struct aof_home *home);
+/* Where there is no manifest: a base or an increment that was part of an AOF; empty: none. */
+struct aof_path aof_folder_find_unlisted(const struct aof_home *home);
 /* The files of the log, listed or not, go to a new folder. `aside` is empty if there were none. */
 NODISCARD enum err aof_folder_set_aside(const struct aof_home *home,
                                         const struct aof_manifest *manifest, int64_t wall_s,

@@ -87,8 +87,8 @@ static bool cut_at_time(const struct examination *exam, const struct subject *su
     }
     if (!may_cut(subject) || !mend_cut(exam->disk, subject->path, at)) return false;
     printf("Successfully truncated AOF %s to timestamp %" PRId64 "\n", subject->name, until_s);
-    fprintf(stderr, "Move a younger snapshot away before the server starts: it would be loaded in "
-                    "the log's place\n");
+    fprintf(stderr, "Move a newer snapshot away before the server starts: it may be loaded in "
+                    "place of the AOF\n");
     return true;
 }
 
@@ -114,6 +114,11 @@ static bool meet_damage(struct examination *exam, const struct subject *subject,
         exam->is_torn ? " (a torn end: eir-server cuts it by itself)" : "");
     if (damage->fault == AOF_FAULT_FORMAT) SAY(exam, "AOF %s format error\n", subject->name);
     tell_analyzed(exam, subject, damage->sound_size);
+    if (damage->conversion != NULL) {
+        SAY(exam, "AOF %s is not valid. Convert it back: cutting would lose its data.\n",
+            subject->name);
+        return false;
+    }
     if (exam->options->action == CHECK_ACCEPT_EDITS)
         return mend_drop_marks(exam->disk, subject->path);
     if (exam->options->action != CHECK_FIX) {

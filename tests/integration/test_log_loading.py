@@ -1,14 +1,16 @@
 """The start from an append log: what is loaded, what is cut, what is refused, who continues."""
+import gzip
 import hashlib
 import json
 import os
 import shutil
 import socket
+import subprocess
 
 import eirtest
 import log_files
 from eirtest import wait_until
-from log_files import INCREMENT, MANIFEST, records, snapshot, wait_rewritten
+from log_files import BASE, INCREMENT, MANIFEST, REPLICATION_ID, records, snapshot, wait_rewritten
 
 SET = records("SELECT 0", "SET k log")
 
@@ -144,6 +146,36 @@ class Damage(log_files.TestCase):
         self.put_log(base=bytes(100))
         self.refused("base.rdb")
 
+    def refused_by_both(self, *parts):
+        self.refused(*parts)
+        done = subprocess.run([eirtest.eir_check(), "--json", self.path(MANIFEST)],
+                              capture_output=True, check=False)
+        self.assertEqual(json.loads(done.stdout)["verdict"], "broken")
+
+    def test_a_file_that_was_converted_is_refused_with_the_cause_and_not_cut(self):
+        conversions = (("line ends", lambda data: data.replace(b"\r\n", b"\n")),
+                       ("line ends", lambda data: data.replace(b"\r\n", b"\r")),
+                       ("line ends", lambda data: data.replace(b"\n", b"\r\n")),
+                       ("gzip", gzip.compress),
+                       ("byte-order mark", lambda data: b"\xef\xbb\xbf" + data),
+                       ("UTF-16", lambda data: data.decode().encode("utf-16")))
+        ours = self.write_log("SET k log")
+        for cause, convert in conversions:
+            for data in convert(ours), convert(SET), SET + convert(SET):
+                self.put(INCREMENT, data)
+                self.refused_by_both(cause)
+        subprocess.run([eirtest.eir_check(), "--fix", "--yes", self.path(MANIFEST)],
+                       capture_output=True, check=False)
+        self.assertEqual(self.get(INCREMENT), data)
+        self.put(BASE, gzip.compress(self.get(BASE)))
+        self.refused_by_both("gzip")
+
+    def test_so_is_what_no_torn_write_leaves(self):
+        ours = self.write_log("SET k log")
+        for data in (b"junk", bytes(5000), SET + b"junk" * 2000, ours + SET + b"junk" + SET):
+            self.put(INCREMENT, data)
+            self.refused_by_both("a bad record at offset")
+
     def test_behind_the_last_sync_line_everything_is_cut(self):
         sound = self.write_log("SET k log")
         self.is_cut(sound, bytes(4096) + records("DEL k"))
@@ -180,14 +212,38 @@ class Snapshots(log_files.TestCase):
         self.server.options["appendonly"] = "yes"
         self.loads_to()
 
-    def test_a_younger_one_is_loaded_and_the_log_is_kept_aside(self):
-        self.put("dump.rdb", snapshot(101, k="snapshot"))
+    def test_one_that_continues_the_stream_is_loaded_and_the_log_is_kept_aside(self):
+        self.put("dump.rdb", snapshot(99, offset=1000, k="snapshot"))  # the clock was set back
         os.utime(self.path("dump.rdb"), (1, 1))
-        self.put_log(records("#TS:100") + SET)
+        self.put_log(records("#ID:%s 0 0" % REPLICATION_ID, "#TS:100", "SET k log"))
         self.loads_to(k="snapshot")
         aside, = self.names("appendonlydir.replaced-*")
         self.server.options.update(appenddirname=os.path.basename(aside), dbfilename="none")
         self.loads_to(k="log")
+
+    def test_so_is_the_one_of_a_server_that_has_switched_its_log_off(self):
+        self.server.start().client().pipeline([("SET", "k", "log"),
+                                               ("CONFIG", "SET", "appendonly", "no"),
+                                               ("SET", "k", "snapshot"), ("SAVE",)])
+        self.server.kill()
+        self.loads_to(k="snapshot")
+
+    def test_one_that_is_only_newer_is_no_start_until_the_operator_chooses(self):
+        for keys, source in ({}, "AOF"), ({"other": "1"}, "snapshot"):
+            self.write_log("SET k log")
+            self.put("dump.rdb", snapshot(4000000000, **keys))
+            self.refused("dump.rdb", MANIFEST)
+            log_files.choose(self.server, source)
+            self.loads_to(**keys or {"k": "log"})
+
+    def test_beside_records_without_times_the_date_of_their_file_counts(self):
+        self.put("dump.rdb", snapshot(100, k="snapshot", deleted="later"))
+        self.put_log(SET, base=snapshot(50))
+        os.utime(self.path(INCREMENT), (101, 101))
+        self.loads_to(k="log")
+        self.assertEqual([self.get(name) for name in self.names("dump.rdb*")],
+                         [snapshot(100, k="snapshot", deleted="later")])
+        self.assertIn("was renamed to dump.rdb.replaced-", self.server.log())
 
     def test_an_older_one_is_not(self):
         self.put_log(records("#TS:100") + SET)
@@ -203,7 +259,8 @@ class Snapshots(log_files.TestCase):
         for log in (SET, records("#TS:100") + SET):
             self.put_log(log, base=snapshot(50))
             self.put("dump.rdb", snapshot(100, k="snapshot"))
-            self.refused("To start from the log", "To start from the snapshot")
+            os.utime(self.path(INCREMENT), (100, 100))
+            self.refused("To start from the AOF", "To start from the snapshot")
         self.put("dump.rdb", snapshot(100, k="log"))
         self.loads_to(k="log")
         self.assertEqual(self.names("appendonlydir.*"), [])
@@ -223,8 +280,11 @@ class Snapshots(log_files.TestCase):
         self.assertEqual(self.server.log().count("left alone"), 1)
         self.assertEqual(len(os.listdir(self.path("appendonlydir"))), 2)
 
-    def test_files_that_lost_their_manifest_are_not_overwritten(self):
+    def test_files_that_lost_their_manifest_are_no_start_unless_they_never_had_one(self):
         self.put(INCREMENT, SET)
+        self.put("appendonlydir/.appendonly.aof.lock", b"")
+        self.refused(INCREMENT, "but not the manifest")
+        self.put("appendonlydir/temp-appendonly.aof.manifest", b"")
         self.loads_to()
         self.assertEqual([self.get(name) for name in self.names("appendonlydir.*/*")], [SET])
 

@@ -52,6 +52,22 @@ class Alone(log_files.TestCase):
             bases.append(self.get(server.folder + "/appendonlydir/appendonly.aof.2.base.aof"))
         self.assertEqual(*(base.split(b"*") for base in bases))
 
+    def test_the_directory_of_a_stopped_valkey_opens_with_all_its_data(self):
+        work = [("XADD", "s", "1-1", "f", 1), ("XADD", "s", "2-1", "f", 2),
+                ("XGROUP", "CREATE", "s", "g", 0),
+                ("XREADGROUP", "GROUP", "g", "worker", "STREAMS", "s", ">"),
+                ("XREADGROUP", "GROUP", "g", "worker", "STREAMS", "s", 0), ("XDEL", "s", "1-1"),
+                ("XAUTOCLAIM", "s", "g", "idle", FAR_MS, "2-0"), ("PFADD", "p", 1),
+                ("PFCOUNT", "p"), ("SAVE",), ("SET", "after", 1)]
+        for options in ({"save": "3600 1"}, {"save": ""},
+                        {"save": "3600 1", "aof_timestamp_enabled": "yes"}):
+            server = self.start_server(program=program_of(VALKEY), appendonly="yes", **options)
+            server.client().pipeline(work)
+            self.assertEqual(server.stop(), 0)
+            server.program = program_of(EIR)
+            self.assertEqual(server.start().call("DBSIZE"), 3)
+            self.assertEqual(server.call("XPENDING", "s", "g")[0], 2)
+
     def test_what_valkey_appended_is_not_counted_in_our_stream(self):
         self.write_log("SET k ours")
         self.server.program = program_of(VALKEY)
@@ -72,7 +88,12 @@ class Rolling(mixed_stories.InPlace):
         self.assertEqual(node.stop(), 0)
         self.stopped[node] = int(time.time())
         node.program = program_of(kind)
-        self.assertGreater(node.start().call("DBSIZE"), 100)
+        try:
+            node.start()
+        except AssertionError:  # it went through another stream: only the operator knows
+            log_files.choose(node, "snapshot")
+            node.start()
+        self.assertGreater(node.call("DBSIZE"), 100)
         wait_serving(nodes)
         wait_agreed(nodes, len(nodes))
 
@@ -80,7 +101,7 @@ class Rolling(mixed_stories.InPlace):
         self.stopped = {}
         nodes = self.start_mixed([first], replicas=1, appendonly="yes").nodes
         self.there_and_back(nodes, kinds)
-        return [len(glob.glob(os.path.join(node.folder, "*.replaced-*"))) for node in nodes]
+        return [len(glob.glob(os.path.join(node.folder, "appendonlydir.*"))) for node in nodes]
 
     @eirtest.needs_peer
     def test_from_valkey_and_back(self):

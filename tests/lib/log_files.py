@@ -1,6 +1,8 @@
 """The files of an append log, as tests make, read and damage them."""
 import glob
 import os
+import re
+import subprocess
 from typing import Any, Optional
 
 import eirtest
@@ -9,6 +11,7 @@ from eirtest import wait_until
 MANIFEST = "appendonlydir/appendonly.aof.manifest"
 BASE = "appendonlydir/appendonly.aof.1.base.rdb"
 INCREMENT = "appendonlydir/appendonly.aof.1.incr.aof"
+REPLICATION_ID = "ab" * 20
 
 
 def records(*lines: str) -> bytes:
@@ -19,12 +22,16 @@ def records(*lines: str) -> bytes:
                     for line in lines)
 
 
-def snapshot(created: int, **keys: str) -> bytes:
-    """Of short strings, without a checksum."""
+def snapshot(created: int, offset: Optional[int] = None, **keys: str) -> bytes:
+    """Of short strings, without a checksum; with an offset, in the stream REPLICATION_ID."""
     def text(word: str) -> bytes:
         return bytes([len(word)]) + word.encode()
+    fields = {"ctime": str(created)}
+    if offset is not None:
+        fields |= {"repl-stream-db": "0", "repl-id": REPLICATION_ID, "repl-offset": str(offset)}
+    head = b"".join(b"\xfa" + text(name) + text(value) for name, value in fields.items())
     pairs = b"".join(b"\0" + text(key) + text(value) for key, value in keys.items())
-    return b"VALKEY080\xfa%b%b\xfe\0%b\xff" % (text("ctime"), text(str(created)), pairs) + bytes(8)
+    return b"VALKEY080%b\xfe\0%b\xff" % (head, pairs) + bytes(8)
 
 
 class TestCase(eirtest.TestCase):
@@ -85,6 +92,13 @@ class TestCase(eirtest.TestCase):
             self.assertIn(part, said)
         self.assertNotIn("Ready to accept", said)
         self.assertEqual(files(), before)
+
+
+def choose(server: Any, source: str) -> None:
+    """Runs the command that a refused start has given for the "AOF" or the "snapshot"."""
+    folder, command = re.findall("To start from the %s.* run in (.*): (.*)" % source,
+                                 server.log())[-1]
+    subprocess.run(command, shell=True, cwd=folder, check=True)
 
 
 def wait_rewritten(server: Any) -> None:
