@@ -160,7 +160,7 @@ static void run_flushslot(struct call *call)
         return;
     }
     call_propagate_nothing(call); /* but what every replica understands */
-    data_drop_slot(node, slot, !node_is_replica(node) && call->session->kind != SESSION_LOADING);
+    data_flush_slot(node, slot, !node_is_replica(node) && call->session->kind != SESSION_LOADING);
     slot_changes_flushed(node, slot);
     reply_ok(call);
 }
@@ -209,8 +209,8 @@ static bool setslot_timeout(struct call *call, time_ms *timeout_ms)
         reply_error(call, "ERR Missing timeout value");
         return false;
     }
-    return call_integer_or(call, at + 1, "ERR timeout is not an integer or out of range",
-                           timeout_ms);
+    time_ms deadline_ms;
+    return call_timeout_ms(call, at + 1, &deadline_ms) && call_integer(call, at + 1, timeout_ms);
 }
 
 /* Replicas learn of open slots through the stream, before they see the first key go: one that takes

@@ -1,6 +1,7 @@
 /* The source of a migration is obeyed like a primary, but only within the slots that it brings. */
 #include "engine/import.h"
 
+#include "base/memory.h"
 #include "engine/input.h"
 #include "engine/internal.h"
 
@@ -31,6 +32,36 @@ const char *engine_name_written(const struct engine *engine, const struct reques
     return entry == NULL ? "" : entry->command->name;
 }
 
+/* Keys are evicted for an import only when it has succeeded. Until then it may take the node over
+ * maxmemory by what can be evicted afterwards, and by a quarter at most: a cache is always full. */
+static bool has_room(const struct engine *engine)
+{
+    size_t limit = engine->settings.memory_max;
+    size_t used = memory_lasting();
+    if (used <= limit) return true;
+    if (!engine->settings.may_evict || used - limit > limit / 4) return false;
+    if (!engine->settings.evict.is_volatile_only) return true;
+    size_t keys = 0, volatile_keys = 0;
+    for (uint32_t db = 0; db < keyspace_database_count(engine->keyspace); db++) {
+        struct keyspace_database_stats stats;
+        keyspace_database_stats_read(engine->keyspace, db, engine->clock.wall_ms, &stats);
+        keys += stats.keys;
+        volatile_keys += stats.volatile_keys;
+    }
+    return keys > 0 && used - limit <= used / keys * volatile_keys;
+}
+
+void engine_count_imported(struct engine *engine, int64_t bytes)
+{
+    engine->room.imported = (size_t)MAX((int64_t)engine->room.imported + bytes, 0);
+}
+
+void engine_end_imports(struct engine *engine)
+{
+    if (engine->room.imported == 0 || memory_waiting(MEMORY_GARBAGE) > 0) return;
+    engine->room.imported = 0;
+}
+
 enum import_result engine_import(struct engine *engine, struct session *session,
                                  const struct request *request, const uint8_t *slots,
                                  struct buffer *error)
@@ -41,10 +72,8 @@ enum import_result engine_import(struct engine *engine, struct session *session,
     int32_t slot = slot_written(engine, entry, request);
     if (slot < 0 ? strcmp(entry->command->name, "select") != 0 : !(slots[slot / 8] >> slot % 8 & 1))
         return IMPORT_FOREIGN;
-    if (entry->flags & CMD_DENY_OOM && engine->settings.memory_max > 0) {
-        room_check(engine);
-        if (engine->room.is_lacking) return IMPORT_NO_ROOM;
-    }
+    if (entry->flags & CMD_DENY_OOM && engine->settings.memory_max > 0 && !has_room(engine))
+        return IMPORT_NO_ROOM;
 
     struct call call;
     call_init(&call, engine, session, entry, request->argv, request->argc);

@@ -18,6 +18,10 @@ enum import_result { IMPORT_DONE, IMPORT_FOREIGN, IMPORT_NO_ROOM, IMPORT_FAILED 
 enum import_result engine_import(struct engine *engine, struct session *session,
                                  const struct request *request, const uint8_t *slots,
                                  struct buffer *error);
+/* Imports have taken so much more memory, or less. Nothing is evicted for it until they have ended,
+ * and what a failed one brought has been freed: until then its size is only estimated. */
+void engine_count_imported(struct engine *engine, int64_t bytes);
+void engine_end_imports(struct engine *engine);
 /* The source is a client and has a user, which the session that applies its commands has not.
  * False: `lack` says which right is missing, and ACL LOG has it. */
 bool engine_import_is_allowed(struct engine *engine, struct session *source,

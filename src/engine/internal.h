@@ -70,6 +70,7 @@ struct propagation_list {
 struct room {
     bool is_lacking;     /* above the limit, and nothing may go: OOM */
     bool is_evicting;    /* still above the limit: the next turn goes on */
+    size_t imported;     /* bytes of slot imports that may yet fail: no key goes for them */
     uint64_t over_since; /* ticks; 0: not above it */
     uint64_t over_ticks; /* how long it was so in all, without the present time */
 };

@@ -2,6 +2,7 @@
 #include "engine/notify.h"
 #include "base/number.h"
 #include "engine/internal.h"
+#include "keyspace/hidden.h"
 
 /* What the keyspace tells that is an event of its own. */
 static const struct {
@@ -57,6 +58,7 @@ static void tell(struct engine *engine, uint32_t class, const char *event, int32
                  struct bytes key)
 {
     if (!(engine->notified & class) || !pubsub_has_listeners(&engine->pubsub)) return;
+    if (keyspace_key_is_hidden(engine->keyspace, key)) return; /* its owner publishes its events */
     struct bytes name = bytes_text(event);
     if (engine->notified & NOTIFY_KEYSPACE) publish(engine, "__keyspace@", db, key, name);
     if (engine->notified & NOTIFY_KEYEVENT) publish(engine, "__keyevent@", db, name, key);

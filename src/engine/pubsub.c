@@ -114,6 +114,7 @@ static bool slot_is_elsewhere(const struct engine *engine, struct bytes name)
 void engine_slots_changed(struct engine *engine)
 {
     if (!engine->permit.is_cluster) return;
+    tracking_of_slots(engine);
     struct pubsub_space *space = &engine->pubsub.spaces[PUBSUB_SHARD];
     LIST_EACH(&space->order, struct channel, channel, order)
     {

@@ -15,7 +15,7 @@
 
 static size_t memory_over(const struct engine *engine)
 {
-    size_t limit = engine->settings.memory_max;
+    size_t limit = engine->settings.memory_max + engine->room.imported;
     size_t used = memory_lasting();
     return used > limit ? used - limit : 0;
 }

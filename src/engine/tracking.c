@@ -11,6 +11,7 @@
 #define EVICTED_A_TURN 1000 /* keys over the limit that one turn forgets */
 
 struct tracked_key {
+    struct list_link in_slot;
     uint64_t *ids; /* `only`, or owned */
     uint64_t only;
     uint32_t count;
@@ -45,6 +46,8 @@ static void forget_keys(struct tracking *tracking)
 {
     table_destroy(tracking->keys, tracked_free, NULL);
     tracking->keys = NULL;
+    memory_free(tracking->slots);
+    tracking->slots = NULL;
     tracking->item_count = 0;
 }
 
@@ -76,8 +79,18 @@ static uint64_t hash_of(const struct tracking *tracking, struct bytes key)
     return hash_bytes(&tracking->key_rules.hash_key, key);
 }
 
-static struct tracked_key *tracked_need(struct tracking *tracking, struct bytes key)
+static struct list *keys_of_slot(struct tracking *tracking, unsigned slot)
 {
+    if (tracking->slots == NULL) {
+        tracking->slots = memory_alloc(SLOT_COUNT * sizeof(*tracking->slots));
+        for (unsigned i = 0; i < SLOT_COUNT; i++) list_init(&tracking->slots[i]);
+    }
+    return &tracking->slots[slot];
+}
+
+static struct tracked_key *tracked_need(struct engine *engine, struct bytes key)
+{
+    struct tracking *tracking = &engine->tracking;
     uint64_t hash = hash_of(tracking, key);
     struct table_cell *cell = table_find(tracking->keys, &tracking->key_rules, hash, key);
     if (cell != NULL) return table_cell_entry(cell);
@@ -86,6 +99,8 @@ static struct tracked_key *tracked_need(struct tracking *tracking, struct bytes 
     tracked->ids = &tracked->only;
     if (key.size > 0) memcpy(tracked->key, key.data, key.size);
     table_insert(&tracking->keys, &tracking->key_rules, hash, tracked);
+    if (engine->permit.is_cluster)
+        list_append(keys_of_slot(tracking, key_slot(key)), &tracked->in_slot);
     return tracked;
 }
 
@@ -115,9 +130,9 @@ static void tracked_grow(struct tracked_key *tracked)
     tracked->ids[0] = tracked->only;
 }
 
-static void remember(struct tracking *tracking, struct bytes key, uint64_t id)
+static void remember(struct engine *engine, struct bytes key, uint64_t id)
 {
-    struct tracked_key *tracked = tracked_need(tracking, key);
+    struct tracked_key *tracked = tracked_need(engine, key);
     uint32_t place = place_of(tracked, id);
     if (place < tracked->count && tracked->ids[place] == id) return;
     if (tracked->count == tracked->capacity) tracked_grow(tracked);
@@ -125,7 +140,7 @@ static void remember(struct tracking *tracking, struct bytes key, uint64_t id)
             (tracked->count - place) * sizeof(*tracked->ids));
     tracked->ids[place] = id;
     tracked->count++;
-    tracking->item_count++;
+    engine->tracking.item_count++;
 }
 
 void tracking_remember(struct engine *engine, struct session *session, const struct call *call)
@@ -141,7 +156,7 @@ void tracking_remember(struct engine *engine, struct session *session, const str
     for (uint32_t i = 0; i < engine->places.count; i++) {
         const struct key_place *place = &engine->places.items[i];
         if (place->flags & KEY_IS_CHANNEL) continue;
-        remember(&engine->tracking, call->argv[place->index], session->id);
+        remember(engine, call->argv[place->index], session->id);
     }
 }
 
@@ -155,9 +170,25 @@ static void forget_key(struct engine *engine, struct bytes key)
     if (cell == NULL) return;
     struct tracked_key *tracked = table_cell_entry(cell);
     table_remove(&tracking->keys, &tracking->key_rules, hash, cell);
+    if (tracked->in_slot.next != NULL) list_remove(&tracked->in_slot);
     tracking->item_count -= tracked->count;
     tell_readers(engine, tracked);
     tracked_free(NULL, tracked);
+}
+
+/* A key that does not exist is forgotten too: it will be created where nobody knows its readers.
+ * In a slot that migrates key by key that can happen from the start. */
+void tracking_of_slots(struct engine *engine)
+{
+    struct tracking *tracking = &engine->tracking;
+    for (unsigned slot = 0; tracking->slots != NULL && slot < SLOT_COUNT; slot++) {
+        uint8_t verdict = engine->permit.verdicts[slot];
+        if (verdict != SLOT_ELSEWHERE && verdict != SLOT_MIGRATING_AWAY &&
+            verdict != SLOT_SHARD_MIGRATING)
+            continue;
+        LIST_EACH(&tracking->slots[slot], struct tracked_key, tracked, in_slot)
+        forget_key(engine, key_of(tracked));
+    }
 }
 
 void tracking_flush(struct engine *engine)

@@ -31,6 +31,7 @@ struct tracking {
     size_t client_count;
     struct table *keys; /* owned with its entries: struct tracked_key */
     struct table_rules key_rules;
+    struct list *slots; /* owned; the same entries by slot, in a cluster; NULL: none so far */
     size_t item_count; /* pairs of key and client */
 
     struct table *prefixes; /* owned with its entries: struct prefix */
@@ -61,6 +62,7 @@ void tracking_stop(struct engine *engine, struct session *session); /* harmless 
 /* The session reads what this call names: it may keep copies. */
 void tracking_remember(struct engine *engine, struct session *session, const struct call *call);
 /* What the keyspace told since the last time. */
+void tracking_of_slots(struct engine *engine); /* after the verdicts have changed */
 void tracking_of_changes(struct engine *engine);
 /* All keys are gone: everybody who tracks is told. */
 void tracking_flush(struct engine *engine);

@@ -2,6 +2,7 @@
  * (DUE_PUT_OFF), and showing the slot brings that back. */
 #include "keyspace/hidden.h"
 
+#include "base/digest.h"
 #include "base/ensure.h"
 #include "keyspace/internal.h"
 
@@ -23,6 +24,11 @@ void keyspace_hide_slot(struct keyspace *keyspace, uint32_t slot, bool is_hidden
     keyspace->hidden_count += is_hidden ? 1 : -1;
     for (uint32_t db = 0; db < keyspace->database_count && !is_hidden; db++)
         take_up_expiry(keyspace, db, slot);
+}
+
+bool keyspace_key_is_hidden(const struct keyspace *keyspace, struct bytes key)
+{
+    return keyspace->hidden_count > 0 && slot_is_hidden(keyspace, key_slot(key));
 }
 
 size_t keyspace_shown_count(const struct keyspace *keyspace, uint32_t db)

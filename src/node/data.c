@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "base/slabs.h"
+#include "cluster/view.h"
 #include "node/effects.h"
 #include "node/options.h"
 #include "node/state.h"
@@ -92,6 +93,7 @@ struct key_collector {
     struct node *node;
     uint32_t db;
     bool propagates;
+    bool notifies;
 };
 
 static void collect_key(void *context, const struct entry *entry)
@@ -101,19 +103,20 @@ static void collect_key(void *context, const struct entry *entry)
     struct bytes argv[] = { BYTES("DEL"), entry_key(entry) };
     if (collector->propagates) engine_propagate(engine, (int32_t)collector->db, 2, argv);
     engine_key_dropped(engine, entry_key(entry));
-    engine_notify_dropped(engine, collector->db, entry_key(entry));
+    if (collector->notifies) engine_notify_dropped(engine, collector->db, entry_key(entry));
 }
 
 /* Replicas learn of new owners on their own, but drop keys only when told. One command for the slot
  * does that in constant time, where a DEL for each key would stop the node. */
-void data_drop_slot(struct node *node, unsigned slot, bool propagates)
+static void drop_slot(struct node *node, unsigned slot, bool propagates, bool notifies)
 {
     struct access access = data_access(node, NULL);
     bool by_key = propagates && primary_knew_old_replica(node->primary);
-    bool is_told = engine_tracks_keys(node->engine) || engine_notifies(node->engine);
+    bool is_told = engine_tracks_keys(node->engine) || (notifies && engine_notifies(node->engine));
     size_t dropped = 0;
     for (uint32_t db = 0; db < keyspace_database_count(node->keyspace); db++) {
         struct key_collector collector = { .node = node, .db = db, .propagates = by_key };
+        collector.notifies = notifies;
         size_t count = keyspace_slot_count(node->keyspace, db, slot);
         if (by_key || is_told)
             keyspace_visit_slot(node->keyspace, db, slot, count, collect_key, &collector);
@@ -124,6 +127,19 @@ void data_drop_slot(struct node *node, unsigned slot, bool propagates)
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("FLUSHSLOT"),
                             bytes_of(number, number_print(slot, number)), BYTES("ASYNC") };
     engine_propagate(node->engine, -1, COUNT_OF(argv), argv);
+}
+
+void data_drop_slot(struct node *node, unsigned slot, bool propagates)
+{
+    drop_slot(node, slot, propagates, false);
+}
+
+/* A replica hears of a slot that has moved by the same command as of one that was flushed. */
+void data_flush_slot(struct node *node, unsigned slot, bool propagates)
+{
+    ptrdiff_t primary = cluster_peer_primary(node->cluster, 0);
+    bool has_moved = primary >= 0 && cluster_slot_owners(node->cluster)[slot] != primary;
+    drop_slot(node, slot, propagates, !has_moved);
 }
 
 void data_drop_slots(struct node *node, const struct slot_set *slots)

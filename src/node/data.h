@@ -18,9 +18,12 @@ struct data {
 
 struct keyspace *data_create_keyspace(struct node *node);
 void data_flush(struct node *node);
-/* Deletes the keys of slots that are not ours any more. */
+/* Deletes the keys of slots that are not ours any more. They live on elsewhere, so there are no
+ * keyspace events. */
 void data_drop_slots(struct node *node, const struct slot_set *slots);
 void data_drop_slot(struct node *node, unsigned slot, bool propagates);
+/* CLUSTER FLUSHSLOT. */
+void data_flush_slot(struct node *node, unsigned slot, bool propagates);
 /* Hands what waits to be freed to the background. */
 void data_sweep(struct node *node);
 void data_adopt(struct node *node, struct keyspace *keyspace);

@@ -124,8 +124,11 @@ static void drop_strays(struct node *node)
 static void jobs_turn(struct node *node)
 {
     slot_exports_turn(node);
+    bool imports = !list_is_empty(&node->moves->jobs.imports) && !node_is_replica(node);
+    int64_t before = imports ? (int64_t)memory_lasting() : 0;
     slot_imports_turn(node);
     clients_propagate(node);
+    if (imports) engine_count_imported(node->engine, (int64_t)memory_lasting() - before);
     request_trim(&node->moves->request);
     node_mark(node, "slot migration");
 }
@@ -147,6 +150,7 @@ void moves_turn(struct node *node)
     slot_owner_turn(node);
     if (node->moves->has_strays) drop_strays(node);
     clients_propagate(node);
+    if (list_is_empty(&node->moves->jobs.imports)) engine_end_imports(node->engine);
     if (slot_jobs_run(&node->moves->jobs)) jobs_turn(node);
     if (node->moves->has_doubt) end_doubt(node);
     slot_jobs_trim(&node->moves->jobs, (size_t)node->config->cluster_slot_migration_log_max_len);

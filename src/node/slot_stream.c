@@ -6,6 +6,9 @@
 #include "base/ensure.h"
 #include "node/slot_jobs.h"
 #include "persist/aof_entry.h"
+#include "persist/dump.h"
+#include "resp/reply.h"
+#include "types/stream_groups.h"
 
 #define SCRATCH_KEPT (64 * KIB)
 
@@ -23,11 +26,38 @@ static size_t scratch_to(struct slot_stream *stream, struct output *queue)
     return size;
 }
 
+static bool has_groups(const struct entry *entry)
+{
+    return entry_type(entry) == VALUE_STREAM && stream_group_count(entry_value(entry)) > 0;
+}
+
+/* No command sets the idle time of a consumer, or makes a deleted entry pending. So the groups of a
+ * stream go first, by RESTORE. */
+static struct aof_entry_cursor *begin_key(struct slot_stream *stream, const struct entry *entry)
+{
+    struct aof_entry_cursor *cursor = aof_entry_cursor_create(entry, AOF_ITEMS_A_COMMAND);
+    if (!has_groups(entry)) return cursor;
+    aof_entry_cursor_omit_groups(cursor);
+    struct buffer payload = { 0 };
+    dump_write_stream_groups(entry, &payload);
+    struct bytes argv[] = { BYTES("RESTORE"), entry_key(entry), BYTES("0"),
+                            buffer_bytes(&payload) };
+    resp_write_command(&stream->scratch, COUNT_OF(argv), argv);
+    buffer_fini(&payload);
+    return cursor;
+}
+
 static size_t encode_key(struct picture_encoder *encoder, const struct picture_key *key)
 {
     struct slot_stream *stream = CONTAINER_OF(encoder, struct slot_stream, encoder);
     select_db(stream, &stream->front_db, key->db);
-    aof_entry_write(key->entry, &stream->scratch);
+    if (has_groups(key->entry)) {
+        struct aof_entry_cursor *cursor = begin_key(stream, key->entry);
+        while (aof_entry_next(cursor, &stream->scratch)) continue;
+        aof_entry_cursor_destroy(cursor);
+    } else {
+        aof_entry_write(key->entry, &stream->scratch);
+    }
     return scratch_to(stream, &stream->front);
 }
 
@@ -35,8 +65,8 @@ static bool encode_piece(struct picture_encoder *encoder, const struct picture_k
                          bool is_first)
 {
     struct slot_stream *stream = CONTAINER_OF(encoder, struct slot_stream, encoder);
-    if (is_first) stream->cursor = aof_entry_cursor_create(key->entry, AOF_ITEMS_A_COMMAND);
     select_db(stream, &stream->front_db, key->db);
+    if (is_first) stream->cursor = begin_key(stream, key->entry);
     bool has_more = true;
     while (has_more && stream->scratch.size < PICTURE_PIECE_BYTES)
         has_more = aof_entry_next(stream->cursor, &stream->scratch);

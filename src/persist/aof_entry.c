@@ -31,7 +31,7 @@ struct aof_entry_cursor {
         struct hash_walk hash;
         struct stream_walk stream;
     } walk;
-    size_t group_index;
+    size_t group_index; /* the next one to write */
     size_t consumer_index;
     struct id_place pending_place;
     const struct stream_id *pending_id; /* the next one to claim */
@@ -334,6 +334,12 @@ void aof_entry_cursor_destroy(struct aof_entry_cursor *cursor)
     if (cursor->type == VALUE_LIST) quicklist_cursor_fini(&cursor->walk.list);
     buffer_fini(&cursor->words);
     memory_free(cursor);
+}
+
+void aof_entry_cursor_omit_groups(struct aof_entry_cursor *cursor)
+{
+    ensure(cursor->type == VALUE_STREAM);
+    cursor->group_index = stream_group_count(cursor->value);
 }
 
 bool aof_entry_next(struct aof_entry_cursor *cursor, struct buffer *into)

@@ -22,6 +22,8 @@ struct aof_entry_cursor *aof_entry_cursor_create(const struct entry *entry, unsi
  * a stream's groups. Before the first command. */
 void aof_entry_cursor_omit_unlogged(struct aof_entry_cursor *cursor);
 void aof_entry_cursor_destroy(struct aof_entry_cursor *cursor);
+/* Of a stream, before the first command: its consumer groups go another way. */
+void aof_entry_cursor_omit_groups(struct aof_entry_cursor *cursor);
 /* False: there was no command left. */
 bool aof_entry_next(struct aof_entry_cursor *cursor, struct buffer *into);
 

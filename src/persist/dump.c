@@ -43,6 +43,18 @@ enum err dump_write(const struct entry *entry, bool is_compressed, struct buffer
     return err;
 }
 
+void dump_write_stream_groups(const struct entry *entry, struct buffer *into)
+{
+    struct buffer_sink sink = { .sink = { .write = buffer_sink_write }, .buffer = into };
+    struct rdb_writer writer;
+    rdb_writer_init(&writer, &sink.sink, false, true);
+    rdb_put_byte(&writer, rdb_stream_number(entry));
+    rdb_stream_put_groups(&writer, entry);
+    put_footer(&writer);
+    ensure(writer.err == ERR_NONE);
+    rdb_writer_fini(&writer);
+}
+
 static uint64_t little(struct bytes bytes)
 {
     uint64_t value = 0;

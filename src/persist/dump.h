@@ -12,6 +12,9 @@
 /* Appends the payload; ERR_UNSUPPORTED for a value that has no form yet. */
 NODISCARD enum err dump_write(const struct entry *entry, bool is_compressed, struct buffer *into);
 
+/* The payload of a stream without its entries, so that XADD can bring them in pieces. */
+void dump_write_stream_groups(const struct entry *entry, struct buffer *into);
+
 /* ERR_CHECKSUM unless version and checksum are right ("DUMP payload version or checksum are
  * wrong"). */
 NODISCARD enum err dump_verify(struct bytes payload, bool is_relaxed, bool ignores_checksum);

@@ -195,6 +195,8 @@ enum rdb_token rdb_stream_1_step(struct rdb_decoder *decoder, struct rdb_cursor 
 enum rdb_token rdb_stream_2_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
 enum rdb_token rdb_stream_3_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
 uint8_t rdb_stream_number(const struct entry *entry);
+/* As a stream that has these groups, and has never had an entry. */
+void rdb_stream_put_groups(struct rdb_writer *writer, const struct entry *entry);
 bool rdb_stream_put(struct rdb_writer *writer, const struct entry *entry, struct rdb_walk *walk);
 
 #endif

@@ -391,3 +391,16 @@ bool rdb_stream_put(struct rdb_writer *writer, const struct entry *entry, struct
         at->phase = steps[at->phase](writer, entry_value(entry), at);
     return at->phase == PUT_DONE;
 }
+
+void rdb_stream_put_groups(struct rdb_writer *writer, const struct entry *entry)
+{
+    const struct stream *stream = entry_value(entry);
+    rdb_put_length(writer, 0); /* nodes */
+    rdb_put_length(writer, 0); /* entries */
+    for (int i = 0; i < 3; i++) put_id(writer, STREAM_ID_MIN);
+    rdb_put_length(writer, stream_figures(stream)->entries_added); /* no group has read more */
+    rdb_put_length(writer, stream_group_count(stream));
+    struct rdb_walk walk = { .stream.phase = PUT_GROUP };
+    bool is_done = rdb_stream_put(writer, entry, &walk);
+    ensure(is_done);
+}

@@ -113,6 +113,76 @@ class Meanwhile(Moves):
         self.assertEqual(eirtest.read_slots(self.cluster, keys), {s: str(s) for s in slots})
 
 
+class Unseen(Moves):
+    def test_no_node_publishes_an_event_for_keys_that_move(self):
+        self.form(replicas=1, notify_keyspace_events="EAn")
+        fill_types(self.source, 1)
+        self.source.call("SET", KEY, 1)
+        wait_until(lambda: self.cluster.nodes[2].call("DBSIZE") == 9)
+        listeners = [node.client() for node in self.cluster.nodes]
+        for listener in listeners:
+            listener.call("PSUBSCRIBE", "*")
+        move(self.source, self.target, 0, 9)
+        wait_until(lambda: [node.call("DBSIZE") for node in self.cluster.nodes] == [0, 9, 0, 9])
+        self.assertEqual([listener.call("PING") for listener in listeners], [[b"pong", b""]] * 4)
+
+    def test_consumer_groups_arrive_as_they_were(self):
+        self.form(replicas=1)
+        client, keys = self.source.client(), [KEY + name for name in ("large", "small", "empty")]
+        for key, size, kept in zip(keys, (5000, 20, 20), (4996, 16, 0)):
+            client.pipeline([("XADD", key, "%d-1" % i, "n", i) for i in range(1, size + 1)] + [
+                ("XGROUP", "CREATE", key, "g", 0), ("XGROUP", "CREATE", key, "unused", "$"),
+                ("XREADGROUP", "GROUP", "g", "worker", "COUNT", 10, "STREAMS", key, ">"),
+                ("XGROUP", "CREATECONSUMER", key, "g", "idler"), ("XTRIM", key, "MAXLEN", kept),
+                ("EXPIRE", key, 9999)])
+
+        def look(node):
+            """Without the shape of the tree, which depends on how it was trimmed."""
+            with node.client() as reader:
+                reader.call("READONLY")
+                infos = [reader.call("XINFO", "STREAM", key, "FULL", "COUNT", 0) for key in keys]
+                return [info[:2] + info[6:] + [reader.call("PEXPIRETIME", key)]
+                        for info, key in zip(infos, keys)]
+        before = look(self.source)
+        move(self.source, self.target, 0, 9)
+        self.assertEqual(look(self.target), before)
+        wait_until(lambda: self.cluster.nodes[3].call("DBSIZE") == 3)
+        self.assertEqual(look(self.cluster.nodes[3]), before)
+
+    def test_a_cached_miss_is_invalidated_when_its_slot_leaves_or_opens(self):
+        self.form()
+        cache, opened, stays = self.source.client(), key_in_slot(10), key_in_slot(11)
+        cache.call("HELLO", 3)
+        cache.call("CLIENT", "TRACKING", "ON")
+        cache.pipeline([("GET", key) for key in (KEY, opened, stays)])
+        move(self.source, self.target, 0, 9)
+        self.assertEqual(list(cache.read_any()), [b"invalidate", [KEY.encode()]])
+        self.source.call("CLUSTER", "SETSLOT", 10, "MIGRATING", self.target.call("CLUSTER", "MYID"))
+        self.assertEqual(list(cache.read_any()), [b"invalidate", [opened.encode()]])
+        self.assertEqual(cache.info("stats")["tracking_total_keys"], "1")
+
+    def test_a_full_cache_evicts_for_an_import_only_when_it_has_succeeded(self):
+        self.form()
+        value, own = "x" * 10000, key_in_slot(9000)
+        for node, tag, count in ((self.source, KEY, 2000), (self.source, key_in_slot(20), 200),
+                                 (self.target, own, 2000)):
+            node.client().pipeline([("SET", tag + str(i), value) for i in range(count)])
+        there = self.target.client()
+        limit = int(there.info("memory")["used_memory"]) + 1000000
+        there.call("CONFIG", "SET", "maxmemory", limit, "maxmemory-policy", "allkeys-lru")
+        begin(self.source, self.target, 0, 9)
+        self.expect_failure("refused", "OOM")
+        wait_state(self.target, "failed")
+        self.assertEqual(there.call("DBSIZE"), 2000)
+        move(self.source, self.target, 20, 20)
+        wait_until(lambda: int(there.info("stats")["evicted_keys"]) > 0)
+
+    def test_setslot_refuses_a_negative_timeout(self):
+        self.form()
+        self.assertEqual(str(self.source.client().ask("CLUSTER", "SETSLOT", 1, "STABLE", "TIMEOUT",
+                                                      -1)), "ERR timeout is negative")
+
+
 class Ends(Moves):
     def test_a_job_says_why_it_failed_and_leaves_nothing(self):
         self.form(cluster_slot_migration_log_max_len=2)
