@@ -74,6 +74,7 @@ static struct cluster *cluster_alloc(const struct cluster_options *options, uint
 static void rules_init(struct cluster *cluster)
 {
     ensure(cluster->me != NULL);
+    first_slot_review(cluster);
     lease_init(cluster);
     promises_init(cluster);
     election_init(cluster);
@@ -114,6 +115,7 @@ void cluster_destroy(struct cluster *cluster)
     manual_fini(cluster);
     vote_fini(cluster);
     election_fini(cluster);
+    position_reports_clear(cluster);
     heap_fini(&cluster->deadlines); /* it still knows its nodes: before the peers go */
     links_fini(cluster);
     peers_fini(cluster);
@@ -218,7 +220,15 @@ static void on_facts(struct cluster *cluster, const struct cluster_event *event)
 {
     struct cluster_facts before = cluster->facts;
     ensure(event->facts != NULL);
+    bool was_eligible = election_is_eligible(cluster);
+    bool was_attached = position_is_attached(cluster);
     cluster->facts = *event->facts;
+    position_on_facts(cluster);
+    /* Voters, and a primary that stops, look for a successor: neither can wait for the next
+     * scheduled ping to hear of one. */
+    bool is_news = was_eligible != election_is_eligible(cluster) ||
+                   was_attached != position_is_attached(cluster);
+    if (is_news && peer_is_replica(cluster->me)) cluster->pong_to_voters = true;
     if (before.offset == 0) cluster->me->offset_zero_ms = cluster->now_ms;
     show_nofailover(cluster);
     lineage_on_facts(cluster, &before);

@@ -7,6 +7,7 @@
 
 #include "base/buffer.h"
 #include "base/close_cause.h"
+#include "base/data_epoch.h"
 #include "base/err.h"
 #include "cluster/effects.h"
 #include "cluster/message.h"
@@ -79,10 +80,16 @@ typedef uint64_t link_number;
 /* What the data side knows; sent whenever it changes and before a step that may need it. */
 struct cluster_facts {
     uint64_t offset;          /* replication offset: own, or processed as a replica */
+    struct data_epoch epoch;  /* of the data at hand: with the offset, their position */
+    char history_id[40];      /* the replication id under which their last byte was written */
+    uint64_t unchecked_connection; /* replica: to its primary's address (primary_check.c); 0 */
+    bool is_in_full_sync;     /* replica: a snapshot is coming in */
+    bool has_diverged;        /* replica: it could not apply a write of its primary's stream */
+    bool imports_slots;       /* CLUSTER MIGRATESLOTS brings slots to this shard */
     bool has_keys;            /* any key in any database */
     bool link_is_up;          /* replica: the stream from the primary flows */
     time_ms link_active_ms;   /* replica: when it last did (monotonic); 0: never in this run */
-    bool has_synced;          /* replica: completed a sync in this lineage */
+    bool has_synced;          /* the data have a history: synced, led, or loaded with one */
     bool is_drained;          /* replica: everything that the dead primary sent is applied */
     bool lost_lineage;        /* owner that started without the data of its recorded lineage */
     bool has_data_files;      /* start: not fresh */

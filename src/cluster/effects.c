@@ -100,10 +100,11 @@ static void fill_eir_header(const struct cluster *cluster, struct eir_header *ei
     eir->is_present = true;
     eir->capabilities = EIR_CAN_EVIDENCE | EIR_CAN_LEASE | EIR_CAN_ELECTION | EIR_CAN_FORMATION |
                         EIR_CAN_REMEMBER | EIR_CAN_PLEDGE | EIR_CAN_YIELD;
-    eir->capabilities |= EIR_CAN_TRANSFER;
+    eir->capabilities |= EIR_CAN_TRANSFER | EIR_CAN_POSITION;
     if (cluster->options.silence_timeout_ms > 0) eir->capabilities |= EIR_CAN_BEAT;
     eir->incarnation = cluster->incarnation;
     eir->cluster_id = cluster->cluster_id;
+    eir->flags = cluster->me->eir_flags;
     if (election_is_eligible(cluster)) eir->flags |= EIR_ELIGIBLE;
     if (election_is_standing(cluster)) eir->flags |= EIR_STANDING;
 }
@@ -119,7 +120,7 @@ struct cluster_message *message_start(const struct cluster *cluster, enum messag
     message->sender = me->id;
     message->current_epoch = cluster->current_epoch;
     message->config_epoch = claims->config_epoch;
-    message->offset = cluster->facts.offset;
+    message->offset = position_offset_shown(cluster);
     message->slots = slot_map_share(peer_slot_map(cluster, claims));
     if (peer_is_replica(me) && me->primary != NULL) message->primary_id = me->primary->id;
     message->address = cluster->options.announced;

@@ -6,6 +6,8 @@
  *
  *   NACK     | epoch 8 | wait 4 | reason 1 |
  *   OFFSET   | primary 40 | offset 8 | eligible 1 |          also LINEAGE, HAND_OVER
+ *   POSITION | primary 40 | purpose 1 | eligible 1 | exists 1 | attached 1 | keys 1 | diverged 1 |
+ *            | config epoch 8 | restart 8 | replication id 40 | offset 8 |
  *   CASTS    | n 4 | n x (candidate 40, primary 40, epoch 8) |
  *   FAREWELL | n 4 | n x (id 40, count 8) |
  *   TWIN     | incarnation 8 | ip 46 | port 2 |
@@ -142,6 +144,43 @@ enum err eir_offset_read(struct bytes payload, struct eir_offset *offset)
     take_id(&cursor, &offset->primary);
     offset->offset = take_number(&cursor, 8);
     offset->is_eligible = take_bool(&cursor);
+    return cursor_end(&cursor);
+}
+
+void eir_position_write(const struct eir_position *message, struct buffer *into)
+{
+    const struct position *position = &message->position;
+    put_id(into, &message->primary);
+    put_number(into, message->purpose, 1);
+    put_number(into, message->is_eligible, 1);
+    put_number(into, position->exists, 1);
+    put_number(into, position->is_attached, 1);
+    put_number(into, position->has_keys, 1);
+    put_number(into, position->has_diverged, 1);
+    put_number(into, position->epoch.config_epoch, 8);
+    put_number(into, position->epoch.restart_ms, 8);
+    buffer_append(into, bytes_of(position->history_id, sizeof(position->history_id)));
+    put_number(into, position->offset, 8);
+}
+
+enum err eir_position_read(struct bytes payload, struct eir_position *message)
+{
+    struct cursor cursor = { .left = payload };
+    struct position *position = &message->position;
+    *message = (struct eir_position){ 0 };
+    take_id(&cursor, &message->primary);
+    message->purpose = (uint8_t)take_number(&cursor, 1);
+    message->is_eligible = take_bool(&cursor);
+    position->exists = take_bool(&cursor);
+    position->is_attached = take_bool(&cursor);
+    position->has_keys = take_bool(&cursor);
+    position->has_diverged = take_bool(&cursor);
+    position->epoch.config_epoch = take_number(&cursor, 8);
+    position->epoch.restart_ms = take_number(&cursor, 8);
+    const char *id = take(&cursor, sizeof(position->history_id));
+    if (id != NULL) memcpy(position->history_id, id, sizeof(position->history_id));
+    position->offset = take_number(&cursor, 8);
+    if (message->purpose >= POSITION_PURPOSE_COUNT) cursor.failed = true;
     return cursor_end(&cursor);
 }
 

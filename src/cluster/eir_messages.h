@@ -4,6 +4,7 @@
 #define EIR_CLUSTER_EIR_MESSAGES_H
 
 #include "base/buffer.h"
+#include "base/data_epoch.h"
 #include "base/err.h"
 #include "cluster/types.h"
 
@@ -17,6 +18,7 @@ enum eir_type {
     EIR_CASTS = 7,     /* before a vote: votes of the voter that may still win elsewhere */
     EIR_FAREWELL = 8,  /* who was forgotten for good, and who was asked back in */
     EIR_TWIN = 9,      /* another process has the id of this message's receiver */
+    EIR_POSITION = 10, /* how far the data of the sender are, to a node of its shard */
     EIR_BEATS = 16,    /* the first message of a link for heartbeats */
     EIR_BALLOT = 17,   /* slot transfer: a question to a voter, or to the other end */
     EIR_VERDICT = 18,  /* slot transfer: a voter's answer */
@@ -31,6 +33,7 @@ enum eir_capability {
     EIR_CAN_PLEDGE = 32,   /* renews promises by light messages */
     EIR_CAN_REMEMBER = 16, /* keeps farewells, and reads names of any letters */
     EIR_CAN_YIELD = 64,    /* a primary that hears of a forced election pauses, and shows that */
+    EIR_CAN_POSITION = 128, /* writes epochs into its stream, and understands EIR_POSITION */
     EIR_CAN_BEAT = 1024,   /* has a silence timeout, and a desk that answers heartbeats */
     EIR_CAN_TRANSFER = 512, /* votes on slot transfers and config epochs */
 };
@@ -52,6 +55,43 @@ struct eir_offset {
 };
 void eir_offset_write(const struct eir_offset *offset, struct buffer *into);
 NODISCARD enum err eir_offset_read(struct bytes payload, struct eir_offset *offset);
+
+/* How far the data of a node are in the history of its shard: cluster/position.c. */
+struct position {
+    bool exists;         /* false: it holds another shard's data, or none */
+    bool is_offset_only; /* of Valkey or an earlier release, which tell no more; never sent */
+    bool is_attached;    /* its headers show the offset */
+    bool has_keys;
+    bool has_diverged;
+    struct data_epoch epoch; /* the shard id is not sent */
+    char history_id[40];
+    uint64_t offset;
+};
+
+static inline struct position position_from_offset(uint64_t offset)
+{
+    return (struct position){ .exists = offset > 0,
+                              .is_offset_only = true,
+                              .is_attached = offset > 0,
+                              .has_keys = true,
+                              .offset = offset };
+}
+
+/* EIR_POSITION */
+enum position_purpose {
+    POSITION_FINAL,    /* to a sibling: this is all that I have of our failed primary */
+    POSITION_QUESTION, /* of a primary that has restarted, to a replica */
+    POSITION_ANSWER,
+    POSITION_PURPOSE_COUNT
+};
+struct eir_position {
+    struct node_id primary; /* of the sender's shard */
+    uint8_t purpose;        /* enum position_purpose */
+    bool is_eligible;       /* the sender may take over */
+    struct position position;
+};
+void eir_position_write(const struct eir_position *message, struct buffer *into);
+NODISCARD enum err eir_position_read(struct bytes payload, struct eir_position *message);
 
 /* EIR_CASTS */
 #define EIR_CASTS_MAX 1024

@@ -22,7 +22,7 @@
  * Nothing here is written to disk but epochs: the epoch asked for is durable before the first
  * AUTH_REQUEST (cluster_save_first), the new config epoch with its slots before the first packet
  * or write that shows it (role_promote). */
-#include "cluster/internal.h"
+#include "cluster/rules.h"
 
 #define DRAIN_MS         200
 #define COLLECT_MS       100
@@ -63,7 +63,8 @@ const char *election_why_not(const struct candidate *candidate)
     ensure(candidate->age_ms >= 0);
     if (candidate->is_stopping) return "this node stops";
     if (candidate->is_forced) return NULL; /* who orders it knows what is left */
-    if (!candidate->has_synced) return "no sync of this lineage was completed";
+    if (!candidate->has_synced) return "this replica has not completed a sync in this shard";
+    if (candidate->has_diverged) return "this replica could not apply a write of its primary";
     if (candidate->is_manual) return NULL;
     if (candidate->has_nofailover) return "nofailover is set";
     if (candidate->age_max_ms == TIME_NEVER) return NULL;
@@ -79,7 +80,7 @@ static const char *why_not(const struct cluster *cluster, enum election_kind kin
                                    .is_forced = kind == ELECTION_FORCED,
                                    .has_nofailover = options->replica_no_failover,
                                    .is_stopping = facts->is_stopping,
-                                   .has_synced = facts->has_synced,
+                                   .has_synced = position_exists(cluster),
                                    .has_age = facts->link_active_ms > 0,
                                    .age_max_ms = TIME_NEVER };
     candidate.age_ms = MAX(cluster->now_ms - facts->link_active_ms, 0);
@@ -93,8 +94,13 @@ static const char *why_not(const struct cluster *cluster, enum election_kind kin
     /* Back from a restart, before anybody told which slots it has: there is nothing to win yet, and
      * voters would oppose a primary that nobody replaces. */
     const struct peer *primary = cluster->me->primary;
-    if (kind == ELECTION_FAILURE && primary != NULL && !peer_is_voter(primary))
+    bool is_failure = kind == ELECTION_FAILURE && primary != NULL;
+    if (is_failure && !peer_is_owner(primary) && !first_slot_is_awaited(cluster))
         return "my primary owns no slots";
+    /* Its data are better than none, but its primary gets a node timeout to come back. */
+    bool is_long_gone = is_failure && cluster->now_ms >= options->node_timeout_ms +
+                                          MAX(primary->data_received_ms, primary->created_ms);
+    candidate.has_diverged = facts->has_diverged && !is_long_gone;
     return election_why_not(&candidate);
 }
 
@@ -114,10 +120,11 @@ static bool will_tell(const struct peer *peer)
 
 static bool is_better(const struct cluster *cluster, const struct peer *sibling)
 {
-    uint64_t mine = cluster->facts.offset;
-    uint64_t theirs = sibling->election.has_final ? sibling->election.final_offset
-                                                  : sibling->offset;
-    if (theirs != mine) return theirs > mine;
+    struct position mine = position_of_me(cluster);
+    struct position theirs = position_of(cluster, sibling);
+    if (mine.has_diverged != theirs.has_diverged) return mine.has_diverged;
+    int order = position_compare(&theirs, &mine);
+    if (order != 0) return order > 0;
     ensure(sibling != cluster->me);
     return node_id_compare(&sibling->id, &cluster->me->id) < 0;
 }
@@ -127,8 +134,26 @@ static bool may_stand(const struct cluster *cluster, const struct peer *sibling)
     if (sibling->flags & NODE_NOFAILOVER) return false;
     if (cluster->options.is_classic || !sibling->is_eir) return true; /* Valkey: nofailover only */
     if (!peer_is_connected(sibling) || !peer_is_healthy(sibling)) return false;
-    return sibling->election.has_final ? sibling->election.is_final_eligible
-                                       : (sibling->eir_flags & EIR_ELIGIBLE) != 0;
+    const struct position_report *final = position_report_find(cluster, sibling);
+    return final != NULL ? final->is_eligible : (sibling->eir_flags & EIR_ELIGIBLE) != 0;
+}
+
+/* A rank is a head start of a quarter of a second, which a slow disk uses up. That costs the last
+ * writes if both replicas were attached. If I was not, it may cost everything since the last
+ * failover: so a sibling that was attached gets as long as promises may keep it from winning. */
+static bool leaves_it_to_sibling(const struct cluster *cluster)
+{
+    if (cluster->options.is_classic || cluster->options.plant == PLANT_RANK_IGNORED) return false;
+    if (position_is_attached(cluster) && !cluster->facts.has_diverged) return false;
+    if (cluster->now_ms - cluster->election.bound_ms >= cluster->options.node_timeout_ms * 5 / 4)
+        return false;
+    PEERS_EACH(cluster, peer) {
+        if (!is_sibling(cluster, peer) || !peer_is_connected(peer) || !peer_is_healthy(peer))
+            continue;
+        bool is_attached = position_of(cluster, peer).is_attached;
+        if (is_attached && may_stand(cluster, peer) && is_better(cluster, peer)) return true;
+    }
+    return false;
 }
 
 static unsigned my_rank(const struct cluster *cluster)
@@ -236,6 +261,7 @@ static void wait_for_retry(struct cluster *cluster, time_ms delay_ms, const char
     trace(cluster, LOG_LEVEL_NOTICE, "no election in epoch %llu: %s, again in %lld ms",
           (unsigned long long)election->epoch, reason, (long long)delay_ms);
     ensure(delay_ms > 0);
+    election->obstacle = reason;
     move_to(cluster, ELECTION_WAITING, cluster->now_ms + delay_ms);
 }
 
@@ -383,13 +409,21 @@ static bool sees_quorum(const struct cluster *cluster)
     return seen >= lease_quorum(cluster);
 }
 
+const char *election_obstacle(const struct cluster *cluster, enum election_kind kind)
+{
+    const char *reason = why_not(cluster, kind);
+    if (reason != NULL) return reason;
+    if (!sees_quorum(cluster)) return "no quorum of voters is in sight";
+    if (kind == ELECTION_FAILURE && leaves_it_to_sibling(cluster))
+        return "another replica has newer data";
+    return NULL;
+}
+
 /* My turn has come: stands, or says why not and looks again later. */
 static void try_to_stand(struct cluster *cluster)
 {
     struct election *election = &cluster->election;
-    const char *reason = why_not(cluster, election->kind);
-    bool is_alone = reason == NULL && !sees_quorum(cluster);
-    if (is_alone) reason = "no quorum of voters is in sight";
+    const char *reason = election_obstacle(cluster, election->kind);
     if (reason == NULL) {
         election->is_refused = false;
         stand(cluster);
@@ -399,8 +433,10 @@ static void try_to_stand(struct cluster *cluster)
         trace(cluster, LOG_LEVEL_WARNING, "no election: %s", reason);
     }
     election->is_refused = true;
+    election->obstacle = reason;
+    bool is_fit = why_not(cluster, election->kind) == NULL;
     ensure(election->kind != ELECTION_FAILURE || cluster->me->primary != NULL);
-    move_to(cluster, ELECTION_WAITING, cluster->now_ms + (is_alone ? REVIEW_MS : REVIEW_SLOW_MS));
+    move_to(cluster, ELECTION_WAITING, cluster->now_ms + (is_fit ? REVIEW_MS : REVIEW_SLOW_MS));
 }
 
 /* --- before standing: drain, tell, wait --- */
@@ -438,32 +474,34 @@ static bool all_have_told(const struct cluster *cluster)
 {
     PEERS_EACH(cluster, peer) {
         if (!is_sibling(cluster, peer) || !will_tell(peer)) continue;
-        if (!peer->election.has_final) return false;
+        if (position_report_find(cluster, peer) == NULL) return false;
     }
     ensure(cluster->election.state == ELECTION_COLLECTING);
     return true;
 }
 
-static void tell_siblings(struct cluster *cluster)
+static void tell_sibling(struct cluster *cluster, struct peer *sibling)
 {
+    ensure(sibling != cluster->me);
+    bool is_eligible = why_not(cluster, ELECTION_FAILURE) == NULL;
+    if (position_is_spoken_by(sibling)) {
+        position_send(cluster, sibling, POSITION_FINAL, is_eligible);
+        return;
+    }
     struct eir_offset final = { .primary = cluster->me->primary->id,
-                                .offset = cluster->facts.offset,
-                                .is_eligible = why_not(cluster, ELECTION_FAILURE) == NULL };
+                                .offset = position_offset_shown(cluster),
+                                .is_eligible = is_eligible };
     struct buffer payload;
     buffer_init(&payload);
     eir_offset_write(&final, &payload);
-    PEERS_EACH(cluster, peer) {
-        if (!is_sibling(cluster, peer) || !peer->is_eir) continue;
-        ensure(peer != cluster->me);
-        send_eir(cluster, peer, EIR_OFFSET, buffer_bytes(&payload));
-    }
+    send_eir(cluster, sibling, EIR_OFFSET, buffer_bytes(&payload));
     buffer_fini(&payload);
 }
 
 static void collect(struct cluster *cluster)
 {
     move_to(cluster, ELECTION_COLLECTING, cluster->now_ms + COLLECT_MS);
-    tell_siblings(cluster);
+    PEERS_EACH(cluster, peer) if (is_sibling(cluster, peer)) tell_sibling(cluster, peer);
     ensure(cluster->election.epoch == 0);
     if (all_have_told(cluster)) line_up(cluster);
 }
@@ -511,16 +549,10 @@ void election_on_primary_failed(struct cluster *cluster)
     else drain(cluster);
 }
 
-static void forget_finals(struct cluster *cluster)
-{
-    PEERS_EACH(cluster, peer) peer->election.has_final = false;
-    ensure(cluster->me->election.has_final == false);
-}
-
 void election_on_primary_back(struct cluster *cluster)
 {
     struct election *election = &cluster->election;
-    forget_finals(cluster);
+    position_reports_clear(cluster);
     if (election->state == ELECTION_IDLE) return;
     const struct peer *primary = cluster->me->primary;
     bool is_manual = election->kind != ELECTION_FAILURE;
@@ -549,7 +581,9 @@ void election_start_manual(struct cluster *cluster, enum election_kind kind,
 
 static void on_manual_over(struct cluster *cluster)
 {
-    trace(cluster, LOG_LEVEL_WARNING, "manual election given up: out of time");
+    const char *obstacle = cluster->election.obstacle;
+    trace(cluster, LOG_LEVEL_WARNING, "manual election given up: out of time (%s)",
+          obstacle != NULL ? obstacle : "too few voters answered");
     give_up(cluster);
     const struct peer *primary = cluster->me->primary;
     ensure(primary != cluster->me);
@@ -615,27 +649,36 @@ static void on_nack(struct cluster *cluster, struct peer *sender,
     wait_for_retry(cluster, delay_ms, vote_text((enum vote)nack.reason));
 }
 
-static void on_offset(struct cluster *cluster, struct peer *sender,
-                      const struct cluster_message *message)
+static void on_final(struct cluster *cluster, struct peer *sender,
+                     const struct eir_position *final)
 {
-    struct eir_offset final;
-    if (eir_offset_read(message->payload, &final)) return;
-    if (!is_sibling(cluster, sender)) return;
-    if (!node_id_equal(&final.primary, &cluster->me->primary->id)) return;
-    sender->election.final_offset = final.offset;
-    sender->election.has_final = true;
-    sender->election.is_final_eligible = final.is_eligible;
     ensure(sender != cluster->me);
-    if (cluster->election.state != ELECTION_COLLECTING) return;
-    if (all_have_told(cluster)) line_up(cluster);
+    if (!is_sibling(cluster, sender) || final->purpose != POSITION_FINAL) return;
+    if (!node_id_equal(&final->primary, &cluster->me->primary->id)) return;
+    bool is_first = position_report_find(cluster, sender) == NULL;
+    position_report_put(cluster,
+                        &(struct position_report){ sender, final->position, final->is_eligible });
+    enum election_state state = cluster->election.state;
+    if (state == ELECTION_COLLECTING && all_have_told(cluster)) line_up(cluster);
+    /* It comes late, and may have been away when I told mine. */
+    bool has_told = state >= ELECTION_WAITING && cluster->election.kind == ELECTION_FAILURE;
+    if (is_first && has_told) tell_sibling(cluster, sender);
 }
 
 void election_on_eir(struct cluster *cluster, struct peer *sender,
                      const struct cluster_message *message)
 {
+    struct eir_offset offset;
+    struct eir_position final;
     ensure(message->type == MESSAGE_EIR);
     if (message->eir_type == EIR_NACK) on_nack(cluster, sender, message);
-    if (message->eir_type == EIR_OFFSET) on_offset(cluster, sender, message);
+    if (message->eir_type == EIR_POSITION && !eir_position_read(message->payload, &final))
+        on_final(cluster, sender, &final);
+    if (message->eir_type == EIR_OFFSET && !eir_offset_read(message->payload, &offset)) {
+        final = (struct eir_position){ offset.primary, POSITION_FINAL, offset.is_eligible,
+                                       position_from_offset(offset.offset) };
+        on_final(cluster, sender, &final);
+    }
 }
 
 /* Another candidate asks for my epoch, or a node owns slots by it: the one whose shard comes
@@ -694,11 +737,6 @@ void election_on_facts(struct cluster *cluster, const struct cluster_facts *befo
     struct election *election = &cluster->election;
     const struct cluster_facts *facts = &cluster->facts;
     if (election->state == ELECTION_DRAINING && facts->is_drained) collect(cluster);
-    /* Voters hold hard evidence only against a primary with an heir, and a primary that stops
-     * looks for one: neither can wait for the next scheduled ping to hear of it. */
-    if (before->has_synced != facts->has_synced && peer_is_replica(cluster->me)) {
-        cluster->pong_to_voters = true;
-    }
     if (!before->is_stopping && facts->is_stopping && election->state != ELECTION_IDLE) {
         trace(cluster, LOG_LEVEL_NOTICE, "election given up: this node stops");
         give_up(cluster);

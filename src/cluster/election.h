@@ -38,15 +38,13 @@ struct election {
     time_ms bound_ms;   /* the last start of it, or of a voter: promises may bind since then */
     unsigned rank_shown; /* the last rank that was traced */
     bool is_refused;    /* the reason why I do not stand was traced */
+    const char *obstacle; /* static text: what last kept me from winning; NULL: nothing yet */
 };
 
 /* What an election keeps about each node. A simulation holds a million of these: keep it small. */
 struct election_peer {
     uint64_t vote_epoch;   /* the last epoch in which this node voted for me */
     uint64_t nack_epoch;   /* the last epoch in which it refused */
-    uint64_t final_offset; /* sibling: what it has of our dead primary */
-    bool has_final;
-    bool is_final_eligible;
     time_ms quiet_ms; /* a PING sent then was answered by a replica whose elections were over */
 };
 
@@ -56,7 +54,8 @@ struct candidate {
     bool is_forced;
     bool has_nofailover;
     bool is_stopping;
-    bool has_synced;
+    bool has_synced; /* it has a position in this shard */
+    bool has_diverged; /* ... but could not apply a write, and its primary was heard lately */
     bool has_age; /* the stream flowed at some time in this run */
     time_ms age_ms;
     time_ms age_max_ms; /* TIME_NEVER: unbounded */
@@ -77,7 +76,7 @@ void election_start_manual(struct cluster *cluster, enum election_kind kind,
 /* AUTH_ACK from a known node outside handshake; its header is already applied. */
 void election_on_vote(struct cluster *cluster, struct peer *voter,
                       const struct cluster_message *message);
-/* EIR_NACK or EIR_OFFSET from a known Eir node. */
+/* EIR_NACK, EIR_OFFSET or EIR_POSITION from a known Eir node. */
 void election_on_eir(struct cluster *cluster, struct peer *sender,
                      const struct cluster_message *message);
 /* It has started anew, and votes for nobody for a while (vote.c). */
@@ -92,6 +91,8 @@ void election_on_suspended(struct cluster *cluster);
 /* The node is about to be forgotten: drop every pointer to it. */
 void election_on_primary_grew(struct cluster *cluster, struct peer *primary);
 void election_on_peer_removed(struct cluster *cluster, struct peer *peer);
+/* Why an election of this kind cannot be won now, as static text; NULL: it may be. */
+const char *election_obstacle(const struct cluster *cluster, enum election_kind kind);
 /* For my Eir header: EIR_STANDING and EIR_ELIGIBLE. */
 bool election_is_standing(const struct cluster *cluster);
 bool election_is_eligible(const struct cluster *cluster);

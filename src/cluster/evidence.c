@@ -27,6 +27,7 @@ bool evidence_is_young(const struct cluster *cluster, const struct peer *peer)
 static void forget_process(struct cluster *cluster, struct peer *peer)
 {
     evidence_reset(&peer->evidence);
+    peer->was_primary = false;
     memset(peer->pings, 0, sizeof(peer->pings));
     cluster_notice(cluster, NOTICE_PEER_RESTARTED, peer);
 }
@@ -85,8 +86,7 @@ bool failure_is_hard(const struct peer *peer)
 
 static bool can_inherit(const struct cluster *cluster, const struct peer *replica)
 {
-    if (replica == cluster->me)
-        return cluster->facts.has_synced && !cluster->options.replica_no_failover;
+    if (replica == cluster->me) return election_is_eligible(cluster);
     if (!peer_is_connected(replica) || !peer_is_healthy(replica)) return false;
     if (replica->flags & NODE_NOFAILOVER) return false;
     if (replica->is_eir) return (replica->eir_flags & EIR_ELIGIBLE) != 0;
@@ -110,14 +110,14 @@ static bool is_complete(const struct cluster *cluster, const struct peer *peer)
     if (cluster->now_ms - evidence->refused_first_ms < REFUSED_APART_MS) return false;
     if (peer->outbound != NULL && peer->outbound->state == LINK_READY) return false;
     if (peer->inbound != NULL) return false;
-    return peer_is_voter(peer) && failure_has_heir(cluster, peer);
+    return peer_is_owner(peer) && failure_has_heir(cluster, peer);
 }
 
 /* What I know of its replicas may be half a timeout old, from before they had synced: the next
  * refused connect shall find it fresh. */
 static void ask_heirs(struct cluster *cluster, const struct peer *primary)
 {
-    if (!peer_is_voter(primary) || failure_has_heir(cluster, primary)) return;
+    if (!peer_is_owner(primary) || failure_has_heir(cluster, primary)) return;
     PEERS_EACH(cluster, peer) {
         if (peer->primary != primary || peer == cluster->me || !peer->is_eir) continue;
         ensure(peer_is_replica(peer));

@@ -229,7 +229,7 @@ static bool is_acquitted(const struct cluster *cluster, const struct peer *peer)
 /* From when on its FAIL may be cleared, if it answers: at once where nothing hangs on it. */
 static time_ms clearing_ms(const struct cluster *cluster, const struct peer *peer)
 {
-    if (!peer_is_voter(peer)) return peer->failed_ms;
+    if (!peer_is_owner(peer)) return peer->failed_ms;
     time_ms classic_ms = peer->failed_ms + 2 * cluster->options.node_timeout_ms + 1;
     if (cluster->options.is_classic) return classic_ms;
     bool is_withdrawn = peer->failed_hard || peer->failed_before || is_acquitted(cluster, peer);

@@ -33,6 +33,8 @@
 #include "cluster/migration.h"
 #include "cluster/orders.h"
 #include "cluster/peer.h"
+#include "cluster/position.h"
+#include "cluster/primary_check.h"
 #include "cluster/promise.h"
 #include "cluster/twin.h"
 #include "cluster/vote.h"
@@ -155,6 +157,8 @@ struct cluster {
     struct beats beats;
     struct formation formation;
     struct lineage lineage;
+    struct positions positions;
+    struct primary_check primary_check;
     struct migration migration;
     struct transfer transfer;
 };
@@ -287,14 +291,5 @@ void epochs_adopt(struct cluster *cluster);
 void gossip_send_ping(struct cluster *cluster, struct peer *peer);
 /* An unsolicited PONG to one node. */
 void gossip_send_pong(struct cluster *cluster, struct peer *peer);
-
-/* --- failure.c --- */
-
-/* Suspected by hard evidence, or silent: what a voter may take as proof when it decides. */
-bool failure_is_hard(const struct peer *peer);
-/* It was marked FAIL, and has answered me since: it lives, and only time keeps the mark. */
-bool failure_is_answered(const struct peer *peer);
-/* A replica of it that could take over: not nofailover, healthy, connected to us, has data. */
-bool failure_has_heir(const struct cluster *cluster, const struct peer *primary);
 
 #endif

@@ -54,6 +54,7 @@ enum lineage_verdict lineage_judge(const struct lineage_record *record,
     if (!record->has_keys) return LINEAGE_INTACT; /* there was nothing to lose */
     if (!data->has_keys) return LINEAGE_EMPTY;
     if (id_is_none(data->replication_id)) return LINEAGE_INTACT;
+    if (data_epoch_compare(&data->epoch, &record->epoch) < 0) return LINEAGE_BEHIND;
     return data->offset < record->offset ? LINEAGE_BEHIND : LINEAGE_INTACT;
 }
 
@@ -61,6 +62,8 @@ static struct lineage_record data_at_hand(const struct cluster *cluster)
 {
     struct lineage_record data = { .offset = cluster->facts.offset,
                                    .has_keys = cluster->facts.has_keys };
+    data.epoch.config_epoch = cluster->facts.epoch.config_epoch;
+    data.epoch.restart_ms = cluster->facts.epoch.restart_ms;
     memcpy(data.replication_id, cluster->facts.replication_id, sizeof(data.replication_id));
     ensure(cluster->magic == CLUSTER_MAGIC);
     return data;
@@ -80,6 +83,7 @@ static bool record_is_wrong(const struct lineage_record *record, const struct li
 {
     if (record->has_keys != data->has_keys) return true;
     if (record->offset > data->offset) return true;
+    if (!data_epoch_equal(&record->epoch, &data->epoch)) return true;
     ensure(sizeof(record->replication_id) == 40);
     return memcmp(record->replication_id, data->replication_id, 40) != 0;
 }
@@ -113,6 +117,10 @@ static void serve_again(struct cluster *cluster, const char *why)
     else
         trace(cluster, LOG_LEVEL_WARNING, "serving slots with what data there are: %s", why);
     lineage->is_unsure = false;
+    /* Above every earlier restart that is known, whatever the clock says. */
+    uint64_t known_ms = MAX(lineage->record.epoch.restart_ms, cluster->facts.epoch.restart_ms);
+    lineage->restart_ms = MAX((uint64_t)cluster->wall_ms, known_ms + 1);
+    position_reports_clear(cluster);
     record(cluster);
     lease_restart(cluster); /* voters saw us paused */
     cluster_changed(cluster);
@@ -142,11 +150,41 @@ static bool is_astray(const struct cluster *cluster, const struct peer *peer)
     return !is_heard(peer) || cluster->now_ms - cluster->lineage.lost_ms < UNSURE_MS;
 }
 
+/* A replica that is still loading its data answers PINGs, but not this. */
+static bool has_reported(const struct cluster *cluster, const struct peer *replica)
+{
+    if (!is_heard(replica)) return false;
+    return !position_is_spoken_by(replica) || position_report_find(cluster, replica) != NULL;
+}
+
+static bool has_more(const struct cluster *cluster, const struct peer *replica)
+{
+    struct position mine = position_of_me(cluster);
+    struct position theirs = position_of(cluster, replica);
+    /* Keys that this shard never wrote were put here by an operator, who restores a backup. */
+    bool is_unrelated = memcmp(mine.history_id, theirs.history_id, sizeof(mine.history_id)) != 0;
+    bool is_restored = is_unrelated && (!mine.exists || mine.epoch.config_epoch == 0);
+    if (is_restored && mine.has_keys && !theirs.has_keys) return false;
+    return position_compare(&theirs, &mine) > 0;
+}
+
+/* Who was asked in vain stands behind the others. */
+static bool is_better_heir(const struct cluster *cluster, const struct peer *peer,
+                           const struct peer *best)
+{
+    const struct lineage *lineage = &cluster->lineage;
+    bool is_stale = cluster->now_ms - lineage->asked_ms >= ASK_MS;
+    if (best == NULL || (is_stale && node_id_equal(&best->id, &lineage->asked))) return true;
+    if (is_stale && node_id_equal(&peer->id, &lineage->asked)) return false;
+    struct position its = position_of(cluster, peer);
+    struct position bests = position_of(cluster, best);
+    if (its.has_diverged != bests.has_diverged) return bests.has_diverged;
+    return position_compare(&its, &bests) > 0;
+}
+
 static struct heirs find_heirs(const struct cluster *cluster)
 {
     struct heirs heirs = { 0 };
-    const struct lineage *lineage = &cluster->lineage;
-    bool is_stale = cluster->now_ms - lineage->asked_ms >= ASK_MS;
     PEERS_EACH(cluster, peer)
     {
         if (is_astray(cluster, peer)) {
@@ -155,34 +193,45 @@ static struct heirs find_heirs(const struct cluster *cluster)
         }
         if (peer->primary != cluster->me) continue;
         heirs.known++;
-        if (!is_heard(peer)) heirs.unheard++;
-        if (!is_heard(peer) && peer_is_connected(peer)) heirs.silent++;
-        if (!is_heard(peer) || peer->offset <= cluster->facts.offset) continue;
-        if (!peer->is_eir) heirs.classic++;
-        if (!peer->is_eir) continue;
-        /* Who was asked in vain stands behind the others. */
-        bool was_asked = is_stale && node_id_equal(&peer->id, &lineage->asked);
-        if (heirs.best == NULL)
-            heirs.best = peer;
-        else if (!was_asked && peer->offset > heirs.best->offset)
-            heirs.best = peer;
-        else if (node_id_equal(&heirs.best->id, &lineage->asked) && is_stale)
+        if (!has_reported(cluster, peer)) {
+            heirs.unheard++;
+            if (peer_is_connected(peer)) heirs.silent++;
+            continue;
+        }
+        if (!has_more(cluster, peer)) continue;
+        if (!peer->is_eir)
+            heirs.classic++;
+        else if (is_better_heir(cluster, peer, heirs.best))
             heirs.best = peer;
     }
     ensure(heirs.unheard <= heirs.known);
     return heirs;
 }
 
+static void ask_for_positions(struct cluster *cluster)
+{
+    struct lineage *lineage = &cluster->lineage;
+    if (cluster->now_ms - lineage->questioned_ms < LOOK_MS) return;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer->primary != cluster->me || !is_heard(peer) || has_reported(cluster, peer))
+            continue;
+        position_send(cluster, peer, POSITION_QUESTION, false);
+        lineage->questioned_ms = cluster->now_ms;
+    }
+}
+
 static void ask(struct cluster *cluster, struct peer *replica)
 {
     struct lineage *lineage = &cluster->lineage;
-    struct eir_offset request = { .primary = cluster->me->id, .offset = cluster->facts.offset };
+    struct eir_offset request = { .primary = cluster->me->id };
+    if (position_exists(cluster)) request.offset = cluster->facts.offset;
     struct buffer payload;
     ensure(replica->primary == cluster->me);
     lineage->asked = replica->id;
     lineage->asked_ms = cluster->now_ms;
     trace(cluster, LOG_LEVEL_NOTICE, "asking " ID_FORMAT " to take over at offset %llu",
-          ID_TEXT(replica->id), (unsigned long long)replica->offset);
+          ID_TEXT(replica->id), (unsigned long long)position_of(cluster, replica).offset);
     buffer_init(&payload);
     eir_offset_write(&request, &payload);
     send_eir(cluster, replica, EIR_LINEAGE, buffer_bytes(&payload));
@@ -214,7 +263,13 @@ static void look_for_heir(struct cluster *cluster)
     }
     cluster_deadline_set(cluster, DEADLINE_LINEAGE,
                          cluster->now_ms + (lineage->is_unsure ? LOOK_UNSURE_MS : LOOK_MS));
-    bool may_ask = cluster->now_ms - lineage->asked_ms >= ASK_MS;
+    ask_for_positions(cluster);
+    /* The first replica to answer need not be the best: the others get a moment, and longer if it
+     * may hold an older history. */
+    bool is_attached = heirs.best != NULL && position_of(cluster, heirs.best).is_attached;
+    time_ms moment_ms = is_attached ? ASK_MS : patience_ms;
+    bool are_all_in = heirs.unheard == 0 || cluster->now_ms - lineage->lost_ms >= moment_ms;
+    bool may_ask = are_all_in && cluster->now_ms - lineage->asked_ms >= ASK_MS;
     if (heirs.best != NULL) {
         if (may_ask) ask(cluster, heirs.best);
         return;
@@ -235,6 +290,8 @@ static void begin_loss(struct cluster *cluster, bool is_unsure)
     lineage->is_lost = true;
     lineage->lost_ms = cluster->now_ms;
     lineage->asked_ms = cluster->now_ms - ASK_MS;
+    lineage->questioned_ms = cluster->now_ms - LOOK_MS;
+    position_reports_clear(cluster);
 }
 
 static void check(struct cluster *cluster)
@@ -245,8 +302,10 @@ static void check(struct cluster *cluster)
     ensure(!lineage->is_checked);
     lineage->is_checked = true;
     cluster_changed(cluster);
-    if (!peer_is_voter(cluster->me)) return; /* a replica syncs; who owns nothing loses nothing */
+    if (!peer_is_owner(cluster->me)) return; /* a replica syncs; who owns nothing loses nothing */
     if (cluster->options.plant == PLANT_EMPTY_RESTART_ALLOWED) return;
+    bool is_foreign = cluster->facts.has_synced && !position_exists(cluster);
+    if (is_foreign && lineage->record.has_keys) verdict = LINEAGE_BEHIND;
     begin_loss(cluster, !cluster->facts.lost_lineage && verdict == LINEAGE_INTACT);
     if (!lineage->is_unsure)
         trace(cluster, LOG_LEVEL_WARNING, "data are missing: offset %llu, %s, recorded was %llu",
@@ -263,7 +322,7 @@ void lineage_init(struct cluster *cluster)
     struct lineage_record kept = lineage->record;
     *lineage = (struct lineage){ .record = kept };
     /* Even without a record: the first writes may be on the replicas and nowhere else. */
-    lineage->is_checked = !peer_is_voter(cluster->me) || cluster->options.is_classic;
+    lineage->is_checked = !peer_is_owner(cluster->me) || cluster->options.is_classic;
     lineage->recorded_ms = cluster->now_ms - WRONG_MS; /* the first keys are recorded at once */
     ensure(!lineage->is_lost);
 }
@@ -283,18 +342,31 @@ void lineage_on_deadline(struct cluster *cluster)
     keep_record(cluster);
 }
 
+static void on_position(struct cluster *cluster, struct peer *sender,
+                        const struct cluster_message *message)
+{
+    struct eir_position told;
+    if (eir_position_read(message->payload, &told) || !position_is_spoken_by(sender)) return;
+    if (!node_id_equal(&told.primary, &peer_shard_primary(cluster->me)->id)) return;
+    bool is_question = told.purpose == POSITION_QUESTION && sender == cluster->me->primary;
+    if (is_question && cluster->positions.has_facts)
+        position_send(cluster, sender, POSITION_ANSWER, election_is_eligible(cluster));
+    if (told.purpose != POSITION_ANSWER || !cluster->lineage.is_lost) return;
+    ensure(sender != cluster->me);
+    position_report_put(cluster, &(struct position_report){ sender, told.position, false });
+    look_for_heir(cluster);
+}
+
 /* My primary has lost its data and asks me, who has more, to take over. */
-void lineage_on_eir(struct cluster *cluster, struct peer *sender,
-                    const struct cluster_message *message)
+static void on_request(struct cluster *cluster, struct peer *sender,
+                       const struct cluster_message *message)
 {
     struct eir_offset request;
-    ensure(message->type == MESSAGE_EIR);
-    if (message->eir_type != EIR_LINEAGE) return;
     if (eir_offset_read(message->payload, &request)) return;
     if (sender != cluster->me->primary || !node_id_equal(&request.primary, &sender->id)) return;
-    /* Without keys it may still be what was written last: everything was deleted. */
-    bool has_data = cluster->facts.has_keys || cluster->facts.has_synced;
-    if (cluster->facts.offset <= request.offset || !has_data) return;
+    if (!position_exists(cluster)) return;
+    /* A primary that knows positions has compared them. */
+    if (!position_is_spoken_by(sender) && position_offset_shown(cluster) <= request.offset) return;
     if (election_is_standing(cluster)) return;
     trace(cluster, LOG_LEVEL_WARNING, "my primary lost its data (offset %llu, mine is %llu)",
           (unsigned long long)request.offset, (unsigned long long)cluster->facts.offset);
@@ -302,11 +374,19 @@ void lineage_on_eir(struct cluster *cluster, struct peer *sender,
                           cluster->now_ms + cluster->options.manual_failover_timeout_ms);
 }
 
+void lineage_on_eir(struct cluster *cluster, struct peer *sender,
+                    const struct cluster_message *message)
+{
+    ensure(message->type == MESSAGE_EIR);
+    if (message->eir_type == EIR_POSITION) on_position(cluster, sender, message);
+    if (message->eir_type == EIR_LINEAGE) on_request(cluster, sender, message);
+}
+
 void lineage_on_role_changed(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
     ensure(cluster->me != NULL);
-    if (lineage->is_lost && peer_is_voter(cluster->me)) return;
+    if (lineage->is_lost && peer_is_owner(cluster->me)) return;
     if (lineage->is_lost) {
         trace(cluster, LOG_LEVEL_NOTICE, "the data of my slots are in good hands");
         cluster_changed(cluster);
@@ -315,6 +395,7 @@ void lineage_on_role_changed(struct cluster *cluster)
     lineage->is_unsure = false;
     lineage->is_mute = false;
     lineage->is_checked = true;
+    lineage->restart_ms = 0;
     /* What was recorded was an owner's. A replica's data are its primary's: the next facts tell. */
     if (cluster->facts.is_loading)
         lineage->record = (struct lineage_record){ 0 };
@@ -358,7 +439,7 @@ bool lineage_serves(const struct cluster *cluster, const char **why_not)
     ensure(why_not != NULL);
     if (lineage->is_lost)
         *why_not = lineage->is_unsure ? why_unsure : why_lost;
-    else if (!lineage->is_checked && peer_is_voter(cluster->me))
+    else if (!lineage->is_checked && peer_is_owner(cluster->me))
         *why_not = why_unchecked;
     else
         return true;
@@ -393,4 +474,17 @@ bool lineage_read_record(struct cluster *cluster, struct bytes text)
     memcpy(record->replication_id, id.hex, 40);
     record->has_keys = has_keys == '1';
     return true;
+}
+
+void lineage_write_epoch(const struct cluster *cluster, struct buffer *into)
+{
+    const struct data_epoch *epoch = &cluster->lineage.record.epoch;
+    char text[DATA_EPOCH_TEXT_MAX];
+    ensure(epoch->shard_id[0] == 0); /* a value has no space in it */
+    if (data_epoch_is_known(epoch)) buffer_append(into, data_epoch_print(epoch, text));
+}
+
+bool lineage_read_epoch(struct cluster *cluster, struct bytes text)
+{
+    return data_epoch_parse(text, &cluster->lineage.record.epoch);
 }

@@ -4,6 +4,7 @@
 #define EIR_CLUSTER_LINEAGE_H
 
 #include "base/buffer.h"
+#include "base/data_epoch.h"
 #include "base/err.h"
 #include "cluster/message.h"
 
@@ -19,6 +20,7 @@ struct lineage_record {
     char replication_id[40]; /* all zero: none */
     uint64_t offset;
     bool has_keys;
+    struct data_epoch epoch; /* all zero: unknown */
 };
 
 struct lineage {
@@ -30,6 +32,8 @@ struct lineage {
     time_ms recorded_ms; /* in this run */
     time_ms lost_ms;     /* since when */
     time_ms asked_ms;
+    time_ms questioned_ms; /* when replicas were last asked for their positions */
+    uint64_t restart_ms;   /* for struct data_epoch, while I serve after a restart */
     struct node_id asked; /* the replica that was asked to take over */
 };
 
@@ -44,7 +48,7 @@ void lineage_conf_write(const struct cluster *cluster, struct buffer *into);
 void lineage_conf_read(struct cluster *cluster, const struct conf *conf);
 void lineage_on_facts(struct cluster *cluster, const struct cluster_facts *before);
 void lineage_on_deadline(struct cluster *cluster); /* DEADLINE_LINEAGE is due */
-/* EIR_LINEAGE from a known Eir node. */
+/* EIR_LINEAGE or EIR_POSITION from a known Eir node. */
 void lineage_on_eir(struct cluster *cluster, struct peer *sender,
                     const struct cluster_message *message);
 /* My role or my primary changed. */
@@ -62,5 +66,8 @@ bool lineage_is_mute(const struct cluster *cluster);
 /* nodes.conf: "replication id:offset:has keys"; nothing when there is no record. */
 void lineage_write_record(const struct cluster *cluster, struct buffer *into);
 NODISCARD bool lineage_read_record(struct cluster *cluster, struct bytes text);
+/* The record's epoch. It is a variable of its own, which earlier releases skip. */
+void lineage_write_epoch(const struct cluster *cluster, struct buffer *into);
+NODISCARD bool lineage_read_epoch(struct cluster *cluster, struct bytes text);
 
 #endif

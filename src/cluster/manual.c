@@ -14,6 +14,8 @@
  * count, and a voter that has voted gives none. */
 #include "cluster/internal.h"
 
+#include <stdio.h>
+
 #define HAND_OVER_MS 1000 /* a stopping primary waits no longer */
 
 static const unsigned state_may_become[MANUAL_STATE_COUNT] = {
@@ -57,7 +59,9 @@ static void stand_when_caught_up(struct cluster *cluster)
 {
     struct manual_failover *manual = &cluster->manual;
     if (manual->state != MANUAL_CATCHES) return;
-    if (cluster->facts.offset < manual->target) return;
+    if (!position_is_attached(cluster) || cluster->facts.offset < manual->target) return;
+    /* Beyond the target without a stream: the primary has restarted with less. */
+    if (cluster->facts.offset > manual->target && !cluster->facts.link_is_up) return;
     ensure(cluster->me->primary != NULL);
     time_ms until_ms = manual->until_ms;
     move_to(cluster, MANUAL_STANDS, until_ms);
@@ -114,6 +118,21 @@ static void start_forced(struct cluster *cluster)
     election_start_manual(cluster, ELECTION_FORCED, TAKEOVER_ORDER, until_ms);
 }
 
+/* True, and answered, if the election that the order asks for cannot be won. */
+static bool is_hopeless(const struct cluster *cluster, enum failover_kind kind,
+                        struct cluster_answer *answer)
+{
+    if (kind == FAILOVER_TAKEOVER || cluster->options.is_classic) return false;
+    const char *obstacle =
+        election_obstacle(cluster, kind == FAILOVER_FORCE ? ELECTION_FORCED : ELECTION_PAUSED);
+    if (obstacle == NULL) return false;
+    answer->is_error = true;
+    int size = snprintf(answer->text, sizeof(answer->text), "ERR Failover is not possible: %s",
+                        obstacle);
+    ensure(size > 0);
+    return true;
+}
+
 void manual_on_order(struct cluster *cluster, const struct cluster_order *order,
                      struct cluster_answer *answer)
 {
@@ -132,6 +151,7 @@ void manual_on_order(struct cluster *cluster, const struct cluster_order *order,
         answer_error(answer, "ERR Master is down or failed, please use CLUSTER FAILOVER FORCE");
         return;
     }
+    if (is_hopeless(cluster, order->failover, answer)) return;
     *answer = (struct cluster_answer){ .text = "OK" };
     forget(cluster); /* a second order starts anew */
     if (order->failover == FAILOVER_TAKEOVER) take_over(cluster);
@@ -220,7 +240,7 @@ void manual_on_request(struct cluster *cluster, struct peer *sender,
                        const struct cluster_message *message)
 {
     if (cluster->options.is_classic || !vote_is_ordered(cluster, message)) return;
-    if (!peer_is_voter(cluster->me) || sender->primary != cluster->me) return;
+    if (!peer_is_owner(cluster->me) || sender->primary != cluster->me) return;
     if (manual_is_paused(cluster) || message->current_epoch < cluster->current_epoch) return;
     ensure(sender != cluster->me);
     trace(cluster, LOG_LEVEL_WARNING, "writes paused: " ID_FORMAT " takes over by force",
@@ -258,6 +278,7 @@ static struct peer *find_heir(const struct cluster *cluster)
         if (peer->primary != cluster->me || !peer->is_eir) continue;
         if (!peer_is_connected(peer) || !peer_is_healthy(peer)) continue;
         if ((peer->flags & NODE_NOFAILOVER) || !(peer->eir_flags & EIR_ELIGIBLE)) continue;
+        if (peer->offset == 0 && cluster->facts.offset > 0) continue; /* it is not attached */
         if (heir == NULL || peer->offset > heir->offset) heir = peer;
     }
     ensure(heir == NULL || peer_is_replica(heir));
@@ -287,7 +308,7 @@ static void on_stopping(struct cluster *cluster)
 {
     ensure(cluster->facts.is_stopping);
     struct peer *me = cluster->me;
-    if (!peer_is_voter(me)) {
+    if (!peer_is_owner(me)) {
         if (manual_is_running(cluster)) forget(cluster);
         me->flags |= NODE_NOFAILOVER;
         cluster->pong_to_all = true;
@@ -315,7 +336,7 @@ static void on_stop_cancelled(struct cluster *cluster)
 static void on_heir_wanted(struct cluster *cluster)
 {
     ensure(cluster->facts.wants_heir);
-    if (!peer_is_voter(cluster->me) || manual_is_running(cluster)) return;
+    if (!peer_is_owner(cluster->me) || manual_is_running(cluster)) return;
     struct peer *heir = find_heir(cluster);
     if (heir != NULL) hand_over(cluster, heir);
 }
@@ -334,7 +355,7 @@ static void on_script_ended(struct cluster *cluster)
 static void on_disk_alarm(struct cluster *cluster)
 {
     ensure(cluster->facts.disk_alarms > 0);
-    if (cluster->facts.is_stopping || !peer_is_voter(cluster->me) || manual_is_running(cluster))
+    if (cluster->facts.is_stopping || !peer_is_owner(cluster->me) || manual_is_running(cluster))
         return;
     struct peer *heir = find_heir(cluster);
     if (heir != NULL) hand_over(cluster, heir);
@@ -375,7 +396,13 @@ static void on_timeout(struct cluster *cluster)
         move_to(cluster, MANUAL_PAUSED, TIME_NEVER); /* it exits: nothing is written any more */
         return;
     }
-    trace(cluster, LOG_LEVEL_WARNING, "manual failover timed out");
+    static const char *const reasons[MANUAL_STATE_COUNT] = {
+        [MANUAL_ASKED] = "the primary did not pause its writes",
+        [MANUAL_CATCHES] = "this replica did not catch up with its primary",
+        [MANUAL_STANDS] = "too few primaries voted",
+        [MANUAL_PAUSED] = "no replica took over",
+    };
+    trace(cluster, LOG_LEVEL_WARNING, "manual failover timed out: %s", reasons[manual->state]);
     if (was_paused) resume(cluster);
     else forget(cluster);
 }
@@ -409,7 +436,7 @@ void manual_on_role_changed(struct cluster *cluster)
     ensure(!manual_is_running(cluster));
     if (!cluster->facts.is_stopping) return;
     /* Handed over; or promoted while stopping, which goes round once more. */
-    if (peer_is_voter(cluster->me) && !manual->is_handed_over) on_stopping(cluster);
+    if (peer_is_owner(cluster->me) && !manual->is_handed_over) on_stopping(cluster);
     else handed_over(cluster, "a replica has taken over");
 }
 

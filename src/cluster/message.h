@@ -82,6 +82,7 @@ enum eir_flag {
     EIR_STANDING = 16, /* an election of the sender runs: it may still win */
     EIR_AGAIN = 32,   /* this MEET is the node's own idea: it knows the receiver already */
     EIR_BRIEF = 64,   /* this PING says little about others, and its PONG need not say more */
+    EIR_IMPORTS = 128, /* a primary without slots that is importing its first one */
 };
 
 /* A light heartbeat, or its answer. */

@@ -4,6 +4,7 @@
  *   eir-lock        the set that this node has locked or was formed into (agreement.c)
  *   eir-refused     sets that it will never lock
  *   eir-lineage     the data that its slots are made of (lineage.c)
+ *   eir-data-epoch  the epoch of those data
  *   eir-votes       votes whose candidates may still win (vote.c)
  *   eir-transfer    slots whose change of owner is in doubt (transfer.c)
  *   eir-secret      "required": a restart must not open the bus to everybody
@@ -51,6 +52,7 @@ static const struct field {
     { "eir-lock", formation_write_lock, formation_read_lock },
     { "eir-refused", formation_write_refused, formation_read_refused },
     { "eir-lineage", lineage_write_record, lineage_read_record },
+    { "eir-data-epoch", lineage_write_epoch, lineage_read_epoch },
     { "eir-votes", vote_write_casts, vote_read_casts },
     { "eir-transfer", transfer_write_record, transfer_read_record },
     { "eir-secret", write_secret, read_secret },

@@ -117,6 +117,7 @@ struct peer {
     bool has_unclaimed; /* its last claim was not the same as what is bound to it */
     bool failed_hard;   /* FAIL came from hard evidence */
     bool was_set_aside; /* its last word on role and slots did not count (identity_is_apart) */
+    bool was_primary;   /* by its own last word, in the process that runs now */
     bool wants_ping;    /* a PING is due at once (peer_ping_soon) */
     bool wants_pledge;  /* its promise is due for renewal: pledge.c */
     bool leaves_telling; /* of its failure, to others; I do if nobody did (failure.c) */
@@ -173,6 +174,12 @@ static inline bool peer_is_replica(const struct peer *peer)
 static inline bool peer_is_voter(const struct peer *peer)
 {
     return peer_is_primary(peer) && peer->slot_count > 0;
+}
+
+/* It has data that a replica must take over: it has slots, or is importing its first one. */
+static inline bool peer_is_owner(const struct peer *peer)
+{
+    return peer_is_primary(peer) && (peer->slot_count > 0 || (peer->eir_flags & EIR_IMPORTS));
 }
 
 static inline bool peer_is_failed(const struct peer *peer)

@@ -86,9 +86,24 @@ static void apply_common(struct cluster *cluster, const struct arrival *arrival)
     if (sender->outbound == NULL) sender->reconnect_ms = MIN(sender->reconnect_ms, cluster->now_ms);
 }
 
+/* A node speaks over two links, so what it said as a replica may arrive after its promotion. That
+ * would leave its slots without an owner here until its next PING. A real demotion within a shard
+ * shows a later epoch. */
+static bool is_from_before_promotion(const struct cluster *cluster, const struct peer *sender,
+                                     const struct cluster_message *message)
+{
+    if (!sender->was_primary || !peer_is_primary(sender)) return false;
+    if (node_id_is_none(&message->primary_id)) return false;
+    const struct peer *former = peers_find(cluster, &message->primary_id);
+    return former != NULL && peers_share_shard(former, sender) &&
+           message->config_epoch < sender->config_epoch;
+}
+
 static void apply_claims(struct cluster *cluster, const struct arrival *arrival)
 {
     struct peer *sender = arrival->sender;
+    if (is_from_before_promotion(cluster, sender, arrival->message)) return;
+    sender->was_primary = node_id_is_none(&arrival->message->primary_id);
     sender->was_set_aside = identity_is_apart(cluster, arrival->message);
     if (sender->was_set_aside) return;
     bool was_my_replica = sender->primary == cluster->me;
@@ -104,6 +119,7 @@ static void apply_claims(struct cluster *cluster, const struct arrival *arrival)
     ensure(!sender->is_removed);
     extensions_on_message(cluster, sender, arrival->message);
     if (sender->is_removed) return;
+    first_slot_on_header(cluster, sender);
 }
 
 /* --- PING, MEET, PONG --- */
@@ -204,6 +220,7 @@ static bool on_answer(struct cluster *cluster, struct arrival *arrival)
     uint64_t early_max_ms = (uint64_t)cluster->options.node_timeout_ms / 16 + 1;
     expected->ping_early_ms = (uint32_t)prng_below(&cluster->prng, early_max_ms);
     take_promise(cluster, expected, arrival->message);
+    primary_check_on_answer(cluster, expected, arrival->message);
     failure_on_answer(cluster, expected);
     return true;
 }
@@ -277,6 +294,10 @@ static void on_eir(struct cluster *cluster, struct arrival *arrival)
     case EIR_OFFSET: election_on_eir(cluster, arrival->sender, message); break;
     case EIR_BALLOT:
     case EIR_VERDICT: transfer_on_eir(cluster, arrival->sender, message); break;
+    case EIR_POSITION:
+        election_on_eir(cluster, arrival->sender, message);
+        lineage_on_eir(cluster, arrival->sender, message);
+        break;
     case EIR_FORMATION: formation_on_eir(cluster, arrival->sender, message); break;
     case EIR_CASTS: vote_on_eir(cluster, arrival->sender, message); break;
     case EIR_HAND_OVER: manual_on_eir(cluster, arrival->sender, message); break;

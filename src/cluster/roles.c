@@ -82,6 +82,10 @@ void role_follow(struct cluster *cluster, struct peer *primary)
     if (peer_is_failed(primary)) me->flags |= NODE_PRIMARY_FAILED;
     join_primary(me, primary);
     me->shard_id = primary->shard_id;
+    me->eir_flags = 0;
+    cluster->positions.attachment = ATTACHMENT_NONE;
+    cluster->primary_check.link = 0;
+    cluster->primary_check.has_passed = false;
 
     cluster_save_first(cluster); /* a demotion is durable before data is dropped */
     struct cluster_effect *effect = effects_add(cluster, CLUSTER_FOLLOW);

@@ -3,6 +3,7 @@
 #ifndef EIR_CLUSTER_RULES_H
 #define EIR_CLUSTER_RULES_H
 
+#include "cluster/first_slot.h"
 #include "cluster/internal.h"
 
 /* --- epochs.c --- */
@@ -63,6 +64,8 @@ void slots_correct_sender(struct cluster *cluster, struct peer *sender,
 
 /* --- failure.c --- */
 
+/* It was marked FAIL, and has answered me since: it lives, and only time keeps the mark. */
+bool failure_is_answered(const struct peer *peer);
 /* A voter says that `subject` fails. */
 void failure_on_report(struct cluster *cluster, struct peer *subject, struct peer *reporter);
 /* A node does not say so any more. */
@@ -91,6 +94,10 @@ void failure_on_life(struct cluster *cluster, struct peer *peer);
 
 /* --- evidence.c --- */
 
+/* Suspected by hard evidence, or silent: what a voter may take as proof when it decides. */
+bool failure_is_hard(const struct peer *peer);
+/* A replica of it that could take over: not nofailover, healthy, connected to us, has data. */
+bool failure_has_heir(const struct cluster *cluster, const struct peer *primary);
 /* What makes or unmakes hard evidence: any message of the peer, a link of it that went down, a
  * connect that was refused. */
 void evidence_on_message(struct cluster *cluster, struct peer *peer,

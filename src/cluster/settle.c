@@ -40,6 +40,7 @@ void step_begin(struct cluster *cluster, time_ms now_ms, time_ms wall_ms,
 static void on_role_changed(struct cluster *cluster, struct peer *unused)
 {
     ensure(unused == NULL);
+    first_slot_review(cluster);
     election_on_primary_back(cluster);
     manual_on_role_changed(cluster);
     transfer_on_role_changed(cluster);
@@ -82,6 +83,7 @@ static void on_peer_restarted(struct cluster *cluster, struct peer *peer)
 {
     if (peer->is_removed) return;
     ensure(peer != cluster->me);
+    position_report_remove(cluster, peer);
     beat_forget(cluster, peer);
     promise_close_seat(cluster, peer);
     lease_on_new_incarnation(cluster, peer);
@@ -95,6 +97,7 @@ static void on_peer_removed(struct cluster *cluster, struct peer *peer)
     election_on_peer_removed(cluster, peer);
     vote_on_peer_removed(cluster, peer);
     manual_on_peer_removed(cluster, peer);
+    position_report_remove(cluster, peer);
     beat_forget(cluster, peer);
     promise_close_seat(cluster, peer);
     lease_on_peer_removed(cluster, peer);
@@ -207,6 +210,8 @@ static void save_if_wanted(struct cluster *cluster, bool is_order)
 void step_end(struct cluster *cluster, bool is_order)
 {
     settle(cluster);
+    first_slot_review(cluster);
+    primary_check_review(cluster);
     if (cluster->pong_to_all || cluster->pong_to_voters || cluster->pong_to_shard)
         gossip_broadcast_pong(cluster);
     cluster->pong_to_all = cluster->pong_to_voters = cluster->pong_to_shard = false;

@@ -4,12 +4,37 @@
  * send messages. */
 #include "cluster/internal.h"
 
+bool position_exists(const struct cluster *cluster)
+{
+    const char *shard_id = cluster->facts.epoch.shard_id;
+    if (!cluster->facts.has_synced) return false;
+    return shard_id[0] == 0 || memcmp(shard_id, cluster->me->shard_id.hex, NODE_ID_SIZE) == 0;
+}
+
+bool position_is_attached(const struct cluster *cluster)
+{
+    const struct peer *primary = cluster->me->primary;
+    if (cluster->options.is_classic) return true;
+    if (!position_exists(cluster)) return false;
+    if (primary == NULL) return true;
+    if (cluster->positions.attachment != ATTACHMENT_AS_LOADED)
+        return cluster->positions.attachment == ATTACHMENT_SYNCED;
+    uint64_t epoch = cluster->facts.epoch.config_epoch;
+    return epoch == 0 || epoch >= primary->config_epoch;
+}
+
+uint64_t position_offset_shown(const struct cluster *cluster)
+{
+    bool is_shown = peer_is_primary(cluster->me) || position_is_attached(cluster);
+    return is_shown ? cluster->facts.offset : 0;
+}
+
 bool election_is_eligible(const struct cluster *cluster)
 {
     if (!peer_is_replica(cluster->me) || cluster->me->primary == NULL) return false;
     if (cluster->options.replica_no_failover) return false;
     ensure(cluster->me->primary != cluster->me);
-    return cluster->facts.has_synced && !cluster->facts.is_stopping;
+    return position_exists(cluster) && !cluster->facts.is_stopping && !cluster->facts.has_diverged;
 }
 
 bool election_is_standing(const struct cluster *cluster)

@@ -40,7 +40,7 @@ static bool lacks_data(const struct cluster *cluster, const struct peer *peer)
 {
     const struct peer *primary = peer->primary, *me = cluster->me;
     if (primary == NULL) return false;
-    uint64_t offset = peer == me ? cluster->facts.offset : peer->offset;
+    uint64_t offset = peer == me ? position_offset_shown(cluster) : peer->offset;
     uint64_t written = primary == me ? cluster->facts.offset : primary->offset;
     time_ms heard_ms = peer == me ? cluster->now_ms : peer->offset_heard_ms;
     return offset == 0 && written > 0 &&
@@ -65,7 +65,7 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
         .address = peer->address,
         .flags = peer->flags,
         .config_epoch = claims->config_epoch,
-        .offset = is_me ? cluster->facts.offset : peer->offset,
+        .offset = is_me ? position_offset_shown(cluster) : peer->offset,
         .ping_sent_wall_ms = wall_of(cluster, peer->ping_sent_ms),
         .pong_received_wall_ms = wall_of(cluster, peer->pong_received_ms),
         .is_connected = is_me || peer_is_connected(peer),

@@ -115,7 +115,8 @@ bool aof_feed_has_news(const struct node *node)
     const struct aof_feed *feed = &node->aof->feed;
     const struct lineage *lineage = backlog_lineage(node->backlog);
     return feed->batch->size > 0 || lineage->offset != feed->batch->offset_before ||
-           memcmp(feed->id, lineage->id, REPL_ID_SIZE) != 0;
+           memcmp(feed->id, lineage->id, REPL_ID_SIZE) != 0 ||
+           !data_epoch_equal(&feed->epoch, &lineage->epoch);
 }
 
 /* An id that changed meanwhile stands for all of the batch: a new id inherits the history. */
@@ -128,6 +129,7 @@ struct aof_batch *aof_feed_take(struct node *node)
     struct aof_batch *batch = feed->batch;
     memcpy(batch->id, lineage->id, REPL_ID_SIZE);
     memcpy(feed->id, lineage->id, REPL_ID_SIZE);
+    batch->epoch = feed->epoch = lineage->epoch;
     batch->offset = lineage->offset;
     batch->writes = node->aof->fed_writes;
     feed->batch = aof_batch_create(lineage->offset, lineage->db);

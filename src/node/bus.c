@@ -150,8 +150,7 @@ static void bus_perform_one(struct node *node, const struct cluster_effect *effe
     case CLUSTER_FOLLOW:
         node->withheld_are_lost = true;
         if (!node_is_replica(node)) long_script_undo(node, SCRIPT_ROLE_TEXT);
-        follow_start(node, effect->address.ip,
-                     address_port(&effect->address, node->config->tls_replication));
+        follow_node(node, &effect->node, &effect->address);
         break;
     case CLUSTER_LEAD: bus_lead(node); break;
     case CLUSTER_DRAIN: /* no election waits for a reader */
@@ -214,6 +213,12 @@ static void bus_collect_facts(const struct node *node, struct cluster_facts *fac
     const struct lineage *lineage = backlog_lineage(node->backlog);
     memset(facts, 0, sizeof(*facts));
     facts->offset = (uint64_t)lineage->offset;
+    facts->epoch = lineage->epoch;
+    bool is_at_fork = lineage->former_end == lineage->offset + 1;
+    memcpy(facts->history_id, is_at_fork ? lineage->former_id : lineage->id, REPL_ID_SIZE);
+    facts->is_in_full_sync = view.state == REPLICA_TRANSFER;
+    facts->unchecked_connection = follow_unchecked_connection(node);
+    facts->imports_slots = !list_is_empty(&node->moves->jobs.imports);
     facts->has_keys = node_has_keys(node);
     facts->link_is_up = view.state == REPLICA_CONNECTED;
     facts->link_active_ms = view.last_io_ms;
@@ -507,9 +512,7 @@ void bus_resume_role(struct node *node)
     if (index < 0) return;
     struct cluster_peer_view primary;
     cluster_peer_view(node->cluster, (size_t)index, &primary);
-    if (primary.address.ip[0] != 0)
-        follow_start(node, primary.address.ip,
-                     address_port(&primary.address, node->config->tls_replication));
+    if (primary.address.ip[0] != 0) follow_node(node, &primary.id, &primary.address);
 }
 
 void bus_order(struct node *node, const struct cluster_order *order, struct cluster_answer *answer)

@@ -27,7 +27,8 @@ void feed_closed(struct node *node, struct link *link)
 
 /* A replica of a cluster says who it is. Who leads at the address of its primary under another id,
  * because its disk was wiped, has nothing for it: an empty full sync would be the end of the data.
- * Such a one has no slots, and does not know the replica, or knows it as one of somebody else. */
+ * Such a one has no slots, and does not know the replica, or knows it as one of somebody else. Nor
+ * has another shard's primary anything for it. Replicas of this release check that themselves. */
 bool feed_may_serve(const struct node *node, const struct follower *follower)
 {
     struct follower_view view;
@@ -35,9 +36,11 @@ bool feed_may_serve(const struct node *node, const struct follower *follower)
     struct node_id id;
     if (node->cluster == NULL || node_is_replica(node)) return true;
     if (!node_id_parse(bytes_text(view.node_id), &id)) return true; /* it did not say */
-    if (cluster_peer_slot_count(node->cluster, 0) > 0) return true;
     ptrdiff_t index = cluster_peer_find(node->cluster, &id);
-    return index >= 0 && cluster_peer_primary(node->cluster, (size_t)index) == 0;
+    ptrdiff_t its_primary = index >= 0 ? cluster_peer_primary(node->cluster, (size_t)index) : -1;
+    if (its_primary == 0) return true;
+    if (cluster_peer_slot_count(node->cluster, 0) == 0) return false;
+    return its_primary < 0 || cluster_peer_slot_count(node->cluster, (size_t)its_primary) == 0;
 }
 
 /* Replicas that the cluster view assigns to us: a full sync need not wait for more than these. */

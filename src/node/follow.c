@@ -11,6 +11,7 @@
 #include "node/long_script.h"
 #include "node/moves.h"
 #include "node/options.h"
+#include "node/position.h"
 #include "node/secret.h"
 #include "node/slot_notes.h"
 #include "node/snapshots.h"
@@ -43,6 +44,7 @@ void follow_take_lineage(struct node *node, const struct snapshot_lineage *linea
     if (lineage->offset < 0 || lineage->db < BACKLOG_DB_UNKNOWN) return;
     if (lineage->db >= keyspace_database_count(node->keyspace)) return;
     backlog_restart(node->backlog, lineage->id, lineage->offset, (int)lineage->db);
+    position_restore(node, &lineage->epoch);
     /* A log names an id from its first moment. A replica that ended before its first sync was in
      * the log must not pass for one that has its primary's data, and be elected. */
     node->has_lineage = !node->config->appendonly || lineage->offset > 0 || node_has_keys(node);
@@ -67,6 +69,14 @@ void follow_start(struct node *node, const char *host, uint16_t port)
     replica_follow(node->replica, host, port, has_data, node->clock.now_ms, node->repl_effects);
 }
 
+void follow_node(struct node *node, const struct node_id *id, const struct address *address)
+{
+    if (!node_id_equal(id, &node->follow->primary_id))
+        replica_leave_primary(node->replica, node->clock.now_ms, node->repl_effects);
+    node->follow->primary_id = *id;
+    follow_start(node, address->ip, address_port(address, node->config->tls_replication));
+}
+
 void follow_begin(struct node *node)
 {
     const struct config_replicaof *replicaof = &node->config->replicaof;
@@ -80,6 +90,7 @@ void follow_connect(struct node *node, const struct repl_effect *effect)
     struct link *link = node_link_create(node, CONNECTION_PRIMARY);
     link->repl_link = effect->link;
     node->follow->primary_link = link->number;
+    node->follow->is_unchecked = false;
     struct node_effect *connect = node_add_effect(node, NODE_CONNECT);
     connect->connection = link->number;
     connect->kind = CONNECTION_PRIMARY;
@@ -106,9 +117,9 @@ static void show_stream(struct node *node, const struct link *link)
     session_attach(node->engine, node->follow->stream_session, &options, node->clock.now_ms);
 }
 
-void follow_connected(struct node *node, struct link *link)
+static void begin_handshake(struct node *node, struct link *link)
 {
-    link->is_up = true;
+    node->follow->is_unchecked = false;
     show_stream(node, link);
     struct replica_options options;
     secret_make_ticket(node);
@@ -120,8 +131,39 @@ void follow_connected(struct node *node, struct link *link)
     follow_step(node, &event);
 }
 
+void follow_connected(struct node *node, struct link *link)
+{
+    link->is_up = true;
+    if (node->cluster != NULL)
+        node->follow->is_unchecked = true; /* cluster/primary_check.c */
+    else
+        begin_handshake(node, link);
+}
+
+uint64_t follow_unchecked_connection(const struct node *node)
+{
+    return node->follow->is_unchecked ? node->follow->primary_link : 0;
+}
+
+static void begin_handshake_if_checked(struct node *node)
+{
+    uint64_t connection = follow_unchecked_connection(node);
+    if (connection == 0 || !cluster_primary_is_checked(node->cluster, connection)) return;
+    struct link *link = node_link_find(node, connection);
+    ensure(link != NULL);
+    begin_handshake(node, link);
+}
+
 void follow_received(struct node *node, struct link *link, struct bytes bytes)
 {
+    /* A server speaks first only to refuse, and the refusal is for the log. */
+    if (node->follow->is_unchecked) {
+        if (bytes.data[0] != '-') {
+            follow_cut(node, link);
+            return;
+        }
+        begin_handshake(node, link);
+    }
     node->traffic.net_repl_in += bytes.size;
     node->follow->stream_session->bytes_in += bytes.size;
     node->follow->stream_session->active_ms = node->clock.now_ms;
@@ -152,6 +194,7 @@ void follow_cut(struct node *node, struct link *link)
 
 void follow_timer(struct node *node)
 {
+    begin_handshake_if_checked(node);
     if (node->follow->incoming_waits) follow_load_end(node);
     if (node->moves->has_synced_states) return; /* they are older than the stream */
     if (replica_deadline(node->replica) > node->clock.now_ms) return;
@@ -297,6 +340,7 @@ void follow_load_end(struct node *node)
     }
     struct replica_event event = follow_event(node, REPLICA_LOADED);
     event.db = result->lineage.is_known ? (int)result->lineage.db : BACKLOG_DB_UNKNOWN;
+    event.epoch = result->lineage.epoch;
     node_trace(node, LOG_LEVEL_NOTICE, "PRIMARY <-> REPLICA sync: Finished with success, %llu keys",
                (unsigned long long)result->keys_loaded);
     data_tell_skipped(node, result);

@@ -2,6 +2,7 @@
 #ifndef EIR_NODE_FOLLOW_H
 #define EIR_NODE_FOLLOW_H
 
+#include "cluster/types.h"
 #include "node/node.h"
 
 struct link;
@@ -11,7 +12,9 @@ struct snapshot_lineage;
 struct follow {
     struct session *stream_session; /* runs the commands of our primary */
     connection_number primary_link;
-    bool has_more_stream; /* commands of the primary wait for the next turn */
+    struct node_id primary_id; /* in a cluster: whom that link must lead to */
+    bool is_unchecked;         /* the link is up, and silent until the bus has confirmed that */
+    bool has_more_stream;      /* commands of the primary wait for the next turn */
     bool stream_in_transaction;
     struct keyspace *incoming;               /* owned: a full sync that is being loaded */
     struct snapshot_reader *incoming_reader; /* owned */
@@ -23,6 +26,10 @@ struct follow {
 /* The data that were loaded at the start stand at this place of a stream. */
 void follow_take_lineage(struct node *node, const struct snapshot_lineage *lineage);
 void follow_start(struct node *node, const char *host, uint16_t port);
+/* In a cluster, where a primary is a node and not an address. */
+void follow_node(struct node *node, const struct node_id *id, const struct address *address);
+/* The connection that waits for the cluster core to confirm where it leads; 0: none. */
+uint64_t follow_unchecked_connection(const struct node *node);
 void follow_connected(struct node *node, struct link *link);
 void follow_received(struct node *node, struct link *link, struct bytes bytes);
 void follow_closed(struct node *node, struct link *link, enum close_cause cause);

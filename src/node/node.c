@@ -26,6 +26,7 @@
 #include "node/old_release.h"
 #include "node/options.h"
 #include "node/permit.h"
+#include "node/position.h"
 #include "node/renames.h"
 #include "node/replication.h"
 #include "node/rows.h"
@@ -428,6 +429,7 @@ void node_turn(struct node *node, struct node_clock clock, const struct node_inp
     if (node->failover->state != FAILOVER_NONE) failover_turn(node);
     if (node->is_stopping) stop_turn(node);
     data_sweep(node);
+    position_turn(node);
     bus_tell_changes(node);
     repl_perform(node);
     feed_turn(node);

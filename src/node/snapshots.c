@@ -48,7 +48,8 @@ void snapshots_describe(const struct node *node, struct snapshot_options *option
         .memory_used = memory_used(),
         .lineage = { .is_known = backlog_is_started(node->backlog),
                      .offset = lineage->offset,
-                     .db = MAX(lineage->db, 0) },
+                     .db = MAX(lineage->db, 0),
+                     .epoch = lineage->epoch },
     };
     options->imports = slot_notes_of_imports(node);
     options->libraries = scripts_libraries(node->scripts, &options->library_count);

@@ -75,7 +75,7 @@ struct node {
     time_ms client_heard_ms; /* replicas do not count */
     bool has_begun;          /* the data are loaded and the role of nodes.conf is taken up */
     bool is_stopping;
-    bool has_lineage;       /* the data at hand came from a snapshot that names its stream */
+    bool has_lineage;       /* the data at hand have a place in a stream: loaded with it, or led */
     bool has_data_files;    /* at start there was a snapshot or a nodes.conf */
     bool has_had_libraries; /* old_release.c */
     bool permit_is_stale;

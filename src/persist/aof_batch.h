@@ -35,8 +35,9 @@ struct aof_batch {
     int64_t offset_before;
     int db_before; /* -1: a SELECT comes first anyway */
 
-    int64_t offset;  /* of the stream behind it */
-    uint64_t writes; /* the node's count of writes behind it */
+    int64_t offset;          /* of the stream behind it */
+    struct data_epoch epoch; /* of the data behind it */
+    uint64_t writes;         /* the node's count of writes behind it */
 };
 
 struct aof_batch *aof_batch_create(int64_t offset, int db);

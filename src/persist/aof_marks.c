@@ -55,6 +55,13 @@ struct bytes aof_mark_id(char *line, const char *id, int64_t offset, int db)
     return bytes_text(line);
 }
 
+struct bytes aof_mark_epoch(char *line, const struct data_epoch *epoch)
+{
+    char text[DATA_EPOCH_TEXT_MAX];
+    snprintf(line, AOF_MARK_MAX, "#E:%s\r\n", data_epoch_print(epoch, text).data);
+    return bytes_text(line);
+}
+
 struct bytes aof_mark_offset(char *line, int64_t offset)
 {
     snprintf(line, AOF_MARK_MAX, "#O:%lld\r\n", (long long)offset);
@@ -157,6 +164,9 @@ struct aof_mark aof_mark_parse(struct bytes line, uint64_t at)
         mark.kind = parse_id(bytes_from(line, 4), &mark) ? AOF_MARK_ID : AOF_MARK_BROKEN;
     else if (bytes_starts_with(line, BYTES("#O:")))
         mark.kind = parse_offset(bytes_from(line, 3), &mark);
+    else if (bytes_starts_with(line, BYTES("#E:")) &&
+             data_epoch_parse(bytes_trim(bytes_from(line, 3)), &mark.epoch))
+        mark.kind = AOF_MARK_EPOCH;
     else if (bytes_starts_with(line, BYTES("#TS:")) &&
              parse_count(bytes_from(line, 4), &mark.wall_s))
         mark.kind = AOF_MARK_TIME;

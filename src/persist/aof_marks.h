@@ -4,6 +4,7 @@
  *   #TS:seconds          Valkey's own: what follows was written in that second
  *   #ID:id offset db     the data so far are those of this replication stream at this offset. It
  *                        stands before the first record, and again only where the id changes
+ *   #E:epoch shard       the data so far are of this epoch (base/data_epoch.h). In a cluster only
  *   #O:offset            the data so far are those at this offset
  *   #O:offset checksum   the same at the end of a write that no sync line ends
  *   #S:...               a sync line, 39 bytes: place, checksum, offset and time
@@ -24,6 +25,7 @@
 #define EIR_PERSIST_AOF_MARKS_H
 
 #include "base/bytes.h"
+#include "base/data_epoch.h"
 
 #define AOF_ID_SIZE        40
 #define AOF_SYNC_LINE_SIZE 39
@@ -43,6 +45,7 @@ void aof_tail_add(struct aof_tail *tail, struct bytes bytes);
  * in `tail` hereby. `db` is the one selected in the stream, or -1. */
 struct bytes aof_mark_sync(char *line, struct aof_tail *tail, int64_t offset, int64_t wall_s);
 struct bytes aof_mark_id(char *line, const char *id, int64_t offset, int db);
+struct bytes aof_mark_epoch(char *line, const struct data_epoch *epoch);
 struct bytes aof_mark_offset(char *line, int64_t offset);
 struct bytes aof_mark_write_end(char *line, const struct aof_tail *tail, int64_t offset);
 struct bytes aof_mark_time(char *line, int64_t wall_s);
@@ -52,6 +55,7 @@ enum aof_mark_kind {
     AOF_MARK_BROKEN,    /* begins like one of ours, and is none */
     AOF_MARK_TIME,      /* wall_s */
     AOF_MARK_ID,        /* id, offset, db */
+    AOF_MARK_EPOCH,     /* epoch */
     AOF_MARK_OFFSET,    /* offset */
     AOF_MARK_WRITE_END, /* offset, checksum */
     AOF_MARK_SYNC,      /* synced, checksum, offset, wall_s, is_in_place */
@@ -66,6 +70,7 @@ struct aof_mark {
     bool is_in_place; /* it stands where it was written: not shifted, nor a copy inside a value */
     int db;
     char id[AOF_ID_SIZE];
+    struct data_epoch epoch;
 };
 
 /* `line` runs from '#' to LF, and begins at byte `at` of its file. */

@@ -146,6 +146,7 @@ static enum aof_step take_comment(struct aof_reader *reader)
         reader->unchecked_at = reader->at + size;
         take_offset(reader);
         break;
+    case AOF_MARK_EPOCH: reader->story->lineage.epoch = mark->epoch; break;
     case AOF_MARK_OFFSET: take_offset(reader); break;
     case AOF_MARK_WRITE_END:
         if (mark->checksum != reader->tail.checksum) return bad_checksum(reader);

@@ -22,6 +22,7 @@ struct file_end {
     struct aof_tail tail;
     bool has_records; /* of this process */
     char id[AOF_ID_SIZE];
+    struct data_epoch epoch;
     int64_t offset;
     uint64_t writes;
 };
@@ -284,6 +285,10 @@ static void go_add_batch(struct go *go, const struct aof_batch *batch)
     if (batch->size > 0 && !go->end.has_records && batch->db_before >= 0) go_add_select(go, batch);
     go->end.has_records |= batch->size > 0;
     for (size_t i = 0; i < batch->count; i++) go_add(go, aof_batch_piece(batch, i));
+    /* Behind the records: a torn batch must not pass for data of the later epoch. */
+    if (!data_epoch_equal(&go->end.epoch, &batch->epoch))
+        go_add(go, aof_mark_epoch(line, &batch->epoch));
+    go->end.epoch = batch->epoch;
     go->end.offset = batch->offset;
     go->end.writes = batch->writes;
     go->is_offset_due = batch->size > 0 || batch->offset != batch->offset_before;

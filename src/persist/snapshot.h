@@ -8,6 +8,7 @@
 #define EIR_PERSIST_SNAPSHOT_H
 
 #include "base/buffer.h"
+#include "base/data_epoch.h"
 #include "base/disk.h"
 #include "base/err.h"
 #include "base/sink.h"
@@ -31,6 +32,7 @@ struct snapshot_lineage {
     char id[SNAPSHOT_ID_SIZE];
     int64_t offset;
     int64_t db; /* selected in the stream */
+    struct data_epoch epoch; /* the field eir-epoch, which stands whether `is_known` or not */
 };
 
 /* One range of slots of an unfinished import. A list of them is handed around as bytes, in which

@@ -97,6 +97,9 @@ static void put_header(struct rdb_writer *out, const struct snapshot_options *op
         put_field(out, "repl-id", bytes_of(lineage->id, SNAPSHOT_ID_SIZE));
         put_field_integer(out, "repl-offset", lineage->offset);
     }
+    char epoch[DATA_EPOCH_TEXT_MAX];
+    if (data_epoch_is_known(&lineage->epoch))
+        put_field(out, "eir-epoch", data_epoch_print(&lineage->epoch, epoch));
     put_field_integer(out, "aof-base", options->is_append_base);
     if (options->slot_states.size > 0) put_field(out, "cluster-slot-states", options->slot_states);
     for (size_t i = 0; i < options->library_count; i++) {

@@ -248,6 +248,9 @@ static enum rdb_token aux_take(struct snapshot_reader *reader, struct rdb_cursor
         enum rdb_token token = aux_integer(reader, cursor, "aof-base", value, &number);
         if (token != RDB_OK) return token;
         result->is_append_base = number != 0;
+    } else if (bytes_equal(name, BYTES("eir-epoch"))) {
+        /* In a form of a later release it counts as unknown: that only makes the node rank last. */
+        (void)data_epoch_parse(value, &result->lineage.epoch);
     } else if (bytes_equal(name, BYTES("cluster-slot-states"))) {
         buffer_clear(&result->slot_states);
         buffer_append(&result->slot_states, value);

@@ -209,6 +209,11 @@ void backlog_restart(struct backlog *backlog, const char *id, int64_t offset, in
     backlog_start(backlog);
 }
 
+void backlog_set_epoch(struct backlog *backlog, const struct data_epoch *epoch)
+{
+    backlog->lineage.epoch = *epoch;
+}
+
 uint64_t backlog_generation(const struct backlog *backlog)
 {
     return backlog->generation;

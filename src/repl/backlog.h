@@ -17,6 +17,7 @@
 #define EIR_REPL_BACKLOG_H
 
 #include "base/bytes.h"
+#include "base/data_epoch.h"
 #include "base/output.h"
 
 #define REPL_ID_SIZE       40
@@ -31,7 +32,12 @@ struct lineage {
     int64_t offset;
     int64_t former_end; /* first offset that is not of the former id any more; -1: none */
     int db;             /* database selected at `offset`, or BACKLOG_DB_UNKNOWN */
+    struct data_epoch epoch; /* the last one that the stream has named */
 };
+
+/* A cluster's primary names its epoch by `PING eir-epoch:...`. Valkey and earlier releases skip any
+ * PING, while an unknown REPLCONF could end a Valkey replica. */
+#define STREAM_EPOCH_PREFIX "eir-epoch:"
 
 struct backlog;
 
@@ -59,6 +65,7 @@ void backlog_adopt_id(struct backlog *backlog, const char *id);
 /* Full sync or restart: this history, this position, no bytes; the stream is started. Cursors are
  * cut off: backlog_generation() changes, and replicas of this node must be dropped. */
 void backlog_restart(struct backlog *backlog, const char *id, int64_t offset, int db);
+void backlog_set_epoch(struct backlog *backlog, const struct data_epoch *epoch);
 uint64_t backlog_generation(const struct backlog *backlog);
 
 /* ---- appending ---- */

@@ -97,6 +97,7 @@ struct primary {
     uint64_t jobs_so_far;
     int64_t flushed_offset; /* where the stream ended at the last PRIMARY_FLUSH */
     bool wants_acks;
+    bool owes_epoch; /* a replica has come since the epoch was last written */
     bool knew_old_replica;
     time_ms ping_due_ms;
     time_ms keep_alive_due_ms;

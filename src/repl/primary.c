@@ -122,6 +122,7 @@ static void follower_enlist(struct primary *primary, struct follower *follower,
     if (follower_takes_packed(primary, follower)) follower_begin_packing(follower);
     list_append(&primary->followers, &follower->in_followers);
     primary->follower_count++;
+    if (!follower->is_rdb_only && !primary->facts.is_replica) primary->owes_epoch = true;
     if (follower->version < VERSION_9_0_0 && !follower->is_rdb_only)
         primary->knew_old_replica = true;
     follower->since_ms = now_ms;
@@ -379,6 +380,23 @@ time_ms primary_deadline(const struct primary *primary)
 }
 
 /* ---- what others ask ---- */
+
+void primary_write_epoch(struct primary *primary, const struct data_epoch *epoch)
+{
+    struct data_epoch named = { .config_epoch = epoch->config_epoch,
+                                .restart_ms = epoch->restart_ms };
+    char word[sizeof(STREAM_EPOCH_PREFIX) + DATA_EPOCH_TEXT_MAX] = STREAM_EPOCH_PREFIX;
+    data_epoch_print(&named, word + strlen(STREAM_EPOCH_PREFIX));
+    struct bytes words[] = { BYTES("PING"), bytes_text(word) };
+    say_to_all(primary, COUNT_OF(words), words);
+    backlog_set_epoch(primary->backlog, epoch);
+    primary->owes_epoch = false;
+}
+
+bool primary_owes_epoch(const struct primary *primary)
+{
+    return primary->owes_epoch;
+}
 
 void primary_ask_acks(struct primary *primary)
 {

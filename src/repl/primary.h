@@ -116,6 +116,10 @@ bool primary_wants_snapshot_bytes(const struct primary *primary, uint64_t job);
 
 /* ---- what others ask ---- */
 
+/* A cluster's primary: what follows in the stream is of this epoch. */
+void primary_write_epoch(struct primary *primary, const struct data_epoch *epoch);
+/* A replica has come that may not know the epoch. */
+bool primary_owes_epoch(const struct primary *primary);
 /* Puts REPLCONF GETACK * into the stream with the next PRIMARY_FLUSH (WAIT, WAITAOF, hand-over). */
 void primary_ask_acks(struct primary *primary);
 /* Online replicas that hold everything up to this offset; in memory, or in their append log. */

@@ -699,6 +699,7 @@ static void loaded(struct replica *replica, const struct replica_event *event,
     if (!replica->is_loading || replica->transfer.frame != TRANSFER_DONE) return;
     replica->is_loading = false;
     backlog_restart(replica->backlog, replica->sync_id, replica->sync_offset, event->db);
+    backlog_set_epoch(replica->backlog, &event->epoch);
     go_online(replica, event->db, event->now_ms, effects);
     settle(replica, event->now_ms, effects);
 }
@@ -823,6 +824,15 @@ void replica_follow(struct replica *replica, const char *host, uint16_t port, bo
     replica->due_ms = now_ms;
     replica->told_ms = 0;
     connect_when_due(replica, now_ms, effects);
+}
+
+void replica_leave_primary(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
+{
+    if (replica->link == 0) return;
+    close_link(replica, now_ms, effects);
+    replica_move(replica, REPLICA_WAITING);
+    replica->due_ms = now_ms;
+    repl_effect_add(effects, REPL_CHANGED);
 }
 
 void replica_hand_over(struct replica *replica, const char *host, uint16_t port, time_ms now_ms,

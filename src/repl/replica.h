@@ -54,6 +54,8 @@ void replica_configure(struct replica *replica, const struct replica_options *op
  * continuing; without one, and in cluster mode, a full sync is asked for at once. */
 void replica_follow(struct replica *replica, const char *host, uint16_t port, bool has_data,
                     time_ms now_ms, struct repl_effects *effects);
+/* The next primary is another node, even if it has the address of this one: the link ends. */
+void replica_leave_primary(struct replica *replica, time_ms now_ms, struct repl_effects *effects);
 /* Follow a replica of ours, and ask it to lead from now on (FAILOVER). REPL_HAND_OVER_REFUSED says
  * that it will not; its caller has this core stop then. Where the link breaks behind the question
  * it is asked again, because it may lead already. */
@@ -95,6 +97,7 @@ struct replica_event {
     struct output *output; /* borrowed until the link ends */
     struct bytes bytes;    /* borrowed for this call and its effects */
     int db;
+    struct data_epoch epoch; /* LOADED: as the snapshot names it */
     const char *text;
 };
 

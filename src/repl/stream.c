@@ -162,6 +162,17 @@ static bool select_database(struct stream *stream)
     return true;
 }
 
+/* The stream names no shard: the data stay those of the shard that they were. */
+static void take_epoch(struct stream *stream, struct bytes word)
+{
+    struct bytes prefix = BYTES(STREAM_EPOCH_PREFIX);
+    struct data_epoch epoch;
+    if (!bytes_starts_with(word, prefix)) return;
+    if (!data_epoch_parse(bytes_from(word, prefix.size), &epoch)) return;
+    memcpy(epoch.shard_id, backlog_lineage(stream->backlog)->epoch.shard_id, DATA_EPOCH_SHARD_SIZE);
+    backlog_set_epoch(stream->backlog, &epoch);
+}
+
 /* What is not for the engine; STREAM_NONE: dealt with, look at the next. */
 static enum stream_item take_own(struct stream *stream, bool *is_own)
 {
@@ -169,6 +180,7 @@ static enum stream_item take_own(struct stream *stream, bool *is_own)
     struct bytes name = request->argv[0];
     *is_own = true;
     if (bytes_is_word(name, "ping")) {
+        if (request->argc == 2) take_epoch(stream, request->argv[1]);
         stream_done(stream);
         return STREAM_NONE;
     }

@@ -35,6 +35,7 @@ void data_start(struct sim *sim, struct sim_node *node, bool keeps_data)
         fresh.offset = fresh.received = data->offset;
         fresh.has_keys = data->has_keys;
         fresh.has_synced = data->has_synced;
+        fresh.epoch = data->epoch;
     }
     fresh.lost_lineage = !keeps_data && had_data && node->disk.size > 0;
     fresh.was_emptied = fresh.lost_lineage;
@@ -48,6 +49,7 @@ void data_lead(struct sim *sim, struct sim_node *node)
     uint32_t old_primary = data->follows;
     bool was_replica = data->follows_ip != NOBODY;
     data->stream = STREAM_NONE;
+    data->is_unchecked = false;
     data->is_draining = data->is_drained = false;
     if (was_replica) {
         check_promoted(sim, node, old_primary);
@@ -72,6 +74,7 @@ void data_follow(struct sim *sim, struct sim_node *node, const struct node_id *i
     if (!is_same) {
         data->stream = STREAM_WAITING;
         data->active_ms = 0;
+        data->is_unchecked = false;
     }
     node->facts_due = true;
 }
@@ -107,6 +110,11 @@ void data_facts(const struct sim *sim, const struct sim_node *node, struct clust
     const struct sim_data *data = &node->data;
     memset(facts, 0, sizeof(*facts)); /* compared as bytes */
     facts->offset = data->offset;
+    facts->epoch = data->epoch;
+    bool is_at_fork = data->replid2.hex[0] != 0 && data->offset == data->offset2;
+    memcpy(facts->history_id, is_at_fork ? data->replid2.hex : data->replid.hex, 40);
+    facts->is_in_full_sync = data->stream == STREAM_SYNCING && data->is_full_sync;
+    facts->unchecked_connection = data->is_unchecked ? data->connections : 0;
     facts->has_keys = data->has_keys;
     facts->link_is_up = data->stream == STREAM_FLOWING;
     facts->link_active_ms = data->active_ms;
@@ -145,6 +153,30 @@ static bool data_may_continue(const struct sim_data *data, const struct sim_data
     return replid_equal(&data->replid, &source->replid2) && data->offset <= source->offset2;
 }
 
+/* As node/position.c does it. */
+static void data_update_epoch(struct sim_node *node, struct data_epoch epoch)
+{
+    if (node->is_classic || !cluster_data_epoch(node->core, &epoch)) return;
+    node->facts_due |= !node->data.has_synced || !data_epoch_equal(&epoch, &node->data.epoch);
+    node->data.epoch = epoch;
+    node->data.has_synced = true;
+}
+
+/* Connects, and then waits until the core has confirmed who is there. */
+static bool data_is_checked(struct sim_node *node, const struct sim_node *source)
+{
+    struct sim_data *data = &node->data;
+    if (node->is_classic) return true;
+    if (!data->is_unchecked || data->source_process != source->process) {
+        data->source_process = source->process;
+        data->connections++;
+        data->is_unchecked = node->facts_due = true;
+        return false;
+    }
+    data->is_unchecked = !cluster_primary_is_checked(node->core, data->connections);
+    return !data->is_unchecked;
+}
+
 static void data_begin_sync(struct sim *sim, struct sim_node *node, struct sim_node *source)
 {
     struct sim_data *data = &node->data;
@@ -152,6 +184,8 @@ static void data_begin_sync(struct sim *sim, struct sim_node *node, struct sim_n
     time_us took_us = is_partial ? 2 * MS + (time_us)prng_below(&sim->prng, 10 * MS)
                                  : 20 * MS + (time_us)prng_below(&sim->prng, 800 * MS);
     data->stream = STREAM_SYNCING;
+    data->is_full_sync = !is_partial;
+    node->facts_due = true;
     data->source_process = source->process;
     data->syncs_us = sim->now_us + took_us;
 }
@@ -166,6 +200,7 @@ static void data_end_sync(struct sim *sim, struct sim_node *node, struct sim_nod
     data->offset = data->received = source->data.offset;
     data->has_keys = source->data.has_keys;
     data->has_synced = true;
+    data_update_epoch(node, source->data.epoch);
     data->lost_lineage = false;
     data->stream = STREAM_FLOWING;
     data->active_ms = node_local_ms(sim, node);
@@ -194,6 +229,7 @@ static void data_flow(struct sim *sim, struct sim_node *node, struct sim_node *s
     /* What the last tick brought is applied now; what is new arrives, all of it or not yet. */
     if (data->offset != data->received) node->facts_due = true;
     data->offset = data->received;
+    data_update_epoch(node, source->data.epoch);
     data->has_keys = data->offset > 0 && source->data.has_keys;
     if (!prng_chance(&sim->prng, 1, 8)) data->received = source->data.offset;
     data->active_ms = node_local_ms(sim, node);
@@ -234,7 +270,7 @@ static void data_tick_replica(struct sim *sim, struct sim_node *node)
             data->stream = STREAM_WAITING;
         else if (sim->now_us >= data->syncs_us)
             data_end_sync(sim, node, source);
-    } else if (data_feeds(sim, source)) {
+    } else if (data_feeds(sim, source) && data_is_checked(node, source)) {
         data_begin_sync(sim, node, source);
     }
 }
@@ -255,6 +291,8 @@ bool data_may_write(struct sim *sim, struct sim_node *node)
 static void data_tick_primary(struct sim *sim, struct sim_node *node)
 {
     if (!data_may_write(sim, node)) return;
+    data_update_epoch(node, node->data.epoch);
+    if (sim->options.no_writes) return;
     const int16_t *owners = cluster_slot_owners(node->core);
     for (uint64_t count = prng_below(&sim->prng, 4); count > 0; count--) {
         unsigned sample = (unsigned)prng_below(&sim->prng, SAMPLE_SLOTS);
@@ -274,7 +312,7 @@ void data_tick(struct sim *sim, struct sim_node *node)
         bool is_replica = data->follows_ip != NOBODY;
         if (is_replica)
             data_tick_replica(sim, node);
-        else if (!sim->options.no_writes)
+        else
             data_tick_primary(sim, node);
         if (node->facts_due) node_pump(sim, node);
     }

@@ -106,6 +106,10 @@ struct sim_data {
     uint64_t offset2;      /* ... up to here */
     uint64_t offset;       /* executed or applied */
     uint64_t received;     /* replica: what has arrived, applied or not */
+    struct data_epoch epoch;
+    uint64_t connections;  /* made to primaries so far */
+    bool is_unchecked;     /* the last one waits for the core to confirm where it leads */
+    bool is_full_sync;     /* while SYNCING */
     bool has_keys;
     bool has_synced;
     bool lost_lineage;

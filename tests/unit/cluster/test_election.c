@@ -195,7 +195,7 @@ START_TEST(a_replica_that_never_synced_does_not_stand)
     toy_crash(toy, 0);
     toy_watch(toy, 6000);
     ck_assert(!toy_owns(toy, 3, 0));
-    ck_assert(toy_trace_has(toy, 3, "no election: no sync of this lineage was completed"));
+    ck_assert(toy_trace_has(toy, 3, "no election: this replica has not completed a sync"));
     toy_destroy(toy);
 }
 END_TEST

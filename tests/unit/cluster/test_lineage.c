@@ -33,7 +33,8 @@ static struct toy *with_data(int nodes, int primaries, uint64_t seed)
 {
     struct toy *toy = toy_settled(nodes, primaries, seed);
     for (int i = 0; i < primaries; i++) {
-        toy->nodes[i].facts = (struct cluster_facts){ .offset = 1000, .has_keys = true };
+        toy->nodes[i].facts =
+            (struct cluster_facts){ .offset = 1000, .has_keys = true, .has_synced = true };
         memset(toy->nodes[i].facts.replication_id, 'a' + i, 40);
         toy_facts(toy, i);
     }
@@ -129,7 +130,7 @@ START_TEST(the_replica_that_was_away_takes_over_when_it_returns)
     toy_crash(toy, 0);
     come_back_empty(toy, 0);
     toy_watch(toy, 3000);
-    toy->nodes[3].facts.has_synced = false; /* it has its snapshot, no sync in this run */
+    toy->nodes[3].facts.link_is_up = false; /* it has its snapshot, no sync in this run */
     toy_restart(toy, 3);
     ck_assert_int_ge(toy_await(toy, 3, 0, 3000), 0);
     toy_destroy(toy);
@@ -230,6 +231,7 @@ START_TEST(what_loads_slowly_is_not_judged_before_it_is_loaded)
     ck_assert(!toy_status(toy, 0).serves);
     toy->nodes[0].facts = whole;
     toy_facts(toy, 0);
+    toy_watch(toy, 20); /* its replica tells its position */
     ck_assert(toy_status(toy, 0).serves);
     toy_watch(toy, 3000);
     ck_assert(toy_owns(toy, 0, 0));

@@ -79,7 +79,8 @@ static inline struct toy *toy_settled(int nodes, int primaries, uint64_t seed)
     struct toy *toy = toy_create(nodes, seed);
     toy_form(toy, primaries);
     for (int i = 0; i < primaries; i++) {
-        toy->nodes[i].facts = (struct cluster_facts){ .offset = 1000, .has_keys = true };
+        toy->nodes[i].facts =
+            (struct cluster_facts){ .offset = 1000, .has_keys = true, .has_synced = true };
         toy->nodes[i].facts.replicas_online = nodes > primaries ? 1 : 0;
         toy_facts(toy, i);
     }

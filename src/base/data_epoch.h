@@ -1,0 +1,43 @@
+/* The epoch of a data set: which primary of which shard wrote to it last.
+ *
+ * Replication offsets order the states of one history only. The epoch orders the histories of a
+ * shard (docs/design.md, 10). It travels in the replication stream, in snapshots and in the AOF,
+ * all three in the text form of this file:
+ *
+ *   EPOCH[:RESTART][ SHARD-ID]
+ */
+#ifndef EIR_BASE_DATA_EPOCH_H
+#define EIR_BASE_DATA_EPOCH_H
+
+#include "base/bytes.h"
+
+#define DATA_EPOCH_SHARD_SIZE 40
+#define DATA_EPOCH_TEXT_MAX   88 /* two numbers of 20 digits, the id, two separators, a zero */
+
+/* All zero: unknown, as for data that Valkey or an earlier release wrote. It has no padding, so
+ * memcmp compares it. */
+struct data_epoch {
+    uint64_t config_epoch;
+    /* A primary that restarts keeps its config epoch, but may have lost writes and then begins
+     * another history. This is the Unix time at which it did; 0 if it has not restarted. */
+    uint64_t restart_ms;
+    char shard_id[DATA_EPOCH_SHARD_SIZE]; /* hex, not terminated; all zero: unknown */
+};
+
+static inline bool data_epoch_equal(const struct data_epoch *a, const struct data_epoch *b)
+{
+    return memcmp(a, b, sizeof(*a)) == 0;
+}
+
+static inline bool data_epoch_is_known(const struct data_epoch *epoch)
+{
+    return !data_epoch_equal(epoch, &(struct data_epoch){ 0 });
+}
+
+/* Negative if `a` is the older history, 0 if they are the same one. Shards are not looked at. */
+int data_epoch_compare(const struct data_epoch *a, const struct data_epoch *b);
+struct bytes data_epoch_print(const struct data_epoch *epoch, char text[DATA_EPOCH_TEXT_MAX]);
+/* False, and `epoch` is unchanged, if the text has another form. */
+bool data_epoch_parse(struct bytes text, struct data_epoch *epoch);
+
+#endif

@@ -1,0 +1,50 @@
+/* Failover of a shard that is importing its first slot.
+ *
+ * Its primary owns no slot yet, but holds keys that nobody else has. So it counts as an owner
+ * (peer_is_owner), and says so in its headers. Elsewhere a successor is known by the slots that it
+ * claims; here there are none, so it is known by its shard id and its greater config epoch. */
+#include "cluster/rules.h"
+
+bool first_slot_is_awaited(const struct cluster *cluster)
+{
+    if (cluster->options.is_classic || peer_shard_primary(cluster->me)->slot_count > 0)
+        return false;
+    for (uint32_t i = 0; i < cluster->move_count; i++)
+        if (cluster->moves[i].state == SLOT_IMPORTING) return true;
+    return cluster->facts.imports_slots;
+}
+
+void first_slot_review(struct cluster *cluster)
+{
+    struct peer *me = cluster->me;
+    uint8_t flags = peer_is_primary(me) && first_slot_is_awaited(cluster) ? EIR_IMPORTS : 0;
+    if (flags == me->eir_flags) return;
+    me->eir_flags = flags;
+    cluster->pong_to_voters = true;
+}
+
+static bool has_replaced(const struct peer *successor, const struct peer *former)
+{
+    ensure(peer_is_primary(successor));
+    return successor != former && former->slot_count == 0 && peers_share_shard(successor, former) &&
+           successor->config_epoch > former->config_epoch;
+}
+
+void first_slot_on_header(struct cluster *cluster, struct peer *sender)
+{
+    ensure(sender != cluster->me);
+    if (cluster->options.is_classic || !peer_is_primary(sender)) return;
+    /* ASK must name the successor. Once it has slots, slots.c sees to that. */
+    for (uint32_t i = 0; sender->slot_count == 0 && i < cluster->move_count; i++) {
+        const struct slot_move *move = &cluster->moves[i];
+        if (has_replaced(sender, move->partner)) move_set(cluster, move->slot, move->state, sender);
+    }
+    const struct peer *mine = peer_shard_primary(cluster->me);
+    /* A replica shows the epoch of its primary, which stays with it for a while after that. */
+    if (!peer_is_primary(mine) || !has_replaced(sender, mine)) return;
+    if (sender->slot_count == 0 && !first_slot_is_awaited(cluster)) return;
+    trace(cluster, LOG_LEVEL_NOTICE,
+          "Node " ID_FORMAT " is the primary of this shard now; becoming its replica",
+          ID_TEXT(sender->id));
+    role_follow(cluster, sender);
+}
