@@ -45,9 +45,13 @@ def _benchmark(server: Any, words: str) -> list[str]:
     return [eirtest.eir_benchmark(), "-p", str(server.port), "--csv"] + words.split()
 
 
-def _rate(server: Any, words: str) -> float:
+def _row(server: Any, words: str) -> dict[str, str]:
     text = subprocess.run(_benchmark(server, words), check=True, capture_output=True, text=True)
-    return float(next(csv.DictReader(text.stdout.splitlines()))["rps"])
+    return next(csv.DictReader(text.stdout.splitlines()))
+
+
+def _rate(server: Any, words: str) -> float:
+    return float(_row(server, words)["rps"])
 
 
 def _cpu_s(server: Any) -> float:
@@ -56,22 +60,26 @@ def _cpu_s(server: Any) -> float:
     return float(info["used_cpu_sys"]) + float(info["used_cpu_user"])
 
 
-def _set_ns(server: Any, pipeline: int, count: int) -> float:
+def _set_cost(server: Any, clients: int, pipeline: int, count: int) -> tuple[float, float]:
+    """CPU time in ns, and median latency in us."""
     before = _cpu_s(server)
-    _rate(server, "-t set -r 100000 -d 16 -c 50 -P %d -n %d" % (pipeline, count))
-    return (_cpu_s(server) - before) / count * 1e9
+    row = _row(server, "-t set -r 100000 -d 16 -c %d -P %d -n %d" % (clients, pipeline, count))
+    return (_cpu_s(server) - before) / count * 1e9, float(row["p50_latency_ms"]) * 1000
 
 
 def _cpu(program: str) -> Figures:
     figures = {}
     with _server(program, appendonly="no") as plain, _server(program) as logged:
         for server in plain, logged:
-            _set_ns(server, 16, 300000)
-        for pipeline, count in (1, 120000), (16, 1500000):
-            without, with_log = (_set_ns(server, pipeline, count) for server in (plain, logged))
-            figures["pipeline %d: ns of a SET, no log" % pipeline] = without
-            figures["pipeline %d: ns of a SET, everysec" % pipeline] = with_log
-            figures["pipeline %d: ratio" % pipeline] = with_log / without
+            _set_cost(server, 50, 16, 300000)
+        for load in (50, 1, 120000), (50, 16, 1500000), (1, 1, 20000), (1, 16, 200000):
+            without, _ = _set_cost(plain, *load)
+            with_log, median_us = _set_cost(logged, *load)
+            name = "%d clients, pipeline %d: " % load[:2]
+            figures[name + "ns of a SET, no log"] = without
+            figures[name + "ns of a SET, everysec"] = with_log
+            figures[name + "ratio"] = with_log / without
+            figures[name + "median latency, us, everysec"] = median_us
     return figures
 
 
