@@ -187,14 +187,19 @@ static void run_permitted(struct engine *engine, struct call *call)
     bool is_queued = session->flags & SESSION_MULTI && !(call->entry->flags & CMD_NOT_QUEUED);
     if (engine->permit.needs_lease && call->entry->flags & (CMD_WRITE | CMD_IS_EXEC))
         session_mark_write(engine, session);
-    uint32_t asking = session->flags & SESSION_ASKING;
     if (is_queued)
         queue_call(call);
     else
         engine_run_call(engine, call);
-    /* ASKING is for one command, or one transaction. Said twice, it is still to be used. */
-    if (asking && !(session->flags & SESSION_MULTI) && strcmp(call->command->name, "asking") != 0)
-        session->flags &= ~asking;
+}
+
+/* ASKING is for one command or one transaction, served or refused. Said twice, it is still to be
+ * used. */
+static void end_asking(struct session *session, const struct call *call)
+{
+    if (session->flags & SESSION_MULTI) return;
+    if (call->entry == NULL || strcmp(call->command->name, "asking") != 0)
+        session->flags &= ~(uint32_t)SESSION_ASKING;
 }
 
 static void mute(struct engine *engine, struct call *call)
@@ -361,6 +366,7 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
     else
         run_permitted(engine, &call);
 
+    if (session->flags & SESSION_ASKING) end_asking(session, &call);
     if (session->flags & SESSION_CACHING) end_caching(session, item->entry);
     if (session->unsafe_write != 0 && outer == NULL && !session->is_midway) /* else slices.c */
         unsafe_note_reply(engine, session, reply_from);
