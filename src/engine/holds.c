@@ -13,7 +13,8 @@ static bool holds_are_firm(const struct holds *holds)
 
 static void holds_lend(const struct holds *holds, struct engine *engine)
 {
-    bool has_any = holds_are_firm(holds) || holds->slot_counts[HOLD_LOOSELY] > 0;
+    bool has_any =
+        holds_are_firm(holds) || holds->slot_counts[HOLD_LOOSELY] > 0 || holds->stops_asks;
     engine->permit.holds = has_any ? holds : NULL;
     engine->plain.is_known = false;
 }
@@ -46,6 +47,13 @@ void holds_set_key(struct holds *holds, struct engine *engine, struct bytes key,
         holds->keys = (struct number_map){ 0 };
     }
     if (!is_held) wake_writers(engine);
+    holds_lend(holds, engine);
+}
+
+void holds_set_asks(struct holds *holds, struct engine *engine, bool are_stopped)
+{
+    holds->stops_asks = are_stopped;
+    if (!are_stopped) wake_writers(engine);
     holds_lend(holds, engine);
 }
 

@@ -21,6 +21,7 @@ enum slot_hold {
 struct holds {
     /* By the hash of the name alone: MOVE, COPY and transactions reach into other databases. */
     struct number_map keys;
+    bool stops_asks; /* whoever would get ASK waits, readers too (node/ask_barrier.h) */
     uint8_t slots[SLOT_COUNT];        /* enum slot_hold */
     uint32_t slot_counts[HOLD_KINDS]; /* that of HOLD_NONE means nothing */
     bool has_waiting_slots; /* with the verdict SLOT_WAIT, which stops only who names their keys */
@@ -29,6 +30,7 @@ struct holds {
 void holds_fini(struct holds *holds);
 /* A key is held firmly, and by one holder: a second one is a writer, and waits. */
 void holds_set_key(struct holds *holds, struct engine *engine, struct bytes key, bool is_held);
+void holds_set_asks(struct holds *holds, struct engine *engine, bool are_stopped);
 void holds_set_slot(struct holds *holds, struct engine *engine, unsigned slot, enum slot_hold hold);
 void holds_set_waiting_slots(struct holds *holds, struct engine *engine, bool has_any);
 

@@ -246,6 +246,16 @@ static void lack_lease(const struct call *call, struct refusal *refusal)
     refusal->until_ms = until_ms;
 }
 
+/* The request is looked at again now and then: the cluster may be down by then. */
+static void delay_ask(const struct call *call, struct refusal *refusal)
+{
+    const struct holds *holds = call->engine->permit.holds;
+    if (holds == NULL || !holds->stops_asks || strncmp(refusal->text, "ASK ", 4) != 0) return;
+    refusal->text[0] = '\0';
+    refusal->must_wait = true;
+    refusal->until_ms = call->now_ms + 100;
+}
+
 static void decide_cluster(struct engine *engine, const struct call *call, uint32_t flags,
                            struct refusal *refusal)
 {
@@ -471,7 +481,10 @@ void refusal_find(struct engine *engine, const struct call *call, struct refusal
     }
     if (engine->permit.is_cluster) {
         decide_cluster(engine, call, flags, refusal);
-        if (refusal->text[0] != '\0') return;
+        if (refusal->text[0] != '\0') {
+            if (engine->running == NULL) delay_ask(call, refusal); /* a script cannot wait */
+            return;
+        }
     }
     if (is_sent_to_primary(&engine->permit, session, flags)) {
         refuse(refusal, engine->permit.redirect);

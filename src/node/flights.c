@@ -2,16 +2,21 @@
  *
  * The keys leave only when AUTH and SELECT are answered. Sent behind a SELECT that fails, they
  * would land in another database, over whatever is there. A connection carries one flight at a
- * time, so that a time-out concerns one client. */
+ * time, so that a time-out concerns one client.
+ *
+ * Keys of an open slot are followed by WAIT, and are deleted only after its answer: until the
+ * target's replicas have them, a failover over there would lose the only copy. */
 #include "node/flights.h"
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "cluster/view.h"
 #include "engine/later.h"
 #include "node/moves.h"
 #include "node/state.h"
 #include "node/targets.h"
 #include "persist/dump.h"
+#include "resp/read.h"
 #include <stdio.h>
 
 /* As Valkey keeps its connections. */
@@ -37,6 +42,7 @@ struct flight {
     int64_t target_db;
     bool copies;
     bool is_over;           /* the target has said all that it will */
+    bool wait_is_due;       /* its answer follows those for the keys */
     uint32_t greetings_due; /* answers to AUTH and SELECT */
     struct output restores; /* until those have come */
     struct buffer names;    /* of the keys, one behind the other */
@@ -143,6 +149,37 @@ static enum err pack_keys(struct call *call, const struct flight_plan *plan, str
     return err;
 }
 
+/* Of the shard that this key's slot is migrating to: those that can be expected to answer. */
+static unsigned target_replica_count(const struct node *node, struct bytes key)
+{
+    if (node->cluster == NULL) return 0;
+    struct slot_view slot;
+    cluster_slot_view(node->cluster, keyspace_key(node->keyspace, 0, key).slot, &slot);
+    if (slot.state != SLOT_MIGRATING) return 0;
+    ptrdiff_t target = cluster_peer_find(node->cluster, &slot.partner);
+    unsigned count = 0;
+    for (size_t i = 0; target >= 0 && i < cluster_peer_count(node->cluster); i++) {
+        if (cluster_peer_primary(node->cluster, i) != target) continue;
+        struct cluster_peer_view replica;
+        cluster_peer_view(node->cluster, i, &replica);
+        count += !(replica.flags & (NODE_PFAIL | NODE_FAIL)) && !replica.lacks_data;
+    }
+    return count;
+}
+
+static void pack_wait(const struct node *node, struct flight *flight)
+{
+    unsigned replicas = flight->copies ? 0 : target_replica_count(node, flight->keys[0]);
+    if (replicas == 0) return;
+    /* It must end well before this flight takes the silence for a time-out. 0 would be for ever. */
+    time_ms patience_ms = MAX(MIN(flight->timeout_ms / 2, REPLICA_PATIENCE_MS), 1);
+    char count[NUMBER_TEXT_MAX], timeout[NUMBER_TEXT_MAX];
+    struct bytes argv[] = { BYTES("WAIT"), bytes_of(count, number_print(replicas, count)),
+                            bytes_of(timeout, number_print(patience_ms, timeout)) };
+    resp_output_command(&flight->restores, COUNT_OF(argv), argv);
+    flight->wait_is_due = true;
+}
+
 static void hold_keys(struct node *node, const struct flight *flight, bool is_held)
 {
     if (flight->copies) return; /* a later write is simply later than the copy */
@@ -203,6 +240,7 @@ void flights_start(struct call *call, const struct flight_plan *plan)
                           "and in a transaction only as the last command");
     } else {
         flight->route = route_take(node, plan);
+        pack_wait(node, flight);
         hold_keys(node, flight, true);
         greet(call, plan, flight);
         list_append(&node->moves->flights.flying, &flight->link);
@@ -221,6 +259,7 @@ static void break_off(struct node *node, struct flight *flight)
         snprintf(flight->error, sizeof(flight->error),
                  "-IOERR error or timeout %s to target instance", is_sent ? "reading" : "writing");
     target_disconnect(node, flight->route->connection);
+    if (flight->wait_is_due) flight->removal_count = 1; /* all keys stay */
     flight->is_over = true;
 }
 
@@ -253,7 +292,23 @@ static void take_answer(struct node *node, struct flight *flight, struct link *l
     }
     struct bytes key = flight->keys[flight->answer_count++];
     if (!is_error && !flight->copies) flight->removal[flight->removal_count++] = key;
-    flight->is_over = flight->answer_count == flight->key_count;
+    flight->is_over = flight->answer_count == flight->key_count && !flight->wait_is_due;
+}
+
+/* A replica that is late is no reason to fail, nor is a user who may not WAIT. UNBLOCKED is: the
+ * target has been replaced, maybe by a replica without the keys. */
+static enum target_answer take_wait_answer(struct flight *flight, struct bytes *rest)
+{
+    struct resp_head head;
+    enum resp_result result = resp_head_read(*rest, &head);
+    if (result == RESP_MORE && rest->size < TARGET_LINE_MAX) return ANSWER_INCOMPLETE;
+    if (result != RESP_READY || (head.type != RESP_INTEGER && head.type != RESP_ERROR) ||
+        bytes_starts_with(head.text, BYTES("UNBLOCKED")))
+        return ANSWER_NONSENSE;
+    *rest = bytes_from(*rest, head.consumed);
+    flight->wait_is_due = false;
+    flight->is_over = true;
+    return ANSWER_LINE;
 }
 
 static void take_answers(struct node *node, struct flight *flight, struct link *link)
@@ -261,8 +316,12 @@ static void take_answers(struct node *node, struct flight *flight, struct link *
     struct bytes rest = buffer_bytes(&link->input);
     struct bytes line;
     enum target_answer answer = ANSWER_LINE;
-    while (!flight->is_over && (answer = target_take_answer(&rest, &line)) == ANSWER_LINE)
-        take_answer(node, flight, link, line);
+    while (!flight->is_over && answer == ANSWER_LINE) {
+        if (flight->answer_count == flight->key_count)
+            answer = take_wait_answer(flight, &rest);
+        else if ((answer = target_take_answer(&rest, &line)) == ANSWER_LINE)
+            take_answer(node, flight, link, line);
+    }
     buffer_consume(&link->input, link->input.size - rest.size);
     flight->moved_ms = node->clock.now_ms;
     if (answer == ANSWER_NONSENSE) break_off(node, flight);
@@ -305,9 +364,14 @@ static void land(struct node *node, struct flight *flight)
         else if (!engine_delete_moved(node->engine, session, flight->db, flight->removal_count,
                                       flight->removal))
             return;
+        ask_barrier_raise(node);
     }
     hold_keys(node, flight, false);
-    if (session != NULL) engine_answer_blocked(node->engine, session, answer);
+    /* The next MIGRATE would raise the barrier again before any client had passed it. */
+    if (session != NULL && answer[0] == '+' && node->moves->ask_barrier.is_up)
+        ask_barrier_confirm(node, session, REPLICA_PATIENCE_MS);
+    else if (session != NULL)
+        engine_answer_blocked(node->engine, session, answer);
     flight->route->used_ms = node->clock.now_ms;
     list_append(&flights->routes, &flight->route->link);
     flights->route_count++;

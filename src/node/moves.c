@@ -66,15 +66,13 @@ void moves_closed(struct node *node, struct link *link)
 void moves_confirm(struct call *call, time_ms timeout_ms)
 {
     struct node *node = node_of(call);
+    ask_barrier_raise(node);
     if (node_is_replica(node) || primary_count_online(node->primary) == 0 ||
         !call_answer_later(call)) {
         reply_ok(call);
         return;
     }
-    struct blocked *blocked = &call->session->blocked;
-    blocked->wanted = timeout_ms > 0 ? call->now_ms + MIN(timeout_ms, INT32_MAX) : TIME_NEVER;
-    list_append(&node->moves->confirming, &blocked->link);
-    primary_ask_acks(node->primary);
+    ask_barrier_confirm(node, call->session, timeout_ms);
 }
 
 /* The change is made and stands in the stream, so a replica that is late is no reason to fail. */
@@ -151,6 +149,7 @@ void moves_turn(struct node *node)
     if (node->moves->has_strays) drop_strays(node);
     clients_propagate(node);
     if (list_is_empty(&node->moves->jobs.imports)) engine_end_imports(node->engine);
+    if (node->moves->ask_barrier.is_up) ask_barrier_turn(node);
     if (slot_jobs_run(&node->moves->jobs)) jobs_turn(node);
     if (node->moves->has_doubt) end_doubt(node);
     slot_jobs_trim(&node->moves->jobs, (size_t)node->config->cluster_slot_migration_log_max_len);

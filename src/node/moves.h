@@ -4,6 +4,7 @@
 #define EIR_NODE_MOVES_H
 
 #include "engine/holds.h"
+#include "node/ask_barrier.h"
 #include "node/flights.h"
 #include "node/node.h"
 #include "node/slot_jobs.h"
@@ -11,6 +12,7 @@
 struct moves {
     struct holds holds;
     struct flights flights;
+    struct ask_barrier ask_barrier;
     struct slot_jobs jobs;
     struct list grants;                      /* of slot_owner.c */
     struct buffer import_notes, state_notes; /* of slot_notes.c */
@@ -22,7 +24,7 @@ struct moves {
     bool has_strays;
     uint32_t strays_generation; /* of the permit, by which those that are left have no owner */
     struct request request;     /* for whoever parses one, and is done with it at once */
-    struct list confirming;     /* sessions whose CLUSTER SETSLOT the replicas have not yet */
+    struct list confirming;     /* sessions whose SETSLOT or MIGRATE the replicas have not yet */
 };
 
 void moves_create(struct node *node);

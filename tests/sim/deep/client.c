@@ -35,6 +35,7 @@ struct client {
     unsigned key, target;
     bool is_asking;       /* it follows an ASK */
     unsigned ask_target;  /* the next request will; or DEEP_NOBODY */
+    bool was_queued;      /* a command of its transaction was not sent away */
     unsigned write;       /* the number of its first write */
     unsigned replies_due; /* up to that of the command itself */
     bool waits;           /* the reply of WAIT follows those */
@@ -129,6 +130,7 @@ static void send_request(struct deep *deep, struct client *client, struct wire *
     if (writes > 1) ledger_sent(deep, client->key ^ 1, false);
     struct buffer text = { 0 };
     client->replies_due = client->is_asking;
+    client->was_queued = false;
     if (client->is_asking) buffer_append_text(&text, "ASKING\r\n");
     print_command(deep, client, &text);
     client->waits = writes > 0 && habits[client->number] == WRITES_AND_WAITS;
@@ -219,6 +221,8 @@ static void take_result(struct deep *deep, struct client *client, struct author 
 {
     unsigned writes = write_count(client);
     if (head.type == RESP_ERROR) {
+        /* This one says that the command ran, and may not be on disk. */
+        if (bytes_starts_with(head.text, BYTES("IOERR"))) return;
         for (unsigned i = 0; i < writes; i++)
             ledger_write_at(deep->ledger, client->write + i)->state = WRITE_REFUSED;
         return;
@@ -268,7 +272,12 @@ static void take_reply(struct deep *deep, struct client *client, struct author a
         return;
     }
     if (head.type == RESP_ERROR) take_error(deep, client, head.text);
+    if (bytes_equal(head.text, BYTES("QUEUED"))) client->was_queued = true;
     if (--client->replies_due > 0) return;
+    /* The target may hold copies of the keys that are still at the source. So a transaction follows
+     * ASK only as a whole. */
+    if (client->was_queued && bytes_starts_with(head.text, BYTES("EXECABORT")))
+        client->ask_target = DEEP_NOBODY;
     take_result(deep, client, author, head, bytes_from(reply, head.consumed));
     if (!client->waits) client->phase = IDLE;
 }
