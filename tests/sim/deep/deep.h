@@ -37,11 +37,12 @@ struct deep_options {
     unsigned replicas; /* of each */
     time_ms node_timeout_ms;
     time_ms silence_timeout_ms;
-    bool has_seeds;     /* the cluster forms by itself; otherwise the operator builds it */
-    bool saves;         /* nodes have a save point, and save at their end */
-    bool has_aof;       /* appendonly yes, with a rewrite every few seconds */
-    bool pictures_miss; /* a planted bug: the snapshots of migrations miss changes */
-    bool keeps_id;      /* a planted bug: a restarted primary continues its replication id */
+    bool has_seeds;       /* the cluster forms by itself; otherwise the operator builds it */
+    bool saves;           /* nodes have a save point, and save at their end */
+    bool has_aof;         /* appendonly yes, with a rewrite every few seconds */
+    bool reads_when_down; /* cluster-allow-reads-when-down: reads may be stale */
+    bool pictures_miss;   /* a planted bug: the snapshots of migrations miss changes */
+    bool keeps_id;        /* a planted bug: a restarted primary continues its replication id */
     enum deep_trace trace;
 };
 

@@ -87,7 +87,7 @@ void ledger_read(struct deep *deep, unsigned key, struct author author, time_ms 
 {
     struct ledger *ledger = deep->ledger;
     ledger->counts.reads++;
-    if (!author.has_lease_guarantee) return;
+    if (!author.has_lease_guarantee || deep->options.reads_when_down) return;
     struct read read = { .key = key,
                          .author = author.who,
                          .sent_ms = sent_ms,
@@ -107,6 +107,7 @@ void ledger_served(struct deep *deep, unsigned group, struct author author, time
         ledger->writers[group].author = author;
         ledger->writers[group].since_ms = deep->now_ms;
     }
+    if (!is_write && deep->options.reads_when_down) return;
     bool is_replaced = author.who != latest.who && author.config_epoch < latest.config_epoch;
     if (!is_replaced || sent_ms <= since_ms || !author.has_lease_guarantee) return;
     deep_violate(deep, "%s: n%u (epoch %llu) served slot %u, %lld ms after n%u (epoch %llu) wrote",

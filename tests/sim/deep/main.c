@@ -20,6 +20,7 @@ static const char usage[] =
     "  --point P         one such combination\n"
     "  --trace           print faults, commands and the logs of the nodes\n"
     "  --trace-clients   and every request\n"
+    "  --reads-when-down set cluster-allow-reads-when-down, and allow stale reads\n"
     "  --repeat          run each history twice: the runs must be equal\n"
     "  --expect TEXT     succeed only if a violation with this text is found\n"
     "  --plant-picture, --plant-id   plant a bug that must be found\n"
@@ -107,6 +108,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.pictures_miss = true;
         else if (strcmp(words[i], "--plant-id") == 0)
             run->plan.keeps_id = true;
+        else if (strcmp(words[i], "--reads-when-down") == 0)
+            run->plan.reads_when_down = true;
         else if (strcmp(words[i], "--repeat") == 0)
             run->repeats = true;
         else if (i + 1 < count && parse_valued(run, words[i], words[i + 1]))
@@ -127,8 +130,9 @@ static bool parse(int count, char **words, struct run *run)
 
 static void run_history(struct run *run, struct history_result *result)
 {
-    int size = snprintf(current, sizeof(current), "--seed %llu%s",
-                        (unsigned long long)run->plan.seed, run->selection);
+    int size =
+        snprintf(current, sizeof(current), "--seed %llu%s%s", (unsigned long long)run->plan.seed,
+                 run->selection, run->plan.reads_when_down ? " --reads-when-down" : "");
     if (run->plan.point != POINT_ANY)
         snprintf(current + size, sizeof(current) - (size_t)size, " --point %u", run->plan.point);
     history_run(&run->plan, result);

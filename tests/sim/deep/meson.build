@@ -12,6 +12,8 @@ deep_runs = {
   'histories repeat': ['--seed', '501', '--histories', '3', '--only', 'kill,shutdown', '--repeat'],
   'restarts from the AOF': ['--only', 'aof-restarts', '--histories', '2'],
   'moves': ['--only', 'move-slots', '--histories', '10'],
+  'every step of a move by keys': ['--only', 'move-keys', '--seed', '2', '--sweep', '13',
+    '--reads-when-down'],
   'finds a kept replication id': ['--only', 'aof-restarts', '--histories', '5', '--plant-id',
     '--expect', 'in sync with other data'],
   'finds a snapshot that misses a change': ['--only', 'move-slots', '--histories', '20',

@@ -278,6 +278,7 @@ static struct config *node_shell_config(const struct deep *deep, const struct de
                   "repl-diskless-sync-delay %d\nsave %s\n%s",
                   (long long)options->node_timeout_ms, (long long)options->silence_timeout_ms,
                   options->seed % 5 == 0, options->saves ? "2 1" : "\"\"", shell->config);
+    if (options->reads_when_down) buffer_append_text(&text, "cluster-allow-reads-when-down yes\n");
     if (options->has_aof)
         buffer_append_text(&text, "appendonly yes\nauto-aof-rewrite-min-size 16kb\n");
     struct config *config = config_create();

@@ -42,8 +42,12 @@ static void print_line(const struct deep *deep, const char *text)
 
 static void on_log(void *context, enum log_level level, const char *message)
 {
-    static const char *const routine[] = { "Saving...", "Background saving", "DB saved on disk",
-                                           "protected mode is off", "Cluster state changed" };
+    static const char *const routine[] = { "Saving...",
+                                           "Background saving",
+                                           "DB saved on disk",
+                                           "protected mode is off",
+                                           "Cluster state changed",
+                                           "automatic rewriting" };
     (void)level;
     for (size_t i = 0; i < COUNT_OF(routine); i++)
         if (strstr(message, routine[i]) != NULL) return;
