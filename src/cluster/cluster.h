@@ -97,6 +97,7 @@ struct cluster_facts {
     bool is_stopping;         /* SIGTERM was received */
     unsigned disk_alarms;     /* 0: the log can be written; rises every 10 s while it cannot */
     bool is_in_script;        /* a script is half done: the offset is not final, even if paused */
+    bool has_unfinished_writes; /* nor is it while MIGRATE runs, or replies are withheld */
     bool wants_heir;          /* a replica shall take over at this offset, to undo that script */
     bool gives_slots;         /* another node was allowed to take some of mine, and may have */
     unsigned replicas_online; /* primary */

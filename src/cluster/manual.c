@@ -220,12 +220,22 @@ static void pause_for(struct cluster *cluster, struct peer *replica, time_ms tim
                          MIN(manual->until_ms, cluster->now_ms + TICK_MS));
 }
 
+static bool offset_is_final(const struct cluster_facts *facts)
+{
+    return !facts->is_in_script && !facts->has_unfinished_writes;
+}
+
+bool cluster_failover_is_deferred(const struct cluster *cluster)
+{
+    return cluster->now_ms < cluster->manual.asker_until_ms;
+}
+
 void manual_on_start(struct cluster *cluster, struct peer *sender)
 {
     ensure(sender != cluster->me);
     if (!peer_is_primary(cluster->me) || sender->primary != cluster->me) return;
     if (cluster->manual.is_handing_over) return; /* another one is asked already */
-    if (cluster->facts.is_in_script) {
+    if (!offset_is_final(&cluster->facts)) {
         cluster->manual.asker = sender->id;
         cluster->manual.asker_until_ms =
             cluster->now_ms + cluster->options.manual_failover_timeout_ms;
@@ -341,7 +351,7 @@ static void on_heir_wanted(struct cluster *cluster)
     if (heir != NULL) hand_over(cluster, heir);
 }
 
-static void on_script_ended(struct cluster *cluster)
+static void on_offset_final(struct cluster *cluster)
 {
     struct manual_failover *manual = &cluster->manual;
     ensure(!cluster->facts.is_in_script);
@@ -383,7 +393,7 @@ void manual_on_facts(struct cluster *cluster, const struct cluster_facts *before
     if (before->is_stopping && !cluster->facts.is_stopping) on_stop_cancelled(cluster);
     if (cluster->facts.disk_alarms > before->disk_alarms) on_disk_alarm(cluster);
     if (!before->wants_heir && cluster->facts.wants_heir) on_heir_wanted(cluster);
-    if (before->is_in_script && !cluster->facts.is_in_script) on_script_ended(cluster);
+    if (!offset_is_final(before) && offset_is_final(&cluster->facts)) on_offset_final(cluster);
 }
 
 static void on_timeout(struct cluster *cluster)

@@ -53,6 +53,9 @@ unsigned cluster_slot_run_end(const struct cluster *cluster, unsigned slot);
 /* Owner index per slot, SLOT_COUNT entries, -1 where unassigned; borrowed. */
 const int16_t *cluster_slot_owners(const struct cluster *cluster);
 
+/* A replica has asked for a planned failover, which waits for writes that have begun. */
+bool cluster_failover_is_deferred(const struct cluster *cluster);
+
 /* The end of a slot migration, while voters decide it (transfer.c). */
 struct transfer_view {
     const struct slot_set *slots; /* borrowed; their keys are neither served nor deleted */

@@ -8,7 +8,8 @@
 
 static bool holds_are_firm(const struct holds *holds)
 {
-    return holds->keys.count > 0 || holds->slot_counts[HOLD_FIRMLY] > 0 || holds->has_waiting_slots;
+    return holds->keys.count > 0 || holds->slot_counts[HOLD_FIRMLY] > 0 ||
+           holds->has_waiting_slots || holds->stops_all;
 }
 
 static void holds_lend(const struct holds *holds, struct engine *engine)
@@ -66,6 +67,13 @@ void holds_set_slot(struct holds *holds, struct engine *engine, unsigned slot, e
     holds_lend(holds, engine);
 }
 
+void holds_set_all(struct holds *holds, struct engine *engine, bool is_held)
+{
+    holds->stops_all = is_held;
+    if (!is_held) wake_writers(engine);
+    holds_lend(holds, engine);
+}
+
 void holds_set_waiting_slots(struct holds *holds, struct engine *engine, bool has_any)
 {
     if (holds->has_waiting_slots == has_any) return;
@@ -82,6 +90,7 @@ static bool stops_request(const struct holds *holds, struct engine *engine,
         entry->flags & CMD_RUNS || (entry->flags & CMD_WRITE && entry->key_shape == KEYS_ABSENT);
     if (has_unnamed_keys && holds_are_firm(holds)) return true;
     if (!(entry->flags & (CHANGES | CMD_RUNS)) || entry->flags & CMD_PUBSUB) return false;
+    if (holds->stops_all && entry->flags & CMD_WRITE) return true;
     if (!keys_find(entry, argv, argc, &engine->places)) return false;
     for (uint32_t i = 0; i < engine->places.count; i++) {
         struct key key = keyspace_key(engine->keyspace, 0, argv[engine->places.items[i].index]);

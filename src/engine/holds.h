@@ -24,6 +24,7 @@ struct holds {
     bool stops_asks; /* whoever would get ASK waits, readers too (node/ask_barrier.h) */
     uint8_t slots[SLOT_COUNT];        /* enum slot_hold */
     uint32_t slot_counts[HOLD_KINDS]; /* that of HOLD_NONE means nothing */
+    bool stops_all;                   /* every write: a failover is about to begin */
     bool has_waiting_slots; /* with the verdict SLOT_WAIT, which stops only who names their keys */
 };
 
@@ -32,6 +33,7 @@ void holds_fini(struct holds *holds);
 void holds_set_key(struct holds *holds, struct engine *engine, struct bytes key, bool is_held);
 void holds_set_asks(struct holds *holds, struct engine *engine, bool are_stopped);
 void holds_set_slot(struct holds *holds, struct engine *engine, unsigned slot, enum slot_hold hold);
+void holds_set_all(struct holds *holds, struct engine *engine, bool is_held);
 void holds_set_waiting_slots(struct holds *holds, struct engine *engine, bool has_any);
 
 /* For refusal.c: must this call wait? `flags` are those of all that it stands for. */

@@ -234,7 +234,11 @@ static void bus_collect_facts(const struct node *node, struct cluster_facts *fac
     facts->is_in_script = long_script_is_midway(node);
     /* What half a script has deleted is not gone yet; and a stop hands over behind it. */
     if (!node_data_are_whole(node)) facts->has_keys |= node->bus->facts.has_keys;
-    if (facts->is_in_script) facts->is_stopping &= node->bus->facts.is_stopping;
+    if (facts->is_in_script || quiesce_delays_stop(node))
+        facts->is_stopping &= node->bus->facts.is_stopping;
+    facts->has_unfinished_writes = quiesce_has_unfinished_writes(node);
+    if (!list_is_empty(&node->moves->flights.flying))
+        facts->disk_alarms = MIN(facts->disk_alarms, node->bus->facts.disk_alarms);
 }
 
 static void bus_tell(struct node *node, const struct cluster_facts *facts)
@@ -263,11 +267,11 @@ void bus_tell_changes(struct node *node)
     bus_collect_facts(node, &facts);
     bool is_awaited = node->is_stopping || node_is_replica(node) ||
                       engine_permit(node->engine)->pause != PAUSE_NONE;
-    uint64_t offset = facts.offset;
-    if (!is_awaited) facts.offset = node->bus->facts.offset;
-    if (memcmp(&facts, &node->bus->facts, sizeof(facts)) == 0) return;
-    facts.offset = offset;
-    bus_tell(node, &facts);
+    if (!is_awaited && !cluster_failover_is_deferred(node->cluster)) {
+        facts.offset = node->bus->facts.offset;
+        facts.has_unfinished_writes = node->bus->facts.has_unfinished_writes;
+    }
+    if (memcmp(&facts, &node->bus->facts, sizeof(facts)) != 0) bus_tell_facts(node);
 }
 
 /* ---- links ------------------------------------------------------------------------------- */

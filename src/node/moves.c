@@ -142,6 +142,7 @@ static void end_doubt(struct node *node)
 void moves_turn(struct node *node)
 {
     confirm_turn(node);
+    quiesce_turn(node);
     if (node->moves->has_synced_states) slot_states_take(node);
     if (!may_work(node)) return;
     flights_turn(node);

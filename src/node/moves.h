@@ -7,6 +7,7 @@
 #include "node/ask_barrier.h"
 #include "node/flights.h"
 #include "node/node.h"
+#include "node/quiesce.h"
 #include "node/slot_jobs.h"
 
 struct moves {
@@ -14,6 +15,7 @@ struct moves {
     struct flights flights;
     struct ask_barrier ask_barrier;
     struct slot_jobs jobs;
+    struct quiesce quiesce;
     struct list grants;                      /* of slot_owner.c */
     struct buffer import_notes, state_notes; /* of slot_notes.c */
     struct buffer synced_states;             /* of a full sync, for slot_states.c */

@@ -22,6 +22,7 @@
 #include "node/long_script.h"
 #include "node/nodes_conf.h"
 #include "node/permit.h"
+#include "node/quiesce.h"
 #include "node/snapshots.h"
 #include "node/state.h"
 #include "repl/primary.h"
@@ -252,7 +253,8 @@ static bool stop_flush_log(struct node *node)
 void stop_turn(struct node *node)
 {
     time_ms now_ms = node->clock.now_ms;
-    if (long_script_is_midway(node)) { /* long_script_turn.c says for how long */
+    /* long_script_turn.c and quiesce.c say for how long. */
+    if (long_script_is_midway(node) || quiesce_delays_stop(node)) {
         if (!node->stop->holds_writes) node->stop->hand_over_by_ms = now_ms + HAND_OVER_MS;
         return;
     }

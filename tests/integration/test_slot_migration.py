@@ -3,6 +3,7 @@
 import pathlib
 import random
 import signal
+import socket
 
 import eirtest
 from eirtest import encode, key_in_slot, owned_slots, wait_until
@@ -183,6 +184,37 @@ class Unseen(Moves):
                                                       -1)), "ERR timeout is negative")
 
 
+class PlannedFailover(Moves):
+    def lands_first(self, begin_failover):
+        """The successor lacks a key that was in flight when the failover was asked for."""
+        self.form(shards=3, replicas=1)
+        successor, mover, writer = self.cluster.nodes[3], self.source.client(), self.source.client()
+        mover.pipeline([("SET", KEY, 1), ("WAIT", 1, 0)])
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            mover.send("MIGRATE", *listener.getsockname(), KEY, 0, 600000)
+            far = listener.accept()[0]
+        self.addCleanup(far.close)
+        self.assertIn(b"SELECT", far.recv(1000))
+        far.sendall(b"+OK\r\n")
+        self.assertIn(b"RESTORE", far.recv(1000))
+        begin_failover(successor)
+
+        def writers_wait():
+            writer.send("SET", key_in_slot(2), 1)
+            return self.source.client().info("clients")["blocked_clients"] == "2"
+        wait_until(writers_wait)
+        far.sendall(b"+OK\r\n")
+        self.assertEqual(mover.read(), "OK")
+        wait_until(lambda: successor.call("ROLE")[0] == b"master")
+        self.assertEqual(successor.call("CLUSTER", "COUNTKEYSINSLOT", 1), 0)
+
+    def test_cluster_failover_waits_for_keys_in_flight(self):
+        self.lands_first(lambda successor: successor.call("CLUSTER", "FAILOVER"))
+
+    def test_a_graceful_shutdown_waits_for_keys_in_flight(self):
+        self.lands_first(lambda _: self.source.signal(signal.SIGTERM))
+
+
 class Ends(Moves):
     def test_a_job_says_why_it_failed_and_leaves_nothing(self):
         self.form(cluster_slot_migration_log_max_len=2)
@@ -230,6 +262,30 @@ class Ends(Moves):
             self.assertIn("A failover occurred", wait_state(node, "failed")["message"])
         for node in (heir, self.target):
             self.assertEqual(node.call("CLUSTER", "COUNTKEYSINSLOT", 1), 0)
+
+    def test_an_export_ends_when_its_silent_target_is_replaced(self):
+        self.form(shards=3, replicas=1)
+        self.halt_midway()
+        self.target.signal(signal.SIGSTOP)
+        self.cluster.nodes[4].call("CLUSTER", "FAILOVER", "TAKEOVER")
+        self.expect_failure("owner_changed", "A failover occurred at the target")
+        self.target.signal(signal.SIGCONT)
+
+    def test_a_source_that_restarts_after_its_grant_takes_the_slots_back_before_it_serves(self):
+        self.form(shards=3, appendonly="yes")
+        self.source.call("SET", KEY, 1)
+        self.target.call("DEBUG", "SLOTMIGRATION", "PREVENT-FAILOVER", 1)
+        begin(self.source, self.target, 0, 9)
+        wait_state(self.source, "failover-paused")
+        self.target.call("DEBUG", "DROP-CLUSTER-PACKET-FILTER", 12)  # answers to its ballot
+        self.target.call("DEBUG", "SLOTMIGRATION", "PREVENT-FAILOVER", 0)
+        wait_state(self.source, "failover-granted")
+        self.source.kill()
+        self.source.start()
+        wait_until(lambda: self.source.client().ask("GET", KEY) == b"1")
+        self.assertIn("with the votes of a majority", self.source.log())
+        wait_state(self.target, "failed")
+        self.assertEqual(self.target.call("CLUSTER", "COUNTKEYSINSLOT", 1), 0)
 
     def test_the_append_logs_of_both_follow(self):
         self.form(appendonly="yes")
