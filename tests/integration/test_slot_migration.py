@@ -2,6 +2,7 @@
 """CLUSTER MIGRATESLOTS between our nodes: what is seen meanwhile, and the ways in which it ends."""
 import pathlib
 import random
+import shutil
 import signal
 import socket
 
@@ -286,6 +287,16 @@ class Ends(Moves):
         self.assertIn("with the votes of a majority", self.source.log())
         wait_state(self.target, "failed")
         self.assertEqual(self.target.call("CLUSTER", "COUNTKEYSINSLOT", 1), 0)
+
+    def test_a_stored_grant_holds_its_slots_until_the_target_is_forgotten(self):
+        server = self.new_server(cluster_enabled="yes")
+        sample = pathlib.Path(eirtest.ROOT, "tests", "data", "released", "transfer", "nodes.conf")
+        conf = pathlib.Path(shutil.copy(sample, server.folder))
+        record = sample.read_text().split()[-1]
+        server.start().call("CLUSTER", "SAVECONFIG")
+        self.assertIn(" eir-transfer " + record, conf.read_text())
+        server.call("CLUSTER", "FORGET", record.split(":")[2])
+        wait_until(lambda: "eir-transfer" not in conf.read_text())
 
     def test_the_append_logs_of_both_follow(self):
         self.form(appendonly="yes")
