@@ -45,6 +45,8 @@ static void apply_role(struct cluster *cluster, struct peer *sender,
     }
     ensure(primary != sender);
     peer_set_primary(cluster, sender, primary);
+    /* A primary that restarts must know whom to ask for newer data, before WAIT can count it. */
+    if (primary == cluster->me) cluster_save_first(cluster);
 }
 
 /* My primary became a replica itself: its primary is mine now. */

@@ -7,10 +7,10 @@ deep_program = executable('deep',
   dependencies: [admin_dep, os_dep, test_lib_dep, base_dep])
 
 deep_runs = {
-  'histories': ['--histories', '20', '--only',
-    'kill,restart,power-off,pause,shutdown,failover,replica,slow-command,lag,wipe'],
+  'histories': ['--histories', '40', '--reads-when-down', '--except',
+    'no-dial,short-pause,shard-restart,overlap,slow-sync,fresh-nodes,foreign-cluster'],
   'histories repeat': ['--seed', '501', '--histories', '3', '--only', 'kill,shutdown', '--repeat'],
-  'restarts from the AOF': ['--only', 'aof-restarts', '--histories', '2'],
+  'restarts from the AOF': ['--only', 'aof-restarts', '--histories', '4'],
   'moves': ['--only', 'move-slots', '--histories', '10'],
   'every step of a move by keys': ['--only', 'move-keys', '--seed', '2', '--sweep', '13',
     '--reads-when-down'],
