@@ -278,7 +278,7 @@ static void print_freeing(struct node *node, const char *allocator, struct info_
                 "Memory of hash tables that are being replaced: none here") },
         { "active_defrag_running", INT(node->defrag->effort),
           GAUGE("active_defrag_running", "Percent of a core that defragmentation may take now") },
-        { "lazyfree_pending_objects", INT(0),
+        { "lazyfree_pending_objects", INT(memory_garbage_count()),
           GAUGE("lazyfree_pending_objects", "Objects that wait to be freed in the background") },
         { "lazyfreed_objects", INT(engine_counters(node->engine)->freed_aside),
           GAUGE("lazyfreed_objects", "Objects that were freed in the background") },

@@ -2,6 +2,7 @@
 #include "base/memory.h"
 #include "admin/rows.h"
 #include "base/number.h"
+#include "node/aof.h"
 #include "node/defrag.h"
 #include "node/moves.h"
 #include "node/state.h"
@@ -92,7 +93,7 @@ static size_t reply_parts(struct call *call, const struct node *node,
         { "cluster.links", 0 },
         { "cluster.slot_import", slot_jobs_waiting_bytes(&node_of(call)->moves->jobs.imports) },
         { "cluster.slot_export", slot_jobs_waiting_bytes(&node_of(call)->moves->jobs.exports) },
-        { "aof.buffer", 0 },
+        { "aof.buffer", (int64_t)aof_unwritten(node) },
         { "lua.caches", (int64_t)scripts_look(node->scripts).texts_memory },
         { "functions.caches", (int64_t)scripts_look(node->scripts).libraries_memory },
     };

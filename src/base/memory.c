@@ -114,6 +114,18 @@ size_t memory_waiting(enum memory_wait kind)
     return sum < 0 ? 0 : (size_t)sum;
 }
 
+static _Atomic int64_t garbage_objects;
+
+void memory_garbage_counted(int64_t change)
+{
+    atomic_fetch_add_explicit(&garbage_objects, change, memory_order_relaxed);
+}
+
+size_t memory_garbage_count(void)
+{
+    return (size_t)atomic_load_explicit(&garbage_objects, memory_order_relaxed);
+}
+
 /* One pass, since a write under maxmemory asks this each time; all of a slot is in one line. */
 size_t memory_lasting(void)
 {

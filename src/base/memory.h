@@ -78,6 +78,9 @@ static inline void memory_waits_now(enum memory_wait kind, size_t *told, size_t 
     *told = size;
 }
 size_t memory_waiting(enum memory_wait kind);
+/* How many keys and values MEMORY_GARBAGE consists of. Any thread may tell a change. */
+void memory_garbage_counted(int64_t change);
+size_t memory_garbage_count(void);
 /* Bytes in use that wait for nobody: what maxmemory is about. */
 size_t memory_lasting(void);
 

@@ -154,6 +154,7 @@ static void restore(struct call *call)
     }
     struct put put = { .expiry_ms = restore.expiry_ms };
     bool is_over = overwrites_as_new(call, &key);
+    engine_counters(call->engine)->payloads_checked++;
     enum err err = dump_restore(call->keyspace, call->access, &key, payload, &put);
     if (err == ERR_UNSUPPORTED) {
         reply_error(call, "ERR This kind of value is not supported by this server");

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "engine/internal.h"
 #include "engine/unsafe.h"
+#include "types/set.h"
 
 #define OWN_ROWS(rows) register_closed(engine, rows)
 
@@ -168,6 +169,7 @@ struct engine_counters *engine_counters(struct engine *engine)
     engine->counters.channels = engine->pubsub.spaces[PUBSUB_CHANNEL].count;
     engine->counters.patterns = engine->pubsub.spaces[PUBSUB_PATTERN].count;
     engine->counters.shard_channels = engine->pubsub.spaces[PUBSUB_SHARD].count;
+    engine->counters.own_keys = engine->own_keys != NULL ? set_count(engine->own_keys) : 0;
     engine->counters.client_pause_until_ms = engine->pause_until_ms;
     engine->counters.client_pause = engine->pause;
     const struct room *room = &engine->room;

@@ -36,8 +36,6 @@ struct engine_settings {
     bool lazy_expire;        /* lazyfree-lazy-expire: UNLINK instead of DEL in the stream */
     bool lazy_eviction;
     bool lazy_server_del;
-    bool lazy_user_del;
-    bool lazy_user_flush;
     bool dump_is_plain;     /* rdbcompression no */
     bool lazy_flush;        /* lazyfree-lazy-user-flush: only counted */
     bool dump_is_unchecked; /* DEBUG SET-SKIP-CHECKSUM-VALIDATION */
@@ -220,6 +218,10 @@ struct engine_counters {
     uint64_t shard_channels;
     uint64_t freed_aside;  /* keys and large values that were given to the background */
     uint64_t flushed_sync; /* keys of those that are on their way, but were not asked for so */
+    uint64_t expire_ns;    /* of the cycles that remove expired keys */
+    uint64_t expire_cut;   /* those of them that left keys which were due */
+    uint64_t own_keys;     /* with a time, written by clients of this replica */
+    uint64_t payloads_checked; /* by RESTORE */
     uint64_t read_errors;
     uint64_t queries_over_limit;   /* clients closed for it */
     uint64_t over_memory_ms;       /* in all, above maxmemory while evicting */

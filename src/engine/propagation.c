@@ -132,7 +132,10 @@ size_t engine_expire_due(struct engine *engine, struct engine_clock clock, size_
     uint64_t start = engine->ticks();
     size_t count = keyspace_expire_due(engine->keyspace, &access, count_max);
     propagation_of_changes(engine);
-    latency_note(engine, LATENCY_EXPIRE_CYCLE, engine->ticks() - start);
+    uint64_t taken = engine->ticks() - start;
+    latency_note(engine, LATENCY_EXPIRE_CYCLE, taken);
+    engine->counters.expire_ns += taken;
+    engine->counters.expire_cut += keyspace_next_expiry_ms(engine->keyspace) <= clock.wall_ms;
     return count;
 }
 

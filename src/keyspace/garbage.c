@@ -87,6 +87,7 @@ static struct item *item_add(struct garbage **place, size_t count)
     garbage->last = item;
     garbage->count += count;
     item->key_count = count;
+    memory_garbage_counted((int64_t)count);
     return item;
 }
 
@@ -183,8 +184,9 @@ bool garbage_step(struct garbage *garbage, size_t count)
         bool is_done = item_step(item, count, &freed);
         count -= MIN(count, freed);
         garbage->count -= MIN(garbage->count, freed);
-        item->key_count -= MIN(item->key_count, freed);
-        if (is_done) item->key_count = 0;
+        size_t gone = is_done ? item->key_count : MIN(item->key_count, freed);
+        item->key_count -= gone;
+        memory_garbage_counted(-(int64_t)gone);
         item_tell(item);
         if (!is_done) continue;
         garbage->first = item->next;

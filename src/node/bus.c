@@ -51,6 +51,12 @@ static void bus_learn_id(struct node *node)
 
 /* ---- effects ----------------------------------------------------------------------------- */
 
+static bool is_publication(const struct cluster_message *message)
+{
+    return message != NULL &&
+           (message->type == MESSAGE_PUBLISH || message->type == MESSAGE_PUBLISHSHARD);
+}
+
 static void bus_send(struct node *node, const struct cluster_effect *effect)
 {
     struct link *link = bus_link_find(node, effect->link);
@@ -60,6 +66,7 @@ static void bus_send(struct node *node, const struct cluster_effect *effect)
         wire_encode_for_tls(effect->message, &bytes);
     else
         wire_encode(effect->message, &bytes);
+    if (is_publication(effect->message)) node->bus->pubsub_bytes_out += bytes.size;
     if (secret_bars(node, link))
         secret_keep(node, link, buffer_bytes(&bytes));
     else
@@ -457,6 +464,7 @@ static size_t bus_decode(struct node *node, connection_number number, struct byt
         }
         struct bytes whole = bytes_of(bytes.data + used_all, used);
         used_all += used;
+        if (is_publication(message)) node->bus->pubsub_bytes_in += used;
         if (!bus_admit(node, node_link_find(node, number), whole, message)) return SIZE_MAX;
     }
 }

@@ -20,6 +20,8 @@ struct bus {
     uint16_t saved_port;         /* node_saved_bus_port */
     uint64_t bytes_in;
     uint64_t bytes_out;
+    uint64_t pubsub_bytes_in; /* of those, in published messages */
+    uint64_t pubsub_bytes_out;
 };
 
 NODISCARD enum err bus_create(struct node *node, char *why);

@@ -87,8 +87,6 @@ void options_engine(const struct node *node, struct engine_settings *settings)
         .lazy_expire = config->lazyfree_lazy_expire,
         .lazy_eviction = config->lazyfree_lazy_eviction,
         .lazy_server_del = config->lazyfree_lazy_server_del,
-        .lazy_user_del = config->lazyfree_lazy_user_del,
-        .lazy_user_flush = config->lazyfree_lazy_user_flush,
         .is_lfu = is_lfu(config),
         .busy_threshold_ms = config->busy_reply_threshold_ms,
         .script_read_timeout_ms = config->script_read_timeout_ms,

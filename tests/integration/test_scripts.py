@@ -33,7 +33,7 @@ class Scripts(script_stories.Stories):
         self.assertIn("non local key", str(refused))
         self.assertEqual((done, node.call("EVAL", "return redis.call('incr', 'b')", 0)), (1, 1))
 
-    def test_a_transaction_in_a_cluster_knows_its_slot(self):
+    def test_a_transaction_has_the_slot_of_its_script_or_its_shard_channel(self):
         primary, replica = self.start_primary_and_replica()
         script = "#!lua\nreturn redis.call('incr', KEYS[1])"
         replies = primary.client().pipeline([("MULTI",), ("EVAL", script, 1, "a"), ("EXEC",)])
@@ -42,6 +42,11 @@ class Scripts(script_stories.Stories):
         client = replica.client()
         self.assertEqual(client.pipeline([("MULTI",), publish, ("PING",), ("EXEC",)])[-1],
                          [0, "PONG"])
+        sent = int(client.cluster_info()["cluster_stats_pubsub_bytes_sent"])
+        self.assertGreater(sent, len("{a}channel"))
+        with primary.client() as other:
+            eirtest.wait_until(
+                lambda: int(other.cluster_info()["cluster_stats_pubsub_bytes_received"]) == sent)
         client.pipeline([("READONLY",), ("MULTI",), publish, ("GET", "a")])
         self.assertEqual(len(client.call("EXEC")), 2)
 

@@ -112,6 +112,25 @@ START_TEST(the_slow_log_hides_the_user_for_the_primary)
 }
 END_TEST
 
+START_TEST(info_counts_expiry_cycles_that_were_cut_short)
+{
+    expect_part("EVAL \"for i = 1, 300 do redis.call('set', i, 1, 'px', 50) end\" 0\r\nINFO",
+                "expired_time_cap_reached_count:0");
+    shell_pass(&shell, 500);
+    expect_part("INFO", "expired_time_cap_reached_count:1");
+}
+END_TEST
+
+START_TEST(info_counts_checked_payloads_and_the_keys_that_a_replica_expires)
+{
+    expect_part("EVAL \"redis.call('set', 'a', 1) "
+                "redis.call('restore', 'b', 0, redis.call('dump', 'a'))\" 0\r\nINFO",
+                "dump_payload_sanitizations:1");
+    expect_part("CONFIG SET replica-read-only no\r\nREPLICAOF 127.0.0.1 1", "+OK");
+    expect_part("SET k v EX 100\r\nINFO", "slave_expires_tracked_keys:1");
+}
+END_TEST
+
 int main(void)
 {
     TCase *tcase = tcase_create("corners");
@@ -125,5 +144,7 @@ int main(void)
     tcase_add_test(tcase, a_flush_empties_the_tracking_table_when_nobody_tracks);
     tcase_add_test(tcase, touch_touches_after_client_no_touch);
     tcase_add_test(tcase, the_slow_log_hides_the_user_for_the_primary);
+    tcase_add_test(tcase, info_counts_expiry_cycles_that_were_cut_short);
+    tcase_add_test(tcase, info_counts_checked_payloads_and_the_keys_that_a_replica_expires);
     return suite_run("admin/corners", tcase);
 }

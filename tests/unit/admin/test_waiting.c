@@ -356,7 +356,9 @@ START_TEST(what_is_being_freed_evicts_nothing_and_refuses_no_write)
     ask(client, line);
     ck_assert_str_eq(ask(client, "SET k v\r\n"), "+OK\r\n");
     ck_assert_int_lt(figure(client, "memory", "used_memory_dataset"), 3 * LIST_BYTES);
+    ck_assert_int_ge(figure(client, "memory", "lazyfree_pending_objects"), 30 - evicted);
     free_all();
+    ck_assert_int_eq(figure(client, "memory", "lazyfree_pending_objects"), 0);
     ck_assert_uint_eq(memory_waiting(MEMORY_GARBAGE), 0);
 }
 END_TEST
