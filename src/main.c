@@ -6,6 +6,7 @@
 #include "os/append.h"
 #include "os/daemon.h"
 #include "os/disk.h"
+#include "os/pipe_file.h"
 #include "os/process.h"
 #include "server/face.h"
 #include "server/log_file.h"
@@ -24,7 +25,7 @@ static int print_version(void)
 
 static int print_usage(int code)
 {
-    printf("Usage: eir-server [/path/to/valkey.conf] [options] [-]\n"
+    printf("Usage: eir-server [/path/to/eir.conf] [options] [-]\n"
            "       eir-server - (read the configuration from standard input)\n"
            "       eir-server -v or --version\n"
            "       eir-server -h or --help\n"
@@ -34,11 +35,12 @@ static int print_usage(int code)
            "Examples:\n"
            "       eir-server                 a server on port 6379\n"
            "       eir-server --port 7777     on another port\n"
-           "       eir-server /etc/eir/valkey.conf --loglevel verbose\n"
-           "       eir-server --port 7000 --cluster-enabled yes \\\n"
+           "       eir-server /etc/eir/eir.conf --loglevel verbose\n"
+           "       eir-server --port 7000 --dir /var/lib/eir/7000 --cluster-enabled yes \\\n"
            "           --cluster-seeds 127.0.0.1:7000 --cluster-shards 3 \\\n"
            "           --cluster-replicas-per-shard 1\n"
-           "                                  one of six nodes that form a cluster themselves\n");
+           "                                  one of six nodes that form a cluster themselves;\n"
+           "                                  each needs a port and a directory of its own\n");
     return code;
 }
 
@@ -79,7 +81,10 @@ static bool load(struct config *config, int count, char *const *words)
     config_arguments_init(&arguments, count, words);
     config_error_init(&error);
     struct buffer input = { 0 };
-    if (arguments.wants_input) os_read_input(&input);
+    if (arguments.wants_input) {
+        os_read_input(&input);
+        pipe_file_note_input_read();
+    }
 
     char directory[4096] = "";
     enum err err = process_working_directory(directory, sizeof(directory));
@@ -97,6 +102,19 @@ static bool load(struct config *config, int count, char *const *words)
     config_error_fini(&error);
     config_arguments_fini(&arguments);
     return is_loaded;
+}
+
+/* These files are read after the server has become a daemon. */
+static bool names_input(const struct config *config)
+{
+    const char *names[] = {
+        config->aclfile,          config->cluster_secret_file,  config->tls_cert_file,
+        config->tls_key_file,     config->tls_client_cert_file, config->tls_client_key_file,
+        config->tls_ca_cert_file, config->tls_dh_params_file,
+    };
+    for (size_t i = 0; i < COUNT_OF(names); i++)
+        if (pipe_file_is_input(names[i])) return true;
+    return false;
 }
 
 static bool settle(const struct config *config)
@@ -117,7 +135,7 @@ static bool settle(const struct config *config)
         return false;
     }
     if (manager_of(config) == HOST_PARENT) {
-        enum err err = daemon_begin();
+        enum err err = daemon_begin(names_input(config));
         if (err) {
             fprintf(stderr, "Can't become a daemon: %s\n", err_text(err));
             return false;
@@ -195,7 +213,6 @@ int main(int count, char **words)
     struct face face = { .role = FACE_PRIMARY };
     if (config->set_proc_title) face.title = process_title_take(count, words);
     face.program = words[0];
-    face_init(&face);
     int code = serve(config, &face);
     if (code != NODE_RESTARTS) return code;
     process_restart(start.executable, start.directory, words);

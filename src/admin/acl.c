@@ -4,6 +4,7 @@
 #include "admin/rows.h"
 #include "base/digest.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "node/state.h"
 #include "node/users.h"
 
@@ -86,7 +87,7 @@ static void run_save(struct call *call)
         reply_ok(call);
         return;
     }
-    log_warning("ACL SAVE could not write %s: %s", node->config->aclfile, err_text(err));
+    log_warning("ACL SAVE could not write %s: %s", node->config->aclfile, text_file_error(err));
     reply_error(call, "ERR There was an error trying to save the ACLs. Please check the server "
                       "logs for more information");
 }

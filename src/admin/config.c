@@ -1,6 +1,7 @@
 /* CONFIG: GET, SET, REWRITE, RESETSTAT. What the options mean stands in config_rows_*.c. */
 #include "admin/rows.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "node/aof.h"
 #include "node/client_memory.h"
 #include "node/nodes_conf.h"
@@ -165,8 +166,8 @@ static void run_rewrite(struct call *call)
     if (err == ERR_NOT_FOUND) {
         reply_error(call, "ERR The server is running without a config file");
     } else if (err) {
-        log_warning("CONFIG REWRITE failed: %s", err_text(err));
-        reply_error_format(call, "ERR Rewriting config file: %s", err_text(err));
+        log_warning("CONFIG REWRITE failed: %s", text_file_error(err));
+        reply_error_format(call, "ERR Rewriting config file: %s", text_file_error(err));
     } else {
         log_notice("CONFIG REWRITE executed with success.");
         reply_ok(call);

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "base/text.h"
 
 #define NONE UINT32_MAX
 
@@ -64,16 +65,8 @@ void metric_page_destroy(struct metric_page *page)
 static size_t character_size(const char *text)
 {
     const unsigned char *at = (const unsigned char *)text;
-    if (at[0] < 0x80) return at[0] >= ' ' && at[0] < 0x7f;
-    if (at[0] < 0xc2 || at[0] > 0xf4) return 0;
-    size_t size = at[0] < 0xe0 ? 2 : at[0] < 0xf0 ? 3 : 4;
-    for (size_t i = 1; i < size; i++)
-        if ((at[i] & 0xc0) != 0x80) return 0; /* so the text does not end before `size` either */
-    /* The second byte tells too long forms, surrogates and what is above U+10FFFF. */
-    if (at[0] == 0xc2 && at[1] < 0xa0) return 0;
-    if ((at[0] == 0xe0 && at[1] < 0xa0) || (at[0] == 0xed && at[1] > 0x9f)) return 0;
-    if ((at[0] == 0xf0 && at[1] < 0x90) || (at[0] == 0xf4 && at[1] > 0x8f)) return 0;
-    return size;
+    if (at[0] < ' ' || at[0] == 0x7f || (at[0] == 0xc2 && at[1] < 0xa0)) return 0;
+    return text_character_size(bytes_of(text, strnlen(text, 4)));
 }
 
 /* The format wants UTF-8, and one sample that is not loses the whole page. Names of commands, hosts

@@ -4,6 +4,7 @@
  * stands. Words that carry security are never skipped: what we cannot honour of them is refused. */
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "base/text.h"
 #include "config/internal.h"
 
 #define CONFIG_TEXT_MAX   (16 * MIB) /* a file; real ones have some 100 KB */
@@ -65,7 +66,7 @@ static void name_ignore(void *context, const char *name)
 static bool refuse_file(struct config_error *error, struct disk *disk, const char *name,
                         enum err err)
 {
-    const char *reason = err == ERR_NOT_FOUND ? "No such file or directory" : err_text(err);
+    const char *reason = text_file_error(err);
     if (disk_list(disk, name, name_ignore, NULL) == ERR_NONE)
         reason = "Is a directory. (Containers make one when the file to be mounted is not there.)";
     error->kind = CONFIG_ERROR_FILE;
@@ -107,6 +108,7 @@ static bool option_read(struct parser *parser, const struct config_row *row,
     *named = true;
     if (row->offset == offsetof(struct config, cluster_secret_required))
         parser->config->names_secret_required = true;
+    if (row->offset == offsetof(struct config, http_port)) parser->config->names_http_port = true;
     if (is_read && row->flags & CONFIG_NEVER) open_add(parser, row);
     return is_read;
 }
@@ -195,15 +197,6 @@ static bool words_read(struct parser *parser, const struct bytes *words, size_t 
     return refuse_directive(parser);
 }
 
-/* Windows calls UTF-16 "Unicode" when it offers it. Its letters are two bytes, one of them zero;
- * most such files begin with a mark that no UTF-8 text can. */
-static bool is_utf16(struct bytes text)
-{
-    return bytes_starts_with(text, BYTES("\xff\xfe")) ||
-           bytes_starts_with(text, BYTES("\xfe\xff")) ||
-           (text.size >= 2 && (text.data[0] == '\0') != (text.data[1] == '\0'));
-}
-
 static void origin_follow(struct parser *parser, size_t offset)
 {
     if (offset >= parser->file_size)
@@ -214,11 +207,9 @@ static void origin_follow(struct parser *parser, size_t offset)
 
 static bool text_read(struct parser *parser, struct bytes text)
 {
-    if (is_utf16(text)) {
+    if (text_is_utf16(text)) {
         parser->error->kind = CONFIG_ERROR_WHOLE;
-        return config_refuse(&parser->error->reason,
-                             "The configuration is encoded as UTF-16 (\"Unicode\"): save the file "
-                             "as UTF-8");
+        return config_refuse(&parser->error->reason, "The configuration " TEXT_IS_UTF16);
     }
     size_t at = 0;
     parser->number = 0;

@@ -21,6 +21,7 @@ struct config {
     bool protected_mode;
     struct config_words http_bind;
     int64_t http_port;
+    bool names_http_port; /* a line of the start did; else it is the build's preset */
     bool mptcp;
     int64_t socket_mark_id;
     char *unixsocket;

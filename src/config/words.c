@@ -3,6 +3,7 @@
  * Inside "..." the escapes \n \r \t \b \a \xHH and \ before any other character count, inside
  * '...' only \'. A quote may open and close anywhere in a word: a"b c"d is one word. */
 #include "base/memory.h"
+#include "base/text.h"
 #include "config/internal.h"
 
 /* How many bytes at this place are white space: 0 for none.
@@ -36,16 +37,12 @@ static struct bytes trim(struct bytes line)
     return line;
 }
 
-/* Lines end with LF, CR LF, or CR alone: with that last one a whole file would be one comment. */
 bool config_next_line(struct bytes text, size_t *at, int64_t *number, struct bytes *line)
 {
-    if (*at >= text.size) return false;
     struct bytes rest = bytes_from(text, *at);
-    size_t size = 0;
-    while (size < rest.size && rest.data[size] != '\n' && rest.data[size] != '\r') size++;
-    *line = trim(bytes_of(rest.data, size));
-    bool is_pair = size + 1 < rest.size && rest.data[size] == '\r' && rest.data[size + 1] == '\n';
-    *at += size + (is_pair ? 2 : 1);
+    if (!text_next_line(&rest, line)) return false;
+    *line = trim(*line);
+    *at = text.size - rest.size;
     (*number)++;
     return true;
 }

@@ -1,8 +1,9 @@
 /* The text of an ACL file: a line `user NAME RULE...` for each user.
  *
- * Spaces separate words. There are no quotes and no comments: # begins a password's hash, and a
- * file that loads here shall load in Valkey. */
+ * Spaces and tabs separate words, and there are no quotes. Only a whole line can be a comment:
+ * within one, # begins a password's hash. What ACL SAVE writes loads in Valkey too. */
 #include "base/memory.h"
+#include "base/text.h"
 #include "engine/acl_users.h"
 
 #define WRONG_LINES_MAX 1000 /* then it is no ACL file at all, and nobody reads on */
@@ -29,16 +30,19 @@ static void word_add(struct reader *reader, struct bytes word)
     reader->words[reader->count++] = word;
 }
 
-/* False: too many words. */
-static bool line_split(struct reader *reader, struct bytes line)
+/* `tab` separates words besides the space. False: too many words. */
+static bool line_split(struct reader *reader, struct bytes line, char tab)
 {
     /* The empty name is a name, and this is how its line is written. */
     bool is_nameless =
         bytes_starts_with(line, BYTES("user  on ")) || bytes_starts_with(line, BYTES("user  off "));
     reader->count = 0;
     for (struct bytes word; bytes_next_part(&line, ' ', &word);) {
-        if (reader->count == WORDS_MAX) return false;
-        if (word.size > 0 || (is_nameless && reader->count == 1)) word_add(reader, word);
+        if (word.size == 0 && is_nameless && reader->count == 1) word_add(reader, word);
+        for (struct bytes part; word.size > 0 && bytes_next_part(&word, tab, &part);) {
+            if (reader->count == WORDS_MAX) return false;
+            if (part.size > 0) word_add(reader, part);
+        }
     }
     return true;
 }
@@ -63,9 +67,33 @@ static bool refuse_rule(struct reader *reader, struct acl_error *error)
     return false;
 }
 
+static bool words_are_a_user(const struct reader *reader)
+{
+    if (reader->count < 2 || !acl_is_one_word(reader->words[1])) return false;
+    struct acl_error error = { 0 };
+    struct acl_rules rules = { reader->words + 2, reader->count - 2 };
+    struct acl_user *user = acl_user_create(reader->words[1], NULL, rules, reader->terms, &error);
+    bool is_user = user != NULL;
+    acl_user_destroy(user);
+    buffer_fini(&error.rule);
+    return is_user;
+}
+
+/* Valkey splits at spaces only, so a file that it loads may have a tab inside a password. */
+static bool has_tab_in_password(struct reader *reader, struct bytes line)
+{
+    if (bytes_index_of(line, '\t') < 0) return false;
+    if (!line_split(reader, line, '\t') || words_are_a_user(reader)) return false;
+    if (!line_split(reader, line, ' ') || !words_are_a_user(reader)) return false;
+    /* Anything that looks like a rule after the tab is a mistyped rule. */
+    for (size_t i = 0; i + 1 < line.size; i++)
+        if (line.data[i] == '\t' && strchr("+-~&%#", line.data[i + 1]) != NULL) return false;
+    return true;
+}
+
 static bool line_read(struct reader *reader, struct bytes line)
 {
-    if (!line_split(reader, line))
+    if (!line_split(reader, line, has_tab_in_password(reader, line) ? ' ' : '\t'))
         return refuse_rule(reader, &(struct acl_error){ .fault = ACL_FAULT_TOO_LARGE });
     if (reader->count < 2 || !bytes_equal(reader->words[0], BYTES("user"))) {
         buffer_printf(reader->errors,
@@ -101,10 +129,14 @@ bool acl_users_read(struct acl_users *users, const struct acl_terms *terms, cons
 {
     struct reader reader = { .users = users, .terms = terms, .path = path, .errors = errors };
     size_t wrong = 0;
-    for (struct bytes line; wrong < WRONG_LINES_MAX && bytes_next_part(&text, '\n', &line);) {
+    if (text_is_utf16(text)) {
+        buffer_printf(errors, "%s " TEXT_IS_UTF16 ". ", path);
+        return false;
+    }
+    for (struct bytes line; wrong < WRONG_LINES_MAX && text_next_line(&text, &line);) {
         reader.number++;
-        line = bytes_trim(line);
-        if (line.size > 0 && !line_read(&reader, line)) wrong++;
+        line = bytes_trim(text_skip_bom(line)); /* of any line: files are joined with cat */
+        if (line.size > 0 && !text_is_comment(line) && !line_read(&reader, line)) wrong++;
     }
     if (wrong == WRONG_LINES_MAX) buffer_append_text(errors, "Further lines were not read. ");
     memory_free(reader.words);

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/text.h"
 #include "node/state.h"
 
 #include <ctype.h>
@@ -13,7 +14,7 @@
 /* Words between white space, so that line ends of any kind are no part of them. */
 static const char *parse(struct bytes text, struct prover *into)
 {
-    if (bytes_starts_with(text, BYTES("\xef\xbb\xbf"))) text = bytes_from(text, 3);
+    if (bytes_starts_with(text, TEXT_BOM)) text = bytes_from(text, TEXT_BOM.size);
     for (size_t at = 0; at < text.size; at++) {
         size_t start = at;
         while (at < text.size && !isspace((unsigned char)text.data[at])) at++;
@@ -24,11 +25,14 @@ static const char *parse(struct bytes text, struct prover *into)
     return NULL;
 }
 
+static const char pipe_was_read[] = "cluster-secret-file is a pipe, and has been read already";
+
 static const char *read_file(struct disk *disk, const char *name, struct prover *into)
 {
     struct buffer text = { 0 };
-    const char *why = disk_read_whole(disk, name, FILE_SIZE_MAX, &text)
-                          ? "cluster-secret-file cannot be read, or has more than 4 KB"
+    enum err err = disk_read_whole(disk, name, FILE_SIZE_MAX, &text);
+    if (err == ERR_CLOSED) return pipe_was_read;
+    const char *why = err ? "cluster-secret-file cannot be read, or has more than 4 KB"
                           : parse(buffer_bytes(&text), into);
     buffer_fini(&text);
     /* A file that is being written is empty for a moment. */
@@ -55,10 +59,13 @@ const char *secret_configure(struct node *node)
         why = values.count > 0
                   ? "cluster-secret and cluster-secret-file exclude each other"
                   : read_file(node->options.disk, config->cluster_secret_file, &values);
+    uint64_t file_name = crc64(0, bytes_text(config->cluster_secret_file));
+    if (why == pipe_was_read && file_name == node->secret->file_name) return NULL; /* they stay */
     if (why != NULL) return why;
     if (values.count == 0 && config->cluster_secret_required)
         return "cluster-secret-required needs cluster-secret or cluster-secret-file";
     node->secret->prover.nonces.seed = node->options.seed;
+    node->secret->file_name = file_name;
     take(node->secret, &values);
     return NULL;
 }
@@ -88,7 +95,7 @@ static void reading_done(struct node *node, struct node_job *job)
     if (strcmp(reading->name, node->config->cluster_secret_file) != 0) return;
     if (reading->why == NULL)
         take(secret, &reading->values);
-    else if (reading->why != secret->trouble)
+    else if (reading->why != secret->trouble && reading->why != pipe_was_read)
         log_warning("The cluster secret stays as it is: %s", reading->why);
     secret->trouble = reading->why;
 }

@@ -15,6 +15,7 @@ struct secret {
     bool is_reading;     /* the file, beside the loop */
     time_ms read_ms;     /* not again before */
     const char *trouble; /* with the file, as last logged; static */
+    uint64_t file_name;  /* a checksum of the name that the values came from */
     time_ms warned_ms;
     char ticket[PROOF_TICKET_SIZE]; /* for the link to our primary, */
     bool has_ticket;                /* if it has proved itself */

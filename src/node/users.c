@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/text.h"
 #include "engine/acl.h"
 #include "node/state.h"
 #include <stdio.h>
@@ -94,7 +95,7 @@ bool users_load(struct node *node, struct buffer *errors)
         put_in_force(node, &users);
     else if (err)
         buffer_printf(errors, "Error loading ACLs, opening file '%s': %s", path,
-                      err == ERR_NOT_FOUND ? "No such file or directory" : err_text(err));
+                      text_file_error(err));
     else
         buffer_append_text(errors, "WARNING: ACL errors detected, no change to the previously "
                                    "active ACL rules was performed");

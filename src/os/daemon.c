@@ -62,7 +62,7 @@ static _Noreturn void parent_wait(pid_t child, int pipe_fd)
     _exit(code);
 }
 
-enum err daemon_begin(void)
+enum err daemon_begin(bool keeps_input)
 {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) < 0) return err_from_errno(errno);
@@ -78,7 +78,7 @@ enum err daemon_begin(void)
     if (setsid() < 0) return err_from_errno(errno);
     int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     if (null < 0) return err_from_errno(errno);
-    dup2(null, STDIN_FILENO);
+    if (!keeps_input) dup2(null, STDIN_FILENO);
     dup2(null, STDOUT_FILENO);
     dup2(ends[1], STDERR_FILENO);
     close(null);

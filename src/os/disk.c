@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "os/orphans.h"
 #include "os/owner.h"
+#include "os/pipe_file.h"
 #include "os/process.h"
 #include <dirent.h>
 #include <errno.h>
@@ -136,6 +137,14 @@ static bool is_temporary(const char *name)
            (dot != NULL && (strcmp(dot, ".tmp") == 0 || strcmp(dot, ".later") == 0));
 }
 
+static enum err open_pipe(const char *name, struct file **file)
+{
+    int fd;
+    enum err err = pipe_file_read(name, &fd);
+    if (!err) *file = os_file_create(fd);
+    return err;
+}
+
 static enum err os_disk_open(struct disk *disk, const char *name, enum disk_mode mode,
                              struct file **file)
 {
@@ -145,6 +154,8 @@ static enum err os_disk_open(struct disk *disk, const char *name, enum disk_mode
         [DISK_APPEND] = O_RDWR | O_CREAT | O_APPEND,
         [DISK_CREATE] = O_RDWR | O_CREAT | O_TRUNC | O_APPEND,
     };
+    if (pipe_file_was_read(name)) return ERR_CLOSED;
+    if (mode == DISK_READ && pipe_file_is_pipe(name)) return open_pipe(name, file);
     int fd = open(name, flags_of[mode] | O_CLOEXEC, 0644);
     /* A run as root may have left it, and would otherwise block this name for good. */
     if (fd < 0 && errno == EACCES && mode == DISK_CREATE && is_temporary(name)) {
@@ -178,6 +189,7 @@ static enum err os_disk_create_like(struct disk *disk, const char *name, const c
                                     struct file **file)
 {
     struct stat about;
+    if (model != NULL && pipe_file_was_read(model)) return ERR_CLOSED;
     bool has_model = model != NULL && lstat(model, &about) == 0;
     if (has_model && (!S_ISREG(about.st_mode) || about.st_nlink > 1)) return ERR_BUSY;
     (void)unlink(name); /* left by a crash */

@@ -1,6 +1,8 @@
 /* The first line of a script: "#!lua flags=no-writes,allow-oom", or of a library. */
 #include "script/internal.h"
 
+#include "base/text.h"
+
 const char *const script_flag_names[SCRIPT_FLAGS_NAMED] = {
     "no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys",
 };
@@ -55,6 +57,7 @@ static bool read_flags(struct bytes names, uint32_t *flags, struct buffer *error
 
 bool first_line_read(struct bytes text, uint32_t *flags, struct bytes *code, struct buffer *error)
 {
+    text = text_skip_bom(text);
     *flags = 0;
     *code = text;
     if (!bytes_starts_with(text, BYTES("#!"))) return true;

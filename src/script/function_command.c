@@ -2,6 +2,7 @@
 #include "script/internal.h"
 
 #include "base/glob.h"
+#include "base/text.h"
 #include "persist/dump.h"
 
 /* --- changes ------------------------------------------------------------------------------- */
@@ -27,7 +28,8 @@ static bool load(struct call *call, struct load_request *request)
 
 static void function_load(struct call *call)
 {
-    struct load_request request = { &call->argv[call->argc - 1], 1, LOAD_NEW };
+    struct bytes code = text_skip_bom(call->argv[call->argc - 1]);
+    struct load_request request = { &code, 1, LOAD_NEW };
     for (uint32_t i = 2; i < call->argc - 1; i++) {
         struct bytes word = call_arg(call, i);
         if (!bytes_is_word(word, "replace")) {
@@ -37,6 +39,11 @@ static void function_load(struct call *call)
         request.policy = LOAD_REPLACE;
     }
     if (!load(call, &request)) return;
+    /* Valkey and earlier releases refuse a byte-order mark: it is neither stored nor replicated. */
+    if (code.size < call->argv[call->argc - 1].size) {
+        struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LOAD"), BYTES("REPLACE"), code };
+        call_propagate(call, COUNT_OF(argv), argv);
+    }
     struct list_link *newest = call_scripts(call)->libraries.all.head.previous;
     reply_bytes(call, CONTAINER_OF(newest, struct library, link)->name);
 }

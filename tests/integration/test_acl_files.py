@@ -71,8 +71,8 @@ class AclFile(Place):
     def test_every_wrong_line_is_told_and_nothing_changes(self):
         server, path = self.with_file("user old\n")
         server.start()
-        path.write_text("user new\n# x\nuser a >my s3cr3t\nuser b +nosuch\nuser a\n"
-                        "user c (+get >s3cr3t\nuser d\t>s3cr3t\n")
+        path.write_text("user new\nx\nuser a >my s3cr3t\nuser b +nosuch\nuser a\n"
+                        "user c (+get >s3cr3t\nuser d\v>s3cr3t\n")
         errors = (
             "users.acl:2 should start with user keyword followed by the username. "
             "users.acl:3: Syntax error. users.acl:4: Error in applying operation '+nosuch': "

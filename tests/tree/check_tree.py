@@ -107,6 +107,7 @@ GLOBALS = {
     "src/os/tls.c": "the kind of BIO that OpenSSL knows us by, made once",
     "src/os/tls_library.c": "OpenSSL's functions, found once",
     "src/os/courtesy.c": "what a thread has learned about its core",
+    "src/os/pipe_file.c": "the pipes that the process has read",
     "src/os/crash.c": "a signal handler is given nothing",
     "src/os/terminal.c": "a signal handler is given nothing",
 }

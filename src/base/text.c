@@ -1,0 +1,59 @@
+/* Byte-order marks, line ends, comments and UTF-8: the same rules for every file that users write.
+ */
+#include "base/text.h"
+
+struct bytes text_skip_bom(struct bytes text)
+{
+    while (bytes_starts_with(text, TEXT_BOM)) text = bytes_from(text, TEXT_BOM.size);
+    return text;
+}
+
+/* Windows calls UTF-16 "Unicode" when it offers it. Its letters are two bytes, one of them zero;
+ * most such files begin with a mark that no UTF-8 text can. */
+bool text_is_utf16(struct bytes text)
+{
+    return bytes_starts_with(text, BYTES("\xff\xfe")) ||
+           bytes_starts_with(text, BYTES("\xfe\xff")) ||
+           (text.size >= 2 && (text.data[0] == '\0') != (text.data[1] == '\0'));
+}
+
+/* Without the lone CR, a file with such line ends could be read as one long comment. */
+bool text_next_line(struct bytes *rest, struct bytes *line)
+{
+    if (rest->size == 0) return false;
+    size_t size = 0;
+    while (size < rest->size && rest->data[size] != '\n' && rest->data[size] != '\r') size++;
+    *line = bytes_of(rest->data, size);
+    size_t end_size = bytes_starts_with(bytes_from(*rest, size), BYTES("\r\n")) ? 2 : 1;
+    *rest = bytes_from(*rest, MIN(size + end_size, rest->size));
+    return true;
+}
+
+bool text_is_comment(struct bytes line)
+{
+    return bytes_starts_with(bytes_trim(line), BYTES("#"));
+}
+
+size_t text_character_size(struct bytes text)
+{
+    const unsigned char *at = (const unsigned char *)text.data;
+    if (text.size == 0) return 0;
+    if (at[0] < 0x80) return 1;
+    if (at[0] < 0xc2 || at[0] > 0xf4) return 0;
+    size_t size = at[0] < 0xe0 ? 2 : at[0] < 0xf0 ? 3 : 4;
+    if (size > text.size) return 0;
+    for (size_t i = 1; i < size; i++)
+        if ((at[i] & 0xc0) != 0x80) return 0;
+    /* The second byte reveals overlong forms, surrogates and what is above U+10FFFF. */
+    if ((at[0] == 0xe0 && at[1] < 0xa0) || (at[0] == 0xed && at[1] > 0x9f)) return 0;
+    if ((at[0] == 0xf0 && at[1] < 0x90) || (at[0] == 0xf4 && at[1] > 0x8f)) return 0;
+    return size;
+}
+
+const char *text_file_error(enum err err)
+{
+    if (err == ERR_NOT_FOUND) return "No such file or directory";
+    /* Opening a file yields this error for no other reason. */
+    if (err == ERR_CLOSED) return "It is a pipe, and has been read already";
+    return err_text(err);
+}

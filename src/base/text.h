@@ -1,0 +1,26 @@
+/* Text files as editors save them and shells pipe them. */
+#ifndef EIR_BASE_TEXT_H
+#define EIR_BASE_TEXT_H
+
+#include "base/bytes.h"
+#include "base/err.h"
+
+#define TEXT_BOM BYTES("\xef\xbb\xbf")
+/* Completes a sentence that begins with the name of a file. */
+#define TEXT_IS_UTF16 "is encoded as UTF-16 (\"Unicode\"): save the file as UTF-8"
+
+/* The text without the UTF-8 byte-order marks at its start. */
+struct bytes text_skip_bom(struct bytes text);
+/* Judged by the first two bytes. */
+bool text_is_utf16(struct bytes text);
+/* Takes the next line from `rest`, without its LF, CR LF or lone CR. False at the end. */
+bool text_next_line(struct bytes *rest, struct bytes *line);
+/* Is the first visible character a '#'? */
+bool text_is_comment(struct bytes line);
+/* The size of the UTF-8 character at the start of `text`; 0 if no valid one begins there. */
+size_t text_character_size(struct bytes text);
+
+/* Why a file could not be read or rewritten, for the user who named it. Static storage. */
+const char *text_file_error(enum err err);
+
+#endif
