@@ -69,7 +69,7 @@ static const struct config_row rows[] = {
     { .name = "tls-protocols", .kind = &config_text, CONFIG_FIELD(tls_protocols), .preset = "",
       .area = CONFIG_AREA_TLS,
       .text = "Versions of TLS that are allowed, separated by spaces; empty allows TLSv1.2 and "
-              "TLSv1.3." },
+              "TLSv1.3, but none below the MinProtocol of the machine's openssl.cnf." },
     { .name = "tls-ciphers", .kind = &config_text, CONFIG_FIELD(tls_ciphers), .preset = "",
       .area = CONFIG_AREA_TLS,
       .text = "Ciphers allowed up to TLS 1.2." },

@@ -91,3 +91,12 @@ void clock_print_iso(time_ms wall_ms, char *text)
     snprintf(text + length, 40 - length, "%c%02d:%02d", offset < 0 ? '-' : '+', minutes / 60 % 100,
              minutes % 60);
 }
+
+/* The names are English, as HTTP wants them: the server never sets LC_TIME. */
+void clock_print_http_date(time_ms wall_ms, char text[CLOCK_HTTP_DATE_SIZE])
+{
+    time_t seconds = (time_t)(wall_ms / 1000);
+    struct tm parts;
+    gmtime_r(&seconds, &parts);
+    if (strftime(text, CLOCK_HTTP_DATE_SIZE, "%a, %d %b %Y %H:%M:%S GMT", &parts) == 0) text[0] = 0;
+}

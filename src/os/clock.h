@@ -22,5 +22,8 @@ uint64_t clock_cpu_of(long pid);
 void clock_print_local(time_ms wall_ms, char *text);
 /* "2026-11-22T10:25:50.123+01:00"; `text` holds 40 bytes. */
 void clock_print_iso(time_ms wall_ms, char *text);
+/* "Sun, 22 Nov 2026 09:25:50 GMT" */
+#define CLOCK_HTTP_DATE_SIZE 32
+void clock_print_http_date(time_ms wall_ms, char text[CLOCK_HTTP_DATE_SIZE]);
 
 #endif

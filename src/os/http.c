@@ -19,6 +19,7 @@
 
 #define HEAD_SIZE_MAX  8192 /* what browsers and proxies keep to as well */
 #define ASKERS_MAX     64
+#define ASKERS_MIN     4 /* the two probes and two monitors */
 #define EVENTS_A_ROUND 64
 #define ASK_MS         5000  /* to send the request */
 #define TAKE_MS        10000 /* to take the answer */
@@ -50,6 +51,7 @@ struct http {
     struct loop *loop;     /* owned */
     struct worker *thread; /* owned; NULL: not started */
     struct asker askers[ASKERS_MAX];
+    atomic_size_t askers_allowed;
     atomic_bool is_ending;
     _Atomic(void *) delivered; /* owned; NULL: nothing new */
 };
@@ -91,11 +93,14 @@ static void asker_answer(struct http *http, struct asker *asker, int status, con
                          struct bytes text)
 {
     struct buffer *output = &asker->output;
+    char date[CLOCK_HTTP_DATE_SIZE];
+    clock_print_http_date(clock_wall_ms(), date);
     buffer_printf(output,
-                  "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\n"
+                  "HTTP/1.1 %d %s\r\nDate: %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\n"
                   "Cache-Control: no-store\r\nConnection: close\r\n%s\r\n",
-                  status, status_text(status), type != NULL ? type : "text/plain; charset=utf-8",
-                  text.size, status == 405 ? "Allow: GET, HEAD\r\n" : "");
+                  status, status_text(status), date,
+                  type != NULL ? type : "text/plain; charset=utf-8", text.size,
+                  status == 405 ? "Allow: GET, HEAD\r\n" : "");
     if (!asker->wants_head_only) buffer_append(output, text);
     asker->state = ASKER_TAKING;
     asker->until_ms = clock_now_ms() + TAKE_MS;
@@ -159,7 +164,8 @@ static bool makes_room_before(const struct asker *a, const struct asker *b)
 static struct asker *find_place(struct http *http)
 {
     struct asker *first = &http->askers[0];
-    for (size_t i = 0; i < ASKERS_MAX; i++) {
+    size_t allowed = atomic_load(&http->askers_allowed);
+    for (size_t i = 0; i < allowed; i++) {
         if (http->askers[i].state == ASKER_NONE) return &http->askers[i];
         if (makes_room_before(&http->askers[i], first)) first = &http->askers[i];
     }
@@ -173,6 +179,14 @@ static void take_asker(struct http *http, loop_handle handle)
     *asker = (struct asker){ .state = ASKER_ASKING, .handle = handle };
     asker->until_ms = clock_now_ms() + ASK_MS;
     loop_set_tag(http->loop, handle, (uint64_t)(asker - http->askers) + 1);
+    loop_allow_half_close(http->loop, handle);
+}
+
+/* Some clients shut down their sending side behind the request, and wait for the answer. */
+static void take_end(struct http *http, struct asker *asker)
+{
+    asker->has_more_to_say = false;
+    if (asker->state == ASKER_ASKING || asker->state == ASKER_LEAVING) asker_close(http, asker);
 }
 
 /* ---- the thread --------------------------------------------------------------------------- */
@@ -206,6 +220,7 @@ static void take_event(struct http *http, const struct loop_event *event)
     switch (event->type) {
     case LOOP_RECEIVED: take_bytes(http, asker, event->bytes); break;
     case LOOP_SENT: asker_send(http, asker); break;
+    case LOOP_ENDED: take_end(http, asker); break;
     default: asker_close(http, asker); break;
     }
 }
@@ -248,6 +263,7 @@ struct http *http_create(const struct http_pages *pages)
     struct http *http = memory_alloc_zero(sizeof(*http));
     http->pages = *pages;
     http->loop = loop_create_small();
+    http->askers_allowed = ASKERS_MIN;
     return http;
 }
 
@@ -275,6 +291,11 @@ void http_start(struct http *http)
 {
     http->thread = worker_create("eir-http");
     worker_submit(http->thread, serve, http);
+}
+
+void http_set_spare_files(struct http *http, size_t count)
+{
+    atomic_store(&http->askers_allowed, ASKERS_MIN + MIN(count, (size_t)(ASKERS_MAX - ASKERS_MIN)));
 }
 
 void *http_deliver(struct http *http, void *what)

@@ -34,6 +34,9 @@ void http_destroy(struct http *http); /* open connections are cut; NULL is allow
 /* Before http_start; as many addresses as are wanted. */
 NODISCARD enum err http_listen(struct http *http, const struct socket_address *address);
 void http_start(struct http *http);
+/* From any thread: how many descriptors nobody else needs. Without any, connections take only four
+ * of the process's reserve. */
+void http_set_spare_files(struct http *http, size_t count);
 
 /* From any thread: here is what those who wait have asked for. Answers what was delivered before
  * and is not taken yet, which is the caller's again; else NULL. */

@@ -57,13 +57,12 @@ static bool read_first_line(struct bytes line, struct http_head *head)
     return true;
 }
 
-/* "10" or "9.5", in seconds; what is no such number says nothing. */
+/* "10" or "0.5", in seconds; what is no such number says nothing. */
 static time_ms read_patience(struct bytes text)
 {
-    int64_t seconds;
-    struct bytes whole = before(text, '.');
-    if (!number_parse(whole, &seconds) || seconds < 0 || seconds > 3600) return 0;
-    return seconds * 1000;
+    double seconds;
+    if (!number_parse_double(text, &seconds) || !(seconds > 0 && seconds <= 3600)) return 0;
+    return MAX((time_ms)(seconds * 1000), 1);
 }
 
 /* "Name: value". */

@@ -20,6 +20,7 @@ static struct loop *create(enum loop_choice choice, bool is_small)
     ensure(loop->epoll_fd >= 0);
     loop->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     ensure(loop->wake_fd >= 0);
+    loop->accepts_max = is_small ? 1 : ACCEPTS_A_TURN;
     read_init(loop, is_small);
     place_watch(loop, place_take(loop, loop->wake_fd, PLACE_WAKE, 0), EPOLLIN);
     if (choice == LOOP_EPOLL)

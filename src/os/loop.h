@@ -63,7 +63,7 @@ enum loop_choice {
 };
 
 struct loop *loop_create(enum loop_choice choice);
-/* For few connections that say little: epoll, and rounds of one read. */
+/* For few connections that say little: epoll, and rounds of one read and one accept. */
 struct loop *loop_create_small(void);
 void loop_destroy(struct loop *loop);
 const char *loop_backend_name(const struct loop *loop);

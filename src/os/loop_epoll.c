@@ -42,7 +42,7 @@ static size_t place_accept(struct loop *loop, loop_handle handle, struct loop_ev
     size_t count = 0;
     uint64_t tag = loop->places[handle].tag;
     bool is_preferred = loop->places[handle].is_preferred;
-    while (count < capacity && count < ACCEPTS_A_TURN) {
+    while (count < capacity && count < loop->accepts_max) {
         int fd;
         enum err err = socket_accept(loop->places[handle].fd, &fd);
         if (err == ERR_INVALID) { /* closed from outside: it would be ready for ever */

@@ -84,6 +84,7 @@ struct loop {
     struct epoll_event ready[EPOLL_EVENTS];
     int ready_count;
     int ready_next;
+    size_t accepts_max; /* of a listener in one round */
 
     /* io_uring */
     struct uring *uring;   /* owned; NULL: epoll does everything */

@@ -2,7 +2,7 @@
  *
  * /proc/self/cgroup names the group of this process, a line for each hierarchy:
  *
- *   0::/system.slice/eir.service     version 2: memory.max
+ *   0::/system.slice/eir.service     version 2: memory.max and memory.high
  *   4:memory:/docker/3f2a            version 1: memory.limit_in_bytes
  *
  * Each group above it limits it too. Inside of a container the path may be that of the host, while
@@ -87,6 +87,8 @@ size_t memory_limit(const char *root, size_t installed)
         if (!is_second && !has_memory(names)) continue;
         snprintf(mount, sizeof(mount), "%s/sys/fs/cgroup%s", root, is_second ? "" : "/memory");
         limit = limit_along(mount, line, is_second ? "memory.max" : "memory.limit_in_bytes", limit);
+        /* Above this one nobody is killed, but the process is slowed down to a halt. */
+        if (is_second) limit = limit_along(mount, line, "memory.high", limit);
     }
     return limit;
 }

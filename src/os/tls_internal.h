@@ -21,7 +21,7 @@ struct tls_setup {
     SSL_CTX *accepting;  /* owned; NULL without a server's certificate */
     SSL_CTX *connecting; /* owned */
     struct certificate certificates[CERTIFICATE_USE_COUNT];
-    const char *misfit;
+    const char *misfits[TLS_FIT_COUNT];
 };
 
 #endif

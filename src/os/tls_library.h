@@ -34,8 +34,9 @@
     F(SSL_shutdown) F(SSL_want) F(SSL_write_ex) F(TLS_client_method) F(TLS_server_method) \
     F(X509_NAME_ENTRY_get_data) F(X509_NAME_get_entry) F(X509_NAME_get_index_by_NID) \
     F(X509_STORE_CTX_free) F(X509_STORE_CTX_get_error) F(X509_STORE_CTX_init) \
-    F(X509_STORE_CTX_new) F(X509_STORE_get1_all_certs) F(X509_STORE_load_file) \
-    F(X509_STORE_set_default_paths) F(X509_cmp_current_time) F(X509_free) F(X509_get0_notAfter) \
+    F(X509_STORE_CTX_new) F(X509_STORE_CTX_set_purpose) \
+    F(X509_STORE_get1_all_certs) F(X509_STORE_load_file) \
+    F(X509_STORE_set_default_paths) F(X509_check_purpose) F(X509_free) F(X509_get0_notAfter) \
     F(X509_get0_notBefore) F(X509_get0_serialNumber) F(X509_get_ext_d2i) \
     F(X509_get_subject_name) F(X509_verify_cert) F(X509_verify_cert_error_string)
 /* clang-format on */

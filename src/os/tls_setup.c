@@ -5,6 +5,8 @@
 #include "base/digest.h"
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "os/clock.h"
+#include "os/pipe_file.h"
 #include "os/tls_internal.h"
 
 #include <dirent.h>
@@ -55,8 +57,7 @@ static struct certificate first_to_end(X509_STORE *store)
     STACK_OF(X509) *all = openssl.X509_STORE_get1_all_certs(store);
     for (int i = 0; i < sk_X509_num(all); i++) {
         struct certificate next = describe(sk_X509_value(all, i));
-        bool lives =
-            openssl.X509_cmp_current_time(openssl.X509_get0_notAfter(sk_X509_value(all, i))) > 0;
+        bool lives = next.ends_s > clock_wall_ms() / 1000;
         if (is_alive && (!lives || next.ends_s >= first.ends_s)) continue;
         first = next;
         is_alive = lives;
@@ -66,7 +67,8 @@ static struct certificate first_to_end(X509_STORE *store)
     return first;
 }
 
-static const char *misfit_of(SSL_CTX *context)
+/* As a peer with the same authorities would; a `purpose` of 0 is any. */
+static int verify(SSL_CTX *context, int purpose)
 {
     STACK_OF(X509) *chain = NULL;
     SSL_CTX_get0_chain_certs(context, &chain);
@@ -74,10 +76,28 @@ static const char *misfit_of(SSL_CTX *context)
     ensure(check != NULL);
     bool fits = openssl.X509_STORE_CTX_init(check, openssl.SSL_CTX_get_cert_store(context),
                                             openssl.SSL_CTX_get0_certificate(context), chain) &&
+                (purpose == 0 || openssl.X509_STORE_CTX_set_purpose(check, purpose)) &&
                 openssl.X509_verify_cert(check) > 0;
     int verdict = openssl.X509_STORE_CTX_get_error(check);
     openssl.X509_STORE_CTX_free(check);
-    return fits ? NULL : openssl.X509_verify_cert_error_string(verdict);
+    if (fits) return X509_V_OK;
+    return verdict != X509_V_OK ? verdict : X509_V_ERR_UNSPECIFIED;
+}
+
+static const char *misfit_of(SSL_CTX *context)
+{
+    int verdict = verify(context, 0);
+    return verdict == X509_V_OK ? NULL : openssl.X509_verify_cert_error_string(verdict);
+}
+
+/* Intermediate authorities restrict the use too. The certificate is also asked by itself, since its
+ * chain may end at an authority that only the peers know. */
+static const char *misuse_of(SSL_CTX *context, int purpose)
+{
+    bool fits =
+        openssl.X509_check_purpose(openssl.SSL_CTX_get0_certificate(context), purpose, 0) > 0 &&
+        verify(context, purpose) != X509_V_ERR_INVALID_PURPOSE;
+    return fits ? NULL : openssl.X509_verify_cert_error_string(X509_V_ERR_INVALID_PURPOSE);
 }
 
 /* Without this OpenSSL asks at the terminal, and a server waits there for ever. */
@@ -90,14 +110,16 @@ static int give_pass_phrase(char *into, int capacity, int is_writing, void *phra
 static bool take_identity(SSL_CTX *context, const struct tls_identity *identity, struct buffer *why)
 {
     if (!is_given(identity->certificate_file)) return true;
-    if (openssl.SSL_CTX_use_certificate_chain_file(context, identity->certificate_file) != 1)
+    const char *chain_file = pipe_file_lasting_name(identity->certificate_file);
+    if (openssl.SSL_CTX_use_certificate_chain_file(context, chain_file) != 1)
         return refuse(why, "Failed to load certificate", identity->certificate_file);
     const char *key =
         is_given(identity->key_file) ? identity->key_file : identity->certificate_file;
     if (identity->pass_phrase != NULL)
         openssl.SSL_CTX_set_default_passwd_cb(context, give_pass_phrase);
     openssl.SSL_CTX_set_default_passwd_cb_userdata(context, (void *)identity->pass_phrase);
-    bool has_key = openssl.SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1 &&
+    const char *key_file = pipe_file_lasting_name(key);
+    bool has_key = openssl.SSL_CTX_use_PrivateKey_file(context, key_file, SSL_FILETYPE_PEM) == 1 &&
                    openssl.SSL_CTX_check_private_key(context) == 1;
     openssl.SSL_CTX_set_default_passwd_cb_userdata(context, NULL);
     if (!has_key) return refuse(why, "Failed to load private key", key);
@@ -138,7 +160,8 @@ static void trust_file(void *store, const char *path)
 
 static bool take_trust(X509_STORE *store, const struct tls_options *options, struct buffer *why)
 {
-    if (is_given(options->ca_file) && !openssl.X509_STORE_load_file(store, options->ca_file))
+    if (is_given(options->ca_file) &&
+        !openssl.X509_STORE_load_file(store, pipe_file_lasting_name(options->ca_file)))
         return refuse(why, "Failed to configure CA certificate(s) file/directory",
                       options->ca_file);
     each_authority(options->ca_folder, trust_file, store);
@@ -161,6 +184,9 @@ static bool take_protocols(SSL_CTX *context, const char *text, struct buffer *wh
         { "tlsv1.2", TLS1_2_VERSION, SSL_OP_NO_TLSv1_2 },
         { "tlsv1.3", TLS1_3_VERSION, SSL_OP_NO_TLSv1_3 },
     };
+    /* A new context has the MinProtocol of the machine's openssl.cnf, which only an explicit list
+     * overrides. */
+    int least = is_given(text) ? 0 : (int)SSL_CTX_get_min_proto_version(context);
     if (!is_given(text)) text = "TLSv1.2 TLSv1.3";
     uint64_t off = SSL_OP_NO_SSL_MASK;
     int oldest = TLS1_3_VERSION;
@@ -178,7 +204,7 @@ static bool take_protocols(SSL_CTX *context, const char *text, struct buffer *wh
         oldest = MIN(oldest, known[i].version);
     }
     openssl.SSL_CTX_set_options(context, off);
-    SSL_CTX_set_min_proto_version(context, oldest);
+    SSL_CTX_set_min_proto_version(context, MAX(oldest, least));
     return true;
 }
 
@@ -199,7 +225,7 @@ static bool take_common(SSL_CTX *context, const struct tls_options *options, str
 static bool take_dh(SSL_CTX *context, const char *name, struct buffer *why)
 {
     if (!is_given(name)) return SSL_CTX_set_dh_auto(context, 1) == 1;
-    BIO *file = openssl.BIO_new_file(name, "r");
+    BIO *file = openssl.BIO_new_file(pipe_file_lasting_name(name), "r");
     EVP_PKEY *parameters = file != NULL ? openssl.PEM_read_bio_Parameters(file, NULL) : NULL;
     openssl.BIO_free(file);
     if (parameters != NULL && openssl.SSL_CTX_set0_tmp_dh_pkey(context, parameters)) return true;
@@ -233,8 +259,11 @@ static bool make_accepting(struct tls_setup *setup, const struct tls_options *op
     if (is_given(options->client.certificate_file))
         shown[CERTIFICATE_CLIENT] = describe(openssl.SSL_CTX_get0_certificate(setup->connecting));
     shown[CERTIFICATE_CA] = first_to_end(openssl.SSL_CTX_get_cert_store(context));
-    setup->misfit = misfit_of(context);
-    if (setup->misfit == NULL) setup->misfit = misfit_of(setup->connecting);
+    const char **misfits = setup->misfits;
+    misfits[TLS_FIT_CA] = misfit_of(context);
+    if (misfits[TLS_FIT_CA] == NULL) misfits[TLS_FIT_CA] = misfit_of(setup->connecting);
+    misfits[TLS_FIT_SERVER] = misuse_of(context, X509_PURPOSE_SSL_SERVER);
+    misfits[TLS_FIT_CLIENT] = misuse_of(setup->connecting, X509_PURPOSE_SSL_CLIENT);
     return true;
 }
 
@@ -277,15 +306,15 @@ struct certificate tls_setup_certificate(const struct tls_setup *setup, enum cer
     return setup->certificates[use];
 }
 
-const char *tls_setup_misfit(const struct tls_setup *setup)
+const char *tls_setup_misfit(const struct tls_setup *setup, enum tls_fit fit)
 {
-    return setup->misfit;
+    return setup->misfits[fit];
 }
 
 /* Added up, since a folder is listed in any order. */
 static void digest_file(void *sum, const char *path)
 {
-    FILE *file = is_given(path) ? fopen(path, "re") : NULL;
+    FILE *file = is_given(path) ? fopen(pipe_file_lasting_name(path), "re") : NULL;
     if (file == NULL) return;
     char piece[4096];
     uint64_t digest = crc64(0, bytes_text(path));

@@ -61,20 +61,17 @@ static bool show_score(struct face *face, const struct config *config, enum face
 {
     bool is_wanted = config->oom_score_adj != CONFIG_OOM_NO;
     if (!is_wanted && !face->is_scored) return true;
+    /* Others may have changed it since the start, as the kubelet does. */
+    if (!face->is_scored) face->score_before = process_oom_score();
     int score = config->oom_score_adj == CONFIG_OOM_ABSOLUTE ? 0 : face->score_before;
     if (is_wanted) score += (int)config->oom_score_adj_values.of[role];
     score = MAX(-SCORE_MAX, MIN(score, SCORE_MAX));
     if (!process_set_oom_score(score)) {
-        log_warning("The system refused the score %d for when memory runs out", score);
+        log_warning("Failed to set oom_score_adj to %d", score);
         return false;
     }
     face->is_scored = is_wanted;
     return true;
-}
-
-void face_init(struct face *face)
-{
-    face->score_before = process_oom_score();
 }
 
 bool face_show(struct face *face, const struct config *config, enum face_role role)

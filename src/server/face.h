@@ -11,11 +11,10 @@ struct face {
     struct process_title title;
     const char *program; /* borrowed: as it was started */
     enum face_role role;
-    int score_before; /* as the process found it */
+    int score_before; /* as it was when oom-score-adj was last switched on */
     bool is_scored;
 };
 
-void face_init(struct face *face);
 /* Shows what the configuration wants of a process of this role. False when the score was refused.
  */
 bool face_show(struct face *face, const struct config *config, enum face_role role);

@@ -188,7 +188,7 @@ void listener_lost(struct server *server, const struct loop_event *event);
 void listeners_close(struct server *server);
 
 /* The same for http-port. */
-bool listeners_open_http(struct server *server);
+bool listeners_open_http(struct server *server, bool is_start);
 
 /* ---- pages.c ---- */
 

@@ -54,7 +54,7 @@ struct look {
     struct config *config; /* owned: the loop may change its own meanwhile */
     uint64_t generation;
     int64_t now_s;
-    bool must_fit;
+    bool must_fit[TLS_FIT_COUNT];
     uint64_t digest; /* before: of what is in force, 0 to read in any case; then: as found */
     struct tls_setup *setup; /* owned; NULL: nothing has changed, or see `why` */
     struct buffer why;
@@ -71,10 +71,19 @@ static bool is_acceptable(struct look *look)
                       look->now_s < one.begins_s ? "is not yet valid" : "has expired", one.serial);
         return false;
     }
-    const char *misfit = look->must_fit ? tls_setup_misfit(look->setup) : NULL;
-    if (misfit != NULL)
-        buffer_printf(&look->why, "The certificate does not fit the CA: %s", misfit);
-    return misfit == NULL;
+    static const char *const faults[TLS_FIT_COUNT] = {
+        [TLS_FIT_CA] = "does not fit the CA",
+        [TLS_FIT_SERVER] = "is not for servers (serverAuth)",
+        [TLS_FIT_CLIENT] = "is not for clients (clientAuth), so other nodes would refuse this one "
+                           "unless tls-client-cert-file names another",
+    };
+    for (enum tls_fit fit = 0; fit < TLS_FIT_COUNT; fit++) {
+        const char *misfit = look->must_fit[fit] ? tls_setup_misfit(look->setup, fit) : NULL;
+        if (misfit == NULL) continue;
+        buffer_printf(&look->why, "The certificate %s: %s", faults[fit], misfit);
+        return false;
+    }
+    return true;
 }
 
 static void look_run(struct node_job *job)
@@ -104,6 +113,15 @@ static void look_destroy(struct node_job *job)
     memory_free(look);
 }
 
+/* The bus always verifies both ends. A primary is taken to have the tls-auth-clients of its
+ * replicas, since they change places. */
+static bool is_verified_as_client(const struct config *config)
+{
+    return config->tls_client_cert_file[0] != 0 ||
+           (config->cluster_enabled && config->tls_cluster) ||
+           (config->tls_replication && config->tls_auth_clients != CONFIG_TLS_AUTH_NO);
+}
+
 static struct look *look_create(const struct keyring *keyring, const struct config *config,
                                 struct node_clock clock)
 {
@@ -113,9 +131,12 @@ static struct look *look_create(const struct keyring *keyring, const struct conf
         .config = config_copy(config),
         .generation = keyring->generation,
         .now_s = clock.wall_ms / 1000,
-        /* Some have a public certificate and a CA for their clients alone: those never fitted. */
-        .must_fit = keyring->setup != NULL && tls_setup_misfit(keyring->setup) == NULL,
     };
+    /* Some have a public certificate and a CA for their clients alone: those never fitted. */
+    for (enum tls_fit fit = 0; fit < TLS_FIT_COUNT; fit++)
+        look->must_fit[fit] =
+            keyring->setup != NULL && tls_setup_misfit(keyring->setup, fit) == NULL;
+    look->must_fit[TLS_FIT_CLIENT] &= is_verified_as_client(config);
     return look;
 }
 
@@ -151,7 +172,7 @@ bool keyring_configure(struct keyring *keyring, const struct config *config,
     }
     struct look *look = look_create(keyring, config, clock);
     /* An operator may mean it, unless the other nodes would shut this one out. */
-    look->must_fit = look->must_fit && config->cluster_enabled && config->tls_cluster;
+    look->must_fit[TLS_FIT_CA] &= config->cluster_enabled && config->tls_cluster;
     look_run(&look->job);
     bool is_taken = look->setup != NULL;
     char why[sizeof(keyring->shown.refusal)];

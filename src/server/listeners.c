@@ -189,7 +189,7 @@ bool listeners_open(struct server *server)
     return true;
 }
 
-bool listeners_open_http(struct server *server)
+bool listeners_open_http(struct server *server, bool is_start)
 {
     const struct config *config = node_config(server->node);
     pages_destroy(server->pages);
@@ -201,10 +201,15 @@ bool listeners_open_http(struct server *server)
         http_start(pages_http(server->pages));
         return true;
     }
-    log_warning("Failed listening on port %d (http), aborting.", (int)config->http_port);
+    /* The image's preset is the usual port of an exporter, which may run in the same pod. */
+    bool is_optional = is_start && !config->names_http_port;
+    log_warning("Failed listening on port %d (http), %s", (int)config->http_port,
+                is_optional ? "going on without metrics and probes. Set http-port to a free port, "
+                              "or to 0"
+                            : "aborting.");
     pages_destroy(server->pages);
     server->pages = NULL;
-    return false;
+    return is_optional;
 }
 
 void listeners_close(struct server *server)

@@ -12,6 +12,7 @@
 #include "admin/metrics.h"
 #include "base/memory.h"
 #include "os/clock.h"
+#include "os/process.h"
 #include <stdatomic.h>
 
 #define FACTS_PERIOD_MS 100
@@ -25,6 +26,7 @@ struct pages {
     _Atomic(const char *) why_not_ready; /* static text; NULL: it is */
     _Atomic time_ms turned_ms;           /* when the loop last came by */
     time_ms facts_due_ms;                /* the loop's own */
+    int64_t maxclients;                  /* that the spare files were counted for */
 };
 
 /* ---- on the thread of the pages ----------------------------------------------------------- */
@@ -111,6 +113,16 @@ struct http *pages_http(struct pages *pages)
     return pages->http;
 }
 
+/* Clients and the node's own files come first. Whoever raises maxclients raises the limit. */
+static void share_files(struct pages *pages, int64_t maxclients)
+{
+    if (maxclients == pages->maxclients) return;
+    pages->maxclients = maxclients;
+    size_t taken = (size_t)maxclients + NODE_FILES_RESERVED;
+    size_t limit = process_raise_file_limit(taken);
+    http_set_spare_files(pages->http, limit > taken ? limit - taken : 0);
+}
+
 void pages_turn(struct pages *pages, struct node *node, time_ms now_ms)
 {
     bool wants_metrics = atomic_load_explicit(&pages->wants_metrics, memory_order_relaxed);
@@ -118,6 +130,7 @@ void pages_turn(struct pages *pages, struct node *node, time_ms now_ms)
         pages->facts_due_ms = now_ms + FACTS_PERIOD_MS;
         atomic_store(&pages->why_not_ready, node_why_not_ready(node));
         atomic_store(&pages->turned_ms, now_ms);
+        share_files(pages, node_config(node)->maxclients);
     }
     if (!wants_metrics) return;
     atomic_store(&pages->wants_metrics, false);

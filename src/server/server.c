@@ -49,7 +49,7 @@ static void server_apply(struct server *server, uint32_t areas)
         failed = CONFIG_AREA_TLS;
     else if (areas & CONFIG_AREA_LISTEN && !listeners_open(server))
         failed = CONFIG_AREA_LISTEN;
-    else if (areas & CONFIG_AREA_HTTP && !listeners_open_http(server))
+    else if (areas & CONFIG_AREA_HTTP && !listeners_open_http(server, false))
         failed = CONFIG_AREA_HTTP;
     else if (!face_show(server->face, config, server->face->role))
         failed = CONFIG_AREA_PROCESS;
@@ -380,7 +380,7 @@ static bool server_open(struct server *server, struct config *config)
         log_warning("Failed to configure TLS. Check logs for more info.");
         return false;
     }
-    if (!listeners_open(server) || !listeners_open_http(server)) return false;
+    if (!listeners_open(server) || !listeners_open_http(server, true)) return false;
     bool is_reached = false;
     for (size_t i = 0; i < server->listener_count; i++)
         is_reached |= server->listeners[i].purpose != FOR_BUS;

@@ -1,6 +1,7 @@
 """/live and /ready for supervisors, and the port that hands out the pages."""
 import errno
 import os
+import resource
 import signal
 import socket
 
@@ -249,6 +250,31 @@ class Ports(PagesCase):
             wait_until(lambda: is_refused(server.pages), 2, "the port is closed")
             client.call("CONFIG", "SET", "http-port", server.pages)
             self.assertEqual(ask(server.pages, "/live")[0], 200)
+
+
+class Monitors(PagesCase):
+    def test_a_client_that_has_finished_sending_gets_its_page_with_a_date(self):
+        server = self.start_with_pages()
+        for path in (b"/live", b"/metrics") * 10:
+            with socket.create_connection(("127.0.0.1", server.pages), timeout=30) as connection:
+                connection.send(b"GET %s HTTP/1.0\r\n\r\n" % path, socket.MSG_MORE)
+                connection.shutdown(socket.SHUT_WR)
+                with connection.makefile("rb") as answer:
+                    self.assertRegex(answer.read(), rb"^HTTP/1.1 200 OK\r\n"
+                                     rb"Date: \w{3}, \d\d \w{3} \d{4} \d\d:\d\d:\d\d GMT\r\n")
+
+    def test_silent_connections_leave_the_server_its_last_files(self):
+        server = self.start_with_pages(maxclients=100)
+        resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, (64, 64))
+        client = server.client()
+        client.call("CONFIG", "SET", "maxclients", 32)
+        ask(server.pages, "/metrics")
+        for other in [self.enterContext(server.client()) for _ in range(30)]:
+            other.call("PING")
+        for _ in range(40):
+            self.enterContext(socket.create_connection(("127.0.0.1", server.pages)))
+        self.assertEqual(ask(server.pages, "/live")[0], 200)
+        self.assertEqual(client.call("SAVE"), "OK")
 
 
 if __name__ == "__main__":

@@ -233,6 +233,16 @@ class Process(eirtest.TestCase):
         client.call("CONFIG", "SET", "oom-score-adj", "yes", "oom-score-adj-values", "1500 0 0")
         self.assertEqual(self.score(server), 1000)
 
+    def test_the_score_is_relative_to_what_others_have_set_since_the_start(self):
+        server = self.start_server()
+        base = min(self.score(server) + 50, 991)
+        with open("/proc/%d/oom_score_adj" % server.process.pid, "w", encoding="ascii") as file:
+            file.write(str(base))
+        server.call("CONFIG", "SET", "oom-score-adj-values", "9 9 9", "oom-score-adj", "yes")
+        self.assertEqual(self.score(server), base + 9)
+        server.call("CONFIG", "SET", "oom-score-adj", "no")
+        self.assertEqual(self.score(server), base)
+
     def test_a_pid_file_is_written_and_removed(self):
         server = self.new_server()
         path = os.path.join(server.folder, "eir.pid")

@@ -234,6 +234,30 @@ class Renewal(EncryptedCase):
         os.symlink(name, self.folder + "/next")
         os.replace(self.folder + "/next", self.folder + "/data")
 
+    def test_a_certificate_for_servers_only_is_taken_where_nobody_asks_for_more(self):
+        self.mount("first", self.authority.identity)
+        files = {"tls_cert_file": self.folder + "/data/tls.crt", "tls_auto_reload_interval": 1,
+                 "tls_key_file": self.folder + "/data/tls.key"}
+        member = self.start_encrypted(**files)
+        alone = self.start_encrypted(tls_replication="no", **files)
+        first = serial_shown(member)
+        for uses, lacks in (("clientAuth", "serverAuth"), ("serverAuth", "clientAuth")):
+            self.mount(uses, self.authority.issue(uses, uses=uses))
+            wait_until(lambda: lacks in member.client().info("tls")["eir_tls_reload_error"])
+            self.assertEqual(serial_shown(member), first)
+        wait_until(lambda: serial_shown(alone) != first)
+
+    def test_the_oldest_version_is_the_machines_unless_one_is_named(self):
+        with open(self.folder + "/openssl.cnf", "w", encoding="ascii") as file:
+            file.write("openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n"
+                       "[c]\nMinProtocol = TLSv1.3\n")
+        server = self.start_encrypted(environment={"OPENSSL_CONF": file.name})
+        old = self.authority.context()
+        old.maximum_version = ssl.TLSVersion.TLSv1_2
+        self.assertFalse(gets_in(server, old))
+        server.call("CONFIG", "SET", "tls-protocols", "TLSv1.2 TLSv1.3")
+        self.assertTrue(gets_in(server, old))
+
     def test_only_files_that_fit_are_taken(self):
         ours, pages = self.authority, eirtest.free_port()
         self.mount("first", ours.issue("first", -6000, 1000))

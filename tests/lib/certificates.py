@@ -61,11 +61,12 @@ class Authority:
         return path + ".crt", path + ".key"
 
     def issue(self, name: str, begins: int = -60, ends: int = MONTH,
-              uris: tuple[str, ...] = ()) -> tuple[str, str]:
+              uris: tuple[str, ...] = (), uses: str = "") -> tuple[str, str]:
         """Paths of a new certificate and its key; its life is in seconds from now."""
         names = ["IP:127.0.0.1", "DNS:localhost", *("URI:" + uri for uri in uris)]
         return self._make(name, begins, ends, ["-cert", "ca.crt"],
-                          ["subjectAltName=" + ",".join(names)])
+                          ["subjectAltName=" + ",".join(names),
+                           *(["extendedKeyUsage=" + uses] if uses else [])])
 
     def context(self) -> ssl.SSLContext:
         return context_of(self.ca, self.identity)

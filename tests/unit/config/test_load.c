@@ -119,6 +119,16 @@ START_TEST(words_may_be_quoted_and_escaped)
 }
 END_TEST
 
+/* A port that somebody has asked for must open; the one that an image presets may be taken. */
+START_TEST(an_http_port_is_known_to_be_asked_for)
+{
+    ck_assert(parse("http-bind 127.0.0.1\n"));
+    ck_assert(!config->names_http_port);
+    ck_assert(parse("http-port 9121\n"));
+    ck_assert(config->names_http_port);
+}
+END_TEST
+
 START_TEST(a_quote_that_is_not_closed_is_told_by_line)
 {
     static const char *const cases[] = { "dbfilename \"a", "dbfilename 'a\\'",
@@ -468,6 +478,7 @@ int main(void)
     tcase_add_test(text, lists_are_given_as_words_or_as_one_quoted_word);
     tcase_add_test(text, numbers_that_can_only_be_approached_are_pulled_in);
     tcase_add_test(text, retired_options_are_read_past_and_unknown_ones_are_not);
+    tcase_add_test(text, an_http_port_is_known_to_be_asked_for);
     tcase_add_test(text, user_lines_are_kept_as_words_by_name);
     tcase_add_test(text, a_user_is_declared_once_and_its_password_is_not_repeated);
     tcase_add_test(text, renamed_commands_are_kept_in_order_with_their_lines);

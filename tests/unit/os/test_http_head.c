@@ -74,7 +74,10 @@ static time_ms patience(const char *value)
 START_TEST(prometheus_says_how_long_it_waits)
 {
     ck_assert_int_eq(patience("10"), 10000);
-    ck_assert_int_eq(patience("1.500000"), 1000);
+    ck_assert_int_eq(patience("1.500000"), 1500);
+    ck_assert_int_eq(patience("0.5"), 500);
+    ck_assert_int_eq(patience("0.0001"), 1);
+    ck_assert_int_eq(patience("nan"), 0);
     ck_assert_int_eq(patience("-1"), 0);
     ck_assert_int_eq(patience("99999999999999999999"), 0);
     ck_assert_int_eq(patience("soon"), 0);

@@ -66,6 +66,17 @@ START_TEST(the_tightest_group_above_counts)
 }
 END_TEST
 
+START_TEST(the_limit_that_throttles_counts_too)
+{
+    put("/proc/self/cgroup", "0::/system.slice/eir.service\n");
+    put("/sys/fs/cgroup/system.slice/eir.service/memory.max", "2147483648\n");
+    put("/sys/fs/cgroup/system.slice/eir.service/memory.high", "max\n");
+    ck_assert_uint_eq(memory_limit(root, INSTALLED), 2 * GIB);
+    put("/sys/fs/cgroup/system.slice/memory.high", "1073741824\n");
+    ck_assert_uint_eq(memory_limit(root, INSTALLED), 1 * GIB);
+}
+END_TEST
+
 START_TEST(a_container_sees_its_group_as_the_root)
 {
     put("/proc/self/cgroup", "0::/docker/of-the-host\n");
@@ -106,6 +117,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, without_groups_the_machine_is_the_limit);
     tcase_add_test(tcase, the_tightest_group_above_counts);
+    tcase_add_test(tcase, the_limit_that_throttles_counts_too);
     tcase_add_test(tcase, a_container_sees_its_group_as_the_root);
     tcase_add_test(tcase, the_first_version_has_a_hierarchy_of_memory);
     tcase_add_test(tcase, what_cannot_be_a_limit_is_none);
