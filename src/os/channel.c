@@ -31,12 +31,22 @@ static void take_in(struct channel *channel, struct bytes bytes)
                    tls_is_ready(channel->link) ? "TLS" : "SSL_connect failed", reason);
 }
 
+static time_ms patience_of(const struct channel *channel)
+{
+    return channel->patience_ms > 0 ? channel->patience_ms : TIME_NEVER;
+}
+
+static enum err receive(struct channel *channel, char *into, size_t capacity, size_t *got)
+{
+    return connect_receive(channel->fd, into, capacity, patience_of(channel), got);
+}
+
 /* Waits for bytes of the socket. */
 static void fill(struct channel *channel)
 {
     char piece[PIECE_SIZE];
     size_t got;
-    channel->end = connect_receive(channel->fd, piece, sizeof(piece), &got);
+    channel->end = receive(channel, piece, sizeof(piece), &got);
     if (!channel->end) take_in(channel, bytes_of(piece, got));
 }
 
@@ -51,8 +61,10 @@ static enum err flush(struct channel *channel)
         buffer_consume(wire, sent);
         if (err || wire->size == 0) return err;
         if (channel->end || terminal_is_interrupted()) return ERR_CLOSED;
-        err = connect_wait(channel->fd, true, TIME_NEVER, &ready);
+        err = connect_wait(channel->fd, true, patience_of(channel), &ready);
         if (err) return err;
+        if (!ready.can_read && !ready.can_write)
+            return terminal_is_interrupted() ? ERR_CLOSED : ERR_UNREACHABLE;
         if (ready.can_read) fill(channel);
     }
     return ERR_NONE;
@@ -104,7 +116,7 @@ enum err channel_send_some(struct channel *channel, struct bytes bytes, size_t *
 
 enum err channel_send(struct channel *channel, struct bytes bytes)
 {
-    if (channel->link == NULL) return connect_send(channel->fd, bytes);
+    if (channel->link == NULL) return connect_send(channel->fd, bytes, patience_of(channel));
     enum err err = ERR_NONE;
     for (size_t sent = 0; !err && bytes.size > 0; bytes = bytes_from(bytes, sent))
         err = channel_send_some(channel, bytes, &sent);
@@ -118,7 +130,7 @@ static bool has_news(const struct channel *channel)
 
 enum err channel_receive(struct channel *channel, char *into, size_t capacity, size_t *got)
 {
-    if (channel->link == NULL) return connect_receive(channel->fd, into, capacity, got);
+    if (channel->link == NULL) return receive(channel, into, capacity, got);
     while (!has_news(channel)) fill(channel);
     *got = MIN(capacity, channel->plain.size - channel->taken);
     if (*got == 0) return channel->end;

@@ -23,6 +23,7 @@ struct channel {
     struct buffer plain;   /* decrypted, */
     size_t taken;          /* and so much of it handed out */
     enum err end;          /* comes behind that */
+    time_ms patience_ms;   /* a peer that is silent for so long is ERR_UNREACHABLE; 0: no limit */
     char fault[100];       /* why TLS failed, also after channel_close; else empty */
 };
 

@@ -132,6 +132,18 @@ void connect_close(int fd)
     close(fd);
 }
 
+void connect_watch_host(int fd, time_ms limit_ms)
+{
+    /* With both set, TCP_USER_TIMEOUT decides when unanswered keepalives end it (tcp(7)). */
+    int yes = 1;
+    int period_s = 1;
+    unsigned timeout_ms = (unsigned)MIN(limit_ms, INT32_MAX);
+    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &yes, sizeof(yes));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &period_s, sizeof(period_s));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &period_s, sizeof(period_s));
+    setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
+}
+
 enum err connect_send_some(int fd, struct bytes bytes, size_t *sent)
 {
     ssize_t count = send(fd, bytes.data, bytes.size, MSG_NOSIGNAL);
@@ -140,19 +152,19 @@ enum err connect_send_some(int fd, struct bytes bytes, size_t *sent)
     return err_from_errno(errno);
 }
 
-enum err connect_send(int fd, struct bytes bytes)
+enum err connect_send(int fd, struct bytes bytes, time_ms timeout_ms)
 {
     while (bytes.size > 0) {
         size_t sent;
         enum err err = connect_send_some(fd, bytes, &sent);
-        if (!err && sent == 0) err = wait_writable(fd, TIME_NEVER);
+        if (!err && sent == 0) err = wait_writable(fd, timeout_ms);
         if (err) return err;
         bytes = bytes_from(bytes, sent);
     }
     return ERR_NONE;
 }
 
-enum err connect_receive(int fd, char *into, size_t capacity, size_t *got)
+enum err connect_receive(int fd, char *into, size_t capacity, time_ms timeout_ms, size_t *got)
 {
     for (;;) {
         ssize_t count = recv(fd, into, capacity, 0);
@@ -162,7 +174,9 @@ enum err connect_receive(int fd, char *into, size_t capacity, size_t *got)
         if (errno != EAGAIN && errno != EINTR) return err_from_errno(errno);
         struct connect_ready ready;
         if (terminal_is_interrupted()) return ERR_CLOSED;
-        enum err err = connect_wait(fd, false, TIME_NEVER, &ready);
+        enum err err = connect_wait(fd, false, timeout_ms, &ready);
         if (err) return err;
+        if (!ready.can_read && timeout_ms != TIME_NEVER && !terminal_is_interrupted())
+            return ERR_UNREACHABLE;
     }
 }

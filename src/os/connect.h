@@ -25,10 +25,15 @@ NODISCARD enum err connect_resolve(const char *host, char *ip, size_t capacity);
 NODISCARD enum err connect_unix(const char *path, int *fd);
 void connect_close(int fd);
 
+/* The kernel ends the connection when the other host has acknowledged nothing for about so long. */
+void connect_watch_host(int fd, time_ms limit_ms);
+
+/* These two return ERR_UNREACHABLE after `timeout_ms` without progress; it may be TIME_NEVER. */
 /* Everything is sent when it returns. */
-NODISCARD enum err connect_send(int fd, struct bytes bytes);
+NODISCARD enum err connect_send(int fd, struct bytes bytes, time_ms timeout_ms);
 /* Waits for at least one byte; ERR_CLOSED at the end of the stream. */
-NODISCARD enum err connect_receive(int fd, char *into, size_t capacity, size_t *got);
+NODISCARD enum err connect_receive(int fd, char *into, size_t capacity, time_ms timeout_ms,
+                                   size_t *got);
 
 struct connect_ready {
     bool can_read;

@@ -1,6 +1,7 @@
 /* The terminal: whether it is there, reading from it, hiding what is typed, pausing. */
 #include "os/terminal.h"
 
+#include "base/text.h"
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -77,6 +78,9 @@ enum err terminal_read_secret(const char *prompt, struct buffer *into)
         tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
         write_text("\n");
     }
+    /* It may come from a file that was saved on Windows. */
+    if (into->size > 0 && into->data[into->size - 1] == '\r') into->size--;
+    if (bytes_starts_with(buffer_bytes(into), TEXT_BOM)) buffer_consume(into, TEXT_BOM.size);
     return err;
 }
 

@@ -23,6 +23,10 @@ int main(int argc, char **argv)
 {
     struct benchmark_options options;
     int status = benchmark_options_read(&options, argc, argv) ? run(&options) : 1;
+    if (fflush(stdout) != 0 || ferror(stdout)) {
+        fprintf(stderr, "Not everything could be written to standard output\n");
+        status = 1;
+    }
     benchmark_options_fini(&options);
     return status;
 }

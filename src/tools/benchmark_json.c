@@ -1,6 +1,7 @@
 /* Commas and quotes; nothing else of JSON is hard. */
 #include "tools/benchmark_json.h"
 
+#include "base/text.h"
 #include <math.h>
 #include <stdio.h>
 
@@ -9,17 +10,29 @@ void json_fini(struct json *json)
     buffer_fini(&json->text);
 }
 
-static void append_quoted(struct buffer *into, const char *text)
+static void append_escape(struct buffer *into, unsigned char byte)
+{
+    static const char letters[][2] = { { '"', '"' },  { '\\', '\\' }, { '\n', 'n' }, { '\r', 'r' },
+                                       { '\t', 't' }, { '\b', 'b' },  { '\f', 'f' } };
+    for (size_t i = 0; i < COUNT_OF(letters); ++i) {
+        if (byte != (unsigned char)letters[i][0]) continue;
+        buffer_printf(into, "\\%c", letters[i][1]);
+        return;
+    }
+    buffer_printf(into, "\\u%04x", byte);
+}
+
+void json_append_string(struct buffer *into, struct bytes text)
 {
     buffer_append_byte(into, '"');
-    for (; *text != 0; text++) {
-        unsigned char byte = (unsigned char)*text;
-        if (byte == '"' || byte == '\\')
-            buffer_printf(into, "\\%c", byte);
-        else if (byte < 32)
-            buffer_printf(into, "\\u%04x", byte);
+    while (text.size > 0) {
+        unsigned char byte = (unsigned char)text.data[0];
+        size_t size = text_character_size(text);
+        if (size == 0 || byte < ' ' || byte == '"' || byte == '\\')
+            append_escape(into, byte);
         else
-            buffer_append_byte(into, (char)byte);
+            buffer_append(into, bytes_of(text.data, size));
+        text = bytes_from(text, MAX(size, (size_t)1));
     }
     buffer_append_byte(into, '"');
 }
@@ -29,7 +42,7 @@ static void begin(struct json *json, const char *name)
     if (json->needs_comma) buffer_append_byte(&json->text, ',');
     json->needs_comma = true;
     if (name == NULL) return;
-    append_quoted(&json->text, name);
+    json_append_string(&json->text, bytes_text(name));
     buffer_append_byte(&json->text, ':');
 }
 
@@ -49,7 +62,7 @@ void json_close(struct json *json, char bracket)
 void json_text(struct json *json, const char *name, const char *value)
 {
     begin(json, name);
-    append_quoted(&json->text, value);
+    json_append_string(&json->text, bytes_text(value));
 }
 
 void json_integer(struct json *json, const char *name, int64_t value)

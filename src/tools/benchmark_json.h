@@ -21,4 +21,7 @@ void json_number(struct json *json, const char *name, double value);
 /* With a line end, to standard output. */
 void json_print(const struct json *json);
 
+/* Any bytes as a JSON string. A byte that is not UTF-8 is written as \u00XX. */
+void json_append_string(struct buffer *into, struct bytes text);
+
 #endif

@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "base/number.h"
+#include "tools/uri.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -175,28 +176,16 @@ static bool read_numbers(const struct option_row *row, struct bytes text, struct
 
 static bool read_uri(struct benchmark_options *options, const char *text)
 {
-    struct bytes rest = bytes_text(text);
-    struct bytes scheme, who, user, host;
-    ptrdiff_t colon = bytes_index_of(rest, ':');
-    scheme = bytes_of(rest.data, colon > 0 ? (size_t)colon : 0);
-    bool is_tls = bytes_is_word(scheme, "valkeys") || bytes_is_word(scheme, "rediss");
-    options->tls.is_wanted |= is_tls;
-    if ((!is_tls && !bytes_is_word(scheme, "valkey") && !bytes_is_word(scheme, "redis")) ||
-        !bytes_starts_with(bytes_from(rest, scheme.size), BYTES("://")))
-        return refuse("Invalid URI \"%s\"%s", text, "");
-    rest = bytes_from(rest, scheme.size + 3);
-    if (cut(&rest, '@', &who)) {
-        if (cut(&who, ':', &user) && user.size > 0) replace_text(&options->user, user);
-        replace_text(&options->password, who);
-    }
-    struct bytes place = rest;
-    if (cut(&rest, '/', &place) && rest.size > 0 && !number_parse(rest, &options->database))
-        return refuse("Invalid URI \"%s\"%s", text, "");
-    host = place;
-    if (cut(&place, ':', &host) && place.size > 0 && !number_parse(place, &options->port))
-        return refuse("Invalid URI \"%s\"%s", text, "");
-    if (host.size > 0) replace_text(&options->host, host);
-    return true;
+    struct uri uri;
+    const char *fault = uri_read(&uri, bytes_text(text));
+    options->tls.is_wanted |= uri.is_tls;
+    uri_take(&uri.user, &options->user);
+    uri_take(&uri.password, &options->password);
+    uri_take(&uri.host, &options->host);
+    if (uri.port >= 0) options->port = uri.port;
+    if (uri.database >= 0) options->database = uri.database;
+    uri_fini(&uri);
+    return fault == NULL || refuse("%s%s", fault, "");
 }
 
 static bool apply(struct benchmark_options *options, const struct option_row *row,
@@ -277,6 +266,9 @@ static bool check(const struct benchmark_options *options)
         return refuse("Invalid value \"%s\" of option %s: no, yes or all", mode, "--rfr");
     if (strcmp(mode, "no") != 0 && !options->is_cluster)
         return refuse("Option %s needs %s", "--rfr", "--cluster");
+    if (options->is_json && (options->is_idle || options->is_endless))
+        return refuse("Option %s prints its result at the end, and %s has none", "--json",
+                      options->is_idle ? "-I" : "-l");
     bool is_comparison = options->other != NULL || options->scenario != NULL;
     bool has_lists =
         options->clients.count > 1 || options->sizes.count > 1 || options->pipelines.count > 1;

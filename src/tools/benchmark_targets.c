@@ -64,13 +64,17 @@ static bool open_link(const struct targets *targets, struct benchmark_link *link
     enum err err = benchmark_link_open(link, address, &targets->options->tls);
     if (link->channel.fault[0] != 0) return say_refused(address, link->channel.fault);
     if (err) return say_unreachable(address, err);
-    if (targets->greeting_count == 0) return true;
-    struct resp_value *value =
-        benchmark_link_send(link, buffer_bytes(&targets->greeting), targets->greeting_count);
-    bool is_good = value != NULL && value->type != RESP_ERROR;
-    if (!is_good)
-        say_refused(address, value != NULL ? value->text.data : "the connection was closed");
-    resp_value_destroy(value);
+    bool is_good = true;
+    struct bytes rest = buffer_bytes(&targets->greeting);
+    /* One request at a time: nothing is sent after one that was refused. */
+    for (size_t size; is_good && rest.size > 0 && resp_skip(rest, &size) == RESP_READY;) {
+        struct resp_value *value = benchmark_link_send(link, bytes_of(rest.data, size), 1);
+        is_good = value != NULL && value->type != RESP_ERROR;
+        if (!is_good)
+            say_refused(address, value != NULL ? value->text.data : "the connection was closed");
+        resp_value_destroy(value);
+        rest = bytes_from(rest, size);
+    }
     if (!is_good) benchmark_link_close(link);
     return is_good;
 }

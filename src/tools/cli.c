@@ -47,7 +47,7 @@ static bool command_build(struct command *command, const struct cli_options *opt
         else if (!options->has_quoted_input)
             buffer_append_text(word, text);
         else if (!(is_right = cli_options_unquote(text, word)))
-            printf("Invalid quoted string\n"); /* not on standard error: as valkey-cli */
+            fprintf(cli_options_notes(options), "Invalid quoted string\n");
     }
     if (options->reads_last_argument && is_right)
         is_right = read_all(&command->words[command->argc++]);

@@ -1,6 +1,8 @@
 /* Formatting replies, byte for byte as valkey-cli prints them, because scripts read that. */
 #include "tools/cli_format.h"
 
+#include "tools/benchmark_json.h"
+#include <ctype.h>
 #include <stdio.h>
 
 static void append_quoted(struct buffer *into, struct bytes text)
@@ -128,35 +130,43 @@ static void csv_value(const struct resp_value *value, struct buffer *into)
 
 /* --- JSON --- */
 
-static void json_byte(unsigned char byte, struct buffer *into)
-{
-    static const char letters[][2] = { { '"', '"' },  { '\\', '\\' }, { '\n', 'n' }, { '\r', 'r' },
-                                       { '\t', 't' }, { '\b', 'b' },  { '\f', 'f' } };
-    for (size_t i = 0; i < COUNT_OF(letters); ++i) {
-        if (byte != (unsigned char)letters[i][0]) continue;
-        buffer_append_byte(into, '\\');
-        buffer_append_byte(into, letters[i][1]);
-        return;
-    }
-    if (byte < 0x20)
-        buffer_printf(into, "\\u%04x", byte);
-    else
-        buffer_append_byte(into, (char)byte);
-}
-
 /* ASCII only: the bytes as a quoted string would show them, that text then as JSON. Quotes come
  * out as \\\", where valkey-cli writes \\" and the JSON ends too early. */
-static void json_text(struct bytes text, bool is_ascii_only, struct buffer *into)
+static void json_string(struct bytes text, bool is_ascii_only, struct buffer *into)
 {
     struct buffer quoted = { 0 };
     if (is_ascii_only) {
         append_quoted(&quoted, text);
         text = bytes_of(quoted.data + 1, quoted.size - 2);
     }
-    buffer_append_byte(into, '"');
-    for (size_t i = 0; i < text.size; ++i) json_byte((unsigned char)text.data[i], into);
-    buffer_append_byte(into, '"');
+    json_append_string(into, text);
     buffer_fini(&quoted);
+}
+
+static bool skip_digits(const char **at)
+{
+    const char *start = *at;
+    while (isdigit((unsigned char)**at)) ++*at;
+    return *at > start;
+}
+
+/* RESP has numbers that JSON lacks: inf, nan, +1, 007. `at` is terminated. */
+static bool is_json_number(const char *at)
+{
+    if (*at == '-') ++at;
+    if (*at == '0')
+        ++at;
+    else if (!skip_digits(&at))
+        return false;
+    if (*at == '.') {
+        ++at;
+        if (!skip_digits(&at)) return false;
+    }
+    if (*at == 'e' || *at == 'E') {
+        at += at[1] == '+' || at[1] == '-' ? 2 : 1;
+        if (!skip_digits(&at)) return false;
+    }
+    return *at == '\0';
 }
 
 static void json_value(const struct resp_value *value, bool is_ascii_only, struct buffer *into);
@@ -164,12 +174,12 @@ static void json_value(const struct resp_value *value, bool is_ascii_only, struc
 static void json_key(const struct resp_value *key, bool is_ascii_only, struct buffer *into)
 {
     if (!resp_value_is_aggregate(key)) {
-        json_text(key->text, is_ascii_only, into);
+        json_string(key->text, is_ascii_only, into);
         return;
     }
     struct buffer text = { 0 }; /* JSON knows text as keys only */
     json_value(key, is_ascii_only, &text);
-    json_text(buffer_bytes(&text), is_ascii_only, into);
+    json_string(buffer_bytes(&text), is_ascii_only, into);
     buffer_fini(&text);
 }
 
@@ -193,24 +203,30 @@ static void json_value(const struct resp_value *value, bool is_ascii_only, struc
     switch (value->type) {
     case RESP_ERROR:
     case RESP_BULK_ERROR:
-        buffer_append_text(into, "error:");
-        json_text(value->text, is_ascii_only, into);
+        buffer_append_text(into, "{\"error\":");
+        json_string(value->text, is_ascii_only, into);
+        buffer_append_byte(into, '}');
         return;
     case RESP_SIMPLE:
     case RESP_BULK:
-    case RESP_VERBATIM: json_text(value->text, is_ascii_only, into); return;
+    case RESP_VERBATIM: json_string(value->text, is_ascii_only, into); return;
     case RESP_NULL: buffer_append_text(into, "null"); return;
     case RESP_BOOL: buffer_append_text(into, value->boolean ? "true" : "false"); return;
     case RESP_INTEGER:
     case RESP_BIG_NUMBER:
-    case RESP_DOUBLE: buffer_append(into, value->text); return;
+    case RESP_DOUBLE:
+        if (is_json_number(value->text.data) && bytes_index_of(value->text, '\0') < 0)
+            buffer_append(into, value->text);
+        else
+            json_string(value->text, is_ascii_only, into);
+        return;
     default: json_aggregate(value, is_ascii_only, into); return;
     }
 }
 
 void cli_format_json_text(const struct cli_options *options, struct bytes text, struct buffer *into)
 {
-    json_text(text, options->format == CLI_FORMAT_QUOTED_JSON, into);
+    json_string(text, options->format == CLI_FORMAT_QUOTED_JSON, into);
 }
 
 void cli_format_text(const struct cli_options *options, const struct resp_value *value,

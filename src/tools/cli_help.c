@@ -38,7 +38,7 @@ static void append_name(struct bytes name, struct buffer *into)
                            name.data[i] == '|' ? ' ' : (char)toupper((unsigned char)name.data[i]));
 }
 
-static void print_command(struct bytes name, const struct resp_value *facts)
+static void print_command(FILE *to, struct bytes name, const struct resp_value *facts)
 {
     bool is_terminal = terminal_is_attached(TERMINAL_OUT);
     const char *bold = is_terminal ? "\x1b[1m" : "";
@@ -51,24 +51,25 @@ static void print_command(struct bytes name, const struct resp_value *facts)
     if (arguments != NULL) cli_syntax_append_all(arguments, " ", &syntax);
     buffer_append_byte(&title, '\0');
     buffer_append_byte(&syntax, '\0');
-    printf("\n  %s%s%s %s\n", bold, title.data, plain, syntax.data);
-    printf("  %ssummary:%s %s\n", yellow, plain, cli_syntax_text(facts, "summary"));
-    printf("  %ssince:%s %s\n", yellow, plain, cli_syntax_text(facts, "since"));
-    printf("  %sgroup:%s %s\n", yellow, plain, cli_syntax_text(facts, "group"));
+    fprintf(to, "\n  %s%s%s %s\n", bold, title.data, plain, syntax.data);
+    fprintf(to, "  %ssummary:%s %s\n", yellow, plain, cli_syntax_text(facts, "summary"));
+    fprintf(to, "  %ssince:%s %s\n", yellow, plain, cli_syntax_text(facts, "since"));
+    fprintf(to, "  %sgroup:%s %s\n", yellow, plain, cli_syntax_text(facts, "group"));
     buffer_fini(&title);
     buffer_fini(&syntax);
 }
 
-static void print_introduction(void)
+static void print_introduction(FILE *to)
 {
-    printf("eir-cli %s\n"
-           "      \"help @<group>\" lists the commands of a group\n"
-           "      \"help <command>\" explains a command\n"
-           "      <tab> completes the name of a command or a group\n"
-           "      \"connect <host> <port>\" goes to another server\n"
-           "      \":set nohints\" and \":set hints\" hide and show hints; a line in ~/.eirclirc\n"
-           "      \"quit\" ends\n",
-           EIR_VERSION);
+    fprintf(to,
+            "eir-cli %s\n"
+            "      \"help @<group>\" lists the commands of a group\n"
+            "      \"help <command>\" explains a command\n"
+            "      <tab> completes the name of a command or a group\n"
+            "      \"connect <host> <port>\" goes to another server\n"
+            "      \":set nohints\" and \":set hints\" hide and show hints; a line in ~/.eirclirc\n"
+            "      \"quit\" ends\n",
+            EIR_VERSION);
 }
 
 /* Does the name match the words? "config set" also finds "config|set". */
@@ -86,7 +87,8 @@ static bool matches(struct bytes name, size_t argc, const struct bytes *argv)
     return true;
 }
 
-static size_t print_matches(const struct resp_value *docs, size_t argc, const struct bytes *argv)
+static size_t print_matches(FILE *to, const struct resp_value *docs, size_t argc,
+                            const struct bytes *argv)
 {
     size_t found = 0;
     bool is_group = argv[0].size > 0 && argv[0].data[0] == '@';
@@ -98,19 +100,20 @@ static size_t print_matches(const struct resp_value *docs, size_t argc, const st
             is_group ? group != NULL && bytes_equal_nocase(bytes_from(argv[0], 1), group->text)
                      : matches(name, argc, argv);
         if (is_wanted) {
-            print_command(name, facts);
+            print_command(to, name, facts);
             ++found;
         }
         const struct resp_value *children = resp_value_find(facts, "subcommands");
-        if (children != NULL && !is_group) found += print_matches(children, argc, argv);
+        if (children != NULL && !is_group) found += print_matches(to, children, argc, argv);
     }
     return found;
 }
 
 bool cli_help_print(struct cli_link *link, size_t argc, const struct bytes *argv)
 {
+    FILE *to = cli_options_notes(link->options);
     if (argc < 2) {
-        print_introduction();
+        print_introduction(to);
         return true;
     }
     if (link->channel.fd < 0 && cli_link_open(link)) return false;
@@ -119,8 +122,8 @@ bool cli_help_print(struct cli_link *link, size_t argc, const struct bytes *argv
         fprintf(stderr, "The server has no COMMAND DOCS.\n");
         return false;
     }
-    print_matches(docs, argc - 1, argv + 1);
-    printf("\n");
+    print_matches(to, docs, argc - 1, argv + 1);
+    fprintf(to, "\n");
     resp_value_destroy(docs);
     return true;
 }

@@ -18,8 +18,34 @@ void cli_link_init(struct cli_link *link, const struct cli_options *options)
                                .channel.fd = -1,
                                .host = memory_copy_text(options->host),
                                .port = options->port,
+                               .socket_path = options->socket_path,
                                .database = options->database,
-                               .protocol = options->protocol };
+                               .protocol = options->protocol,
+                               .timeout_ms = options->timeout_ms };
+    cli_link_set_login(link, NULL);
+}
+
+static void write_login(const struct cli_login *login, struct buffer *request)
+{
+    struct bytes argv[3] = { BYTES("AUTH") };
+    size_t argc = 1;
+    if (login->has_user) argv[argc++] = login->user;
+    argv[argc++] = login->password;
+    resp_write_command(request, argc, argv);
+}
+
+void cli_link_set_login(struct cli_link *link, const struct cli_login *login)
+{
+    const struct cli_options *options = link->options;
+    buffer_clear(&link->login);
+    if (login != NULL) {
+        write_login(login, &link->login);
+    } else if (options->password != NULL) {
+        struct cli_login named = { .has_user = options->user != NULL,
+                                   .password = bytes_text(options->password) };
+        if (named.has_user) named.user = bytes_text(options->user);
+        write_login(&named, &link->login);
+    }
 }
 
 void cli_link_close(struct cli_link *link)
@@ -28,7 +54,10 @@ void cli_link_close(struct cli_link *link)
     channel_close(&link->channel);
     resp_reader_destroy(link->reader);
     link->reader = NULL;
+    link->has_lost_transaction |= link->is_in_transaction || link->is_watching;
     link->is_in_transaction = false;
+    link->is_watching = false;
+    cli_queue_clear(&link->queue);
     memset(link->subscribed, 0, sizeof(link->subscribed));
     link->is_debugging = false;
 }
@@ -37,6 +66,8 @@ void cli_link_fini(struct cli_link *link)
 {
     cli_link_close(link);
     memory_free(link->host);
+    buffer_fini(&link->login);
+    members_fini(&link->peers);
 }
 
 void cli_link_move(struct cli_link *link, const char *host, uint16_t port)
@@ -46,70 +77,59 @@ void cli_link_move(struct cli_link *link, const char *host, uint16_t port)
     memory_free(link->host);
     link->host = copy;
     link->port = port;
+    link->socket_path = NULL;
 }
 
 static void say_unreachable(struct cli_link *link, enum err err)
 {
     char reason[100];
     if (link->is_quiet) return;
-    bool is_path = link->options->socket_path != NULL;
+    bool is_path = link->socket_path != NULL;
     const char *unknown = is_path ? "No such file or directory" : "Name or service not known";
     snprintf(reason, sizeof(reason), "%s",
              err == ERR_NOT_FOUND ? unknown : cli_link_reason(link, err));
     reason[0] = (char)toupper((unsigned char)reason[0]);
     if (is_path)
-        fprintf(stderr, "Could not connect to Valkey at %s: %s\n", link->options->socket_path,
-                reason);
+        fprintf(stderr, "Could not connect to Valkey at %s: %s\n", link->socket_path, reason);
     else
         fprintf(stderr, "Could not connect to Valkey at %s:%u: %s\n", link->host, link->port,
                 reason);
 }
 
-/* One request of the greeting. A refusal is said; the rest of the greeting is left out then. */
-static enum err greet(struct cli_link *link, const char *name, size_t argc,
-                      const struct bytes *argv, bool *is_refused)
+/* One request of the greeting; an error reply is printed. */
+static enum err greet(struct cli_link *link, const char *name, struct bytes request,
+                      bool *is_refused)
 {
-    if (*is_refused) return ERR_NONE;
     struct resp_value *value;
-    enum err err = cli_link_ask(link, argc, argv, &value);
+    enum err err = channel_send(&link->channel, request);
+    if (!err) err = cli_link_read_reply(link, &value);
     if (err) return err;
-    *is_refused = value->type == RESP_ERROR;
-    if (*is_refused) fprintf(stderr, "%s failed: %s\n", name, value->text.data);
+    if (value->type == RESP_ERROR) fprintf(stderr, "%s failed: %s\n", name, value->text.data);
+    *is_refused = cli_context_is_refused(value);
     resp_value_destroy(value);
     return ERR_NONE;
 }
 
-static enum err greet_all(struct cli_link *link, bool *is_refused)
+/* Nothing may run with another user's permissions, or in another database. The protocol changes
+ * only how replies look, so commands go on without RESP3. */
+static enum err greet_all(struct cli_link *link)
 {
-    const struct cli_options *options = link->options;
     enum err err = ERR_NONE;
-    if (options->password != NULL) {
-        struct bytes argv[3] = { BYTES("AUTH") };
-        size_t argc = 1;
-        if (options->user != NULL) argv[argc++] = bytes_text(options->user);
-        argv[argc++] = bytes_text(options->password);
-        err = greet(link, "AUTH", argc, argv, is_refused);
+    if (link->login.size > 0)
+        err = greet(link, "AUTH", buffer_bytes(&link->login), &link->is_refused);
+    if (!err && !link->is_refused && link->protocol == 3) {
+        err = greet(link, "HELLO 3", BYTES("*2\r\n$5\r\nHELLO\r\n$1\r\n3\r\n"), &link->is_refused);
+        if (link->options->mode == CLI_MODE_COMMAND) link->is_refused = false;
     }
-    if (!err && link->protocol == 3) {
-        struct bytes argv[] = { BYTES("HELLO"), BYTES("3") };
-        err = greet(link, "HELLO 3", 2, argv, is_refused);
-    }
-    if (!err && link->database != 0) {
-        char number[NUMBER_TEXT_MAX];
+    if (!err && !link->is_refused && link->database != 0) {
         char name[64];
-        struct bytes argv[] = { BYTES("SELECT"),
-                                bytes_of(number, number_print(link->database, number)) };
+        struct buffer request = { 0 };
         snprintf(name, sizeof(name), "SELECT %d", link->database);
-        err = greet(link, name, 2, argv, is_refused);
+        resp_write_words(&request, "SELECT", name + strlen("SELECT "), (char *)NULL);
+        err = greet(link, name, buffer_bytes(&request), &link->is_refused);
+        buffer_fini(&request);
     }
     return err;
-}
-
-/* A person sees that AUTH or SELECT was refused, and goes on. Work that runs through must not do
- * so with another user's rights, or in another database. */
-static bool may_be_refused(enum cli_mode mode)
-{
-    return mode == CLI_MODE_COMMAND || mode == CLI_MODE_HINT || mode == CLI_MODE_CLUSTER;
 }
 
 enum err cli_link_open(struct cli_link *link)
@@ -117,32 +137,55 @@ enum err cli_link_open(struct cli_link *link)
     const struct cli_options *options = link->options;
     unsigned family = options->family | (options->is_multipath ? CONNECT_MULTIPATH : 0u);
     cli_link_close(link);
-    link->channel = (struct channel){ 0 };
+    link->is_refused = false;
+    link->channel = (struct channel){ .patience_ms = link->patience_ms };
     int *fd = &link->channel.fd;
-    enum err err = options->socket_path != NULL
-                       ? connect_unix(options->socket_path, fd)
-                       : connect_tcp(link->host, link->port, family, options->timeout_ms, fd);
+    enum err err = link->socket_path != NULL
+                       ? connect_unix(link->socket_path, fd)
+                       : connect_tcp(link->host, link->port, family, link->timeout_ms, fd);
     if (err) {
         link->channel.fd = -1;
         say_unreachable(link, err);
         return err;
     }
     link->reader = resp_reader_create(&RESP_LIMITS_DEFAULT);
-    bool is_refused = false;
-    err = channel_secure(&link->channel, &options->tls, options->timeout_ms);
-    if (!err) err = greet_all(link, &is_refused);
+    err = channel_secure(&link->channel, &options->tls, link->timeout_ms);
+    if (!err) err = greet_all(link);
     if (err)
         say_unreachable(link, err);
-    else if (is_refused && !may_be_refused(options->mode))
+    else if (link->is_refused)
         err = ERR_REFUSED;
     if (err) cli_link_close(link);
     return err;
+}
+
+bool cli_link_lacks_database(const struct cli_link *link, int64_t database)
+{
+    struct cli_link second = { .options = link->options,
+                               .channel.fd = -1,
+                               .host = memory_copy_text(link->host),
+                               .port = link->port,
+                               .socket_path = link->socket_path,
+                               .timeout_ms = link->timeout_ms,
+                               .is_quiet = true };
+    buffer_append(&second.login, buffer_bytes(&link->login));
+    char number[NUMBER_TEXT_MAX];
+    struct bytes argv[] = { BYTES("SELECT"), bytes_of(number, number_print(database, number)) };
+    struct resp_value *value = NULL;
+    /* Other errors, as of a full server, say nothing about the database. */
+    bool lacks = !cli_link_open(&second) && !cli_link_ask(&second, 2, argv, &value) &&
+                 resp_value_is_error(value, "ERR") && strstr(value->text.data, "clients") == NULL;
+    if (lacks) fprintf(stderr, "SELECT %lld failed: %s\n", (long long)database, value->text.data);
+    resp_value_destroy(value);
+    cli_link_fini(&second);
+    return lacks;
 }
 
 const char *cli_link_reason(struct cli_link *link, enum err err)
 {
     const char *broken = link->reader != NULL ? resp_reader_error(link->reader) : NULL;
     if (terminal_is_interrupted()) return "interrupted";
+    if (link->is_refused) return "the command was not sent";
     if (link->channel.fault[0] != 0) return link->channel.fault;
     /* A server that hangs up with bytes unread resets the connection: no difference to a person. */
     if (err == ERR_CLOSED || err == ERR_IO) return "Server closed the connection";

@@ -55,7 +55,7 @@ bool cli_listen_note(struct cli_link *link, const struct resp_value *value)
     return false;
 }
 
-static uint64_t answer_count(const struct cli_link *link, size_t argc, const struct bytes *argv)
+uint64_t cli_listen_answer_count(const struct cli_link *link, size_t argc, const struct bytes *argv)
 {
     if (argc > 1) return argc - 1;
     for (size_t i = 0; i < COUNT_OF(commands); ++i)
@@ -64,77 +64,76 @@ static uint64_t answer_count(const struct cli_link *link, size_t argc, const str
     return 1;
 }
 
-enum err cli_listen_run(struct cli_link *link, size_t argc, const struct bytes *argv)
+bool cli_listen_is_message(const struct cli_link *link, const struct resp_value *value)
 {
-    uint64_t missing = answer_count(link, argc, argv);
-    enum err err = cli_link_send(link, argc, argv);
-    while (!err && missing > 0) {
-        struct resp_value *value;
-        err = cli_link_read(link, &value);
-        if (err) break;
-        bool is_answer = cli_listen_note(link, value);
-        if (is_answer) --missing;
-        if (value->type == RESP_ERROR) missing = 0; /* refused, as a whole */
-        cli_format_print(link->options, value);
-        resp_value_destroy(value);
-    }
-    return err;
+    if (link->protocol == 3 || !cli_listen_is_subscribed(link) || value->count < 3) return false;
+    struct bytes kind = value->items[0].text;
+    return bytes_equal(kind, BYTES("message")) || bytes_equal(kind, BYTES("pmessage")) ||
+           bytes_equal(kind, BYTES("smessage"));
 }
 
-/* --- At the prompt --- */
+/* --- Between commands --- */
 
-static void show_waiting(void)
-{
-    printf("Reading messages... (press Ctrl-C to quit or any key to type command)\r");
-    fflush(stdout);
-}
-
-static void hide_waiting(void)
-{
-    printf("\x1b[K");
-    fflush(stdout);
-}
-
-/* Prints all that has come; it does not wait for more. */
+/* Prints all that has come, also together with the last reply; it does not wait for more. */
 static enum err print_received(struct cli_link *link)
 {
     char piece[4096];
-    size_t got;
-    enum err err = channel_receive(&link->channel, piece, sizeof(piece), &got);
-    if (err) return err;
-    resp_reader_feed(link->reader, bytes_of(piece, got));
+    size_t got = 0;
+    struct connect_ready news;
+    enum err err = channel_wait(&link->channel, false, 0, &news);
+    if (!err && news.can_read) err = channel_receive(&link->channel, piece, sizeof(piece), &got);
+    if (!err) resp_reader_feed(link->reader, bytes_of(piece, got));
     for (;;) {
         struct resp_value *value;
         enum resp_result result = cli_link_take(link, &value);
         if (result == RESP_BROKEN) return ERR_MALFORMED;
-        if (result == RESP_MORE) return ERR_NONE;
+        if (result == RESP_MORE) return err;
         cli_listen_note(link, value);
         cli_format_print(link->options, value);
         resp_value_destroy(value);
     }
 }
 
-void cli_listen_until_key(struct cli_link *link)
+static enum err print_until_input(struct cli_link *link, bool shows_waiting)
 {
     struct terminal_ready ready = { 0 };
-    enum err err = ERR_NONE;
-    terminal_catch_interrupt();
+    enum err err = print_received(link);
     while (!err && !ready.has_typed && !terminal_is_interrupted() &&
            cli_listen_is_subscribed(link)) {
-        struct connect_ready news;
-        show_waiting();
+        if (shows_waiting)
+            printf("Reading messages... (press Ctrl-C to quit or any key to type command)\r");
+        fflush(stdout);
         if (link->channel.plain.size == 0) err = terminal_wait(link->channel.fd, &ready);
-        hide_waiting();
-        if (!err) err = channel_wait(&link->channel, false, 0, &news);
-        if (!err && news.can_read) err = print_received(link);
+        if (shows_waiting) printf("\x1b[K");
+        fflush(stdout);
+        if (!err) err = print_received(link);
     }
+    return err;
+}
+
+static void say_lost(struct cli_link *link, enum err err)
+{
+    fprintf(stderr, "Error: %s\n", cli_link_reason(link, err));
+    link->has_lost_command = true;
+    cli_link_close(link);
+}
+
+void cli_listen_until_input(struct cli_link *link)
+{
+    enum err err = print_until_input(link, false);
+    if (err) say_lost(link, err);
+}
+
+void cli_listen_until_key(struct cli_link *link)
+{
+    terminal_catch_interrupt();
+    enum err err = print_until_input(link, true);
     bool is_interrupted = terminal_is_interrupted();
     terminal_release_interrupt();
     if (is_interrupted) {
         printf("Closing current connection. Ready to reconnect to Valkey server...\n");
         if (cli_link_open(link)) return; /* it was said why */
     } else if (err) {
-        fprintf(stderr, "Error: %s\n", cli_link_reason(link, err));
-        cli_link_close(link);
+        say_lost(link, err);
     }
 }

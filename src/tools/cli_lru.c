@@ -73,10 +73,15 @@ int cli_lru_test(struct cli_link *link)
         uint64_t passed = clock_ticks() - start;
         if (passed < SECOND) continue;
         double gets = (double)(use.hits + use.misses);
-        printf("%.0f Gets/sec | Hits: %llu (%.2f%%) | Misses: %llu (%.2f%%)\n",
-               gets * SECOND / (double)passed, (unsigned long long)use.hits,
-               100 * (double)use.hits / gets, (unsigned long long)use.misses,
-               100 * (double)use.misses / gets);
+        if (cli_options_wants_json(link->options))
+            printf("{\"gets_per_second\":%.0f,\"hits\":%llu,\"misses\":%llu}\n",
+                   gets * SECOND / (double)passed, (unsigned long long)use.hits,
+                   (unsigned long long)use.misses);
+        else
+            printf("%.0f Gets/sec | Hits: %llu (%.2f%%) | Misses: %llu (%.2f%%)\n",
+                   gets * SECOND / (double)passed, (unsigned long long)use.hits,
+                   100 * (double)use.hits / gets, (unsigned long long)use.misses,
+                   100 * (double)use.misses / gets);
         fflush(stdout);
         use = (struct cache_use){ 0 };
         start = clock_ticks();

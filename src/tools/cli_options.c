@@ -5,6 +5,7 @@
 #include "base/number.h"
 #include "os/terminal.h"
 #include "resp/request.h"
+#include "tools/uri.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -80,85 +81,39 @@ static bool set_asks_password(struct reading *at)
     return true;
 }
 
-static int hex_value(char digit)
-{
-    if (digit >= '0' && digit <= '9') return digit - '0';
-    if (digit >= 'a' && digit <= 'f') return digit - 'a' + 10;
-    if (digit >= 'A' && digit <= 'F') return digit - 'A' + 10;
-    return -1;
-}
-
-/* Text of a URI with its %XX escapes undone. */
-static void replace_unescaped(char **text, struct bytes escaped)
-{
-    struct buffer plain = { 0 };
-    for (size_t i = 0; i < escaped.size; ++i) {
-        const char *at = escaped.data + i;
-        if (*at == '%' && i + 2 < escaped.size && hex_value(at[1]) >= 0 && hex_value(at[2]) >= 0) {
-            buffer_append_byte(&plain, (char)(hex_value(at[1]) * 16 + hex_value(at[2])));
-            i += 2;
-        } else {
-            buffer_append_byte(&plain, *at);
-        }
-    }
-    replace_text(text, buffer_bytes(&plain));
-    buffer_fini(&plain);
-}
-
-/* Cuts `rest` at `byte`: true when it is there; `before` is what stood in front of it. */
-static bool cut(struct bytes *rest, char byte, struct bytes *before)
-{
-    ptrdiff_t index = bytes_index_of(*rest, byte);
-    if (index < 0) return false;
-    *before = bytes_of(rest->data, (size_t)index);
-    *rest = bytes_from(*rest, (size_t)index + 1);
-    return true;
-}
-
-/* valkey://[user[:password]@]host[:port][/database] */
 static bool set_uri(struct reading *at)
 {
     struct cli_options *options = at->options;
-    struct bytes rest = bytes_text(at->value);
-    struct bytes scheme;
-    if (!cut(&rest, ':', &scheme) || !bytes_starts_with(rest, BYTES("//")))
-        return refuse("%s", "Invalid URI scheme");
-    rest = bytes_from(rest, 2);
-    if (bytes_is_word(scheme, "valkeys") || bytes_is_word(scheme, "rediss"))
-        options->tls.is_wanted = true;
-    else if (!bytes_is_word(scheme, "valkey") && !bytes_is_word(scheme, "redis"))
-        return refuse("%s", "Invalid URI scheme");
+    struct uri uri;
+    const char *fault = uri_read(&uri, bytes_text(at->value));
+    options->tls.is_wanted |= uri.is_tls;
+    options->shows_password |= uri.password != NULL;
+    uri_take(&uri.user, &options->user);
+    uri_take(&uri.password, &options->password);
+    uri_take(&uri.host, &options->host);
+    if (uri.port >= 0) options->port = (uint16_t)uri.port;
+    if (uri.database >= 0) options->database = (int)uri.database;
+    uri_fini(&uri);
+    return fault == NULL || refuse("%s", fault);
+}
 
-    struct bytes who;
-    struct bytes user;
-    if (cut(&rest, '@', &who)) {
-        if (cut(&who, ':', &user)) replace_unescaped(&options->user, user);
-        replace_unescaped(&options->password, who);
-        options->shows_password = true;
-    }
-    struct bytes place;
-    int64_t database;
-    if (!cut(&rest, '/', &place)) {
-        place = rest;
-    } else if (rest.size > 0) {
-        if (!number_parse(rest, &database)) return refuse("%s", "Invalid database number");
-        options->database = (int)database;
-    }
-    struct bytes host = place;
-    if (place.size > 0 && place.data[0] == '[') { /* an IPv6 address has colons of its own */
-        place = bytes_from(place, 1);
-        if (!cut(&place, ']', &host)) return refuse("%s", "Invalid host in the URI");
-        if (place.size > 0 && !read_port(bytes_from(place, 1), &options->port)) return false;
-    } else if (cut(&place, ':', &host) && !read_port(place, &options->port)) {
-        return false;
-    }
-    if (host.size > 0) replace_unescaped(&options->host, host);
-    return true;
+/* As shell scripts write numbers: "07" and "+7" are 7. What is no number must not count as 0. */
+static bool read_integer(struct reading *at, int64_t low, int64_t high, int64_t *number)
+{
+    char *end;
+    *number = strtoll(at->value, &end, 10);
+    if (end != at->value && bytes_trim(bytes_text(end)).size == 0 && *number >= low &&
+        *number <= high)
+        return true;
+    fprintf(stderr, "Invalid number for %s: '%s'\n", at->name, at->value);
+    return false;
 }
 
 static bool set_database(struct reading *at)
 {
-    at->options->database = atoi(at->value);
+    int64_t database;
+    if (!read_integer(at, INT32_MIN, INT32_MAX, &database)) return false;
+    at->options->database = (int)database;
     return true;
 }
 
@@ -198,8 +153,7 @@ static bool set_timeout(struct reading *at)
 
 static bool set_repeat(struct reading *at)
 {
-    at->options->repeat = strtoll(at->value, NULL, 10);
-    return true;
+    return read_integer(at, INT64_MIN, INT64_MAX, &at->options->repeat);
 }
 
 static bool set_interval(struct reading *at)
@@ -460,7 +414,7 @@ static const struct option_row rows[] = {
     { "-s", set_socket, "<path>", "Unix socket, instead of hostname and port." },
     { "-a", set_password, "<password>",
       "Password; safer in the environment: VALKEYCLI_AUTH." },
-    { "--user", set_user, "<name>", "User of AUTH; needs a password." },
+    { "--user", set_user, "<name>", "User of AUTH." },
     { "--pass", set_password, "<password>", "The same as -a." },
     { "--askpass", set_asks_password, NULL, "Ask for the password." },
     { "--no-auth-warning", set_no_warning, NULL,
@@ -515,7 +469,7 @@ static const struct option_row rows[] = {
     { "--replica", set_mode, NULL, "Print the commands that a replica gets." },
     { "--eval", set_script, "<file>",
       "Run a script; arguments: keys, a comma, other arguments." },
-    { "--ldb", set_debugger, NULL, "Debug the script of --eval, line by line." },
+    { "--ldb", set_debugger, NULL, "Debug the script of --eval at a Valkey server." },
     { "--ldb-sync-mode", set_debugger, NULL,
       "The same; the server waits and keeps what the script wrote." },
     { "--tls", set_tls, NULL, "Connect with TLS." },
@@ -575,6 +529,8 @@ static bool check_together(const struct cli_options *options)
         has_tag = has_tag || strcmp(options->argv[i], options->tag) == 0;
     if (options->debugs_script && options->script_path == NULL)
         return refuse("%s", "Options --ldb and --ldb-sync-mode require --eval.");
+    if (options->debugs_script && cli_options_wants_json(options))
+        return refuse("%s", "The debugger of --ldb prints no JSON.");
     if (options->tag != NULL && options->reads_last_argument)
         return refuse("%s", "Options -x and -X are mutually exclusive.");
     if (options->tag != NULL && !has_tag && options->argc > 0)
@@ -622,6 +578,9 @@ bool cli_options_read(struct cli_options *options, int argc, char **argv)
     options->argc = (size_t)(argc - index);
     options->argv = argv + index;
     if (!check_together(options)) return false;
+    /* Without AUTH the commands would run as the default user. A nopass user takes any password. */
+    if (options->user != NULL && options->password == NULL)
+        options->password = memory_copy_text("");
     if (options->format == CLI_FORMAT_AUTO)
         options->format = is_terminal ? CLI_FORMAT_TERMINAL : CLI_FORMAT_RAW;
     if (cli_options_wants_json(options) && options->protocol == 0) options->protocol = 3;
@@ -641,6 +600,11 @@ void cli_options_fini(struct cli_options *options)
 bool cli_options_wants_json(const struct cli_options *options)
 {
     return options->format == CLI_FORMAT_JSON || options->format == CLI_FORMAT_QUOTED_JSON;
+}
+
+FILE *cli_options_notes(const struct cli_options *options)
+{
+    return cli_options_wants_json(options) ? stderr : stdout;
 }
 
 bool cli_options_unquote(const char *text, struct buffer *into)

@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "os/channel.h"
 #include "tools/cluster_options.h"
+#include <stdio.h>
 
 enum cli_format {
     CLI_FORMAT_AUTO, /* terminal or raw: whatever standard output is */
@@ -93,5 +94,7 @@ void cli_options_print_help(void);
 bool cli_options_unquote(const char *text, struct buffer *into);
 /* Does a program read the output, which expects JSON? */
 bool cli_options_wants_json(const struct cli_options *options);
+/* Where text for people goes: standard output, unless that is reserved for JSON. */
+FILE *cli_options_notes(const struct cli_options *options);
 
 #endif

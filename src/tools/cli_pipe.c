@@ -4,10 +4,12 @@
 
 #include "base/number.h"
 #include "base/prng.h"
+#include "base/text.h"
 #include "os/clock.h"
 #include "os/channel.h"
 #include "os/terminal.h"
 #include "resp/reply.h"
+#include "tools/cli_requests.h"
 #include <stdio.h>
 
 #define MARK_SIZE   20
@@ -16,9 +18,11 @@
 
 struct pipe {
     struct cli_link *link;
+    struct cli_requests requests;
     struct buffer pending; /* to be sent */
     char mark[MARK_SIZE];
-    bool has_ended_input;
+    bool has_read_all;
+    bool has_ended_input; /* the mark is on its way */
     bool is_done;
     int64_t replies;
     int64_t errors;
@@ -49,8 +53,6 @@ static void append_mark(struct pipe *pipe)
     prng_init(&prng, clock_entropy());
     prng_hex(&prng, pipe->mark, MARK_SIZE);
     struct bytes argv[] = { BYTES("ECHO"), bytes_of(pipe->mark, MARK_SIZE) };
-    /* The line end finishes an inline request that has none. */
-    buffer_append_text(&pipe->pending, "\r\n");
     resp_write_command(&pipe->pending, 2, argv);
 }
 
@@ -70,6 +72,16 @@ static void count_reply(struct pipe *pipe, const struct resp_value *value)
     } else {
         ++pipe->replies;
     }
+    struct cli_requests *requests = &pipe->requests;
+    if (requests->barrier == CLI_BARRIER_NONE || (uint64_t)pipe->replies != requests->count) return;
+    bool lacks_database = requests->barrier == CLI_BARRIER_QUEUED &&
+                          cli_link_lacks_database(pipe->link, requests->database);
+    if (!lacks_database && cli_requests_pass_barrier(requests, value)) return;
+    hide_progress(pipe);
+    fprintf(stderr, "Stopped at request %lld: a SELECT or AUTH failed, so the rest was not sent\n",
+            (long long)pipe->replies);
+    pipe->errors += value->type != RESP_ERROR;
+    pipe->is_done = true;
 }
 
 static enum err receive(struct pipe *pipe)
@@ -105,10 +117,43 @@ static enum err send_pending(struct pipe *pipe)
     return err;
 }
 
+static void refuse_input(struct pipe *pipe, const char *reason)
+{
+    hide_progress(pipe);
+    fprintf(stderr, "Standard input %s\n", reason);
+    ++pipe->errors;
+}
+
+/* Some lines of a binary file could be taken for commands. */
+static const char *why_unreadable(struct bytes start)
+{
+    if (text_is_utf16(start)) return TEXT_IS_UTF16;
+    if (bytes_starts_with(start, BYTES("REDIS0")) || bytes_starts_with(start, BYTES("VALKEY0")))
+        return "is a snapshot (RDB), which holds no requests";
+    return NULL;
+}
+
+static enum err read_input(struct pipe *pipe)
+{
+    struct buffer *input = &pipe->requests.input;
+    enum err err = terminal_read(input);
+    const char *reason = pipe->sent == 0 ? why_unreadable(buffer_bytes(input)) : NULL;
+    if (reason != NULL) refuse_input(pipe, reason);
+    pipe->is_done = reason != NULL;
+    if (err != ERR_CLOSED) return err;
+    pipe->has_read_all = true;
+    buffer_append_text(input, "\r\n"); /* finishes a last request that has no line end */
+    return ERR_NONE;
+}
+
 static enum err refill(struct pipe *pipe)
 {
-    enum err err = terminal_read(&pipe->pending);
-    if (err != ERR_CLOSED) return err;
+    cli_requests_take(&pipe->requests, &pipe->pending);
+    if (pipe->pending.size > 0) return ERR_NONE;
+    if (!pipe->has_read_all) return read_input(pipe);
+    /* Sent as it is, the mark would become part of its last value. */
+    if (pipe->requests.input.size > 0)
+        refuse_input(pipe, "ends in the middle of a request, which was not sent");
     pipe->has_ended_input = true;
     append_mark(pipe);
     return ERR_NONE;
@@ -118,8 +163,10 @@ static enum err refill(struct pipe *pipe)
 static enum err step(struct pipe *pipe, bool *has_timed_out)
 {
     enum err err = ERR_NONE;
-    if (!pipe->has_ended_input && pipe->pending.size == 0) err = refill(pipe);
-    if (err) return err;
+    while (!err && !pipe->is_done && !pipe->has_ended_input && pipe->pending.size == 0 &&
+           pipe->requests.barrier == CLI_BARRIER_NONE)
+        err = refill(pipe);
+    if (err || pipe->is_done) return err;
     bool wants_write = pipe->pending.size > 0;
     time_ms timeout_ms = wants_write ? TIME_NEVER : pipe->link->options->pipe_timeout_ms;
     struct connect_ready ready;
@@ -134,6 +181,7 @@ int cli_pipe(struct cli_link *link)
 {
     struct pipe pipe = { .link = link };
     if (cli_link_open(link)) return 1;
+    cli_requests_init(&pipe.requests);
     enum err err = ERR_NONE;
     bool has_timed_out = false;
     while (!err && !pipe.is_done && !has_timed_out) err = step(&pipe, &has_timed_out);
@@ -145,6 +193,7 @@ int cli_pipe(struct cli_link *link)
     }
     if (err) fprintf(stderr, "Error: %s\n", cli_link_reason(link, err));
     buffer_fini(&pipe.pending);
+    cli_requests_fini(&pipe.requests);
     const char *summary = cli_options_wants_json(link->options)
                               ? "{\"errors\":%lld,\"replies\":%lld}\n"
                               : "errors: %lld, replies: %lld\n";

@@ -2,6 +2,7 @@
 #include "tools/cli_preferences.h"
 
 #include "base/memory.h"
+#include "base/text.h"
 #include "os/disk.h"
 #include "resp/request.h"
 #include <stdio.h>
@@ -26,25 +27,25 @@ static bool path_at_home(const char *name, struct buffer *path)
     return true;
 }
 
-static void complain(const char *place, const char *what, struct bytes word)
+static bool complain(const char *place, const char *what, struct bytes word)
 {
     struct buffer text = { 0 };
     buffer_append_quoted(&text, word);
-    printf("%sunknown eir-cli %s '%.*s'\n", place, what, (int)text.size - 2, text.data + 1);
+    fprintf(stderr, "%sunknown eir-cli %s '%.*s'\n", place, what, (int)text.size - 2,
+            text.data + 1);
     buffer_fini(&text);
+    return false;
 }
 
-void cli_preferences_apply(struct cli_preferences *preferences, const char *place, size_t argc,
+bool cli_preferences_apply(struct cli_preferences *preferences, const char *place, size_t argc,
                            const struct bytes *argv)
 {
     if (!bytes_is_word(argv[0], ":set") || argc < 2)
-        complain(place, "internal command", argv[0]);
-    else if (bytes_is_word(argv[1], "hints"))
-        preferences->hides_hints = false;
-    else if (bytes_is_word(argv[1], "nohints"))
-        preferences->hides_hints = true;
-    else
-        complain(place, "preference", argv[1]);
+        return complain(place, "internal command", argv[0]);
+    if (!bytes_is_word(argv[1], "hints") && !bytes_is_word(argv[1], "nohints"))
+        return complain(place, "preference", argv[1]);
+    preferences->hides_hints = bytes_is_word(argv[1], "nohints");
+    return true;
 }
 
 static bool read_file(const char *path, struct buffer *text)
@@ -75,14 +76,13 @@ void cli_preferences_load(struct cli_preferences *preferences)
     struct request words;
     request_init(&words);
     if (find_file(&path, &text)) {
-        buffer_append_byte(&text, '\n');
         path.data[path.size - 1] = ':'; /* where complaints come from */
         buffer_append_text(&path, " ");
         buffer_append_byte(&path, '\0');
         struct bytes rest = buffer_bytes(&text);
-        for (ptrdiff_t end; (end = bytes_index_of(rest, '\n')) >= 0;) {
-            struct bytes line = bytes_of(rest.data, (size_t)end);
-            rest = bytes_from(rest, (size_t)end + 1);
+        for (struct bytes line; text_next_line(&rest, &line);) {
+            line = text_skip_bom(line);
+            if (text_is_comment(line)) continue;
             if (!request_split_line(line, &words))
                 complain(path.data, "line", line);
             else if (words.argc > 0)

@@ -10,8 +10,8 @@ struct cli_preferences {
     bool hides_hints;
 };
 
-/* A line that begins with ':'. A wrong one is said on standard output, behind `place`. */
-void cli_preferences_apply(struct cli_preferences *preferences, const char *place, size_t argc,
+/* A line that begins with ':'. False: it is wrong, which was said behind `place`. */
+bool cli_preferences_apply(struct cli_preferences *preferences, const char *place, size_t argc,
                            const struct bytes *argv);
 /* The lines of the file that VALKEYCLI_RCFILE or REDISCLI_RCFILE name; else of ~/.eirclirc, or of
  * ~/.valkeyclirc. No file is no failure. */

@@ -7,6 +7,7 @@
 #include "tools/cli_format.h"
 #include "tools/cli_help.h"
 #include "tools/cli_listen.h"
+#include "tools/cli_peers.h"
 #include <stdio.h>
 
 #define REDIRECTS_MAX 16
@@ -55,59 +56,20 @@ static bool is_session(const struct cli_link *link)
     return link->options->argc == 0 && link->options->mode == CLI_MODE_COMMAND;
 }
 
-/* --- Commands that are answered for ever --- */
-
-/* Prints whatever comes until the connection or the person ends it. */
-static bool print_endlessly(struct cli_link *link)
+static bool is_error(const struct resp_value *value)
 {
-    for (bool is_refused = false; !is_refused;) {
-        struct resp_value *value;
-        enum err err = cli_link_read(link, &value);
-        if (err) return say_lost(link, err);
-        is_refused = value->type == RESP_ERROR;
-        cli_format_print(link->options, value);
-        resp_value_destroy(value);
-    }
-    return true;
+    return value->type == RESP_ERROR || value->type == RESP_BULK_ERROR;
 }
 
-/* MONITOR has no end either, but a person at the prompt can go on behind it: on a connection of
- * its own, for this one stays a monitor. */
-static bool monitor_at_prompt(struct cli_link *link)
+/* False: it is a failure. */
+static bool print_value(struct cli_link *link, const struct resp_value *value)
 {
-    struct resp_value *value;
-    enum err err = ERR_NONE;
-    terminal_catch_interrupt();
-    while (!err) {
-        err = cli_link_read(link, &value);
-        if (err) break;
-        cli_format_print(link->options, value);
-        bool is_refused = value->type == RESP_ERROR;
-        resp_value_destroy(value);
-        if (is_refused) break;
-    }
-    bool is_interrupted = terminal_is_interrupted();
-    terminal_release_interrupt();
-    if (is_interrupted) return cli_link_open(link) == ERR_NONE;
-    return !err || say_lost(link, err);
-}
-
-/* True when the command was one of those: `is_good` says how it went. */
-static bool run_endless(struct cli_link *link, size_t argc, const struct bytes *argv, bool *is_good)
-{
-    bool is_monitor = bytes_is_word(argv[0], "monitor");
-    bool is_subscription = cli_listen_is_wanted(argv[0]);
-    if (link->is_in_transaction || (!is_monitor && !is_subscription)) return false;
-    bool goes_on = is_session(link);
-    enum err err = goes_on && is_subscription ? cli_listen_run(link, argc, argv)
-                                              : cli_link_send(link, argc, argv);
-    if (err)
-        *is_good = say_lost(link, err);
-    else if (is_monitor && link->is_at_prompt)
-        *is_good = monitor_at_prompt(link);
+    bool is_failure = is_error(value) && link->options->fails_on_error;
+    if (is_failure)
+        fprintf(stderr, "%s\n", value->text.data);
     else
-        *is_good = (goes_on && is_subscription) || print_endlessly(link);
-    return true;
+        cli_format_print(link->options, value);
+    return !is_failure;
 }
 
 /* --- Redirects --- */
@@ -135,10 +97,37 @@ static enum err follow(struct cli_link *link, const struct resp_value *error)
     return cli_link_open(link);
 }
 
+/* Queued commands, watched keys and subscriptions would stay behind with the connection. */
 static bool is_redirect(const struct cli_link *link, const struct resp_value *value)
 {
-    return link->options->follows_redirects &&
+    return link->options->follows_redirects && link->queue.count == 0 && !link->is_watching &&
+           !cli_listen_is_subscribed(link) &&
            (resp_value_is_error(value, "MOVED") || resp_value_is_error(value, "ASK"));
+}
+
+/* A command of one word that has to succeed before the redirected one is sent. */
+static enum err prepare(struct cli_link *link, struct bytes command)
+{
+    struct resp_value *value;
+    enum err err = cli_link_ask(link, 1, &command, &value);
+    if (err) return err;
+    link->is_refused = is_error(value);
+    if (link->is_refused) fprintf(stderr, "%s failed: %s\n", command.data, value->text.data);
+    resp_value_destroy(value);
+    return link->is_refused ? ERR_REFUSED : ERR_NONE;
+}
+
+/* A transaction that is still empty moves along. */
+static enum err redirect(struct cli_link *link, const struct resp_value *error)
+{
+    bool is_in_transaction = link->is_in_transaction;
+    enum err err = follow(link, error);
+    if (!err && resp_value_is_error(error, "ASK")) err = prepare(link, BYTES("ASKING"));
+    if (!err && is_in_transaction) err = prepare(link, BYTES("MULTI"));
+    if (err) return err;
+    link->is_in_transaction = is_in_transaction;
+    link->has_lost_transaction = false;
+    return ERR_NONE;
 }
 
 /* The reply to one request; pushes before it are printed. */
@@ -146,7 +135,8 @@ static enum err read_reply(struct cli_link *link, struct resp_value **value)
 {
     for (;;) {
         enum err err = cli_link_read(link, value);
-        if (err || (*value)->type != RESP_PUSH) return err;
+        if (err) return err;
+        if ((*value)->type != RESP_PUSH && !cli_listen_is_message(link, *value)) return ERR_NONE;
         bool is_wanted = link->options->shows_pushes || cli_listen_is_subscribed(link);
         cli_listen_note(link, *value);
         if (is_wanted) cli_format_print(link->options, *value);
@@ -154,87 +144,202 @@ static enum err read_reply(struct cli_link *link, struct resp_value **value)
     }
 }
 
-/* Sends the request where it belongs and reads the reply. */
+/* Sends the request where it belongs, and takes the first value that `take` returns there. */
 static enum err ask(struct cli_link *link, size_t argc, const struct bytes *argv,
+                    enum err (*take)(struct cli_link *link, struct resp_value **value),
                     struct resp_value **value)
 {
-    enum err err = cli_link_send(link, argc, argv);
-    if (!err) err = read_reply(link, value);
-    for (int i = 0; !err && is_redirect(link, *value) && i < REDIRECTS_MAX; ++i) {
-        bool is_asking = resp_value_is_error(*value, "ASK");
-        err = follow(link, *value);
-        if (err) return err;
+    for (int redirects = 0;; ++redirects) {
+        enum err err = cli_link_send(link, argc, argv);
+        if (!err) err = take(link, value);
+        if (err || !is_redirect(link, *value) || redirects == REDIRECTS_MAX) return err;
+        err = redirect(link, *value);
         resp_value_destroy(*value);
-        *value = NULL;
-        if (is_asking) {
-            struct bytes asking = BYTES("ASKING");
-            err = cli_link_ask(link, 1, &asking, value);
-            if (err) return err;
-            resp_value_destroy(*value);
-        }
-        err = cli_link_send(link, argc, argv);
-        if (!err) err = read_reply(link, value);
+        if (err) return err;
     }
-    return err;
+}
+
+/* --- Commands with more than one answer --- */
+
+/* MONITOR has no end, but a person at the prompt can go on behind it: on a connection of its own,
+ * for this one stays a monitor. */
+static bool monitor(struct cli_link *link, size_t argc, const struct bytes *argv)
+{
+    enum err err = cli_link_send(link, argc, argv);
+    if (err) return say_lost(link, err);
+    if (link->is_at_prompt) terminal_catch_interrupt();
+    bool is_good = true;
+    for (bool is_refused = false; !is_refused;) {
+        struct resp_value *value;
+        err = cli_link_read(link, &value);
+        if (err) break;
+        is_refused = is_error(value);
+        is_good = print_value(link, value);
+        resp_value_destroy(value);
+    }
+    bool is_interrupted = terminal_is_interrupted();
+    if (link->is_at_prompt) terminal_release_interrupt();
+    if (is_interrupted) return cli_link_open(link) == ERR_NONE;
+    return err ? say_lost(link, err) : is_good;
+}
+
+/* A session goes on behind the answers; the command line's command stays for the messages. */
+static bool subscribe(struct cli_link *link, size_t argc, const struct bytes *argv)
+{
+    uint64_t missing = cli_listen_answer_count(link, argc, argv);
+    struct resp_value *value;
+    enum err err = ask(link, argc, argv, cli_link_read, &value);
+    while (!err) {
+        if (cli_listen_note(link, value) && missing > 0) --missing;
+        bool is_over = is_error(value) || (missing == 0 && is_session(link));
+        bool is_good = print_value(link, value);
+        resp_value_destroy(value);
+        if (is_over) return is_good;
+        err = cli_link_read(link, &value);
+    }
+    return say_lost(link, err);
 }
 
 /* --- What a command changes about the connection --- */
+
+static void end_transaction(struct cli_link *link)
+{
+    link->is_in_transaction = false;
+    link->is_watching = false;
+    cli_queue_clear(&link->queue);
+}
 
 static void forget_state(struct cli_link *link)
 {
     link->database = 0;
     link->protocol = 2;
-    link->is_in_transaction = false;
+    buffer_clear(&link->login);
+    end_transaction(link);
     memset(link->subscribed, 0, sizeof(link->subscribed));
+}
+
+static void note_database(size_t argc, const struct bytes *argv, int *database)
+{
+    int64_t number;
+    if (cli_context_read_select(argc, argv, &number) && number >= 0) *database = (int)number;
+}
+
+/* Later connections are set up as this command has left the present one. */
+static void note_context(struct cli_link *link, size_t argc, const struct bytes *argv)
+{
+    struct cli_login login;
+    if (cli_context_read_login(argc, argv, &login)) cli_link_set_login(link, &login);
+    note_database(argc, argv, &link->database);
+}
+
+static void note_exec(struct cli_link *link, const struct resp_value *value)
+{
+    if (cli_queue_is_refused(&link->queue, value))
+        link->must_stop = true;
+    else if (link->queue.changes.count > 0)
+        link->database = link->database_after_exec;
+    end_transaction(link);
 }
 
 static void note_effect(struct cli_link *link, size_t argc, const struct bytes *argv,
                         const struct resp_value *value)
 {
     int64_t number;
-    if (value->type == RESP_ERROR) return;
-    if (bytes_is_word(argv[0], "select") && argc == 2 && number_parse(argv[1], &number))
-        link->database = (int)number;
-    else if (bytes_is_word(argv[0], "hello") && argc > 1 && number_parse(argv[1], &number))
-        link->protocol = (int)number;
-    else if (bytes_is_word(argv[0], "multi"))
-        link->is_in_transaction = true;
-    else if (bytes_is_word(argv[0], "exec") || bytes_is_word(argv[0], "discard"))
-        link->is_in_transaction = false;
-    else if (bytes_is_word(argv[0], "reset"))
+    if (link->is_in_transaction && bytes_is_word(argv[0], "exec")) {
+        note_exec(link, value);
+    } else if (is_error(value)) {
+        link->must_stop |= cli_context_is_changed_by(argc, argv) && cli_context_is_refused(value);
+        /* It makes EXEC fail, which a redirect must not undo. */
+        if (link->is_in_transaction) ++link->queue.count;
+    } else if (bytes_is_word(argv[0], "discard")) {
+        end_transaction(link);
+    } else if (bytes_is_word(argv[0], "reset")) {
         forget_state(link);
+    } else if (link->is_in_transaction) {
+        cli_queue_add(&link->queue, argc, argv);
+        note_database(argc, argv, &link->database_after_exec);
+        if (cli_context_read_select(argc, argv, &number) && cli_link_lacks_database(link, number))
+            link->must_stop = true;
+    } else if (bytes_is_word(argv[0], "multi")) {
+        link->is_in_transaction = true;
+        link->database_after_exec = link->database;
+    } else if (bytes_is_word(argv[0], "watch") || bytes_is_word(argv[0], "unwatch")) {
+        link->is_watching = bytes_is_word(argv[0], "watch");
+    } else {
+        if (bytes_is_word(argv[0], "hello") && argc > 1 && number_parse(argv[1], &number))
+            link->protocol = (int)number;
+        note_context(link, argc, argv);
+    }
 }
+
+/* --- One command --- */
 
 static bool print_outcome(struct cli_link *link, size_t argc, const struct bytes *argv,
                           const struct resp_value *value)
 {
-    bool is_failure = value->type == RESP_ERROR && link->options->fails_on_error;
-    if (is_failure)
-        fprintf(stderr, "%s\n", value->text.data);
-    else if (is_text(argc, argv))
+    bool fails_on_error = link->options->fails_on_error;
+    if (is_text(argc, argv) && !cli_options_wants_json(link->options) &&
+        !(is_error(value) && fails_on_error)) {
         print_text(link, value);
-    else
-        cli_format_print(link->options, value);
-    return !is_failure;
+        return true;
+    }
+    bool is_good = print_value(link, value);
+    for (size_t i = 0; fails_on_error && bytes_is_word(argv[0], "exec") && i < value->count; ++i)
+        is_good = is_good && !is_error(&value->items[i]);
+    return is_good;
 }
 
-static bool run_once(struct cli_link *link, size_t argc, const struct bytes *argv)
+/* Has a connection for the command, as the commands before have left it; else says why not. */
+static bool connect_for(struct cli_link *link, size_t argc, const struct bytes *argv)
 {
-    bool is_good;
-    if (cli_link_refresh(link)) return false;
-    if (run_endless(link, argc, argv, &is_good)) return is_good;
-    struct resp_value *value = NULL;
-    enum err err = ask(link, argc, argv, &value);
+    /* The way out of a refused setup is to replace the part that was refused. */
+    if (link->is_refused) note_context(link, argc, argv);
+    if (cli_link_refresh(link)) {
+        if (link->is_refused) link->must_stop = true;
+        if (link->is_refused || !cli_peers_switch(link)) return false;
+        if (!cli_peers_is_routed(link, argc, argv)) {
+            fprintf(stderr, "Error: the command was meant for the other node, and was not sent\n");
+            link->must_stop = true;
+            return false;
+        }
+    }
+    if (!link->has_lost_transaction) return true;
+    fprintf(stderr, "Error: the connection was lost, and MULTI or WATCH with it; the command was "
+                    "not sent\n");
+    link->has_lost_transaction = false;
+    link->must_stop = true;
+    return false;
+}
+
+static bool exchange(struct cli_link *link, size_t argc, const struct bytes *argv)
+{
+    if (!link->is_in_transaction && bytes_is_word(argv[0], "monitor"))
+        return monitor(link, argc, argv);
+    if (!link->is_in_transaction && cli_listen_is_wanted(argv[0]))
+        return subscribe(link, argc, argv);
+    struct resp_value *value;
+    enum err err = ask(link, argc, argv, read_reply, &value);
     if (err) {
-        resp_value_destroy(value);
         if (!bytes_is_word(argv[0], "shutdown")) return say_lost(link, err);
         cli_link_close(link);
         return true;
     }
     note_effect(link, argc, argv, value);
-    is_good = print_outcome(link, argc, argv, value);
+    bool is_good = print_outcome(link, argc, argv, value);
     resp_value_destroy(value);
     return is_good;
+}
+
+static bool run_once(struct cli_link *link, size_t argc, const struct bytes *argv)
+{
+    bool is_connected = connect_for(link, argc, argv);
+    if (is_connected && exchange(link, argc, argv)) return true;
+    if (is_connected && link->channel.fd >= 0) return false; /* an error reply */
+    link->has_lost_command = true;
+    /* The next command may find the server again, and would rely on this one. */
+    link->must_stop |= link->is_refused || cli_context_is_changed_by(argc, argv) ||
+                       bytes_is_word(argv[0], "multi") || bytes_is_word(argv[0], "watch");
+    return false;
 }
 
 bool cli_run(struct cli_link *link, int64_t repeat, size_t argc, const struct bytes *argv)

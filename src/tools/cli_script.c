@@ -2,6 +2,7 @@
 #include "tools/cli_script.h"
 
 #include "base/memory.h"
+#include "base/text.h"
 #include "os/disk.h"
 #include <stdio.h>
 
@@ -25,13 +26,14 @@ bool cli_script_read(struct cli_script *script, const struct cli_options *option
     enum err err = disk_read_whole(disk, options->script_path, SCRIPT_MAX, &script->text);
     os_disk_destroy(disk);
     if (err)
-        fprintf(stderr, "Can't open file '%s': %s\n", options->script_path,
-                err == ERR_NOT_FOUND ? "No such file or directory" : err_text(err));
+        fprintf(stderr, "Can't open file '%s': %s\n", options->script_path, text_file_error(err));
+    bool is_utf16 = text_is_utf16(buffer_bytes(&script->text));
+    if (is_utf16) fprintf(stderr, "The script '%s' " TEXT_IS_UTF16 "\n", options->script_path);
     buffer_append_int(&script->key_count, (int64_t)key_count);
     script->argv[0] = BYTES("EVAL");
-    script->argv[1] = buffer_bytes(&script->text);
+    script->argv[1] = text_skip_bom(buffer_bytes(&script->text));
     script->argv[2] = buffer_bytes(&script->key_count);
-    return !err;
+    return !err && !is_utf16;
 }
 
 void cli_script_fini(struct cli_script *script)

@@ -3,6 +3,7 @@
 
 #include "base/memory.h"
 #include "base/number.h"
+#include "base/text.h"
 #include "os/clock.h"
 #include "os/terminal.h"
 #include "resp/request.h"
@@ -10,6 +11,7 @@
 #include "tools/cli_help.h"
 #include "tools/cli_hint.h"
 #include "tools/cli_listen.h"
+#include "tools/cli_peers.h"
 #include "tools/cli_preferences.h"
 #include "tools/cli_run.h"
 #include "tools/prompt.h"
@@ -23,20 +25,40 @@ struct session {
     struct cli_preferences preferences;
     struct resp_value *docs; /* owned; COMMAND DOCS, for completion and hints; NULL: not yet */
     bool is_over;
-    bool has_failed; /* with -e: a command of the script failed */
+    bool has_failed;    /* decides the exit status */
+    size_t line_number; /* of standard input, unless that is a terminal */
 };
+
+/* Between commands, when the connection is free for a question of the session's own. */
+static void learn_peers(struct cli_link *link)
+{
+    if (link->options->follows_redirects && link->peers.count == 0 && !link->is_debugging &&
+        !link->is_in_transaction && !cli_listen_is_subscribed(link))
+        cli_peers_learn(link);
+}
 
 static void go_to(struct cli_link *link, const struct bytes *argv)
 {
     int64_t port;
     if (!number_parse(argv[2], &port) || port < 1 || port > 65535) {
-        printf("Invalid port\n");
+        fprintf(cli_options_notes(link->options), "Invalid port\n");
+        link->must_stop = true;
         return;
     }
     char *host = bytes_copy_text(argv[1]);
     cli_link_move(link, host, (uint16_t)port);
     memory_free(host);
-    if (cli_link_open(link)) return; /* it was said why */
+    /* What was typed for the last server is not for this one. */
+    cli_link_set_login(link, NULL);
+    link->has_lost_transaction = false;
+    members_fini(&link->peers);
+    if (cli_link_open(link)) link->must_stop = true; /* it was said why */
+    learn_peers(link);
+}
+
+static void note_failure(struct session *session)
+{
+    if (session->link->options->fails_on_error) session->has_failed = true;
 }
 
 /* The debugger of scripts has commands of its own; only these are not for it. */
@@ -58,18 +80,37 @@ static bool run_own(struct session *session)
     else if (bytes_is_word(name, "connect") && words->argc == 3)
         go_to(session->link, words->argv);
     else if (bytes_is_word(name, "clear") && words->argc == 1)
-        printf("\x1b[H\x1b[2J");
-    else if (name.size > 0 && name.data[0] == ':')
-        cli_preferences_apply(&session->preferences, "", words->argc, words->argv);
-    else
+        fprintf(cli_options_notes(session->link->options), "\x1b[H\x1b[2J");
+    else if (name.size == 0 || name.data[0] != ':')
         return false;
+    else if (!cli_preferences_apply(&session->preferences, "", words->argc, words->argv))
+        note_failure(session);
     return true;
+}
+
+static void skip_line(struct session *session)
+{
+    const struct cli_link *link = session->link;
+    if (!link->is_at_prompt &&
+        (link->options->fails_on_error || cli_options_wants_json(link->options)))
+        fprintf(stderr, "Invalid argument(s) in line %zu: unbalanced quotes\n",
+                session->line_number);
+    else
+        printf("Invalid argument(s)\n"); /* in the place of the reply, as valkey-cli does */
+    note_failure(session);
+    /* The words before the quote are known. */
+    const struct request *words = &session->words;
+    if (words->argc > 0 && (cli_context_is_changed_by(words->argc, words->argv) ||
+                            bytes_is_word(words->argv[0], "connect")))
+        session->link->must_stop = true;
 }
 
 static void run_line(struct session *session, struct bytes line)
 {
+    line = text_skip_bom(line); /* of any line: files are joined with cat */
+    if (text_is_comment(line)) line = BYTES_EMPTY;
     if (!request_split_line(line, &session->words)) {
-        printf("Invalid argument(s)\n");
+        skip_line(session);
         return;
     }
     if (session->words.argc == 0) return;
@@ -93,27 +134,80 @@ static void run_line(struct session *session, struct bytes line)
     bool is_for_eyes =
         session->link->is_at_prompt && session->link->options->format == CLI_FORMAT_TERMINAL;
     if (is_for_eyes && taken >= LONG_NS) printf("(%.2fs)\n", (double)taken / 1e9);
-    if (!is_good && session->link->options->fails_on_error) session->has_failed = true;
+    if (!is_good) note_failure(session);
+    struct cli_login login;
+    if (is_good && cli_context_read_login(session->words.argc, session->words.argv, &login))
+        learn_peers(session->link);
     fflush(stdout);
 }
 
 /* --- From a file or a pipe --- */
+
+/* The server has refused the options, but they had no password: the input may bring one. */
+static bool is_held_back(struct session *session, struct bytes line)
+{
+    struct request *words = &session->words;
+    struct cli_login login;
+    line = text_skip_bom(line);
+    if (!session->link->is_refused || text_is_comment(line)) return false;
+    if (!request_split_line(line, words)) return true;
+    return words->argc > 0 && !cli_context_read_login(words->argc, words->argv, &login);
+}
+
+static void run_input_line(struct session *session, struct bytes line)
+{
+    struct cli_link *link = session->link;
+    ++session->line_number;
+    if (is_held_back(session, line)) {
+        session->is_over = true;
+        return;
+    }
+    run_line(session, line);
+    if (!link->must_stop) return;
+    fflush(stdout);
+    fprintf(stderr, "Stopped at line %zu: the lines after it were not sent\n",
+            session->line_number);
+    session->is_over = session->has_failed = true;
+}
+
+/* A CR may stand between quotes, so it ends lines only in an input that has no LF at all. */
+static void run_rest(struct session *session, struct bytes rest)
+{
+    if (session->line_number > 0) {
+        run_input_line(session, rest);
+        return;
+    }
+    for (struct bytes line; !session->is_over && text_next_line(&rest, &line);)
+        run_input_line(session, line);
+}
 
 static void run_input(struct session *session)
 {
     struct buffer input = { 0 };
     enum err err = ERR_NONE;
     while (!err && !session->is_over) {
+        size_t searched = input.size;
+        if (cli_listen_is_subscribed(session->link)) cli_listen_until_input(session->link);
         err = terminal_read(&input);
-        if (err == ERR_CLOSED && input.size > 0) buffer_append_byte(&input, '\n');
         struct bytes rest = buffer_bytes(&input);
-        ptrdiff_t end;
-        while (!session->is_over && (end = bytes_index_of(rest, '\n')) >= 0) {
-            run_line(session, bytes_of(rest.data, (size_t)end));
-            rest = bytes_from(rest, (size_t)end + 1);
+        if (session->line_number == 0 && text_is_utf16(rest)) {
+            fprintf(stderr, "Standard input " TEXT_IS_UTF16 "\n");
+            session->is_over = session->has_failed = true;
         }
+        ptrdiff_t end;
+        while (!session->is_over && (end = bytes_index_of(bytes_from(rest, searched), '\n')) >= 0) {
+            run_input_line(session, bytes_of(rest.data, searched + (size_t)end));
+            rest = bytes_from(rest, searched + (size_t)end + 1);
+            searched = 0;
+        }
+        if (err == ERR_CLOSED && !session->is_over && rest.size > 0) run_rest(session, rest);
         buffer_consume(&input, input.size - rest.size);
     }
+    if (err && err != ERR_CLOSED) {
+        fprintf(stderr, "Error reading standard input: %s\n", err_text(err));
+        session->has_failed = true;
+    }
+    session->has_failed |= session->link->has_lost_command || session->link->is_refused;
     buffer_fini(&input);
 }
 
@@ -130,8 +224,8 @@ static void prompt_text(const struct cli_link *link, char *text, size_t capacity
         snprintf(text, capacity, "lua debugger> ");
     else if (link->channel.fd < 0)
         snprintf(text, capacity, "not connected> ");
-    else if (link->options->socket_path != NULL)
-        snprintf(text, capacity, "%s%s%s> ", link->options->socket_path, database, state);
+    else if (link->socket_path != NULL)
+        snprintf(text, capacity, "%s%s%s> ", link->socket_path, database, state);
     else
         snprintf(text, capacity, strchr(link->host, ':') != NULL ? "[%s]:%u%s%s> " : "%s:%u%s%s> ",
                  link->host, link->port, database, state);
@@ -227,8 +321,11 @@ int cli_session(struct cli_link *link)
     bool is_terminal = terminal_is_attached(TERMINAL_IN);
     request_init(&session.words);
     enum err err = link->is_debugging ? ERR_NONE : cli_link_open(link);
+    const char *password = link->options->password;
+    bool may_log_in = link->is_refused && (password == NULL || password[0] == '\0');
+    learn_peers(link);
     /* A person may say `connect`; a script whose server is not there has failed. */
-    if (err && !is_terminal)
+    if (err && !is_terminal && !may_log_in)
         session.has_failed = true;
     else if (is_terminal)
         run_prompt(&session);

@@ -4,6 +4,7 @@
 
 #include "os/clock.h"
 #include "os/terminal.h"
+#include "tools/benchmark_json.h"
 #include <stdio.h>
 
 #define PAUSE_US   10000
@@ -56,6 +57,26 @@ static void print_line(const uint64_t *counts, uint64_t total)
     fflush(stdout);
 }
 
+/* The ranges that have samples; the last one has no upper bound. */
+static void print_json(const uint64_t *counts)
+{
+    struct json json = { 0 };
+    json_open(&json, NULL, '[');
+    for (size_t i = 0; i < COUNT_OF(ranges); ++i) {
+        if (counts[i] == 0) continue;
+        json_open(&json, NULL, '{');
+        if (ranges[i].max_us == UINT64_MAX)
+            json_null(&json, "max_us");
+        else
+            json_integer(&json, "max_us", (int64_t)ranges[i].max_us);
+        json_integer(&json, "count", (int64_t)counts[i]);
+        json_close(&json, '}');
+    }
+    json_close(&json, ']');
+    json_print(&json);
+    json_fini(&json);
+}
+
 static bool measure(struct cli_link *link, uint64_t *counts)
 {
     struct bytes ping = BYTES("PING");
@@ -85,8 +106,12 @@ int cli_latency_dist(struct cli_link *link)
     for (uint64_t start = clock_ticks(); measure(link, counts);) {
         ++total;
         if (clock_ticks() - start > range) {
-            if (line_count++ % 20 == 0) print_legend();
-            print_line(counts, total);
+            if (cli_options_wants_json(link->options)) {
+                print_json(counts);
+            } else {
+                if (line_count++ % 20 == 0) print_legend();
+                print_line(counts, total);
+            }
             memset(counts, 0, sizeof(counts));
             total = 0;
             start = clock_ticks();

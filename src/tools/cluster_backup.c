@@ -9,6 +9,9 @@
 #include "os/terminal.h"
 #include <stdio.h>
 
+/* While a primary prepares its snapshot it sends a line end every second, unless it is forking. */
+#define SNAPSHOT_SILENCE_MS 10000
+
 static void say_start(const char *path, const struct sync_file *state)
 {
     if (state->size > 0)
@@ -94,6 +97,7 @@ static bool save_snapshot(struct server *server, struct disk *disk, const char *
                   server->link.port, server->self.id);
     buffer_append_byte(&path, '\0');
     voice_say(server->voice, VOICE_TITLE, ">>> Node %s -> Saving RDB...\n", server->address);
+    server_allow(server, SNAPSHOT_SILENCE_MS);
     enum err err = sync_file_fetch(&server->link, disk, path.data, say_progress);
     if (!err) voice_complain("Transfer finished with success.\n");
     buffer_fini(&path);
@@ -128,6 +132,12 @@ int verb_backup(struct cluster_run *run)
     struct disk *disk = os_disk_create();
     bool is_good = save_all(view, disk, folder, findings.error_count);
     os_disk_destroy(disk);
+    /* A failed primary whose slots have gone to its replica is not among them. */
+    if (is_good && view->unreachable_primaries > 0) {
+        voice_say(view->voice, VOICE_BAD, "[ERR] %zu primaries with slots cannot be reached.\n",
+                  view->unreachable_primaries);
+        is_good = false;
+    }
     if (!is_good) {
         voice_say(view->voice, VOICE_BAD, "[ERR] The backup in %s is not complete.\n", folder);
         return 1;

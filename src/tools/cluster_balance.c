@@ -43,6 +43,23 @@ static void settle_rounding(int64_t *balances, size_t count)
     }
 }
 
+/* A primary of weight 0 keeps nothing, also where all others have their rounded parts already. */
+static void settle_draining(const struct share *shares, int64_t *balances, size_t count)
+{
+    int64_t left = 0;
+    for (size_t i = 0; i < count; ++i) {
+        if (balances[i] < 0) return; /* settle_rounding has found a taker for every slot */
+        if (shares[i].weight == 0) left += balances[i];
+    }
+    for (size_t i = 0; i < count; ++i)
+        if (shares[i].weight > 0) balances[i] = 0;
+    for (size_t i = 0; left > 0; i = (i + 1) % count) {
+        if (shares[i].weight == 0) continue;
+        --balances[i];
+        --left;
+    }
+}
+
 void balance_plan(const struct share *shares, size_t count, double total_weight,
                   struct transfers *transfers)
 {
@@ -52,6 +69,7 @@ void balance_plan(const struct share *shares, size_t count, double total_weight,
     for (size_t i = 0; i < count; ++i)
         balances[i] = (int64_t)shares[i].slot_count - part_of(shares[i].weight, total_weight);
     settle_rounding(balances, count);
+    settle_draining(shares, balances, count);
     for (;;) {
         size_t to = find_extreme(balances, count, -1);
         size_t from = find_extreme(balances, count, 1);

@@ -10,7 +10,7 @@ struct findings {
     bool disagree;
     struct slot_set open;
     struct slot_set uncovered;
-    struct slot_set contested; /* of several owners */
+    struct slot_set contested; /* of several owners, or with keys beside the owner's */
 };
 
 /* Says what it looks at, with or without a list of the nodes. The steps below follow in this order;
@@ -20,6 +20,8 @@ bool check_agreement(struct view *view, struct findings *findings);
 bool check_open_slots(struct view *view, struct findings *findings);
 bool check_coverage(struct view *view, struct findings *findings);
 bool check_owners(struct view *view, struct findings *findings);
+/* The part of check_owners that is about keys; it says nothing when all is well. */
+bool check_stray_keys(struct view *view, struct findings *findings);
 
 /* The first three in a row. */
 bool cluster_is_whole(struct view *view, bool lists_nodes, struct findings *findings);

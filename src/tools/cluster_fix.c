@@ -282,8 +282,11 @@ int verb_fix(struct cluster_run *run)
         is_good = fix_each(&mover, &findings.open, fix_open_slot);
     if (!check_coverage(view, &findings) && !fix_coverage(&mover, &findings.uncovered))
         is_good = false;
-    if (run->options->searches_owners && !check_owners(view, &findings) &&
-        !fix_each(&mover, &findings.contested, fix_contested))
-        is_good = false;
+    /* Stray keys may be outdated ones, so they are moved only on request. */
+    if (!run->options->searches_owners)
+        is_good = check_stray_keys(view, &findings) && is_good;
+    else if (!check_owners(view, &findings))
+        is_good = findings.contested.count > 0 &&
+                  fix_each(&mover, &findings.contested, fix_contested) && is_good;
     return view_settle(view) && is_good ? 0 : 1;
 }

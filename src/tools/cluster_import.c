@@ -35,6 +35,8 @@ static bool connect_source(struct import *import, const char *host, uint16_t por
     import->from_options.user = (char *)options->from_user; /* only read */
     import->from_options.password =
         import->asked_password != NULL ? import->asked_password : (char *)options->from_password;
+    if (options->from_user != NULL && import->from_options.password == NULL)
+        import->from_options.password = (char *)""; /* not as the default user */
     import->source = server_create(&import->from_options, import->run->view.voice, host, port);
     return import->source != NULL;
 }
@@ -77,12 +79,12 @@ static bool import_key(struct import *import, struct bytes key)
     size_t argc = 6;
     if (options->copies) argv[argc++] = BYTES("COPY");
     if (options->replaces) argv[argc++] = BYTES("REPLACE");
-    argc += migrate_auth(&import->run->view.options, argv + argc);
+    argc += migrate_auth(&import->run->view.options, owner, argv + argc);
     struct buffer name = { 0 };
     voice_write_key(&name, key);
     voice_say(voice, VOICE_PLAIN, "Migrating %s to %s: ", name.data, owner->address);
     buffer_fini(&name);
-    struct resp_value *value = server_try(import->source, argc, argv);
+    struct resp_value *value = server_try_long(import->source, argc, argv, options->timeout_ms);
     bool is_good = value != NULL && value->type != RESP_ERROR;
     if (is_good)
         voice_say(voice, VOICE_PLAIN, "%s\n", value->text.data); /* OK, or NOKEY: it expired */
@@ -153,6 +155,10 @@ int verb_import(struct cluster_run *run)
     struct findings findings;
     if (run->options->from == NULL) {
         voice_complain("[ERR] Option '--cluster-from' is required for subcommand 'import'.\n");
+        return 1;
+    }
+    if (view->database != 0) {
+        voice_complain("[ERR] Subcommand 'import' works on database 0 only.\n");
         return 1;
     }
     if (!address_read(bytes_text(run->options->from), host, &port)) {

@@ -72,6 +72,7 @@ static void read_flags(struct bytes text, struct member *member)
         ptrdiff_t comma = bytes_index_of(text, ',');
         struct bytes flag = comma < 0 ? text : bytes_of(text.data, (size_t)comma);
         if (bytes_equal(flag, BYTES("myself"))) member->is_myself = true;
+        if (bytes_equal(flag, BYTES("fail"))) member->is_failed = true;
         if (bytes_equal(flag, BYTES("slave")) || bytes_equal(flag, BYTES("replica")))
             member->is_replica = true;
         if (bytes_equal(flag, BYTES("noaddr")) || bytes_equal(flag, BYTES("handshake")))

@@ -23,6 +23,7 @@ struct member {
     bool is_myself;
     bool is_replica;
     bool is_reachable;                   /* it has an address and has been met */
+    bool is_failed;                      /* the one who speaks has marked it FAIL */
     char primary_id[MEMBER_ID_SIZE + 1]; /* of a replica; empty otherwise */
     int64_t epoch;
     struct slot_set slots;

@@ -15,6 +15,7 @@
 #define WORDS_BEFORE_KEYS 12
 #define DOWN_MAX_MS       15000
 #define DOWN_PAUSE_US     50000
+#define DUMP_MAX_MS       60000 /* a key may have gigabytes */
 
 /* Keys a MIGRATE. With small values a reshard is nothing but round trips, with large ones clients
  * wait for each bundle: so it grows only while it is quick. Ten is valkey-cli's default. */
@@ -22,9 +23,10 @@
 #define BUNDLE_MAX      160
 #define BUNDLE_QUICK_NS 2000000
 
-size_t migrate_auth(const struct cli_options *options, struct bytes *argv)
+size_t migrate_auth(const struct cli_options *options, const struct server *target,
+                    struct bytes *argv)
 {
-    if (options->password == NULL) return 0;
+    if (options->password == NULL || target->has_no_password) return 0;
     size_t argc = 0;
     argv[argc++] = options->user != NULL ? BYTES("AUTH2") : BYTES("AUTH");
     if (options->user != NULL) argv[argc++] = bytes_text(options->user);
@@ -57,7 +59,7 @@ static struct resp_value *dump(struct server *server, struct bytes key, bool is_
 {
     struct bytes argv[] = { BYTES("DUMP"), key };
     if (is_target && !server_order(server, "ASKING", NULL)) return NULL;
-    return server_try(server, 2, argv);
+    return server_try_long(server, 2, argv, DUMP_MAX_MS);
 }
 
 /* A time-out can leave a key at both ends. The same value twice is no conflict. */
@@ -99,11 +101,12 @@ static struct resp_value *migrate_once(struct mover *mover, const struct parcel 
     argv[argc++] = bytes_text(parcel->database);
     argv[argc++] = bytes_text(timeout);
     if (parcel->replaces) argv[argc++] = BYTES("REPLACE");
-    argc += migrate_auth(&mover->view->options, argv + argc);
+    argc += migrate_auth(&mover->view->options, parcel->to, argv + argc);
     argv[argc++] = BYTES("KEYS");
     for (size_t i = 0; i < parcel->count; ++i)
         argv[argc++] = parcel->keys->items[parcel->first + i].text;
-    struct resp_value *value = server_try(parcel->from, argc, argv);
+    struct resp_value *value =
+        server_try_long(parcel->from, argc, argv, mover->options->timeout_ms);
     memory_free(argv);
     return value;
 }
@@ -228,24 +231,11 @@ static bool move_keys_of(struct mover *mover, struct server *from, struct server
     }
 }
 
-/* Slots hold keys in every database, and the server lists them for one only. */
-static int64_t database_count(struct server *server)
-{
-    struct bytes argv[] = { BYTES("CONFIG"), BYTES("GET"), BYTES("cluster-databases") };
-    struct resp_value *value = server_try(server, 3, argv);
-    int64_t count = 1;
-    if (value != NULL && value->type == RESP_ARRAY && value->count == 2 &&
-        !number_parse(value->items[1].text, &count))
-        count = 1;
-    resp_value_destroy(value);
-    return count;
-}
-
 bool mover_move_keys(struct mover *mover, struct server *from, struct server *to, size_t slot)
 {
-    int64_t databases = database_count(from);
+    /* Slots hold keys in every database, and the server lists them for one only. */
+    int64_t databases = server_database_count(from);
     bool is_good = true;
-    mover->has_databases = databases > 1;
     for (int64_t i = 0; i < databases && is_good; ++i) {
         char database[NUMBER_TEXT_MAX];
         snprintf(database, sizeof(database), "%lld", (long long)i);
@@ -297,8 +287,8 @@ static bool open_slot(struct server *from, struct server *to, size_t slot)
 static void abandon(struct mover *mover, struct server *from, struct server *to, size_t slot)
 {
     struct voice *voice = mover->view->voice;
-    bool is_untouched = !mover->has_databases && from->link.channel.fd >= 0 &&
-                        to->link.channel.fd >= 0 && server_count_keys(to, slot) == 0;
+    bool is_untouched =
+        from->link.channel.fd >= 0 && to->link.channel.fd >= 0 && server_count_keys(to, slot) == 0;
     if (is_untouched && server_set_slot(from, slot, "STABLE", NULL) &&
         server_set_slot(to, slot, "STABLE", NULL)) {
         voice_say(voice, VOICE_BAD, "[ERR] Slot %zu stays at %s.", slot, from->address);

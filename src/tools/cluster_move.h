@@ -9,9 +9,8 @@ struct mover {
     struct view *view;
     const struct cluster_options *options; /* time-out, keys a request, replace */
     size_t moved_count;                    /* slots */
-    int64_t bundle;     /* keys that the next MIGRATE may take, as far as is known */
-    bool is_brief;      /* no dot for each key */
-    bool has_databases; /* more than one: keys are counted in one only */
+    int64_t bundle; /* keys that the next MIGRATE may take, as far as is known */
+    bool is_brief;  /* no dot for each key */
 };
 
 /* Whether the source can give these slots away: all servers can move an empty slot, one with keys
@@ -27,6 +26,7 @@ bool mover_move_slot(struct mover *mover, struct server *from, struct server *to
 bool mover_give_slot(struct mover *mover, struct server *to, size_t slot);
 
 /* MIGRATE's words for who asks: AUTH password or AUTH2 user password; how many. */
-size_t migrate_auth(const struct cli_options *options, struct bytes *argv);
+size_t migrate_auth(const struct cli_options *options, const struct server *target,
+                    struct bytes *argv);
 
 #endif

@@ -37,7 +37,10 @@ static bool report(struct view *view, struct json *json)
         int64_t keys = 0;
         if (!server->self.is_replica) {
             keys = server_count(server, "DBSIZE", NULL);
-            if (keys < 0) return false;
+            if (keys < 0) {
+                json_close(json, ']');
+                return false;
+            }
             totals.keys += keys;
             ++totals.primaries;
             voice_say(view->voice, VOICE_PLAIN,
@@ -91,7 +94,8 @@ int verb_check(struct cluster_run *run)
     json_open(&json, NULL, '{');
     bool is_good = report(view, &json);
     is_good = cluster_is_whole(view, true, &findings) && is_good;
-    if (run->options->searches_owners && !check_owners(view, &findings)) is_good = false;
+    if (!(run->options->searches_owners ? check_owners : check_stray_keys)(view, &findings))
+        is_good = false;
     if (!check_replicas(view, &json)) is_good = false;
     json_boolean(&json, "ok", is_good);
     findings_write(&findings, &json);

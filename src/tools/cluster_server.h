@@ -12,7 +12,8 @@ struct server {
     struct voice *voice;        /* borrowed */
     struct cli_options options; /* for the link; its texts are borrowed */
     struct cli_link link;
-    time_ms patience_ms;            /* with the next request */
+    bool has_no_password;           /* it has said so to our AUTH */
+    int64_t database_count;         /* 0: not asked yet */
     struct member self;             /* owned */
     char address[ADDRESS_TEXT_MAX]; /* as we reach it */
     uint8_t digest[SHA1_SIZE];      /* of what it says about everybody's slots */
@@ -39,6 +40,11 @@ bool server_order(struct server *server, ...) __attribute__((sentinel));
 int64_t server_count(struct server *server, ...) __attribute__((sentinel));
 /* The same without a word about an error reply: the caller looks. NULL: the connection is lost. */
 struct resp_value *server_try(struct server *server, size_t argc, const struct bytes *argv);
+/* The same for a request that may rightly take `work_ms` more than others. */
+struct resp_value *server_try_long(struct server *server, size_t argc, const struct bytes *argv,
+                                   time_ms work_ms);
+/* Lets the link's next request take `work_ms` more than the node is given to show that it lives. */
+void server_allow(struct server *server, time_ms work_ms);
 void server_say_error(struct server *server, const struct resp_value *error);
 
 /* Where other nodes reach it: "localhost" of whoever runs this tool is another machine to them. */
@@ -50,7 +56,12 @@ struct place server_place(const struct server *server);
 
 /* CLUSTER SETSLOT slot state [id] */
 bool server_set_slot(struct server *server, size_t slot, const char *state, const char *id);
+/* How many databases a slot has keys in. */
+int64_t server_database_count(struct server *server);
+/* Keys of the slot in all databases; -1: unknown, and that was said. */
 int64_t server_count_keys(struct server *server, size_t slot);
+/* Adds to `found` those of the slots that have keys here, in any database. False as above. */
+bool server_find_keys(struct server *server, const struct slot_set *slots, struct slot_set *found);
 /* What it can do is asked, not concluded from its name or version. */
 bool server_knows(struct server *server, const char *command);
 

@@ -49,7 +49,8 @@ static const struct verb_row rows[] = {
     { "del-node", verb_del_node, 2, 2, false, "host:port node_id", "" },
     { "call", verb_call, 2, ANY, false, "host:port command argument ...",
       "--cluster-only-primaries\n"
-      "--cluster-only-replicas\n" },
+      "--cluster-only-replicas\n"
+      "--cluster-timeout <milliseconds that the command may take>\n" },
     { "set-timeout", verb_set_timeout, 2, 2, false, "host:port milliseconds", "" },
     { "import", verb_import, 1, 2, true, NODE,
       "--cluster-from <host:port of a lone server>\n"

@@ -8,10 +8,11 @@
 
 #define SETTLE_MS       15000 /* gossip needs about a second; a busy machine more */
 #define SETTLE_PAUSE_US 50000
+#define FAILED_MS       2000 /* enough for one lost SYN */
 
 void view_init(struct view *view, const struct cli_options *options, struct voice *voice)
 {
-    *view = (struct view){ .voice = voice, .options = *options };
+    *view = (struct view){ .voice = voice, .options = *options, .database = options->database };
     view->options.socket_path = NULL; /* leads to one node only */
     view->options.database = 0;
     view->options.protocol = 2;
@@ -57,6 +58,17 @@ static void add_absent(struct view *view, struct member *member)
     member->open_count = 0;
 }
 
+/* One that the cluster has given up on gets a short try, for there may be a whole zone of them. */
+static bool add_member(struct view *view, const struct member *member)
+{
+    time_ms timeout_ms = view->options.timeout_ms;
+    if (member->is_failed && timeout_ms == 0) view->options.timeout_ms = FAILED_MS;
+    struct server *server = view_add(view, member->host, member->port, NULL);
+    view->options.timeout_ms = timeout_ms;
+    if (server != NULL) server->options.timeout_ms = timeout_ms;
+    return server != NULL;
+}
+
 bool view_load(struct view *view, const char *host, uint16_t port)
 {
     struct members members;
@@ -64,8 +76,7 @@ bool view_load(struct view *view, const char *host, uint16_t port)
     for (size_t i = 0; i < members.count; ++i) {
         struct member *member = &members.items[i];
         if (member->is_myself) continue;
-        if (!member->is_reachable || view_add(view, member->host, member->port, NULL) == NULL)
-            add_absent(view, member);
+        if (!member->is_reachable || !add_member(view, member)) add_absent(view, member);
     }
     members_fini(&members);
     count_replicas(view);

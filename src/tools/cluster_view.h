@@ -6,6 +6,7 @@
 
 struct view {
     struct voice *voice;        /* borrowed */
+    int database;               /* of -n; connections begin in database 0 */
     struct cli_options options; /* for the connections; its texts are borrowed */
     struct server **servers;    /* owned; the one that was asked first stands first */
     size_t count;

@@ -3,6 +3,7 @@
 #include "tools/cluster_voice.h"
 
 #include "base/memory.h"
+#include "base/text.h"
 #include "os/terminal.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -87,7 +88,7 @@ bool voice_ask(struct voice *voice, const char *question, struct buffer *answer)
         if (terminal_read(&voice->input)) break;
     size_t size = end < 0 ? voice->input.size : (size_t)end;
     buffer_clear(answer);
-    buffer_append(answer, bytes_trim(bytes_of(voice->input.data, size)));
+    buffer_append(answer, bytes_trim(text_skip_bom(bytes_of(voice->input.data, size))));
     buffer_consume(&voice->input, end < 0 ? size : size + 1);
     return end >= 0 || size > 0;
 }

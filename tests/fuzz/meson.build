@@ -24,6 +24,7 @@ fuzz_harnesses = [
   ['script_values', [commands_dep, script_dep]],
   ['snapshot', persist_dep],
   ['struct', interpreter_dep],
+  ['tool_input', tool_input_dep],
 ]
 if check_dep.found() # it borrows the world of the unit tests
   fuzz_harnesses += [['import', [commands_dep, check_dep], '3000']]

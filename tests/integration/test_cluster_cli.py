@@ -7,6 +7,7 @@ import socket
 import tempfile
 
 import eirtest
+from cli import Mock, stay_silent
 from cluster_cli import Tool, eir, node_id, place, run
 from eirtest import cluster_nodes, owned_slots, wait_until
 
@@ -168,6 +169,57 @@ class Verbs(TestCase):
         for verb in ("create", "check", "info", "fix", "reshard", "rebalance", "add-node",
                      "del-node", "call", "set-timeout", "import", "backup"):
             self.assertIn("\n  %s " % verb, out)
+
+
+class Truth(TestCase):
+    def test_stray_keys_are_found_and_brought_home(self):
+        owner, other, _ = self.create(cluster_databases=2)
+        for database, slot in enumerate((7, 8)):
+            key = eirtest.key_in_slot(slot)
+            other.call("CLUSTER", "SETSLOT", slot, "IMPORTING", node_id(owner))
+            other.client().pipeline([("SELECT", database), ("ASKING",), ("SET", key, "v")])
+            other.call("CLUSTER", "SETSLOT", slot, "STABLE")
+        search = "--cluster-search-multiple-owners"
+        self.assertIn("Slot 8 has keys at " + place(other), eir("check", self.first, status=1))
+        self.assertIn("Slot 7 has 2 owners", eir("check", self.first, search, status=1))
+        self.assertEqual(self.document("check", self.first, status=1)["contested_slots"], [[7, 8]])
+        self.assertIn(search, eir("fix", self.first, status=1))
+        eir("fix", self.first, search)
+        eir("check", self.first, search)
+        self.assertEqual(owner.client().pipeline([("DBSIZE",), ("SELECT", 1), ("DBSIZE",)]),
+                         [1, "OK", 1])
+
+        eir("call", self.first, "FLUSHDB", options=["-n", "2"], status=1)
+        eir("call", self.first, "FLUSHDB", options=["-n", "1"])
+        self.assertEqual(owner.client().pipeline([("DBSIZE",), ("SELECT", 1), ("DBSIZE",)]),
+                         [1, "OK", 0])
+        eir("call", self.first, "BOGUS", options=["-e"], status=1)
+        eir("check", self.first, options=["-a", "unneeded"])
+
+    def test_a_host_that_answers_no_syn_is_left_out_and_the_status_says_so(self):
+        gone = self.create(cluster_node_timeout=1000)[2]
+        gone.vanish()
+        # A listener whose queue is full drops further SYNs.
+        self.enterContext(socket.create_server(("127.0.0.1", gone.port), backlog=0))
+        for _ in range(3):
+            filler = self.enterContext(socket.socket())
+            filler.setblocking(False)
+            filler.connect_ex(("127.0.0.1", gone.port))
+        wait_until(lambda: self.nodes[0].client().cluster_info()["cluster_slots_fail"] != "0")
+        self.assertIn(place(gone), eir("check", self.first, status=1))
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        for words in (["call", self.first, "PING"], ["set-timeout", self.first, 1000],
+                      ["backup", self.first, folder]):
+            self.assertIn(place(gone), eir(*words, options=["-e", "-t", "1"], status=1))
+
+    def test_a_node_that_falls_silent_later_is_given_up(self):
+        nodes = b"%s 127.0.0.1:1@2 myself,master - 0 0 1 connected 0-16383\n" % (b"a" * 40)
+        look = b"$%d\r\n%s\r\n" % (len(nodes), nodes)
+        for replies in ([look[:20], stay_silent], [look, stay_silent]):
+            with Mock(*replies) as mock:
+                done = run(eirtest.eir_cli(), "info", place(mock), "--json", options=["-t", "0.2"])
+            self.assertEqual((done.status, "does not answer" in done.err), (1, True))
+        self.assertEqual(json.loads(done.out), {"nodes": []})
 
 
 class Creating(TestCase):

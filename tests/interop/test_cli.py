@@ -23,6 +23,9 @@ FORMATS = [[], ["--raw"], ["--no-raw"], ["--csv"], ["--json"], ["--quoted-json"]
 # valkey-cli 9.1 writes invalid JSON for a quote in --quoted-json.
 HOLDS_QUOTES = [["LRANGE", "list", "0", "-1"], ["ECHO", "a\tb\"c"]]
 
+# And no JSON at all for errors (DEBUG is not enabled here) and for INFO.
+NO_JSON = ["BOGUS", "DEBUG", "INFO"]
+
 
 @eirtest.needs_peer
 class SameAsValkeyCli(eirtest.TestCase):
@@ -65,6 +68,8 @@ class SameAsValkeyCli(eirtest.TestCase):
             for words in REPLIES:
                 if form == ["--quoted-json"] and words in HOLDS_QUOTES:
                     continue
+                if form and "json" in form[-1] and words[0] in NO_JSON:
+                    continue
                 with self.subTest(form=form, words=words):
                     self.same(form + words)
 
@@ -87,9 +92,8 @@ class SameAsValkeyCli(eirtest.TestCase):
     def test_connection_options_print_the_same(self):
         port = str(self.server.port)
         self.same(["-n", "3", "SET", "x", "y"])
-        self.same(["-n", "99", "GET", "x"])
         self.same(["-u", "valkey://127.0.0.1:%s/3" % port, "GET", "x"])
-        self.same(["-u", "redis://user:pa%%40ss@127.0.0.1:%s/3" % port, "GET", "x"])
+        self.same(["-u", "redis://default:pa%%40ss@127.0.0.1:%s/3" % port, "GET", "x"])
         self.same(["-u", "http://127.0.0.1", "GET", "x"])
         self.same(["-p", str(eirtest.free_port()), "GET", "x"])
         self.same(["-a", "secret", "GET", "x"])

@@ -17,7 +17,7 @@ unit_folders = {
   'repl': [repl_dep],
   'resp': [resp_dep],
   'script': [interpreter_dep],
-  'tools': [benchmark_dep, cluster_plan_dep],
+  'tools': [benchmark_dep, cluster_plan_dep, tool_input_dep],
   'types': [types_dep],
 }
 

@@ -1,0 +1,47 @@
+/* What the tools read without a server, on hostile input: a URI, lines of text, and the input of
+ * --pipe, which must come out the same however it is cut into pieces. */
+#include "base/ensure.h"
+#include "base/text.h"
+#include "tools/cli_requests.h"
+#include "tools/uri.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* False: it is no RESP. */
+static bool pass_through(struct bytes input, size_t piece_size, struct buffer *into)
+{
+    struct resp_value done = { .type = RESP_SIMPLE, .text = BYTES("OK") };
+    struct cli_requests requests;
+    cli_requests_init(&requests);
+    for (size_t at = 0; at < input.size; at += piece_size) {
+        buffer_append(&requests.input, bytes_of(input.data + at, MIN(piece_size, input.size - at)));
+        do {
+            cli_requests_take(&requests, into);
+        } while (requests.barrier != CLI_BARRIER_NONE &&
+                 cli_requests_pass_barrier(&requests, &done));
+    }
+    bool is_broken = requests.is_broken;
+    cli_requests_fini(&requests);
+    return !is_broken;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct bytes input = bytes_of(data, size);
+    struct uri uri;
+    if (uri_read(&uri, input) == NULL) ensure(uri.port <= UINT16_MAX && uri.database <= INT32_MAX);
+    uri_fini(&uri);
+
+    struct bytes rest = input;
+    for (struct bytes line; text_next_line(&rest, &line);)
+        ensure(text_character_size(text_skip_bom(line)) <= line.size);
+
+    struct buffer whole = { 0 };
+    struct buffer pieces = { 0 };
+    if (pass_through(input, size, &whole) && pass_through(input, 1, &pieces))
+        ensure(bytes_equal(buffer_bytes(&whole), buffer_bytes(&pieces)));
+    ensure(whole.size <= size);
+    buffer_fini(&whole);
+    buffer_fini(&pieces);
+    return 0;
+}
