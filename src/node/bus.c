@@ -228,7 +228,9 @@ static void bus_collect_facts(const struct node *node, struct cluster_facts *fac
     facts->imports_slots = !list_is_empty(&node->moves->jobs.imports);
     facts->has_keys = node_has_keys(node);
     facts->link_is_up = view.state == REPLICA_CONNECTED;
-    facts->link_active_ms = view.last_io_ms;
+    /* What was loaded from disk may lack writes that this node had confirmed. A handshake or the
+     * beginning of a full sync does not make that current. */
+    facts->link_active_ms = view.has_synced || node->follow->has_led ? view.last_io_ms : 0;
     facts->has_synced = view.has_synced || node->has_lineage;
     facts->is_drained = view.is_drained;
     facts->has_data_files = node->has_data_files;

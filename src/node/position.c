@@ -43,7 +43,7 @@ static void update_primary(struct node *node, const struct data_epoch *epoch)
     if (permit->not_serving != NULL || permit->pause != PAUSE_NONE) return;
     if (!permit_has_lease(permit, node->clock.now_ms)) return;
     primary_write_epoch(node->primary, epoch);
-    node->has_lineage = true;
+    node->has_lineage = node->follow->has_led = true;
 }
 
 void position_turn(struct node *node)

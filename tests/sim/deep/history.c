@@ -90,7 +90,7 @@ static void heal_and_audit(struct deep *deep)
         trace_note(deep, "audit");
         ledger_audit(deep);
     } else if (operator_heal(deep)) {
-        deep_violate(deep, "no recovery: replicas do not catch up");
+        deep_violate(deep, "no recovery: replicas do not catch up, or keys of moved slots stay");
     }
 }
 

@@ -33,7 +33,7 @@ bool look_is_known(struct deep *deep, unsigned who);
  * Otherwise static text, and the node that it is about. */
 const char *look_why_unhealthy(struct deep *deep, unsigned *who);
 bool look_is_healthy(struct deep *deep);
-/* Healthy, and each replica has applied all that its primary wrote. */
+/* Healthy, no keys wait to be dropped, and each replica has applied all that its primary wrote. */
 bool look_is_at_rest(struct deep *deep);
 
 /* A string of database 0; empty when absent. Borrowed until the node's next turn. */
