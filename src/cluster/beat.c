@@ -75,6 +75,16 @@ static void renew_ordinary_link(struct cluster *cluster, struct peer *peer)
     heartbeat_schedule(cluster, peer);
 }
 
+/* The peer is reachable again. A connect that began before has lost its SYN, and TCP would repeat
+ * that only after a second. The peer's old link may close meanwhile, and with no link the lease is
+ * void (lease.c). */
+static void restart_pending_connect(struct cluster *cluster, struct peer *peer)
+{
+    if (peer->outbound == NULL || peer_is_connected(peer)) return;
+    link_close(cluster, peer->outbound);
+    peer->reconnect_ms = cluster->now_ms;
+}
+
 /* TCP doubles its pauses: after three seconds without network a link may rest for three more. So
  * new ones are tried beside it. The old one stays, because a busy node accepts no other. */
 static void dial(struct cluster *cluster, struct peer *peer)
@@ -126,8 +136,11 @@ void beat_on_hello(struct cluster *cluster, struct link *link, struct peer *send
 
 static void ask_desk(struct cluster *cluster, struct peer *peer)
 {
-    send_on_link(cluster, peer->beat.link,
-                 message_create_beat((struct beat){ .asked_ms = cluster->now_ms }));
+    struct beat question = { .asked_ms = cluster->now_ms,
+                             .is_extended = promise_can_be_long(peer),
+                             .successor_offset = cluster->successor.offset };
+    if (question.successor_offset != BEAT_NO_SUCCESSOR) lease_release_long(cluster);
+    send_on_link(cluster, peer->beat.link, message_create_beat(question));
 }
 
 /* Who hears no answers stops asking. Else a primary that is heard but deaf would keep the voters
@@ -163,9 +176,10 @@ static void on_answer(struct cluster *cluster, struct peer *peer, const struct b
     if (is_busy && !peer->beat.is_busy)
         trace(cluster, LOG_LEVEL_VERBOSE, "primary " ID_FORMAT " is busy", ID_TEXT(peer->id));
     peer->beat.is_busy = is_busy;
+    if (waited_ms(cluster, peer) > late_ms(cluster)) restart_pending_connect(cluster, peer);
     peer->beat.waiting_ms = 0;
     peer->data_received_ms = cluster->now_ms;
-    lease_on_beat(cluster, peer, answer->asked_ms, answer->promise_ms);
+    lease_on_beat(cluster, peer, answer);
     failure_on_life(cluster, peer);
     /* To be busy delays a failure, but takes none back. */
     if (!is_busy || !peer_is_failed(peer)) failure_on_answer(cluster, peer);
@@ -218,12 +232,22 @@ static bool hears_majority(const struct cluster *cluster)
 static void judge(struct cluster *cluster, struct peer *peer)
 {
     if (peer->beat.waiting_ms == 0 || !peer_is_healthy(peer)) return;
+    /* Its own questions show that it lives: then only the links to it are cut, its replica's too,
+     * and a failover would lose its last writes. No vote could be given before they end anyway. */
+    time_ms granted_ms = MIN(promise_granted_ms(peer), cluster->now_ms);
+    if (granted_ms > peer->data_received_ms) {
+        peer->data_received_ms = granted_ms;
+        heartbeat_schedule(cluster, peer);
+    }
     if (peer->beat.link != NULL) note_wait(cluster, peer, unheard_ms(cluster, peer));
     time_ms silence_ms = cluster->promises.silence_ms;
     /* From its last answer; but from no more than a round before I asked again. */
     time_ms since_ms = MAX(peer->answered_ms, peer->beat.waiting_ms - silence_ms / ROUNDS);
-    if (cluster->now_ms > MAX(since_ms, cluster->beats.deaf_ms) + silence_ms)
-        failure_suspect(cluster, peer);
+    since_ms = MAX(since_ms, MAX(granted_ms, cluster->beats.deaf_ms));
+    /* Asked before the timeout has passed, so that the replica's answer is here by then. */
+    bool has_successor =
+        cluster->now_ms > since_ms + silence_ms / 2 && successor_is_ready(cluster, peer);
+    if (has_successor && cluster->now_ms > since_ms + silence_ms) failure_suspect(cluster, peer);
 }
 
 /* --- the clock --- */
@@ -258,7 +282,8 @@ void beat_on_deadline(struct cluster *cluster)
     promises_review(cluster);
     excuse_my_absence(cluster);
     if (!hears_majority(cluster)) beats->deaf_ms = cluster->now_ms;
-    bool is_round = cluster->now_ms >= beats->round_ms;
+    /* Voters hear at once that there is a successor now, or none any more. */
+    bool is_round = successor_review(cluster) || cluster->now_ms >= beats->round_ms;
     if (is_round) {
         beats->round_ms = next_round_ms(cluster);
         lease_on_voters_changed(cluster);

@@ -77,6 +77,7 @@ static void rules_init(struct cluster *cluster)
     first_slot_review(cluster);
     lease_init(cluster);
     promises_init(cluster);
+    successor_init(cluster);
     election_init(cluster);
     vote_init(cluster);
     manual_init(cluster);
@@ -229,6 +230,7 @@ static void on_facts(struct cluster *cluster, const struct cluster_event *event)
     bool is_news = was_eligible != election_is_eligible(cluster) ||
                    was_attached != position_is_attached(cluster);
     if (is_news && peer_is_replica(cluster->me)) cluster->pong_to_voters = true;
+    if (before.has_successor != cluster->facts.has_successor) beat_look_soon(cluster);
     if (before.offset == 0) cluster->me->offset_zero_ms = cluster->now_ms;
     show_nofailover(cluster);
     lineage_on_facts(cluster, &before);

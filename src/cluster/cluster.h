@@ -86,6 +86,8 @@ struct cluster_facts {
     bool is_in_full_sync;     /* replica: a snapshot is coming in */
     bool has_diverged;        /* replica: it could not apply a write of its primary's stream */
     bool imports_slots;       /* CLUSTER MIGRATESLOTS brings slots to this shard */
+    uint64_t unsaved_since;   /* without an AOF: changes with each snapshot that is followed by a
+                                 write; 0: there was no such write */
     bool has_keys;            /* any key in any database */
     bool link_is_up;          /* replica: the stream from the primary flows */
     time_ms link_active_ms;   /* replica: when it last did (monotonic); 0: never in this run */
@@ -101,6 +103,8 @@ struct cluster_facts {
     bool wants_heir;          /* a replica shall take over at this offset, to undo that script */
     bool gives_slots;         /* another node was allowed to take some of mine, and may have */
     unsigned replicas_online; /* primary */
+    bool has_successor;        /* primary: a replica that could take over acknowledges, */
+    uint64_t successor_offset; /* and the best of them has got so far */
     char replication_id[40];  /* of the data at hand; all zero when none */
 };
 

@@ -19,7 +19,12 @@ struct seat *seat_create(void);
  * if it is not. 0 for that: nothing is answered. */
 void seat_instruct(struct seat *seat, time_ms promise_ms, time_ms due_ms);
 time_ms seat_promised_until_ms(const struct seat *seat);
-/* The same, and final: nothing more is promised until the next instruction. */
+/* From now on a promise is also a long one (promise.c), of this length. */
+void seat_set_long_promise(struct seat *seat, time_ms long_ms);
+/* When a question was last answered with a promise, and what the last one said; 0: none was. */
+time_ms seat_granted_ms(const struct seat *seat, uint64_t *successor_offset);
+/* The same as seat_promised_until_ms, and final: nothing more is promised until the next
+ * instruction. */
 time_ms seat_stop_promising(struct seat *seat);
 /* Its links shall be closed. */
 void seat_revoke(struct seat *seat);

@@ -34,6 +34,7 @@ enum eir_capability {
     EIR_CAN_REMEMBER = 16, /* keeps farewells, and reads names of any letters */
     EIR_CAN_YIELD = 64,    /* a primary that hears of a forced election pauses, and shows that */
     EIR_CAN_POSITION = 128, /* writes epochs into its stream, and understands EIR_POSITION */
+    EIR_CAN_SUCCESSOR = 256, /* its heartbeats say whether it has a successor: successor.c */
     EIR_CAN_BEAT = 1024,   /* has a silence timeout, and a desk that answers heartbeats */
     EIR_CAN_TRANSFER = 512, /* votes on slot transfers and config epochs */
 };

@@ -84,7 +84,7 @@ bool failure_is_hard(const struct peer *peer)
     return peer->evidence.is_hard;
 }
 
-static bool can_inherit(const struct cluster *cluster, const struct peer *replica)
+bool failure_may_succeed(const struct cluster *cluster, const struct peer *replica)
 {
     if (replica == cluster->me) return election_is_eligible(cluster);
     if (!peer_is_connected(replica) || !peer_is_healthy(replica)) return false;
@@ -98,7 +98,7 @@ bool failure_has_heir(const struct cluster *cluster, const struct peer *primary)
     ensure(primary != NULL);
     if (primary->replica_count == 0) return false;
     PEERS_EACH(cluster, peer)
-    if (peer->primary == primary && can_inherit(cluster, peer)) return true;
+    if (peer->primary == primary && failure_may_succeed(cluster, peer)) return true;
     return false;
 }
 

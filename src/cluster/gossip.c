@@ -173,6 +173,20 @@ void gossip_send_ping(struct cluster *cluster, struct peer *peer)
     heartbeat_schedule(cluster, peer);
 }
 
+void gossip_ping_inbound(struct cluster *cluster, struct peer *peer)
+{
+    struct link *link = peer->inbound;
+    peer->wants_inbound_ping = false;
+    if (link == NULL || lineage_is_mute(cluster)) return;
+    if (++cluster->ping_sequence == 0) cluster->ping_sequence = 1;
+    link->asked = (struct ping_record){ cluster->ping_sequence, cluster->now_ms };
+    struct cluster_message *message = packet(cluster, MESSAGE_PING, peer, true, GOSSIP_BRIEF);
+    ensure(message->eir.is_present);
+    message->eir.flags |= EIR_BRIEF;
+    message->eir.sequence = cluster->ping_sequence;
+    send_on_link(cluster, link, message);
+}
+
 void gossip_send_pong(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);

@@ -34,6 +34,7 @@ void heartbeat_on_due(struct cluster *cluster, struct peer *peer)
     if (heartbeat_is_due(cluster, peer, DUE_STUCK)) drop_stuck_link(cluster, peer);
     if (heartbeat_is_due(cluster, peer, DUE_CONNECT)) link_connect(cluster, peer);
     if (heartbeat_is_due(cluster, peer, DUE_MEET)) meet_again(cluster, peer);
+    if (peer->wants_inbound_ping) gossip_ping_inbound(cluster, peer);
     if (peer->wants_pledge) pledge_ask(cluster, peer);
     if (heartbeat_is_due(cluster, peer, DUE_PING)) gossip_send_ping(cluster, peer);
     heartbeat_schedule(cluster, peer);

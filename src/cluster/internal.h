@@ -36,6 +36,7 @@
 #include "cluster/position.h"
 #include "cluster/primary_check.h"
 #include "cluster/promise.h"
+#include "cluster/successor.h"
 #include "cluster/twin.h"
 #include "cluster/vote.h"
 #include "cluster/voters.h"
@@ -155,6 +156,7 @@ struct cluster {
     struct lease lease;
     struct promises promises;
     struct beats beats;
+    struct successor successor;
     struct formation formation;
     struct lineage lineage;
     struct positions positions;

@@ -112,7 +112,12 @@ static time_ms bound_ms(const struct cluster *cluster, const struct peer *peer)
     }
     if (asked_ms == 0 || asked_ms < cluster->lease.floor_ms) return 0;
     ensure(asked_ms <= cluster->now_ms);
-    return asked_ms + promise_ms * 8 / 10;
+    time_ms until_ms = asked_ms + promise_ms * 8 / 10;
+    time_ms long_asked_ms = peer->lease.long_asked_ms;
+    if (long_asked_ms <= cluster->lease.released_ms || long_asked_ms < cluster->lease.floor_ms)
+        return until_ms;
+    time_ms long_ms = MIN(peer->lease.long_ms, cluster->options.node_timeout_ms);
+    return MAX(until_ms, long_asked_ms + long_ms * 8 / 10);
 }
 
 /* The moment until which `needed` other voters are bound; 0: too few answered. */
@@ -143,6 +148,12 @@ static time_ms bound_until_ms(struct cluster *cluster, unsigned needed)
     return until_ms;
 }
 
+/* A replica that I feed may not have told me yet on the bus. */
+bool lease_may_be_succeeded(const struct cluster *cluster)
+{
+    return cluster->me->replica_count > 0 || cluster->facts.replicas_online > 0;
+}
+
 static time_ms compute_until_ms(struct cluster *cluster, const struct lease_facts *facts)
 {
     cluster->lease.missing = 0;
@@ -154,9 +165,10 @@ static time_ms compute_until_ms(struct cluster *cluster, const struct lease_fact
     if (needed == 0) return TIME_NEVER;
 
     /* Others that have lost every link to us may come to hold hard evidence. A majority of links
-     * leaves them too few for that. Valkey nodes know no such evidence. */
+     * leaves them too few for that. Valkey nodes know no such evidence, and it counts only against
+     * a primary with a replica. */
     unsigned links_needed = facts->voters / 2;
-    bool is_cut_off = facts->connected_voters < links_needed;
+    bool is_cut_off = facts->connected_voters < links_needed && lease_may_be_succeeded(cluster);
     if (is_cut_off && cluster->lease.guarantee == GUARANTEE_LEASE) return 0;
     return bound_until_ms(cluster, needed);
 }
@@ -210,10 +222,25 @@ static void ask_soon(struct cluster *cluster, struct peer *peer)
     heap_set(&cluster->deadlines, &peer->deadline.node, cluster->now_ms);
 }
 
+/* A primary that cannot dial out is heard by all, so nobody replaces it. It keeps its lease over
+ * the links that the voters have opened, when the usual question is a round late. */
+static void ask_inbound(struct cluster *cluster, struct peer *peer)
+{
+    time_ms late_ms = promise_is_short(cluster, peer) ? cluster->promises.silence_ms / 8
+                                                      : period_ms(cluster) / 2;
+    if (peer->ping_sent_ms == 0 || cluster->now_ms - peer->ping_sent_ms < late_ms) return;
+    if (peer->inbound == NULL || peer->inbound->asked.sequence != 0 || !promises(peer)) return;
+    /* Its desk answers, so only its loop is busy. */
+    if (peer->beat.link != NULL && peer->beat.waiting_ms == 0) return;
+    peer->wants_inbound_ping = true;
+    heap_set(&cluster->deadlines, &peer->deadline.node, cluster->now_ms);
+}
+
 void lease_ask(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);
     if (peer_is_connected(peer) && peer->ping_sent_ms == 0) ask_soon(cluster, peer);
+    ask_inbound(cluster, peer);
 }
 
 static void ping_voters(struct cluster *cluster)
@@ -221,8 +248,10 @@ static void ping_voters(struct cluster *cluster)
     cluster->lease.pinged_ms = cluster->now_ms;
     VOTERS_EACH(cluster, peer)
     {
-        if (peer == cluster->me || !peer_is_voter(peer) || !peer_is_connected(peer)) continue;
+        if (peer == cluster->me || !peer_is_voter(peer)) continue;
         ensure(!(peer->flags & NODE_HANDSHAKE));
+        if (!promise_is_short(cluster, peer)) ask_inbound(cluster, peer);
+        if (!peer_is_connected(peer)) continue;
         if (!promise_is_short(cluster, peer))
             ask_soon(cluster, peer);
         else if (!holds(cluster))
@@ -292,7 +321,7 @@ static void take_answer(struct cluster *cluster, struct peer *peer, time_ms ping
     its->answered_ping_ms = promise_ms > 0 ? ping_sent_ms : 0;
     its->promise_ms = promise_ms;
     if (promise_ms > 0) its->usual_ms = promise_ms;
-    if (promise_ms == 0) its->confirmed_ms = 0;
+    if (promise_ms == 0) its->confirmed_ms = its->long_asked_ms = 0;
     if (!can_wait) cluster->lease.is_dirty = true;
 }
 
@@ -310,13 +339,24 @@ bool lease_is_renewable(const struct cluster *cluster, const struct peer *peer)
     return peer->lease.confirmed_ms >= cluster->lease.resumed_ms;
 }
 
-void lease_on_beat(struct cluster *cluster, struct peer *peer, time_ms asked_ms, time_ms promise_ms)
+void lease_on_beat(struct cluster *cluster, struct peer *peer, const struct beat *answer)
 {
-    if (!lease_is_renewable(cluster, peer) || asked_ms < peer->lease.confirmed_ms) return;
-    take_answer(cluster, peer, asked_ms, promise_ms);
+    if (!lease_is_renewable(cluster, peer) || answer->asked_ms < peer->lease.confirmed_ms) return;
+    take_answer(cluster, peer, answer->asked_ms, answer->promise_ms);
+    if (answer->promise_ms > 0 && answer->asked_ms > peer->lease.long_asked_ms) {
+        peer->lease.long_asked_ms = answer->asked_ms;
+        peer->lease.long_ms = answer->long_ms;
+    }
     /* In a crowd the next round is soon enough. */
     if (cluster->size <= CROWD && bound_ms(cluster, peer) > cluster->lease.until_ms)
         cluster->lease.is_dirty = true;
+}
+
+void lease_release_long(struct cluster *cluster)
+{
+    ensure(cluster->now_ms >= cluster->lease.released_ms);
+    cluster->lease.released_ms = cluster->now_ms;
+    cluster->lease.is_dirty = true;
 }
 
 static void make_void(struct cluster *cluster)
@@ -361,6 +401,8 @@ void lease_on_new_incarnation(struct cluster *cluster, struct peer *peer)
     ensure(peer != cluster->me);
     peer->lease.confirmed_ms = 0;
     peer->lease.answered_ping_ms = 0;  /* it may not remember what it promised */
+    peer->lease.long_asked_ms = 0;
+    peer->lease.granted_ms = 0;
     peer->lease.promised_until_ms = 0; /* the process that I promised is gone */
     cluster->lease.is_dirty = true;
 }

@@ -12,6 +12,7 @@ struct lease {
     time_ms until_ms; /* writes may run before this moment */
     time_ms floor_ms; /* answers to PINGs sent before this count for nothing */
     time_ms resumed_ms; /* when I last ended a pause: see lease_is_renewable */
+    time_ms released_ms; /* when I last named a successor: long promises before that are void */
     time_ms shortest_ms; /* the shortest promise of a voter without heartbeats; 0: none yet */
     time_ms pinged_ms; /* when voters were last pinged for their promises */
     enum cluster_guarantee guarantee;
@@ -31,6 +32,10 @@ struct lease_peer {
     struct seat *seat;         /* owned, shared: where my desk answers it; NULL: nowhere */
     time_ms promised_until_ms; /* until when I shall not vote against it */
     time_ms withheld_until_ms; /* it gets no new promise before that */
+    time_ms long_asked_ms;     /* when I last asked and got a long promise (promise.c); 0: none */
+    time_ms long_ms;           /* how long that binds it */
+    time_ms granted_ms;        /* what seats of it that are closed by now have recorded, */
+    uint64_t successor_offset; /* see seat_granted_ms */
     bool is_paused;  /* shows itself paused for a hand-over */
     bool is_opposed; /* I voted against it, or later than it won: that election may still win */
 };
@@ -52,11 +57,13 @@ void lease_init(struct cluster *cluster);
 void lease_on_pong(struct cluster *cluster, struct peer *peer, time_ms ping_sent_ms,
                    time_ms promise_ms);
 /* The same for an answer of its desk. */
-void lease_on_beat(struct cluster *cluster, struct peer *peer, time_ms asked_ms,
-                   time_ms promise_ms);
+void lease_on_beat(struct cluster *cluster, struct peer *peer, const struct beat *answer);
+/* A heartbeat that names a successor is about to leave. */
+void lease_release_long(struct cluster *cluster);
 /* Promises of its desk count. */
 bool lease_is_renewable(const struct cluster *cluster, const struct peer *peer);
-/* Asks on the ordinary link, unless a question waits there. */
+/* Asks on the ordinary link, unless a question waits there; if that is late, on the link that
+ * `peer` has opened to me. */
 void lease_ask(struct cluster *cluster, struct peer *peer);
 /* CLUSTER_SUSPENDED: the process stood still for `gap_ms`. */
 void lease_on_suspended(struct cluster *cluster, time_ms gap_ms);
@@ -74,6 +81,8 @@ void lease_on_voters_changed(struct cluster *cluster);
 void lease_refresh(struct cluster *cluster);
 /* Mine holds at this moment. */
 bool lease_holds(struct cluster *cluster);
+/* A replica of mine could be elected, as far as I can know. */
+bool lease_may_be_succeeded(const struct cluster *cluster);
 /* Votes that elect, by the number of voters that the lease reckons with. */
 unsigned lease_quorum(const struct cluster *cluster);
 /* For cluster_status: until when writes may run, and which guarantee is in force. */

@@ -23,11 +23,11 @@
  * looks for an heir, but as long as nothing is known to be missing it waits for replicas that it
  * does not hear for UNSURE_MS only, and a little longer than a node timeout if they are connected.
  *
- * The record is a lower bound, written when it starts to matter (first keys, another id, another
- * role) and every half minute while the offset moves, never for a write. An owner that has loaded
- * an older snapshot is behind its record: it has lost writes that a replica may still have, so it
- * asks, too. Keys without a replication id (loaded from an append log alone) are taken as whole:
- * nothing says otherwise. */
+ * The record is a lower bound, written when it starts to matter (first keys, another id, epoch or
+ * role, the first write after a snapshot) and every half minute while the offset moves. An owner
+ * that has loaded an older snapshot is behind its record: it has lost writes that a replica may
+ * still have, so it waits for it, too. Keys without a replication id (loaded from an append log
+ * alone) are taken as whole: nothing says otherwise. */
 #include "base/number.h"
 #include "cluster/internal.h"
 
@@ -332,6 +332,11 @@ void lineage_on_facts(struct cluster *cluster, const struct cluster_facts *befor
     ensure(before != NULL);
     if (cluster->options.is_classic) return;
     if (!cluster->lineage.is_checked && !cluster->facts.is_loading) check(cluster);
+    /* From now on the snapshot is behind the record, and a restart from it waits for replicas. */
+    bool has_passed_snapshot =
+        cluster->facts.unsaved_since != 0 && cluster->facts.unsaved_since != before->unsaved_since;
+    bool is_kept = cluster->lineage.is_checked && !cluster->lineage.is_lost;
+    if (has_passed_snapshot && is_kept && peer_is_owner(cluster->me)) record(cluster);
     keep_record(cluster);
 }
 

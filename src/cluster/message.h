@@ -85,12 +85,18 @@ enum eir_flag {
     EIR_IMPORTS = 128, /* a primary without slots that is importing its first one */
 };
 
+#define BEAT_NO_SUCCESSOR UINT64_MAX
+
 /* A light heartbeat, or its answer. */
 struct beat {
     time_ms asked_ms;    /* by the asker's clock; the answer repeats it */
     uint32_t promise_ms; /* answer: binds so long; 0: no promise */
     uint16_t busy_ms;    /* answer: the loop is overdue by so much */
     bool is_answer;
+    /* The longer form, between nodes with EIR_CAN_SUCCESSOR: */
+    bool is_extended;
+    uint64_t successor_offset; /* question: a replica has acknowledged it; or BEAT_NO_SUCCESSOR */
+    uint32_t long_ms;          /* answer: binds so long, until the asker names a successor */
 };
 
 struct cluster_message {

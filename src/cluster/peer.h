@@ -36,6 +36,11 @@ struct deadline {
 
 /* --- links --- */
 
+struct ping_record {
+    uint32_t sequence; /* 0: none */
+    time_ms sent_ms;
+};
+
 enum link_state { LINK_CONNECTING, LINK_READY };
 
 struct link {
@@ -48,6 +53,7 @@ struct link {
     bool has_extensions; /* a message with MESSAGE_HAS_EXTENSIONS arrived on it */
     time_ms created_ms;
     time_ms received_ms; /* last message on it */
+    struct ping_record asked; /* accepted ones: my unanswered PING on it, see lease_ask */
     uint64_t incarnation; /* of the process that spoke on it; 0: none that is Eir */
     char remote_ip[]; /* accepted ones: as the socket says, else empty; behind it the local one */
 };
@@ -71,11 +77,6 @@ struct evidence {
     time_ms closed_ms;         /* when the peer closed a link of it, and was silent since; 0 */
     time_ms refused_first_ms;  /* first refused connect, silent since; 0: none */
     bool is_hard;              /* all of it holds: the peer is suspected on hard evidence */
-};
-
-struct ping_record {
-    uint32_t sequence; /* 0: none */
-    time_ms sent_ms;
 };
 
 /* Announced texts: most nodes have none, so they are kept apart. */
@@ -119,6 +120,7 @@ struct peer {
     bool was_set_aside; /* its last word on role and slots did not count (identity_is_apart) */
     bool was_primary;   /* by its own last word, in the process that runs now */
     bool wants_ping;    /* a PING is due at once (peer_ping_soon) */
+    bool wants_inbound_ping; /* the same, on the link that it has opened (lease_ask) */
     bool wants_pledge;  /* its promise is due for renewal: pledge.c */
     bool leaves_telling; /* of its failure, to others; I do if nobody did (failure.c) */
     bool knows_farewells; /* was told all that I have: farewell.c */

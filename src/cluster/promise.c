@@ -4,7 +4,13 @@
  * its length, so nodes need not agree on either. What is hard is to keep promises that one does not
  * remember. A node timeout of abstention would do, but would make every restart and every failover
  * the start of fifteen slow seconds. So nodes.conf holds a length that no promise exceeds, raised
- * before a longer one leaves; and electors tell a successor the longest that they have seen. */
+ * before a longer one leaves; and electors tell a successor the longest that they have seen.
+ *
+ * LONG PROMISES. A primary without a successor (successor.c) has nothing to gain from a short
+ * lease. So every promise of the desk also binds for the node timeout, and a heartbeat that names a
+ * successor releases the voter from that: the primary has stopped relying on it before. A voter
+ * that has just started or been promoted is bound in the same way until it hears such a heartbeat,
+ * so long promises need no record and slow down no other shard's failover. */
 #include "base/number.h"
 #include "cluster/desk.h"
 #include "cluster/internal.h"
@@ -105,6 +111,7 @@ void promises_inherit(struct cluster *cluster, time_ms length_ms)
     ensure(length_ms > 0);
     length_ms = MIN(length_ms, (time_ms)UINT32_MAX);
     promises->past_until_ms = MAX(promises->past_until_ms, cluster->now_ms + length_ms);
+    promises->past_ms = cluster->now_ms;
     record_at_least(cluster, length_ms);
 }
 
@@ -112,8 +119,9 @@ void promises_init(struct cluster *cluster)
 {
     struct promises *promises = &cluster->promises;
     promises->silence_ms = silence_wanted_ms(cluster);
-    if (cluster->current_epoch > 0 && cluster->options.plant != PLANT_VOTE_AFTER_RESTART)
-        promises->past_until_ms = cluster->now_ms + on_record_ms(cluster);
+    if (cluster->current_epoch == 0 || cluster->options.plant == PLANT_VOTE_AFTER_RESTART) return;
+    promises->past_until_ms = cluster->now_ms + on_record_ms(cluster);
+    promises->past_ms = cluster->now_ms;
 }
 
 void promises_write_record(const struct cluster *cluster, struct buffer *into)
@@ -177,6 +185,50 @@ bool promise_binds(const struct cluster *cluster, const struct peer *peer)
     return peer->lease.seat != NULL && now_ms < seat_stop_promising(peer->lease.seat);
 }
 
+/* --- long promises --- */
+
+bool promise_can_be_long(const struct peer *peer)
+{
+    return can_beat(peer) && (peer->eir_capabilities & EIR_CAN_SUCCESSOR);
+}
+
+static time_ms last_grant(const struct peer *peer, uint64_t *successor_offset)
+{
+    const struct seat *seat = peer->lease.seat;
+    time_ms granted_ms = seat != NULL ? seat_granted_ms(seat, successor_offset) : 0;
+    if (granted_ms != 0) return granted_ms;
+    *successor_offset = peer->lease.successor_offset;
+    return peer->lease.granted_ms;
+}
+
+time_ms promise_granted_ms(const struct peer *peer)
+{
+    uint64_t unused;
+    return last_grant(peer, &unused);
+}
+
+uint64_t promise_successor_offset(const struct peer *peer)
+{
+    uint64_t offset;
+    return last_grant(peer, &offset) != 0 ? offset : BEAT_NO_SUCCESSOR;
+}
+
+bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, uint64_t offset)
+{
+    ensure(peer != cluster->me);
+    const struct promises *promises = &cluster->promises;
+    bool has_spoken = peer->is_eir || peer->answered_ms > 0;
+    if (has_spoken && !promise_can_be_long(peer)) return false;
+    uint64_t needed;
+    time_ms granted_ms = last_grant(peer, &needed);
+    /* What it said before my promotion, it said to another voter than the one that I am now. */
+    bool is_told = granted_ms != 0 && granted_ms >= promises->past_ms;
+    if (is_told && needed != BEAT_NO_SUCCESSOR && offset >= needed) return false;
+    if (granted_ms != 0 && cluster->now_ms < granted_ms + promises->long_ms) return true;
+    if (cluster->options.silence_timeout_ms == 0 || promises->past_ms == 0) return false;
+    return cluster->now_ms < promises->past_ms + long_ms(cluster);
+}
+
 /* --- the desk --- */
 
 struct seat *promise_open_seat(struct cluster *cluster, struct peer *peer)
@@ -194,6 +246,7 @@ void promise_close_seat(struct cluster *cluster, struct peer *peer)
     if (seat == NULL) return;
     time_ms until_ms = seat_stop_promising(seat);
     peer->lease.promised_until_ms = MAX(peer->lease.promised_until_ms, until_ms);
+    peer->lease.granted_ms = last_grant(peer, &peer->lease.successor_offset);
     seat_revoke(seat);
     seat_destroy(seat);
     peer->lease.seat = NULL;
@@ -210,8 +263,13 @@ void promises_on_step_begin(struct cluster *cluster)
 
 void promises_on_step_end(struct cluster *cluster)
 {
-    const struct promises *promises = &cluster->promises;
+    struct promises *promises = &cluster->promises;
     if (promises->seat_count == 0) return;
+    /* After the node timeout was lowered, the longer promises that are under way still bind. */
+    if (long_ms(cluster) >= promises->long_ms || cluster->now_ms >= promises->lowered_until_ms) {
+        promises->long_ms = long_ms(cluster);
+        promises->lowered_until_ms = cluster->now_ms + promises->long_ms + promises->silence_ms;
+    }
     /* A node that says nothing on the bus wants to be replaced. */
     bool is_mute = cluster->save_failed || cluster->is_twin || lineage_is_mute(cluster);
     time_ms length_ms = MIN(promises->silence_ms, promises->durable_ms);
@@ -221,6 +279,7 @@ void promises_on_step_end(struct cluster *cluster)
         /* What releases me from a promise is ended by a message to the loop, not to the desk. */
         bool is_released = peer->lease.is_paused || peer->evidence.is_hard;
         bool is_open = may_promise(cluster, peer) && !is_released;
+        seat_set_long_promise(peer->lease.seat, long_ms(cluster));
         seat_instruct(peer->lease.seat, is_open ? length_ms : 0,
                       is_mute ? 0 : cluster->beats.due_ms);
     }

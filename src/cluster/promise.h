@@ -10,11 +10,14 @@ struct cluster;
 struct peer;
 
 struct promises {
-    time_ms silence_ms;    /* the silence timeout in force; 0: the node timeout rules alone */
-    time_ms long_until_ms; /* a promise longer than that, given or got, may run until then */
-    time_ms past_until_ms; /* an earlier run, or whom I succeeded, may be bound until then */
-    time_ms recorded_ms;   /* for nodes.conf: none of mine is longer; 0: the node timeout */
-    time_ms durable_ms;    /* that, as far as it is known to be on disk */
+    time_ms silence_ms;       /* the silence timeout in force; 0: the node timeout rules alone */
+    time_ms long_until_ms;    /* a promise longer than that, given or got, may run until then */
+    time_ms past_until_ms;    /* an earlier run, or whom I succeeded, may be bound until then */
+    time_ms past_ms;          /* when that run ended, or I succeeded; 0: there was none */
+    time_ms long_ms;          /* the longest long promise that may still run, */
+    time_ms lowered_until_ms; /* and until when, if it is more than the node timeout */
+    time_ms recorded_ms;      /* for nodes.conf: none of mine is longer; 0: the node timeout */
+    time_ms durable_ms;       /* that, as far as it is known to be on disk */
     uint32_t seat_count;
 };
 
@@ -35,6 +38,15 @@ void promise_note(struct cluster *cluster, time_ms length_ms);
 void promise_withhold(struct cluster *cluster, struct peer *peer);
 /* Until when I owe it one, so far. */
 time_ms promise_end_ms(const struct peer *peer);
+/* Its heartbeats say whether it has a successor, and it gives and takes long promises. */
+bool promise_can_be_long(const struct peer *peer);
+/* When my desk last promised it anything; 0: never. */
+time_ms promise_granted_ms(const struct peer *peer);
+/* What its last heartbeat said; BEAT_NO_SUCCESSOR also if there was none. */
+uint64_t promise_successor_offset(const struct peer *peer);
+/* A long promise keeps me from voting for a replica of it that has this offset. Ask behind
+ * promise_binds. */
+bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, uint64_t offset);
 /* I must not vote against it. If I may, the desk promises it nothing for the rest of the step. */
 bool promise_binds(const struct cluster *cluster, const struct peer *peer);
 

@@ -227,11 +227,24 @@ static bool on_answer(struct cluster *cluster, struct arrival *arrival)
     return true;
 }
 
+/* The answer to gossip_ping_inbound. It says nothing about the outbound link. */
+static void on_inbound_answer(struct cluster *cluster, const struct arrival *arrival)
+{
+    struct ping_record asked = arrival->link->asked;
+    const struct eir_header *eir = &arrival->message->eir;
+    if (asked.sequence == 0 || !eir->is_present || eir->echo != asked.sequence) return;
+    arrival->link->asked.sequence = 0;
+    lease_on_pong(cluster, arrival->sender, asked.sent_ms,
+                  eir->flags & EIR_PROMISE ? eir->sequence : 0);
+    failure_on_answer(cluster, arrival->sender);
+}
+
 static void on_pong(struct cluster *cluster, struct arrival *arrival)
 {
     ensure(arrival->message->type == MESSAGE_PONG);
     if (!arrival->link->is_inbound && !on_answer(cluster, arrival)) return;
     if (arrival->sender == NULL) return;
+    if (arrival->link->is_inbound) on_inbound_answer(cluster, arrival);
     apply_claims(cluster, arrival);
 }
 

@@ -96,7 +96,9 @@ void failure_on_life(struct cluster *cluster, struct peer *peer);
 
 /* Suspected by hard evidence, or silent: what a voter may take as proof when it decides. */
 bool failure_is_hard(const struct peer *peer);
-/* A replica of it that could take over: not nofailover, healthy, connected to us, has data. */
+/* This replica could take over: not nofailover, healthy, connected to us, has data. */
+bool failure_may_succeed(const struct cluster *cluster, const struct peer *replica);
+/* It has such a replica. */
 bool failure_has_heir(const struct cluster *cluster, const struct peer *primary);
 /* What makes or unmakes hard evidence: any message of the peer, a link of it that went down, a
  * connect that was refused. */
@@ -114,6 +116,8 @@ void gossip_answer(struct cluster *cluster, struct link *link, struct peer *send
                    const struct cluster_message *message);
 void gossip_on_entries(struct cluster *cluster, struct peer *sender,
                        const struct cluster_message *message);
+/* A PING on the link that this Eir node has opened to me. */
+void gossip_ping_inbound(struct cluster *cluster, struct peer *peer);
 /* A PONG to all placed nodes, or to those for whom one is due only. */
 void gossip_broadcast_pong(struct cluster *cluster);
 

@@ -127,6 +127,7 @@ void heartbeat_schedule(struct cluster *cluster, struct peer *peer)
     time_ms due_ms = TIME_NEVER;
     for (unsigned due = 0; due < DUE_COUNT; due++)
         due_ms = MIN(due_ms, due_ms_of[due](cluster, peer));
+    if (peer->wants_inbound_ping) due_ms = cluster->now_ms;
     ensure(due_ms > 0);
     heap_set(&cluster->deadlines, &peer->deadline.node, due_ms);
 }

@@ -41,6 +41,7 @@ static void on_role_changed(struct cluster *cluster, struct peer *unused)
 {
     ensure(unused == NULL);
     first_slot_review(cluster);
+    successor_init(cluster);
     election_on_primary_back(cluster);
     manual_on_role_changed(cluster);
     transfer_on_role_changed(cluster);

@@ -71,6 +71,8 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
         .is_connected = is_me || peer_is_connected(peer),
         .has_answered = is_me || peer->answered_ms != 0,
         .is_eir = is_me ? !cluster->options.is_classic : peer->is_eir,
+        .may_succeed = !is_me && !(peer->flags & NODE_NOFAILOVER) &&
+                       (!peer->is_eir || (peer->eir_flags & EIR_ELIGIBLE)),
         .lacks_data = lacks_data(cluster, peer),
         .slot_count = peer->slot_count,
         .failure_reports = is_me ? 0 : reports_count(cluster, peer),
@@ -175,6 +177,8 @@ void cluster_status(const struct cluster *cluster, struct cluster_status *status
         .is_primary = peer_is_primary(me),
         .lease_until_ms = lease_until_ms(cluster),
         .guarantee = lease_guarantee(cluster),
+        .reads_need_lease =
+            lease_guarantee(cluster) == GUARANTEE_LEASE && lease_may_be_succeeded(cluster),
         .current_epoch = cluster->current_epoch,
         .config_epoch = me->primary != NULL ? me->primary->config_epoch : me->config_epoch,
         .last_vote_epoch = cluster->last_vote_epoch,

@@ -18,6 +18,7 @@ struct cluster_peer_view {
     bool is_connected; /* outbound link up (myself: true) */
     bool has_answered; /* a PING of this run (myself: true) */
     bool is_eir;
+    bool may_succeed; /* a replica that says that it could take over */
     bool lacks_data; /* a replica that has not got yet what its primary wrote: not to be read */
     unsigned slot_count;
     unsigned failure_reports;
@@ -83,6 +84,7 @@ struct cluster_status {
     bool looks_for_place;   /* it has no slots and no primary yet, and may get one at any moment */
     time_ms lease_until_ms; /* primary, monotonic: what lease_allows_writes wants to know */
     enum cluster_guarantee guarantee;
+    bool reads_need_lease; /* a successor may write once the lease has ended */
     uint64_t current_epoch, config_epoch, last_vote_epoch;
     unsigned slots_assigned, slots_ok, slots_pfail, slots_fail;
     unsigned nodes_pfail, nodes_fail, voters_pfail, voters_fail;

@@ -203,11 +203,11 @@ static time_ms casts_review(struct cluster *cluster)
 
 /* I promised the primary, or an earlier run of mine may have. My own writes are a promise to
  * myself. */
-static bool is_promised(const struct cluster *cluster, const struct peer *primary)
+static bool is_promised(const struct cluster *cluster, const struct peer *primary, uint64_t offset)
 {
     if (cluster->options.is_classic) return false;
     if (primary == cluster->me) return true;
-    return promise_binds(cluster, primary);
+    return promise_binds(cluster, primary) || promise_binds_long(cluster, primary, offset);
 }
 
 /* A Valkey replica forces every election, but shows in its flags whether it holds its primary for
@@ -251,7 +251,9 @@ static struct vote_request request_facts(const struct cluster *cluster,
     facts.primary_failed = !is_me && peer_is_failed(primary);
     bool is_ordered = vote_is_ordered(cluster, message);
     facts.is_forced = has_force && (!speaks_eir || is_ordered || is_paused);
-    facts.is_promised = is_promised(cluster, primary);
+    /* Who forces an election knows what the candidate lacks. */
+    facts.is_promised =
+        is_promised(cluster, primary, is_ordered ? BEAT_NO_SUCCESSOR - 1 : message->offset);
     facts.is_released = is_hard || is_paused || (is_ordered && !is_me && !can_yield(primary));
     return facts;
 }
@@ -303,7 +305,8 @@ static void grant(struct cluster *cluster, struct peer *candidate, uint64_t epoc
     primary->voted_against_until_ms = MAX(primary->voted_against_until_ms, over_ms);
     if (cluster->options.plant != PLANT_VOTE_NOT_SYNCED) cluster_save_first(cluster);
     struct cluster_message *ack = message_start(cluster, MESSAGE_AUTH_ACK);
-    if (cluster->promises.silence_ms > 0)
+    /* A candidate that knows no long promises keeps them if it is told nothing. */
+    if (cluster->promises.silence_ms > 0 && (candidate->eir_capabilities & EIR_CAN_SUCCESSOR))
         ack->eir.sequence = (uint32_t)promises_longest_ms(cluster);
     send_to_peer(cluster, candidate, ack);
     trace(cluster, LOG_LEVEL_NOTICE, "vote for " ID_FORMAT " in epoch %llu",

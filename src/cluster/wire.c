@@ -30,7 +30,9 @@
 #define WIRE_LIGHT_BIT   0x8000
 #define WIRE_TYPE_EIR    0x4569
 #define WIRE_TYPE_PLEDGE 0x456a /* light, and what eir_pledge_write makes */
-#define WIRE_TYPE_BEAT   0x4570 /* light: | asked 8 |, and in an answer | promise 4 | busy 2 | */
+/* Light. A question is | asked 8 |, extended by | successor's offset 8 |. An answer is
+ * | asked 8 | promise 4 | busy 2 |, extended by | long promise 4 |. */
+#define WIRE_TYPE_BEAT   0x4570
 /* 0x4571 is taken: proof.c */
 #define WIRE_NACK_SIZE   16
 #define WIRE_GOSSIP_SIZE 104
@@ -377,12 +379,18 @@ static bool decode_pledge(struct bytes header, struct bytes data, struct cluster
 static bool decode_beat(struct bytes header, struct bytes data, struct cluster_message *message)
 {
     (void)header;
-    if (data.size != 8 && data.size != 14) return false;
-    message->beat.asked_ms = (time_ms)load64(data.data);
-    message->beat.is_answer = data.size == 14;
-    if (!message->beat.is_answer) return true;
-    message->beat.promise_ms = load32(data.data + 8);
-    message->beat.busy_ms = load16(data.data + 12);
+    struct beat *beat = &message->beat;
+    beat->is_answer = data.size == 14 || data.size == 18;
+    beat->is_extended = data.size == 16 || data.size == 18;
+    if (data.size != 8 && !beat->is_answer && !beat->is_extended) return false;
+    beat->asked_ms = (time_ms)load64(data.data);
+    if (!beat->is_answer) {
+        if (beat->is_extended) beat->successor_offset = load64(data.data + 8);
+        return true;
+    }
+    beat->promise_ms = load32(data.data + 8);
+    beat->busy_ms = load16(data.data + 12);
+    if (beat->is_extended) beat->long_ms = load32(data.data + 14);
     return true;
 }
 
@@ -670,11 +678,15 @@ static void encode_pledge(const struct cluster_message *message, struct buffer *
 
 static void encode_beat(const struct cluster_message *message, struct buffer *into)
 {
-    char *at = append_zero(into, message->beat.is_answer ? 14 : 8);
-    store64(at, (uint64_t)message->beat.asked_ms);
-    if (!message->beat.is_answer) return;
-    store32(at + 8, message->beat.promise_ms);
-    store16(at + 12, message->beat.busy_ms);
+    const struct beat *beat = &message->beat;
+    store64(append_zero(into, 8), (uint64_t)beat->asked_ms);
+    if (!beat->is_answer) {
+        if (beat->is_extended) store64(append_zero(into, 8), beat->successor_offset);
+        return;
+    }
+    store32(append_zero(into, 4), beat->promise_ms);
+    store16(append_zero(into, 2), beat->busy_ms);
+    if (beat->is_extended) store32(append_zero(into, 4), beat->long_ms);
 }
 
 static void encode_own(const struct cluster_message *message, struct buffer *into)

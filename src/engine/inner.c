@@ -25,6 +25,10 @@ static const char *refused_by_slot(struct engine *engine, struct call *call, str
     struct slot_keys keys = refusal_slot_of(engine, call->entry, call->argv, call->argc);
     if (keys.slot < 0) return NULL;
     const char *text = refused_by_cluster(&engine->permit, call->entry->flags);
+    /* One that began under the lease reads what was current when it was called. */
+    if (text == NULL && engine->permit.reads_need_lease && !engine_slices(engine)->began_leased &&
+        !permit_has_lease(&engine->permit, engine->clock.now_ms))
+        text = "CLUSTERDOWN The cluster is down";
     if (text != NULL && !inner->has_written) return text;
     /* If the declared slot is only arriving, the caller was let in for having said ASKING. */
     call->session->flags &= ~(uint32_t)SESSION_ASKING;

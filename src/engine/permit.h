@@ -74,6 +74,7 @@ struct permit {
     bool reads_while_down;            /* cluster-allow-reads-when-down */
     bool shard_pubsub_while_down;     /* cluster-allow-pubsubshard-when-down */
     bool needs_lease;                 /* to write; false: the classic guarantee, or not asked */
+    bool reads_need_lease;            /* without it a successor may have written newer values */
     time_ms writes_until_ms;          /* the lease: monotonic; permit_has_lease */
     time_ms lease_awaited_until_ms;   /* until then writes wait for a lease instead of failing */
     uint8_t verdicts[SLOT_COUNT];     /* enum slot_verdict */

@@ -294,7 +294,8 @@ static void decide_cluster(struct engine *engine, const struct call *call, uint3
         if (refusal->text[0] != '\0') return;
     }
     decide_slot(engine, call, flags, &keys, refusal);
-    if (refusal->text[0] == '\0' && is_write && !has_lease) lack_lease(call, refusal);
+    bool needs_lease = is_write || (permit->reads_need_lease && !is_shard_pubsub(call));
+    if (refusal->text[0] == '\0' && needs_lease && !has_lease) lack_lease(call, refusal);
 }
 
 static void decide_lone_slot(const struct call *call, unsigned slot, struct refusal *refusal)
@@ -348,7 +349,8 @@ uint32_t refusal_stops(const struct engine *engine)
     uint32_t stops = 0;
     if (permit->misconf != NULL) stops |= CMD_WRITE | CMD_IN_MISCONF;
     if (permit->is_replica || permit->lacks_replicas) stops |= CMD_WRITE;
-    if (!permit_has_lease(permit, engine->clock.now_ms)) stops |= CMD_WRITE;
+    if (!permit_has_lease(permit, engine->clock.now_ms))
+        stops |= permit->reads_need_lease ? CMD_WRITE | CMD_READ : CMD_WRITE;
     if (permit->holds != NULL) stops |= CMD_WRITE;
     if (permit->writers_wait) stops |= CMD_WRITE | CMD_MAY_REPLICATE;
     if (engine->room.is_lacking) stops |= CMD_DENY_OOM;

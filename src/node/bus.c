@@ -12,6 +12,7 @@
 #include "node/aof.h"
 #include "node/data.h"
 #include "node/effects.h"
+#include "node/feed.h"
 #include "node/follow.h"
 #include "node/long_script.h"
 #include "node/moves.h"
@@ -21,6 +22,7 @@
 #include "node/seats.h"
 #include "node/secret.h"
 #include "node/slot_follow.h"
+#include "node/snapshots.h"
 #include "node/state.h"
 #include "node/stop.h"
 #include "node/switches.h"
@@ -226,6 +228,9 @@ static void bus_collect_facts(const struct node *node, struct cluster_facts *fac
     facts->is_in_full_sync = view.state == REPLICA_TRANSFER;
     facts->unchecked_connection = follow_unchecked_connection(node);
     facts->imports_slots = !list_is_empty(&node->moves->jobs.imports);
+    uint64_t in_snapshot = MAX(node->snapshots->dirty_at_start, node->snapshots->dirty_saved);
+    if (!node->config->appendonly && keyspace_dirty(node->keyspace) > in_snapshot)
+        facts->unsaved_since = in_snapshot + 1;
     facts->has_keys = node_has_keys(node);
     facts->link_is_up = view.state == REPLICA_CONNECTED;
     /* What was loaded from disk may lack writes that this node had confirmed. A handshake or the
@@ -263,6 +268,7 @@ void bus_tell_facts(struct node *node)
     if (node->cluster == NULL || node_is_loading(node)) return;
     struct cluster_facts facts;
     bus_collect_facts(node, &facts);
+    feed_find_successor(node, &facts);
     if (memcmp(&facts, &node->bus->facts, sizeof(facts)) != 0) bus_tell(node, &facts);
 }
 
@@ -274,6 +280,9 @@ void bus_tell_changes(struct node *node)
     if (node->cluster == NULL || node_is_loading(node)) return;
     struct cluster_facts facts;
     bus_collect_facts(node, &facts);
+    /* What replicas have acknowledged matters only to heartbeats, and is told before each. */
+    facts.has_successor = node->bus->facts.has_successor;
+    facts.successor_offset = node->bus->facts.successor_offset;
     bool is_awaited = node->is_stopping || node_is_replica(node) ||
                       engine_permit(node->engine)->pause != PAUSE_NONE;
     if (!is_awaited && !cluster_failover_is_deferred(node->cluster)) {

@@ -56,6 +56,38 @@ static unsigned replicas_assigned(const struct node *node)
     return count;
 }
 
+/* A replica acknowledges once a second, also when nothing is written. */
+#define ACK_OVERDUE_MS 2500
+
+struct successor_search {
+    const struct cluster *cluster;
+    struct cluster_facts *facts;
+};
+
+static void consider_successor(void *context, const struct follower_view *view)
+{
+    struct successor_search *search = context;
+    if (view->state != FOLLOWER_ONLINE || view->lag_ms < 0 || view->lag_ms > ACK_OVERDUE_MS) return;
+    /* One that does not say who it is counts: the voters look at the replica themselves. */
+    struct node_id id;
+    if (node_id_parse(bytes_text(view->node_id), &id)) {
+        ptrdiff_t index = cluster_peer_find(search->cluster, &id);
+        if (index < 0) return;
+        struct cluster_peer_view replica;
+        cluster_peer_view(search->cluster, (size_t)index, &replica);
+        if (!replica.may_succeed) return;
+    }
+    struct cluster_facts *facts = search->facts;
+    facts->has_successor = true;
+    facts->successor_offset = MAX(facts->successor_offset, (uint64_t)MAX(view->offset, 0));
+}
+
+void feed_find_successor(const struct node *node, struct cluster_facts *facts)
+{
+    struct successor_search search = { node->cluster, facts };
+    primary_each(node->primary, node->clock.now_ms, consider_successor, &search);
+}
+
 void feed_facts(struct node *node)
 {
     struct replica_view view;

@@ -4,6 +4,7 @@
 
 #include "base/units.h"
 
+struct cluster_facts;
 struct follower;
 struct link;
 struct node;
@@ -12,6 +13,8 @@ struct session;
 struct follower *feed_follower(struct node *node, struct session *session);
 /* False: it means another node, at our address. */
 bool feed_may_serve(const struct node *node, const struct follower *follower);
+/* Fills in `has_successor` and `successor_offset`, which must be zero. */
+void feed_find_successor(const struct node *node, struct cluster_facts *facts);
 void feed_facts(struct node *node);
 void feed_flush(struct node *node);
 /* The end of a turn: what is due, then what was appended to the stream. */

@@ -195,6 +195,8 @@ void permit_refresh_cluster(struct node *node)
     /* Who owns no slots has nothing that a successor could also write. */
     permit->needs_lease =
         status.is_primary && myself.slot_count > 0 && status.lease_until_ms != TIME_NEVER;
+    permit->reads_need_lease =
+        status.reads_need_lease && !node->config->cluster_allow_reads_when_down;
     /* Who waits for a lease goes on when there is one. */
     bool had_lease = lease_allows_writes(permit->writes_until_ms, node->clock.now_ms);
     bool has_lease = lease_allows_writes(status.lease_until_ms, node->clock.now_ms);

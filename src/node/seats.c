@@ -42,11 +42,12 @@ bool seat_serve(struct seat *seat, struct buffer *input, time_ms now_ms, struct 
 {
     if (seat_is_revoked(seat)) return false;
     size_t at = 0;
-    for (; input->size - at >= WIRE_QUESTION_SIZE; at += WIRE_QUESTION_SIZE) {
+    for (size_t used; input->size - at >= WIRE_QUESTION_SIZE; at += used) {
         struct cluster_message *message = NULL;
-        size_t used;
-        struct bytes frame = bytes_of(input->data + at, WIRE_QUESTION_SIZE);
-        if (wire_decode(frame, &message, &used) != WIRE_MESSAGE) return false;
+        struct bytes frame = bytes_of(input->data + at, MIN(input->size - at, WIRE_QUESTION_MAX));
+        enum wire_result result = wire_decode(frame, &message, &used);
+        if (result == WIRE_MORE && used == WIRE_QUESTION_MAX) break;
+        if (result != WIRE_MESSAGE) return false;
         bool is_question = message->type == MESSAGE_BEAT;
         if (is_question) write_and_destroy(seat_answer(seat, message, now_ms), output);
         message_destroy(message);

@@ -50,7 +50,7 @@ static size_t count_answers(struct bytes input, size_t piece_size)
     for (size_t at = 0; at < input.size; at += piece_size) {
         buffer_append(&unread, bytes_of(input.data + at, MIN(piece_size, input.size - at)));
         if (!seat_serve(seat, &unread, NOW_MS, &said)) break;
-        ensure(unread.size < WIRE_QUESTION_SIZE);
+        ensure(unread.size < WIRE_QUESTION_MAX);
     }
     size_t count = read_all(buffer_bytes(&said));
     ensure(seat_promised_until_ms(seat) == (count > 0 ? NOW_MS + 2000 : 0));

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #define WRITE_SIZE        100
+#define ACK_OVERDUE_US    (2500 * MS)
 #define STREAM_SILENCE_US (10000 * MS) /* repl-timeout of the model */
 
 static bool replid_equal(const struct replid *a, const struct replid *b)
@@ -127,8 +128,12 @@ void data_facts(const struct sim *sim, const struct sim_node *node, struct clust
     if (data->follows_ip != NOBODY) return;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_node *other = &sim->nodes[i];
-        if (other->data.follows == node->index && other->data.stream == STREAM_FLOWING)
-            facts->replicas_online++;
+        if (other->data.follows != node->index || other->data.stream != STREAM_FLOWING) continue;
+        facts->replicas_online++;
+        if (other->data.is_stopping || other->state == NODE_DOWN) continue;
+        if (sim->now_us - other->data.heard_us > ACK_OVERDUE_US) continue;
+        facts->has_successor = true;
+        facts->successor_offset = MAX(facts->successor_offset, other->data.offset);
     }
 }
 
@@ -314,6 +319,8 @@ void data_tick(struct sim *sim, struct sim_node *node)
             data_tick_replica(sim, node);
         else
             data_tick_primary(sim, node);
+        /* What its replicas acknowledge is among a primary's facts. */
+        node->facts_due |= !is_replica && !sim->options.keeps_no_disk;
         if (node->facts_due) node_pump(sim, node);
     }
     if (node->state == NODE_DOWN) return;

@@ -132,12 +132,83 @@ END_TEST
 START_TEST(a_failure_from_silence_ends_everywhere_when_the_node_is_heard)
 {
     struct sim *sim = world(_i);
-    sim_crash(sim, REPLICA(0, 0));
+    sim_set_disk(sim, REPLICA(0, 0), true, 0); /* it is current, but cannot ask for votes */
     sim_isolate(sim, PRIMARY(0));
-    sim_run(sim, 3000 + 1000 * _i);
+    sim_run(sim, 3000);
+    sim_crash(sim, REPLICA(0, 0));
+    sim_run(sim, 1000 * _i);
     sim_expect_trace(sim, REPLICA(1, 0), "primary node 0 failed");
     sim_heal(sim);
     wait_for(sim, sim_is_healthy, 1200, REPLICA(1, 0));
+    end(sim);
+}
+END_TEST
+
+static void expect_writes_for(struct sim *sim, sim_who who, int seconds)
+{
+    for (int second = 0; second < seconds; second++) {
+        uint64_t before = sim_offset(sim, who);
+        sim_run(sim, 1000);
+        ck_assert_uint_gt(sim_offset(sim, who), before);
+    }
+}
+
+START_TEST(a_primary_without_a_successor_has_the_node_timeout_for_failure_and_lease)
+{
+    struct sim *sim = world(_i);
+    sim_crash(sim, REPLICA(0, 0));
+    sim_run(sim, 1000);
+    sim_isolate(sim, PRIMARY(0));
+    expect_writes_for(sim, PRIMARY(0), 5);
+    expect_writes_for(sim, PRIMARY(1), 5);
+    sim_heal(sim);
+    sim_restart(sim, REPLICA(0, 0), RESTART_WITH_DATA);
+    sim_run(sim, 3000);
+    ck_assert_ptr_nonnull(sim_trace_lacks(sim, PRIMARY(1), "primary node 0 failed"));
+    /* The long promises do not slow down the failover that is possible now. */
+    sim_power_off(sim, PRIMARY(0));
+    expect_heir(sim, 0, 2500);
+    end(sim);
+}
+END_TEST
+
+START_TEST(a_primary_that_is_paused_with_its_replica_does_not_take_the_cluster_down)
+{
+    struct sim *sim = world(_i);
+    sim_freeze(sim, PRIMARY(0), 8000);
+    sim_freeze(sim, REPLICA(0, 0), 8000);
+    expect_writes_for(sim, PRIMARY(1), 8);
+    end_without_failure(sim);
+}
+END_TEST
+
+START_TEST(a_replica_that_is_behind_takes_over_only_after_the_node_timeout)
+{
+    struct sim *sim = world(_i);
+    sim_cut(sim, PRIMARY(0), REPLICA(0, 0));
+    sim_run(sim, 4000);
+    sim_isolate(sim, PRIMARY(0));
+    expect_writes_for(sim, PRIMARY(0), 10);
+    ck_assert(!sim_is_primary(sim, REPLICA(0, 0)));
+    expect_heir(sim, 0, 8000);
+    end(sim);
+}
+END_TEST
+
+/* The checker of writes fails if the successor starts while the long lease holds. */
+START_TEST(a_forced_failover_waits_for_a_long_lease_also_at_voters_that_restarted)
+{
+    struct sim *sim = world_of(_i, 3, 0);
+    sim_cut(sim, PRIMARY(0), REPLICA(0, 0));
+    sim_run(sim, 4000);
+    sim_isolate(sim, PRIMARY(0));
+    for (unsigned shard = 1; _i % 2 == 1 && shard < 3; shard++) {
+        sim_power_off(sim, PRIMARY(shard));
+        sim_restart(sim, PRIMARY(shard), RESTART_WITH_DATA);
+    }
+    sim_run(sim, 3000);
+    ck_assert(sim_failover(sim, REPLICA(0, 0), FAILOVER_FORCE));
+    expect_heir(sim, 0, 18000);
     end(sim);
 }
 END_TEST
@@ -211,6 +282,14 @@ int main(void)
     tcase_add_loop_test(tcase, a_loop_that_hangs_is_replaced_after_thirty_seconds, 0, 3);
     tcase_add_loop_test(tcase, a_network_that_comes_back_node_by_node_costs_no_failover, 0, 9);
     tcase_add_loop_test(tcase, a_failure_from_silence_ends_everywhere_when_the_node_is_heard, 0, 9);
+    tcase_add_loop_test(
+        tcase, a_primary_without_a_successor_has_the_node_timeout_for_failure_and_lease, 0, 3);
+    tcase_add_loop_test(
+        tcase, a_primary_that_is_paused_with_its_replica_does_not_take_the_cluster_down, 0, 3);
+    tcase_add_loop_test(tcase, a_replica_that_is_behind_takes_over_only_after_the_node_timeout, 0,
+                        3);
+    tcase_add_loop_test(
+        tcase, a_forced_failover_waits_for_a_long_lease_also_at_voters_that_restarted, 0, 4);
     tcase_add_loop_test(tcase, the_timeout_is_changed_node_by_node_and_writes_go_on, 0, 3);
     tcase_add_loop_test(tcase, where_elections_need_valkey_voters_leases_stay_long, 0, 2);
     tcase_add_loop_test(tcase, a_late_word_of_the_former_primary_raises_no_epoch, 0, 6);

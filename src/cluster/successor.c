@@ -1,0 +1,69 @@
+/* Whether a primary has a replica that is current and could take over.
+ *
+ * The silence timeout is short so that a successor can start soon. Without one it only does harm:
+ * a pause of three seconds would take the cluster down, or elect a replica that is minutes behind.
+ * So each heartbeat of a primary names its offset of two seconds ago, if a replica that could take
+ * over has acknowledged that. Voters use the silence timeout only while such a replica answers
+ * them. Otherwise the node timeout holds, for the failure and for the lease (promise.c). */
+#include "cluster/rules.h"
+
+/* A replica acknowledges once a second, and may lag by another. */
+#define CURRENT_MS 2000
+#define SAMPLE_MS  (CURRENT_MS / (OFFSET_SAMPLES - 2))
+
+void successor_init(struct cluster *cluster)
+{
+    cluster->successor = (struct successor){ .offset = BEAT_NO_SUCCESSOR };
+}
+
+/* Keeps the newest sample that is old enough, and all younger ones. */
+static void take_sample(struct cluster *cluster)
+{
+    struct successor *successor = &cluster->successor;
+    struct offset_sample *samples = successor->samples;
+    unsigned gone = 0, count = successor->sample_count;
+    while (gone + 1 < count && samples[gone + 1].at_ms <= cluster->now_ms - CURRENT_MS) gone++;
+    count -= gone;
+    memmove(samples, samples + gone, count * sizeof(*samples));
+    if (count == 0 || cluster->now_ms - samples[count - 1].at_ms >= SAMPLE_MS) {
+        ensure(count < OFFSET_SAMPLES);
+        samples[count++] = (struct offset_sample){ cluster->facts.offset, cluster->now_ms };
+    }
+    successor->sample_count = count;
+}
+
+bool successor_review(struct cluster *cluster)
+{
+    struct successor *successor = &cluster->successor;
+    const struct cluster_facts *facts = &cluster->facts;
+    if (!peer_is_voter(cluster->me)) return false;
+    take_sample(cluster);
+    uint64_t offset = MIN(successor->samples[0].offset, facts->offset);
+    bool had_one = successor->offset != BEAT_NO_SUCCESSOR;
+    bool has_one = facts->has_successor && facts->successor_offset >= offset;
+    /* Voters that do not hear of it cannot use it, and to say it ends my long lease. */
+    if (!had_one && cluster->beats.deaf_ms == cluster->now_ms) has_one = false;
+    successor->offset = has_one ? offset : BEAT_NO_SUCCESSOR;
+    ensure(has_one == (successor->offset != BEAT_NO_SUCCESSOR));
+    return has_one != had_one;
+}
+
+bool successor_is_ready(struct cluster *cluster, const struct peer *primary)
+{
+    ensure(primary != cluster->me);
+    /* An earlier release names no offset: any replica that could take over counts. */
+    uint64_t offset = promise_can_be_long(primary) ? promise_successor_offset(primary) : 0;
+    if (offset == BEAT_NO_SUCCESSOR || primary->replica_count == 0) return false;
+    /* The replica may be on the machine that has failed: only a fresh answer counts. */
+    time_ms fresh_ms = cluster->promises.silence_ms / 2;
+    bool is_ready = false;
+    PEERS_EACH(cluster, replica)
+    {
+        if (replica->primary != primary || !failure_may_succeed(cluster, replica)) continue;
+        ensure(replica != cluster->me);
+        time_ms age_ms = cluster->now_ms - replica->answered_ms;
+        if (age_ms > fresh_ms / 2 && replica->ping_sent_ms == 0) peer_ping_soon(cluster, replica);
+        is_ready |= age_ms <= fresh_ms && replica->offset >= offset;
+    }
+    return is_ready;
+}
