@@ -250,8 +250,10 @@ static bool is_hopeless(const struct node *node)
 
 static void give_up(struct node *node)
 {
-    node_trace(node, LOG_LEVEL_WARNING, "The AOF is written anew: %s",
-               node->aof->status.is_broken ? "a sync has failed" : "the disk is too far behind");
+    const struct aof_status *status = &node->aof->status;
+    const char *why = status->is_broken ? "a sync has failed" : "the disk is too far behind";
+    node_trace(node, LOG_LEVEL_WARNING, "The AOF is rewritten: %s",
+               status->lacks_files ? "its directory or one of its files was removed" : why);
     aof_rewrite_cancel(node);
     aof_stop_recording(node);
     node->aof->rewrite.next_ms = node->clock.now_ms + RETRY_PERIOD_MS;

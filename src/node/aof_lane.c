@@ -208,7 +208,7 @@ void aof_stop_recording(struct node *node)
     order->act = act_stop;
     order->then = then_stopped;
     aof_feed_stop(node);
-    aof->status.is_broken = false;
+    aof->status.is_broken = aof->status.lacks_files = false;
     aof->status.safe_offset = -1;
 }
 

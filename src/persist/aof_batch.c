@@ -58,14 +58,14 @@ void aof_batch_copy(struct aof_batch *batch, struct bytes bytes)
     piece_extend(batch, bytes.size);
 }
 
-/* The mark that ends a write is left out between the two, so counting bytes must give the offset.
- */
+/* No mark will stand between the two, so counting bytes must give the offset. */
 bool aof_batch_absorb(struct aof_batch *batch, struct aof_batch *next)
 {
     ensure(!batch->begins_file && !next->begins_file);
     bool is_in_step = batch->own.size == 0 && batch->size > 0 &&
                       batch->offset_before + (int64_t)batch->size == next->offset_before;
     if (!is_in_step || memcmp(batch->id, next->id, AOF_ID_SIZE) != 0) return false;
+    if (!data_epoch_equal(&batch->epoch, &next->epoch)) return false;
     for (size_t i = 0; i < next->count; i++) {
         if (next->pieces[i].shared != NULL)
             aof_batch_refer(batch, next->pieces[i].shared, aof_batch_piece(next, i));

@@ -33,6 +33,13 @@ struct aof_path aof_folder_find(const struct aof_home *home)
     return path;
 }
 
+bool aof_folder_lacks_files(const struct aof_home *home, const struct aof_manifest *manifest)
+{
+    for (const struct aof_part *part = NULL; (part = aof_manifest_next(manifest, part)) != NULL;)
+        if (!exists(home->disk, aof_path(home, part->name).text)) return true;
+    return !exists(home->disk, aof_manifest_path(home).text);
+}
+
 enum err aof_folder_open(const struct aof_home *home, struct aof_manifest *manifest,
                          bool *is_upgraded, char *why)
 {

@@ -19,6 +19,8 @@ struct aof_path aof_folder_find_unlisted(const struct aof_home *home);
 NODISCARD enum err aof_folder_set_aside(const struct aof_home *home,
                                         const struct aof_manifest *manifest, int64_t wall_s,
                                         struct aof_path *aside);
+/* The manifest, or a file that it names, is gone. */
+bool aof_folder_lacks_files(const struct aof_home *home, const struct aof_manifest *manifest);
 /* Removes temporary files; returns how many. */
 size_t aof_folder_tidy(const struct aof_home *home);
 

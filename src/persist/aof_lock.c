@@ -32,3 +32,17 @@ enum err aof_lock(const struct aof_home *home, long process_id, struct file **lo
     (void)(file_truncate(*lock, 0) || file_append(*lock, bytes_text(text)));
     return ERR_NONE;
 }
+
+enum err aof_lock_renew(const struct aof_home *home, long process_id, struct file **lock,
+                        char *holder)
+{
+    struct file *file = NULL;
+    enum err err = disk_open(home->disk, aof_hidden_path(home, "lock").text, DISK_READ, &file);
+    file_close(file);
+    if (err != ERR_NOT_FOUND) return ERR_NONE;
+    err = aof_lock(home, process_id, &file, holder);
+    if (err) return err;
+    file_close(*lock);
+    *lock = file;
+    return disk_sync_name(home->disk, home->folder);
+}

@@ -7,6 +7,7 @@
 
 #include "base/ensure.h"
 #include "persist/aof_entry.h"
+#include "persist/aof_folder.h"
 #include "persist/aof_lock.h"
 #include "persist/aof_reserve.h"
 #include <stdio.h>
@@ -43,6 +44,7 @@ struct aof_writer {
     struct aof_reserve reserve;
     int64_t reserve_filled_s;
     bool is_reserve_lent; /* to a rewrite */
+    int64_t files_checked_s;
 
     struct file *file; /* owned; NULL: stopped */
     bool is_listed;    /* by the manifest; else it has a temporary name */
@@ -151,13 +153,28 @@ static struct aof_path unlisted_path(const struct aof_writer *writer)
     return aof_temporary_path(&writer->home, "incr");
 }
 
+/* Appends to a removed file succeed, so only looking for its name tells. */
+static void check_files(struct aof_writer *writer, bool has_failed)
+{
+    if (!writer->is_listed || (writer->must_save_manifest && !has_failed)) return;
+    if (!aof_folder_lacks_files(&writer->home, &writer->manifest)) return;
+    writer->status.is_broken = writer->status.lacks_files = true;
+    writer->must_save_manifest = false; /* it would name what is not there */
+}
+
 enum err aof_writer_open(struct aof_writer *writer, struct file *lock, char *why)
 {
     ensure(lock == NULL || writer->lock == NULL);
-    if (writer->lock != NULL) return ERR_NONE;
     const struct aof_home *home = &writer->home;
     char holder[AOF_HOLDER_SIZE] = "";
-    enum err err = lock != NULL ? ERR_NONE : aof_lock(home, writer->process_id, &lock, holder);
+    enum err err = ERR_NONE;
+    if (writer->lock != NULL) {
+        check_files(writer, false);
+        err = aof_lock_renew(home, writer->process_id, &writer->lock, holder);
+        if (!err) return ERR_NONE;
+    } else if (lock == NULL) {
+        err = aof_lock(home, writer->process_id, &lock, holder);
+    }
     if (err) {
         snprintf(why, AOF_REASON_SIZE, "%.128s: %s%s", home->folder,
                  err == ERR_LOCKED ? "in use by " : "", err == ERR_LOCKED ? holder : err_text(err));
@@ -214,7 +231,7 @@ void aof_writer_stop(struct aof_writer *writer)
     ensure(writer->status.queued == 0);
     writer->is_listed = writer->is_dirty = writer->has_forgotten = false;
     writer->must_cut = writer->must_leave_file = false;
-    writer->status.is_broken = writer->status.is_untold = false;
+    writer->status.is_broken = writer->status.lacks_files = writer->status.is_untold = false;
     writer->status.err = ERR_NONE;
     writer->status.safe_offset = -1;
 }
@@ -633,7 +650,9 @@ void aof_writer_flush(struct aof_writer *writer, const struct aof_flush *flush)
         has_second_try = false;
     }
     writer->status.err = err;
-    if (err || writer->file == NULL || writer->is_reserve_lent) return;
+    if (writer->files_checked_s != flush->wall_s) check_files(writer, err == ERR_NOT_FOUND);
+    writer->files_checked_s = flush->wall_s;
+    if (err || writer->status.is_broken || writer->file == NULL || writer->is_reserve_lent) return;
     if (writer->reserve_filled_s == flush->wall_s && !writer->reserve.is_short) return;
     writer->reserve_filled_s = flush->wall_s;
     aof_reserve_fill(&writer->reserve, &writer->home);
@@ -691,6 +710,7 @@ static enum err give_names(struct aof_writer *writer, struct aof_manifest *next,
 enum err aof_writer_commit(struct aof_writer *writer, bool is_snapshot)
 {
     ensure(writer->lock != NULL);
+    if (writer->status.lacks_files) return ERR_NOT_FOUND;
     if (writer->status.is_broken || has_split_waiting(writer)) {
         ensure(writer->status.err != ERR_NONE);
         return writer->status.err;

@@ -39,6 +39,7 @@ struct aof_flush {
 struct aof_status {
     enum err err;      /* why the last flush did not get through */
     bool is_broken;    /* a sync failed, and what it lost was not kept: only a new base helps */
+    bool lacks_files;  /* it is broken because somebody has removed some */
     bool is_short;     /* the disk is full but for the reserve */
     bool is_unsynced;  /* there are records that no sync has covered */
     bool is_untold;    /* see tells_sync */
@@ -64,7 +65,7 @@ uint64_t aof_writer_steps(const struct aof_writer *writer);
 struct aof_status aof_writer_status(const struct aof_writer *writer);
 
 /* Takes the lock (or adopts `lock`) and reads the manifest, if there is one and this was not done
- * before. `why` has AOF_REASON_SIZE. */
+ * before; makes the directory again if it has vanished. `why` has AOF_REASON_SIZE. */
 NODISCARD enum err aof_writer_open(struct aof_writer *writer, struct file *lock, char *why);
 /* In place of that: goes on with a log that was loaded. Adopts manifest and lock. */
 NODISCARD enum err aof_writer_resume(struct aof_writer *writer, struct aof_found *found);

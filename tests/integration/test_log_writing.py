@@ -4,6 +4,7 @@ import glob
 import os
 import random
 import re
+import shutil
 import socket
 import subprocess
 import threading
@@ -148,6 +149,22 @@ class Files(eirtest.TestCase):
         server.options["appendonly"] = "yes"
         self.assertEqual(server.restart().call("INCR", "a"), 2)
         self.assertEqual(server.restart().call("INCR", "a"), 3)
+
+    def test_a_log_that_was_removed_is_made_again(self):
+        server = self.start_server(appendonly="yes")
+        folder = os.path.join(server.folder, "appendonlydir")
+        for remove, is_asked in ((lambda: shutil.rmtree(folder), True),
+                                 (lambda: shutil.rmtree(folder), False),
+                                 (lambda: os.remove(increment(server)), False)):
+            client = server.client()
+            client.call("INCR", "n")
+            remove()
+            if is_asked:
+                client.call("BGREWRITEAOF")
+            wait_until(lambda: client.call("INCR", "n") and field(server, "aof_rewrites") == "1")
+            count = client.call("INCR", "n")
+            server.kill()
+            self.assertEqual(int(server.start().call("GET", "n")), count)
 
     def test_the_log_takes_no_room_from_keys(self):
         client = self.start_server(appendonly="yes").client()
