@@ -108,16 +108,12 @@ static bool clients_are_possible(struct call *call, struct config_set_result *re
     return false;
 }
 
-/* The same while a log is being loaded: half of its files would be sought in another directory. */
-static bool directory_is_possible(struct call *call, struct config_set_result *result)
+/* The load has chosen its files by these, and would hand its data to others. */
+static bool names_files_being_loaded(struct call *call)
 {
-    struct node *node = node_of(call);
-    if (strcmp(node->config->dir, result->before->dir) == 0) return true;
-    if (!result->before->appendonly || !node_is_loading(node)) return true;
-    config_swap(node->config, result->before);
-    config_destroy(result->before);
-    reply_error(call, "ERR CONFIG SET failed (possibly related to argument 'dir') - The append "
-                      "only file is being loaded");
+    if (!node_is_loading(node_of(call))) return false;
+    for (uint32_t i = 2; i < call->argc; i += 2)
+        if (call_arg_is(call, i, "dir") || call_arg_is(call, i, "appendonly")) return true;
     return false;
 }
 
@@ -144,6 +140,10 @@ static void run_set(struct call *call)
         reply_syntax_error(call);
         return;
     }
+    if (names_files_being_loaded(call)) {
+        reply_error(call, "LOADING Valkey is loading the dataset in memory");
+        return;
+    }
     if (node->change->before != NULL) {
         reply_error(call, "ERR CONFIG SET failed - another change is being carried out");
         return;
@@ -152,8 +152,7 @@ static void run_set(struct call *call)
     struct buffer error = { 0 };
     bool is_set = config_set(node->config, call->argv + 2, (call->argc - 2) / 2,
                              session_is_local(call->session), &result, &error);
-    if (is_set && clients_are_possible(call, &result) && directory_is_possible(call, &result) &&
-        secret_is_possible(call, &result))
+    if (is_set && clients_are_possible(call, &result) && secret_is_possible(call, &result))
         carry_out(call, &result);
     if (!is_set) reply_error_format(call, "%.*s", (int)error.size, error.data);
     buffer_fini(&error);

@@ -37,6 +37,8 @@ static void flushdb(struct call *call)
 static void flushall(struct call *call)
 {
     if (!flush_mode_is_right(call)) return;
+    if (call->session->kind != SESSION_LOADING)
+        engine_counters(call->engine)->has_flushed_all = true;
     flushed(call, keyspace_flush_all(call->keyspace, call->access));
 }
 

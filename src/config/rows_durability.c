@@ -45,8 +45,7 @@ static const struct config_row rows[] = {
     { .name = "rdb-del-sync-files", .kind = &config_bool, CONFIG_FIELD(rdb_del_sync_files),
       .preset = "no", .area = CONFIG_AREA_SNAPSHOT,
       .text = "Removes snapshots that served only to feed replicas, where nothing else is "
-              "durable.",
-      .unused = "replicas are fed without files" },
+              "durable." },
     { .name = "rdb-save-incremental-fsync", .kind = &config_bool,
       CONFIG_FIELD(rdb_save_incremental_fsync), .preset = "yes", .area = CONFIG_AREA_SNAPSHOT,
       .text = "Gives a snapshot to the disk piece by piece while it is written.",

@@ -222,6 +222,7 @@ struct engine_counters {
     uint64_t expire_cut;   /* those of them that left keys which were due */
     uint64_t own_keys;     /* with a time, written by clients of this replica */
     uint64_t payloads_checked; /* by RESTORE */
+    bool has_flushed_all;  /* since the node looked */
     uint64_t read_errors;
     uint64_t queries_over_limit;   /* clients closed for it */
     uint64_t over_memory_ms;       /* in all, above maxmemory while evicting */

@@ -15,7 +15,7 @@ struct session;
 struct follower;
 
 /* What output may wait for. Another condition is a name here and a judge in withhold.c. */
-enum hold { HOLD_LEASE, HOLD_DISK, HOLD_COUNT };
+enum hold { HOLD_LEASE, HOLD_DISK, HOLD_SNAPSHOT, HOLD_COUNT };
 
 /* One connection. */
 struct link {

@@ -14,6 +14,7 @@
 #include "node/slot_notes.h"
 #include "node/state.h"
 #include "node/switches.h"
+#include "node/withhold.h"
 #include "persist/dump.h"
 #include "repl/backlog.h"
 #include "script/scripts.h"
@@ -97,9 +98,10 @@ static void saved(struct node *node, bool is_done, uint64_t dirty)
 bool snapshots_save(struct node *node)
 {
     bool is_done = save_to_disk(node);
-    if (is_done) log_notice("DB saved on disk");
-    saved(node, is_done, keyspace_dirty(node->keyspace));
-    return is_done;
+    if (!is_done) return false; /* its caller hears of that, and writers are not stopped */
+    log_notice("DB saved on disk");
+    saved(node, true, keyspace_dirty(node->keyspace));
+    return true;
 }
 
 static bool load_whole(struct node *node, struct keyspace *keyspace)
@@ -277,8 +279,29 @@ void snapshots_cron(struct node *node)
     }
 }
 
+/* A save that began before a FLUSHALL would bring the keys back, and so would the file that is
+ * there. That is replaced when the cancelled save can no longer be renamed over it. */
+static void follow_flush_all(struct node *node)
+{
+    struct snapshots *snapshots = node->snapshots;
+    if (!node_data_are_whole(node)) return;
+    bool *has_flushed = &engine_counters(node->engine)->has_flushed_all;
+    if (*has_flushed) {
+        snapshots->is_flush_unsaved = node->config->save.count > 0;
+        if (snapshots_is_saving(node)) snapshots_cancel(node);
+        if (snapshots_is_saving(node) && snapshots->is_flush_unsaved)
+            clients_withhold_for_snapshot(node);
+        *has_flushed = false;
+    }
+    if (!snapshots->is_flush_unsaved || snapshots_is_saving(node)) return;
+    snapshots->is_flush_unsaved = false;
+    (void)snapshots_save(node);
+    node_mark(node, "save after FLUSHALL");
+}
+
 void snapshots_turn(struct node *node)
 {
+    follow_flush_all(node);
     if (node->snapshots->wants_save && may_begin(node)) save_begin(node, true);
 }
 

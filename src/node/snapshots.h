@@ -28,8 +28,9 @@ struct snapshots {
     snapshots_written base_written; /* not NULL: it is a base */
     snapshots_saved for_replicas;   /* not NULL: replicas wait for it */
     bool is_cancelled;
-    bool is_save_queued; /* BGSAVE SCHEDULE */
-    bool wants_save;     /* from the end of this turn on */
+    bool is_save_queued;   /* BGSAVE SCHEDULE */
+    bool is_flush_unsaved; /* the file still has the keys that FLUSHALL removed */
+    bool wants_save;       /* from the end of this turn on */
 
     time_ms last_save_wall_ms;
     time_ms last_try_ms;      /* a failed background save is tried again after a while */

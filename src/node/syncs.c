@@ -96,6 +96,12 @@ static void file_saved(struct node *node, const char *name)
         list_append(&syncs_of(node)->sending, &sync->link);
         sync_tell(node, sized);
     }
+    /* The replicas read it through their open descriptors. */
+    const struct config *config = node->config;
+    bool is_wanted = !config->rdb_del_sync_files || config->save.count > 0 || config->appendonly;
+    if (name == NULL || is_wanted) return;
+    enum err err = disk_remove(node->options.disk, name);
+    if (err) log_warning("Failed to remove %s after a full sync: %s", name, err_text(err));
 }
 
 static void file_begin(struct node *node)

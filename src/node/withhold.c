@@ -12,11 +12,14 @@
  *
  * THE DISK. Under `appendfsync always` a reply that tells of a write leaves when that write is
  * synced (engine/unsafe.h); those before it do not wait. Under the other policies the reply to a
- * write leaves when the kernel has the record. */
+ * write leaves when the kernel has the record.
+ *
+ * THE SNAPSHOT. FLUSHALL is answered when the snapshot has lost the keys too (snapshots.c). */
 #include "node/withhold.h"
 
 #include "engine/unsafe.h"
 #include "node/aof.h"
+#include "node/snapshots.h"
 #include "node/state.h"
 
 /* Not MISCONF or TRYAGAIN: clients send a command again after those, and this one has run. */
@@ -46,14 +49,21 @@ static enum verdict judge_disk(struct node *node, struct link *link)
     return HOLD_ENDS;
 }
 
+static enum verdict judge_snapshot(struct node *node, struct link *link)
+{
+    (void)link;
+    return node->snapshots->is_flush_unsaved ? HOLD_STAYS : HOLD_ENDS;
+}
+
 static enum verdict (*const judges[HOLD_COUNT])(struct node *node, struct link *link) = {
     [HOLD_LEASE] = judge_lease,
     [HOLD_DISK] = judge_disk,
+    [HOLD_SNAPSHOT] = judge_snapshot,
 };
 
 size_t clients_sendable(const struct node *node, const struct link *link)
 {
-    if (link->holds & 1u << HOLD_LEASE) return 0;
+    if (link->holds & (1u << HOLD_LEASE | 1u << HOLD_SNAPSHOT)) return 0;
     const struct unsafe_reply *reply = session_first_unsafe(node->engine, link->session);
     if (reply == NULL) return link->session->output.size;
     ensure(reply->from >= link->session->bytes_out);
@@ -85,6 +95,16 @@ void clients_settle_withheld(struct node *node)
     }
     node->withheld.count = kept;
     node->withheld_are_lost = false;
+}
+
+void clients_withhold_for_snapshot(struct node *node)
+{
+    struct session *session = NULL;
+    while ((session = engine_session_next(node->engine, session)) != NULL) {
+        if (session->kind != SESSION_CLIENT || session->active_ms < node->clock.now_ms) continue;
+        struct link *link = node_link_find(node, session->connection);
+        if (link != NULL) node_link_hold_back(node, link, HOLD_SNAPSHOT);
+    }
 }
 
 /* ---- a lease that ends between the turn and its sends -------------------------------------- */

@@ -532,10 +532,12 @@ static void answered_psync(struct replica *replica, struct bytes line, time_ms n
     }
 }
 
+/* A primary whose disk fails refuses PING, and needs a replica more than ever. */
 static bool is_alive_answer(struct bytes line)
 {
     return line.data[0] == '+' || bytes_starts_with(line, BYTES("-NOAUTH")) ||
            bytes_starts_with(line, BYTES("-NOPERM")) ||
+           bytes_starts_with(line, BYTES("-MISCONF")) ||
            bytes_starts_with(line, BYTES("-ERR operation not permitted"));
 }
 

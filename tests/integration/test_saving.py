@@ -103,6 +103,64 @@ class Saves(eirtest.TestCase):
         self.assertEqual([name for name in os.listdir(server.folder) if name.startswith("temp-")],
                          [])
 
+    def test_a_save_that_fails_in_the_foreground_stops_no_writes(self):
+        server = self.start_server(save=["3600 1000000"])
+        os.mkdir(dump(server))
+        with server.client() as client:
+            for command in "SAVE", "SHUTDOWN":
+                self.assertEqual(client.ask(command).code, "ERR")
+                self.assertEqual(client.call("SET", "k", "v"), "OK")
+        os.rmdir(dump(server))
+
+    def test_a_primary_that_cannot_save_still_gets_a_replica(self):
+        server = self.start_server(save=["3600 1000000"], repl_diskless_sync_delay=0)
+        server.call("SET", "k", "v")
+        os.mkdir(dump(server))
+        server.call("BGSAVE")
+        wait_until(lambda: str(server.client().ask("PING")).startswith("MISCONF"))
+        replica = self.start_server(replicaof=("127.0.0.1", server.port))
+        wait_until(lambda: replica.call("GET", "k") == b"v")
+        os.rmdir(dump(server))
+
+    def test_what_flushall_removed_stays_removed_after_a_crash(self):
+        server = self.start_server(save=["3600 1000000"])
+        for is_saving, flush in ((False, ["FLUSHALL"]), (True, ["FLUSHALL", "ASYNC"]),
+                                 (False, ["EVAL", "return server.call('flushall')", 0])):
+            server.client().pipeline([("MSET", "a", 1, "b", 2), ("SAVE",)])
+            if is_saving:
+                server.begin_endless_save()
+            self.assertEqual(server.client().pipeline([flush, ("CONFIG", "RESETSTAT")])[0], "OK")
+            server.kill()
+            self.assertEqual(server.start().call("DBSIZE"), 0)
+
+    def test_without_save_points_flushall_only_cancels_a_save(self):
+        server = self.start_server()
+        client = server.client()
+        client.call("MSET", "a", 1, "b", 2)
+        server.begin_endless_save()
+        client.call("FLUSHALL")
+        wait_until(lambda: client.info("persistence")["rdb_bgsave_in_progress"] == "0")
+        self.assertFalse(os.path.exists(dump(server)))
+
+    def test_the_file_of_a_full_sync_is_removed_if_nothing_else_is_stored(self):
+        for save, stays in ("", False), ("3600 1000000", True):
+            server = self.start_server(save=save, repl_diskless_sync="no", rdb_del_sync_files="yes")
+            server.call("SET", "k", "v")
+            replica = self.start_server(replicaof=("127.0.0.1", server.port))
+            wait_until(lambda: replica.call("GET", "k") == b"v")
+            self.assertEqual(os.path.exists(dump(server)), stays)
+
+    def test_dir_and_appendonly_cannot_be_set_while_a_snapshot_loads(self):
+        server = self.start_server(enable_protected_configs="yes")
+        server.client().pipeline([("DEBUG", "POPULATE", 10000), ("SAVE",)])
+        server.kill()
+        server.options["key-load-delay"] = 20000
+        server.start(wait=False)
+        client = wait_until(server.client)
+        for words in ("dir", "/"), ("maxmemory", 0, "APPENDONLY", "yes"):
+            self.assertEqual(client.ask("CONFIG", "SET", *words).code, "LOADING")
+        self.assertEqual(client.call("CONFIG", "SET", "maxmemory", 0), "OK")
+
     def test_the_log_says_how_a_save_began_and_ended_in_the_words_of_valkey(self):
         server = self.start_server()
         with server.client() as client:
