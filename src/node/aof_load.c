@@ -90,6 +90,7 @@ void aof_load_fini(struct aof_load *load, struct node *node)
 {
     aof_replay_fini(&load->replay, node);
     aof_manifest_fini(&load->manifest);
+    buffer_fini(&load->terms);
     file_close(load->lock);
     load->lock = NULL;
 }
@@ -104,13 +105,13 @@ static void tell_alive(void *context, uint64_t bytes, uint64_t keys)
     if (node->options.goes_on != NULL) node->options.goes_on(node->options.shell);
 }
 
-static uint64_t data_digest(struct node *node)
+static uint64_t data_digest(struct node *node, struct buffer *terms)
 {
     struct snapshot_options about;
     snapshots_describe(node, &about);
     about.progress = tell_alive;
     about.progress_context = node;
-    return aof_data_digest(node->keyspace, &about);
+    return aof_data_digest(node->keyspace, &about, terms);
 }
 
 /* What Valkey makes when it is switched on beside a snapshot, and what lies there when a backup is
@@ -118,7 +119,7 @@ static uint64_t data_digest(struct node *node)
 static bool was_never_written(const struct aof_load *load, struct node *node)
 {
     return load->manifest.base_sequence <= 1 && load->replay.story.commands == 0 &&
-           !node_has_keys(node) && data_digest(node) == 0;
+           !node_has_keys(node) && data_digest(node, NULL) == 0;
 }
 
 static int64_t modified_ns(struct disk *disk, const char *path)
@@ -166,7 +167,7 @@ bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
                "loading it to compare",
                snapshot, (long long)created_s, (long long)load->replay.story.written_s,
                load->replay.story.is_dated ? "" : " or later");
-    load->digest = data_digest(node);
+    load->digest = data_digest(node, load->replay.story.lineage.is_known ? NULL : &load->terms);
     data_flush(node);
     return true;
 }
@@ -179,11 +180,24 @@ static enum err load_log_again(struct aof_load *load, struct node *node)
     return aof_replay_init(&load->replay, node, &load->manifest);
 }
 
+/* Valkey's AOF names no stream, and Valkey saves some keys at a shutdown that it never logged. So
+ * there a newer snapshot proves its descent by having every key of the AOF unchanged. An AOF that
+ * was flushed has none to prove it by. */
+static void compare_data(struct aof_load *load, struct node *node)
+{
+    struct buffer terms = { 0 };
+    bool may_descend = load->terms.size > 0 && !load->is_newer_by_date;
+    load->has_data = data_digest(node, may_descend ? &terms : NULL) == load->digest;
+    if (may_descend && !load->has_data && aof_digests_contain(&terms, &load->terms))
+        load->age = AOF_SNAPSHOT_DESCENDS;
+    buffer_fini(&terms);
+}
+
 enum err aof_load_choose(struct aof_load *load, struct node *node)
 {
     const char *snapshot = node->config->dbfilename;
     const char *folder = load->replay.home.folder;
-    load->has_data = data_digest(node) == load->digest;
+    compare_data(load, node);
     if (load->has_data) log_notice("%s and the append log hold the same data", snapshot);
     if (load->has_data || load->age == AOF_SNAPSHOT_DESCENDS) return ERR_NONE;
     if (load->is_newer_by_date) return load_log_again(load, node);

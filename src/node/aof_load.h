@@ -14,6 +14,7 @@ struct aof_load {
     bool is_newer_by_date;   /* of its file: it wins where its marks leave the age unknown */
     bool overrules_snapshot; /* it has won so, and is loaded again */
     uint64_t digest;         /* of what the log held, while the snapshot is loaded in its place */
+    struct buffer terms;     /* of that digest, if Valkey wrote the log last */
 };
 
 /* With `appendonly no`, in the place of all others. */

@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "persist/aof_entry.h"
+#include <stdlib.h>
 
 #define PROGRESS_KEYS 4096
 
@@ -60,20 +61,44 @@ static uint64_t entry_digest(const struct entry *entry, uint32_t db, struct buff
     return sum;
 }
 
-uint64_t aof_data_digest(const struct keyspace *keyspace, const struct snapshot_options *about)
+static uint64_t keep_term(struct buffer *terms, uint64_t term)
+{
+    if (terms != NULL) buffer_append(terms, bytes_of((const char *)&term, sizeof(term)));
+    return term;
+}
+
+uint64_t aof_data_digest(const struct keyspace *keyspace, const struct snapshot_options *about,
+                         struct buffer *terms)
 {
     uint64_t sum = 0;
     for (size_t i = 0; i < about->library_count; i++)
-        sum += hash_bytes(&(struct hash_key){ { 0 } }, about->libraries[i]);
+        sum += keep_term(terms, hash_bytes(&(struct hash_key){ { 0 } }, about->libraries[i]));
     struct buffer command = { 0 };
     struct keyspace_walk walk;
     keyspace_walk_init(&walk);
     const struct entry *entry;
     for (uint64_t keys = 1; (entry = keyspace_walk_next(keyspace, &walk)) != NULL; keys++) {
-        sum += entry_digest(entry, walk.db, &command);
+        sum += keep_term(terms, entry_digest(entry, walk.db, &command));
         if (about->progress != NULL && keys % PROGRESS_KEYS == 0)
             about->progress(about->progress_context, 0, keys);
     }
     buffer_fini(&command);
     return sum;
+}
+
+static int compare_terms(const void *first, const void *second)
+{
+    return memcmp(first, second, sizeof(uint64_t));
+}
+
+bool aof_digests_contain(struct buffer *whole, struct buffer *part)
+{
+    const size_t step = sizeof(uint64_t);
+    if (part->size == 0 || part->size > whole->size) return part->size == 0;
+    qsort(whole->data, whole->size / step, step, compare_terms);
+    qsort(part->data, part->size / step, step, compare_terms);
+    size_t found = 0;
+    for (size_t at = 0; at < whole->size && found < part->size; at += step)
+        if (compare_terms(whole->data + at, part->data + found) == 0) found += step;
+    return found == part->size;
 }

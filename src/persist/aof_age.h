@@ -29,6 +29,10 @@ enum aof_age aof_age_compare(const struct aof_story *log, int64_t created_s,
 /* Where age cannot be told it does not matter if both hold the same. This is equal for equal keys
  * and functions, in whatever order and encoding, and leaves out what Valkey does not log. `about`
  * brings the functions and hears of progress. */
-uint64_t aof_data_digest(const struct keyspace *keyspace, const struct snapshot_options *about);
+uint64_t aof_data_digest(const struct keyspace *keyspace, const struct snapshot_options *about,
+                         struct buffer *terms);
+/* `terms` above (may be NULL) gets the digest of each key and library. Is each of `part` in
+ * `whole`? Sorts both. */
+bool aof_digests_contain(struct buffer *whole, struct buffer *part);
 
 #endif

@@ -245,6 +245,16 @@ class Snapshots(log_files.TestCase):
                          [snapshot(100, k="snapshot", deleted="later")])
         self.assertIn("was renamed to dump.rdb.replaced-", self.server.log())
 
+    def test_a_newer_one_that_has_all_keys_of_such_records_is_loaded(self):
+        self.put("dump.rdb", snapshot(100, k="log", unlogged="1"))
+        self.put_log(SET + records("FLUSHALL"))
+        os.utime(self.path(INCREMENT), (99, 99))
+        self.put("appendonlydir/.appendonly.aof.lock", b"")
+        self.refused("hold different data")
+        self.put_log(SET)
+        os.utime(self.path(INCREMENT), (99, 99))
+        self.loads_to(k="log", unlogged="1")
+
     def test_an_older_one_is_not(self):
         self.put_log(records("#TS:100") + SET)
         self.put("dump.rdb", snapshot(99, k="snapshot"))
