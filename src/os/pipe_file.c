@@ -143,7 +143,7 @@ enum err pipe_file_read(const char *name, int *fd)
 const char *pipe_file_lasting_name(const char *name)
 {
     struct read_pipe *claimed = claim(name);
-    int fd;
+    int fd = -1;
     bool is_copied = claimed != NULL && copy(name, &fd) == ERR_NONE;
     pthread_mutex_lock(&mutex);
     if (is_copied)

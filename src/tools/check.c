@@ -3,6 +3,7 @@
  * that kind. */
 #include "base/number.h"
 #include "os/disk.h"
+#include "os/pipe_file.h"
 #include "tools/check_aof.h"
 #include "tools/check_mend.h"
 #include "tools/check_rdb.h"
@@ -116,6 +117,11 @@ int main(int count, char **words)
         return 0;
     }
     if (!options_parse(&options, &kind, count, words)) return print_usage(stderr, 1);
+    if (pipe_file_is_pipe(options.file)) {
+        fprintf(stderr, "'%s' is a pipe, which cannot be read twice: save it to a file first\n",
+                options.file);
+        return 1;
+    }
     struct disk *disk = os_disk_create();
     bool is_good = run(disk, &options, kind);
     os_disk_destroy(disk);

@@ -133,6 +133,14 @@ static const char *why_unreadable(struct bytes start)
     return NULL;
 }
 
+/* As in a session, a CR ends lines only in a text that has no LF at all. */
+static void end_lines_at_cr(struct buffer *text)
+{
+    if (bytes_index_of(buffer_bytes(text), '\n') >= 0) return;
+    for (size_t i = 0; i < text->size && text->data[0] != '*'; ++i)
+        if (text->data[i] == '\r') text->data[i] = '\n';
+}
+
 static enum err read_input(struct pipe *pipe)
 {
     struct buffer *input = &pipe->requests.input;
@@ -142,6 +150,7 @@ static enum err read_input(struct pipe *pipe)
     pipe->is_done = reason != NULL;
     if (err != ERR_CLOSED) return err;
     pipe->has_read_all = true;
+    if (pipe->sent == 0) end_lines_at_cr(input);
     buffer_append_text(input, "\r\n"); /* finishes a last request that has no line end */
     return ERR_NONE;
 }

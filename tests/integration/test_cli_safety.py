@@ -142,7 +142,8 @@ class Input(cli.TestCase):
     def test_commands_as_editors_save_them(self):
         server = self.start_server()
         lines = [BOM + b"# Bob's keys", b"RPUSH\tq\t'a b'", b"", b"\t# more", BOM + b'RPUSH q "#"']
-        for words, end in (([], b"\n"), ([], b"\r\n"), ([], b"\r"), (["--pipe"], b"\r\n")):
+        for words, end in (([], b"\n"), ([], b"\r\n"), ([], b"\r"), (["--pipe"], b"\r\n"),
+                           (["--pipe"], b"\r")):
             self.assertEqual(self.ours(server, "-e", *words, data=end.join(lines)).status, 0)
             self.assertEqual(server.call("LPOP", "q", 9), [b"a b", b"#"])
         for words in ([], ["--pipe"], ["--eval", "/dev/stdin"]):

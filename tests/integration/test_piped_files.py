@@ -3,6 +3,7 @@ import os
 import pathlib
 import threading
 
+import cli
 import eirtest
 from eirtest import wait_until
 from encrypted import EncryptedCase
@@ -49,6 +50,10 @@ class Pipes(EncryptedCase):
             server = self.new_server(words=[first, "--port", "{port}", "--aclfile", "/dev/stdin"],
                                      input_text="save ''\n")
             self.assertIn(READ, self.refuse_to_start(server))
+
+    def test_eir_check_says_why_it_takes_no_pipe(self):
+        done = cli.run(eirtest.eir_check(), "/dev/stdin", data=b"VALKEY080")
+        self.assertEqual((done.status, b"is a pipe" in done.err), (1, True))
 
     def test_the_cluster_secret_stays(self):
         server = self.start_server(cluster_enabled="yes",
