@@ -80,7 +80,7 @@ bool place_half_closes(struct loop *loop, loop_handle handle, enum err cause,
                        struct loop_event *event)
 {
     struct place *place = loop_place(loop, handle);
-    if (!place->allows_half_close || cause != ERR_CLOSED) return false;
+    if (!place->allows_half_close || place->has_failed_send || cause != ERR_CLOSED) return false;
     place->is_half_closed = true;
     *event = (struct loop_event){ .type = LOOP_ENDED, .handle = handle, .tag = place->tag };
     return true;

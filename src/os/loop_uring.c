@@ -395,7 +395,7 @@ static size_t send_told(struct loop *loop, const struct io_uring_cqe *cqe, struc
     /* Broken: the receive will tell why, when there is one. The send has taken the socket's error,
      * so the receive may find an ordinary end, which must not count as a half close. */
     place->sending = 0;
-    place->allows_half_close = false;
+    place->has_failed_send = true;
     if (place->is_receiving) return 0;
     place_unwatch(loop, handle);
     place_closed(loop, handle, ERR_IO, event);
