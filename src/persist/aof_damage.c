@@ -124,6 +124,15 @@ static enum err find_hole(struct aof_window *window, const struct aof_damage *da
     return ERR_NONE;
 }
 
+/* A sector is written whole: where a record has begun in it, a power cut changes no later byte. */
+static enum err find_edit(struct aof_window *window, const struct aof_damage *damage, bool *is_edit)
+{
+    enum err err = aof_window_hold(window, damage->at, 1);
+    *is_edit = !err && aof_window_at(window, damage->at).data[0] == '*' &&
+               damage->at / SECTOR_SIZE == damage->end / SECTOR_SIZE;
+    return err;
+}
+
 /* No sync line follows the damage, so only its own shape can speak for a torn write. */
 static enum err judge_by_shape(struct aof_window *window, struct aof_damage *damage)
 {
@@ -132,10 +141,12 @@ static enum err judge_by_shape(struct aof_window *window, struct aof_damage *dam
     bool has_record = false;
     enum err err = is_bad ? find_hole(window, damage, &is_hole) : ERR_NONE;
     bool is_garbage = is_bad && !is_hole;
+    bool is_edit = false;
+    if (!err && is_garbage) err = find_edit(window, damage, &is_edit);
     if (!err && (is_garbage || !damage->has_marks)) err = find_record(window, damage, &has_record);
     if (has_record)
         damage->verdict = AOF_IN_MIDDLE;
-    else if (damage->conversion != NULL || (is_bad && damage->at == 0) ||
+    else if (damage->conversion != NULL || is_edit || (is_bad && damage->at == 0) ||
              (is_garbage && window->end - damage->end > GARBAGE_MAX))
         damage->verdict = AOF_FOREIGN;
     return err;

@@ -172,7 +172,8 @@ class Damage(log_files.TestCase):
 
     def test_so_is_what_no_torn_write_leaves(self):
         ours = self.write_log("SET k log")
-        for data in (b"junk", bytes(5000), SET + b"junk" * 2000, ours + SET + b"junk" + SET):
+        for data in (b"junk", bytes(5000), SET + b"junk" * 2000, ours + SET + b"junk" + SET,
+                     ours.replace(b"\r\n", b" \r\n")):
             self.put(INCREMENT, data)
             self.refused_by_both("a bad record at offset")
 
