@@ -10,7 +10,42 @@
 
 static enum cluster_reader reader_of(const struct call *call)
 {
-    return call->session->flags & SESSION_TLS ? READER_TLS : READER_PLAIN;
+    uint8_t kind = call->session->endpoint_kind;
+    bool is_ip6 = kind == ENDPOINT_TCP6 || kind == ENDPOINT_TLS6;
+    return (call->session->flags & SESSION_TLS ? READER_TLS : READER_PLAIN) |
+           (is_ip6 ? READER_IPV6 : READER_PLAIN);
+}
+
+/* A node, to be sorted by shard and id. The order in which nodes became known differs from node to
+ * node, and clients take a reply in another order for a change of the cluster. */
+struct shard_member {
+    struct node_id shard;
+    struct node_id id;
+    size_t place;
+};
+
+static int compare_members(const void *a, const void *b)
+{
+    const struct shard_member *first = a, *second = b;
+    int order = node_id_compare(&first->shard, &second->shard);
+    return order != 0 ? order : node_id_compare(&first->id, &second->id);
+}
+
+/* All replicas, or those of one primary, by id; the list is the caller's. */
+static struct shard_member *sorted_replicas(const struct cluster *cluster, ptrdiff_t of,
+                                            size_t *count)
+{
+    size_t peers = cluster_peer_count(cluster);
+    struct shard_member *replicas = memory_alloc(peers * sizeof(*replicas));
+    *count = 0;
+    for (size_t i = 0; i < peers; i++) {
+        ptrdiff_t primary = cluster_peer_primary(cluster, i);
+        if (primary < 0 || (of >= 0 && primary != of)) continue;
+        replicas[(*count)++] =
+            (struct shard_member){ .id = *cluster_peer_id(cluster, i), .place = i };
+    }
+    qsort(replicas, *count, sizeof(*replicas), compare_members);
+    return replicas;
 }
 
 /* ---- NODES -------------------------------------------------------------------------------- */
@@ -30,18 +65,17 @@ void cluster_reply_nodes(struct call *call)
 void cluster_reply_replicas(struct call *call, ptrdiff_t primary)
 {
     struct node *node = node_of(call);
-    size_t peers = cluster_peer_count(node->cluster);
     struct buffer line = { 0 };
-    size_t count = 0;
-    for (size_t i = 0; i < peers; i++) count += cluster_peer_primary(node->cluster, i) == primary;
+    size_t count;
+    struct shard_member *replicas = sorted_replicas(node->cluster, primary, &count);
     reply_array(call, count);
-    for (size_t i = 0; i < peers; i++) {
-        if (cluster_peer_primary(node->cluster, i) != primary) continue;
+    for (size_t i = 0; i < count; i++) {
         buffer_clear(&line);
-        cluster_print_node_for(node->cluster, i, reader_of(call), &line);
+        cluster_print_node_for(node->cluster, replicas[i].place, reader_of(call), &line);
         reply_bytes(call, buffer_bytes(&line));
     }
     buffer_fini(&line);
+    memory_free(replicas);
 }
 
 /* ---- SLOTS -------------------------------------------------------------------------------- */
@@ -116,15 +150,18 @@ static struct shown_replicas shown_replicas_create(const struct cluster *cluster
     struct shown_replicas shown = { .first = memory_alloc(2 * peers * sizeof(int16_t)) };
     shown.next = shown.first + peers;
     for (size_t i = 0; i < 2 * peers; i++) shown.first[i] = -1;
-    for (size_t i = peers; i-- > 0;) {
+    size_t count;
+    struct shard_member *replicas = sorted_replicas(cluster, -1, &count);
+    while (count-- > 0) {
+        size_t i = replicas[count].place;
         ptrdiff_t place = cluster_peer_primary(cluster, i);
-        if (place < 0) continue;
         struct cluster_peer_view peer;
         cluster_peer_view(cluster, i, &peer);
         if (peer.flags & NODE_FAIL || peer.lacks_data) continue;
         shown.next[i] = shown.first[place];
         shown.first[place] = (int16_t)i;
     }
+    memory_free(replicas);
     return shown;
 }
 
@@ -234,20 +271,6 @@ static void reply_shard_slots(struct call *call, const struct slot_set *slots)
     }
 }
 
-/* Where a node is, to be sorted by shard. */
-struct shard_member {
-    struct node_id shard;
-    size_t place;
-};
-
-static int compare_members(const void *a, const void *b)
-{
-    const struct shard_member *first = a, *second = b;
-    int order = node_id_compare(&first->shard, &second->shard);
-    if (order != 0) return order;
-    return first->place < second->place ? -1 : first->place > second->place;
-}
-
 /* One shard: all nodes with the same shard id. */
 static void reply_shard(struct call *call, const struct shard_member *members, size_t count)
 {
@@ -291,7 +314,7 @@ void cluster_reply_shards(struct call *call)
         if (cluster_peer_flags(cluster, i) & NODE_HANDSHAKE) continue;
         struct cluster_peer_view peer;
         cluster_peer_view(cluster, i, &peer);
-        members[count++] = (struct shard_member){ peer.shard_id, i };
+        members[count++] = (struct shard_member){ peer.shard_id, peer.id, i };
     }
     qsort(members, count, sizeof(*members), compare_members);
     size_t shards = 0;

@@ -144,7 +144,7 @@ static void print_traffic(const struct node *node, struct info_sink *sink)
           GAUGE("cluster_stats_module_bytes_sent", "Those of modules: there are none") },
         { "cluster_stats_module_bytes_received", INT(0),
           GAUGE("cluster_stats_module_bytes_received", "Those of modules: there are none") },
-        { "total_cluster_links_buffer_limit_exceeded", INT(0),
+        { "total_cluster_links_buffer_limit_exceeded", INT(node->traffic.bus_links_over_output),
           GAUGE("total_cluster_links_buffer_limit_exceeded",
                 "Links of the bus closed because a peer did not read") },
     };

@@ -90,7 +90,7 @@ static size_t reply_parts(struct call *call, const struct node *node,
         { "replicas.repl.buffer", 0 }, /* for syncs over two channels */
         { "clients.slaves", (int64_t)shares->replicas },
         { "clients.normal", (int64_t)shares->clients },
-        { "cluster.links", 0 },
+        { "cluster.links", (int64_t)shares->cluster_links },
         { "cluster.slot_import", slot_jobs_waiting_bytes(&node_of(call)->moves->jobs.imports) },
         { "cluster.slot_export", slot_jobs_waiting_bytes(&node_of(call)->moves->jobs.exports) },
         { "aof.buffer", (int64_t)aof_unwritten(node) },

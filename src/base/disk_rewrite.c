@@ -73,7 +73,8 @@ enum err disk_rewrite(struct disk *disk, const char *name, struct bytes content)
     struct buffer copy = { 0 };
     enum err err = replace(disk, name, name, content, &copy);
     bool is_foreign = err == ERR_PERMISSION;
-    if (err == ERR_BUSY || is_foreign) err = write_in_place(disk, name, content, &copy);
+    if (err == ERR_BUSY || err == ERR_READ_ONLY || is_foreign)
+        err = write_in_place(disk, name, content, &copy);
     /* Root's read-only file in our own directory: it becomes ours, as with Valkey. */
     if (err == ERR_PERMISSION && is_foreign) err = replace(disk, name, NULL, content, &copy);
     buffer_fini(&copy);

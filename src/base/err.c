@@ -23,6 +23,12 @@ static const char *const err_texts[ERR_COUNT] = {
     [ERR_CHECKSUM] = "wrong checksum",
     [ERR_UNSUPPORTED] = "unsupported",
     [ERR_INVALID] = "invalid value",
+    [ERR_READ_ONLY] = "read-only file system",
+    [ERR_DIRECTORY] = "is a directory",
+    [ERR_LINK_LOOP] = "too many levels of symbolic links",
+    [ERR_STALE] = "stale file handle",
+    [ERR_NO_FILES] = "too many open files",
+    [ERR_NO_MEMORY] = "cannot allocate memory",
 };
 
 const char *err_text(enum err err)
@@ -45,8 +51,14 @@ enum err err_from_errno(int errno_value)
     case EXDEV: /* both are said of a rename onto a name that is mounted by itself */
     case EBUSY: return ERR_BUSY;
     case EACCES:
-    case EPERM:
-    case EROFS: return ERR_PERMISSION;
+    case EPERM: return ERR_PERMISSION;
+    case EROFS: return ERR_READ_ONLY;
+    case EISDIR: return ERR_DIRECTORY;
+    case ELOOP: return ERR_LINK_LOOP;
+    case ESTALE: return ERR_STALE;
+    case EMFILE:
+    case ENFILE: return ERR_NO_FILES;
+    case ENOMEM: return ERR_NO_MEMORY;
     case ECONNREFUSED: return ERR_REFUSED;
     case ETIMEDOUT:
     case EHOSTUNREACH:

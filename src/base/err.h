@@ -26,6 +26,12 @@ enum err {
     ERR_CHECKSUM,    /* bytes changed on their way */
     ERR_UNSUPPORTED, /* well formed, but of a version or kind that we do not speak */
     ERR_INVALID,     /* a value outside its bounds */
+    ERR_READ_ONLY,   /* the file system is mounted so */
+    ERR_DIRECTORY,   /* a directory stands where a file is meant */
+    ERR_LINK_LOOP,   /* symbolic links that lead to each other */
+    ERR_STALE,       /* NFS: the file is gone on the server */
+    ERR_NO_FILES,    /* the limit of open files, of the process or the system */
+    ERR_NO_MEMORY,   /* of the kernel */
     ERR_COUNT
 };
 

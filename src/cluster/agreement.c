@@ -406,14 +406,20 @@ static struct agreement_set *choose(struct agreement *agreement, time_ms now_ms)
     return is_settled ? gathered : NULL;
 }
 
+bool agreement_awaits(const struct agreement *agreement, const struct formation_member *member)
+{
+    ensure(agreement->set != 0);
+    if (member->has_locked || node_id_equal(&member->id, &agreement->self)) return false;
+    if (agreement->phase == FORMATION_LOCKED) return true;
+    const struct agreement_voice *voice = voice_find(agreement, &member->id);
+    return voice == NULL || voice->set != agreement->set || voice->phase == FORMATION_LISTENS;
+}
+
 static bool all_propose(const struct agreement *agreement, const struct agreement_set *set)
 {
+    ensure(set->number == agreement->set);
     for (uint32_t i = 0; i < set->count; i++) {
-        const struct node_id *id = &set->members[i].id;
-        if (set->members[i].has_locked || node_id_equal(id, &agreement->self)) continue;
-        const struct agreement_voice *voice = voice_find(agreement, id);
-        if (voice == NULL || voice->set != set->number) return false;
-        if (voice->phase == FORMATION_LISTENS) return false;
+        if (agreement_awaits(agreement, &set->members[i])) return false;
     }
     return true;
 }
@@ -423,7 +429,7 @@ static unsigned decide_free(struct agreement *agreement, time_ms now_ms)
     unsigned news = decide_formed(agreement);
     if (news != 0) return news;
 
-    bool is_late = agreement->formed_elsewhere != 0;
+    bool is_late = agreement->formed_elsewhere != 0 || agreement->is_held;
     struct agreement_set *set = is_late ? NULL : choose(agreement, now_ms);
     if (set == NULL) {
         if (agreement->phase == FORMATION_LISTENS) return 0;

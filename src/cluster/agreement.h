@@ -43,6 +43,7 @@ struct agreement {
     uint32_t set_capacity;
     uint64_t gathered;         /* the set that the voices amount to; 0: too few */
     time_ms gathered_since_ms;
+    bool is_held;              /* a cluster may exist already: no set is proposed or locked */
     bool trusts_proposals;     /* a planted bug, for tests of the simulator */
     uint64_t formed_elsewhere; /* a set of this name and shape is formed: without me, or mine,
                                 * whose members the others need no longer remember */
@@ -79,6 +80,8 @@ bool agreement_may_join(const struct agreement *agreement);
 void agreement_join(struct agreement *agreement, uint64_t number);
 /* Formed, and every member knows it: the members need not be remembered any longer. */
 void agreement_forget(struct agreement *agreement);
+/* Whether the set that I propose or have locked cannot go on for want of this member of it. */
+bool agreement_awaits(const struct agreement *agreement, const struct formation_member *member);
 /* Every lock of the set is known. */
 bool agreement_set_is_complete(const struct agreement_set *set);
 

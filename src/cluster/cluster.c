@@ -174,6 +174,7 @@ static void on_link_up(struct cluster *cluster, const struct cluster_event *even
     if (link == NULL) return; /* closed meanwhile */
     ensure(!link->is_inbound);
     link_ready(cluster, link, event);
+    seeds_on_link_event(cluster, event);
     if (link->is_for_beats)
         beat_on_link_up(cluster, link);
     else
@@ -187,6 +188,7 @@ static void on_link_down(struct cluster *cluster, const struct cluster_event *ev
     struct peer *peer = link->is_for_beats ? NULL : link->peer;
     time_ms lived_ms = cluster->now_ms - link->created_ms;
     bool is_inbound = link->is_inbound;
+    seeds_on_link_event(cluster, event);
     link_forget(cluster, link);
     if (peer == NULL) return;
     ensure(peer != cluster->me);
@@ -204,6 +206,7 @@ static void on_link_refused(struct cluster *cluster, const struct cluster_event 
     struct peer *peer = link->peer;
     ensure(!link->is_inbound && peer != NULL);
     bool is_for_beats = link->is_for_beats;
+    seeds_on_link_event(cluster, event);
     link_forget(cluster, link);
     if (is_for_beats) return;
     evidence_on_refused(cluster, peer, event->cause);
@@ -214,7 +217,7 @@ static void on_resolved(struct cluster *cluster, const struct cluster_event *eve
 {
     if (event->seed_index >= cluster->options.seed_count) return; /* options changed meanwhile */
     ensure(cluster->seeds != NULL);
-    formation_on_resolved(cluster, event);
+    seeds_on_resolved(cluster, event);
 }
 
 static void on_facts(struct cluster *cluster, const struct cluster_event *event)

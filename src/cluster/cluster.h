@@ -129,6 +129,7 @@ struct cluster_event {
     const char *remote_ip; /* borrowed text */
     const char *local_ip;
     enum close_cause cause;
+    bool is_unproved; /* LINK_DOWN: the cluster secret was asked for on it and not proved */
     size_t seed_index;
     const char (*addresses)[ADDRESS_IP_SIZE];
     size_t address_count;

@@ -101,6 +101,7 @@ static void fill_eir_header(const struct cluster *cluster, struct eir_header *ei
     eir->capabilities = EIR_CAN_EVIDENCE | EIR_CAN_LEASE | EIR_CAN_ELECTION | EIR_CAN_FORMATION |
                         EIR_CAN_REMEMBER | EIR_CAN_PLEDGE | EIR_CAN_YIELD;
     eir->capabilities |= EIR_CAN_TRANSFER | EIR_CAN_POSITION | EIR_CAN_SUCCESSOR;
+    eir->capabilities |= EIR_CAN_INTRODUCTION;
     if (cluster->options.silence_timeout_ms > 0) eir->capabilities |= EIR_CAN_BEAT;
     eir->incarnation = cluster->incarnation;
     eir->cluster_id = cluster->cluster_id;

@@ -15,6 +15,7 @@
  *   BALLOT   | kind 1 | round 4 | epoch 8 | known epoch 8 | source 40 | target 40 | slots 2048 |
  *   VERDICT  | round 4 | verdict 1 |
  *   PLEDGE   | answer 1 | sequence 4 | promise 4 |
+ *   INTRODUCTION | flags 1 | name size 1 | name | shards 4 | replicas 4 |
  *   FORMATION| phase 1 | name size 1 | name | shards 4 | replicas 4 | set 8 |
  *            | round 4 | refused n 4 | n x 8 | heard n 4 | n x (id 40, ip 46, ports 3 x 2) |
  *            | members n 4 | n x (id 40, locked 1, host 46) | */
@@ -399,14 +400,19 @@ static void read_members(struct cursor *cursor, struct formation_message *messag
     }
 }
 
+static void take_name(struct cursor *cursor, char name[FORMATION_NAME_MAX + 1])
+{
+    size_t size = (size_t)take_number(cursor, 1);
+    const char *data = take(cursor, size);
+    if (data != NULL && memchr(data, 0, size) != NULL) cursor->failed = true;
+    if (data != NULL) memcpy(name, data, size);
+}
+
 static void read_head(struct cursor *cursor, struct formation_message *message)
 {
     message->phase = (uint8_t)take_number(cursor, 1);
     if (message->phase >= FORMATION_PHASE_COUNT) cursor->failed = true;
-    size_t size = (size_t)take_number(cursor, 1);
-    const char *name = take(cursor, size);
-    if (name != NULL && memchr(name, 0, size) != NULL) cursor->failed = true;
-    if (name != NULL) memcpy(message->name, name, size);
+    take_name(cursor, message->name);
     message->shards = (uint32_t)take_number(cursor, 4);
     message->replicas_per_shard = (uint32_t)take_number(cursor, 4);
     message->set = take_number(cursor, 8);
@@ -438,4 +444,23 @@ void formation_message_fini(struct formation_message *message)
     memory_free(message->heard);
     memory_free(message->members);
     *message = (struct formation_message){ 0 };
+}
+
+void eir_introduction_write(const struct eir_introduction *introduction, struct buffer *into)
+{
+    put_number(into, introduction->flags, 1);
+    put_number(into, strlen(introduction->name), 1);
+    buffer_append(into, bytes_text(introduction->name));
+    put_number(into, introduction->shards, 4);
+    put_number(into, introduction->replicas_per_shard, 4);
+}
+
+enum err eir_introduction_read(struct bytes payload, struct eir_introduction *introduction)
+{
+    struct cursor cursor = { .left = payload };
+    *introduction = (struct eir_introduction){ .flags = (uint8_t)take_number(&cursor, 1) };
+    take_name(&cursor, introduction->name);
+    introduction->shards = (uint32_t)take_number(&cursor, 4);
+    introduction->replicas_per_shard = (uint32_t)take_number(&cursor, 4);
+    return cursor_end(&cursor);
 }

@@ -22,6 +22,7 @@ enum eir_type {
     EIR_BEATS = 16,    /* the first message of a link for heartbeats */
     EIR_BALLOT = 17,   /* slot transfer: a question to a voter, or to the other end */
     EIR_VERDICT = 18,  /* slot transfer: a voter's answer */
+    EIR_INTRODUCTION = 21, /* in front of a PONG: cluster name, shape and state of the sender */
 };
 
 /* Capabilities in the Eir header. */
@@ -37,6 +38,7 @@ enum eir_capability {
     EIR_CAN_SUCCESSOR = 256, /* its heartbeats say whether it has a successor: successor.c */
     EIR_CAN_BEAT = 1024,   /* has a silence timeout, and a desk that answers heartbeats */
     EIR_CAN_TRANSFER = 512, /* votes on slot transfers and config epochs */
+    EIR_CAN_INTRODUCTION = 2048,
 };
 
 /* EIR_NACK */
@@ -212,5 +214,26 @@ void formation_message_write(const struct formation_message *message, struct buf
 /* On success the lists are the caller's: formation_message_fini. */
 NODISCARD enum err formation_message_read(struct bytes payload, struct formation_message *message);
 void formation_message_fini(struct formation_message *message);
+
+/* EIR_INTRODUCTION */
+enum introduction_flag {
+    INTRODUCTION_FORMING = 1,
+    INTRODUCTION_FORMED = 2,       /* answers formation messages of this name and shape */
+    INTRODUCTION_REMOVED = 4,      /* was reset, and waits for an operator's MEET */
+    INTRODUCTION_KNOWS_OWNERS = 8, /* of slots, itself or others */
+    INTRODUCTION_HAS_DATA = 16,
+    INTRODUCTION_IMPORTING = 32,
+    INTRODUCTION_NAME_UNKNOWN = 64, /* was added by hand to a cluster that may have a name */
+};
+
+struct eir_introduction {
+    uint8_t flags; /* enum introduction_flag; others are ignored */
+    char name[FORMATION_NAME_MAX + 1];
+    uint32_t shards;
+    uint32_t replicas_per_shard;
+};
+void eir_introduction_write(const struct eir_introduction *introduction, struct buffer *into);
+NODISCARD enum err eir_introduction_read(struct bytes payload,
+                                         struct eir_introduction *introduction);
 
 #endif

@@ -9,9 +9,7 @@ bool first_slot_is_awaited(const struct cluster *cluster)
 {
     if (cluster->options.is_classic || peer_shard_primary(cluster->me)->slot_count > 0)
         return false;
-    for (uint32_t i = 0; i < cluster->move_count; i++)
-        if (cluster->moves[i].state == SLOT_IMPORTING) return true;
-    return cluster->facts.imports_slots;
+    return shard_is_importing(cluster);
 }
 
 void first_slot_review(struct cluster *cluster)

@@ -9,9 +9,12 @@
  * SAY_MS while something is open, so a lost link costs one period and no more. Known locks are
  * relayed in it: two members that do not hear each other form all the same.
  *
- * A node that comes later hears from members that a set of its name and shape is formed, adopts
- * the cluster id, and takes a place where a replica is missing; without such a place it stays a
- * spare and looks again now and then (spare.c). */
+ * Seeds that lead to a cluster mean: join it. A node that comes later hears from members that a set
+ * of its name and shape is formed, and adopts the cluster id. Any other cluster that has no other
+ * name (built by hand, of another shape, Valkey) it joins at the first answer of a member. Then it
+ * takes a place where a replica is missing; without such a place it stays a spare and looks again
+ * now and then (spare.c). While a seed or a known node may still turn out to be a member, no set is
+ * proposed: the plan's epochs would compete with those of the real owners, and keys would go. */
 #include "cluster/internal.h"
 
 #include "cluster/rules.h"
@@ -21,17 +24,11 @@
 #define SAY_LARGE_MS      1000 /* sets over SET_LARGE: the lists are long then */
 #define SET_LARGE         64
 #define SILENT_MS         3000 /* who has said nothing for so long takes no part */
-#define SEED_FIRST_MS     200
-#define SEED_MAX_MS       2000
 #define SETTLED_MS        1000 /* a late comer looks round for so long before it takes a place */
 #define SPARE_LOOK_MS     1000
-#define BUS_PORT_OFFSET   10000
-
-static const char why_options[] = "formation: locked under another name or shape";
-static const char why_listens[] = "formation: waits for enough fresh nodes";
-static const char why_proposes[] = "formation: waits until all members propose the same set";
-static const char why_locked[] = "formation: waits for the locks of all members";
-static const char why_loading[] = "formation: waits until it is known that there are no data";
+#define ANSWERS_MS        100 /* a spare that has asked a question looks again sooner */
+/* An owner that finds a stranger at a member's address tries its seeds within three seconds. */
+#define OWNER_AWAITED_MS 5000
 
 static struct plan_shape shape_of_options(const struct cluster_options *options)
 {
@@ -150,6 +147,7 @@ static void formed_init(struct cluster *cluster, struct formed *formed)
         /* A member that I never met: gossip will bring its address. */
         if (peer == NULL) {
             peer = peers_add(cluster, &set->members[i].id, NODE_PRIMARY | NODE_NOADDR);
+            prng_hex(&cluster->prng, peer->shard_id.hex, NODE_ID_SIZE);
         }
         formed->peers[i] = peer;
         if (formed->places[i].is_primary) formed->primaries[formed->places[i].shard] = peer;
@@ -245,38 +243,43 @@ static void carry_out(struct cluster *cluster)
 
 /* --- deciding --- */
 
-static const char *stand_text(const struct formation *formation)
-{
-    if (formation->is_blocked) return why_options;
-    switch (formation->agreement.phase) {
-    case FORMATION_PROPOSES: return why_proposes;
-    case FORMATION_LOCKED: return why_locked;
-    default: return why_listens;
-    }
-}
-
-/* A node with a past of its own takes no part; unless it has locked a set, then it was fresh. */
-static bool is_fresh(const struct cluster *cluster)
+/* A node with a past of its own takes no part; unless it has locked a set, then it was fresh. A
+ * snapshot without keys is no past if this node has run here before: it saves one when it stops. */
+static enum exclusion find_exclusion(const struct cluster *cluster)
 {
     const struct cluster_facts *facts = &cluster->facts;
+    const struct peer *me = cluster->me;
     ensure(cluster->formation.has_agreement);
-    if (cluster->formation.agreement.phase >= FORMATION_LOCKED) return true;
-    return !facts->has_keys && !facts->has_data_files && cluster->me->slot_count == 0 &&
-           peer_is_primary(cluster->me) && cluster->me->config_epoch == 0;
+    if (cluster->formation.agreement.phase >= FORMATION_LOCKED) return EXCLUSION_NONE;
+    if (facts->has_keys || (facts->has_data_files && !cluster->formation.has_run_before)) {
+        return EXCLUSION_DATA;
+    }
+    bool is_empty = me->slot_count == 0 && peer_is_primary(me) && me->config_epoch == 0;
+    return is_empty ? EXCLUSION_NONE : EXCLUSION_PAST;
 }
 
-static void leave(struct cluster *cluster, const char *why)
+static void leave(struct cluster *cluster)
 {
     struct formation *formation = &cluster->formation;
     ensure(formation->agreement.phase < FORMATION_LOCKED);
-    trace(cluster, LOG_LEVEL_NOTICE, "no formation here: %s", why);
     agreement_fini(&formation->agreement);
     formation->has_agreement = false;
     formation->is_wanted = false;
     formation->is_done = true;
     ask_again(cluster);
     cluster_changed(cluster);
-    cluster_deadline_set(cluster, DEADLINE_FORMATION, TIME_NEVER);
+    formation_report_update(cluster);
+}
+
+static bool may_cluster_exist(const struct cluster *cluster)
+{
+    if (cluster->now_ms < cluster->formation.owner_awaited_until_ms) return true;
+    PEERS_EACH(cluster, peer)
+    {
+        const struct formation_peer *known = &peer->formation;
+        if (known->may_be_member && !known->introduction.has_other_name) return true;
+    }
+    return seeds_may_hide_member(cluster);
 }
 
 static void show_host(struct cluster *cluster)
@@ -327,6 +330,7 @@ static void decide(struct cluster *cluster)
     if (!is_open(formation) || formation->is_blocked) return;
     show_host(cluster);
     agreement->trusts_proposals = cluster->options.plant == PLANT_FORMATION_WITHOUT_LOCKS;
+    agreement->is_held = may_cluster_exist(cluster);
     unsigned news = agreement_step(agreement, cluster->now_ms);
     if (news & AGREEMENT_SAVE) cluster_save_first(cluster);
     if (news & AGREEMENT_SAID) trace_stand(cluster);
@@ -337,86 +341,42 @@ static void decide(struct cluster *cluster)
         return;
     }
     if (news & AGREEMENT_SAID) say_to_all(cluster);
-    const char *why = stand_text(formation);
-    if (why != formation->why_not) cluster_changed(cluster);
-    formation->why_not = why;
-}
-
-/* --- seeds --- */
-
-/* A node that finds itself among its seeds under another address than it knows greets itself, and
- * notices by the id. No address is taken for its own by its looks: several nodes may share a host,
- * and a port, at different addresses of its loopback. */
-static bool is_known_place(const struct cluster *cluster, const struct address *address)
-{
-    const struct address *mine = &cluster->me->address;
-    if (address->bus_port == mine->bus_port && strcmp(address->ip, mine->ip) == 0) return true;
-    PEERS_EACH(cluster, peer)
-    {
-        if (peer == cluster->me || peer->address.bus_port != address->bus_port) continue;
-        if (strcmp(peer->address.ip, address->ip) != 0) continue;
-        if (peer_is_connected(peer) || (peer->flags & NODE_HANDSHAKE)) return true;
-    }
-    return false;
-}
-
-static bool has_company(const struct cluster *cluster)
-{
-    PEERS_EACH(cluster, peer)
-    {
-        if (peer != cluster->me && peer_is_placed(peer) && peer_is_connected(peer)) return true;
-    }
-    ensure(cluster->peer_count > 0);
-    return false;
-}
-
-/* Seeds are resolved again at each try: names outlive addresses. Once formed they are tried only
- * by a node that has lost everybody. */
-static void try_seeds(struct cluster *cluster)
-{
-    struct formation *formation = &cluster->formation;
-    if (cluster->options.seed_count == 0 || cluster->now_ms < formation->seeds_due_ms) return;
-    const struct agreement *agreement = &formation->agreement;
-    bool is_enough = has_company(cluster);
-    if (is_open(formation)) {
-        ensure(formation->has_agreement);
-        is_enough = agreement->voice_count + 1 >= plan_size(&agreement->shape);
-    }
-    time_ms pause_ms = SEED_FIRST_MS << MIN(formation->seed_tries, 4u);
-    formation->seeds_due_ms = cluster->now_ms + MIN(pause_ms, SEED_MAX_MS);
-    if (is_enough) return;
-    formation->seed_tries++;
-    for (size_t i = 0; i < cluster->options.seed_count; i++) {
-        effects_add(cluster, CLUSTER_RESOLVE)->seed_index = i;
-    }
-}
-
-/* A member that looks for its cluster: it is no operator who wants it there. */
-static bool is_looking_for_others(const struct cluster *cluster)
-{
-    if (is_open(&cluster->formation)) return false;
-    PEERS_EACH(cluster, peer)
-    if (peer != cluster->me && !(peer->flags & NODE_HANDSHAKE)) return true;
-    return false;
-}
-
-void formation_on_resolved(struct cluster *cluster, const struct cluster_event *event)
-{
-    ensure(event->seed_index < cluster->options.seed_count);
-    const struct cluster_seed *seed = &cluster->options.seeds[event->seed_index];
-    for (size_t i = 0; i < event->address_count; i++) {
-        struct address address = { .port = seed->port, .bus_port = seed->bus_port };
-        if (address.bus_port == 0) address.bus_port = (uint16_t)(seed->port + BUS_PORT_OFFSET);
-        /* Zero behind the text: addresses are compared as a whole. */
-        bool is_whole = bytes_to_text(bytes_text(event->addresses[i]), address.ip, ADDRESS_IP_SIZE);
-        if (!is_whole || address.ip[0] == 0 || is_known_place(cluster, &address)) continue;
-        if (!handshake_start(cluster, &address, NODE_MEET)) continue;
-        struct peer *placeholder = cluster->peers[cluster->peer_count - 1];
-        placeholder->is_own_idea = is_looking_for_others(cluster);
-    }
 }
 
 /* --- late comers --- */
+
+/* Becomes a member without a lock: the cluster has no set of this node's shape. */
+static void join(struct cluster *cluster, struct peer *member,
+                 const struct cluster_message *message)
+{
+    struct formation *formation = &cluster->formation;
+    const struct introduction *said = &member->formation.introduction;
+    ensure(!is_open(formation));
+    formation->membership = MEMBERSHIP_JOINED;
+    formation->joined_ms = cluster->now_ms;
+    identity_adopt(cluster, message);
+    epochs_on_header(cluster, member, message);
+    cluster_save_first(cluster);
+    trace(cluster, LOG_LEVEL_NOTICE, "Joined the cluster of node " ID_FORMAT " (%s:%u)",
+          ID_TEXT(member->id), member->address.ip, (unsigned)address_port(&member->address, false));
+    bool is_other_shape = said->shards != cluster->options.shards ||
+                          said->replicas_per_shard != cluster->options.replicas_per_shard;
+    if (said->shards > 0 && is_other_shape) {
+        trace(cluster, LOG_LEVEL_WARNING,
+              "That node has cluster-shards %u and cluster-replicas-per-shard %u, this node %u and "
+              "%u", said->shards, said->replicas_per_shard, cluster->options.shards,
+              cluster->options.replicas_per_shard);
+    }
+    tick_in(cluster, 1);
+}
+
+static bool takes_places(const struct cluster *cluster)
+{
+    const struct formation *formation = &cluster->formation;
+    if (is_open(formation)) return false;
+    if (formation->membership == MEMBERSHIP_JOINED) return true;
+    return formation->has_agreement && cluster->cluster_id != 0;
+}
 
 static void look_for_place(struct cluster *cluster)
 {
@@ -424,14 +384,21 @@ static void look_for_place(struct cluster *cluster)
     if (cluster->now_ms < formation->place_due_ms) return;
     formation->place_due_ms = cluster->now_ms + SPARE_LOOK_MS;
     if (!spare_is_me(cluster) || cluster->facts.has_keys) return;
+    spare_watch_slots(cluster);
     if (spare_ask_round(cluster) || !cluster->is_ok || cluster->facts.is_stopping) return;
     struct peer *primary = spare_find_place(cluster);
     formation->found_no_place = primary == NULL && !spare_may_place_open(cluster);
     if (primary == NULL) return;
+    if (spare_ask_about_imports(cluster, primary)) {
+        formation->place_due_ms = cluster->now_ms + ANSWERS_MS;
+        return;
+    }
+    if (spare_must_wait(cluster, primary)) return;
     ensure(primary != cluster->me);
     trace(cluster, LOG_LEVEL_NOTICE, "a replica is missing: following " ID_FORMAT,
           ID_TEXT(primary->id));
     formation->is_fresh = true;
+    formation->place_open_ms = 0;
     role_follow(cluster, primary);
 }
 
@@ -452,12 +419,14 @@ static void begin(struct cluster *cluster)
     bool has_lock = formation->has_agreement && agreement->phase >= FORMATION_LOCKED;
     bool is_asked = plan_size(&shape) > 0 && !cluster->options.is_classic;
     formation->started_ms = cluster->now_ms;
-    formation->why_not = why_listens;
     formation->is_wanted = is_asked || has_lock;
     if (has_lock) {
+        formation->membership = MEMBERSHIP_NONE; /* only an edited file has both */
         formation->is_done = agreement->phase == FORMATION_FORMED;
         formation->is_blocked = !formation->is_done && !plan_shape_equal(&shape, &agreement->shape);
-    } else if (!is_asked || has_past(cluster)) {
+    } else if (!is_asked || has_past(cluster) || formation->membership != MEMBERSHIP_NONE) {
+        bool is_stranded = formation->membership == MEMBERSHIP_NONE && cluster->slots_assigned == 0;
+        if (is_asked && is_stranded) formation->exclusion = EXCLUSION_PAST;
         formation->is_wanted = false;
         formation->is_done = true;
         formation->has_agreement = false; /* a list of refusals has lost its meaning */
@@ -471,9 +440,18 @@ static void begin(struct cluster *cluster)
         formation->has_agreement = true;
     }
     ensure(!formation->is_wanted || formation->has_agreement);
-    formation->why_not = formation->has_agreement ? stand_text(formation) : why_listens;
-    bool has_seeds = cluster->options.seed_count > 0;
-    if (formation->is_wanted || has_seeds) tick_in(cluster, 1);
+    formation_report_update(cluster);
+    if (formation->is_wanted || is_asked || cluster->options.seed_count > 0) tick_in(cluster, 1);
+}
+
+/* Forgets everything that this run has learnt about forming. */
+static void begin_again(struct cluster *cluster, enum membership membership)
+{
+    formation_fini(cluster);
+    cluster->formation.membership = membership;
+    cluster->formation.has_run_before = true; /* files that it started with were judged then */
+    begin(cluster);
+    ensure(cluster->formation.said_ms == 0);
 }
 
 void formation_init(struct cluster *cluster)
@@ -481,6 +459,7 @@ void formation_init(struct cluster *cluster)
     struct formation *formation = &cluster->formation;
     ensure(formation->said_ms == 0);
     ensure(!formation->is_done);
+    formation->has_run_before = cluster->is_id_saved;
     begin(cluster);
 }
 
@@ -489,6 +468,7 @@ void formation_fini(struct cluster *cluster)
     struct formation *formation = &cluster->formation;
     ensure(!formation->is_wanted || formation->has_agreement);
     if (formation->has_agreement) agreement_fini(&formation->agreement);
+    seeds_fini(&formation->seeds);
     *formation = (struct formation){ 0 };
 }
 
@@ -517,14 +497,12 @@ static void on_open_tick(struct cluster *cluster)
     {
         if (peer != cluster->me && !peer_is_connected(peer)) agreement_lose(agreement, &peer->id);
     }
-    if (!is_fresh(cluster)) {
-        leave(cluster, "this node has keys, slots, epochs or data files");
+    formation->exclusion = find_exclusion(cluster);
+    if (formation->exclusion != EXCLUSION_NONE) {
+        leave(cluster);
         return;
     }
-    if (cluster->facts.is_loading) {
-        formation->why_not = why_loading;
-        return;
-    }
+    if (cluster->facts.is_loading) return;
     decide(cluster);
     bool is_large = plan_size(&agreement->shape) > SET_LARGE;
     time_ms period_ms = is_large ? SAY_LARGE_MS : SAY_MS;
@@ -536,7 +514,13 @@ void formation_on_deadline(struct cluster *cluster)
 {
     struct formation *formation = &cluster->formation;
     if (is_open(formation)) on_open_tick(cluster);
-    try_seeds(cluster);
+    seeds_try(cluster);
+    /* Epochs are what a member is expected to have. */
+    if (formation->exclusion == EXCLUSION_PAST && cluster->slots_assigned > 0) {
+        formation->exclusion = EXCLUSION_NONE;
+    }
+    formation_report_update(cluster);
+    formation_report_log(cluster);
     if (is_open(formation)) {
         time_ms due_ms = agreement_due_ms(&formation->agreement);
         time_ms delay_ms = TICK_FORMATION_MS;
@@ -545,13 +529,87 @@ void formation_on_deadline(struct cluster *cluster)
         return;
     }
     ensure(formation->is_done);
-    if (formation->has_agreement) {
-        forget_members(cluster);
-        bool is_settled = cluster->now_ms - formation->joined_ms >= SETTLED_MS;
-        if (is_settled && cluster->cluster_id != 0) look_for_place(cluster);
+    if (formation->has_agreement) forget_members(cluster);
+    bool is_settled = cluster->now_ms - formation->joined_ms >= SETTLED_MS;
+    if (is_settled && takes_places(cluster)) look_for_place(cluster);
+    bool is_useful = takes_places(cluster) || formation->has_agreement ||
+                     cluster->options.seed_count > 0 || formation->report.text[0] != 0;
+    time_ms look_ms = formation->place_due_ms - cluster->now_ms;
+    if (is_useful) tick_in(cluster, look_ms > 0 ? look_ms : SPARE_LOOK_MS);
+}
+
+void formation_on_ping(struct cluster *cluster, const struct peer *sender,
+                       const struct cluster_message *message)
+{
+    struct formation *formation = &cluster->formation;
+    ensure(message->type != MESSAGE_PONG);
+    if (!is_open(formation) || formation->owner_awaited_until_ms != 0) return;
+    if (sender != NULL || slot_set_is_empty(slot_map_set(message->slots))) return;
+    /* It may take this node for the one that lost its files here. It may also be a neighbour whose
+     * member once had this address; so it is not joined, and is waited for only once. */
+    formation->owner_awaited_until_ms = cluster->now_ms + OWNER_AWAITED_MS;
+}
+
+static bool shows_cluster(const struct peer *peer, const struct cluster_message *message)
+{
+    ensure(message->type == MESSAGE_PONG);
+    if (message->eir.cluster_id != 0 || !message->cluster_is_down) return true;
+    if (peer->formation.introduction.flags & INTRODUCTION_KNOWS_OWNERS) return true;
+    return !slot_set_is_empty(slot_map_set(message->slots));
+}
+
+/* A formed cluster admits nodes of its name and shape by its formation message, which also tells a
+ * node whether it is in the set. Of one that does not say its name nothing else can be known. */
+static bool must_be_admitted(const struct cluster *cluster, const struct peer *member,
+                             const struct cluster_message *message)
+{
+    const struct introduction *said = &member->formation.introduction;
+    const struct plan_shape *shape = &cluster->formation.agreement.shape;
+    if (message->eir.cluster_id == 0) return false;
+    if (!said->is_known || (said->flags & (INTRODUCTION_NAME_UNKNOWN | INTRODUCTION_FORMING))) {
+        return true;
     }
-    bool is_useful = formation->has_agreement || cluster->options.seed_count > 0;
-    if (is_useful) tick_in(cluster, SPARE_LOOK_MS);
+    return (said->flags & INTRODUCTION_FORMED) && said->shards == shape->shards &&
+           said->replicas_per_shard == shape->replicas_per_shard;
+}
+
+/* Only an operator's MEET makes a removed node know another. */
+static void come_back(struct cluster *cluster, struct peer *peer,
+                      const struct cluster_message *message)
+{
+    ensure(cluster->formation.membership == MEMBERSHIP_REMOVED);
+    bool joins = shows_cluster(peer, message) && cluster->options.shards > 0;
+    begin_again(cluster, joins ? MEMBERSHIP_JOINED : MEMBERSHIP_NONE);
+    if (joins) join(cluster, peer, message);
+    else cluster_save_first(cluster);
+}
+
+void formation_on_answer(struct cluster *cluster, struct peer *peer,
+                         const struct cluster_message *message)
+{
+    struct formation *formation = &cluster->formation;
+    ensure(peer != cluster->me);
+    peer->formation.had_replica = (message->flags & NODE_MIGRATE_TO) != 0;
+    if (formation->membership == MEMBERSHIP_REMOVED) come_back(cluster, peer, message);
+    if (!is_open(formation) || formation->agreement.phase >= FORMATION_LOCKED) return;
+    bool is_member = shows_cluster(peer, message);
+    /* A Valkey node without slots cannot say whether others in its cluster have some. */
+    peer->formation.may_be_member = is_member || !message->eir.is_present;
+    if (!is_member || peer->formation.introduction.has_other_name) return;
+    if (must_be_admitted(cluster, peer, message) || cluster->facts.is_loading) return;
+    formation->exclusion = find_exclusion(cluster);
+    leave(cluster);
+    if (formation->exclusion == EXCLUSION_NONE) join(cluster, peer, message);
+}
+
+bool formation_stays_out(const struct cluster *cluster, const struct cluster_message *meet,
+                         bool is_own_idea)
+{
+    ensure(meet->type == MESSAGE_MEET);
+    if (cluster->formation.membership != MEMBERSHIP_REMOVED) return false;
+    /* A fresh node of an earlier release greets its seeds as if an operator had told it to. */
+    bool is_earlier = meet->eir.is_present && !(meet->eir.capabilities & EIR_CAN_INTRODUCTION);
+    return is_own_idea || (is_earlier && !introduction_shows_past(meet));
 }
 
 static void meet_heard(struct cluster *cluster, const struct formation_message *message)
@@ -561,8 +619,7 @@ static void meet_heard(struct cluster *cluster, const struct formation_message *
         if (peers_find(cluster, &heard->id) != NULL || ban_has(cluster, &heard->id)) continue;
         if (farewell_holds(cluster, &heard->id)) continue;
         if (heard->address.ip[0] == 0 || heard->address.bus_port == 0) continue;
-        if (is_known_place(cluster, &heard->address)) continue;
-        handshake_start(cluster, &heard->address, NODE_MEET);
+        seeds_probe(cluster, &heard->address);
     }
     ensure(message->heard_count <= FORMATION_MEMBERS_MAX);
 }
@@ -576,6 +633,13 @@ static void hear(struct cluster *cluster, struct peer *sender,
                                 .replicas_per_shard = message->replicas_per_shard };
     memcpy(shape.name, message->name, sizeof(shape.name));
     ensure(formation->has_agreement);
+    sender->formation.introduction = (struct introduction){
+        .shards = shape.shards,
+        .replicas_per_shard = shape.replicas_per_shard,
+        .flags = message->phase == FORMATION_FORMED ? INTRODUCTION_FORMED : INTRODUCTION_FORMING,
+        .is_known = true,
+        .has_other_name = strcmp(shape.name, agreement->shape.name) != 0,
+    };
     if (!plan_shape_equal(&shape, &agreement->shape)) return; /* of another cluster to be */
     if (!is_open(formation)) {
         if (message->phase < FORMATION_FORMED) say_to(cluster, sender);
@@ -588,14 +652,34 @@ static void hear(struct cluster *cluster, struct peer *sender,
     decide(cluster);
 }
 
+/* A node that proposed a set and then joined a cluster will never lock it. Who has locked it
+ * meanwhile needs that refusal to be free again (agreement.c, rule 3). It holds for ever, since a
+ * node that has joined forms again only under another id. */
+static void refuse_set(struct cluster *cluster, struct peer *sender,
+                       const struct formation_message *said)
+{
+    ensure(cluster->formation.membership == MEMBERSHIP_JOINED);
+    if (said->phase != FORMATION_LOCKED) return;
+    struct formation_message refusal = { .shards = said->shards,
+                                         .replicas_per_shard = said->replicas_per_shard,
+                                         .refused = { said->set },
+                                         .refused_count = 1 };
+    memcpy(refusal.name, said->name, sizeof(refusal.name));
+    struct buffer payload;
+    buffer_init(&payload);
+    formation_message_write(&refusal, &payload);
+    send_eir(cluster, sender, EIR_FORMATION, buffer_bytes(&payload));
+    buffer_fini(&payload);
+}
+
 void formation_on_eir(struct cluster *cluster, struct peer *sender,
                       const struct cluster_message *message)
 {
     struct formation_message said;
     ensure(message->type == MESSAGE_EIR);
-    if (!cluster->formation.has_agreement) return;
     if (formation_message_read(message->payload, &said)) return;
-    hear(cluster, sender, &said);
+    if (cluster->formation.has_agreement) hear(cluster, sender, &said);
+    else if (cluster->formation.membership == MEMBERSHIP_JOINED) refuse_set(cluster, sender, &said);
     formation_message_fini(&said);
 }
 
@@ -608,25 +692,41 @@ void formation_on_peer(struct cluster *cluster, struct peer *peer)
 void formation_on_peer_removed(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer->is_removed);
+    if (cluster->formation.awaited_primary == peer) cluster->formation.awaited_primary = NULL;
     if (cluster->formation.has_agreement) {
         agreement_lose(&cluster->formation.agreement, &peer->id);
     }
 }
 
-void formation_on_reset(struct cluster *cluster)
+bool formation_is_member(const struct cluster *cluster)
 {
-    struct formation *formation = &cluster->formation;
+    const struct formation *formation = &cluster->formation;
+    if (is_open(formation)) return false;
+    bool is_in_cluster = cluster->slots_assigned > 0 || cluster->cluster_id != 0 ||
+                         formation->membership == MEMBERSHIP_JOINED;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer != cluster->me && !(peer->flags & NODE_HANDSHAKE)) return is_in_cluster;
+    }
+    return false;
+}
+
+void formation_on_reset(struct cluster *cluster, bool was_member)
+{
     ensure(cluster->peer_count == 1);
-    formation_fini(cluster);
+    /* Without seeds or a shape a node seeks nobody by itself. */
+    bool would_return = cluster->options.seed_count > 0 || cluster->options.shards > 0;
+    bool is_removed = cluster->formation.membership == MEMBERSHIP_REMOVED ||
+                      (was_member && would_return && !cluster->options.is_classic);
     /* Epochs survive a soft reset, so only a hard one makes a node fresh. */
-    begin(cluster);
-    ensure(formation->said_ms == 0);
+    begin_again(cluster, is_removed ? MEMBERSHIP_REMOVED : MEMBERSHIP_NONE);
 }
 
 void formation_on_configure(struct cluster *cluster)
 {
     struct formation *formation = &cluster->formation;
     struct plan_shape shape = shape_of_options(&cluster->options);
+    seeds_fini(&formation->seeds); /* they may be others now */
     if (!is_open(formation)) {
         if (cluster->options.seed_count > 0) tick_in(cluster, 1);
         return;
@@ -637,20 +737,23 @@ void formation_on_configure(struct cluster *cluster)
         tick_in(cluster, 1);
         return;
     }
-    agreement_fini(&formation->agreement);
-    *formation = (struct formation){ 0 };
+    bool has_run_before = formation->has_run_before;
+    formation_fini(cluster);
+    formation->has_run_before = has_run_before;
     begin(cluster);
 }
 
 const char *formation_on_manual_order(struct cluster *cluster)
 {
     struct formation *formation = &cluster->formation;
+    formation->exclusion = EXCLUSION_NONE;
     if (!is_open(formation)) return NULL;
     if (formation->agreement.phase >= FORMATION_LOCKED) {
         return "ERR This node has locked a formation: wait for it, or use CLUSTER RESET";
     }
     ensure(formation->has_agreement);
-    leave(cluster, "placed by hand");
+    trace(cluster, LOG_LEVEL_NOTICE, "This node is configured by hand and stops forming a cluster");
+    leave(cluster);
     return NULL;
 }
 
@@ -658,15 +761,19 @@ bool formation_needs_new_id(const struct cluster *cluster)
 {
     const struct formation *formation = &cluster->formation;
     ensure(!formation->is_wanted || formation->has_agreement);
-    if (!formation->has_agreement) return false;
+    if (!formation->has_agreement) return formation->membership == MEMBERSHIP_JOINED;
     return formation->agreement.phase >= FORMATION_LOCKED || formation->agreement.refused_count > 0;
 }
 
 bool formation_serves(const struct cluster *cluster, const char **why_not)
 {
     ensure(why_not != NULL);
-    if (!is_open(&cluster->formation)) return true;
-    *why_not = cluster->formation.why_not;
+    const struct formation *formation = &cluster->formation;
+    bool is_out = formation->membership == MEMBERSHIP_REMOVED ||
+                  formation->exclusion != EXCLUSION_NONE;
+    /* Who knows owners of slots can at least redirect clients. */
+    if (!is_open(formation) && (!is_out || cluster->slots_assigned > 0)) return true;
+    *why_not = formation->report.text;
     return false;
 }
 
@@ -674,7 +781,7 @@ bool formation_looks_for_place(const struct cluster *cluster)
 {
     const struct formation *formation = &cluster->formation;
     ensure(!formation->is_wanted || formation->has_agreement);
-    if (is_open(formation) || !formation->has_agreement || cluster->cluster_id == 0) return false;
+    if (!takes_places(cluster) || formation->awaited_primary != NULL) return false;
     return !formation->found_no_place && !cluster->facts.has_keys && spare_is_me(cluster);
 }
 
@@ -700,6 +807,28 @@ void formation_write_refused(const struct cluster *cluster, struct buffer *into)
     ensure(into->size == 0);
     if (!formation->has_agreement || formation->agreement.refused_count == 0) return;
     agreement_write_refused(&formation->agreement, into);
+}
+
+static const char *const membership_names[] = {
+    [MEMBERSHIP_NONE] = "",
+    [MEMBERSHIP_JOINED] = "joined",
+    [MEMBERSHIP_REMOVED] = "removed",
+};
+
+void formation_write_membership(const struct cluster *cluster, struct buffer *into)
+{
+    ensure(cluster->formation.membership < COUNT_OF(membership_names));
+    buffer_append_text(into, membership_names[cluster->formation.membership]);
+}
+
+bool formation_read_membership(struct cluster *cluster, struct bytes text)
+{
+    for (size_t i = MEMBERSHIP_JOINED; i < COUNT_OF(membership_names); i++) {
+        if (!bytes_equal(text, bytes_text(membership_names[i]))) continue;
+        cluster->formation.membership = (enum membership)i;
+        return true;
+    }
+    return false;
 }
 
 /* The options do not matter yet: a lock brings its own shape. */

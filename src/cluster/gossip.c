@@ -165,7 +165,7 @@ void gossip_send_ping(struct cluster *cluster, struct peer *peer)
         packet(cluster, type, peer, reads_extensions(peer, peer->outbound), gossip_max);
     if (message->eir.is_present && gossip_max == GOSSIP_BRIEF) message->eir.flags |= EIR_BRIEF;
     if (message->eir.is_present) message->eir.sequence = cluster->ping_sequence;
-    bool is_again = type == MESSAGE_MEET && (peer->is_own_idea || !(peer->flags & NODE_HANDSHAKE));
+    bool is_again = type == MESSAGE_MEET && !(peer->flags & NODE_HANDSHAKE);
     if (message->eir.is_present && is_again) message->eir.flags |= EIR_AGAIN;
     ensure(message->eir.echo == 0);
     send_to_peer(cluster, peer, message);
@@ -201,6 +201,7 @@ void gossip_answer(struct cluster *cluster, struct link *link, struct peer *send
 {
     ensure(link->state == LINK_READY);
     if (lineage_is_mute(cluster)) return;
+    introduction_send(cluster, link, sender, message);
     bool is_brief = message->eir.is_present && (message->eir.flags & EIR_BRIEF);
     struct cluster_message *pong =
         packet(cluster, MESSAGE_PONG, sender, reads_extensions(sender, link),

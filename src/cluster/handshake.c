@@ -78,6 +78,41 @@ void address_on_ping(struct cluster *cluster, struct link *link, struct peer *se
     address_adopt(cluster, sender, &address);
 }
 
+void handshake_note_stranger(struct link *link, const struct node_id *id)
+{
+    if (!link->is_inbound || link->peer != NULL) return;
+    ensure(!node_id_is_none(id));
+    if (link->stranger == NULL) link->stranger = memory_alloc(sizeof(*link->stranger));
+    *link->stranger = *id;
+}
+
+void handshake_bind_stranger(struct cluster *cluster, struct link *link)
+{
+    if (link->peer != NULL || link->stranger == NULL || link->is_for_beats) return;
+    ensure(link->is_inbound);
+    struct peer *peer = peers_find(cluster, link->stranger);
+    if (peer == NULL || peer == cluster->me || (peer->flags & NODE_HANDSHAKE)) return;
+    if (peer->inbound == NULL) link_bind(cluster, link, peer);
+}
+
+/* The link that brought its MEET is its link to this node, though it says no more on it. */
+static void bind_first_link(struct cluster *cluster, const struct peer *peer)
+{
+    for (uint32_t i = 0; i < cluster->links.capacity && peer->inbound == NULL; i++) {
+        struct link *link = cluster->links.cells[i].value;
+        if (link == NULL || link->stranger == NULL) continue;
+        if (node_id_equal(link->stranger, &peer->id)) handshake_bind_stranger(cluster, link);
+    }
+}
+
+void handshake_meet_probed(struct cluster *cluster, struct peer *peer)
+{
+    ensure(peer != cluster->me);
+    if (peer->inbound != NULL) return; /* it knows this node */
+    peer->flags |= NODE_MEET;
+    peer_ping_soon(cluster, peer); /* or when its link is up */
+}
+
 bool handshake_finish(struct cluster *cluster, struct peer *placeholder,
                       const struct cluster_message *message)
 {
@@ -90,8 +125,11 @@ bool handshake_finish(struct cluster *cluster, struct peer *placeholder,
     struct peer *known = peers_find(cluster, &message->sender);
     if (known != NULL && known != placeholder) {
         struct address address = placeholder->address;
+        bool was_probed = placeholder->is_own_idea;
         peer_forget(cluster, placeholder);
-        if (known != cluster->me) address_adopt(cluster, known, &address);
+        if (known == cluster->me) return false;
+        address_adopt(cluster, known, &address);
+        if (was_probed) handshake_meet_probed(cluster, known);
         return false;
     }
     if (node_id_is_none(&message->sender)) return false;
@@ -105,6 +143,7 @@ bool handshake_finish(struct cluster *cluster, struct peer *placeholder,
     placeholder->flags &= (uint16_t) ~(NODE_HANDSHAKE | NODE_MEET);
     peer_set_role(cluster, placeholder, NODE_PRIMARY); /* its header corrects that */
     placeholder->created_ms = cluster->now_ms;
+    bind_first_link(cluster, placeholder);
     trace(cluster, LOG_LEVEL_NOTICE, "met node " ID_FORMAT " at %s:%u", ID_TEXT(placeholder->id),
           placeholder->address.ip, (unsigned)address_port(&placeholder->address, false));
     cluster_save_later(cluster);
@@ -135,7 +174,7 @@ bool identity_is_foreign(const struct cluster *cluster, struct peer *sender,
 bool identity_is_apart(const struct cluster *cluster, const struct cluster_message *message)
 {
     if (!cluster->formation.is_wanted || cluster->formation.is_done) return false;
-    if (!message->eir.is_present || message->eir.cluster_id == 0) return false;
+    if (message->eir.cluster_id == 0) return !slot_set_is_empty(slot_map_set(message->slots));
     if (message->eir.cluster_id == cluster->cluster_id) return false;
     return message->eir.cluster_id != cluster->formation.agreement.formed_elsewhere;
 }

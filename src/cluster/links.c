@@ -79,6 +79,12 @@ void link_ready(struct cluster *cluster, struct link *link, const struct cluster
     ensure(!event->is_inbound);
 }
 
+static void link_free(struct link *link)
+{
+    if (link != NULL) memory_free(link->stranger);
+    memory_free(link);
+}
+
 /* The link is gone already, or the caller closes it. */
 void link_forget(struct cluster *cluster, struct link *link)
 {
@@ -95,7 +101,7 @@ void link_forget(struct cluster *cluster, struct link *link)
     if (peer != NULL && peer->beat.trial == link) peer->beat.trial = NULL;
     ensure(links_find(cluster, link->number) == link);
     number_map_remove(&cluster->links, link->number);
-    memory_free(link);
+    link_free(link);
 }
 
 void link_close(struct cluster *cluster, struct link *link)
@@ -159,7 +165,7 @@ void peer_forget(struct cluster *cluster, struct peer *peer)
 void links_fini(struct cluster *cluster)
 {
     for (uint32_t i = 0; i < cluster->links.capacity; i++)
-        memory_free(cluster->links.cells[i].value);
+        link_free(cluster->links.cells[i].value);
     number_map_fini(&cluster->links);
     ensure(cluster->links.count == 0);
 }

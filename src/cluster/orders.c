@@ -397,6 +397,7 @@ static void order_reset(struct cluster *cluster, const struct cluster_order *ord
         return;
     }
     trace(cluster, LOG_LEVEL_NOTICE, "Cluster reset");
+    bool was_member = formation_is_member(cluster);
     detach(cluster);
     slots_unbind_all(cluster, cluster->me);
     moves_clear(cluster);
@@ -407,7 +408,7 @@ static void order_reset(struct cluster *cluster, const struct cluster_order *ord
     cluster->minority_ms = 0;
     reset_identity(cluster, order->is_hard);
     cluster_save_first(cluster);
-    formation_on_reset(cluster);
+    formation_on_reset(cluster, was_member);
     ensure(cluster->me->slot_count == 0);
     cluster_changed(cluster);
 }

@@ -3,6 +3,7 @@
  *   eir-cluster-id  16 hex digits: the cluster that this node was formed into or adopted
  *   eir-lock        the set that this node has locked or was formed into (agreement.c)
  *   eir-refused     sets that it will never lock
+ *   eir-membership  "joined" a cluster without a lock, or "removed" from one (formation.c)
  *   eir-lineage     the data that its slots are made of (lineage.c)
  *   eir-data-epoch  the epoch of those data
  *   eir-votes       votes whose candidates may still win (vote.c)
@@ -51,6 +52,7 @@ static const struct field {
     { "eir-cluster-id", write_id, read_id },
     { "eir-lock", formation_write_lock, formation_read_lock },
     { "eir-refused", formation_write_refused, formation_read_refused },
+    { "eir-membership", formation_write_membership, formation_read_membership },
     { "eir-lineage", lineage_write_record, lineage_read_record },
     { "eir-data-epoch", lineage_write_epoch, lineage_read_epoch },
     { "eir-votes", vote_write_casts, vote_read_casts },

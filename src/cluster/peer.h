@@ -6,6 +6,7 @@
 #include "cluster/beat.h"
 #include "cluster/cluster.h"
 #include "cluster/election.h"
+#include "cluster/formation.h"
 #include "cluster/lease.h"
 #include "cluster/transfer.h"
 #include "cluster/twin.h"
@@ -55,6 +56,7 @@ struct link {
     time_ms received_ms; /* last message on it */
     struct ping_record asked; /* accepted ones: my unanswered PING on it, see lease_ask */
     uint64_t incarnation; /* of the process that spoke on it; 0: none that is Eir */
+    struct node_id *stranger; /* owned; accepted: who spoke on it before being known, or NULL */
     char remote_ip[]; /* accepted ones: as the socket says, else empty; behind it the local one */
 };
 
@@ -156,6 +158,7 @@ struct peer {
     struct evidence evidence;
     struct contest *contest; /* owned; NULL: nobody else speaks in its name */
 
+    struct formation_peer formation;
     struct election_peer election;
     struct lease_peer lease;
     struct beat_peer beat;

@@ -81,7 +81,9 @@ static void apply_common(struct cluster *cluster, const struct arrival *arrival)
     sender->data_received_ms = cluster->now_ms;
     identity_adopt(cluster, arrival->message);
     evidence_on_message(cluster, sender, arrival->message);
-    if (!identity_is_apart(cluster, arrival->message))
+    /* An epoch on disk would make a node that is still forming look like a member at a restart. */
+    bool is_outsider = formation_is_open(cluster) && arrival->message->eir.cluster_id == 0;
+    if (!is_outsider && !identity_is_apart(cluster, arrival->message))
         epochs_on_header(cluster, sender, arrival->message);
     apply_offset(cluster, sender, arrival->message);
     /* It runs, and we have no link to it: do not wait for the next try. */
@@ -126,6 +128,28 @@ static void apply_claims(struct cluster *cluster, const struct arrival *arrival)
 
 /* --- PING, MEET, PONG --- */
 
+static bool is_loopback(const char *ip)
+{
+    return strncmp(ip, "127.", 4) == 0 || strcmp(ip, "::1") == 0;
+}
+
+/* A member has reached this node at `seen`. The address that it announces is stale when no member
+ * uses it any more; with several addresses in use it stays, so that it does not change with every
+ * PING. A loopback address is no replacement while members run on other hosts. */
+static bool is_own_ip_stale(const struct cluster *cluster, const char *seen)
+{
+    const char *mine = cluster->me->address.ip;
+    bool is_narrower = is_loopback(seen) && !is_loopback(mine);
+    ensure(mine[0] != 0);
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer == cluster->me || !peer_is_placed(peer)) continue;
+        if (peer->inbound != NULL && strcmp(link_local_ip(peer->inbound), mine) == 0) return false;
+        if (is_narrower && !is_loopback(peer->address.ip)) return false;
+    }
+    return true;
+}
+
 /* Others see us under the address that they connected to. */
 static void learn_own_ip(struct cluster *cluster, const struct arrival *arrival)
 {
@@ -133,10 +157,11 @@ static void learn_own_ip(struct cluster *cluster, const struct arrival *arrival)
     bool is_meet = arrival->message->type == MESSAGE_MEET;
     const char *seen = link_local_ip(arrival->link);
     if (cluster->options.announced.ip[0] != 0 || seen[0] == 0) return;
-    if (mine->ip[0] != 0 && !is_meet) return;
     /* My own greeting, to a seed that is me: others may not reach me there. */
     if (node_id_equal(&arrival->message->sender, &cluster->me->id)) return;
     if (strcmp(mine->ip, seen) == 0) return;
+    bool is_open = mine->ip[0] == 0 || is_meet;
+    if (!is_open && (arrival->sender == NULL || !is_own_ip_stale(cluster, seen))) return;
     memset(mine->ip, 0, sizeof(mine->ip));
     memcpy(mine->ip, seen, strlen(seen));
     ensure(mine->ip[ADDRESS_IP_SIZE - 1] == 0);
@@ -154,19 +179,21 @@ static void on_meet_of_unknown(struct cluster *cluster, const struct arrival *ar
      * node that it knows does it write any. */
     bool is_again = message->eir.is_present ? (message->eir.flags & EIR_AGAIN) != 0
                                             : message->extensions != NULL;
+    if (formation_stays_out(cluster, message, is_again)) return;
     if (is_again && ban_has(cluster, &message->sender)) return;
     if (is_again && farewell_holds(cluster, &message->sender)) return;
     struct address address = address_of_message(arrival->link, message);
     if (address.ip[0] == 0 || address.bus_port == 0) return;
     handshake_start(cluster, &address, 0);
     ensure(arrival->sender == NULL);
-    gossip_on_entries(cluster, NULL, message);
+    if (!identity_is_apart(cluster, message)) gossip_on_entries(cluster, NULL, message);
 }
 
 static void on_ping(struct cluster *cluster, const struct arrival *arrival)
 {
     ensure(arrival->message->type != MESSAGE_PONG);
     learn_own_ip(cluster, arrival);
+    formation_on_ping(cluster, arrival->sender, arrival->message);
     if (arrival->sender != NULL) {
         if (arrival->link->is_inbound)
             address_on_ping(cluster, arrival->link, arrival->sender, arrival->message);
@@ -207,6 +234,11 @@ static bool on_answer(struct cluster *cluster, struct arrival *arrival)
 {
     struct peer *expected = arrival->link->peer;
     ensure(expected != NULL);
+    if (!seeds_on_answer(cluster, expected, arrival->message)) {
+        peer_forget(cluster, expected);
+        return false;
+    }
+    bool was_probed = (expected->flags & NODE_HANDSHAKE) && expected->is_own_idea;
     if (expected->flags & NODE_HANDSHAKE) {
         if (!handshake_finish(cluster, expected, arrival->message)) return false;
         arrival->sender = expected;
@@ -224,6 +256,8 @@ static bool on_answer(struct cluster *cluster, struct arrival *arrival)
     take_promise(cluster, expected, arrival->message);
     primary_check_on_answer(cluster, expected, arrival->message);
     failure_on_answer(cluster, expected);
+    formation_on_answer(cluster, expected, arrival->message);
+    if (was_probed) handshake_meet_probed(cluster, expected);
     return true;
 }
 
@@ -432,7 +466,10 @@ static void receive_full(struct cluster *cluster, struct arrival *arrival)
 {
     const struct cluster_message *message = arrival->message;
     if (message->message_flags & MESSAGE_HAS_EXTENSIONS) arrival->link->has_extensions = true;
-    if (arrival->sender != NULL) apply_common(cluster, arrival);
+    if (arrival->sender != NULL)
+        apply_common(cluster, arrival);
+    else
+        handshake_note_stranger(arrival->link, &message->sender);
     if (message->type == MESSAGE_PING || message->type == MESSAGE_MEET) {
         on_ping(cluster, arrival);
     } else if (message->type == MESSAGE_PONG) {
@@ -476,6 +513,11 @@ void receive(struct cluster *cluster, const struct cluster_event *event)
         beat_on_message(cluster, arrival.link, event->message);
         return;
     }
+    if (event->message->type == MESSAGE_EIR && event->message->eir_type == EIR_INTRODUCTION) {
+        introduction_on_message(cluster, arrival.link, event->message);
+        return;
+    }
+    if (event->message->is_light) handshake_bind_stranger(cluster, arrival.link);
     arrival.sender = find_sender(cluster, arrival.link, event->message);
     if (event->message->type == MESSAGE_EIR && event->message->eir_type == EIR_BEATS) {
         beat_on_hello(cluster, arrival.link, arrival.sender, event->message);

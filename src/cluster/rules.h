@@ -22,14 +22,32 @@ bool epochs_may_rise(struct cluster *cluster);
 void epochs_on_collision(struct cluster *cluster, struct peer *sender,
                          const struct cluster_message *message, bool was_my_replica);
 
+/* --- shown.c --- */
+
+/* Whether slots are being moved to this node's shard, key by key or by MIGRATESLOTS. */
+bool shard_is_importing(const struct cluster *cluster);
+
+/* --- formation_report.c --- */
+
+/* Writes formation.report anew. */
+void formation_report_update(struct cluster *cluster);
+/* Logs it once, when it has stayed the same for a moment. */
+void formation_report_log(struct cluster *cluster);
+
 /* --- spare.c --- */
 
 /* Whether this node is a primary without slots. */
 bool spare_is_me(const struct cluster *cluster);
 /* Asks those who run and whose part is not known. True: an answer is due, so choose later. */
 bool spare_ask_round(struct cluster *cluster);
+/* Notes which primaries have gained slots since the last call. */
+void spare_watch_slots(struct cluster *cluster);
 /* The primary that lacks this node as a replica, or NULL. */
-struct peer *spare_find_place(const struct cluster *cluster);
+struct peer *spare_find_place(struct cluster *cluster);
+/* Asks the primaries whose imports would make this node wait. True: an answer is due. */
+bool spare_ask_about_imports(struct cluster *cluster, const struct peer *primary);
+/* Whether an operator is filling that shard with slots, or may be: it must not be followed yet. */
+bool spare_must_wait(struct cluster *cluster, const struct peer *primary);
 /* Whether a place that is taken may soon be free. */
 bool spare_may_place_open(const struct cluster *cluster);
 
@@ -153,6 +171,12 @@ bool handshake_start(struct cluster *cluster, const struct address *address, uin
  * is the node now, false when it is gone because the node was known. */
 bool handshake_finish(struct cluster *cluster, struct peer *placeholder,
                       const struct cluster_message *message);
+/* A probe has only asked who is there (seeds.c): now that node shall know this one too. */
+void handshake_meet_probed(struct cluster *cluster, struct peer *peer);
+/* A light message names no sender, so an accepted link remembers who spoke on it while unknown,
+ * and is bound to that node once it is known. */
+void handshake_note_stranger(struct link *link, const struct node_id *id);
+void handshake_bind_stranger(struct cluster *cluster, struct link *link);
 /* The address that a header shows, its IP taken from the link when it says none. */
 struct address address_of_message(const struct link *link, const struct cluster_message *message);
 /* The sender of a PING shows another address than we know: reconnects. */

@@ -2,7 +2,7 @@
  *
  * They stand here, below the effects, because each message asks them, and those rules themselves
  * send messages. */
-#include "cluster/internal.h"
+#include "cluster/rules.h"
 
 bool position_exists(const struct cluster *cluster)
 {
@@ -59,6 +59,13 @@ bool formation_is_open(const struct cluster *cluster)
 {
     ensure(!cluster->formation.is_wanted || cluster->formation.has_agreement);
     return cluster->formation.is_wanted && !cluster->formation.is_done;
+}
+
+bool shard_is_importing(const struct cluster *cluster)
+{
+    for (uint32_t i = 0; i < cluster->move_count; i++)
+        if (cluster->moves[i].state == SLOT_IMPORTING) return true;
+    return cluster->facts.imports_slots;
 }
 
 bool twin_is_out(const struct cluster *cluster)

@@ -4,11 +4,21 @@
  * do not crowd on one primary; that works only if each knows the parts of all who run. */
 #include "cluster/rules.h"
 
+/* A Valkey node names three others in a packet, so one round of answers misses a given replica with
+ * a chance of up to e^-3. Two further rounds make that negligible. */
+#define GOSSIP_ROUNDS_MS 3000
+/* A spare that is before this one in the order and has not moved for so long never will: an empty
+ * primary that was added by hand looks the same. */
+#define TURN_MS 5000
+/* The pause between two moves of a tool is far shorter. */
+#define FILLING_MS 10000
+/* An answer that is older says too little about imports. */
+#define RECENT_MS 1500
+
 static bool is_spare(const struct cluster *cluster, const struct peer *peer)
 {
     if (!peer_is_primary(peer) || peer->slot_count > 0 || !peer_is_placed(peer)) return false;
     if (peer == cluster->me) return true;
-    ensure(cluster->cluster_id != 0);
     return peer->is_eir && peer->cluster_id == cluster->cluster_id && peer_is_healthy(peer) &&
            peer_is_connected(peer);
 }
@@ -39,7 +49,8 @@ bool spare_ask_round(struct cluster *cluster)
     PEERS_EACH(cluster, peer)
     {
         if (peer == cluster->me || !peer_is_connected(peer) || !peer_is_healthy(peer)) continue;
-        if (!is_part_unknown(peer)) continue;
+        bool may_know_more = !peer->is_eir && waited_ms < GOSSIP_ROUNDS_MS;
+        if (!is_part_unknown(peer) && !may_know_more) continue;
         if (peer->ping_sent_ms == 0) peer_ping_soon(cluster, peer);
         has_asked = true;
     }
@@ -73,9 +84,8 @@ static unsigned missing_replicas(const struct cluster *cluster, const struct pee
 
 /* Places are numbered: those of the primary that lacks most first, equal ones by id. Spare number
  * n takes place number n, once; then everybody counts anew. */
-struct peer *spare_find_place(const struct cluster *cluster)
+static struct peer *find_place(const struct cluster *cluster, unsigned place)
 {
-    unsigned place = my_place_among_spares(cluster);
     for (unsigned lack = cluster->options.replicas_per_shard; lack > 0; lack--) {
         struct peer *after = NULL;
         for (;;) {
@@ -94,6 +104,91 @@ struct peer *spare_find_place(const struct cluster *cluster)
     }
     ensure(place < cluster->peer_count);
     return NULL;
+}
+
+static bool is_filling(const struct cluster *cluster, const struct peer *peer)
+{
+    time_ms filled_ms = peer->formation.filled_ms;
+    ensure(filled_ms <= cluster->now_ms);
+    return filled_ms != 0 && cluster->now_ms - filled_ms < FILLING_MS;
+}
+
+struct peer *spare_find_place(struct cluster *cluster)
+{
+    struct formation *formation = &cluster->formation;
+    ensure(spare_is_me(cluster));
+    if (find_place(cluster, 0) == NULL) {
+        formation->place_open_ms = 0;
+        formation->awaited_primary = NULL;
+        return NULL;
+    }
+    PEERS_EACH(cluster, peer)
+    {
+        if (is_filling(cluster, peer)) formation->place_open_ms = 0; /* the others wait too */
+    }
+    if (formation->place_open_ms == 0) formation->place_open_ms = cluster->now_ms;
+    unsigned place = my_place_among_spares(cluster);
+    time_ms skipped = (cluster->now_ms - formation->place_open_ms) / TURN_MS;
+    return find_place(cluster, place - (unsigned)MIN(skipped, (time_ms)place));
+}
+
+/* A replica that is promoted gains slots too, but nobody is filling it. */
+void spare_watch_slots(struct cluster *cluster)
+{
+    ensure(spare_is_me(cluster));
+    PEERS_EACH(cluster, peer)
+    {
+        struct formation_peer *watched = &peer->formation;
+        if (watched->was_primary && peer->slot_count > watched->watched_slots)
+            watched->filled_ms = cluster->now_ms;
+        watched->watched_slots = peer->slot_count;
+        watched->was_primary = peer_is_primary(peer) && !is_part_unknown(peer);
+    }
+}
+
+/* A tool that fills empty primaries has listed them all before its first move, this node among
+ * them, and fails if one turns into a replica. So a shard that never had a replica waits while
+ * slots move anywhere. One that has lost a replica waits only while it is filled itself. */
+static bool concerns(const struct peer *primary, const struct peer *peer)
+{
+    if (peer == primary) return true;
+    bool had_replica = (primary->flags & NODE_MIGRATE_TO) || primary->formation.had_replica;
+    return !had_replica && peer_is_primary(peer);
+}
+
+/* A node says that it imports only when it is asked (introduction.c). */
+bool spare_ask_about_imports(struct cluster *cluster, const struct peer *primary)
+{
+    bool has_asked = false;
+    ensure(primary != cluster->me);
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer == cluster->me || !concerns(primary, peer)) continue;
+        if (!peer_is_connected(peer) || !peer_is_healthy(peer)) continue;
+        if (cluster->now_ms - peer->answered_ms < RECENT_MS) continue;
+        if (peer->ping_sent_ms == 0) peer_ping_soon(cluster, peer);
+        has_asked = true;
+    }
+    return has_asked;
+}
+
+bool spare_must_wait(struct cluster *cluster, const struct peer *primary)
+{
+    struct formation *formation = &cluster->formation;
+    bool is_filled = shard_is_importing(cluster);
+    ensure(primary != cluster->me);
+    PEERS_EACH(cluster, peer)
+    {
+        if (concerns(primary, peer) && is_filling(cluster, peer)) is_filled = true;
+    }
+    if (is_filled && formation->awaited_primary != primary)
+        trace(cluster, LOG_LEVEL_NOTICE,
+              "Primary " ID_FORMAT " (%s:%u) lacks a replica; this node stays a spare while slots "
+              "are being moved",
+              ID_TEXT(primary->id), primary->address.ip,
+              (unsigned)address_port(&primary->address, false));
+    formation->awaited_primary = is_filled ? primary : NULL;
+    return is_filled;
 }
 
 /* A replica that is neither heard nor failed yet may leave a place: often it is this very node

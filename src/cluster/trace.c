@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define TRACE_TEXT_MAX 256
+#define TRACE_TEXT_MAX 512
 
 void trace(struct cluster *cluster, enum log_level level, const char *format, ...)
 {

@@ -80,7 +80,8 @@ struct cluster_status {
     bool is_ok; /* cluster_state */
     bool is_primary;
     bool serves;            /* false: formation is not done, or data of the lineage is missing */
-    const char *why_not;    /* static text when it does not */
+    const char *why_not;    /* when it does not; borrowed until the next step */
+    bool needs_operator;    /* ... and starting more nodes will not change that */
     bool looks_for_place;   /* it has no slots and no primary yet, and may get one at any moment */
     time_ms lease_until_ms; /* primary, monotonic: what lease_allows_writes wants to know */
     enum cluster_guarantee guarantee;

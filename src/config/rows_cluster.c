@@ -91,8 +91,7 @@ static const struct config_row rows[] = {
     { .name = "cluster-link-sendbuf-limit", .kind = &config_memory,
       CONFIG_FIELD(cluster_link_sendbuf_limit_bytes), .preset = "0", .max = INT64_MAX,
       .area = CONFIG_AREA_CLUSTER,
-      .text = "Bytes that may wait on a link of the bus before it is closed; 0 sets no limit.",
-      .unused = "links of the bus have no limit of their own yet" },
+      .text = "Bytes that may wait on a link of the bus before it is closed; 0 sets no limit." },
     { .name = "cluster-announce-ip", .kind = &config_text, CONFIG_FIELD(cluster_announce_ip),
       .preset = "", .check = config_check_announced_ip, .area = CONFIG_AREA_ANNOUNCE,
       .text = "Address that this node tells others, where they see another one than it does "
@@ -155,8 +154,8 @@ static const struct config_row rows[] = {
       .text = "Where to look for the nodes to form a cluster with: host:port, or "
               "host:port@busport, of any of them, this one included.",
       .more = "Nodes that start fresh, with the same name and the same shape, find each other "
-              "through their seeds and form the cluster without an operator: they agree on its "
-              "members, share out slots and roles, and serve when all of them know it. Names are "
+              "through their seeds and form the cluster without an operator. If a seed leads to "
+              "a cluster that exists, they join it, unless it has another cluster-name. Names are "
               "looked up again at each try, so addresses may change. An example: \"cluster-seeds "
               "node-0:7000 node-1:7000 node-2:7000\"." },
     { .name = "cluster-shards", .kind = &config_int, CONFIG_FIELD(cluster_shards), .preset = "0",

@@ -330,21 +330,24 @@ void bus_connected(struct node *node, struct link *link, const struct endpoint_n
     bus_link_up(node, link, false);
 }
 
-static void bus_link_down(struct node *node, link_number number, bool was_up,
-                          enum close_cause cause)
+static struct cluster_event bus_link_down(const struct node *node, const struct link *link,
+                                          bool was_up, enum close_cause cause)
 {
     struct cluster_event event = bus_event(node, was_up ? CLUSTER_LINK_DOWN : CLUSTER_LINK_REFUSED);
-    event.link = number;
+    event.link = link->bus_link;
     event.cause = cause;
-    bus_step(node, &event);
+    /* A caller that has said nothing may be a health check. */
+    bool is_node = link->speaks_eir || (link->bus_link & 1) != 0;
+    event.is_unproved = is_node && link->secret != NULL && !link->secret->proof.is_proved;
+    return event;
 }
 
 void bus_closed(struct node *node, struct link *link, enum close_cause cause)
 {
-    link_number number = link->bus_link;
-    bool was_up = link->is_up || (number & 1) == 0;
+    bool was_up = link->is_up || (link->bus_link & 1) == 0;
+    struct cluster_event event = bus_link_down(node, link, was_up, cause);
     node_link_release(node, link);
-    bus_link_down(node, number, was_up, cause);
+    bus_step(node, &event);
 }
 
 /* DEBUG DROP-CLUSTER-PACKET-FILTER, a test's cut wire: what is dropped was never received. */
@@ -357,9 +360,9 @@ static bool bus_drops(const struct node *node, const struct cluster_message *mes
 
 static void bus_cut(struct node *node, struct link *link)
 {
-    link_number number = link->bus_link;
+    struct cluster_event event = bus_link_down(node, link, true, CLOSE_LOCAL);
     node_link_close(node, link);
-    bus_link_down(node, number, true, CLOSE_LOCAL);
+    bus_step(node, &event);
 }
 
 void bus_kill(struct node *node, const struct node_id *id, bool to, bool from)
@@ -440,9 +443,25 @@ static bool bus_admit(struct node *node, struct link *link, struct bytes bytes,
     return false;
 }
 
+/* Here and not where a message is added: closing steps the core, whose effects are then running. */
+static void bus_cut_backlogs(struct node *node)
+{
+    uint64_t limit = (uint64_t)node->config->cluster_link_sendbuf_limit_bytes;
+    for (uint32_t place = 0; limit > 0 && place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        if (!node_link_is_open_bus(link) || link->output.size <= limit) continue;
+        log_warning("Cluster link with %s:%u closed: %zu bytes wait on it, more than "
+                    "cluster-link-sendbuf-limit",
+                    link->names.remote_ip, link->names.remote_port, (size_t)link->output.size);
+        node->traffic.bus_links_over_output++;
+        bus_cut(node, link);
+    }
+}
+
 void bus_cron(struct node *node)
 {
     if (node->cluster == NULL) return;
+    bus_cut_backlogs(node);
     seats_review(node);
     if (node->secret->version == 0) return;
     secret_watch(node);

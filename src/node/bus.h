@@ -35,7 +35,8 @@ void bus_closed(struct node *node, struct link *link, enum close_cause cause);
 void bus_resolved(struct node *node, const struct node_input *input);
 void bus_gap(struct node *node, time_ms gap_ms);
 void bus_timer(struct node *node);
-/* Has links prove the secret, and closes those that must and do not. */
+/* Closes links over cluster-link-sendbuf-limit. Has links prove the secret, and closes those that
+ * must and do not. */
 void bus_cron(struct node *node);
 /* Tells the core what the data side knows, if that changed. */
 void bus_tell_facts(struct node *node);

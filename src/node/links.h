@@ -81,8 +81,9 @@ struct traffic {
     uint64_t writes; /* and that went */
     uint64_t connections_received;
     uint64_t connections_rejected;
-    uint64_t clients_over_output; /* closed for it */
-    uint64_t clients_stalled;     /* closed, see waiting.c */
+    uint64_t clients_over_output;   /* closed for it */
+    uint64_t bus_links_over_output; /* closed for cluster-link-sendbuf-limit */
+    uint64_t clients_stalled;       /* closed, see waiting.c */
 };
 
 static inline bool node_link_is_open_bus(const struct link *link)

@@ -215,8 +215,11 @@ uint16_t node_saved_bus_port(const struct node *node);
 char node_role_letter(const struct node *node);
 /* Loading is over and commands are served: time to say that we are ready. */
 bool node_is_ready(const struct node *node);
-/* NULL: it is ready as supervisors of containers mean it, see readiness.c. Else static text. */
+/* NULL: it is ready as supervisors of containers mean it, see readiness.c. The text is borrowed
+ * until the next turn. */
 const char *node_why_not_ready(struct node *node);
+/* Why it does not serve its cluster, ready or not; NULL: it does. Borrowed likewise. */
+const char *node_why_not_serving(const struct node *node);
 /* Loading, or about to end: whoever waits for that needs patience. */
 bool node_needs_patience(const struct node *node);
 /* How far loading is, in a line for people; false: nothing is being loaded. */

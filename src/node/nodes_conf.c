@@ -76,14 +76,14 @@ static void conf_job_destroy(struct node_job *job)
 
 static void conf_job_done(struct node *node, struct node_job *job)
 {
-    bool is_done = CONTAINER_OF(job, struct conf_job, job)->err == ERR_NONE;
+    enum err err = CONTAINER_OF(job, struct conf_job, job)->err;
+    bool is_done = err == ERR_NONE;
     struct conf_writing *writing = node->conf_writing;
     ensure(writing->is_running);
     bool is_stale = writing->is_stale;
     writing->is_running = writing->is_stale = false;
 
     char *name = name_of_later(node);
-    enum err err = is_done ? ERR_NONE : ERR_IO;
     if (is_stale)
         err = is_done ? disk_remove(node->options.disk, name) : ERR_NONE;
     else if (is_done)

@@ -151,10 +151,13 @@ static void slots_refresh(struct node *node, struct permit *permit)
 
 static void set_not_serving(struct node *node, struct permit *permit, const char *why_not)
 {
+    const char *old = node->loans->not_serving;
+    if (old != NULL && why_not != NULL && strcmp(old + strlen("CLUSTERDOWN "), why_not) == 0)
+        return;
     memory_free(node->loans->not_serving);
     node->loans->not_serving = NULL;
     if (why_not != NULL) {
-        char text[320];
+        char text[512];
         snprintf(text, sizeof(text), "CLUSTERDOWN %s", why_not);
         node->loans->not_serving = memory_copy_text(text);
     }
@@ -209,9 +212,7 @@ void permit_refresh_cluster(struct node *node)
         permit_await_lease(node);
     node->loans->was_leased = has_lease;
     permit->writes_until_ms = status.lease_until_ms;
-    const char *why_not = status.serves ? NULL : status.why_not;
-    if (why_not != node->loans->why_not) set_not_serving(node, permit, why_not);
-    node->loans->why_not = why_not;
+    set_not_serving(node, permit, status.serves ? NULL : status.why_not);
 }
 
 /* The voters answer within a round trip; a node that is cut off gets its error soon enough. */

@@ -14,7 +14,6 @@ struct loans {
     struct endpoint *endpoints; /* owned */
     size_t endpoint_count;
     char *not_serving;       /* owned */
-    const char *why_not;     /* static text of the cluster core */
     unsigned voters;         /* when the lease was last looked at */
     bool was_leased;         /* then */
     uint64_t lapses;         /* of the lease: it ran out, and came back */

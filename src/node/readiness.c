@@ -79,7 +79,7 @@ static bool has_heir(const struct node *node)
 /* Of a cluster that nobody has formed yet, or of all nodes after an outage. */
 static bool waits_for_others(const struct node *node, const struct cluster_status *status)
 {
-    if (!has_looked_round(node)) return false;
+    if (!has_looked_round(node) || status->needs_operator) return false;
     if (status->size == 0) return true;
     return !hears_all(node, false) && (status->serves || !has_heir(node));
 }
@@ -125,4 +125,12 @@ const char *node_why_not_ready(struct node *node)
     replica_look(node->replica, &replica);
     return node->cluster == NULL ? why_not_alone(node, &replica)
                                  : why_not_in_cluster(node, &replica);
+}
+
+const char *node_why_not_serving(const struct node *node)
+{
+    if (node->cluster == NULL) return NULL;
+    struct cluster_status status;
+    cluster_status(node->cluster, &status);
+    return status.serves ? NULL : status.why_not;
 }

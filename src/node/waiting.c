@@ -88,6 +88,17 @@ void waiting_check(struct node *node)
         }
 }
 
+static size_t bus_links_memory(const struct node *node)
+{
+    size_t size = 0;
+    for (uint32_t place = 0; node->cluster != NULL && place < node->links.count; place++) {
+        const struct link *link = node->links.items[place];
+        if (link->number == 0 || link->kind != CONNECTION_BUS) continue;
+        size += sizeof(*link) + link->output.memory + link->input.capacity;
+    }
+    return size;
+}
+
 void waiting_measure(const struct node *node, struct memory_shares *shares)
 {
     size_t stream = memory_waiting(MEMORY_STREAM);
@@ -100,12 +111,14 @@ void waiting_measure(const struct node *node, struct memory_shares *shares)
         .replication = backlog + stream,
         .replicas = replicas > 0 ? replicas + stream : 0,
         .clients = node->client_memory->of[false],
+        .cluster_links = bus_links_memory(node),
     };
     struct scripts_view view = scripts_look(node->scripts);
     size_t scripts =
         view.eval_memory + view.functions_memory + view.texts_memory + view.libraries_memory;
     shares->overhead = scripts + node->memory_at_start + keyspace_table_memory(node->keyspace) +
-                       backlog + shares->uncounted + node->clients.count * sizeof(struct session);
+                       backlog + shares->uncounted + node->clients.count * sizeof(struct session) +
+                       shares->cluster_links;
 }
 
 /* ---- At the start ------------------------------------------------------------------------- */

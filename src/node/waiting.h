@@ -24,6 +24,7 @@ struct memory_shares {
     size_t replication; /* with what replicas hold of the stream beyond that */
     size_t replicas;
     size_t clients;
+    size_t cluster_links;
 };
 void waiting_measure(const struct node *node, struct memory_shares *shares);
 

@@ -166,7 +166,7 @@ static enum err os_disk_open(struct disk *disk, const char *name, enum disk_mode
     struct stat about;
     if (fstat(fd, &about) == 0 && S_ISDIR(about.st_mode)) {
         close(fd);
-        return ERR_IO;
+        return ERR_DIRECTORY;
     }
     if (mode == DISK_CREATE) orphans_protect(fd, name);
     *file = os_file_create(fd);

@@ -80,7 +80,7 @@ static enum err listeners_add(struct server *server, const struct socket_address
  * `127.0.0.1 ::1` must not keep a server from starting where there is no IPv6. */
 static bool is_forgiven(enum err err, bool is_optional, const struct socket_address *address)
 {
-    if (err == ERR_EXISTS || err == ERR_PERMISSION) return false;
+    if (err == ERR_EXISTS || err == ERR_PERMISSION || err == ERR_READ_ONLY) return false;
     return is_optional || (strchr(address->ip, ':') != NULL && !socket_has_ip6());
 }
 

@@ -13,20 +13,28 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/process.h"
+#include "os/worker.h"
 #include <stdatomic.h>
+#include <stdio.h>
 
 #define FACTS_PERIOD_MS 100
 /* The loop turns at least once a second: after this long it is stuck in something. */
 #define SILENCE_MS 5000
 
+struct readiness {
+    bool is_ready;
+    char reason[512]; /* why not; of a ready node, what it waits for before it serves */
+};
+
 struct pages {
     struct http *http; /* owned */
     struct loop *loop; /* borrowed: of the server */
     atomic_bool wants_metrics;
-    _Atomic(const char *) why_not_ready; /* static text; NULL: it is */
-    _Atomic time_ms turned_ms;           /* when the loop last came by */
-    time_ms facts_due_ms;                /* the loop's own */
-    int64_t maxclients;                  /* that the spare files were counted for */
+    pthread_mutex_t mutex; /* for readiness; held only to copy it */
+    struct readiness readiness;
+    _Atomic time_ms turned_ms; /* when the loop last came by */
+    time_ms facts_due_ms;      /* the loop's own */
+    int64_t maxclients;        /* that the spare files were counted for */
 };
 
 /* ---- on the thread of the pages ----------------------------------------------------------- */
@@ -36,15 +44,16 @@ static time_ms silent_ms(const struct pages *pages)
     return clock_now_ms() - atomic_load(&pages->turned_ms);
 }
 
-static void answer_ready(const struct pages *pages, struct http_answer *answer)
+static void answer_ready(struct pages *pages, struct http_answer *answer)
 {
-    const char *why_not = atomic_load(&pages->why_not_ready);
-    if (why_not == NULL && silent_ms(pages) > SILENCE_MS) why_not = "a command takes long";
-    answer->status = why_not == NULL ? 200 : 503;
-    if (why_not == NULL)
-        buffer_append_text(&answer->text, "ready\n");
-    else
-        buffer_printf(&answer->text, "not ready: %s\n", why_not);
+    pthread_mutex_lock(&pages->mutex);
+    struct readiness readiness = pages->readiness;
+    pthread_mutex_unlock(&pages->mutex);
+    if (readiness.is_ready && silent_ms(pages) > SILENCE_MS)
+        readiness = (struct readiness){ .reason = "a command takes long" };
+    answer->status = readiness.is_ready ? 200 : 503;
+    buffer_append_text(&answer->text, readiness.is_ready ? "ready\n" : "not ready: ");
+    if (readiness.reason[0] != 0) buffer_printf(&answer->text, "%s\n", readiness.reason);
 }
 
 static bool answer_page(void *context, struct bytes path, struct http_answer *answer)
@@ -91,6 +100,8 @@ struct pages *pages_create(struct server *server)
 {
     struct pages *pages = memory_alloc_zero(sizeof(*pages));
     pages->loop = server->loop;
+    pthread_mutex_init(&pages->mutex, NULL);
+    pages->readiness = (struct readiness){ .reason = "the server is starting" };
     const struct http_pages answers = {
         .answer = answer_page,
         .overdue = answer_overdue,
@@ -105,6 +116,7 @@ void pages_destroy(struct pages *pages)
 {
     if (pages == NULL) return;
     http_destroy(pages->http);
+    pthread_mutex_destroy(&pages->mutex);
     memory_free(pages);
 }
 
@@ -123,12 +135,23 @@ static void share_files(struct pages *pages, int64_t maxclients)
     http_set_spare_files(pages->http, limit > taken ? limit - taken : 0);
 }
 
+static void publish_readiness(struct pages *pages, struct node *node)
+{
+    const char *reason = node_why_not_ready(node);
+    struct readiness readiness = { .is_ready = reason == NULL };
+    if (readiness.is_ready) reason = node_why_not_serving(node);
+    if (reason != NULL) snprintf(readiness.reason, sizeof(readiness.reason), "%s", reason);
+    pthread_mutex_lock(&pages->mutex);
+    pages->readiness = readiness;
+    pthread_mutex_unlock(&pages->mutex);
+}
+
 void pages_turn(struct pages *pages, struct node *node, time_ms now_ms)
 {
     bool wants_metrics = atomic_load_explicit(&pages->wants_metrics, memory_order_relaxed);
     if (now_ms >= pages->facts_due_ms || wants_metrics) { /* so all pages tell of one moment */
         pages->facts_due_ms = now_ms + FACTS_PERIOD_MS;
-        atomic_store(&pages->why_not_ready, node_why_not_ready(node));
+        publish_readiness(pages, node);
         atomic_store(&pages->turned_ms, now_ms);
         share_files(pages, node_config(node)->maxclients);
     }

@@ -14,6 +14,7 @@
 #include "os/process.h"
 #include "os/terminal.h"
 #include "tools/cli_transfer.h"
+#include <errno.h>
 #include <stdio.h>
 
 #define PROGRESS_MS 200
@@ -67,7 +68,7 @@ static enum err target_write(struct target *target, struct bytes piece)
     if (target->file != NULL)
         err = file_append(target->file, piece);
     else if (fwrite(piece.data, 1, piece.size, stdout) != piece.size)
-        err = ERR_IO;
+        err = err_from_errno(errno);
     return err ? say_failure("writing", target, err) : ERR_NONE;
 }
 
@@ -98,7 +99,7 @@ static enum err target_copy_in_place(struct target *target)
 static enum err target_finish(struct target *target)
 {
     enum err err = ERR_NONE;
-    if (target->file == NULL && fflush(stdout) != 0) err = ERR_IO;
+    if (target->file == NULL && fflush(stdout) != 0) err = err_from_errno(errno);
     if (target->foreign != NULL) {
         err = file_sync(target->file);
         if (!err) err = target_copy_in_place(target);

@@ -58,6 +58,12 @@ static void check_small(struct bytes input)
         eir_offset_write(&offset, &again);
         ensure(bytes_equal(buffer_bytes(&again), input));
     }
+    buffer_clear(&again);
+    struct eir_introduction introduction;
+    if (!eir_introduction_read(input, &introduction)) {
+        eir_introduction_write(&introduction, &again);
+        ensure(bytes_equal(buffer_bytes(&again), input));
+    }
     buffer_fini(&again);
 }
 

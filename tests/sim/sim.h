@@ -26,6 +26,8 @@ struct sim_options {
     time_ms node_timeout_ms; /* 0: 2000 */
     time_ms silence_timeout_ms; /* 0: none; histories draw one for most seeds */
     bool by_formation;       /* all nodes start fresh, with seeds, instead of with nodes.conf */
+    unsigned spare_shards;   /* not by formation: the spares get this shape, and the first nodes */
+    unsigned spare_replicas; /* as seeds */
     unsigned only_fault;     /* histories: 1 + the only kind of fault; 0: all kinds */
     bool has_foreigners;     /* by formation: the spares form a cluster of their own beside it */
     bool never_by_formation; /* histories: whatever the seed would draw */

@@ -189,6 +189,229 @@ START_TEST(a_replica_that_is_slow_to_answer_keeps_its_place_from_a_late_comer)
 }
 END_TEST
 
+/* --- seeds that lead to a cluster --- */
+
+static unsigned count_replicas(struct sim *sim)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < sim_node_count(sim); i++)
+        count += (cluster_peer_flags(sim_core(sim, i), 0) & NODE_REPLICA) != 0;
+    return count;
+}
+
+static void expect_reason(struct sim *sim, sim_who who, const char *reason)
+{
+    struct cluster_status status;
+    sim_status(sim, who, &status);
+    ck_assert_msg(!status.serves, "it serves\n%s", sim_trace(sim, who));
+    ck_assert_msg(strstr(status.why_not, reason) != NULL, "it says: %s", status.why_not);
+    sim_expect_trace(sim, who, reason);
+}
+
+/* Three primaries without replicas that were set up by hand, none to all of them Valkey, and four
+ * fresh nodes that would be enough for two shards with a replica each. */
+static struct sim *fresh_beside_old(int seed)
+{
+    return sim_create(&(struct sim_options){ .primaries = 3,
+                                             .classic = (unsigned)seed % 4,
+                                             .spares = 4,
+                                             .spare_shards = 2,
+                                             .spare_replicas = 1,
+                                             .node_timeout_ms = 15000,
+                                             .seed = (uint64_t)seed });
+}
+
+static void expect_three_replicas_and_a_spare(struct sim *sim)
+{
+    sim_run(sim, 15000);
+    wait_for(sim, all_serve, 5000, 3);
+    ck_assert(sim_is_healthy(sim));
+    for (unsigned i = 0; i < 7; i++) ck_assert_int_eq(sim_is_primary(sim, i), i < 3);
+    ck_assert_uint_eq(count_replicas(sim), 3);
+    for (unsigned shard = 0; shard < 3; shard++) {
+        struct node_id id = sim_id(sim, shard);
+        unsigned count = 0;
+        for (unsigned i = 3; i < 7; i++) {
+            struct node_id followed = primary_of(sim, i);
+            count += node_id_equal(&followed, &id);
+        }
+        ck_assert_uint_eq(count, 1);
+    }
+}
+
+START_TEST(fresh_nodes_join_a_cluster_that_did_not_form_itself)
+{
+    struct sim *sim = fresh_beside_old(_i);
+    expect_three_replicas_and_a_spare(sim);
+    /* The spare is one after a restart too. */
+    sim_who spare = 6, replica = 3;
+    while (cluster_peer_primary(sim_core(sim, spare), 0) >= 0) spare--;
+    if (replica == spare) replica++;
+    struct node_id primary = primary_of(sim, replica);
+    sim_restart(sim, spare, RESTART_WITH_DATA);
+    sim_crash(sim, replica);
+    sim_run(sim, 40000);
+    struct node_id followed = primary_of(sim, spare);
+    ck_assert_msg(node_id_equal(&primary, &followed), "%s", sim_trace(sim, spare));
+    sim_expect_no_violation(sim);
+    sim_destroy(sim);
+}
+END_TEST
+
+START_TEST(fresh_nodes_wait_for_seeds_that_do_not_answer)
+{
+    struct sim *sim = fresh_beside_old(_i);
+    for (unsigned i = 0; i < 3; i++) sim_freeze(sim, i, 40000); /* longer than a handshake lasts */
+    for (unsigned i = 3; i < 7; i++)
+        for (unsigned j = 3; j < i; j++) sim_meet(sim, i, j);
+    sim_run(sim, 39000);
+    expect_reason(sim, 3, "4 of 4 empty nodes found; seed host-");
+    expect_reason(sim, 3, "accepts connections but does not answer, and may be a member");
+    sim_run(sim, 20000);
+    expect_three_replicas_and_a_spare(sim);
+    sim_destroy(sim);
+}
+END_TEST
+
+START_TEST(a_cluster_that_formed_while_its_seeds_were_down_leaves_them_alone)
+{
+    struct sim *sim = fresh_beside_old(_i);
+    for (unsigned i = 0; i < 3; i++) sim_crash(sim, i);
+    for (unsigned i = 3; i < 7; i++)
+        for (unsigned j = 3; j < i; j++) sim_meet(sim, i, j);
+    sim_run(sim, 3000);
+    ck_assert_uint_ne(cluster_id_of(sim, 3), 0);
+    for (unsigned i = 4; i < 7; i++) sim_crash(sim, i); /* so it goes on trying its seeds */
+    for (unsigned i = 0; i < 3; i++) sim_restart(sim, i, RESTART_WITH_DATA);
+    sim_run(sim, 20000);
+    for (unsigned i = 0; i < 3; i++) {
+        ck_assert(sim_is_primary(sim, i));
+        ck_assert_uint_eq(cluster_peer_count(sim_core(sim, i)), 3);
+    }
+    sim_destroy(sim);
+}
+END_TEST
+
+static unsigned serving_primary(struct sim *sim)
+{
+    wait_for(sim, all_serve, 20000, 0);
+    sim_run(sim, 3000);
+    return sim_owner_of(sim, 0);
+}
+
+START_TEST(nodes_that_lose_their_files_while_the_primary_is_paused_form_no_second_cluster)
+{
+    struct sim *sim = sim_create(&(struct sim_options){ .primaries = 1,
+                                                        .replicas = 1,
+                                                        .spares = 1,
+                                                        .by_formation = true,
+                                                        .node_timeout_ms = 15000,
+                                                        .seed = (uint64_t)_i });
+    unsigned primary = serving_primary(sim);
+    uint64_t id = cluster_id_of(sim, primary);
+    /* Node 2 is no seed: it is found only by its calls, which a paused process does not make. */
+    if (primary != 2) sim_freeze(sim, primary, _i % 2 ? 3000 : 30000);
+    for (unsigned i = 0; i < 3; i++)
+        if (i != primary) sim_restart(sim, i, RESTART_WIPED);
+    sim_run(sim, 40000);
+    sim_expect_no_violation(sim);
+    for (unsigned i = 0; i < 3; i++)
+        ck_assert_msg(cluster_id_of(sim, i) == id, "%s", sim_trace(sim, i));
+    ck_assert_uint_eq(count_replicas(sim), 1);
+    sim_destroy(sim);
+}
+END_TEST
+
+START_TEST(a_node_that_waits_says_for_how_many_and_which_seed_refuses)
+{
+    struct sim *sim = sim_create(&(struct sim_options){
+        .primaries = 3, .replicas = 1, .by_formation = true, .seed = (uint64_t)_i });
+    sim_crash(sim, 1);
+    sim_crash(sim, 5);
+    sim_run(sim, 8000);
+    expect_reason(sim, 0,
+                  "The cluster is forming: 4 of 6 empty nodes found; seed host-1:6379 (10.0.0.2) "
+                  "refuses connections");
+    /* Who never joined is not kept out by a reset. */
+    ck_assert(sim_order(sim, 3, &(struct cluster_order){ .type = ORDER_RESET }, NULL));
+    sim_restart(sim, 1, RESTART_WITH_DATA);
+    sim_restart(sim, 5, RESTART_WITH_DATA);
+    wait_for(sim, sim_is_healthy, 10000, 3);
+    sim_destroy(sim);
+}
+END_TEST
+
+/* --- members that are removed --- */
+
+static void expect_out(struct sim *sim, sim_who who)
+{
+    sim_run(sim, 15000);
+    expect_reason(sim, who, "stays out of the cluster until CLUSTER MEET");
+    struct node_id id = sim_id(sim, who);
+    for (unsigned i = 0; i < sim_node_count(sim); i++)
+        if (i != who) ck_assert_int_eq(cluster_peer_find(sim_core(sim, i), &id), -1);
+}
+
+START_TEST(a_member_that_was_reset_stays_out_until_meet)
+{
+    struct sim *sim = sim_create(&(struct sim_options){
+        .primaries = 3, .replicas = 1, .spares = 1, .by_formation = true, .seed = (uint64_t)_i });
+    sim_crash(sim, 6);
+    wait_for(sim, sim_is_healthy, 10000, 0);
+    sim_run(sim, 3000);
+    sim_who host = sim_owner_of(sim, 0), gone = 0;
+    while (sim_is_primary(sim, gone)) gone++; /* mostly a seed */
+    struct cluster_order forget = { .type = ORDER_FORGET, .id = sim_id(sim, gone) };
+    ck_assert(sim_order(sim, host, &forget, NULL));
+    struct cluster_order reset = { .type = ORDER_RESET, .is_hard = _i % 2 };
+    ck_assert(sim_order(sim, gone, &reset, NULL));
+    sim_restart(sim, 6, RESTART_WIPED); /* a newcomer's search must not bring it back */
+    expect_out(sim, gone);
+    sim_restart(sim, gone, RESTART_WITH_DATA);
+    expect_out(sim, gone);
+    ck_assert(_i % 4 < 2 ? sim_meet(sim, host, gone) : sim_meet(sim, gone, host));
+    wait_for(sim, all_serve, 10000, gone);
+    ck_assert_uint_eq(cluster_id_of(sim, gone), cluster_id_of(sim, host));
+    sim_destroy(sim);
+}
+END_TEST
+
+/* --- spares and operators --- */
+
+static void set_slot(struct sim *sim, sim_who who, unsigned slot, enum set_slot_kind how,
+                     sim_who other)
+{
+    struct cluster_order order = {
+        .type = ORDER_SET_SLOT, .slot = slot, .set_slot = how, .id = sim_id(sim, other)
+    };
+    ck_assert(sim_order(sim, who, &order, NULL));
+}
+
+START_TEST(a_spare_does_not_follow_a_shard_that_is_being_filled)
+{
+    struct sim *sim = sim_create(&(struct sim_options){ .primaries = 3,
+                                                        .replicas = 1,
+                                                        .spares = 2,
+                                                        .by_formation = true,
+                                                        .node_timeout_ms = 15000,
+                                                        .seed = (uint64_t)_i });
+    sim_who source = serving_primary(sim), target = 0;
+    while (sim_is_primary(sim, target) || cluster_peer_primary(sim_core(sim, target), 0) >= 0)
+        target++;
+    for (unsigned slot = 1; slot <= 4; slot++) {
+        set_slot(sim, target, slot, SET_SLOT_IMPORTING, source);
+        sim_run(sim, slot == 3 ? 40000 : 10); /* a slot with many keys */
+        set_slot(sim, target, slot, SET_SLOT_NODE, target);
+        sim_run(sim, 5000);
+        ck_assert_uint_eq(count_replicas(sim), 3);
+    }
+    sim_run(sim, 10000);
+    ck_assert_uint_eq(count_replicas(sim), 4);
+    sim_expect_no_violation(sim);
+    sim_destroy(sim);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tcase = tcase_create("formation");
@@ -203,5 +426,15 @@ int main(void)
     tcase_add_loop_test(tcase, a_replica_that_lost_its_files_finds_the_place_that_it_left, 1, 21);
     tcase_add_loop_test(tcase, a_replica_that_is_slow_to_answer_keeps_its_place_from_a_late_comer,
                         1, 21);
+    tcase_add_loop_test(tcase, fresh_nodes_join_a_cluster_that_did_not_form_itself, 0, 8);
+    tcase_add_loop_test(tcase, fresh_nodes_wait_for_seeds_that_do_not_answer, 0, 4);
+    tcase_add_loop_test(tcase, a_cluster_that_formed_while_its_seeds_were_down_leaves_them_alone, 0,
+                        4);
+    tcase_add_loop_test(
+        tcase, nodes_that_lose_their_files_while_the_primary_is_paused_form_no_second_cluster, 1,
+        13);
+    tcase_add_loop_test(tcase, a_node_that_waits_says_for_how_many_and_which_seed_refuses, 1, 4);
+    tcase_add_loop_test(tcase, a_member_that_was_reset_stays_out_until_meet, 0, 8);
+    tcase_add_loop_test(tcase, a_spare_does_not_follow_a_shard_that_is_being_filled, 1, 4);
     return run_stories(tcase, "formation");
 }

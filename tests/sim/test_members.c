@@ -132,6 +132,26 @@ START_TEST(a_forgotten_node_stays_away_until_an_operator_meets_it)
 }
 END_TEST
 
+START_TEST(a_node_that_restarts_at_another_address_announces_that_one)
+{
+    struct sim *sim =
+        healthy_world((struct sim_options){ .primaries = 3, .replicas = 1, .seed = (uint64_t)_i });
+    sim_who who = (sim_who)_i, other = (who + 1) % 6;
+    struct cluster_peer_view before, own, seen;
+    cluster_peer_view(sim_core(sim, who), 0, &before);
+    sim_crash(sim, who);
+    sim_readdress(sim, who);
+    sim_restart(sim, who, RESTART_WITH_DATA);
+    sim_run(sim, 3000);
+    cluster_peer_view(sim_core(sim, who), 0, &own);
+    const struct cluster *core = sim_core(sim, other);
+    cluster_peer_view(core, (size_t)cluster_peer_find(core, &own.id), &seen);
+    ck_assert_str_ne(own.address.ip, before.address.ip);
+    ck_assert_str_eq(own.address.ip, seen.address.ip);
+    sim_destroy(sim);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tcase = tcase_create("members");
@@ -141,5 +161,6 @@ int main(void)
     tcase_add_loop_test(tcase, in_a_mixed_cluster_a_dead_primary_is_replaced, 0, 12);
     tcase_add_loop_test(tcase, in_a_mixed_cluster_a_manual_failover_works_both_ways, 0, 12);
     tcase_add_loop_test(tcase, a_forgotten_node_stays_away_until_an_operator_meets_it, 1, 4);
+    tcase_add_loop_test(tcase, a_node_that_restarts_at_another_address_announces_that_one, 2, 4);
     return run_stories(tcase, "members");
 }

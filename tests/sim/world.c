@@ -99,6 +99,12 @@ static void options_of_node(struct sim *sim, struct sim_node *node)
         .plant = options->plant,
         .announced = { .port = 6379, .bus_port = 16379 },
     };
+    if (options->spare_shards > 0 && node->index >= sim->member_count) {
+        node->options.shards = options->spare_shards;
+        node->options.replicas_per_shard = options->spare_replicas;
+        node->options.seeds = sim->seeds;
+        node->options.seed_count = sim->seed_count;
+    }
     if (!options->by_formation || node->is_classic) return;
     node->is_foreign = options->has_foreigners && node->index >= sim->member_count;
     snprintf(node->options.name, sizeof(node->options.name), "%s",

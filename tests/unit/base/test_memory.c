@@ -111,6 +111,9 @@ START_TEST(every_error_has_words)
     ck_assert_int_eq(err_from_errno(ENOSPC), ERR_NO_SPACE);
     ck_assert_int_eq(err_from_errno(ECONNREFUSED), ERR_REFUSED);
     ck_assert_int_eq(err_from_errno(EAGAIN), ERR_LOCKED);
+    ck_assert_str_eq(err_text(err_from_errno(EROFS)), "read-only file system");
+    ck_assert_str_eq(err_text(err_from_errno(EMFILE)), "too many open files");
+    ck_assert_str_eq(err_text(err_from_errno(EISDIR)), "is a directory");
     ck_assert_int_eq(err_from_errno(12345), ERR_IO);
 }
 END_TEST

@@ -175,20 +175,26 @@ START_TEST(several_late_comers_do_not_crowd_on_one_primary)
 }
 END_TEST
 
-START_TEST(nodes_of_another_name_or_shape_take_no_part)
+START_TEST(a_node_of_another_shape_takes_no_part_and_joins_what_the_others_form)
 {
     struct toy *toy = shaped(7, 6, 3, 1, 6);
     toy->nodes[5].options.shards = 2;
     cluster_configure(toy->nodes[5].core, &toy->nodes[5].options);
     toy_run(toy, 4000);
     for (int i = 0; i < 6; i++) ck_assert(!toy_status(toy, i).serves);
+    ck_assert_str_eq(toy_status(toy, 0).why_not,
+                     "The cluster is forming: 5 of 6 empty nodes found; node 127.0.0.1:7005 has "
+                     "cluster-shards 2, this node 3");
+    ck_assert(toy_status(toy, 0).needs_operator);
+    ck_assert(toy_trace_has(toy, 5, "has cluster-shards 3, this node 2 (and 4 more)"));
     toy_restart(toy, 6);
     toy_run(toy, 4000);
     unsigned serving = 0;
     for (int i = 0; i < 7; i++)
         if (i != 5 && toy_status(toy, i).serves) serving++;
     ck_assert_uint_eq(serving, 6);
-    ck_assert(!toy_status(toy, 5).serves);
+    ck_assert_uint_eq(toy_status(toy, 5).cluster_id, toy_status(toy, 0).cluster_id);
+    ck_assert(is_settled_as(toy, 3, 1));
     toy_end(toy);
 }
 END_TEST
@@ -200,7 +206,8 @@ START_TEST(a_node_with_keys_or_files_is_not_fresh)
     toy_restart(toy, 5);
     toy_run(toy, 4000);
     for (int i = 0; i < 5; i++) ck_assert(!toy_status(toy, i).serves);
-    ck_assert(toy_trace_has(toy, 5, "no formation here"));
+    ck_assert(toy_trace_has(toy, 5, "This node has keys or data files"));
+    ck_assert(toy_trace_has(toy, 0, "node 127.0.0.1:7005 has keys or data files"));
     toy_end(toy);
 }
 END_TEST
@@ -266,6 +273,92 @@ START_TEST(the_cluster_id_outlives_restarts_and_addresses)
 }
 END_TEST
 
+static void set_name(struct toy *toy, int index, const char *name)
+{
+    snprintf(toy->nodes[index].options.name, sizeof(toy->nodes[index].options.name), "%s", name);
+}
+
+/* The first three are a cluster: formed by their seeds, or set up by hand. */
+START_TEST(another_name_keeps_fresh_nodes_out_of_the_cluster_of_their_seeds)
+{
+    struct toy *toy = shaped(4, 0, 3, 0, 12);
+    for (int i = 0; i < 3; i++) {
+        set_name(toy, i, "blue");
+        if (_i == 1) toy->nodes[i].options.shards = 0;
+        toy_restart(toy, i);
+        if (_i == 1) ck_assert_str_eq(toy_add_slots(toy, i, (unsigned)i, (unsigned)i), "OK");
+    }
+    toy_run(toy, 3000);
+    set_name(toy, 3, "green");
+    toy_restart(toy, 3);
+    toy_run(toy, 6000);
+    ck_assert_str_eq(toy_meet(toy, 0, 3), "OK");
+    toy_run(toy, 6000);
+    struct cluster_peer_view view;
+    for (int i = 0; i < 3; i++) {
+        ck_assert(!toy_sees(toy, i, 3, &view));
+        ck_assert(!toy_sees(toy, 3, i, &view));
+    }
+    ck_assert(toy_trace_has(toy, 0, "has another cluster-name: MEET refused"));
+    ck_assert_str_eq(toy_status(toy, 3).why_not,
+                     "The cluster is forming: 1 of 3 empty nodes found; seed localhost:7000 "
+                     "(127.0.0.1) has another cluster-name (and 1 more)");
+    toy_end(toy);
+}
+END_TEST
+
+START_TEST(a_node_that_never_joined_goes_on_forming_with_the_empty_snapshot_of_its_stop)
+{
+    struct toy *toy = shaped(3, 2, 3, 0, 13);
+    toy_run(toy, 1000);
+    toy_crash(toy, 0);
+    toy->nodes[0].facts.has_data_files = true;
+    toy_restart(toy, 0);
+    toy_restart(toy, 2);
+    toy_run(toy, 4000);
+    ck_assert(is_settled_as(toy, 3, 0));
+    toy_end(toy);
+}
+END_TEST
+
+/* The samples open for ever, and mean what they meant. */
+START_TEST(a_stored_membership_is_read_again)
+{
+    bool is_removed = _i == 0;
+    FILE *file = fopen(is_removed ? TESTS_DATA "/released/removed/nodes.conf"
+                                  : TESTS_DATA "/released/joined/nodes.conf", "r");
+    ck_assert_ptr_nonnull(file);
+    char text[512];
+    size_t size = fread(text, 1, sizeof(text), file);
+    fclose(file);
+    struct toy *toy = shaped(4, 3, 3, 0, 14);
+    toy_run(toy, 3000);
+    buffer_clear(&toy->nodes[3].disk);
+    buffer_append(&toy->nodes[3].disk, bytes_of(text, size));
+    toy->nodes[3].options.replicas_per_shard = 1;
+    toy_restart(toy, 3);
+    toy_run(toy, 6000);
+    ck_assert_uint_eq(cluster_peer_count(toy->nodes[3].core), is_removed ? 1 : 4);
+    ck_assert_int_eq(toy_status(toy, 3).is_primary, is_removed);
+    toy_end(toy);
+}
+END_TEST
+
+START_TEST(the_first_message_to_a_node_that_was_just_met_arrives)
+{
+    struct toy *toy = toy_create(2, 15);
+    ck_assert_str_eq(toy_meet(toy, 0, 1), "OK");
+    struct cluster_peer_view view;
+    while (!toy_sees(toy, 0, 1, &view) || !toy_sees(toy, 1, 0, &view)) toy_run(toy, 1);
+    cluster_publish(toy->nodes[0].core, false, BYTES("news"), BYTES("first"),
+                    &toy->nodes[0].effects);
+    toy_perform(toy, 0);
+    toy_run(toy, 10);
+    ck_assert_uint_eq(toy->nodes[1].delivered, 1);
+    toy_destroy(toy);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("formation");
@@ -276,11 +369,17 @@ int main(void)
     tcase_add_test(tests, one_node_alone_forms_a_cluster_of_one_shard);
     tcase_add_test(tests, who_comes_later_takes_the_place_of_a_missing_replica_or_stays_a_spare);
     tcase_add_test(tests, several_late_comers_do_not_crowd_on_one_primary);
-    tcase_add_test(tests, nodes_of_another_name_or_shape_take_no_part);
+    tcase_add_test(tests, a_node_of_another_shape_takes_no_part_and_joins_what_the_others_form);
     tcase_add_test(tests, a_node_with_keys_or_files_is_not_fresh);
     tcase_add_test(tests, a_member_that_crashes_at_any_moment_of_the_formation_is_waited_for);
     tcase_add_test(tests, a_node_that_has_locked_refuses_to_be_placed_by_hand);
     tcase_add_test(tests, the_cluster_id_outlives_restarts_and_addresses);
+    tcase_add_loop_test(tests, another_name_keeps_fresh_nodes_out_of_the_cluster_of_their_seeds, 0,
+                        2);
+    tcase_add_test(tests,
+                   a_node_that_never_joined_goes_on_forming_with_the_empty_snapshot_of_its_stop);
+    tcase_add_loop_test(tests, a_stored_membership_is_read_again, 0, 2);
+    tcase_add_test(tests, the_first_message_to_a_node_that_was_just_met_arrives);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

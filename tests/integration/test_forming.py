@@ -1,0 +1,111 @@
+"""What a node that cannot form says, and what a node shows of its peers and links."""
+import os
+import signal
+
+import eirtest
+from eirtest import wait_until
+from pages import PagesCase, ask
+
+
+class Reasons(PagesCase):
+    def start_fresh(self, seed_port, **options):
+        shape = {"cluster_shards": 3, **options}
+        return self.start_with_pages(cluster_enabled="yes",
+                                     cluster_seeds="127.0.0.1:%d" % seed_port, **shape)
+
+    def expect_reason(self, node, status, reason):
+        """The log, the error and /ready all give it."""
+        wait_until(lambda: reason in node.log(), 20, "%s logs: %s" % (node.name, reason))
+        with node.client() as client:
+            wait_until(lambda: reason in str(client.ask("GET", "a")), 20, reason)
+            self.assertTrue(str(client.ask("GET", "a")).startswith("CLUSTERDOWN "))
+
+        def is_shown():
+            page = ask(node.pages, "/ready")
+            return page[0] == status and reason in page[1]
+        wait_until(is_shown, 20, "/ready is %d: %s" % (status, reason))
+
+    def test_the_reason_follows_what_happens_at_the_seed(self):
+        port = eirtest.free_port()
+        node = self.start_fresh(port)
+        self.expect_reason(node, 200, "1 of 3 empty nodes found; seed 127.0.0.1:%d refuses" % port)
+        self.start_fresh(port, port=port, cluster_shards=4)
+        self.expect_reason(node, 503, "node 127.0.0.1:%d has cluster-shards 4, this node 3" % port)
+
+    def test_a_seed_with_another_secret_is_named_and_nothing_forms_beside_it(self):
+        port = eirtest.free_port()
+        seed = self.start_fresh(port, port=port, cluster_secret="one")
+        nodes = [self.start_fresh(port, cluster_shards=1, **secret)
+                 for secret in ({"cluster_secret": "other"}, {})]
+        for node in nodes:
+            self.expect_reason(node, 503, "seed 127.0.0.1:%d has another cluster-secret" % port)
+        self.expect_reason(seed, 200, "a node at 127.0.0.1 connects with another cluster-secret")
+
+    def test_a_node_that_was_stopped_before_it_joined_goes_on_forming(self):
+        port = eirtest.free_port()
+        first = self.start_fresh(port, port=port, cluster_shards=2, save=["3600 1"])
+        first.stop()
+        self.assertIn("dump.rdb", os.listdir(first.folder))
+        first.start()
+        self.start_fresh(port, cluster_shards=2)
+        wait_until(lambda: eirtest.Cluster.node_is_ok(first), 20)
+        self.assertEqual(first.client().cluster_info()["cluster_size"], "2")
+
+
+class Views(eirtest.TestCase):
+    def test_all_nodes_list_the_nodes_of_a_shard_by_id(self):
+        cluster = self.start_cluster(shards=1, replicas=3, form="commands",
+                                     repl_diskless_sync_delay=0)
+        ids = [node.call("CLUSTER", "MYID") for node in cluster.nodes]
+        for node in cluster.nodes:
+            wait_until(lambda: len(node.call("CLUSTER", "SLOTS")[0]) == 6)
+            wait_until(lambda: len(node.call("CLUSTER", "SHARDS")) == 1)
+            listed = [entry[2] for entry in node.call("CLUSTER", "SLOTS")[0][2:]]
+            self.assertEqual(listed, ids[:1] + sorted(ids[1:]))
+            listed = [entry[1] for entry in node.call("CLUSTER", "SHARDS")[0][3]]
+            self.assertEqual(listed, sorted(ids))
+            listed = [line[:40] for line in node.call("CLUSTER", "REPLICAS", ids[0])]
+            self.assertEqual(listed, sorted(ids[1:]))
+
+    def test_a_client_over_ipv6_is_shown_the_announced_ipv6_address(self):
+        if not eirtest.has_ip6():
+            self.skipTest("no IPv6")
+        node = self.start_server(cluster_enabled="yes", bind=("127.0.0.1", "::1"),
+                                 cluster_announce_client_ipv4="192.0.2.1",
+                                 cluster_announce_client_ipv6="2001:db8::1")
+        for host, shown in (("127.0.0.1", "192.0.2.1"), ("::1", "2001:db8::1")):
+            with eirtest.Client(node.port, host=host) as client:
+                self.assertIn(" %s:%d@" % (shown, node.port), client.text("CLUSTER", "NODES"))
+
+    def test_what_waits_for_a_stopped_peer_is_counted_and_limited(self):
+        sender, stopped = self.start_cluster(shards=2, replicas=0, node_timeout_ms=60000).nodes
+        stopped.signal(signal.SIGSTOP)
+        self.addCleanup(stopped.signal, signal.SIGCONT)
+        with sender.client() as client:
+            def memory():
+                return int(client.info("memory")["mem_cluster_links"])
+
+            def closed():
+                return client.cluster_info()["total_cluster_links_buffer_limit_exceeded"]
+            for _ in range(40):  # more than the kernel's buffers take
+                client.call("PUBLISH", "news", "x" * (1 << 20))
+            self.assertGreater(memory(), 8 << 20)
+            stats = client.call("MEMORY", "STATS")
+            self.assertGreater(stats[stats.index(b"cluster.links") + 1], 8 << 20)
+            self.assertEqual(closed(), "0")
+            client.call("CONFIG", "SET", "cluster-link-sendbuf-limit", "1mb")
+            wait_until(lambda: closed() == "1")
+            self.assertLess(memory(), 1 << 20)
+
+    def test_a_full_disk_is_named_when_nodes_conf_cannot_be_saved(self):
+        node, other = (self.start_server(cluster_enabled="yes",
+                                         cluster_config_save_behavior="best-effort")
+                       for _ in range(2))
+        os.symlink("/dev/full", os.path.join(node.folder, "nodes.conf.later"))
+        other.call("CLUSTER", "MEET", "127.0.0.1", node.port)
+        wait_until(lambda: "Can't save nodes.conf: " in node.log())
+        self.assertIn("Can't save nodes.conf: no space left", node.log())
+
+
+if __name__ == "__main__":
+    eirtest.main()
