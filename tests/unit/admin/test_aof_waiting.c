@@ -332,8 +332,11 @@ START_TEST(shutdown_does_not_give_up_what_only_the_memory_has)
     shell_start(&shell, disk, "");
     memory_disk_fail_always(disk, MEMORY_DISK_APPEND, ERR_IO);
     ASK(WRITER, "SET a 1", "");
-    ASK(OPERATOR, "SHUTDOWN", "-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
+    ASK(OPERATOR, "SHUTDOWN", "");
+    shell_pass(&shell, 1100); /* a stop first waits for held replies */
+    HEARS(OPERATOR, "-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
     ASK(OPERATOR, "SHUTDOWN FORCE", "");
+    shell_pass(&shell, 1100);
     ck_assert(shell.has_exited);
 }
 END_TEST
