@@ -724,8 +724,8 @@ static const struct command cluster_commands[] = {
       .history = "4.0.0 Added node IDs.\n7.0.0 Added additional networking metadata "
           "field.\n9.1.0 Added `availability-zone` field inside the networking metadata." },
     { .name = "syncslots", .run = cluster_syncslots, .arity = -3,
-      .flags = ORDER_FLAGS | CMD_MAY_REPLICATE, .group = GROUP_CLUSTER, .since = "9.0.0",
-      .complexity = "Depends on subcommand.", .doc_flags = DOC_SYSTEM,
+      .flags = ORDER_FLAGS | CMD_MAY_REPLICATE | CMD_IMPORTS, .group = GROUP_CLUSTER,
+      .since = "9.0.0", .complexity = "Depends on subcommand.", .doc_flags = DOC_SYSTEM,
       .summary = "A container for internal slot migration commands." },
     { .name = "serve-empty", .run = run_serve_empty, .arity = 2,
       .flags = ORDER_FLAGS, .group = GROUP_CLUSTER,

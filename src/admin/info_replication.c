@@ -81,6 +81,7 @@ static void print_following(const struct node *node, const struct replica_view *
           GAUGE("slave_priority", "Priority for Sentinel, which prefers low ones") },
         { "slave_read_only", INT(config->replica_read_only) },
         { "replica_announced", INT(config->replica_announced) },
+        { "eir_sync_error", TEXT(view->error) },
     };
     info_add(sink, rows, COUNT_OF(rows));
 }

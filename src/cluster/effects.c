@@ -103,6 +103,7 @@ static void fill_eir_header(const struct cluster *cluster, struct eir_header *ei
     eir->capabilities |= EIR_CAN_TRANSFER | EIR_CAN_POSITION | EIR_CAN_SUCCESSOR;
     eir->capabilities |= EIR_CAN_INTRODUCTION;
     if (cluster->options.silence_timeout_ms > 0) eir->capabilities |= EIR_CAN_BEAT;
+    eir->capabilities |= EIR_CAN_LOGIN;
     eir->incarnation = cluster->incarnation;
     eir->cluster_id = cluster->cluster_id;
     eir->flags = cluster->me->eir_flags;

@@ -39,6 +39,7 @@ enum eir_capability {
     EIR_CAN_BEAT = 1024,   /* has a silence timeout, and a desk that answers heartbeats */
     EIR_CAN_TRANSFER = 512, /* votes on slot transfers and config epochs */
     EIR_CAN_INTRODUCTION = 2048,
+    EIR_CAN_LOGIN = 4096,  /* proves requirepass (proof.h), and lets a ticket import slots */
 };
 
 /* EIR_NACK */

@@ -1,7 +1,9 @@
 /* The rounds of proof.h. Their messages are light ones of the bus, which earlier releases skip:
  *
  *   0      4       8    10   12     14   16     17     20   60               92
- *   | RCmb | 92    | 1  | 0  | c571 | 0  | step | zero | id | nonce or proof | */
+ *   | RCmb | 92    | 1  | 0  | c571 | 0  | step | zero | id | nonce or proof |
+ *
+ * The steps of a round for the password have STEP_OF_PASSWORD added. */
 #include "cluster/proof.h"
 
 #include "base/ensure.h"
@@ -11,6 +13,7 @@
 #include <stdlib.h>
 
 enum step { STEP_ASK = 1, STEP_HELLO, STEP_PROOF, STEP_REFUSED };
+enum { STEP_OF_PASSWORD = 16, TICKET_WINDOW = 64 };
 enum { AT_STEP = 16, AT_ID = 20, AT_VALUE = 60, TICKET_DIGITS = 16 };
 enum purpose { BY_CALLER = 1, BY_CALLED, AS_KEY };
 
@@ -22,9 +25,17 @@ bool proof_is_message(struct bytes message)
     return message.size == PROOF_SIZE && memcmp(message.data, header, sizeof(header)) == 0;
 }
 
-static void say(enum step step, const struct node_id *id, const uint8_t *value, struct buffer *out)
+enum proof_kind proof_kind_of(struct bytes message)
 {
-    char message[PROOF_SIZE] = { [AT_STEP] = (char)step };
+    ensure(proof_is_message(message));
+    return message.data[AT_STEP] & STEP_OF_PASSWORD ? PROOF_OF_PASSWORD : PROOF_OF_SECRET;
+}
+
+static void say(const struct proof *proof, enum step step, const struct node_id *id,
+                const uint8_t *value, struct buffer *out)
+{
+    int added = proof->kind == PROOF_OF_PASSWORD ? STEP_OF_PASSWORD : 0;
+    char message[PROOF_SIZE] = { [AT_STEP] = (char)((int)step + added) };
     memcpy(message, header, sizeof(header));
     if (id != NULL) memcpy(message + AT_ID, id->hex, NODE_ID_SIZE);
     if (value != NULL) memcpy(message + AT_VALUE, value, SHA256_SIZE);
@@ -44,13 +55,14 @@ static void sign(const struct proof *proof, const uint8_t *secret, enum purpose 
 
 /* The node's random numbers show in gossip and replies, and could be foretold; with the secret in
  * them, nonces cannot. */
-static void say_hello(struct proof_side *ours, struct prover *prover, struct buffer *out)
+static void say_hello(struct proof *proof, struct prover *prover, struct buffer *out)
 {
+    struct proof_side *ours = proof->is_caller ? &proof->caller : &proof->called;
     ensure(prover->count > 0);
     prover->nonces.count++;
     hmac_sha256(prover->secrets[0], bytes_of(&prover->nonces, sizeof(prover->nonces)), ours->nonce);
     ours->id = prover->id;
-    say(STEP_HELLO, &ours->id, ours->nonce, out);
+    say(proof, STEP_HELLO, &ours->id, ours->nonce, out);
 }
 
 static void say_proof(const struct proof *proof, const struct prover *prover, struct buffer *out)
@@ -58,14 +70,14 @@ static void say_proof(const struct proof *proof, const struct prover *prover, st
     ensure(prover->count > 0);
     uint8_t digest[SHA256_SIZE];
     sign(proof, prover->secrets[0], proof->is_caller ? BY_CALLER : BY_CALLED, digest);
-    say(STEP_PROOF, NULL, digest, out);
+    say(proof, STEP_PROOF, NULL, digest, out);
 }
 
 static enum proof_result refuse(struct proof *proof, enum proof_result why, struct buffer *out)
 {
     proof->is_proved = false;
     proof->phase = PROOF_AT_REST;
-    say(STEP_REFUSED, NULL, NULL, out);
+    say(proof, STEP_REFUSED, NULL, NULL, out);
     return why;
 }
 
@@ -73,7 +85,7 @@ void proof_begin(struct proof *proof, struct prover *prover, struct buffer *out)
 {
     if (prover->count == 0) proof->is_proved = false;
     if (!proof->is_caller) {
-        say(STEP_ASK, NULL, NULL, out);
+        say(proof, STEP_ASK, NULL, NULL, out);
         return;
     }
     proof->wants_another = proof->phase != PROOF_AT_REST;
@@ -82,7 +94,7 @@ void proof_begin(struct proof *proof, struct prover *prover, struct buffer *out)
         (void)refuse(proof, PROOF_REFUSED, out);
         return;
     }
-    say_hello(&proof->caller, prover, out);
+    say_hello(proof, prover, out);
     proof->phase = PROOF_AWAITS_HELLO;
 }
 
@@ -100,7 +112,7 @@ static enum proof_result on_hello(struct proof *proof, struct prover *prover, co
         say_proof(proof, prover, out);
         sign(proof, prover->secrets[0], AS_KEY, proof->key);
     } else {
-        say_hello(&proof->called, prover, out);
+        say_hello(proof, prover, out);
     }
     return PROOF_GOES_ON;
 }
@@ -128,9 +140,9 @@ static enum proof_result on_proof(struct proof *proof, const struct prover *prov
 enum proof_result proof_receive(struct proof *proof, struct prover *prover, struct bytes message,
                                 struct buffer *out)
 {
-    ensure(proof_is_message(message));
+    ensure(proof_kind_of(message) == proof->kind);
     enum proof_result result = PROOF_GOES_ON;
-    switch (message.data[AT_STEP]) {
+    switch (message.data[AT_STEP] & ~STEP_OF_PASSWORD) {
     case STEP_ASK: proof->wants_another = proof->is_caller; break;
     case STEP_HELLO: result = on_hello(proof, prover, message.data, out); break;
     case STEP_PROOF: result = on_proof(proof, prover, message.data, out); break;
@@ -169,8 +181,14 @@ bool proof_take_ticket(struct proof *proof, struct bytes ticket)
     memcpy(right, ticket.data, TICKET_DIGITS);
     uint64_t number = strtoull(right, NULL, 16);
     print_ticket(proof, number, right);
-    if (!digest_equal(right, ticket.data, sizeof(right)) || number <= proof->ticket_count)
-        return false;
-    proof->ticket_count = number;
+    if (!digest_equal(right, ticket.data, sizeof(right))) return false;
+    if (number > proof->ticket_count) {
+        uint64_t ahead = number - proof->ticket_count;
+        proof->tickets_taken = ahead < TICKET_WINDOW ? proof->tickets_taken << ahead : 0;
+        proof->ticket_count = number;
+    }
+    uint64_t behind = proof->ticket_count - number;
+    if (behind >= TICKET_WINDOW || proof->tickets_taken >> behind & 1) return false;
+    proof->tickets_taken |= UINT64_C(1) << behind;
     return true;
 }

@@ -10,6 +10,8 @@
  * A proof is HMAC-SHA-256 over who gives it, both ids and both nonces: it is good for one round,
  * and cannot be sent back. The caller proves first, so that whoever merely reaches the port gets
  * nothing to guess secrets against. What follows on the link is not protected; only TLS does that.
+ *
+ * A link can prove two things by separate rounds: cluster-secret, and requirepass.
  */
 #ifndef EIR_CLUSTER_PROOF_H
 #define EIR_CLUSTER_PROOF_H
@@ -33,6 +35,7 @@ struct prover {
     } nonces;
 };
 
+enum proof_kind { PROOF_OF_SECRET, PROOF_OF_PASSWORD };
 enum proof_phase { PROOF_AT_REST, PROOF_AWAITS_HELLO, PROOF_AWAITS_PROOF };
 
 struct proof_side {
@@ -42,6 +45,7 @@ struct proof_side {
 
 /* Of one link. All zero: a link that we accepted, where nothing was said. */
 struct proof {
+    enum proof_kind kind;
     bool is_caller;
     bool is_proved; /* by the last round that ended */
     bool wants_another;
@@ -49,19 +53,22 @@ struct proof {
     struct proof_side caller, called; /* of the round at hand */
     struct node_id peer;              /* that has proved it */
     uint8_t key[SHA256_SIZE];         /* of that round; known to both, and never sent */
-    uint64_t ticket_count;
+    uint64_t ticket_count;            /* the highest number that was made, or taken */
+    uint64_t tickets_taken;           /* bit n: the number ticket_count - n */
 };
 
 /* Has a round begin, behind the one that is under way. What to send is appended to `out`. */
 void proof_begin(struct proof *proof, struct prover *prover, struct buffer *out);
 /* Is this whole message of the bus one for proof_receive? */
 bool proof_is_message(struct bytes message);
+/* Which of a link's proofs such a message belongs to. */
+enum proof_kind proof_kind_of(struct bytes message);
 enum proof_result { PROOF_GOES_ON, PROOF_RIGHT, PROOF_WRONG, PROOF_REFUSED };
 enum proof_result proof_receive(struct proof *proof, struct prover *prover, struct bytes message,
                                 struct buffer *out);
 
 /* The caller of a proved link can show on another connection that it is the same node. A ticket is
- * text, and good once. */
+ * text, and good once. Connections race, so the last 64 tickets may arrive in any order. */
 void proof_make_ticket(struct proof *proof, char ticket[PROOF_TICKET_SIZE]);
 bool proof_take_ticket(struct proof *proof, struct bytes ticket);
 

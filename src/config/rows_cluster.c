@@ -174,8 +174,8 @@ static const struct config_row rows[] = {
       .flags = CONFIG_OURS | CONFIG_SECRET, .area = CONFIG_AREA_SECRET,
       .text = "Up to two secrets that nodes prove to each other on the bus: the first is proved, "
               "both are accepted.",
-      .more = "Replicas of proved nodes need no user. Nothing is encrypted by it: see "
-              "docs/encryption.md." },
+      .more = "Proved nodes need no user to replicate or move slots. Nothing is encrypted by it: "
+              "see docs/encryption.md." },
     { .name = "cluster-secret-file", .kind = &config_text, CONFIG_FIELD(cluster_secret_file),
       .preset = "", .flags = CONFIG_OURS, .area = CONFIG_AREA_SECRET,
       .text = "A file that holds them instead, one a line; it is read every two seconds." },

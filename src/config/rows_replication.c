@@ -36,7 +36,8 @@ static const struct config_row rows[] = {
     { .name = "primaryauth", .alias = "masterauth", .kind = &config_any_bytes,
       CONFIG_FIELD(primaryauth),
       .preset = "", .flags = CONFIG_SECRET, .area = CONFIG_AREA_REPLICATION,
-      .text = "Password for the primary." },
+      .text = "Password for the primary, and for the target of a slot move.",
+      .more = "Eir nodes of one cluster that share requirepass or cluster-secret need none." },
     { .name = "replica-serve-stale-data", .alias = "slave-serve-stale-data", .kind = &config_bool,
       CONFIG_FIELD(replica_serve_stale_data), .preset = "yes", .area = CONFIG_AREA_REPLICATION,
       .text = "Answers reads from old data while there is no link to the primary; else with an "

@@ -55,14 +55,18 @@ void acl_session_begin(struct engine *engine, struct session *session)
     session->is_authenticated = session->has_logged_in = !has_user || acl_user_is_open(user);
 }
 
-/* Without a user, no change of rights reaches it. */
+/* One that has proved the secret has no user, so no change of rights reaches it. */
 static bool log_in_member(struct engine *engine, struct session *session, struct bytes ticket)
 {
     /* The rest of the transaction would run with no user whose rights could be asked. */
     if (session->flags & SESSION_EXECUTING) return false;
-    if (engine->is_member == NULL || !engine->is_member(engine->host, ticket)) return false;
+    if (engine->is_member == NULL) return false;
+    enum member_proof proof = engine->is_member(engine->host, ticket);
+    if (proof == MEMBER_NOT) return false;
     session->user = NULL;
-    session->flags = (session->flags & ~(uint32_t)SESSION_RESTRICTED) | SESSION_REPLICATES;
+    session->flags &= ~(uint32_t)SESSION_RESTRICTED;
+    session->flags |= SESSION_REPLICATES | SESSION_MEMBER;
+    if (proof == MEMBER_BY_PASSWORD) session_become(session, engine->acl.default_user);
     session->is_authenticated = session->has_logged_in = true;
     return true;
 }

@@ -49,6 +49,7 @@ enum command_flag {
     CMD_LAST = 1 << 27,          /* concerns the whole node: runs when all others of the turn are
                                     done and what they wrote is in the stream (engine_run_last) */
     CMD_RUNS = 1 << 28,          /* runs commands that it is told: scripts and functions */
+    CMD_IMPORTS = 1 << 29,       /* the source of a slot move says it: SESSION_MEMBER */
     CMD_EDITS = 1 << 30,         /* writes to a collection (edits.h); derived, never in a row */
 };
 #define CMD_SHOWN_LAST CMD_ASKING

@@ -58,8 +58,13 @@ struct engine_settings {
     const char *availability_zone; /* HELLO; empty: not shown */
 };
 
-/* Who logs in by this name, which no user can have, may replicate and do nothing else. */
+/* Who logs in by this name, which no user can have, may only replicate or import slots. */
 #define ENGINE_MEMBER "cluster member"
+enum member_proof {
+    MEMBER_NOT,
+    MEMBER_BY_SECRET,   /* has no user */
+    MEMBER_BY_PASSWORD, /* has the default user, whose permissions apply too */
+};
 
 struct engine_options {
     struct keyspace *keyspace; /* borrowed */
@@ -72,7 +77,7 @@ struct engine_options {
      * together: then `offset` is where the stream stands still, for those who wrote. */
     bool (*is_heard)(void *host, uint64_t *offset);
     /* Whether AUTH as ENGINE_MEMBER with this password comes from a node; NULL: never. */
-    bool (*is_member)(void *host, struct bytes ticket);
+    enum member_proof (*is_member)(void *host, struct bytes ticket);
 };
 
 struct engine *engine_create(const struct engine_options *options);

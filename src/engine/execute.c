@@ -9,6 +9,7 @@
 #define SHOWN_MAX 128 /* bytes of an unknown name, and of its arguments, that an error repeats */
 
 static const char no_auth[] = "NOAUTH Authentication required.";
+static const char only_member[] = "DENIED A cluster member may only replicate or import slots";
 
 /* --- refusing ---------------------------------------------------------------------------- */
 
@@ -59,9 +60,10 @@ static bool refuse_request(struct call *call)
 {
     const struct command_entry *entry = call->entry;
     struct session *session = call->session;
-    if (session->flags & SESSION_REPLICATES &&
-        (entry == NULL || !(entry->flags & CMD_REPLICATES))) {
-        reply_error(call, SESSION_DENIED);
+    bool is_member = session->flags & SESSION_MEMBER;
+    uint32_t allowed = CMD_REPLICATES | (is_member ? CMD_IMPORTS : 0);
+    if (session->flags & SESSION_REPLICATES && (entry == NULL || !(entry->flags & allowed))) {
+        reply_error(call, is_member ? only_member : SESSION_DENIED);
         session_close(call->engine, session, SESSION_CLOSES_FLUSHED);
         return true;
     }

@@ -90,7 +90,7 @@ struct engine {
     uint32_t magic;
     uint32_t host_magic;
     bool (*is_heard)(void *host, uint64_t *offset); /* may be NULL */
-    bool (*is_member)(void *host, struct bytes ticket); /* may be NULL */
+    enum member_proof (*is_member)(void *host, struct bytes ticket); /* may be NULL */
     void *host;                                     /* borrowed */
     struct keyspace *keyspace;                      /* borrowed */
     struct scripts *scripts;                        /* borrowed; NULL: none */

@@ -66,6 +66,7 @@ enum session_flag {
     SESSION_REPLICATES = 1 << 25,
     SESSION_IMPORTS = 1 << 26, /* connections of slot migrations: their bytes are the node's */
     SESSION_EXPORTS = 1 << 27,
+    SESSION_MEMBER = 1 << 29,     /* logged in as ENGINE_MEMBER: may also run CMD_IMPORTS */
     SESSION_RESTRICTED = 1 << 30, /* its user may not do everything: engine/acl.h */
 };
 

@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "cluster/eir_messages.h"
 #include "cluster/view.h"
 #include "cluster/wire.h"
 #include "node/aof.h"
@@ -435,6 +436,10 @@ static bool bus_admit(struct node *node, struct link *link, struct bytes bytes,
                       struct cluster_message *message)
 {
     if (message != NULL && message->eir.is_present) link->speaks_eir = true;
+    if (message != NULL && !message->is_light) {
+        link->has_spoken = true;
+        link->takes_logins = message->eir.is_present && message->eir.capabilities & EIR_CAN_LOGIN;
+    }
     if (!secret_bars(node, link) && !proof_is_message(bytes))
         return message == NULL || bus_message(node, link->number, message);
     if (message != NULL) message_destroy(message);

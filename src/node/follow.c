@@ -12,7 +12,6 @@
 #include "node/moves.h"
 #include "node/options.h"
 #include "node/position.h"
-#include "node/secret.h"
 #include "node/slot_notes.h"
 #include "node/snapshots.h"
 #include "node/state.h"
@@ -91,6 +90,7 @@ void follow_connect(struct node *node, const struct repl_effect *effect)
     link->repl_link = effect->link;
     node->follow->primary_link = link->number;
     node->follow->is_unchecked = false;
+    node->follow->login = (struct login){ 0 };
     struct node_effect *connect = node_add_effect(node, NODE_CONNECT);
     connect->connection = link->number;
     connect->kind = CONNECTION_PRIMARY;
@@ -122,7 +122,6 @@ static void begin_handshake(struct node *node, struct link *link)
     node->follow->is_unchecked = false;
     show_stream(node, link);
     struct replica_options options;
-    secret_make_ticket(node);
     options_replica(node, &options);
     replica_configure(node->replica, &options);
     struct replica_event event = follow_event(node, REPLICA_LINK_UP);
@@ -149,6 +148,8 @@ static void begin_handshake_if_checked(struct node *node)
 {
     uint64_t connection = follow_unchecked_connection(node);
     if (connection == 0 || !cluster_primary_is_checked(node->cluster, connection)) return;
+    if (!login_prepare(node, &node->follow->login, &node->follow->primary_id, LOGIN_REPLICATES))
+        return;
     struct link *link = node_link_find(node, connection);
     ensure(link != NULL);
     begin_handshake(node, link);

@@ -3,6 +3,7 @@
 #define EIR_NODE_FOLLOW_H
 
 #include "cluster/types.h"
+#include "node/login.h"
 #include "node/node.h"
 
 struct link;
@@ -14,6 +15,7 @@ struct follow {
     connection_number primary_link;
     struct node_id primary_id; /* in a cluster: whom that link must lead to */
     bool is_unchecked;         /* the link is up, and silent until the bus has confirmed that */
+    struct login login;        /* for that link; is_unchecked lasts until it is prepared */
     bool has_more_stream;      /* commands of the primary wait for the next turn */
     bool stream_in_transaction;
     struct keyspace *incoming;               /* owned: a full sync that is being loaded */

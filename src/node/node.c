@@ -20,6 +20,7 @@
 #include "node/follow.h"
 #include "node/limits.h"
 #include "node/load.h"
+#include "node/login.h"
 #include "node/long_script.h"
 #include "node/moves.h"
 #include "node/nodes_conf.h"
@@ -139,7 +140,7 @@ static void create_engine(struct node *node)
         .host = node,
         .host_magic = NODE_MAGIC,
         .is_heard = clients_are_heard,
-        .is_member = secret_take_ticket,
+        .is_member = login_take_ticket,
     };
     options_engine(node, &options.settings);
     node->engine = engine_create(&options);

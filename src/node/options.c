@@ -7,6 +7,7 @@
 #include "engine/slot_counts.h"
 #include "node/bus.h"
 #include "node/effects.h"
+#include "node/follow.h"
 #include "node/secret.h"
 #include "node/state.h"
 #include "node/switches.h"
@@ -142,9 +143,11 @@ void options_primary(const struct node *node, struct primary_options *options)
 void options_replica(const struct node *node, struct replica_options *options)
 {
     const struct config *config = node->config;
+    struct credentials credentials = login_credentials(node, &node->follow->login);
     *options = (struct replica_options){
-        .user = config->primaryuser,
-        .password = config_secret_bytes(&config->primaryauth),
+        .user = credentials.user,
+        .password = credentials.password,
+        .is_ticket = node->follow->login.has_ticket,
         .announced_ip = config->replica_announce_ip,
         .announced_port = (uint16_t)(config->replica_announce_port
                                          ? config->replica_announce_port
@@ -154,9 +157,6 @@ void options_replica(const struct node *node, struct replica_options *options)
         .ack_period_ms = 1000,
         .wants_packed = config->repl_compression != CONFIG_COMPRESSION_NO,
     };
-    if (!node->secret->has_ticket) return;
-    options->user = ENGINE_MEMBER;
-    options->password = bytes_of(node->secret->ticket, PROOF_TICKET_SIZE);
 }
 
 static void copy_text(char *to, size_t capacity, const char *from)

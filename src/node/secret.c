@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/text.h"
+#include "cluster/view.h"
 #include "node/state.h"
 
 #include <ctype.h>
@@ -68,6 +69,26 @@ const char *secret_configure(struct node *node)
     node->secret->file_name = file_name;
     take(node->secret, &values);
     return NULL;
+}
+
+struct prover *secret_password(struct node *node)
+{
+    struct prover *prover = &node->secret->password;
+    struct bytes password = config_secret_bytes(&node->config->requirepass);
+    /* Anybody can ask for a nonce, which is an HMAC of this seed under the password. With a seed
+     * that could be worked out, as the node's own can, it would serve to guess the password. */
+    if (prover->nonces.seed == 0)
+        prover->nonces.seed =
+            node->options.entropy != NULL ? node->options.entropy() : node->options.seed;
+    /* Not the plain digest: ACL LIST shows that one. */
+    struct buffer text = { 0 };
+    buffer_append_text(&text, "requirepass ");
+    buffer_append(&text, password);
+    sha256(buffer_bytes(&text), prover->secrets[0]);
+    buffer_fini(&text);
+    prover->count = password.size > 0;
+    prover->id = *cluster_peer_id(node->cluster, 0);
+    return prover;
 }
 
 struct reading {

@@ -9,16 +9,17 @@
  * bounds the answers to one that asks for round after round, and does not read. */
 #define SECRET_EARLY_MAX (256 * KIB)
 
+#define SECRET_ROUND_MS 10000 /* a round that takes longer has failed */
+
 struct secret {
     struct prover prover;
-    uint64_t version;    /* counts changes of the values */
-    bool is_reading;     /* the file, beside the loop */
-    time_ms read_ms;     /* not again before */
-    const char *trouble; /* with the file, as last logged; static */
-    uint64_t file_name;  /* a checksum of the name that the values came from */
+    struct prover password; /* requirepass, as secret_password last saw it */
+    uint64_t version;       /* counts changes of the values */
+    bool is_reading;        /* the file, beside the loop */
+    time_ms read_ms;        /* not again before */
+    const char *trouble;    /* with the file, as last logged; static */
+    uint64_t file_name;     /* a checksum of the name that the values came from */
     time_ms warned_ms;
-    char ticket[PROOF_TICKET_SIZE]; /* for the link to our primary, */
-    bool has_ticket;                /* if it has proved itself */
 };
 
 /* Of a link of the bus, from when the secret first matters to it. */
@@ -28,6 +29,8 @@ struct link_secret {
     time_ms due_ms;      /* unproved, unless a round has ended well by then; 0: none is awaited */
     struct buffer early; /* messages that wait for that: from it, */
     struct buffer late;  /* and for it */
+    struct proof password;
+    uint8_t password_used[SHA256_SIZE]; /* by the last round of that */
 };
 
 /* ---- secret.c ---- */
@@ -37,6 +40,8 @@ struct link_secret {
 const char *secret_configure(struct node *node);
 /* Looks at cluster-secret-file now and then. */
 void secret_watch(struct node *node);
+/* The prover of the requirepass that is set now; it holds no value if there is none. */
+struct prover *secret_password(struct node *node);
 
 /* ---- secret_links.c ---- */
 
@@ -54,9 +59,12 @@ struct buffer secret_release(struct node *node, struct link *link);
 bool secret_is_other(const struct link *link, const struct node_id *sender);
 size_t secret_count_unproved(const struct node *node);
 
-/* Before a replica logs in at its primary: fills in `ticket`, or says that there is none. */
-void secret_make_ticket(struct node *node);
-/* The primary's side; `host` is the node. */
-bool secret_take_ticket(void *host, struct bytes ticket);
+/* The link's proof of this kind if it holds for the present values, else NULL. */
+struct proof *secret_proved(struct node *node, struct link *link, enum proof_kind kind);
+/* Whether a round of either kind is under way or due on a link that we opened. The first
+ * release never answers one, so only peers with EIR_CAN_LOGIN count. */
+bool secret_is_proving(const struct node *node, const struct link *link);
+/* Begins a round for requirepass on such a link, whose peer must have EIR_CAN_LOGIN. */
+void secret_prove_password(struct node *node, struct link *link);
 
 #endif

@@ -8,7 +8,6 @@
 #include "node/secret.h"
 #include "node/state.h"
 
-#define ROUND_MS       10000
 #define WARN_PERIOD_MS 10000
 
 static bool is_proved(const struct link *link)
@@ -32,6 +31,8 @@ static struct link_secret *secret_of(struct node *node, struct link *link)
     if (link->secret != NULL) return link->secret;
     link->secret = memory_alloc_zero(sizeof(*link->secret));
     link->secret->proof.is_caller = (link->bus_link & 1) != 0;
+    link->secret->password.is_caller = link->secret->proof.is_caller;
+    link->secret->password.kind = PROOF_OF_PASSWORD;
     return link->secret;
 }
 
@@ -67,14 +68,37 @@ bool secret_tend(struct node *node, struct link *link)
         proof_begin(&secret->proof, &node->secret->prover, &out);
         hand_out(node, link, &out);
         secret->version = node->secret->version;
-        secret->due_ms = node->clock.now_ms + ROUND_MS;
+        secret->due_ms = node->clock.now_ms + SECRET_ROUND_MS;
     }
-    if (is_barred && secret->due_ms == 0) secret->due_ms = node->clock.now_ms + ROUND_MS;
+    if (is_barred && secret->due_ms == 0) secret->due_ms = node->clock.now_ms + SECRET_ROUND_MS;
     /* Who knew only a value that was withdrawn must not stay proved by keeping silent. */
     if (secret->due_ms == 0 || node->clock.now_ms < secret->due_ms) return true;
     secret->due_ms = 0;
     secret->proof.is_proved = false;
     return goes_on_unproved(node, link, "it gives no answer");
+}
+
+/* What was proved with an earlier password does not count for this one. */
+static struct prover *password_for(struct node *node, struct link_secret *secret)
+{
+    struct prover *prover = secret_password(node);
+    if (!digest_equal(secret->password_used, prover->secrets[0], SHA256_SIZE))
+        secret->password.is_proved = false;
+    memcpy(secret->password_used, prover->secrets[0], SHA256_SIZE);
+    return prover;
+}
+
+/* However it ends, the link stays: the password decides about logins, not about the bus. */
+static bool receive_for_password(struct node *node, struct link *link, struct bytes message)
+{
+    struct link_secret *secret = link->secret;
+    /* We prove it when we need a ticket, never because a peer asks. */
+    if (secret->password.is_caller && secret->password.phase == PROOF_AT_REST) return true;
+    if (secret_bars(node, link)) return false;
+    struct buffer out = { 0 };
+    (void)proof_receive(&secret->password, password_for(node, secret), message, &out);
+    hand_out(node, link, &out);
+    return true;
 }
 
 bool secret_receive(struct node *node, struct link *link, struct bytes message)
@@ -88,6 +112,8 @@ bool secret_receive(struct node *node, struct link *link, struct bytes message)
         buffer_append(&secret->early, message);
         return secret_tend(node, link);
     }
+    if (proof_kind_of(message) == PROOF_OF_PASSWORD)
+        return receive_for_password(node, link, message);
     link->speaks_eir = true;
     if (secret->version == 0) secret->version = node->secret->version; /* it has begun for us */
     struct buffer out = { 0 };
@@ -126,32 +152,31 @@ size_t secret_count_unproved(const struct node *node)
     return count;
 }
 
-void secret_make_ticket(struct node *node)
+struct proof *secret_proved(struct node *node, struct link *link, enum proof_kind kind)
 {
-    struct secret *secret = node->secret;
-    secret->has_ticket = false;
-    if (node->cluster == NULL || secret->prover.count == 0) return;
-    ptrdiff_t primary = cluster_peer_primary(node->cluster, 0);
-    for (uint32_t place = 0; primary >= 0 && place < node->links.count; place++) {
-        struct link *link = node->links.items[place];
-        if (!node_link_is_open_bus(link) || !is_proved(link) || !link->secret->proof.is_caller)
-            continue;
-        if (link->is_for_beats) continue;
-        if (secret_is_other(link, cluster_peer_id(node->cluster, (size_t)primary))) continue;
-        proof_make_ticket(&link->secret->proof, secret->ticket);
-        secret->has_ticket = true;
-        return;
-    }
+    struct link_secret *secret = link->secret;
+    if (kind == PROOF_OF_SECRET)
+        return node->secret->prover.count > 0 && is_proved(link) ? &secret->proof : NULL;
+    if (secret == NULL || !secret->password.is_proved) return NULL;
+    const struct prover *prover = secret_password(node);
+    bool is_current = digest_equal(secret->password_used, prover->secrets[0], SHA256_SIZE);
+    return is_current ? &secret->password : NULL;
 }
 
-bool secret_take_ticket(void *host, struct bytes ticket)
+bool secret_is_proving(const struct node *node, const struct link *link)
 {
-    struct node *node = host;
-    for (uint32_t place = 0; node->secret->prover.count > 0 && place < node->links.count; place++) {
-        struct link *link = node->links.items[place];
-        if (node_link_is_open_bus(link) && is_proved(link) &&
-            proof_take_ticket(&link->secret->proof, ticket))
-            return true;
-    }
-    return false;
+    const struct link_secret *secret = link->secret;
+    if (secret != NULL && secret->password.phase != PROOF_AT_REST) return true;
+    if (node->secret->prover.count == 0 || !link->takes_logins) return false;
+    return secret == NULL || secret->version != node->secret->version || secret->due_ms != 0;
+}
+
+void secret_prove_password(struct node *node, struct link *link)
+{
+    ensure(link->takes_logins);
+    struct link_secret *secret = secret_of(node, link);
+    ensure(secret->password.is_caller);
+    struct buffer out = { 0 };
+    proof_begin(&secret->password, password_for(node, secret), &out);
+    hand_out(node, link, &out);
 }

@@ -17,6 +17,7 @@
 
 #include "base/memory.h"
 #include "cluster/view.h"
+#include "node/login.h"
 #include "node/moves.h"
 #include "node/nodes_conf.h"
 #include "node/slot_owner.h"
@@ -42,6 +43,7 @@ struct slot_export {
     bool was_primary;      /* the target, when the job began */
     bool is_asked;         /* for the failover */
     uint64_t applied_size; /* of the stream, as far as is known */
+    struct login login;
     struct slot_stream stream;
     struct slot_pace pace;
     enum slot_hold hold;
@@ -113,16 +115,17 @@ static void show(struct node *node, struct slot_export *export, const struct lin
 
 static void greet(struct node *node, struct slot_job *job, struct link *link)
 {
-    const struct config *config = node->config;
+    if (!login_prepare(node, &job->export->login, &job->target, LOGIN_EXPORTS)) return;
+    struct credentials credentials = login_credentials(node, &job->export->login);
     show(node, job->export, link);
-    if (config->primaryauth.size == 0) {
+    if (credentials.password.size == 0) {
         establish(node, job, link);
         return;
     }
     struct bytes argv[3] = { BYTES("AUTH") };
     size_t argc = 1;
-    if (config->primaryuser[0] != '\0') argv[argc++] = bytes_text(config->primaryuser);
-    argv[argc++] = config_secret_bytes(&config->primaryauth);
+    if (credentials.user[0] != '\0') argv[argc++] = bytes_text(credentials.user);
+    argv[argc++] = credentials.password;
     resp_output_command(&link->output, argc, argv);
     node_link_wants_send(node, link);
     slot_job_move(node, job, EXPORT_AUTHENTICATING);
@@ -135,13 +138,18 @@ static void take_refusal(struct slot_job *job, struct bytes line)
                            ? "Received error during handshake to target"
                            : "The target gave up";
     bool is_old = bytes_starts_with(line, BYTES("-ERR unknown subcommand"));
-    slot_job_decide(job, END_REFUSED, "%s: %.*s%s", when, (int)line.size, line.data,
-                    is_old ? " The target is too old: upgrade it, or use --cluster reshard." : "");
+    const char *advice = is_old ? " The target is too old: upgrade it, or use --cluster reshard."
+                         : bytes_starts_with(line, BYTES("-NOAUTH"))
+                             ? " Set primaryauth on the source to the target's password."
+                             : "";
+    slot_job_decide(job, END_REFUSED, "%s: %.*s%s", when, (int)line.size, line.data, advice);
 }
 
 static void take_line(struct node *node, struct slot_job *job, struct link *link, struct bytes line)
 {
-    if (line.data[0] == '-') {
+    /* A target that has dropped its password refuses the ticket, and needs none. */
+    bool is_ticket = job->state == EXPORT_AUTHENTICATING && job->export->login.has_ticket;
+    if (line.data[0] == '-' && !is_ticket) {
         take_refusal(job, line);
     } else if (job->state == EXPORT_AUTHENTICATING) {
         establish(node, job, link);

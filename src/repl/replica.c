@@ -74,6 +74,7 @@ struct replica {
     bool was_connected; /* by the link at hand */
     bool tells;         /* this try is told in the log: not each of many a second */
     time_ms told_ms;    /* the last one that was */
+    char error[192];    /* why the last try failed; empty once one has succeeded */
 
     uint64_t link; /* 0: none */
     uint64_t links_so_far;
@@ -224,6 +225,14 @@ static void tell_loss(struct replica *replica, const char *why, struct repl_effe
         repl_trace(effects, LOG_LEVEL_WARNING, "PRIMARY <-> REPLICA sync failed: %s", why);
 }
 
+/* It quotes the primary and goes into INFO, so it must stay one line of plain text. */
+static void note_error(struct replica *replica, const char *why)
+{
+    (void)snprintf(replica->error, sizeof(replica->error), "%s", why);
+    for (char *at = replica->error; *at != '\0'; at++)
+        if (*at < ' ' || *at > '~' || *at == ',' || *at == '=') *at = ' ';
+}
+
 /* The link is lost or given up: try again, unless the stream is only being drained. */
 static void lose_link(struct replica *replica, const char *why, time_ms now_ms,
                       struct repl_effects *effects)
@@ -233,6 +242,7 @@ static void lose_link(struct replica *replica, const char *why, time_ms now_ms,
     if (has_flowed) replica->quick_tries = QUICK_TRIES;
     bool is_quick = was_connected && replica->quick_tries > 0;
     if (is_quick) replica->quick_tries--;
+    if (!was_connected) note_error(replica, why);
     tell_loss(replica, why, effects);
     close_link(replica, now_ms, effects);
     replica_move(replica, REPLICA_WAITING);
@@ -432,6 +442,7 @@ static void go_online(struct replica *replica, int db, time_ms now_ms, struct re
     replica_move(replica, REPLICA_CONNECTED);
     replica->was_connected = true;
     replica->has_synced = true;
+    replica->error[0] = '\0';
     replica->asks_in_full = replica->has_diverged = replica->doubts_libraries = false;
     replica->link_down_ms = 0;
     replica->connected_ms = now_ms;
@@ -508,12 +519,21 @@ static void tell_not_yet(struct replica *replica, struct bytes line, struct repl
     replica->tells = false; /* the loss of this link is told herewith */
 }
 
+static const char *advice_for(struct bytes refusal)
+{
+    if (bytes_starts_with(refusal, BYTES("-NOAUTH")))
+        return " Set primaryauth to the primary's password";
+    if (bytes_starts_with(refusal, BYTES("-NOPERM")))
+        return ". Set primaryuser and primaryauth to a user that may replicate";
+    return "";
+}
+
 static void answered_psync(struct replica *replica, struct bytes line, time_ms now_ms,
                            struct repl_effects *effects)
 {
     static const struct bytes full = { "+FULLRESYNC ", 12 };
     static const struct bytes partial = { "+CONTINUE", 9 };
-    char why[128];
+    char why[192];
     bool follows = bytes_starts_with(line, full) || bytes_starts_with(line, partial);
     if (replica->hand_over != HAND_OVER_NONE && !follows) {
         hand_over_refused(replica, line, now_ms, effects);
@@ -526,8 +546,8 @@ static void answered_psync(struct replica *replica, struct bytes line, time_ms n
         partial_sync_begins(replica, bytes_trim(bytes_from(line, partial.size)), now_ms, effects);
     } else {
         tell_not_yet(replica, line, effects);
-        (void)snprintf(why, sizeof(why), "PSYNC answered: %.*s", (int)MIN(line.size, (size_t)80),
-                       line.data);
+        (void)snprintf(why, sizeof(why), "PSYNC answered: %.*s%s", (int)MIN(line.size, (size_t)80),
+                       line.data, advice_for(line));
         lose_link(replica, why, now_ms, effects);
     }
 }
@@ -561,11 +581,13 @@ static void answered_handshake(struct replica *replica, struct bytes line, time_
         lose_link(replica, why, now_ms, effects);
         return;
     }
-    if (step == STEP_AUTH && is_error) {
-        reject_link(replica, "AUTH was refused", now_ms, effects);
+    if (step == STEP_AUTH && is_error && !replica->options.is_ticket) {
+        reject_link(replica, "AUTH was refused: check primaryauth and primaryuser", now_ms,
+                    effects);
         return;
     }
-    if (is_error && step != STEP_PING)
+    /* A lack of credentials is reported once, with the answer to PSYNC. */
+    if (is_error && step > STEP_AUTH && !bytes_starts_with(line, BYTES("-NOAUTH")))
         repl_trace(effects, LOG_LEVEL_NOTICE, "primary does not understand a REPLCONF: %.*s", shown,
                    line.data);
     if (step == STEP_PING) say_who_we_are(replica, effects);
@@ -794,6 +816,7 @@ static void stop_following(struct replica *replica, time_ms now_ms, struct repl_
     memory_free(replica->host);
     replica->host = NULL;
     replica->port = 0;
+    replica->error[0] = '\0';
     replica->is_draining = replica->is_drained = false;
     replica->hand_over = HAND_OVER_NONE;
     replica->link_down_ms = 0;
@@ -897,6 +920,7 @@ void replica_look(const struct replica *replica, struct replica_view *view)
         .state = replica->state,
         .host = replica->host == NULL ? "" : replica->host,
         .port = replica->port,
+        .error = replica->error,
         .is_draining = replica->is_draining,
         .is_drained = replica->is_drained,
         .has_synced = replica->has_synced,

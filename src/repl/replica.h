@@ -30,6 +30,7 @@
 struct replica_options {
     const char *user;         /* primaryuser; empty: AUTH with the password alone */
     struct bytes password;    /* primaryauth; empty: no AUTH */
+    bool is_ticket;           /* these two are a member's ticket: the primary may not need it */
     const char *announced_ip; /* replica-announce-ip; empty: not said */
     uint16_t announced_port;  /* replica-announce-port, or the port that clients reach */
     const char *node_id;      /* 40 characters in cluster mode, else empty */
@@ -152,6 +153,7 @@ struct replica_view {
     uint64_t transfer_size; /* announced size of the snapshot; 0: not announced */
     uint64_t transfer_read; /* bytes of it that came */
     time_ms transfer_last_ms;
+    const char *error;       /* borrowed: why the last attempt to sync failed, or empty */
     int64_t offset_received; /* offset plus what waits to be applied */
 };
 void replica_look(const struct replica *replica, struct replica_view *view);

@@ -10,16 +10,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    for (int is_caller = 0; is_caller < 2; is_caller++) {
+    for (int variant = 0; variant < 4; variant++) {
         struct prover prover = { .count = 2, .secrets = { "one", "two" } };
-        struct proof proof = { .is_caller = is_caller };
+        struct proof proof = { .is_caller = variant & 1,
+                               .kind = variant & 2 ? PROOF_OF_PASSWORD : PROOF_OF_SECRET };
         struct buffer said = { 0 };
         proof_begin(&proof, &prover, &said);
         for (size_t at = 0; at + BODY_SIZE <= size; at += BODY_SIZE) {
             char message[PROOF_SIZE];
             memcpy(message, said.data + said.size - PROOF_SIZE, PROOF_SIZE);
             if (data[at] & 8) memcpy(message + HEADER_SIZE, data + at, BODY_SIZE);
-            message[HEADER_SIZE] = (char)(data[at] & 7);
+            message[HEADER_SIZE] = (char)((data[at] & 7) | (variant & 2 ? 16 : 0));
             ensure(proof_receive(&proof, &prover, bytes_of(message, PROOF_SIZE), &said) !=
                    PROOF_RIGHT);
             ensure(!proof.is_proved);

@@ -75,7 +75,7 @@ class Compose(eirtest.TestCase):
         """As docs/install.md says."""
         for service in self.services.values():
             service["environment"] = {
-                "VALKEY_EXTRA_FLAGS": "--requirepass secret --primaryauth secret",
+                "VALKEY_EXTRA_FLAGS": "--requirepass secret",
                 "VALKEYCLI_AUTH": "secret"}
         for node in self.start_all().values():
             with node.client() as client:

@@ -110,6 +110,35 @@ START_TEST(a_ticket_is_good_once)
     ck_assert(!proof_take_ticket(&called.proof, bytes_of(ticket, sizeof(ticket))));
 }
 END_TEST
+
+START_TEST(tickets_may_overtake_each_other_within_a_window)
+{
+    char tickets[66][PROOF_TICKET_SIZE];
+    begin("o", "o");
+    ck_assert(settle());
+    for (size_t i = 0; i < COUNT_OF(tickets); i++) proof_make_ticket(&caller.proof, tickets[i]);
+    for (int pass = 0; pass < 2; pass++)
+        for (size_t i = COUNT_OF(tickets); i-- > 0;)
+            ck_assert(proof_take_ticket(&called.proof, bytes_of(tickets[i], PROOF_TICKET_SIZE)) ==
+                      (pass == 0 && i >= 2));
+}
+END_TEST
+
+START_TEST(rounds_for_the_password_are_told_apart)
+{
+    for (int is_same = 0; is_same < 2; is_same++) {
+        end_init(&caller, "p");
+        end_init(&called, is_same ? "p" : "q");
+        caller.proof.kind = called.proof.kind = PROOF_OF_PASSWORD;
+        proof_begin(&caller.proof, &caller.prover, &caller.said);
+        ck_assert(settle() == is_same);
+        for (size_t at = 0; at < called.said.size; at += PROOF_SIZE)
+            ck_assert(proof_kind_of(bytes_of(called.said.data + at, PROOF_SIZE)) ==
+                      PROOF_OF_PASSWORD);
+    }
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("all");
@@ -118,5 +147,7 @@ int main(void)
     tcase_add_test(tests, every_byte_of_id_and_nonce_counts);
     tcase_add_test(tests, a_proof_is_good_neither_again_nor_backwards);
     tcase_add_test(tests, a_ticket_is_good_once);
+    tcase_add_test(tests, tickets_may_overtake_each_other_within_a_window);
+    tcase_add_test(tests, rounds_for_the_password_are_told_apart);
     return suite_run("proof", tests);
 }

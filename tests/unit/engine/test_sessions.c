@@ -398,9 +398,9 @@ START_TEST(statistics_tell_calls_refusals_and_failures_apart)
 }
 END_TEST
 
-static bool takes_any_ticket(void *host, struct bytes ticket)
+static enum member_proof takes_any_ticket(void *host, struct bytes ticket)
 {
-    return true;
+    return MEMBER_BY_SECRET;
 }
 
 START_TEST(a_node_cannot_log_in_amid_a_transaction)
@@ -413,6 +413,15 @@ START_TEST(a_node_cannot_log_in_amid_a_transaction)
 }
 END_TEST
 
+START_TEST(a_node_that_has_logged_in_is_no_client)
+{
+    world->engine->is_member = takes_any_ticket;
+    world_ask(world, "AUTH \"" ENGINE_MEMBER "\" ticket");
+    ck_assert_str_eq(world_ask(world, "PING"), "+PONG\r\n");
+    ck_assert_ptr_nonnull(strstr(world_ask(world, "RESET"), "-DENIED A cluster member may only"));
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {
@@ -420,6 +429,7 @@ int main(void)
         a_pipeline_may_begin_with_its_password,
         a_stranger_may_not_send_much,
         a_node_cannot_log_in_amid_a_transaction,
+        a_node_that_has_logged_in_is_no_client,
         hello_authenticates_names_and_switches_in_one,
         client_list_shows_every_field_in_valkeys_order,
         client_kill_ends_those_that_match_and_itself_last,
