@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "node/aof.h"
 #include "node/effects.h"
+#include "node/feed.h"
 #include "node/load.h"
 #include "node/snapshots.h"
 #include "node/state.h"
@@ -48,6 +49,7 @@ void debug_reload(struct call *call)
         return;
     }
     if (!reload.saves) aof_data_replaced(node);
+    if (!reload.saves) feed_data_replaced(node);
     if (reload.saves && !snapshots_save(node)) {
         reply_error(call, LOAD_FAILED);
         return;

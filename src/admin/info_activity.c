@@ -301,7 +301,7 @@ static void print_replies(const struct node *node, struct info_sink *sink)
           GAUGE("tracking_total_items", "Pairs of such a key and a client") },
         { "tracking_total_prefixes", INT(counters->prefixes_tracked),
           GAUGE("tracking_total_prefixes", "Prefixes that clients have asked for") },
-        { "unexpected_error_replies", INT(0),
+        { "unexpected_error_replies", INT(node->traffic.stream_errors),
           COUNTER("unexpected_error_replies", "Errors of commands from the primary") },
         { "total_error_replies", INT(counters->error_replies),
           COUNTER("total_error_replies", "Replies that were an error") },

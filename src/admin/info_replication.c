@@ -82,6 +82,8 @@ static void print_following(const struct node *node, const struct replica_view *
         { "slave_read_only", INT(config->replica_read_only) },
         { "replica_announced", INT(config->replica_announced) },
         { "eir_sync_error", TEXT(view->error) },
+        { "eir_replica_diverged", INT(backlog_has_diverged(node->backlog)),
+          GAUGE("eir_replica_diverged", "Whether a write of the primary could not be applied") },
     };
     info_add(sink, rows, COUNT_OF(rows));
 }

@@ -74,9 +74,9 @@ static const struct config_row rows[] = {
     { .name = "propagation-error-behavior", .kind = &config_enum,
       CONFIG_FIELD(propagation_error_behavior), .preset = "ignore", .words = propagation_words,
       .area = CONFIG_AREA_REPLICATION,
-      .text = "What a command from the primary that fails here does: nothing, or end the "
-              "process.",
-      .unused = "such a command is logged" },
+      .text = "Whether a command from the primary or the AOF that fails here ends the process.",
+      .more = "panic-on-replicas: only a command from the primary, on a read-only replica. In "
+              "any case it is logged and counted: see docs/failover.md." },
     { .name = "min-replicas-to-write", .alias = "min-slaves-to-write", .kind = &config_int,
       CONFIG_FIELD(min_replicas_to_write), .preset = "0", .max = INT32_MAX,
       .area = CONFIG_AREA_REPLICATION,

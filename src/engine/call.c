@@ -184,15 +184,22 @@ void engine_error(struct engine *engine, struct resp_writer *writer, const char 
     resp_error(writer, text);
 }
 
-void reply_error(struct call *call, const char *text)
+static void fail(struct call *call, struct bytes error)
 {
     call->is_failed = true;
+    if (session_is_stream(call->session) && call->engine->on_stream_error != NULL)
+        call->engine->on_stream_error(call, error);
+}
+
+void reply_error(struct call *call, const char *text)
+{
+    fail(call, bytes_text(text));
     engine_error(call->engine, call->writer, text);
 }
 
 void reply_error_bytes(struct call *call, struct bytes text, bool is_new)
 {
-    call->is_failed = true;
+    fail(call, text);
     if (is_new) count_error(call->engine, text, false);
     resp_error_bytes(call->writer, text);
 }

@@ -25,6 +25,7 @@ struct engine *engine_create(const struct engine_options *options)
     engine->host_magic = options->host_magic;
     engine->is_heard = options->is_heard;
     engine->is_member = options->is_member;
+    engine->on_stream_error = options->on_stream_error;
     engine->keyspace = options->keyspace;
     engine->settings = options->settings;
     if (engine->settings.bulk_size_max == 0)

@@ -66,6 +66,8 @@ enum member_proof {
     MEMBER_BY_PASSWORD, /* has the default user, whose permissions apply too */
 };
 
+struct call;
+
 struct engine_options {
     struct keyspace *keyspace; /* borrowed */
     struct engine_settings settings;
@@ -78,6 +80,8 @@ struct engine_options {
     bool (*is_heard)(void *host, uint64_t *offset);
     /* Whether AUTH as ENGINE_MEMBER with this password comes from a node; NULL: never. */
     enum member_proof (*is_member)(void *host, struct bytes ticket);
+    /* A call of a primary's stream or of the AOF has failed with this error; may be NULL. */
+    void (*on_stream_error)(const struct call *call, struct bytes error);
 };
 
 struct engine *engine_create(const struct engine_options *options);

@@ -91,6 +91,7 @@ struct engine {
     uint32_t host_magic;
     bool (*is_heard)(void *host, uint64_t *offset); /* may be NULL */
     enum member_proof (*is_member)(void *host, struct bytes ticket); /* may be NULL */
+    void (*on_stream_error)(const struct call *call, struct bytes error); /* may be NULL */
     void *host;                                     /* borrowed */
     struct keyspace *keyspace;                      /* borrowed */
     struct scripts *scripts;                        /* borrowed; NULL: none */
@@ -227,8 +228,7 @@ void own_keys_expire(struct engine *engine, const struct access *access, size_t 
 /* room.c: makes room when there is a limit and it is exceeded, and tells the permit whether there
  * is none. Only called while settings.memory_max is not 0. */
 void room_check(struct engine *engine);
-/* The limit was lifted. */
-void room_forget(struct engine *engine);
+void room_forget(struct engine *engine); /* the limit was lifted */
 
 /* turn.c: whoever was paused and need not wait any more goes on. */
 void engine_wake_paused(struct engine *engine);

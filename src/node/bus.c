@@ -238,6 +238,7 @@ static void bus_collect_facts(const struct node *node, struct cluster_facts *fac
      * beginning of a full sync does not make that current. */
     facts->link_active_ms = view.has_synced || node->follow->has_led ? view.last_io_ms : 0;
     facts->has_synced = view.has_synced || node->has_lineage;
+    facts->has_diverged = backlog_has_diverged(node->backlog);
     facts->is_drained = view.is_drained;
     facts->has_data_files = node->has_data_files;
     facts->is_stopping = node->is_stopping;

@@ -7,6 +7,7 @@
 #include "cluster/view.h"
 #include "node/effects.h"
 #include "node/options.h"
+#include "node/snapshots.h"
 #include "node/state.h"
 #include "node/switches.h"
 #include "persist/snapshot.h"
@@ -207,6 +208,29 @@ void data_expire(struct node *node)
     engine_expire_due(node->engine, clock, expire_a_turn(node->config));
     node->data->is_behind_expiry = keyspace_next_expiry_ms(node->keyspace) <= node->clock.wall_ms;
     node_mark(node, "expiry");
+}
+
+static uint64_t count_keys(const struct node *node)
+{
+    uint64_t count = 0;
+    for (uint32_t db = 0; db < keyspace_database_count(node->keyspace); db++)
+        count += keyspace_count(node->keyspace, db);
+    return count;
+}
+
+/* A replica that resumes has these keys and fields too, and removes them only when it is told. */
+void data_expire_loaded(struct node *node)
+{
+    uint64_t before = count_keys(node);
+    struct engine_clock clock = node_engine_clock(node);
+    while (keyspace_next_expiry_ms(node->keyspace) <= clock.wall_ms) {
+        engine_expire_due(node->engine, clock, expire_a_turn(node->config));
+        data_sweep(node);
+    }
+    uint64_t expired = before - count_keys(node);
+    ensure(expired <= node->snapshots->loaded_keys);
+    node->snapshots->loaded_keys -= expired;
+    node->snapshots->expired_keys += expired;
 }
 
 time_ms data_deadline(const struct node *node)

@@ -29,6 +29,8 @@ void data_sweep(struct node *node);
 void data_adopt(struct node *node, struct keyspace *keyspace);
 void data_tell_skipped(struct node *node, const struct snapshot_result *result);
 void data_expire(struct node *node);
+/* A primary has loaded a snapshot at its start: what has expired goes, through the stream. */
+void data_expire_loaded(struct node *node);
 time_ms data_deadline(const struct node *node);
 
 #endif

@@ -135,3 +135,11 @@ void feed_turn(struct node *node)
     }
     feed_flush(node);
 }
+
+void feed_data_replaced(struct node *node)
+{
+    if (node_is_replica(node) || !backlog_is_started(node->backlog)) return;
+    backlog_fork_id(node->backlog);
+    struct lineage forked = *backlog_lineage(node->backlog);
+    backlog_restart(node->backlog, forked.id, forked.offset, forked.db);
+}

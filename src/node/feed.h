@@ -21,5 +21,8 @@ void feed_flush(struct node *node);
 void feed_turn(struct node *node);
 void feed_timer(struct node *node);
 void feed_closed(struct node *node, struct link *link);
+/* The data are replaced without the stream: our replicas need a full sync. After
+ * aof_data_replaced. */
+void feed_data_replaced(struct node *node);
 
 #endif

@@ -229,6 +229,16 @@ static unsigned apply_runs(struct node *node, unsigned most)
     return count;
 }
 
+/* CLIENT PAUSE promises that the data do not change. But what a failed primary has still sent must
+ * be in them before the election, or it is lost. */
+static bool is_paused(const struct node *node)
+{
+    if (engine_counters(node->engine)->client_pause_until_ms <= node->clock.now_ms) return false;
+    struct replica_view view;
+    replica_look(node->replica, &view);
+    return !view.is_draining;
+}
+
 void follow_apply(struct node *node)
 {
     struct follow *follow = node->follow;
@@ -237,6 +247,8 @@ void follow_apply(struct node *node)
     struct replica_command command;
     follow->has_more_stream = false;
     if (waiting == 0 && !follow->stream_in_transaction) return; /* every turn of a primary */
+    follow->has_more_stream = is_paused(node);
+    if (follow->has_more_stream) return;
     /* What the stream brings is handed on as it came, not as our engine would say it. */
     engine_propagation_switch(node->engine, false);
     unsigned count = apply_runs(node, most);
@@ -260,7 +272,7 @@ void follow_apply(struct node *node)
 
 bool follow_is_busy(const struct node *node)
 {
-    return node->follow->has_more_stream;
+    return node->follow->has_more_stream && !is_paused(node);
 }
 
 /* ---- a full sync ------------------------------------------------------------------------- */
@@ -323,7 +335,7 @@ static void load_failed(struct node *node, const char *reason)
 
 void follow_load_end(struct node *node)
 {
-    node->follow->incoming_waits = long_script_is_midway(node);
+    node->follow->incoming_waits = long_script_is_midway(node) || is_paused(node);
     if (node->follow->incoming_waits) return;
     struct snapshot_reader *reader = node->follow->incoming_reader;
     enum err err = node->follow->incoming_failed ? ERR_MALFORMED : snapshot_reader_end(reader);

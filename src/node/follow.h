@@ -22,7 +22,9 @@ struct follow {
     struct snapshot_reader *incoming_reader; /* owned */
     bool incoming_waits; /* it is whole, but a script still reads the old data */
     bool incoming_failed;
-    bool has_led;    /* it has taken writes as a cluster's primary in this run */
+    bool has_led;         /* it has taken writes as a cluster's primary in this run */
+    time_ms log_error_ms; /* stream_errors.c: not again before */
+    bool has_panicked;
     bool has_own_id; /* taken at its start as a primary; it has followed nobody since */
 };
 

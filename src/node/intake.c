@@ -20,6 +20,7 @@ void intake_init(struct intake *intake, struct node *node, bool keeps_expired)
         .keyspace = node->keyspace,
         .wall_ms = node->clock.wall_ms,
         .keeps_expired = keeps_expired,
+        .keeps_replicated = true, /* data_expire_loaded */
         .is_relaxed = node->config->rdb_version_check == CONFIG_VERSION_RELAXED,
         .keeps_libraries = true,
         .ignores_checksum = !node->config->rdbchecksum || node->debug->skips_checksums,

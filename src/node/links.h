@@ -79,8 +79,9 @@ struct traffic {
     uint64_t net_repl_out; /* of net_out, to replicas */
     uint64_t net_slots_in; /* of slot migrations */
     uint64_t net_slots_out;
-    uint64_t reads;  /* pieces that arrived, */
-    uint64_t writes; /* and that went */
+    uint64_t reads;         /* pieces that arrived, */
+    uint64_t writes;        /* and that went */
+    uint64_t stream_errors; /* see stream_errors.c */
     uint64_t connections_received;
     uint64_t connections_rejected;
     uint64_t clients_over_output;   /* closed for it */

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "node/aof_load.h"
+#include "node/data.h"
 #include "node/effects.h"
 #include "node/follow.h"
 #include "node/snapshots.h"
@@ -28,6 +29,11 @@ static void begin_stage(struct node *node, enum load_stage stage, uint64_t size)
     load->started_wall_ms = node->clock.wall_ms;
 }
 
+static bool may_follow(const struct config *config)
+{
+    return config->cluster_enabled || config->replicaof.host[0] != 0;
+}
+
 static enum err open_snapshot(struct node *node, char *why)
 {
     struct load *load = node->load;
@@ -42,8 +48,7 @@ static enum err open_snapshot(struct node *node, char *why)
     }
     /* A clustered node does not know yet whether it will be a replica; keys past their time are
      * invisible until the primary that it then is removes them. A log must see them go, too. */
-    bool may_follow = config->cluster_enabled || config->replicaof.host[0] != 0;
-    intake_init(&load->intake, node, may_follow || load->stage == LOAD_LOG);
+    intake_init(&load->intake, node, may_follow(config) || load->stage == LOAD_LOG);
     begin_stage(node, LOAD_SNAPSHOT, size);
     node->has_data_files = true;
     return ERR_NONE;
@@ -147,7 +152,9 @@ static enum err snapshot_slice(struct node *node)
         begin_stage(node, LOAD_LOG, load->log->replay.size);
         return ERR_NONE;
     }
-    return err ? err : finish(node, &snapshot_reader_result(load->intake.reader)->lineage);
+    if (!err) err = finish(node, &snapshot_reader_result(load->intake.reader)->lineage);
+    if (!err && !has_rival && !may_follow(node->config)) data_expire_loaded(node);
+    return err;
 }
 
 static enum err log_slice(struct node *node)

@@ -36,6 +36,7 @@
 #include "node/snapshots.h"
 #include "node/state.h"
 #include "node/stop.h"
+#include "node/stream_errors.h"
 #include "node/switches.h"
 #include "node/users.h"
 #include "node/waiting.h"
@@ -141,6 +142,7 @@ static void create_engine(struct node *node)
         .host_magic = NODE_MAGIC,
         .is_heard = clients_are_heard,
         .is_member = login_take_ticket,
+        .on_stream_error = stream_errors_note,
     };
     options_engine(node, &options.settings);
     node->engine = engine_create(&options);

@@ -153,6 +153,7 @@ void options_replica(const struct node *node, struct replica_options *options)
                                          ? config->replica_announce_port
                                          : config_port(config, config->tls_replication)),
         .node_id = node->cluster != NULL ? node->bus->node_id : "",
+        .database_count = (int)keyspace_database_count(node->keyspace),
         .timeout_ms = config->repl_timeout_s * 1000,
         .ack_period_ms = 1000,
         .wants_packed = config->repl_compression != CONFIG_COMPRESSION_NO,

@@ -109,7 +109,8 @@ static bool load_whole(struct node *node, struct keyspace *keyspace)
     struct snapshot_reader_options options = {
         .keyspace = keyspace,
         .wall_ms = node->clock.wall_ms,
-        .keeps_expired = node_is_replica(node),
+        /* Readers of the stream must see them go. */
+        .keeps_expired = node_is_replica(node) || backlog_is_started(node->backlog),
         .is_relaxed = node->config->rdb_version_check == CONFIG_VERSION_RELAXED,
         .keeps_libraries = true,
         .ignores_checksum = !node->config->rdbchecksum || node->debug->skips_checksums,

@@ -138,6 +138,7 @@ struct snapshot_reader_options {
     void *visit_context;
     time_ms wall_ms;
     bool keeps_expired;    /* a replica, and the base of an append log */
+    bool keeps_replicated; /* the same if it names a stream: replicas may have those keys too */
     bool is_relaxed;       /* rdb-version-check relaxed */
     bool ignores_checksum; /* rdbchecksum no */
     bool keeps_libraries;  /* function libraries are taken out of the result; else refused */

@@ -183,6 +183,23 @@ void backlog_fork_id(struct backlog *backlog)
     backlog->lineage.db = BACKLOG_DB_UNKNOWN;
 }
 
+/* Stored in files, so it never changes. A random id begins like this once in 2^64 times. */
+static const char diverged_prefix[] = "dddddddddddddddd";
+
+void backlog_diverge(struct backlog *backlog)
+{
+    if (backlog_has_diverged(backlog)) return;
+    int db = backlog->lineage.db; /* the primary's stream goes on, without a SELECT */
+    backlog_fork_id(backlog);
+    memcpy(backlog->lineage.id, diverged_prefix, sizeof(diverged_prefix) - 1);
+    backlog->lineage.db = db;
+}
+
+bool backlog_has_diverged(const struct backlog *backlog)
+{
+    return memcmp(backlog->lineage.id, diverged_prefix, sizeof(diverged_prefix) - 1) == 0;
+}
+
 void backlog_unfork_id(struct backlog *backlog)
 {
     struct lineage *lineage = &backlog->lineage;

@@ -58,7 +58,12 @@ void backlog_stop(struct backlog *backlog);
 
 /* A primary takes over: the id so far becomes the former one, a new one begins behind offset. */
 void backlog_fork_id(struct backlog *backlog);
-/* Takes that back, unless the stream has moved since. */
+/* A replica skips a write of its primary: the same, with an id that backlog_has_diverged knows.
+ * Snapshots and the AOF record the id with the data, so the fact lasts exactly as long as those
+ * data do, and no primary of any release continues from it. Nothing if it has diverged already. */
+void backlog_diverge(struct backlog *backlog);
+bool backlog_has_diverged(const struct backlog *backlog);
+/* Takes backlog_fork_id back, unless the stream has moved since. */
 void backlog_unfork_id(struct backlog *backlog);
 /* A fork with an id that the primary named (+CONTINUE <id>); nothing when it is the same. */
 void backlog_adopt_id(struct backlog *backlog, const char *id);

@@ -108,9 +108,24 @@ static void hand_out_packed(struct primary *primary, struct follower *follower)
     }
 }
 
+/* Only a handshake can tell a replica of a new id. Fed on, it would count the new history's bytes
+ * under the old id, which nobody continues. It reconnects at once, and resumes where it is. */
+static bool has_outdated_id(const struct primary *primary, const struct follower *follower)
+{
+    return follower->told_id[0] != '\0' &&
+           memcmp(follower->told_id, backlog_lineage(primary->backlog)->id, REPL_ID_SIZE) != 0;
+}
+
 void follower_hand_out(struct primary *primary, struct follower *follower,
                        struct repl_effects *effects)
 {
+    if (has_outdated_id(primary, follower)) {
+        repl_trace(effects, LOG_LEVEL_NOTICE,
+                   "Disconnecting replica %s:%u so that it learns the new replication ID",
+                   follower->ip, follower->port);
+        follower_drop(primary, follower, true, effects);
+        return;
+    }
     ensure(follower_is_fed(follower));
     uint64_t before = follower->given;
     if (follower->packer != NULL)

@@ -68,6 +68,7 @@ struct follower {
     /* where it stands */
     bool is_plain_sync;  /* came by SYNC: told nothing, acknowledges nothing */
     bool is_stream_held; /* by-marker transfer is over, its first ACK has not come */
+    char told_id[REPL_ID_SIZE]; /* with CONTINUE or FULLRESYNC; zeros before, and after SYNC */
     struct snapshot_job job;
     struct backlog_cursor cursor;
     int64_t acked_offset;

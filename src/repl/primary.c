@@ -98,6 +98,8 @@ static bool is_refused(const struct primary *primary, struct follower *follower)
         error = line;
     } else if (facts->is_replica && !facts->link_is_up) {
         error = "NOMASTERLINK Can't SYNC while not connected with my master";
+    } else if (backlog_has_diverged(primary->backlog)) {
+        error = "NOMASTERLINK Can't SYNC while my data differ from my primary's";
     } else if (follower->output->size > 0) {
         error = "ERR SYNC and PSYNC are invalid with pending output";
     }
@@ -150,6 +152,7 @@ static void sync_in_part(struct primary *primary, struct follower *follower, int
                          time_ms now_ms, struct repl_effects *effects)
 {
     primary->counts.sync_partial_ok++;
+    memcpy(follower->told_id, backlog_lineage(primary->backlog)->id, REPL_ID_SIZE);
     char line[64];
     int size = snprintf(line, sizeof(line), "+CONTINUE %.*s\r\n", REPL_ID_SIZE,
                         backlog_lineage(primary->backlog)->id);
@@ -252,6 +255,7 @@ static void flush(struct primary *primary, struct repl_effects *effects)
     LIST_EACH(&primary->followers, struct follower, follower, in_followers)
     {
         if (follower_is_fed(follower)) follower_hand_out(primary, follower, effects);
+        if (follower->state == FOLLOWER_LEAVING) continue;
         /* Now, not by a timer: bulk writes pass any limit within a second. */
         if (is_over(primary, follower, primary->options.output_hard_bytes))
             dismiss(primary, follower, "over the hard output limit", effects);

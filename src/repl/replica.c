@@ -12,6 +12,7 @@
 #include "base/number.h"
 #include "base/prng.h"
 #include "repl/internal.h"
+#include "repl/resync.h"
 #include "repl/stream.h"
 #include "repl/transfer.h"
 #include "resp/reply.h"
@@ -89,6 +90,7 @@ struct replica {
 
     struct unpacker *unpacker; /* owned while the link is up; the stream passes through it */
     struct stream stream;
+    struct resync resync;
 
     int64_t durable_offset;
     time_ms due_ms; /* WAITING: next try; afterwards: give the link up */
@@ -142,6 +144,7 @@ struct replica *replica_create(const struct replica_options *options, struct bac
     replica->durable_offset = -1;
     prng_init(&replica->prng, seed);
     stream_init(&replica->stream, backlog);
+    replica->stream.db_count = options->database_count;
     return replica;
 }
 
@@ -358,7 +361,7 @@ static void say_psync(struct replica *replica, struct repl_effects *effects)
     const struct lineage *lineage = backlog_lineage(replica->backlog);
     char offset[NUMBER_TEXT_MAX];
     struct bytes words[] = { BYTES("PSYNC"), BYTES("?"), BYTES("-1"), BYTES("FAILOVER") };
-    if (!replica->asks_in_full) {
+    if (!replica->asks_in_full && !backlog_has_diverged(replica->backlog)) {
         words[1] = bytes_of(lineage->id, REPL_ID_SIZE);
         /* The id stays, which FAILOVER asks for; no backlog holds the offset -1. */
         if (!replica->has_diverged)
@@ -375,18 +378,36 @@ static void say_ack(struct replica *replica, struct repl_effects *effects)
     char durable[NUMBER_TEXT_MAX];
     struct bytes words[] = { BYTES("REPLCONF"), BYTES("ACK"), BYTES(""), BYTES("FACK"), BYTES("") };
     bool has_log = replica->durable_offset >= 0;
-    words[2] = bytes_of(offset, number_print(backlog_lineage(replica->backlog)->offset, offset));
-    if (has_log) words[4] = bytes_of(durable, number_print(replica->durable_offset, durable));
+    const struct lineage *lineage = backlog_lineage(replica->backlog);
+    int64_t good = lineage->offset;
+    if (backlog_has_diverged(replica->backlog)) good = MAX(lineage->former_end - 1, 0);
+    words[2] = bytes_of(offset, number_print(good, offset));
+    if (has_log)
+        words[4] = bytes_of(durable, number_print(MIN(replica->durable_offset, good), durable));
     say(replica, has_log ? 5 : 3, words, effects);
 }
 
 /* ---- the stream ---- */
 
+static void notice_divergence(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
+{
+    if (replica->resync.due_ms != 0 || !backlog_has_diverged(replica->backlog)) return;
+    repl_trace(effects, LOG_LEVEL_WARNING,
+               "This replica has diverged from its primary: it could not apply the write after "
+               "offset %" PRId64 ". It acknowledges nothing newer, and asks for a full sync in "
+               "%" PRId64 " s",
+               backlog_lineage(replica->backlog)->former_end - 1,
+               resync_plan(&replica->resync, now_ms) / 1000);
+    repl_effect_add(effects, REPL_CHANGED);
+}
+
 /* Deals with what is ours and stops before the next command for the engine. */
 static void settle(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
 {
     for (;;) {
-        switch (stream_next(&replica->stream)) {
+        enum stream_item item = stream_next(&replica->stream);
+        notice_divergence(replica, now_ms, effects);
+        switch (item) {
         case STREAM_COMMAND: repl_effect_add(effects, REPL_APPLY); return;
         case STREAM_NONE:
             consider_drained(replica, effects);
@@ -426,6 +447,11 @@ void replica_ran(struct replica *replica, size_t size, time_ms now_ms, struct re
 {
     stream_ran(&replica->stream, size);
     settle(replica, now_ms, effects);
+}
+
+void replica_refuse(struct replica *replica, struct bytes name)
+{
+    stream_refuse(&replica->stream, name);
 }
 
 void replica_applied(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
@@ -477,7 +503,8 @@ static void full_sync_begins(struct replica *replica, struct bytes rest, time_ms
 static void partial_sync_begins(struct replica *replica, struct bytes rest, time_ms now_ms,
                                 struct repl_effects *effects)
 {
-    bool needs_all = replica->asks_in_full || replica->has_diverged;
+    bool needs_all =
+        replica->asks_in_full || replica->has_diverged || backlog_has_diverged(replica->backlog);
     if (needs_all || (rest.size != 0 && rest.size != REPL_ID_SIZE)) {
         reject_link(replica, "CONTINUE where it cannot be", now_ms, effects);
         return;
@@ -722,6 +749,7 @@ static void loaded(struct replica *replica, const struct replica_event *event,
 {
     if (!replica->is_loading || replica->transfer.frame != TRANSFER_DONE) return;
     replica->is_loading = false;
+    resync_done(&replica->resync, event->now_ms);
     backlog_restart(replica->backlog, replica->sync_id, replica->sync_offset, event->db);
     backlog_set_epoch(replica->backlog, &event->epoch);
     go_online(replica, event->db, event->now_ms, effects);
@@ -746,6 +774,15 @@ static void drain_timeout(struct replica *replica, time_ms now_ms, struct repl_e
     repl_effect_add(effects, REPL_CHANGED);
 }
 
+/* Looked at with every acknowledgement. True: the link was given up for a full sync. */
+static bool resync_when_due(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
+{
+    if (!backlog_has_diverged(replica->backlog) || replica->is_draining) return false;
+    if (replica->resync.due_ms == 0 || now_ms < replica->resync.due_ms) return false;
+    lose_link(replica, "this replica has diverged and needs a full sync", now_ms, effects);
+    return true;
+}
+
 static void timeout(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
 {
     if (replica->state == REPLICA_IDLE) return;
@@ -760,6 +797,7 @@ static void timeout(struct replica *replica, time_ms now_ms, struct repl_effects
     }
     if (now_ms < replica->beat_ms) return;
     if (replica->state == REPLICA_CONNECTED) {
+        if (resync_when_due(replica, now_ms, effects)) return;
         say_ack(replica, effects);
     } else if (replica->state == REPLICA_TRANSFER) {
         output_append(replica->output, BYTES("\n"));

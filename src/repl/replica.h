@@ -34,6 +34,7 @@ struct replica_options {
     const char *announced_ip; /* replica-announce-ip; empty: not said */
     uint16_t announced_port;  /* replica-announce-port, or the port that clients reach */
     const char *node_id;      /* 40 characters in cluster mode, else empty */
+    int database_count;       /* 0: any number */
     time_ms timeout_ms;       /* repl-timeout */
     time_ms ack_period_ms;    /* 1000 */
     bool is_link_safe;        /* TLS: checksums of the snapshot may be skipped */
@@ -125,6 +126,10 @@ void replica_ran(struct replica *replica, size_t size, time_ms now_ms,
                  struct repl_effects *effects);
 /* The command that replica_next handed out has been run, well or not. */
 void replica_applied(struct replica *replica, time_ms now_ms, struct repl_effects *effects);
+
+/* While a command of the stream runs: it cannot be applied here; `name` is its argv[0]. The stream
+ * goes on, but only the offset before it is acknowledged, until a full sync (resync.h). */
+void replica_refuse(struct replica *replica, struct bytes name);
 
 /* What our own append log has on disk, said with each ACK (FACK); -1: no append log. */
 void replica_set_durable(struct replica *replica, int64_t offset);

@@ -104,6 +104,7 @@ static void snapshot_started(struct primary *primary, struct follower *follower,
     if (!follower->is_rdb_only)
         backlog_cursor_set(primary->backlog, &follower->cursor, lineage->offset);
     if (!follower->is_plain_sync) {
+        memcpy(follower->told_id, lineage->id, REPL_ID_SIZE);
         int size = snprintf(line, sizeof(line), "+FULLRESYNC %.*s %" PRId64 "\r\n", REPL_ID_SIZE,
                             lineage->id, lineage->offset);
         follower_write(follower, bytes_of(line, (size_t)size));

@@ -51,9 +51,15 @@ void stream_drop(struct stream *stream)
     stream->has_item = false;
 }
 
+static void choose_database(struct stream *stream, int db)
+{
+    stream->lacks_db = stream->db_count > 0 && db >= stream->db_count;
+    if (!stream->lacks_db) stream->db = db;
+}
+
 void stream_begin(struct stream *stream, int db)
 {
-    stream->db = MAX(db, 0);
+    choose_database(stream, MAX(db, 0));
 }
 
 size_t stream_pending(const struct stream *stream)
@@ -87,12 +93,18 @@ void stream_feed(struct stream *stream, struct bytes bytes)
 }
 
 /* The applied bytes go on to those who follow us. */
-static void stream_commit(struct stream *stream)
+static void stream_commit(struct stream *stream, size_t not_for_log)
 {
     ensure(!stream->is_in_transaction);
     ensure(stream->at >= stream->start);
     struct bytes applied = bytes_of(stream->input.data + stream->start, stream->at - stream->start);
+    if (stream->is_refused) {
+        backlog_diverge(stream->backlog);
+        not_for_log = applied.size;
+    }
     backlog_append_applied(stream->backlog, applied, stream->db);
+    if (not_for_log > 0) backlog_leave_out(stream->backlog, not_for_log);
+    stream->is_refused = false;
     stream->start = stream->at;
 }
 
@@ -103,8 +115,7 @@ static void pass_item(struct stream *stream, bool is_for_log)
     stream->at += stream->request.consumed;
     ensure(stream->at <= stream->input.size);
     if (stream->is_in_transaction) return;
-    stream_commit(stream);
-    if (!is_for_log) backlog_leave_out(stream->backlog, stream->request.consumed);
+    stream_commit(stream, is_for_log ? 0 : stream->request.consumed);
 }
 
 static bool changes_no_data(struct bytes name)
@@ -158,7 +169,7 @@ static bool select_database(struct stream *stream)
     int64_t db;
     if (stream->request.argc != 2 || !number_parse(stream->request.argv[1], &db)) return false;
     if (db < 0 || db > INT32_MAX) return false;
-    stream->db = (int)db;
+    choose_database(stream, (int)db);
     return true;
 }
 
@@ -186,6 +197,8 @@ static enum stream_item take_own(struct stream *stream, bool *is_own)
     }
     if (bytes_is_word(name, "select")) {
         if (!select_database(stream)) return STREAM_BROKEN;
+        *is_own = !stream->lacks_db; /* else the engine has the error for it */
+        if (!*is_own) return STREAM_COMMAND;
         stream_done(stream);
         return STREAM_NONE;
     }
@@ -197,6 +210,11 @@ static enum stream_item take_own(struct stream *stream, bool *is_own)
     }
     if (bytes_is_word(name, "replconf")) {
         if (request->argc >= 2 && bytes_is_word(request->argv[1], "getack")) return STREAM_GETACK;
+        stream_done(stream);
+        return STREAM_NONE;
+    }
+    if (stream->lacks_db) {
+        stream->is_refused = true;
         stream_done(stream);
         return STREAM_NONE;
     }
@@ -262,7 +280,7 @@ bool stream_take_run(struct stream *stream)
     struct request_run *run = &stream->run;
     run->count = 0;
     run->db = stream->db;
-    if (stream->is_in_transaction || stream->parser.needed > 0) return false;
+    if (stream->is_in_transaction || stream->lacks_db || stream->parser.needed > 0) return false;
     struct bytes rest = bytes_from(buffer_bytes(&stream->input), stream->at);
     size_t end = 0;
     for (uint32_t at = 0; run->count < RUN_REQUESTS && at + REQUEST_PLAIN_ARGC <= RUN_ARGV;) {
@@ -277,10 +295,36 @@ bool stream_take_run(struct stream *stream)
     return run->count > 0;
 }
 
+static void commit_until(struct stream *stream, size_t at)
+{
+    ensure(at <= stream->input.size);
+    stream->at = at;
+    stream_commit(stream, 0);
+}
+
 void stream_ran(struct stream *stream, size_t size)
 {
+    size_t first = stream->at;
     stream->has_item = false; /* it may be the run's first */
-    stream->at += size;
-    ensure(stream->at <= stream->input.size);
-    stream_commit(stream);
+    if (stream->is_refused) {
+        for (uint32_t i = 0; i < stream->run.count && stream->run.end[i] <= size; i++) {
+            stream->is_refused = stream->refused_in_run[i];
+            commit_until(stream, first + stream->run.end[i]);
+        }
+        memset(stream->refused_in_run, 0, sizeof(stream->refused_in_run));
+    }
+    commit_until(stream, first + size);
+    stream->run.count = 0;
+}
+
+void stream_refuse(struct stream *stream, struct bytes name)
+{
+    stream->is_refused = true;
+    const struct request_run *run = &stream->run;
+    if (run->count == 0) return;
+    /* Arguments point into the input, in order. */
+    uint32_t index = 0;
+    while (index + 1 < run->count && name.data >= stream->input.data + stream->at + run->end[index])
+        index++;
+    stream->refused_in_run[index] = true;
 }

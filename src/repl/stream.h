@@ -23,13 +23,17 @@ struct stream {
     size_t start;      /* applied up to here */
     size_t at;         /* the next command */
     int db;            /* selected at `at` */
+    int db_count;      /* that this node has; 0: any number */
+    bool lacks_db;     /* the primary has selected one beyond them: its writes are skipped */
+    bool is_refused;   /* a command between `start` and `at`, or the one there: stream_refuse */
     bool is_in_transaction;
     bool has_item;  /* `request` holds the command at `at` */
     size_t scan_at; /* looking for EXEC: behind the last whole command */
     struct request_parser parser;
     struct request_parser scan_parser;
     struct request request; /* points into itself: a stream must not be moved after its init */
-    struct request_run run;
+    struct request_run run; /* empty unless it is being executed */
+    bool refused_in_run[RUN_REQUESTS];
 };
 
 void stream_init(struct stream *stream, struct backlog *backlog);
@@ -58,5 +62,10 @@ void stream_done(struct stream *stream);
 bool stream_take_run(struct stream *stream);
 /* So many bytes of the run have been executed. */
 void stream_ran(struct stream *stream, size_t size);
+
+/* The command that is being executed, alone or in a run, was not applied; `name` is its first
+ * argument as handed out. The history diverges before it (backlog_diverge), or before its
+ * transaction, and that stays out of the AOF, which could not be loaded with it. */
+void stream_refuse(struct stream *stream, struct bytes name);
 
 #endif

@@ -1,0 +1,26 @@
+/* The back-off between full syncs of a replica that keeps diverging. */
+#include "repl/resync.h"
+
+#include "lib/suite.h"
+
+START_TEST(the_wait_doubles_up_to_a_limit_and_starts_anew_after_a_calm)
+{
+    static const time_ms waits_s[] = { 1, 2, 4, 8, 16, 32, 64, 128, 256, 300, 300 };
+    struct resync resync = { 0 };
+    time_ms now_ms = 1;
+    for (size_t i = 0; i < COUNT_OF(waits_s); i++) {
+        ck_assert_int_eq(resync_plan(&resync, now_ms), waits_s[i] * 1000);
+        now_ms = resync.due_ms + RESYNC_CALM_MS; /* a long full sync is no calm */
+        resync_done(&resync, now_ms);
+        now_ms += RESYNC_CALM_MS - 1;
+    }
+    ck_assert_int_eq(resync_plan(&resync, now_ms + 1), RESYNC_DELAY_FIRST_MS);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("all");
+    tcase_add_test(tests, the_wait_doubles_up_to_a_limit_and_starts_anew_after_a_calm);
+    return suite_run("resync", tests);
+}
