@@ -1,12 +1,13 @@
 #!/usr/bin/python3
-"""Holds the rows of the configuration to the truth: an option that is not marked as meaning
-nothing here is read somewhere.
+"""Holds options and INFO to the truth: what does nothing is declared to do nothing.
 
     tests/tree/check_config.py [ROOT]
 
-A row without `.unused` names a field of struct config; the name must stand behind -> or . in a
-source other than the rows. What is read and marked all the same is only noted: INFO may print
-what nothing obeys.
+- A row without `.unused` names a field of struct config, and code must read that field. Comments
+  and the printing of INFO do not count, unless the option is there to be printed.
+- What node/options.c copies from the configuration into a core must be read in that core.
+- An INFO field whose value is a constant number is named in docs/info.md, under "Constant fields";
+  and what is named there is a constant.
 """
 import glob
 import os
@@ -14,6 +15,11 @@ import re
 import sys
 
 ROW = re.compile(r'\{ \.name = "([^"]+)".*?CONFIG_FIELD\((\w+)\)(.*?)\},\n', re.S)
+COPIED = re.compile(r"^ +\.(\w+) =\s[^;{\n]*config->", re.M)
+CONSTANT = re.compile(r'\{\s*"(\w+)", (?:INT\(-?\d+\)|REAL\(\d+,)')
+COMMENT = re.compile(r"/\*.*?\*/", re.S)
+# Sentinel obeys the first two, and reads them in INFO.
+FOR_INFO = {"replica-priority", "replica-announced", "latency-tracking-info-percentiles"}
 
 
 def text_of(paths):
@@ -21,26 +27,51 @@ def text_of(paths):
     for path in sorted(paths):
         with open(path, encoding="utf-8") as file:
             parts.append(file.read())
-    return "\n".join(parts)
+    return COMMENT.sub("", "\n".join(parts))
+
+
+def fields_read(paths):
+    return set(re.findall(r"(?:->|(?<=[\w)\]])\.)(\w+)\b(?! = )", text_of(paths)))
+
+
+def check_options(paths):
+    rows_paths = paths("src/config/rows_*.c")
+    reports = paths("src/admin/info*.c") | paths("src/admin/metrics.c")
+    sources = paths("src/**/*.[ch]") - rows_paths - paths("src/tools/*")
+    obeyed, printed = fields_read(sources - reports), fields_read(reports)
+    rows = ROW.findall(text_of(rows_paths))
+    if len(rows) < 200:
+        yield f"only {len(rows)} rows were found: the pattern above needs care"
+    for name, field, rest in rows:
+        if ".unused" not in rest and field not in (printed if name in FOR_INFO else obeyed):
+            yield f"{name} is documented as honoured, and nothing obeys {field}"
+    options = paths("src/node/options.c")
+    in_cores = fields_read(sources - reports - options)
+    for field in COPIED.findall(text_of(options)):
+        if field not in in_cores:
+            yield f"node/options.c sets {field}, and nothing reads it"
+
+
+def check_constants(paths):
+    constants = set(CONSTANT.findall(text_of(paths("src/admin/info*.c"))))
+    section = text_of(paths("docs/info.md")).split("## Constant fields")[1].split("\n## ")[0]
+    cells = "".join(line.split("|")[1] for line in section.splitlines() if line.startswith("|"))
+    declared = set(re.findall(r"`(\w+)`", cells))
+    for name in sorted(constants - declared):
+        yield f"INFO's {name} is a constant, and docs/info.md does not say so"
+    for name in sorted(declared - constants):
+        yield f"docs/info.md calls {name} a constant, which it is not"
 
 
 def main():
     root = sys.argv[1] if len(sys.argv) > 1 else "."
-    rows_paths = set(glob.glob(os.path.join(root, "src/config/rows_*.c")))
-    sources = set(glob.glob(os.path.join(root, "src/**/*.[ch]"), recursive=True)) - rows_paths
-    fields_read = set(re.findall(r"(?:->|\.)(\w+)", text_of(sources)))
-    rows = ROW.findall(text_of(rows_paths))
-    breaches = 0
-    for name, field, rest in rows:
-        is_marked = ".unused" in rest
-        if field in fields_read and is_marked:
-            print(f"note: {name} is read, and marked as meaning nothing")
-        if field not in fields_read and not is_marked:
-            print(f"{name} is documented as honoured, and nothing reads {field}")
-            breaches += 1
-    if len(rows) < 200:
-        print(f"only {len(rows)} rows were found: the pattern above needs care")
-        breaches += 1
+
+    def paths(pattern):
+        return set(glob.glob(os.path.join(root, pattern), recursive=True))
+
+    breaches = [*check_options(paths), *check_constants(paths)]
+    for breach in breaches:
+        print(breach)
     sys.exit(1 if breaches else 0)
 
 
