@@ -207,7 +207,11 @@ static struct peer *successor_of_shard(const struct cluster *cluster, const stru
 
 static void claim_conclude(struct cluster *cluster, const struct claim *claim)
 {
-    bool is_last = claim->took_from_my_shard && claim->my_shard->slot_count == 0;
+    /* Slots in doubt are no reason to stay: a node that was replaced cannot win them any more. To
+     * stay would mean to drop the keys of all the others, of which this may be the second copy. */
+    bool is_replaced =
+        cluster->transfer.is_in_doubt && peers_share_shard(claim->claimer, cluster->me);
+    bool is_last = claim->took_from_my_shard && (claim->my_shard->slot_count == 0 || is_replaced);
     struct peer *successor = is_last ? successor_of_shard(cluster, claim) : claim->claimer;
     bool may_follow =
         cluster->options.allow_replica_migration || peers_share_shard(successor, cluster->me);

@@ -12,6 +12,7 @@
 #include "node/moves.h"
 #include "node/options.h"
 #include "node/position.h"
+#include "node/propagate.h"
 #include "node/slot_notes.h"
 #include "node/snapshots.h"
 #include "node/state.h"
@@ -70,6 +71,8 @@ void follow_start(struct node *node, const char *host, uint16_t port)
 
 void follow_node(struct node *node, const struct node_id *id, const struct address *address)
 {
+    /* Keys that were just dropped must move the offset, or a partial sync would leave them out. */
+    if (!node_is_replica(node)) propagate_writes(node);
     if (!node_id_equal(id, &node->follow->primary_id))
         replica_leave_primary(node->replica, node->clock.now_ms, node->repl_effects);
     node->follow->primary_id = *id;

@@ -186,7 +186,11 @@ START_TEST(a_claim_that_was_saved_and_hardly_heard_wins_nothing_back)
     ck_assert(story.has_failed_over[TARGET] && story.winner >= 0);
     toy->nodes[TARGET].is_cut = false;
     if (_i >= NODES) toy_restart(toy, TARGET);
+    toy->nodes[SOURCE].is_cut = toy->nodes[VOTER].is_cut = true; /* it hears its successor first */
+    watch(&story, 300);
+    toy->nodes[SOURCE].is_cut = toy->nodes[VOTER].is_cut = false;
     watch(&story, REPAIRED_MS);
+    ck_assert_uint_eq(toy->nodes[TARGET].drops, 0);
     all_agree(&story);
 }
 END_TEST

@@ -1,0 +1,45 @@
+"""A primary dies after it has saved a slot as its own that nobody else has heard of. It returns to
+find that its successor has the other slots, and that the one slot is still the source's."""
+import pathlib
+
+import eirtest
+from eirtest import key_in_slot, wait_replicated, wait_until
+from slot_moves import wait_whole
+
+UNHEARD = 0  # the first slot of the source
+KEY = key_in_slot(6000)
+
+
+def add_unheard_slot(node):
+    conf = pathlib.Path(node.folder, "nodes.conf")
+    lines = [line + " %d" % UNHEARD if "myself" in line else line.replace(" 0-5460", " 1-5460")
+             for line in conf.read_text().splitlines()]
+    conf.write_text("\n".join(lines) + "\n")
+
+
+class DeposedTarget(eirtest.TestCase):
+    def test_keys_that_it_dropped_before_it_followed_come_back_with_the_sync(self):
+        """It may hear the two in either order, and in one iteration of its loop or in two."""
+        cluster = self.start_cluster(form="commands", appendonly="yes", repl_diskless_sync_delay=0)
+        wait_whole(cluster)
+        source = cluster.nodes[0]
+        for count in range(1, 13):
+            target = cluster.primary_of(6000)
+            successor, = cluster.replicas_of(target)
+            wait_until(lambda: target.call("SET", KEY, count))
+            wait_replicated(target)
+            target.kill()
+            wait_until(lambda: successor.call("GET", KEY))
+            wait_until(lambda: source.call("CLUSTER", "BUMPEPOCH"))
+            add_unheard_slot(target)
+            target.start()
+            wait_until(lambda: cluster.replicas_of(successor) == [target])
+            wait_whole(cluster)
+            wait_replicated(successor)
+            with target.client() as client:
+                client.call("READONLY")
+                self.assertEqual(client.call("GET", KEY), b"%d" % count)
+
+
+if __name__ == "__main__":
+    eirtest.main()
