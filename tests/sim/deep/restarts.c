@@ -36,6 +36,13 @@ static void write_keys(struct deep *deep, unsigned who, char name, int64_t count
     deep_run(deep, 100);
 }
 
+/* A replica that continues in another history may meet half a command, and repair itself by a full
+ * sync before its data are compared. */
+static bool had_stream_errors(struct deep *deep, unsigned who)
+{
+    return strstr(operator_ask(deep, who, "INFO stats"), "unexpected_error_replies:0\r") == NULL;
+}
+
 /* All nodes run again, and replicas must have what their primary has. */
 static bool settle(struct deep *deep)
 {
@@ -49,7 +56,8 @@ static bool settle(struct deep *deep)
     snprintf(digest, sizeof(digest), "%s", operator_ask(deep, primary, "DEBUG DIGEST"));
     for (unsigned who = 0; who < deep->node_count; who++)
         if (follows(deep, who, primary) &&
-            strcmp(digest, operator_ask(deep, who, "DEBUG DIGEST")) != 0)
+            (had_stream_errors(deep, who) ||
+             strcmp(digest, operator_ask(deep, who, "DEBUG DIGEST")) != 0))
             deep_violate(deep, "replica %u is in sync with other data than primary %u", who,
                          primary);
     return deep_violation(deep) == NULL;
