@@ -367,6 +367,14 @@ static void join(struct cluster *cluster, struct peer *member,
               "%u", said->shards, said->replicas_per_shard, cluster->options.shards,
               cluster->options.replicas_per_shard);
     }
+    /* Its gossip will lead the cluster to the fresh nodes that it knows: they must not form now. */
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer == cluster->me || !(peer->formation.introduction.flags & INTRODUCTION_FORMING)) {
+            continue;
+        }
+        if (takes_part(cluster, peer)) introduction_announce(cluster, peer);
+    }
     tick_in(cluster, 1);
 }
 
@@ -702,8 +710,9 @@ bool formation_is_member(const struct cluster *cluster)
 {
     const struct formation *formation = &cluster->formation;
     if (is_open(formation)) return false;
-    bool is_in_cluster = cluster->slots_assigned > 0 || cluster->cluster_id != 0 ||
-                         formation->membership == MEMBERSHIP_JOINED;
+    if (formation->membership == MEMBERSHIP_JOINED) return true;
+    if (formation->has_agreement && plan_size(&formation->agreement.shape) > 1) return true;
+    bool is_in_cluster = cluster->slots_assigned > 0 || cluster->cluster_id != 0;
     PEERS_EACH(cluster, peer)
     {
         if (peer != cluster->me && !(peer->flags & NODE_HANDSHAKE)) return is_in_cluster;

@@ -36,7 +36,8 @@ static void describe_me(const struct cluster *cluster, struct eir_introduction *
     else if (cluster->cluster_id != 0 && me->name[0] == 0 && me->shards == 0)
         me->flags |= INTRODUCTION_NAME_UNKNOWN;
     if (formation->membership == MEMBERSHIP_REMOVED) me->flags |= INTRODUCTION_REMOVED;
-    if (cluster->slots_assigned > 0) me->flags |= INTRODUCTION_KNOWS_OWNERS;
+    if (cluster->slots_assigned > 0 || formation->membership == MEMBERSHIP_JOINED)
+        me->flags |= INTRODUCTION_KNOWS_OWNERS;
     if (cluster->facts.has_keys || formation->exclusion == EXCLUSION_DATA)
         me->flags |= INTRODUCTION_HAS_DATA;
     if (shard_is_importing(cluster)) me->flags |= INTRODUCTION_IMPORTING;
@@ -56,10 +57,8 @@ static bool is_needed(const struct cluster *cluster, const struct peer *sender,
     return is_spare && shard_is_importing(cluster);
 }
 
-void introduction_send(struct cluster *cluster, struct link *link, const struct peer *sender,
-                       const struct cluster_message *ping)
+static void introduce_on(struct cluster *cluster, struct link *link)
 {
-    if (!is_needed(cluster, sender, ping)) return;
     struct eir_introduction me;
     describe_me(cluster, &me);
     struct buffer payload;
@@ -72,11 +71,36 @@ void introduction_send(struct cluster *cluster, struct link *link, const struct 
     buffer_fini(&payload);
 }
 
+void introduction_send(struct cluster *cluster, struct link *link, const struct peer *sender,
+                       const struct cluster_message *ping)
+{
+    if (is_needed(cluster, sender, ping)) introduce_on(cluster, link);
+}
+
+void introduction_announce(struct cluster *cluster, struct peer *peer)
+{
+    ensure(peer_is_connected(peer));
+    if (peer->eir_capabilities & EIR_CAN_INTRODUCTION) introduce_on(cluster, peer->outbound);
+}
+
+/* What to do about it is decided by its answer, as with a seed; until then nothing is formed. */
+static void on_announcement(struct cluster *cluster, const struct cluster_message *message)
+{
+    struct peer *peer = peers_find(cluster, &message->sender);
+    if (peer == NULL || peer == cluster->me || !formation_is_open(cluster)) return;
+    peer->formation.may_be_member = true;
+    peer_ping_soon(cluster, peer);
+}
+
 void introduction_on_message(struct cluster *cluster, struct link *link,
                              const struct cluster_message *message)
 {
     struct peer *peer = link->peer;
-    if (cluster->options.is_classic || link->is_inbound) return;
+    if (cluster->options.is_classic) return;
+    if (link->is_inbound) {
+        on_announcement(cluster, message);
+        return;
+    }
     ensure(peer != NULL);
     if (!(peer->flags & NODE_HANDSHAKE) && !node_id_equal(&peer->id, &message->sender)) return;
     struct eir_introduction said;

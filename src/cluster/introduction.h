@@ -21,6 +21,8 @@ struct introduction {
  * when that node is unknown. */
 void introduction_send(struct cluster *cluster, struct link *link, const struct peer *sender,
                        const struct cluster_message *ping);
+/* Tells a node that is still forming, unasked, that this one has found a cluster. */
+void introduction_announce(struct cluster *cluster, struct peer *peer);
 /* EIR_INTRODUCTION; the sender need not be known. */
 void introduction_on_message(struct cluster *cluster, struct link *link,
                              const struct cluster_message *message);

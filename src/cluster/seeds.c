@@ -215,6 +215,16 @@ void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *ev
     }
 }
 
+/* This node, or one that it would lead a stranger to, has locked a set. */
+static bool is_set_locked(const struct formation *formation)
+{
+    const struct agreement *agreement = &formation->agreement;
+    if (!formation->has_agreement) return false;
+    for (uint32_t i = 0; i < agreement->voice_count; i++)
+        if (agreement->voices[i].phase >= FORMATION_LOCKED) return true;
+    return agreement->phase >= FORMATION_LOCKED;
+}
+
 /* SEED_ANSWERED: the node that has answered a placeholder may become known. */
 static enum seed_state judge_stranger(const struct cluster *cluster, const struct peer *placeholder,
                                       const struct cluster_message *message)
@@ -230,8 +240,7 @@ static enum seed_state judge_stranger(const struct cluster *cluster, const struc
     if (message->eir.is_present) return SEED_ANSWERED; /* identity_is_foreign guards both sides */
     /* Nothing would keep a Valkey node from believing the claims of a cluster that formed, or is
      * about to form, while that node was down. */
-    bool has_set = formation->has_agreement && formation->agreement.phase >= FORMATION_LOCKED;
-    if (has_set || cluster->cluster_id != 0) return SEED_NOT_EIR;
+    if (is_set_locked(formation) || cluster->cluster_id != 0) return SEED_NOT_EIR;
     return is_open && !introduction_shows_past(message) && message->gossip_count == 0
                ? SEED_NOT_EIR
                : SEED_ANSWERED;

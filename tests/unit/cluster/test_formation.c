@@ -321,6 +321,32 @@ START_TEST(a_node_that_never_joined_goes_on_forming_with_the_empty_snapshot_of_i
 }
 END_TEST
 
+/* Only node 1 has the owner as a seed, and finds it just before the others would form. */
+START_TEST(a_node_that_finds_a_cluster_takes_the_fresh_nodes_that_it_knows_along)
+{
+    struct toy *toy = shaped(4, 0, 2, 0, 20 + (uint64_t)_i);
+    toy->nodes[0].options.shards = 0;
+    toy->nodes[0].options.seed_count = 0;
+    toy_restart(toy, 0);
+    ck_assert_str_eq(toy_add_slots(toy, 0, 0, SLOT_COUNT - 1), "OK");
+    toy_crash(toy, 0);
+    for (int i = 1; i < 4; i++) {
+        if (i > 1) ((struct cluster_seed *)toy->nodes[i].options.seeds)[0] = seed_of(1);
+        toy_restart(toy, i);
+    }
+    toy_run(toy, 350);
+    toy_restart(toy, 0);
+    for (int ms = 0; ms < 200 && !toy_trace_has(toy, 1, "Joined"); ms++) toy_run(toy, 1);
+    toy->nodes[0].is_cut = true; /* it is slow to call the others */
+    toy_run(toy, 1000);
+    toy->nodes[0].is_cut = false;
+    toy_run(toy, 10000);
+    for (int i = 1; i < 4; i++) ck_assert(!toy_trace_has(toy, i, "formed cluster"));
+    ck_assert(is_settled_as(toy, 1, 0));
+    toy_end(toy);
+}
+END_TEST
+
 /* The samples open for ever, and mean what they meant. */
 START_TEST(a_stored_membership_is_read_again)
 {
@@ -380,6 +406,8 @@ int main(void)
                    a_node_that_never_joined_goes_on_forming_with_the_empty_snapshot_of_its_stop);
     tcase_add_loop_test(tests, a_stored_membership_is_read_again, 0, 2);
     tcase_add_test(tests, the_first_message_to_a_node_that_was_just_met_arrives);
+    tcase_add_loop_test(
+        tests, a_node_that_finds_a_cluster_takes_the_fresh_nodes_that_it_knows_along, 0, 12);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
