@@ -194,7 +194,11 @@ void client_turn(struct deep *deep, unsigned who)
     } else if (!is_open || deep->now_ms - client->since_ms > ANSWER_TIMEOUT_MS) {
         give_up(deep, client, wire);
     } else if (client->phase == CONNECTING && wire->ends[1].is_open) {
-        send_request(deep, client, wire);
+        /* Another cluster has keys of its own, which the ledger would take for ours. */
+        if (deep->nodes[wire->ends[1].who].membership == FOREIGNER)
+            give_up(deep, client, wire);
+        else
+            send_request(deep, client, wire);
     }
 }
 
