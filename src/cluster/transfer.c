@@ -155,7 +155,7 @@ static void tell_settled(struct cluster *cluster, struct peer *to, struct eir_ba
 static void settle(struct cluster *cluster)
 {
     struct transfer was = cluster->transfer;
-    ensure(was.is_in_doubt);
+    ensure(was.is_in_doubt && cluster->me != NULL);
     struct peer *owner = owner_of(cluster, &was.slots);
     struct peer *partner = peers_find(cluster, &was.partner);
     if (owner == cluster->me && partner != NULL)
@@ -281,6 +281,7 @@ static void on_inquiry(struct cluster *cluster, struct peer *sender,
                        const struct eir_ballot *ballot)
 {
     const struct transfer *transfer = &cluster->transfer;
+    ensure(cluster->me != NULL);
     if (transfer->is_in_doubt && node_id_equal(&transfer->partner, &sender->id) &&
         memcmp(&transfer->slots, &ballot->slots, sizeof(ballot->slots)) == 0)
         return;
