@@ -139,6 +139,17 @@ static void search(struct deep *deep, node_set nodes)
         }
 }
 
+void ledger_protect(struct deep *deep, node_set nodes)
+{
+    search(deep, nodes);
+    for (unsigned i = 0; i < ledger_write_count(deep->ledger); i++) {
+        struct write *write = ledger_write_at(deep->ledger, i);
+        if (write->state != WRITE_ACKNOWLEDGED || write->found != nodes) continue;
+        write->state = WRITE_CONFIRMED;
+        write->holders |= nodes;
+    }
+}
+
 /* A node stops being a holder when its slot or the node itself has gone to another shard, but only
  * while the write is safe with others. One that drops a write in any other way stays a holder, so
  * that no later restart can excuse the loss. */

@@ -84,6 +84,8 @@ void ledger_served(struct deep *deep, unsigned group, struct author author, time
 
 /* These nodes fail in a way that may lose what they acknowledged without confirmation. */
 void ledger_excuse(struct deep *deep, node_set nodes);
+/* What all of these nodes hold now counts as confirmed, though other replicas are away. */
+void ledger_protect(struct deep *deep, node_set nodes);
 /* Before a process ends. */
 void ledger_note_holders(struct deep *deep);
 /* A process has read its files. */

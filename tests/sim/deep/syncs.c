@@ -37,9 +37,14 @@ static void leave_behind(struct deep *deep, const struct episode *episode, node_
     deep_run(deep, 100);
 }
 
+/* A replica that is in sync must win over one that is not, so what it holds is safe. */
 static void harm_during_sync(struct deep *deep, unsigned primary, node_set slowed)
 {
     deep_run(deep, prng_between(&deep->prng, 0, prng_chance(&deep->prng, 1, 4) ? 20 : 3000));
+    node_set in_sync = 0, replicas = look_replicas(deep, primary);
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (replicas & NODE_BIT(who) && look_is_attached(deep, who)) in_sync |= NODE_BIT(who);
+    if (in_sync != 0) ledger_protect(deep, in_sync | NODE_BIT(primary));
     harm_apply(deep, harm_draw(deep), primary);
     deep_run(deep, harm_draw_duration(deep));
     set_sync_speed(deep, slowed, false);
@@ -81,7 +86,7 @@ void fault_old_history(struct deep *deep, struct episode *episode)
     node_set shard = look_shard(deep, episode->primary);
     node_set behind = look_replicas(deep, episode->primary);
     if (__builtin_popcount(behind) < 2) return;
-    if (prng_chance(&deep->prng, 1, 2)) behind &= ~NODE_BIT(harm_draw_node(deep, behind));
+    if (prng_chance(&deep->prng, 1, 4)) behind &= ~NODE_BIT(harm_draw_node(deep, behind));
     node_set ahead = shard & ~behind;
     ledger_excuse(deep, shard);
     leave_behind(deep, episode, behind);
@@ -92,6 +97,7 @@ void fault_old_history(struct deep *deep, struct episode *episode)
     deep_run(deep, 1000);
     set_sync_speed(deep, behind, true);
     unsigned successor = look_owner(deep, episode->slot);
+    if (successor == DEEP_NOBODY) return;
     deep_heal(deep);
     harm_during_sync(deep, successor, behind);
 }
