@@ -182,7 +182,8 @@ static void decide_slot(struct engine *engine, const struct call *call, uint32_t
     case SLOT_MIGRATING_AWAY: decide_migrating(engine, call, keys, refusal); return;
     case SLOT_ARRIVING:
         if (flags & CMD_IS_MIGRATE) return;
-        if (!is_asking) break;
+        /* A target that was replaced may still get ASK, and its data may be far behind. */
+        if (!is_asking || (permit->is_replica && !reads_replica)) break;
         if (keys->count > 1 && has_several_keys(engine, call) && count_missing(engine, call) > 0)
             refuse(refusal, "TRYAGAIN Multiple keys request during rehashing of slot");
         return;

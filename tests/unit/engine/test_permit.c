@@ -128,6 +128,9 @@ START_TEST(an_arriving_slot_serves_after_asking_once)
     ASK("one a", "-MOVED 15495 10.0.0.2:7002"); /* a refused command has used it up, too */
     ASK("ASKING", "+OK");
     ASK("look a a", ":2");
+    permit->is_replica = true;
+    ASK("ASKING", "+OK");
+    ASK("one a", "-MOVED 15495 10.0.0.2:7002");
 }
 END_TEST
 
