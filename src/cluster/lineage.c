@@ -252,9 +252,11 @@ static void look_for_heir(struct cluster *cluster)
         return;
     }
     /* Somebody is there and does not answer: it may take me for a copy of the process that it knew,
-     * until that one has been silent for a node timeout (twin.c). */
+     * until that one has been silent for a node timeout (twin.c). Its links end at that very moment,
+     * so it is remembered. */
     time_ms patience_ms = UNSURE_MS;
-    if (heirs.silent > 0)
+    if (heirs.silent > 0) lineage->has_met_silent = true;
+    if (lineage->has_met_silent)
         patience_ms = MAX(patience_ms, cluster->options.node_timeout_ms * 5 / 4 + LOOK_MS);
     bool is_tired = lineage->is_unsure && cluster->now_ms - lineage->lost_ms >= patience_ms;
     if (is_tired && heirs.best == NULL && heirs.classic == 0) {
@@ -288,6 +290,7 @@ static void begin_loss(struct cluster *cluster, bool is_unsure)
     ensure(!lineage->is_lost);
     lineage->is_unsure = is_unsure;
     lineage->is_lost = true;
+    lineage->has_met_silent = false;
     lineage->lost_ms = cluster->now_ms;
     lineage->asked_ms = cluster->now_ms - ASK_MS;
     lineage->questioned_ms = cluster->now_ms - LOOK_MS;

@@ -28,6 +28,7 @@ struct lineage {
     bool is_lost;    /* my slots' data is not here: nothing is served */
     bool is_unsure;  /* ... but only perhaps: it restarted, and a replica may have newer data */
     bool is_mute;    /* ... and only Valkey replicas have it: I play dead, so that they take over */
+    bool has_met_silent; /* ... and a replica took a connection, but did not answer */
     struct lineage_record record;
     time_ms recorded_ms; /* in this run */
     time_ms lost_ms;     /* since when */
