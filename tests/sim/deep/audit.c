@@ -65,9 +65,14 @@ static void audit_value(struct deep *deep, unsigned key)
         bool is_late = write->end != 0 && write->acknowledged_ms < last_sent_ms;
         if (is_late || (write->end != 0 && write->end != at + TOKEN_SIZE))
             deep_violate(deep, "reordered: write %u ends at byte %zu of %s; n%u had said %zu",
-                         number, at + TOKEN_SIZE, name, write->author, write->end);
+                         number, at + TOKEN_SIZE, name, write->author.who, write->end);
         last_sent_ms = MAX(last_sent_ms, write->sent_ms);
     }
+}
+
+static bool may_be_lost(const struct ledger *ledger, const struct write *write)
+{
+    return write->state == WRITE_ACKNOWLEDGED && ledger->failed & NODE_BIT(write->author.who);
 }
 
 /* A read has seen each lasting write that was acknowledged before it was sent. */
@@ -85,8 +90,11 @@ static void audit_read(struct deep *deep, const struct read *read)
         const struct write *write = ledger_write_at(ledger, number);
         if (write->end == 0 || write->state == WRITE_GONE) continue;
         if (write->acknowledged_ms >= read->sent_ms) continue;
+        /* Lost in one failover, as it may be, and brought back by the next. */
+        if (may_be_lost(ledger, write) && write->author.config_epoch < read->author.config_epoch)
+            continue;
         deep_violate(deep, "stale read: %s at n%u at %lld ms lacks write %u, by n%u at %lld ms",
-                     name, read->author, shown_ms(read->sent_ms), number, write->author,
+                     name, read->author.who, shown_ms(read->sent_ms), number, write->author.who,
                      shown_ms(write->acknowledged_ms));
         return;
     }
@@ -103,7 +111,7 @@ static void report_loss(struct deep *deep, unsigned number, const char *what)
     deep_violate(
         deep, "%s lost: write %u to %s (slot %u), by n%u at %lld ms; held by%.*s; owner n%u", what,
         number, deep->ledger->keys[write->key], deep->ledger->slots[write->key / KEYS_A_GROUP],
-        write->author, shown_ms(write->acknowledged_ms), (int)holders.size, holders.data,
+        write->author.who, shown_ms(write->acknowledged_ms), (int)holders.size, holders.data,
         owner_of_key(deep, write->key));
     buffer_fini(&holders);
 }
@@ -117,7 +125,7 @@ static void audit_missing(struct deep *deep, unsigned number)
     case WRITE_REFUSED:
     case WRITE_GONE: break;
     case WRITE_ACKNOWLEDGED:
-        if (ledger->failed & NODE_BIT(write->author))
+        if (may_be_lost(ledger, write))
             ledger->counts.lost_unconfirmed++;
         else
             report_loss(deep, number, "acknowledged write of a primary that did not fail");

@@ -244,7 +244,7 @@ static void take_result(struct deep *deep, struct client *client, struct author 
             return;
         }
         if (writes > 1) rest = bytes_from(rest, head.consumed);
-        ledger_acknowledged(deep, client->write + i, author.who, (size_t)head.number);
+        ledger_acknowledged(deep, client->write + i, author, (size_t)head.number);
     }
 }
 

@@ -71,7 +71,7 @@ static void write_first_keys(struct deep *deep)
         unsigned owner = look_owner(deep, deep->ledger->slots[key / KEYS_A_GROUP]);
         unsigned number = ledger_sent(deep, key, false);
         if (operator_call(deep, owner, "APPEND %s " TOKEN_FORMAT, deep->ledger->keys[key], number))
-            ledger_acknowledged(deep, number, owner, TOKEN_SIZE);
+            ledger_acknowledged(deep, number, look_author(deep, owner), TOKEN_SIZE);
     }
 }
 

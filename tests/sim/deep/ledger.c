@@ -61,7 +61,7 @@ unsigned ledger_sent(struct deep *deep, unsigned key, bool has_partner)
     return ledger_write_count(deep->ledger) - 1;
 }
 
-void ledger_acknowledged(struct deep *deep, unsigned number, unsigned author, size_t end)
+void ledger_acknowledged(struct deep *deep, unsigned number, struct author author, size_t end)
 {
     struct write *write = ledger_write_at(deep->ledger, number);
     ensure(write->state == WRITE_SENT);
@@ -69,7 +69,7 @@ void ledger_acknowledged(struct deep *deep, unsigned number, unsigned author, si
     write->author = author;
     write->end = end;
     write->acknowledged_ms = deep->now_ms;
-    write->holders |= NODE_BIT(author);
+    write->holders |= NODE_BIT(author.who);
     deep->ledger->counts.acknowledged++;
 }
 
@@ -89,7 +89,7 @@ void ledger_read(struct deep *deep, unsigned key, struct author author, time_ms 
     ledger->counts.reads++;
     if (!author.has_lease_guarantee || deep->options.reads_when_down) return;
     struct read read = { .key = key,
-                         .author = author.who,
+                         .author = author,
                          .sent_ms = sent_ms,
                          .start = ledger->read_values.size,
                          .size = value.size };

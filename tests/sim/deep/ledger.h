@@ -26,16 +26,17 @@ enum write_state {
 struct write {
     enum write_state state;
     unsigned key;
-    bool has_partner; /* the next write is of the same transaction or script */
-    unsigned author;  /* the node that acknowledged it */
-    size_t end;       /* the size of the value behind it, by the reply; 0: unknown */
+    bool has_partner;     /* the next write is of the same transaction or script */
+    struct author author; /* the node that acknowledged it */
+    size_t end;           /* the size of the value behind it, by the reply; 0: unknown */
     time_ms sent_ms, acknowledged_ms;
     node_set holders; /* who had it, and has neither restarted without it nor given the slot up */
     node_set found;   /* scratch of a search */
 };
 
 struct read {
-    unsigned key, author;
+    unsigned key;
+    struct author author;
     time_ms sent_ms;
     size_t start, size; /* of its reply, in `read_values` */
 };
@@ -71,7 +72,7 @@ unsigned ledger_token(const struct ledger *ledger, unsigned key, struct bytes va
 
 /* Returns its number. */
 unsigned ledger_sent(struct deep *deep, unsigned key, bool has_partner);
-void ledger_acknowledged(struct deep *deep, unsigned number, unsigned author, size_t end);
+void ledger_acknowledged(struct deep *deep, unsigned number, struct author author, size_t end);
 void ledger_confirmed(struct deep *deep, unsigned number, node_set shard);
 void ledger_read(struct deep *deep, unsigned key, struct author author, time_ms sent_ms,
                  struct bytes value);
