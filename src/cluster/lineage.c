@@ -252,8 +252,8 @@ static void look_for_heir(struct cluster *cluster)
         return;
     }
     /* Somebody is there and does not answer: it may take me for a copy of the process that it knew,
-     * until that one has been silent for a node timeout (twin.c). Its links end at that very moment,
-     * so it is remembered. */
+     * until that one has been silent for a node timeout (twin.c). Its links end at that very
+     * moment, so it is remembered. */
     time_ms patience_ms = UNSURE_MS;
     if (heirs.silent > 0) lineage->has_met_silent = true;
     if (lineage->has_met_silent)

@@ -71,8 +71,9 @@ static void lag(struct deep *deep, struct episode *episode)
 /* Any two sets of nodes lose each other. */
 static void partition(struct deep *deep, struct episode *episode)
 {
-    node_set side = (node_set)prng_next(&deep->prng) & (node_set)prng_next(&deep->prng);
-    side |= NODE_BIT(episode->primary);
+    node_set side = NODE_BIT(episode->primary);
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (prng_chance(&deep->prng, 1, 4)) side |= NODE_BIT(who);
     ledger_excuse(deep, ALL_NODES);
     deep_cut(deep, side, ~side, CUT_BUS | CUT_DATA);
     deep_cut(deep, ~side, side, CUT_BUS | CUT_DATA);

@@ -220,6 +220,7 @@ static void play_move(struct deep *deep, struct episode *episode, struct move mo
     move.nodes[TARGET_REPLICA] = harm_draw_node(deep, look_replicas(deep, target));
     clients_hurry(deep, 250);
     deep_run(deep, 80);
+    if (!look_is_primary(deep, target)) return; /* a spare has found a place meanwhile */
     set_trap(deep, &move, episode->point);
     if (move.is_by_keys) {
         migrate_keys(deep, &move, episode->primary, target, false);

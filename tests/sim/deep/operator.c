@@ -123,6 +123,7 @@ void operator_forget(struct deep *deep, struct node_id id)
 void operator_create_cluster(struct deep *deep)
 {
     unsigned shards = deep->options.shards;
+    ensure(shards > 0);
     for (unsigned i = 0; i < shards * (deep->options.replicas + 1); i++) operator_start_node(deep);
     if (deep->options.has_seeds) return;
     for (unsigned who = 0; who < shards; who++) {
