@@ -56,6 +56,16 @@ class Chaos(unittest.TestCase):
         if not any(text in line for line in process.stderr):
             self.fail(self.finish(process))
 
+    def test_a_round_of_all_faults_finds_no_violation(self):
+        status, output, errors = self.finish(self.start("--seed", "1", "--rounds", "1", "--json"))
+        self.assertEqual(status, 0, errors + output)
+        result = json.loads(output)
+        self.assertTrue(result["passed"])
+        self.assertNotIn("leaving out", errors)
+        self.assertGreater(result["operations"]["confirmed_writes"], 0)
+        self.assertGreater(result["operations"]["reads"], 0)
+        self.assertEqual(os.listdir(self.directory), [])
+
     def test_data_that_vanish_fail_the_run_and_the_logs_are_kept(self):
         process = self.start("--shards", "2", "--replicas", "0", "--faults", "migrate", "--json",
                              "--rounds", "4", "--option", "cluster-node-timeout=15000")
