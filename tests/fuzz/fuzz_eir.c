@@ -53,6 +53,18 @@ static void check_small(struct bytes input)
         ensure(bytes_equal(buffer_bytes(&again), input));
     }
     buffer_clear(&again);
+    struct eir_position position;
+    if (!eir_position_read(input, &position)) {
+        eir_position_write(&position, &again);
+        ensure(bytes_equal(buffer_bytes(&again), input));
+    }
+    buffer_clear(&again);
+    struct data_epoch epoch, read_again;
+    char text[DATA_EPOCH_TEXT_MAX];
+    if (data_epoch_parse(input, &epoch)) {
+        ensure(data_epoch_parse(data_epoch_print(&epoch, text), &read_again));
+        ensure(data_epoch_equal(&epoch, &read_again));
+    }
     struct eir_offset offset;
     if (!eir_offset_read(input, &offset)) {
         eir_offset_write(&offset, &again);

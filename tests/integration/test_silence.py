@@ -34,6 +34,40 @@ class Silence(eirtest.TestCase):
             self.assertIn("more than a quarter of cluster-silence-timeout", node.log())
             self.assertGreater(int(node.client().info("cluster")["eir_heartbeat_wait_max_ms"]), 500)
 
+    @needs_cables
+    def test_a_primary_that_was_replaced_unheard_gives_no_stale_value(self):
+        with darkness.wired_cluster() as cluster:
+            old = cluster.primary_of(0)
+            new, = cluster.replicas_of(old)
+            old.call("SET", darkness.KEY, "old")
+            eirtest.wait_replicated(old)
+            reader = old.client()
+            with darkness.cut(old):
+                darkness.wait_for_write(new, darkness.KEY)
+                for request in (("GET", darkness.KEY), ("MGET", darkness.KEY, darkness.KEY),
+                                ("EVAL_RO", "return server.call('GET', ARGV[1])", 0, darkness.KEY)):
+                    self.assertIn("CLUSTERDOWN", str(reader.ask(*request)))
+                reader.call("CONFIG", "SET", "cluster-allow-reads-when-down", "yes")
+                self.assertEqual(reader.call("GET", darkness.KEY), b"old")
+
+    @needs_cables
+    def test_a_primary_with_links_in_one_direction_only_goes_on_writing(self):
+        with darkness.wired_cluster() as cluster:
+            before = darkness.epochs_of(cluster)
+            primary = cluster.primary_of(0)
+            other = next(node for node in cluster.primaries() if node is not primary)
+            address = darkness.address_of(primary)
+            bus = ", ".join(str(node.port + eirtest.BUS_OFFSET) for node in cluster.nodes)
+            cannot_dial = "ip saddr %s tcp dport { %s }" % (address, bus)
+            cannot_be_dialed = "ip daddr %s tcp dport { %d, %d }" % (
+                address, primary.port, primary.port + eirtest.BUS_OFFSET)
+            for match in cannot_dial, cannot_be_dialed:
+                with darkness.dropped(match):
+                    other.call("DEBUG", "SLEEP", 4)  # twice the silence timeout
+                    darkness.wait_for_write(primary, darkness.KEY)
+                    self.assertEqual(darkness.epochs_of(cluster), before)
+                darkness.wait_whole(cluster)
+
     def test_busy_voters_stop_nobody_and_are_not_replaced(self):
         with darkness.wired_cluster(cluster_secret="0123456789abcdef" * 2) as cluster:
             before = darkness.epochs_of(cluster)

@@ -10,7 +10,7 @@ import signal
 import subprocess
 import sys
 import time
-from typing import Any, Callable, Iterator, Optional
+from typing import Any, Callable, ContextManager, Iterator, Optional
 
 import eirtest
 from eirtest import wait_until
@@ -70,14 +70,19 @@ def address_of(node: Any) -> str:
 
 
 @contextlib.contextmanager
-def cut(*nodes: Any) -> Iterator[None]:
-    addresses = ", ".join(map(address_of, nodes))
-    _nft("table ip dark {\nchain arriving {\ntype filter hook input priority 0\n"
-         "ip saddr { %s } drop\nip daddr { %s } drop\n}\n}\n" % (addresses, addresses))
+def dropped(*matches: str) -> Iterator[None]:
+    """Packets that fit one of these nftables expressions do not arrive."""
+    _nft("table ip dark {\nchain arriving {\ntype filter hook input priority 0\n%s}\n}\n"
+         % "".join(match + " drop\n" for match in matches))
     try:
         yield
     finally:
         _nft("delete table ip dark\n")
+
+
+def cut(*nodes: Any) -> ContextManager[None]:
+    addresses = ", ".join(map(address_of, nodes))
+    return dropped("ip saddr { %s }" % addresses, "ip daddr { %s }" % addresses)
 
 
 @contextlib.contextmanager
