@@ -233,7 +233,10 @@ static void on_facts(struct cluster *cluster, const struct cluster_event *event)
     bool is_news = was_eligible != election_is_eligible(cluster) ||
                    was_attached != position_is_attached(cluster);
     if (is_news && peer_is_replica(cluster->me)) cluster->pong_to_voters = true;
-    if (before.has_successor != cluster->facts.has_successor) beat_look_soon(cluster);
+    bool may_have_caught_up = cluster_lacks_successor(cluster) &&
+                              before.successor_offset != cluster->facts.successor_offset;
+    if (may_have_caught_up || before.has_successor != cluster->facts.has_successor)
+        beat_look_soon(cluster);
     if (before.offset == 0) cluster->me->offset_zero_ms = cluster->now_ms;
     show_nofailover(cluster);
     lineage_on_facts(cluster, &before);

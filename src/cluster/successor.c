@@ -48,6 +48,11 @@ bool successor_review(struct cluster *cluster)
     return has_one != had_one;
 }
 
+bool cluster_lacks_successor(const struct cluster *cluster)
+{
+    return peer_is_voter(cluster->me) && cluster->successor.offset == BEAT_NO_SUCCESSOR;
+}
+
 bool successor_is_ready(struct cluster *cluster, const struct peer *primary)
 {
     ensure(primary != cluster->me);

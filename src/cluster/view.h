@@ -105,6 +105,8 @@ static inline bool lease_allows_writes(time_ms lease_until_ms, time_ms now_ms)
 /* Updates `epoch`, that of my data, to what it is for a primary that writes now, or for a replica
  * whose stream flows now. False: it stays as it is. */
 bool cluster_data_epoch(const struct cluster *cluster, struct data_epoch *epoch);
+/* My heartbeats say that no replica could take over. */
+bool cluster_lacks_successor(const struct cluster *cluster);
 /* The facts' `unchecked_connection` leads to my primary. */
 bool cluster_primary_is_checked(const struct cluster *cluster, uint64_t connection);
 

@@ -282,9 +282,14 @@ void bus_tell_changes(struct node *node)
     if (node->cluster == NULL || node_is_loading(node)) return;
     struct cluster_facts facts;
     bus_collect_facts(node, &facts);
-    /* What replicas have acknowledged matters only to heartbeats, and is told before each. */
-    facts.has_successor = node->bus->facts.has_successor;
-    facts.successor_offset = node->bus->facts.successor_offset;
+    /* What replicas have acknowledged is told before each heartbeat. Only that one has caught up
+     * cannot wait: until the voters hear of it, a failover takes the node timeout. */
+    if (facts.replicas_online > 0 && cluster_lacks_successor(node->cluster)) {
+        feed_find_successor(node, &facts);
+    } else {
+        facts.has_successor = node->bus->facts.has_successor;
+        facts.successor_offset = node->bus->facts.successor_offset;
+    }
     bool is_awaited = node->is_stopping || node_is_replica(node) ||
                       engine_permit(node->engine)->pause != PAUSE_NONE;
     if (!is_awaited && !cluster_failover_is_deferred(node->cluster)) {

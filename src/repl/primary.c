@@ -394,6 +394,8 @@ void primary_write_epoch(struct primary *primary, const struct data_epoch *epoch
     struct bytes words[] = { BYTES("PING"), bytes_text(word) };
     say_to_all(primary, COUNT_OF(words), words);
     backlog_set_epoch(primary->backlog, epoch);
+    /* A replica that has just come says at once that it has caught up, not a second later. */
+    primary->wants_acks |= primary->owes_epoch;
     primary->owes_epoch = false;
 }
 
