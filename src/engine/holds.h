@@ -21,8 +21,8 @@ enum slot_hold {
 struct holds {
     /* By the hash of the name alone: MOVE, COPY and transactions reach into other databases. */
     struct number_map keys;
-    bool stops_asks; /* whoever would get ASK waits, readers too (node/ask_barrier.h) */
-    uint8_t slots[SLOT_COUNT];        /* enum slot_hold */
+    bool stops_asks;           /* whoever would get ASK waits, readers too (node/ask_barrier.h) */
+    uint8_t slots[SLOT_COUNT]; /* enum slot_hold */
     uint32_t slot_counts[HOLD_KINDS]; /* that of HOLD_NONE means nothing */
     bool stops_all;                   /* every write: a failover is about to begin */
     bool has_waiting_slots; /* with the verdict SLOT_WAIT, which stops only who names their keys */
