@@ -35,7 +35,7 @@ struct client {
     unsigned key, target;
     bool is_asking;       /* it follows an ASK */
     unsigned ask_target;  /* the next request will; or DEEP_NOBODY */
-    bool was_queued;      /* a command of its transaction was not sent away */
+    unsigned ask_count;   /* of its replies so far */
     unsigned write;       /* the number of its first write */
     unsigned replies_due; /* up to that of the command itself */
     bool waits;           /* the reply of WAIT follows those */
@@ -130,7 +130,7 @@ static void send_request(struct deep *deep, struct client *client, struct wire *
     if (writes > 1) ledger_sent(deep, client->key ^ 1, false);
     struct buffer text = { 0 };
     client->replies_due = client->is_asking;
-    client->was_queued = false;
+    client->ask_count = 0;
     if (client->is_asking) buffer_append_text(&text, "ASKING\r\n");
     print_command(deep, client, &text);
     client->waits = writes > 0 && habits[client->number] == WRITES_AND_WAITS;
@@ -173,6 +173,7 @@ static void give_up(struct deep *deep, struct client *client, struct wire *wire)
 {
     if (wire != NULL && wire->ends[0].is_open) wire_close(deep, wire, 0, CLOSE_BY_PEER);
     client->wires[client->target] = 0;
+    client->ask_target = DEEP_NOBODY;
     client->phase = IDLE;
     buffer_clear(&client->input);
     try_another_node(deep, client);
@@ -276,11 +277,11 @@ static void take_reply(struct deep *deep, struct client *client, struct author a
         return;
     }
     if (head.type == RESP_ERROR) take_error(deep, client, head.text);
-    if (bytes_equal(head.text, BYTES("QUEUED"))) client->was_queued = true;
+    client->ask_count += head.type == RESP_ERROR && bytes_starts_with(head.text, BYTES("ASK "));
     if (--client->replies_due > 0) return;
     /* The target may hold copies of the keys that are still at the source. So a transaction follows
-     * ASK only as a whole. */
-    if (client->was_queued && bytes_starts_with(head.text, BYTES("EXECABORT")))
+     * ASK only if each of its commands got one. */
+    if (client->ask_count < write_count(client) && bytes_starts_with(head.text, BYTES("EXECABORT")))
         client->ask_target = DEEP_NOBODY;
     take_result(deep, client, author, head, bytes_from(reply, head.consumed));
     if (!client->waits) client->phase = IDLE;
