@@ -102,6 +102,7 @@ struct cluster {
     struct slot_move *moves;      /* owned, sorted by slot */
     uint32_t move_count;
     uint32_t move_capacity;
+    struct last_import last_import;
     struct banned *banned; /* owned */
     uint32_t banned_count;
     uint32_t banned_capacity;

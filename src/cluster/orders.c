@@ -246,6 +246,12 @@ static void set_slot_owner(struct cluster *cluster, unsigned slot, struct peer *
     bool was_mine = slot_owner(cluster, slot) == me;
     const struct slot_move *move = move_find(cluster, slot);
     bool was_importing = move != NULL && move->state == SLOT_IMPORTING;
+    if (was_importing && owner == peer_shard_primary(me)) {
+        cluster->last_import.slot = slot;
+        cluster->last_import.source = move->partner->id;
+        cluster->last_import.shard = move->partner->shard_id;
+        cluster->last_import.taken_ms = cluster->now_ms;
+    }
     move_clear(cluster, slot);
     slot_bind(cluster, slot, owner);
     ensure(slot_owner(cluster, slot) == owner);

@@ -221,4 +221,11 @@ struct slot_move {
     struct peer *partner;   /* borrowed: the target, or the source */
 };
 
+/* The import that SETSLOT NODE has completed last in this shard. */
+struct last_import {
+    unsigned slot;
+    struct node_id source, shard; /* whom it came from */
+    time_ms taken_ms;             /* 0: none */
+};
+
 #endif

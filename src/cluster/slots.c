@@ -121,6 +121,33 @@ static void claim_inherit_moves(struct cluster *cluster, const struct claim *cla
     }
 }
 
+/* The source of the slot that this shard has just imported was replaced, and its successor was
+ * elected before it heard of SETSLOT NODE. It claims the slot, but the keys are here. A tool gives
+ * up when the source fails, so this can concern only the last slot. */
+static bool outbids_last_import(const struct cluster *cluster, const struct claim *claim,
+                                unsigned slot)
+{
+    time_ms taken_ms = cluster->last_import.taken_ms;
+    if (taken_ms == 0 || cluster->last_import.slot != slot) return false;
+    if (cluster->now_ms - taken_ms > 2 * cluster->options.node_timeout_ms) return false;
+    if (cluster->facts.gives_slots || move_find(cluster, slot) != NULL) return false;
+    return slot_owner(cluster, slot) == claim->my_shard &&
+           node_id_equal(&claim->claimer->shard_id, &cluster->last_import.shard) &&
+           !node_id_equal(&claim->claimer->id, &cluster->last_import.source);
+}
+
+/* The successor still has the slot as MIGRATING, so its ASK finds the keys. */
+static void reopen_import(struct cluster *cluster, const struct claim *claim, unsigned slot)
+{
+    slot_bind(cluster, slot, claim->claimer);
+    move_set(cluster, slot, SLOT_IMPORTING, claim->claimer);
+    cluster_save_first(cluster);
+    trace(cluster, LOG_LEVEL_WARNING,
+          "Slot %u is importing again: its source failed over to " ID_FORMAT
+          " at the end of the move. Run --cluster fix",
+          slot, ID_TEXT(claim->claimer->id));
+}
+
 static void claim_slot(struct cluster *cluster, struct claim *claim, unsigned slot)
 {
     struct peer *owner = slot_owner(cluster, slot);
@@ -128,6 +155,10 @@ static void claim_slot(struct cluster *cluster, struct claim *claim, unsigned sl
     bool is_open = owner == NULL || slot_set_has(&cluster->unclaimed, slot);
     if (!is_open && owner->config_epoch >= claim->epoch) return;
     claim->took_any = true;
+    if (outbids_last_import(cluster, claim, slot)) {
+        reopen_import(cluster, claim, slot);
+        return;
+    }
     /* Its keys stay, and so does this node, until the transfer is settled: slots_release. */
     bool is_in_doubt = cluster->transfer.is_in_doubt &&
                        slot_set_has(&cluster->transfer.slots, slot) &&

@@ -168,6 +168,28 @@ START_TEST(a_slot_moves_by_setslot_step_by_step)
 }
 END_TEST
 
+START_TEST(a_target_keeps_its_keys_when_the_source_fails_over_at_the_last_step)
+{
+    unsigned reopened = 0;
+    for (uint64_t seed = 1; seed <= 8; seed++) { /* the ids decide who wins the slot */
+        struct toy *toy = formed(6, 3, seed);
+        ck_assert_str_eq(set_slot(toy, 1, 0, SET_SLOT_IMPORTING, 0), "OK");
+        ck_assert_str_eq(set_slot(toy, 0, 0, SET_SLOT_MIGRATING, 1), "OK");
+        ck_assert_str_eq(set_slot(toy, 1, 0, SET_SLOT_NODE, 1), "OK");
+        struct cluster_order order = { .type = ORDER_FAILOVER, .failover = FAILOVER_TAKEOVER };
+        ck_assert_str_eq(toy_do(toy, 3, order), "OK");
+        toy_run(toy, 3000);
+        ck_assert_uint_eq(toy->nodes[1].drops, 0);
+        struct slot_view view;
+        cluster_slot_view(toy->nodes[1].core, 0, &view);
+        ck_assert(toy_owns(toy, 1, 0) || view.state == SLOT_IMPORTING);
+        reopened += view.state == SLOT_IMPORTING;
+        toy_destroy(toy);
+    }
+    ck_assert_uint_gt(reopened, 0);
+}
+END_TEST
+
 START_TEST(open_slots_survive_a_restart)
 {
     struct toy *toy = formed(2, 2, 5);
@@ -326,6 +348,7 @@ int main(void)
     tcase_add_test(tcase, a_primary_that_gave_its_slots_up_by_order_is_not_told_of_them);
     tcase_add_test(tcase, of_two_claims_the_greater_epoch_wins_and_the_loser_drops_the_keys);
     tcase_add_test(tcase, a_slot_moves_by_setslot_step_by_step);
+    tcase_add_test(tcase, a_target_keeps_its_keys_when_the_source_fails_over_at_the_last_step);
     tcase_add_test(tcase, open_slots_survive_a_restart);
     tcase_add_test(tcase, setslot_refuses_in_the_words_of_valkey);
     tcase_add_test(tcase, a_primary_that_gives_its_last_slot_away_follows_the_new_owner);
