@@ -43,6 +43,8 @@ struct flight {
     bool copies;
     bool is_over;           /* the target has said all that it will */
     bool wait_is_due;       /* its answer follows those for the keys */
+    struct node_id target;  /* whose replicas WAIT counts, */
+    unsigned replicas;      /* and how many it should */
     uint32_t greetings_due; /* answers to AUTH and SELECT */
     struct output restores; /* until those have come */
     struct buffer names;    /* of the keys, one behind the other */
@@ -149,14 +151,18 @@ static enum err pack_keys(struct call *call, const struct flight_plan *plan, str
     return err;
 }
 
-/* Of the shard that this key's slot is migrating to: those that can be expected to answer. */
-static unsigned target_replica_count(const struct node *node, struct bytes key)
+/* The index of the node that this key's slot is migrating to; -1: none. */
+static ptrdiff_t target_of(const struct node *node, struct bytes key)
 {
-    if (node->cluster == NULL) return 0;
+    if (node->cluster == NULL) return -1;
     struct slot_view slot;
     cluster_slot_view(node->cluster, keyspace_key(node->keyspace, 0, key).slot, &slot);
-    if (slot.state != SLOT_MIGRATING) return 0;
-    ptrdiff_t target = cluster_peer_find(node->cluster, &slot.partner);
+    return slot.state == SLOT_MIGRATING ? cluster_peer_find(node->cluster, &slot.partner) : -1;
+}
+
+/* Those that can be expected to answer. */
+static unsigned replica_count(const struct node *node, ptrdiff_t target)
+{
     unsigned count = 0;
     for (size_t i = 0; target >= 0 && i < cluster_peer_count(node->cluster); i++) {
         if (cluster_peer_primary(node->cluster, i) != target) continue;
@@ -169,8 +175,11 @@ static unsigned target_replica_count(const struct node *node, struct bytes key)
 
 static void pack_wait(const struct node *node, struct flight *flight)
 {
-    unsigned replicas = flight->copies ? 0 : target_replica_count(node, flight->keys[0]);
+    ptrdiff_t target = flight->copies ? -1 : target_of(node, flight->keys[0]);
+    unsigned replicas = replica_count(node, target);
     if (replicas == 0) return;
+    flight->target = *cluster_peer_id(node->cluster, (size_t)target);
+    flight->replicas = replicas;
     /* It must end well before this flight takes the silence for a time-out. 0 would be for ever. */
     time_ms patience_ms = MAX(MIN(flight->timeout_ms / 2, REPLICA_PATIENCE_MS), 1);
     char count[NUMBER_TEXT_MAX], timeout[NUMBER_TEXT_MAX];
@@ -295,9 +304,19 @@ static void take_answer(struct node *node, struct flight *flight, struct link *l
     flight->is_over = flight->answer_count == flight->key_count && !flight->wait_is_due;
 }
 
-/* A replica that is late is no reason to fail, nor is a user who may not WAIT. UNBLOCKED is: the
- * target has been replaced, maybe by a replica without the keys. */
-static enum target_answer take_wait_answer(struct flight *flight, struct bytes *rest)
+static bool target_may_be_replaced(const struct node *node, const struct flight *flight)
+{
+    ptrdiff_t target = target_of(node, flight->keys[0]);
+    if (target < 0) return true;
+    uint16_t flags = cluster_peer_flags(node->cluster, (size_t)target);
+    return !node_id_equal(cluster_peer_id(node->cluster, (size_t)target), &flight->target) ||
+           !(flags & NODE_PRIMARY) || flags & (NODE_PFAIL | NODE_FAIL);
+}
+
+/* A replica that is late is no reason to fail, nor is a user who may not WAIT, unless that replica
+ * may have taken over without the keys. UNBLOCKED says that one has. */
+static enum target_answer take_wait_answer(const struct node *node, struct flight *flight,
+                                           struct bytes *rest)
 {
     struct resp_head head;
     enum resp_result result = resp_head_read(*rest, &head);
@@ -305,6 +324,8 @@ static enum target_answer take_wait_answer(struct flight *flight, struct bytes *
     if (result != RESP_READY || (head.type != RESP_INTEGER && head.type != RESP_ERROR) ||
         bytes_starts_with(head.text, BYTES("UNBLOCKED")))
         return ANSWER_NONSENSE;
+    bool is_confirmed = head.type == RESP_INTEGER && head.number >= flight->replicas;
+    if (!is_confirmed && target_may_be_replaced(node, flight)) return ANSWER_NONSENSE;
     *rest = bytes_from(*rest, head.consumed);
     flight->wait_is_due = false;
     flight->is_over = true;
@@ -318,7 +339,7 @@ static void take_answers(struct node *node, struct flight *flight, struct link *
     enum target_answer answer = ANSWER_LINE;
     while (!flight->is_over && answer == ANSWER_LINE) {
         if (flight->answer_count == flight->key_count)
-            answer = take_wait_answer(flight, &rest);
+            answer = take_wait_answer(node, flight, &rest);
         else if ((answer = target_take_answer(&rest, &line)) == ANSWER_LINE)
             take_answer(node, flight, link, line);
     }
