@@ -173,7 +173,12 @@ static bool is_better_heir(const struct cluster *cluster, const struct peer *pee
                            const struct peer *best)
 {
     const struct lineage *lineage = &cluster->lineage;
-    bool is_stale = cluster->now_ms - lineage->asked_ms >= ASK_MS;
+    /* A new epoch shows that the one who was asked is in an election, which may take several tries.
+     * A replica with less data must not overtake it meanwhile. */
+    bool is_trying =
+        cluster->current_epoch > lineage->chosen_epoch &&
+        cluster->now_ms - lineage->chosen_ms < cluster->options.manual_failover_timeout_ms;
+    bool is_stale = cluster->now_ms - lineage->asked_ms >= ASK_MS && !is_trying;
     if (best == NULL || (is_stale && node_id_equal(&best->id, &lineage->asked))) return true;
     if (is_stale && node_id_equal(&peer->id, &lineage->asked)) return false;
     struct position its = position_of(cluster, peer);
@@ -228,6 +233,10 @@ static void ask(struct cluster *cluster, struct peer *replica)
     if (position_exists(cluster)) request.offset = cluster->facts.offset;
     struct buffer payload;
     ensure(replica->primary == cluster->me);
+    if (!node_id_equal(&lineage->asked, &replica->id)) {
+        lineage->chosen_ms = cluster->now_ms;
+        lineage->chosen_epoch = cluster->current_epoch;
+    }
     lineage->asked = replica->id;
     lineage->asked_ms = cluster->now_ms;
     trace(cluster, LOG_LEVEL_NOTICE, "asking " ID_FORMAT " to take over at offset %llu",

@@ -33,6 +33,8 @@ struct lineage {
     time_ms recorded_ms; /* in this run */
     time_ms lost_ms;     /* since when */
     time_ms asked_ms;
+    time_ms chosen_ms;     /* when that replica was first asked, */
+    uint64_t chosen_epoch; /* and the current epoch then */
     time_ms questioned_ms; /* when replicas were last asked for their positions */
     uint64_t restart_ms;   /* for struct data_epoch, while I serve after a restart */
     struct node_id asked; /* the replica that was asked to take over */
