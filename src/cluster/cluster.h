@@ -55,6 +55,11 @@ struct cluster_options {
     bool skips_reconnection; /* and a link that is down stays down */
     bool is_classic;         /* simulators: behave as a Valkey node would, without what is ours */
 
+    /* Whether the files may lack acknowledged writes: lineage.c. */
+    uint64_t boot_id;            /* of the machine, above 1; 0: unknown */
+    bool syncs_every_write;      /* a power loss takes none */
+    bool has_interrupted_record; /* no AOF, and the last process died while it saved nodes.conf */
+
     enum cluster_plant plant; /* tests only */
 
     struct address announced; /* ip empty: learnt from peers; ports as in the header */
@@ -152,6 +157,8 @@ void cluster_step(struct cluster *cluster, const struct cluster_event *event,
 void cluster_save_failed(struct cluster *cluster);
 /* A CLUSTER_SAVE that may wait has failed: it is wanted again, and nothing is held back. */
 void cluster_save_again(struct cluster *cluster);
+/* The process ends, and its data files are synced. True: nodes.conf must be saved once more. */
+bool cluster_note_clean_stop(struct cluster *cluster);
 /* Links that went to the desk are closed; their askers call again. */
 void cluster_revoke_seats(struct cluster *cluster);
 /* When it wants CLUSTER_TIMEOUT. */

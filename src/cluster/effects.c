@@ -80,6 +80,19 @@ void cluster_save_first(struct cluster *cluster)
     ensure(!cluster->save_is_wanted);
 }
 
+void cluster_save_now(struct cluster *cluster, enum save_manner manner)
+{
+    bool reveals = cluster->reveals;
+    cluster->save_is_wanted = false;
+    cluster->saved_ms = cluster->now_ms;
+    cluster->reveals = false;
+    struct cluster_effect *effect = effects_add(cluster, CLUSTER_SAVE);
+    effect->may_wait = manner != SAVE_AND_WAIT;
+    effect->leaves_marker = manner == SAVE_WITH_MARKER;
+    cluster->reveals = reveals;
+    ensure(!cluster->save_is_wanted);
+}
+
 void cluster_save_later(struct cluster *cluster)
 {
     cluster->save_is_wanted = true;

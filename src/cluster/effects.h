@@ -29,11 +29,14 @@ enum cluster_effect_type {
     CLUSTER_TRACE,         /* text: a line for the event ring and the log */
 };
 
+enum save_manner { SAVE_AND_WAIT, SAVE_IN_BACKGROUND, SAVE_WITH_MARKER };
+
 struct cluster_effect {
     enum cluster_effect_type type;
     bool needs_save; /* reveals what the CLUSTER_SAVE before it makes durable */
     bool may_wait;   /* SAVE: no packet and nobody's answer depends on it. DROP_KEYS: there was
                         no SAVE; the shell makes one beside the loop, and drops behind that */
+    bool leaves_marker; /* SAVE that may wait: the next start must know if it was interrupted */
     uint64_t link;
     bool is_for_beats; /* CONNECT: the other end will go to a desk */
     struct seat *seat; /* owned by the list */

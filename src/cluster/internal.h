@@ -174,6 +174,8 @@ struct cluster_effect *effects_add(struct cluster *cluster, enum cluster_effect_
 void cluster_save_first(struct cluster *cluster);
 /* Saves when the step ends: for what reveals nothing. */
 void cluster_save_later(struct cluster *cluster);
+/* The same without the delay. No packet depends on it, so a failure holds nothing back. */
+void cluster_save_now(struct cluster *cluster, enum save_manner manner);
 /* A message of this node: sender, epochs, offset, slots, flags, Eir header are filled in. */
 struct cluster_message *message_start(const struct cluster *cluster, enum message_type type);
 /* Sends on the outbound link; false, and the message is gone, when there is none that is up.

@@ -23,6 +23,10 @@
  * looks for an heir, but as long as nothing is known to be missing it waits for replicas that it
  * does not hear for UNSURE_MS only, and a little longer than a node timeout if they are connected.
  *
+ * The record itself may be out of date: after a power loss, which also takes the end of an AOF, and
+ * after a crash while it was being saved. So nodes.conf names the boot of the machine until the
+ * owner stops cleanly, and an owner that finds another boot there waits for all its replicas.
+ *
  * The record is a lower bound, written when it starts to matter (first keys, another id, epoch or
  * role, the first write after a snapshot) and every half minute while the offset moves. An owner
  * that has loaded an older snapshot is behind its record: it has lost writes that a replica may
@@ -38,9 +42,12 @@
 #define LOOK_UNSURE_MS 10   /* each of these is a delay of a plain restart */
 #define UNSURE_MS      2000 /* links are up within milliseconds; a dead replica holds nobody up */
 #define MUTE_MS        1000 /* an Eir replica may still be about to connect */
+#define BOOT_IN_DOUBT  1    /* equals no boot id, so the doubt outlasts another restart */
 
 static const char why_unchecked[] = "its data are not loaded yet";
 static const char why_unsure[] = "it restarted: looking whether a replica has newer data";
+static const char why_unclean[] = "it did not stop cleanly: waiting for every replica, since one "
+                                  "may have newer data (or CLUSTER SERVE-EMPTY)";
 static const char why_lost[] = "the data of its slots are missing: a replica shall take over";
 
 static bool id_is_none(const char id[40])
@@ -75,6 +82,7 @@ static void record(struct cluster *cluster)
     ensure(!lineage->is_lost); /* the record of what is lost is all that is left of it */
     lineage->record = data_at_hand(cluster);
     lineage->recorded_ms = cluster->now_ms;
+    lineage->boot_id = cluster->options.boot_id;
     cluster_save_later(cluster);
 }
 
@@ -268,7 +276,7 @@ static void look_for_heir(struct cluster *cluster)
     if (lineage->has_met_silent)
         patience_ms = MAX(patience_ms, cluster->options.node_timeout_ms * 5 / 4 + LOOK_MS);
     bool is_tired = lineage->is_unsure && cluster->now_ms - lineage->lost_ms >= patience_ms;
-    if (is_tired && heirs.best == NULL && heirs.classic == 0) {
+    if (is_tired && lineage->boot_id != BOOT_IN_DOUBT && heirs.best == NULL && heirs.classic == 0) {
         serve_again(cluster, "no replica that is heard has more");
         return;
     }
@@ -323,16 +331,30 @@ static void check(struct cluster *cluster)
         trace(cluster, LOG_LEVEL_WARNING, "data are missing: offset %llu, %s, recorded was %llu",
               (unsigned long long)data.offset, data.has_keys ? "some keys" : "no keys",
               (unsigned long long)lineage->record.offset);
+    else if (lineage->boot_id == BOOT_IN_DOUBT && find_heirs(cluster).known > 0)
+        trace(cluster, LOG_LEVEL_WARNING, "not serving yet: %s", why_unclean);
+    if (lineage->is_boot_unsaved) cluster_save_now(cluster, SAVE_AND_WAIT);
     look_for_heir(cluster);
 }
 
 /* --- hooks --- */
 
+/* `saved` is the boot id in nodes.conf. */
+static bool may_lack_writes(const struct cluster_options *options, uint64_t saved)
+{
+    if (saved == 0 || options->boot_id == 0) return false;
+    if (saved != options->boot_id) return !options->syncs_every_write;
+    return options->has_interrupted_record;
+}
+
 void lineage_init(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
-    struct lineage_record kept = lineage->record;
-    *lineage = (struct lineage){ .record = kept };
+    struct lineage kept = *lineage;
+    *lineage = (struct lineage){ .record = kept.record, .boot_id = cluster->options.boot_id };
+    if (peer_is_owner(cluster->me) && may_lack_writes(&cluster->options, kept.boot_id))
+        lineage->boot_id = BOOT_IN_DOUBT;
+    lineage->is_boot_unsaved = lineage->boot_id != kept.boot_id;
     /* Even without a record: the first writes may be on the replicas and nowhere else. */
     lineage->is_checked = !peer_is_owner(cluster->me) || cluster->options.is_classic;
     lineage->recorded_ms = cluster->now_ms - WRONG_MS; /* the first keys are recorded at once */
@@ -348,7 +370,10 @@ void lineage_on_facts(struct cluster *cluster, const struct cluster_facts *befor
     bool has_passed_snapshot =
         cluster->facts.unsaved_since != 0 && cluster->facts.unsaved_since != before->unsaved_since;
     bool is_kept = cluster->lineage.is_checked && !cluster->lineage.is_lost;
-    if (has_passed_snapshot && is_kept && peer_is_owner(cluster->me)) record(cluster);
+    if (has_passed_snapshot && is_kept && peer_is_owner(cluster->me)) {
+        record(cluster);
+        if (find_heirs(cluster).known > 0) cluster_save_now(cluster, SAVE_WITH_MARKER);
+    }
     keep_record(cluster);
 }
 
@@ -414,6 +439,7 @@ void lineage_on_role_changed(struct cluster *cluster)
     lineage->is_checked = true;
     lineage->restart_ms = 0;
     /* What was recorded was an owner's. A replica's data are its primary's: the next facts tell. */
+    lineage->boot_id = cluster->options.boot_id;
     if (cluster->facts.is_loading)
         lineage->record = (struct lineage_record){ 0 };
     else
@@ -454,7 +480,9 @@ bool lineage_serves(const struct cluster *cluster, const char **why_not)
 {
     const struct lineage *lineage = &cluster->lineage;
     ensure(why_not != NULL);
-    if (lineage->is_lost)
+    if (lineage->is_unsure && lineage->boot_id == BOOT_IN_DOUBT)
+        *why_not = why_unclean;
+    else if (lineage->is_lost)
         *why_not = lineage->is_unsure ? why_unsure : why_lost;
     else if (!lineage->is_checked && peer_is_owner(cluster->me))
         *why_not = why_unchecked;
@@ -464,6 +492,26 @@ bool lineage_serves(const struct cluster *cluster, const char **why_not)
 }
 
 /* --- nodes.conf --- */
+
+bool cluster_note_clean_stop(struct cluster *cluster)
+{
+    struct lineage *lineage = &cluster->lineage;
+    ensure(cluster->magic == CLUSTER_MAGIC);
+    if (lineage->boot_id <= BOOT_IN_DOUBT || !peer_is_owner(cluster->me)) return false;
+    lineage->boot_id = 0;
+    return true;
+}
+
+void lineage_write_boot(const struct cluster *cluster, struct buffer *into)
+{
+    uint64_t boot_id = cluster->lineage.boot_id;
+    if (boot_id != 0) buffer_printf(into, "%llu", (unsigned long long)boot_id);
+}
+
+bool lineage_read_boot(struct cluster *cluster, struct bytes text)
+{
+    return number_parse_unsigned(text, &cluster->lineage.boot_id);
+}
 
 void lineage_write_record(const struct cluster *cluster, struct buffer *into)
 {

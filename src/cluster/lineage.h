@@ -29,6 +29,8 @@ struct lineage {
     bool is_unsure;  /* ... but only perhaps: it restarted, and a replica may have newer data */
     bool is_mute;    /* ... and only Valkey replicas have it: I play dead, so that they take over */
     bool has_met_silent; /* ... and a replica took a connection, but did not answer */
+    bool is_boot_unsaved; /* nodes.conf had another boot_id at the start */
+    uint64_t boot_id;     /* for nodes.conf; 0: the node has stopped cleanly */
     struct lineage_record record;
     time_ms recorded_ms; /* in this run */
     time_ms lost_ms;     /* since when */
@@ -72,5 +74,7 @@ NODISCARD bool lineage_read_record(struct cluster *cluster, struct bytes text);
 /* The record's epoch. It is a variable of its own, which earlier releases skip. */
 void lineage_write_epoch(const struct cluster *cluster, struct buffer *into);
 NODISCARD bool lineage_read_epoch(struct cluster *cluster, struct bytes text);
+void lineage_write_boot(const struct cluster *cluster, struct buffer *into);
+NODISCARD bool lineage_read_boot(struct cluster *cluster, struct bytes text);
 
 #endif

@@ -6,6 +6,7 @@
  *   eir-membership  "joined" a cluster without a lock, or "removed" from one (formation.c)
  *   eir-lineage     the data that its slots are made of (lineage.c)
  *   eir-data-epoch  the epoch of those data
+ *   eir-boot        the boot of the machine, unless the node has stopped cleanly
  *   eir-votes       votes whose candidates may still win (vote.c)
  *   eir-transfer    slots whose change of owner is in doubt (transfer.c)
  *   eir-secret      "required": a restart must not open the bus to everybody
@@ -55,6 +56,7 @@ static const struct field {
     { "eir-membership", formation_write_membership, formation_read_membership },
     { "eir-lineage", lineage_write_record, lineage_read_record },
     { "eir-data-epoch", lineage_write_epoch, lineage_read_epoch },
+    { "eir-boot", lineage_write_boot, lineage_read_boot },
     { "eir-votes", vote_write_casts, vote_read_casts },
     { "eir-transfer", transfer_write_record, transfer_read_record },
     { "eir-secret", write_secret, read_secret },

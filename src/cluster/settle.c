@@ -199,13 +199,7 @@ static void save_if_wanted(struct cluster *cluster, bool is_order)
         cluster_deadline_set(cluster, DEADLINE_SAVE, last_ms + SAVE_APART_MS);
         return;
     }
-    bool reveals = cluster->reveals;
-    cluster->save_is_wanted = false;
-    cluster->saved_ms = cluster->now_ms;
-    cluster->reveals = false;
-    effects_add(cluster, CLUSTER_SAVE)->may_wait = !is_order;
-    cluster->reveals = reveals;
-    ensure(!cluster->save_is_wanted);
+    cluster_save_now(cluster, is_order ? SAVE_AND_WAIT : SAVE_IN_BACKGROUND);
 }
 
 void step_end(struct cluster *cluster, bool is_order)

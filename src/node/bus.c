@@ -194,6 +194,7 @@ static void bus_perform(struct node *node, struct cluster_effects *effects)
     bool is_saved = true;
     for (size_t i = 0; i < effects->count; i++) {
         const struct cluster_effect *effect = &effects->items[i];
+        node->conf_writing->needs_marker |= effect->leaves_marker;
         if (effect->type == CLUSTER_SAVE && effect->may_wait)
             nodes_conf_save_later(node);
         else if (effect->type == CLUSTER_SAVE)
@@ -623,7 +624,7 @@ enum err bus_create(struct node *node, char *why)
 {
     enum err err = bus_lock(node, why);
     if (err) return err;
-    nodes_conf_tidy(node);
+    bool was_saving = nodes_conf_tidy(node);
     const char *name = node->config->cluster_config_file;
     struct buffer text = { 0 };
     err = disk_read_whole(node->options.disk, name, CONF_SIZE_MAX, &text);
@@ -636,6 +637,7 @@ enum err bus_create(struct node *node, char *why)
     size_t seed_count = node->config->cluster_seeds.count;
     struct cluster_seed *seeds = memory_alloc_zero((seed_count + 1) * sizeof(*seeds));
     options_cluster(node, &options, seeds);
+    options.has_interrupted_record = was_saving && !node->config->appendonly;
     char reason[256] = "";
     err = cluster_create(&options, buffer_bytes(&text), prng_next(&node->prng), node->clock.now_ms,
                          node->clock.wall_ms, &node->cluster, reason);

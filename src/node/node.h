@@ -163,6 +163,7 @@ struct node_options {
     const char *system;                      /* "Linux 6.1.0 x86_64"; printed */
     const char *loop;                        /* name of the loop's back end; printed */
     const char *manager;                     /* the service manager; printed */
+    uint64_t boot_id;                        /* changes when the machine boots; 0: unknown */
     long process_id;                         /* printed */
     const struct certificates *certificates; /* borrowed; printed. NULL: there are none */
     const char *executable;

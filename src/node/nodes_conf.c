@@ -37,7 +37,7 @@ bool nodes_conf_save(struct node *node)
 {
     struct conf_writing *writing = node->conf_writing;
     writing->is_stale = writing->is_running;
-    writing->wants_more = false;
+    writing->wants_more = writing->needs_marker = false;
     struct buffer text = { 0 };
     node_mark(node, "cluster, replication and timers");
     cluster_conf_write(node->cluster, &text);
@@ -97,9 +97,21 @@ static void conf_job_done(struct node *node, struct node_job *job)
     }
 }
 
+/* The file that the job will write exists before this turn's replies leave. Nothing is synced: it
+ * has to outlast the process only. If it cannot be made, the job fails too and says so. */
+static void leave_marker(struct node *node)
+{
+    char *name = name_of_later(node);
+    struct file *file;
+    if (!disk_open(node->options.disk, name, DISK_APPEND, &file)) file_close(file);
+    memory_free(name);
+}
+
 void nodes_conf_save_later(struct node *node)
 {
     struct conf_writing *writing = node->conf_writing;
+    if (writing->needs_marker) leave_marker(node);
+    writing->needs_marker &= writing->is_running;
     writing->wants_more = writing->is_running;
     if (writing->is_running) return;
     writing->is_running = true;
@@ -113,20 +125,23 @@ void nodes_conf_save_later(struct node *node)
     node_run_beside(node, &write->job);
 }
 
-void nodes_conf_finish(struct node *node)
+void nodes_conf_finish(struct node *node, bool are_files_synced)
 {
+    if (node->cluster == NULL) return;
     const struct conf_writing *writing = node->conf_writing;
     bool is_behind = writing->wants_more || (writing->is_running && !writing->is_stale);
-    if (node->cluster != NULL && is_behind && !nodes_conf_save(node))
+    if (are_files_synced && cluster_note_clean_stop(node->cluster)) is_behind = true;
+    if (is_behind && !nodes_conf_save(node))
         log_warning("What changed last in %s is lost", node->config->cluster_config_file);
 }
 
-void nodes_conf_tidy(struct node *node)
+bool nodes_conf_tidy(struct node *node)
 {
     char *name = name_of_later(node);
     enum err err = disk_remove(node->options.disk, name);
     if (!err) log_verbose("%s of an earlier run is removed", name);
     memory_free(name);
+    return !err;
 }
 
 void nodes_conf_note_port(struct node *node, struct bytes text)

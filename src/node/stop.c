@@ -275,8 +275,9 @@ void stop_turn(struct node *node)
         return;
     }
     if (stop_wants_save(node) && !stop_save(node)) return;
+    bool is_synced = aof_flush(node) == AOF_FLUSHED;
     aof_finish(node);
-    nodes_conf_finish(node);
+    nodes_conf_finish(node, is_synced);
     log_warning("Eir is now ready to exit, bye bye...");
     node_add_effect(node, NODE_EXIT)->count = 0;
 }

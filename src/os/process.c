@@ -1,6 +1,7 @@
 /* The process and its machine: limits, signals, and the children of tools. */
 #include "os/process.h"
 
+#include "base/digest.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -61,6 +62,16 @@ void process_system(char *text, size_t capacity)
     struct utsname name;
     if (uname(&name) < 0) memset(&name, 0, sizeof(name));
     snprintf(text, capacity, "%s %s %s", name.sysname, name.release, name.machine);
+}
+
+uint64_t process_boot_id(void)
+{
+    char text[64];
+    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return 0;
+    ssize_t got = read(fd, text, sizeof(text));
+    close(fd);
+    return got > 0 ? MAX(crc64(0, bytes_of(text, (size_t)got)) >> 1, 2) : 0;
 }
 
 size_t process_resident(void)

@@ -39,6 +39,9 @@ void process_restart(const char *executable, const char *directory, char *const 
 int process_oom_score(void);
 /* False when the system refuses it. */
 bool process_set_oom_score(int score);
+/* A number above 1 that is new with each boot of the machine, and the same in all its containers;
+ * 0 without /proc. */
+uint64_t process_boot_id(void);
 /* Behind a filter of system calls, which may kill for changing a priority or an owner. */
 bool process_has_filter(void);
 /* Ignores SIGPIPE and SIGHUP, and forgets what a parent had ignored or blocked. */

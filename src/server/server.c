@@ -277,6 +277,7 @@ static bool server_create_node(struct server *server, struct config *config)
         .seed = clock_entropy(),
         .entropy = clock_entropy,
         .ticks = clock_ticks,
+        .boot_id = process_boot_id(),
         .process_id = process_id(),
         .certificates = &server->encryption.keyring.shown,
         .executable = server->executable,

@@ -94,6 +94,7 @@ struct deep_node {
     time_ms stopped_since_ms; /* SIGSTOP; 0: runs */
     time_ms slow_ms;          /* its next turn with a client's input takes so long */
     bool is_busy;             /* it stands still because of that: no gap for its shell to see */
+    unsigned reboots;
     bool has_no_power;        /* its host does not even refuse */
     bool wants_exit;
     struct node_effects effects;

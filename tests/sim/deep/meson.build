@@ -6,15 +6,13 @@ deep_program = executable('deep',
   include_directories: [src_inc, tests_inc],
   dependencies: [admin_dep, os_dep, test_lib_dep, base_dep])
 
-# shard-restart is left out: it finds the gap that docs/design.md names under "Known losses".
 deep_runs = {
-  'histories': ['--histories', '40', '--except', 'shard-restart'],
-  'histories repeat': ['--seed', '501', '--histories', '3', '--except', 'shard-restart',
-    '--repeat'],
+  'histories': ['--histories', '40'],
+  'histories repeat': ['--seed', '501', '--histories', '3', '--repeat'],
   'replicas without a position': ['--only', 'change-shard,slow-sync,old-history,reused-address',
     '--histories', '12'],
   'leases': ['--only', 'cut,cut-bus,cut-one-way,no-dial,short-pause', '--histories', '8'],
-  'restarts': ['--only', 'power-off,restart,aof-restarts', '--histories', '12'],
+  'restarts': ['--only', 'power-off,restart,shard-restart,aof-restarts', '--histories', '24'],
   'seeds that lead to a cluster': ['--only', 'fresh-nodes,foreign-cluster', '--histories', '8'],
   'steps of a slot migration': ['--only', 'move-slots', '--seed', '3', '--sweep', '19'],
   'steps of a move by keys': ['--only', 'move-keys', '--seed', '2', '--sweep', '19'],

@@ -314,6 +314,7 @@ void node_shell_create(struct deep *deep, unsigned who)
         .rows = admin_rows,
         .seed = prng_next(&deep->prng),
         .ticks = no_ticks,
+        .boot_id = 2 + shell->reboots,
         .process_id = 100 + who,
         .executable = "eir-server",
         .config_path = "",
@@ -394,6 +395,7 @@ void deep_power_off(struct deep *deep, unsigned who)
     end_process(deep, who);
     memory_disk_crash(deep->nodes[who].disk, &deep->prng);
     deep->nodes[who].has_no_power = true;
+    deep->nodes[who].reboots++;
     wires_of_dead(deep, who, true, deep->nodes[who].turn_order);
 }
 
