@@ -9,7 +9,7 @@
 
 #include "base/units.h"
 
-/* How long a move waits for a replica that does not answer, at either end. */
+/* How long the source waits for a replica of its own, and one WAIT for those of the target. */
 #define REPLICA_PATIENCE_MS 1000
 
 struct node;

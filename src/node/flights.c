@@ -4,8 +4,8 @@
  * would land in another database, over whatever is there. A connection carries one flight at a
  * time, so that a time-out concerns one client.
  *
- * Keys of an open slot are followed by WAIT, and are deleted only after its answer: until the
- * target's replicas have them, a failover over there would lose the only copy. */
+ * Keys of an open slot are followed by WAIT, and are deleted only when it has counted the target's
+ * replicas: until those have the keys, a failover over there would lose the only copy. */
 #include "node/flights.h"
 
 #include "base/log.h"
@@ -54,7 +54,8 @@ struct flight {
     struct bytes *removal; /* owned; DEL and the keys that have arrived */
     uint32_t removal_count;
     time_ms timeout_ms;
-    time_ms moved_ms; /* when a byte last went or came */
+    time_ms waited_ms; /* the time-outs of its WAITs, added up */
+    time_ms moved_ms;  /* when a byte last went or came */
     size_t unsent;
     char error[TARGET_LINE_MAX]; /* the first one, as the client will hear it; or empty */
 };
@@ -160,20 +161,25 @@ static ptrdiff_t target_of(const struct node *node, struct bytes key)
     return slot.state == SLOT_MIGRATING ? cluster_peer_find(node->cluster, &slot.partner) : -1;
 }
 
-/* Those that can be expected to answer. */
+/* Those that could be elected. WAIT does not say who has answered, so the others that can be
+ * expected to answer are counted with them. */
 static unsigned replica_count(const struct node *node, ptrdiff_t target)
 {
-    unsigned count = 0;
+    unsigned candidates = 0, others = 0;
     for (size_t i = 0; target >= 0 && i < cluster_peer_count(node->cluster); i++) {
         if (cluster_peer_primary(node->cluster, i) != target) continue;
         struct cluster_peer_view replica;
         cluster_peer_view(node->cluster, i, &replica);
-        count += !(replica.flags & (NODE_PFAIL | NODE_FAIL)) && !replica.lacks_data;
+        if (replica.flags & NODE_FAIL) continue;
+        if (replica.may_succeed && (replica.is_eir || !replica.lacks_data))
+            candidates++;
+        else
+            others += !(replica.flags & NODE_PFAIL) && !replica.lacks_data;
     }
-    return count;
+    return candidates > 0 ? candidates + others : 0;
 }
 
-static void pack_wait(const struct node *node, struct flight *flight)
+static void pack_wait(const struct node *node, struct flight *flight, struct output *into)
 {
     ptrdiff_t target = flight->copies ? -1 : target_of(node, flight->keys[0]);
     unsigned replicas = replica_count(node, target);
@@ -185,7 +191,8 @@ static void pack_wait(const struct node *node, struct flight *flight)
     char count[NUMBER_TEXT_MAX], timeout[NUMBER_TEXT_MAX];
     struct bytes argv[] = { BYTES("WAIT"), bytes_of(count, number_print(replicas, count)),
                             bytes_of(timeout, number_print(patience_ms, timeout)) };
-    resp_output_command(&flight->restores, COUNT_OF(argv), argv);
+    resp_output_command(into, COUNT_OF(argv), argv);
+    flight->waited_ms += patience_ms;
     flight->wait_is_due = true;
 }
 
@@ -249,7 +256,7 @@ void flights_start(struct call *call, const struct flight_plan *plan)
                           "and in a transaction only as the last command");
     } else {
         flight->route = route_take(node, plan);
-        pack_wait(node, flight);
+        pack_wait(node, flight, &flight->restores);
         hold_keys(node, flight, true);
         greet(call, plan, flight);
         list_append(&node->moves->flights.flying, &flight->link);
@@ -313,10 +320,24 @@ static bool target_may_be_replaced(const struct node *node, const struct flight 
            !(flags & NODE_PRIMARY) || flags & (NODE_PFAIL | NODE_FAIL);
 }
 
-/* A replica that is late is no reason to fail, nor is a user who may not WAIT, unless that replica
- * may have taken over without the keys. UNBLOCKED says that one has. */
-static enum target_answer take_wait_answer(const struct node *node, struct flight *flight,
-                                           struct bytes *rest)
+/* WAIT is repeated, not given one long time-out: a replica may be marked as failed meanwhile. */
+static void wait_again(struct node *node, struct flight *flight, struct link *link)
+{
+    if (flight->waited_ms < flight->timeout_ms) {
+        pack_wait(node, flight, &link->output);
+        node_link_wants_send(node, link);
+        return;
+    }
+    if (flight->error[0] == '\0')
+        snprintf(flight->error, sizeof(flight->error),
+                 "-IOERR Not every replica of the target has acknowledged the keys in time");
+    flight->removal_count = 1; /* all keys stay */
+}
+
+/* A user who may not WAIT is no reason to fail, unless a replica may have taken over without the
+ * keys. UNBLOCKED says that one has. */
+static enum target_answer take_wait_answer(struct node *node, struct flight *flight,
+                                           struct link *link, struct bytes *rest)
 {
     struct resp_head head;
     enum resp_result result = resp_head_read(*rest, &head);
@@ -328,7 +349,10 @@ static enum target_answer take_wait_answer(const struct node *node, struct fligh
     if (!is_confirmed && target_may_be_replaced(node, flight)) return ANSWER_NONSENSE;
     *rest = bytes_from(*rest, head.consumed);
     flight->wait_is_due = false;
-    flight->is_over = true;
+    if (!is_confirmed && head.type == RESP_INTEGER &&
+        head.number < replica_count(node, target_of(node, flight->keys[0])))
+        wait_again(node, flight, link);
+    flight->is_over = !flight->wait_is_due;
     return ANSWER_LINE;
 }
 
@@ -339,7 +363,7 @@ static void take_answers(struct node *node, struct flight *flight, struct link *
     enum target_answer answer = ANSWER_LINE;
     while (!flight->is_over && answer == ANSWER_LINE) {
         if (flight->answer_count == flight->key_count)
-            answer = take_wait_answer(node, flight, &rest);
+            answer = take_wait_answer(node, flight, link, &rest);
         else if ((answer = target_take_answer(&rest, &line)) == ANSWER_LINE)
             take_answer(node, flight, link, line);
     }

@@ -2,8 +2,8 @@
  *
  * What comes is applied in slices, to hidden slots, and goes on to replicas and the append log
  * between an ESTABLISH and a FINISH. The source deletes its keys when it hears of the new owner,
- * and so do its replicas. So the target asks for the slots only when its own replicas have the
- * keys: what WAIT has confirmed never comes to stand on one machine. */
+ * and so do its replicas. So the target asks for the slots only when every replica that could be
+ * elected in its place has the keys. */
 #include "node/slot_import.h"
 
 #include "base/compress.h"
@@ -25,9 +25,8 @@
 #define SLICE_BYTES (128 * KIB)
 /* The connection is not read while more than this waits. */
 #define RECEIVED_MAX (512 * KIB)
-/* How long replicas are waited for: before the pause, which nobody feels, and within it. */
-#define REPLICAS_AWAITED_MS        5000
-#define REPLICAS_AWAITED_PAUSED_MS 1000
+/* Before the pause, replicas are waited for at least so long: a full sync may begin after 5 s. */
+#define REPLICAS_AWAITED_MIN_MS 10000
 
 #define COMMAND_FAILED "Failed to process command during slot migration"
 
@@ -43,8 +42,7 @@ struct slot_import {
     bool is_eir;   /* the source said CAPA eir */
     uint64_t applied_size, told_size;
     time_ms ack_due_ms;
-    int64_t offset;    /* of our stream: what so many replicas */
-    unsigned replicas; /* must have before the job goes on */
+    int64_t offset; /* of our stream: what replicas must have before the job goes on */
 };
 
 void slot_import_start(struct node *node, struct session *session, const struct node_id *name,
@@ -99,42 +97,74 @@ static void say(struct node *node, struct link *link, const char *word, int64_t 
 
 /* ---- replicas and the append log ---- */
 
-static void count_replica(void *count, const struct follower_view *view)
+struct replica_search {
+    const struct node_id *id;
+    int64_t offset;
+    bool is_connected, has_acked;
+    unsigned unnamed_acks; /* by replicas that do not say who they are, as before Valkey 9 */
+};
+
+static void match_replica(void *context, const struct follower_view *view)
 {
-    *(unsigned *)count += view->state != FOLLOWER_LEAVING;
+    struct replica_search *search = context;
+    bool has_acked = view->state == FOLLOWER_ONLINE && view->offset >= search->offset;
+    struct node_id id;
+    if (!node_id_parse(bytes_text(view->node_id), &id)) {
+        search->unnamed_acks += has_acked;
+    } else if (node_id_equal(&id, search->id)) {
+        search->is_connected = true;
+        search->has_acked |= has_acked;
+    }
 }
 
-/* Those in a full sync, too. */
-static unsigned replica_count(const struct node *node)
+/* A replica that could be elected without the stream up to this offset; NULL: none. The cluster's
+ * view says which there are, since one that is cut off has no connection. One in its first full
+ * sync counts too: it can be elected as soon as it has loaded a snapshot that may be older. */
+static const struct node_id *find_late_replica(const struct node *node, int64_t offset)
 {
-    unsigned count = 0;
-    primary_each(node->primary, node->clock.now_ms, count_replica, &count);
-    return count;
+    unsigned unnamed = 0;
+    for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
+        if (cluster_peer_primary(node->cluster, i) != 0) continue;
+        struct cluster_peer_view replica;
+        cluster_peer_view(node->cluster, i, &replica);
+        if (replica.flags & (NODE_FAIL | NODE_NOFAILOVER)) continue;
+        struct replica_search search = { .id = &replica.id, .offset = offset };
+        primary_each(node->primary, node->clock.now_ms, match_replica, &search);
+        if (search.has_acked || (!search.is_connected && !replica.may_succeed)) continue;
+        if (!search.is_connected && !replica.is_eir && ++unnamed <= search.unnamed_acks) continue;
+        return cluster_peer_id(node->cluster, i);
+    }
+    return NULL;
 }
 
 static void ask_copies(struct node *node, struct slot_import *import)
 {
     clients_propagate(node);
     import->offset = backlog_lineage(node->backlog)->offset;
-    if (import->replicas > 0) primary_ask_acks(node->primary);
+    if (primary_count_online(node->primary) > 0) primary_ask_acks(node->primary);
     if (node->aof->state == AOF_ON) aof_hurry(node);
 }
 
-static bool copies_are_ready(struct node *node, struct slot_job *job, time_ms patience_ms)
+/* Nobody feels the wait before the pause, so it lasts until a dead replica is marked as failed. */
+static time_ms replicas_awaited_ms(const struct node *node, const struct slot_job *job)
+{
+    if (job->state == IMPORT_COMPLETE) return node->config->cluster_manual_failover_timeout_ms;
+    return MAX(2 * node->config->cluster_node_timeout_ms, REPLICAS_AWAITED_MIN_MS);
+}
+
+static bool copies_are_ready(struct node *node, struct slot_job *job)
 {
     struct slot_import *import = job->import;
     /* nodes.conf will say at once that the slots are here: after a power cut the keys must be. */
     bool syncs = node->aof->state == AOF_ON && node->aof->policy != CONFIG_FSYNC_NO;
     if (syncs && !aof_is_safe(node, import->offset)) return false;
-    unsigned wanted = MIN(import->replicas, replica_count(node));
-    unsigned ready = primary_count_acked(node->primary, import->offset);
-    if (ready >= wanted) return true;
-    if (node->clock.now_ms - job->changed_ms < patience_ms) return false;
-    node_trace(node, LOG_LEVEL_WARNING,
-               "Slot migration %.40s goes on although only %u of %u replicas have its keys",
-               job->name.hex, ready, wanted);
-    import->replicas = ready;
-    return true;
+    const struct node_id *late = find_late_replica(node, import->offset);
+    if (late != NULL && node->clock.now_ms - job->changed_ms >= replicas_awaited_ms(node, job))
+        slot_job_decide(job, END_REFUSED,
+                        "Replica %.40s of the target has not acknowledged the imported keys, and "
+                        "could be elected without them. Try again when it is in sync",
+                        late->hex);
+    return late == NULL;
 }
 
 /* ---- what the source says ---- */
@@ -149,7 +179,6 @@ static void take_word(struct node *node, struct slot_job *job, const struct requ
         for (uint32_t i = 3; i < request->argc; i++)
             import->is_eir |= bytes_is_word(request->argv[i], "eir");
     } else if (bytes_is_word(word, "snapshot-eof") && job->state == IMPORT_COPYING) {
-        import->replicas = replica_count(node);
         ask_copies(node, import);
         slot_job_move(node, job, IMPORT_COPIED);
     } else if (bytes_is_word(word, "paused") && job->state == IMPORT_STREAMING) {
@@ -265,12 +294,12 @@ static void advance(struct node *node, struct slot_job *job, struct link *link)
     if (link->session->blocked.reason != BLOCK_NONE) begin(node, job, link);
     apply_slice(node, job, link->session);
     if (slot_job_is_decided(job)) return;
-    if (job->state == IMPORT_COPIED && copies_are_ready(node, job, REPLICAS_AWAITED_MS)) {
+    if (job->state == IMPORT_COPIED && copies_are_ready(node, job)) {
         say(node, link, "REQUEST-PAUSE", -1);
         slot_job_move(node, job, IMPORT_STREAMING);
     }
     if (job->state == IMPORT_COMPLETE && !node->debug->prevents_slot_failover &&
-        copies_are_ready(node, job, REPLICAS_AWAITED_PAUSED_MS) && slot_owner_may_ask(node, job)) {
+        copies_are_ready(node, job) && slot_owner_may_ask(node, job)) {
         size_t source = (size_t)cluster_peer_find(node->cluster, &job->source);
         job->is_voted = job->import->is_eir && cluster_can_transfer(node->cluster, source);
         say(node, link, "REQUEST-FAILOVER", job->is_voted ? 1 : -1);

@@ -8,7 +8,7 @@ import socket
 
 import eirtest
 from eirtest import encode, key_in_slot, owned_slots, wait_until
-from slot_moves import ENDS, begin, fill_types, jobs, move, wait_state, wait_whole
+from slot_moves import ENDS, begin, fill_types, jobs, move, reshard, wait_state, wait_whole
 
 KEY = key_in_slot(1)
 
@@ -214,6 +214,52 @@ class PlannedFailover(Moves):
 
     def test_a_graceful_shutdown_waits_for_keys_in_flight(self):
         self.lands_first(lambda _: self.source.signal(signal.SIGTERM))
+
+
+class ReplicaOfTarget(Moves):
+    def prepare(self, **options):
+        self.form(replicas=1, **options)
+        self.replica = self.cluster.nodes[3]
+        self.name = self.replica.call("CLUSTER", "MYID").decode()
+        self.source.call("SET", KEY, 1)
+
+    def stall(self):
+        self.replica.signal(signal.SIGSTOP)
+        self.addCleanup(self.replica.kill)
+
+    def test_one_that_stalls_in_the_pause_fails_the_job(self):
+        self.prepare(cluster_node_timeout=60000)
+        self.target.call("CONFIG", "SET", "cluster-manual-failover-timeout", 200)
+        self.halt_midway()
+        self.stall()
+        self.source.call("SET", KEY, 2)
+        self.source.call("DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", 0)
+        self.expect_failure("refused", "Replica %s of the target" % self.name)
+        self.assertEqual(self.source.call("GET", KEY), b"2")
+
+    def test_one_that_stalls_is_waited_for_until_it_has_failed(self):
+        self.prepare(cluster_node_timeout=1500)
+        self.stall()
+        move(self.source, self.target, 0, 9)
+        self.assertRegex(self.target.call("CLUSTER", "NODES").decode(), self.name + ".*,fail ")
+
+    def test_migrate_keeps_a_key_that_it_lacks(self):
+        self.prepare(cluster_node_timeout=60000)
+        self.target.call("CLUSTER", "SETSLOT", 1, "IMPORTING", self.source.call("CLUSTER", "MYID"))
+        self.source.call("CLUSTER", "SETSLOT", 1, "MIGRATING", self.target.call("CLUSTER", "MYID"))
+        wait_until(lambda: self.name in str(self.source.call("CLUSTER", "SLOTS")))
+        self.stall()
+        migrate = ("MIGRATE", "127.0.0.1", self.target.port, KEY, 0)
+        self.assertIn("IOERR Not every replica", str(self.source.client().ask(*migrate, 1500)))
+        self.assertEqual(self.source.call("GET", KEY), b"1")
+        self.replica.signal(signal.SIGCONT)
+        self.assertEqual(self.source.call(*migrate, 60000, "REPLACE"), "OK")
+
+    def test_reshard_goes_on_when_it_has_failed(self):
+        self.prepare(cluster_node_timeout=1500)
+        self.replica.kill()
+        reshard(eirtest.eir_cli(), self.source, self.target, 2)
+        self.assertEqual(self.target.call("GET", KEY), b"1")
 
 
 class Ends(Moves):
