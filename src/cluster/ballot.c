@@ -90,7 +90,7 @@ static bool has_newer_claim(const struct cluster *cluster, const struct peer *as
         checked = owner;
         if (owner->config_epoch <= ballot->known_epoch) continue;
         bool is_end = node_id_equal(&owner->id, &ballot->source) ||
-                      node_id_equal(&owner->id, &ballot->target);
+                      node_id_equal(&owner->id, &ballot->target) || peers_share_shard(owner, asker);
         if (!is_end || !ballot_is_replaced(cluster, owner)) return true;
     }
     return false;
@@ -104,6 +104,17 @@ static bool owns_all(const struct cluster *cluster, const struct peer *asker,
         if (slot_owner(cluster, slot) != asker) return false;
     }
     return asker->config_epoch == ballot->epoch;
+}
+
+/* By shard, because successors of both ends may go on with one transfer. */
+static uint64_t highest_ballot(const struct cluster *cluster, const struct peer *target)
+{
+    uint64_t highest = MAX(target->transfer.ballot_epoch, cluster->transfer.ballot_floor);
+    PEERS_EACH(cluster, peer)
+    {
+        if (peers_share_shard(peer, target)) highest = MAX(highest, peer->transfer.ballot_epoch);
+    }
+    return highest;
 }
 
 enum ballot_verdict ballot_judge(struct cluster *cluster, const struct peer *asker,
@@ -121,7 +132,7 @@ enum ballot_verdict ballot_judge(struct cluster *cluster, const struct peer *ask
     bool needs_lease = peer_is_voter(cluster->me) && ballot_counts(cluster, cluster->me, ballot);
     if (needs_lease && !lease_holds(cluster)) return BALLOT_REFUSED;
 
-    uint64_t highest = MAX(target->transfer.ballot_epoch, cluster->transfer.ballot_floor);
+    uint64_t highest = highest_ballot(cluster, target);
     if (ballot->kind == BALLOT_CONFIRM) {
         if (!owns_all(cluster, asker, ballot) || ballot_is_replaced(cluster, asker))
             return BALLOT_REFUSED;

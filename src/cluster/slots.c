@@ -86,6 +86,8 @@ struct claim {
     struct slot_set lost;  /* slots that were mine */
     unsigned lost_count;
     unsigned given_count; /* of those: I was moving them away */
+    bool may_be_unconfirmed; /* I am a replica, and the claimer may be the target of a transfer */
+    struct slot_set granted; /* what it takes from my primary in that case */
     bool took_from_my_shard;
     bool took_any;
 };
@@ -168,6 +170,8 @@ static void claim_slot(struct cluster *cluster, struct claim *claim, unsigned sl
         claim->lost_count++;
         claim->given_count += cluster->facts.gives_slots || move_find(cluster, slot) != NULL;
     }
+    if (claim->may_be_unconfirmed && owner == claim->my_shard && move_find(cluster, slot) == NULL)
+        slot_set_add(&claim->granted, slot);
     if (owner != NULL && owner == claim->my_shard && !is_in_doubt)
         claim->took_from_my_shard = true;
     claim_settle_move(cluster, claim, slot);
@@ -244,8 +248,9 @@ static void claim_conclude(struct cluster *cluster, const struct claim *claim)
         cluster->transfer.is_in_doubt && peers_share_shard(claim->claimer, cluster->me);
     bool is_last = claim->took_from_my_shard && (claim->my_shard->slot_count == 0 || is_replaced);
     struct peer *successor = is_last ? successor_of_shard(cluster, claim) : claim->claimer;
-    bool may_follow =
-        cluster->options.allow_replica_migration || peers_share_shard(successor, cluster->me);
+    bool keeps_copy = cluster->transfer.is_in_doubt && peer_is_replica(cluster->me);
+    bool may_follow = (cluster->options.allow_replica_migration && !keeps_copy) ||
+                      peers_share_shard(successor, cluster->me);
     if (is_last && may_follow && successor != cluster->me->primary) {
         ensure(successor != cluster->me);
         trace(cluster, LOG_LEVEL_NOTICE, "my shard's last slot went to " ID_FORMAT,
@@ -262,16 +267,41 @@ void slots_release(struct cluster *cluster, const struct slot_set *slots, struct
     ensure(owner != cluster->me);
     struct claim claim = { .claimer = owner,
                            .epoch = owner->config_epoch,
-                           .my_shard = cluster->me };
+                           .my_shard = peer_shard_primary(cluster->me) };
     /* A target that is left empty stays a primary, unless it was replaced. */
     claim.took_from_my_shard = (was_source && peer_is_primary(owner)) ||
                                peers_share_shard(successor_of_shard(cluster, &claim), cluster->me);
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+    /* A replica's keys are deleted by its primary. */
+    for (unsigned slot = 0; slot < SLOT_COUNT && peer_is_primary(cluster->me); slot++) {
         if (!slot_set_has(slots, slot) || slot_owner(cluster, slot) == cluster->me) continue;
         slot_set_add(&claim.lost, slot);
         claim.given_count = ++claim.lost_count;
     }
     claim_conclude(cluster, &claim);
+}
+
+static bool may_be_unconfirmed(const struct cluster *cluster, const struct claim *claim)
+{
+    const struct peer *primary = cluster->me->primary;
+    return primary != NULL && claim->epoch > primary->config_epoch &&
+           !peers_share_shard(claim->claimer, cluster->me) &&
+           (claim->claimer->eir_capabilities & primary->eir_capabilities & EIR_CAN_TRANSFER) &&
+           epochs_can_be_voted(cluster);
+}
+
+/* A claim does not show whether it is confirmed, so a replica shares the doubt of its primary until
+ * the claimer says so (transfer.c). An earlier doubt is over: a primary has one at a time. */
+static void share_doubt(struct cluster *cluster, const struct claim *claim)
+{
+    struct transfer *transfer = &cluster->transfer;
+    ensure(peer_is_replica(cluster->me));
+    /* If this shard imports, it is the source that takes its slots back. */
+    transfer->role = cluster->facts.imports_slots ? TRANSFER_TARGET : TRANSFER_SOURCE;
+    transfer->partner = claim->claimer->id;
+    transfer->source_epoch = claim->my_shard->config_epoch;
+    transfer->slots = claim->granted;
+    transfer->is_in_doubt = true;
+    transfer->phase = TRANSFER_IDLE;
 }
 
 void slots_claim(struct cluster *cluster, struct peer *claimer, uint64_t epoch,
@@ -283,6 +313,7 @@ void slots_claim(struct cluster *cluster, struct peer *claimer, uint64_t epoch,
                            .epoch = epoch,
                            .slots = slots,
                            .my_shard = peer_shard_primary(cluster->me) };
+    claim.may_be_unconfirmed = may_be_unconfirmed(cluster, &claim);
     struct slot_set omitted = *peer_slots(cluster, claimer);
     for (size_t i = 0; i < sizeof(omitted.bits); i++) omitted.bits[i] &= (uint8_t)~slots->bits[i];
 
@@ -293,6 +324,7 @@ void slots_claim(struct cluster *cluster, struct peer *claimer, uint64_t epoch,
     while (slot_set_next_range(&omitted, &slot, &first, &last))
         for (unsigned at = first; at <= last; at++) claim_omits(cluster, &claim, at);
     claim_inherit_moves(cluster, &claim);
+    if (!slot_set_is_empty(&claim.granted)) share_doubt(cluster, &claim);
     if (claim.took_any && claimer == cluster->me->primary)
         cluster_notice(cluster, NOTICE_PRIMARY_GREW, claimer);
     if (claim.took_any && cluster->transfer.role != TRANSFER_NONE)

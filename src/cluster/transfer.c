@@ -11,6 +11,9 @@
  * replaced without the slots, claim them by the same two rounds. What an end does next follows from
  * who owns the slots in its own view, so no order of news needs a case of its own.
  *
+ * A replica that sees slots leave its primary is in doubt too (slots.c), and asks the claimer for
+ * the outcome. Until then it stays in its shard; if it is elected, it goes on as that end.
+ *
  * A collision of config epochs uses the first round alone. */
 #include "cluster/transfer.h"
 
@@ -48,12 +51,13 @@ static struct eir_ballot question(const struct cluster *cluster, enum ballot_kin
 {
     const struct transfer *transfer = &cluster->transfer;
     const struct peer *me = cluster->me;
+    bool has_claimed = owner_of(cluster, &transfer->slots) == me;
     return (struct eir_ballot){
         .kind = (uint8_t)kind,
         .round = transfer->round,
         .epoch = transfer->epoch,
-        /* A target that has not claimed yet may have a higher epoch for its other slots. */
-        .known_epoch = transfer->is_in_doubt ? me->config_epoch : transfer->source_epoch,
+        /* One that has not claimed them may have a higher epoch for its other slots. */
+        .known_epoch = has_claimed ? me->config_epoch : transfer->source_epoch,
         .source = transfer->role == TRANSFER_TARGET ? transfer->partner : me->id,
         .target = transfer->role == TRANSFER_SOURCE ? transfer->partner : me->id,
         .slots = transfer->slots,
@@ -158,10 +162,13 @@ static void settle(struct cluster *cluster)
     ensure(was.is_in_doubt && cluster->me != NULL);
     struct peer *owner = owner_of(cluster, &was.slots);
     struct peer *partner = peers_find(cluster, &was.partner);
-    if (owner == cluster->me && partner != NULL)
-        tell_settled(cluster, partner, question(cluster, BALLOT_SETTLED));
+    PEERS_EACH(cluster, peer)
+    {
+        if (owner == cluster->me && partner != NULL && peer_shard_primary(peer) == partner)
+            tell_settled(cluster, peer, question(cluster, BALLOT_SETTLED));
+    }
     forget(cluster);
-    if (owner != cluster->me && owner != NULL)
+    if (owner != peer_shard_primary(cluster->me) && owner != NULL)
         slots_release(cluster, &was.slots, owner, was.role == TRANSFER_SOURCE);
 }
 
@@ -175,11 +182,37 @@ static enum transfer_phase phase_in_doubt(const struct cluster *cluster, const s
     if (owner == partner)
         return ballot_is_replaced(cluster, partner) ? TRANSFER_VOTING : TRANSFER_INQUIRING;
     bool is_new = owner->config_epoch > transfer->source_epoch;
+    if (owner != cluster->me && peers_share_shard(owner, cluster->me) &&
+        ballot_is_replaced(cluster, owner))
+        return TRANSFER_VOTING; /* my predecessor had begun to take them back */
     /* A third node was elected with these slots, or has got them from a confirmed owner. */
     if (owner != cluster->me) return is_new ? TRANSFER_IDLE : TRANSFER_VOTING;
     if (is_new) return transfer->wants_epoch ? TRANSFER_VOTING : TRANSFER_CONFIRMING;
     bool may_claim = peer_is_primary(partner) && !peer_is_failed(partner);
     return may_claim && cluster->now_ms < transfer->until_ms ? TRANSFER_WAITING : TRANSFER_VOTING;
+}
+
+static enum transfer_phase phase_of_replica(const struct cluster *cluster,
+                                            const struct peer *partner)
+{
+    const struct peer *owner = owner_of(cluster, &cluster->transfer.slots);
+    return owner == NULL || owner == partner ? TRANSFER_INQUIRING : TRANSFER_IDLE;
+}
+
+/* A successor takes the slots back, but a primary without slots gets none. So its replica returns
+ * them to it once the claimer is replaced without them. The voters judge that in the election. */
+static void return_last_slots(struct cluster *cluster)
+{
+    const struct transfer *transfer = &cluster->transfer;
+    struct peer *primary = cluster->me->primary;
+    const struct peer *owner = owner_of(cluster, &transfer->slots);
+    if (transfer->role != TRANSFER_SOURCE || primary == NULL || owner == NULL) return;
+    if (!peer_is_primary(primary) || primary->slot_count > 0) return;
+    if (!node_id_equal(&owner->id, &transfer->partner) || !ballot_is_replaced(cluster, owner))
+        return;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (slot_set_has(&transfer->slots, slot) && slot_owner(cluster, slot) == owner)
+            slot_bind(cluster, slot, primary);
 }
 
 static enum transfer_phase phase_wanted(const struct cluster *cluster)
@@ -192,6 +225,7 @@ static enum transfer_phase phase_wanted(const struct cluster *cluster)
     }
     const struct peer *partner = peers_find(cluster, &transfer->partner);
     if (partner == NULL) return TRANSFER_IDLE; /* CLUSTER FORGET is the operator's way out */
+    if (peer_is_replica(cluster->me)) return phase_of_replica(cluster, partner);
     if (transfer->is_in_doubt) return phase_in_doubt(cluster, partner);
     bool is_on_offer = owner_of(cluster, &transfer->slots) == partner &&
                        partner->config_epoch <= transfer->source_epoch;
@@ -228,7 +262,8 @@ static void try_again(struct cluster *cluster)
 void transfer_on_deadline(struct cluster *cluster)
 {
     struct transfer *transfer = &cluster->transfer;
-    if (!peer_is_primary(cluster->me)) forget(cluster);
+    if (!peer_is_primary(cluster->me) && !transfer->is_in_doubt) forget(cluster);
+    return_last_slots(cluster);
     if (transfer->role == TRANSFER_NONE && transfer->until_ms == 0)
         transfer->until_ms = cluster->now_ms + VOTES_AWAITED_MS;
     bool is_due = cluster->now_ms >= transfer->due_ms;
@@ -282,9 +317,8 @@ static void on_inquiry(struct cluster *cluster, struct peer *sender,
 {
     const struct transfer *transfer = &cluster->transfer;
     ensure(cluster->me != NULL);
-    if (transfer->is_in_doubt && node_id_equal(&transfer->partner, &sender->id) &&
-        memcmp(&transfer->slots, &ballot->slots, sizeof(ballot->slots)) == 0)
-        return;
+    for (size_t i = 0; transfer->is_in_doubt && i < sizeof(ballot->slots.bits); i++)
+        if (transfer->slots.bits[i] & ballot->slots.bits[i]) return;
     if (owner_of(cluster, &ballot->slots) == cluster->me) tell_settled(cluster, sender, *ballot);
 }
 
@@ -360,7 +394,8 @@ void transfer_on_order(struct cluster *cluster, const struct cluster_order *orde
 
 void transfer_on_role_changed(struct cluster *cluster)
 {
-    forget(cluster); /* the slots of a replica are its primary's concern */
+    /* A successor inherits the doubt. For whoever follows it, the slots are its concern. */
+    if (!peer_is_voter(cluster->me) || !cluster->transfer.is_in_doubt) forget(cluster);
     if (!peer_is_voter(cluster->me)) return;
     cluster->transfer.promoted_epoch = cluster->me->config_epoch;
     cluster->transfer.ballot_floor = cluster->me->config_epoch; /* its predecessor's votes */
@@ -382,7 +417,7 @@ bool cluster_transfer_view(const struct cluster *cluster, struct transfer_view *
     *view = (struct transfer_view){ .slots = &transfer->slots,
                                     .is_source = transfer->role == TRANSFER_SOURCE,
                                     .is_saved = !cluster->save_failed };
-    return transfer->role != TRANSFER_NONE;
+    return transfer->role != TRANSFER_NONE && peer_is_primary(cluster->me);
 }
 
 bool cluster_slot_is_in_transfer(const struct cluster *cluster, unsigned slot)

@@ -48,15 +48,26 @@ static void watch(struct story *story, time_ms for_ms)
     }
 }
 
-static void order(struct toy *toy, int index, enum cluster_order_type type, int partner)
+static void order_slots(struct toy *toy, int index, enum cluster_order_type type, int partner,
+                        struct slot_set slots)
 {
-    struct slot_set slots = { { 0 } };
-    slot_set_add(&slots, MOVED);
     struct cluster_order order = { .type = type,
                                    .id = toy_id(toy, partner),
                                    .slots = &slots,
                                    .epoch = toy_self(toy, SOURCE).config_epoch };
     ck_assert_str_eq(toy_do(toy, index, order), "OK");
+}
+
+static struct slot_set one_slot(void)
+{
+    struct slot_set slots = { { 0 } };
+    slot_set_add(&slots, MOVED);
+    return slots;
+}
+
+static void order(struct toy *toy, int index, enum cluster_order_type type, int partner)
+{
+    order_slots(toy, index, type, partner, one_slot());
 }
 
 static struct story begin(uint64_t seed)
@@ -118,8 +129,7 @@ START_TEST(a_claim_that_comes_after_the_source_has_resumed_loses)
 {
     struct story story = begin(3);
     struct toy *toy = story.toy;
-    struct slot_set slots = { { 0 } };
-    slot_set_add(&slots, MOVED);
+    struct slot_set slots = one_slot();
     struct cluster_order late = { .type = ORDER_CLAIM_SLOTS,
                                   .id = toy_id(toy, SOURCE),
                                   .slots = &slots,
@@ -207,6 +217,159 @@ START_TEST(a_source_keeps_its_place_until_its_last_slots_are_confirmed_elsewhere
     ck_assert(toy_status(toy, SOURCE).is_primary && is_in_doubt(toy, TARGET));
     toy_run(toy, 10);
     ck_assert(!toy_status(toy, SOURCE).is_primary && !is_in_doubt(toy, TARGET));
+    toy_destroy(toy);
+}
+END_TEST
+
+/* Returns when the target has sent its claim. */
+static void run_to_claim(struct toy *toy, bool gives_all)
+{
+    struct slot_set slots =
+        gives_all ? *cluster_peer_slots(toy->nodes[SOURCE].core, 0) : one_slot();
+    toy_run(toy, 1000);
+    order_slots(toy, SOURCE, ORDER_GRANT_SLOTS, TARGET, slots);
+    order_slots(toy, TARGET, ORDER_CLAIM_SLOTS, SOURCE, slots);
+    while (!toy_owns(toy, TARGET, MOVED)) toy_run(toy, 1);
+}
+
+START_TEST(a_replica_stays_with_the_source_until_its_last_slots_are_confirmed_elsewhere)
+{
+    struct toy *toy = toy_settled(NODES, 3, 7);
+    unsigned follows = toy->nodes[SOURCE_REPLICA].follows;
+    run_to_claim(toy, true);
+    toy->nodes[SOURCE].save_fails = toy->nodes[VOTER].save_fails = true;
+    toy_run(toy, 100);
+    ck_assert(is_in_doubt(toy, TARGET));
+    ck_assert_uint_eq(toy->nodes[SOURCE_REPLICA].follows, follows);
+    toy_crash(toy, SOURCE); /* so the replica has to find out by itself */
+    toy->nodes[VOTER].save_fails = false;
+    toy_run(toy, 2000);
+    struct node_id target = toy_id(toy, TARGET), primary = toy_self(toy, SOURCE_REPLICA).primary_id;
+    ck_assert(node_id_equal(&primary, &target) && !is_in_doubt(toy, SOURCE_REPLICA));
+    toy_destroy(toy);
+}
+END_TEST
+
+/* Five shards, so that two can fail at once. The target's successor is elected without the slots
+ * and drops their keys: the source's replica has the last copy, and it alone has heard the claim.
+ */
+START_TEST(the_successor_of_the_source_takes_back_slots_that_were_never_confirmed)
+{
+    enum { SHARDS = 5, REPLICA = SOURCE + SHARDS };
+    struct toy *toy = toy_settled(2 * SHARDS, SHARDS, (uint64_t)_i);
+    unsigned follows = toy->nodes[REPLICA].follows;
+    run_to_claim(toy, _i % 2 == 1);
+    for (int i = 0; i < 2 * SHARDS; i++) toy->nodes[i].is_cut = i != TARGET && i != REPLICA;
+    toy_run(toy, 1);
+    for (int i = 0; i < 2 * SHARDS; i++) toy->nodes[i].is_cut = i == REPLICA;
+    toy_crash(toy, SOURCE);
+    toy_crash(toy, TARGET);
+    toy_run(toy, REPAIRED_MS);
+    ck_assert(toy_status(toy, TARGET + SHARDS).is_primary);
+    ck_assert(!toy_owns(toy, TARGET + SHARDS, MOVED));
+    if (_i % 4 >= 2) { /* the doubt is in nodes.conf */
+        toy_crash(toy, REPLICA);
+        toy_restart(toy, REPLICA);
+        toy_set_offset(toy, REPLICA, 1000);
+        follows++; /* its own primary again */
+    }
+    toy->nodes[REPLICA].is_cut = false;
+    toy_run(toy, 3 * REPAIRED_MS);
+    ck_assert(serves(toy, REPLICA));
+    ck_assert_uint_eq(toy->nodes[REPLICA].drops, 0);
+    ck_assert_uint_eq(toy->nodes[REPLICA].follows, follows);
+    toy_destroy(toy);
+}
+END_TEST
+
+/* The source has deleted the keys, and its replica has not heard the outcome. The replica's own
+ * epoch is above that of the claim by now, which must not win it the slots. */
+START_TEST(the_successor_of_the_source_leaves_slots_that_were_confirmed)
+{
+    enum { SHARDS = 5, REPLICA = SOURCE + SHARDS };
+    struct toy *toy = toy_settled(2 * SHARDS, SHARDS, (uint64_t)_i);
+    run_to_claim(toy, _i % 2 == 1);
+    toy_run(toy, 1);
+    toy->nodes[REPLICA].is_cut = true;
+    toy_run(toy, 10);
+    ck_assert(serves(toy, TARGET) && is_in_doubt(toy, REPLICA));
+    toy_crash(toy, SOURCE);
+    toy_crash(toy, TARGET);
+    toy->nodes[REPLICA].is_cut = false;
+    for (time_ms ms = 0; ms < REPAIRED_MS; ms++) {
+        toy_run(toy, 1);
+        ck_assert(!toy_owns(toy, REPLICA, MOVED));
+    }
+    ck_assert(serves(toy, TARGET + SHARDS) && !is_in_doubt(toy, REPLICA));
+    toy_destroy(toy);
+}
+END_TEST
+
+static struct toy *begin_forced_failover(void)
+{
+    struct toy *toy = toy_settled(NODES, 3, 8);
+    toy_set_offset(toy, TARGET_REPLICA, 1000);
+    toy_do(toy, TARGET_REPLICA,
+           (struct cluster_order){ .type = ORDER_FAILOVER, .failover = FAILOVER_FORCE });
+    return toy;
+}
+
+START_TEST(votes_do_not_elect_a_candidate_whose_primary_has_gained_slots_since)
+{
+    struct toy *toy = begin_forced_failover();
+    while (!toy_status(toy, TARGET_REPLICA).is_primary) toy_run(toy, 1);
+    time_ms won_ms = toy->now_ms;
+    uint64_t epoch = toy_self(toy, TARGET_REPLICA).config_epoch;
+    toy_destroy(toy);
+
+    /* The same again, with a claim that arrives just before the votes. */
+    toy = begin_forced_failover();
+    toy_run(toy, won_ms - 2 - toy->now_ms);
+    struct slot_set slots = one_slot();
+    toy_do(toy, TARGET, (struct cluster_order){ .type = ORDER_TAKE_SLOTS, .slots = &slots });
+    toy_run(toy, 3);
+    ck_assert_uint_eq(toy_status(toy, VOTER).last_vote_epoch, epoch);
+    ck_assert(toy_trace_has(toy, TARGET_REPLICA, "more slots than were asked for"));
+    ck_assert(!toy_status(toy, TARGET_REPLICA).is_primary);
+    toy_run(toy, REPAIRED_MS);
+    ck_assert(serves(toy, TARGET_REPLICA));
+    ck_assert_uint_gt(toy_self(toy, TARGET_REPLICA).config_epoch, epoch);
+    toy_destroy(toy);
+}
+END_TEST
+
+START_TEST(setslot_node_is_refused_without_a_lease_while_an_election_has_no_known_outcome)
+{
+    struct toy *toy = begin_forced_failover();
+    struct cluster_order set = {
+        .type = ORDER_SET_SLOT, .slot = MOVED, .set_slot = SET_SLOT_NODE, .id = toy_id(toy, TARGET)
+    };
+    uint64_t epoch = toy_self(toy, TARGET).config_epoch;
+    toy_run(toy, 1); /* it hears the request, and nothing after it */
+    toy->nodes[TARGET].is_cut = true;
+    while (lease_allows_writes(toy_status(toy, TARGET).lease_until_ms, toy->now_ms))
+        toy_run(toy, 1);
+    ck_assert_str_eq(toy_do(toy, TARGET, set),
+                     "TRYAGAIN This node has no lease, and a replica may have taken over");
+    ck_assert(!toy_owns(toy, TARGET, MOVED));
+    ck_assert_uint_eq(toy_self(toy, TARGET).config_epoch, epoch);
+    toy_destroy(toy);
+}
+END_TEST
+
+START_TEST(a_planned_failover_begins_when_no_write_is_unfinished)
+{
+    struct toy *toy = toy_settled(NODES, 3, 10);
+    toy->nodes[SOURCE].facts.has_unfinished_writes = true;
+    toy_facts(toy, SOURCE);
+    toy_set_offset(toy, SOURCE_REPLICA, 1000);
+    toy_do(toy, SOURCE_REPLICA, (struct cluster_order){ .type = ORDER_FAILOVER });
+    toy_run(toy, 500);
+    ck_assert(cluster_failover_is_deferred(toy->nodes[SOURCE].core) && serves(toy, SOURCE));
+    toy->nodes[SOURCE].facts.has_unfinished_writes = false;
+    toy_facts(toy, SOURCE);
+    toy_run(toy, 500);
+    ck_assert(serves(toy, SOURCE_REPLICA));
     toy_destroy(toy);
 }
 END_TEST
@@ -305,6 +468,15 @@ int main(void)
                         0, 8);
     tcase_add_loop_test(
         tests, a_replaced_node_does_not_finish_the_import_that_its_nodes_conf_remembers, 0, 4);
+    tcase_add_test(tests,
+                   a_replica_stays_with_the_source_until_its_last_slots_are_confirmed_elsewhere);
+    tcase_add_loop_test(
+        tests, the_successor_of_the_source_takes_back_slots_that_were_never_confirmed, 0, 8);
+    tcase_add_loop_test(tests, the_successor_of_the_source_leaves_slots_that_were_confirmed, 0, 4);
+    tcase_add_test(tests, votes_do_not_elect_a_candidate_whose_primary_has_gained_slots_since);
+    tcase_add_test(tests,
+                   setslot_node_is_refused_without_a_lease_while_an_election_has_no_known_outcome);
+    tcase_add_test(tests, a_planned_failover_begins_when_no_write_is_unfinished);
     tcase_add_test(tests, a_collision_of_primaries_with_replicas_is_resolved_by_a_vote);
     tcase_add_test(tests, forgetting_the_partner_ends_a_doubt_that_outlasts_restarts);
     suite_add_tcase(suite, tests);

@@ -3,6 +3,7 @@
 #include "base/memory.h"
 #include "lib/memory_disk.h"
 #include "lib/suite.h"
+#include "node/quiesce.h"
 #include "node/state.h"
 #include "node/withhold.h"
 
@@ -160,6 +161,17 @@ START_TEST(a_client_that_quits_or_leaves_meanwhile_is_no_trouble)
 }
 END_TEST
 
+START_TEST(a_planned_failover_waits_for_a_withheld_reply)
+{
+    turn(writer, "SET a 1\r\n", 200);
+    ck_assert(quiesce_has_unfinished_writes(node));
+    renew();
+    turn(0, "", 1);
+    ck_assert_str_eq(heard(writer), "+OK\r\n");
+    ck_assert(!quiesce_has_unfinished_writes(node));
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("withhold");
@@ -169,5 +181,6 @@ int main(void)
     tcase_add_test(tests, a_lease_that_ends_again_before_the_reply_is_sent_keeps_it);
     tcase_add_test(tests, when_the_slots_have_another_owner_the_connection_ends_without_a_word);
     tcase_add_test(tests, a_client_that_quits_or_leaves_meanwhile_is_no_trouble);
+    tcase_add_test(tests, a_planned_failover_waits_for_a_withheld_reply);
     return suite_run("withhold", tests);
 }
