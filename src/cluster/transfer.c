@@ -51,6 +51,7 @@ static struct eir_ballot question(const struct cluster *cluster, enum ballot_kin
 {
     const struct transfer *transfer = &cluster->transfer;
     const struct peer *me = cluster->me;
+    ensure(me != NULL);
     bool has_claimed = owner_of(cluster, &transfer->slots) == me;
     return (struct eir_ballot){
         .kind = (uint8_t)kind,
