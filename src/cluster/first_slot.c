@@ -24,7 +24,9 @@ void first_slot_review(struct cluster *cluster)
 static bool has_replaced(const struct peer *successor, const struct peer *former)
 {
     ensure(peer_is_primary(successor));
-    return successor != former && former->slot_count == 0 && peers_share_shard(successor, former) &&
+    /* The former one may have taken its first slot, and failed before the successor heard of it. */
+    bool is_first = former->slot_count == 0 || successor->eir_flags & EIR_IMPORTS;
+    return successor != former && is_first && peers_share_shard(successor, former) &&
            successor->config_epoch > former->config_epoch;
 }
 
@@ -40,7 +42,8 @@ void first_slot_on_header(struct cluster *cluster, struct peer *sender)
     const struct peer *mine = peer_shard_primary(cluster->me);
     /* A replica shows the epoch of its primary, which stays with it for a while after that. */
     if (!peer_is_primary(mine) || !has_replaced(sender, mine)) return;
-    if (sender->slot_count == 0 && !first_slot_is_awaited(cluster)) return;
+    bool is_importing = first_slot_is_awaited(cluster) || sender->eir_flags & EIR_IMPORTS;
+    if (sender->slot_count == 0 && !is_importing) return;
     trace(cluster, LOG_LEVEL_NOTICE,
           "Node " ID_FORMAT " is the primary of this shard now; becoming its replica",
           ID_TEXT(sender->id));

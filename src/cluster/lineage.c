@@ -176,6 +176,12 @@ static bool has_more(const struct cluster *cluster, const struct peer *replica)
     return position_compare(&theirs, &mine) > 0;
 }
 
+static bool has_restarted(const struct cluster *cluster, const struct peer *replica)
+{
+    const struct position_report *report = position_report_find(cluster, replica);
+    return report != NULL && !report->is_eligible;
+}
+
 /* Who was asked in vain stands behind the others. */
 static bool is_better_heir(const struct cluster *cluster, const struct peer *peer,
                            const struct peer *best)
@@ -288,6 +294,10 @@ static void look_for_heir(struct cluster *cluster)
     bool is_attached = heirs.best != NULL && position_of(cluster, heirs.best).is_attached;
     time_ms moment_ms = is_attached ? ASK_MS : patience_ms;
     bool are_all_in = heirs.unheard == 0 || cluster->now_ms - lineage->lost_ms >= moment_ms;
+    /* If it has restarted like me, a confirmed write may be left on the absent replica alone. */
+    bool may_lack = !lineage->is_unsure || lineage->boot_id == BOOT_IN_DOUBT;
+    if (may_lack && heirs.unheard > 0 && heirs.best != NULL && has_restarted(cluster, heirs.best))
+        return;
     bool may_ask = are_all_in && cluster->now_ms - lineage->asked_ms >= ASK_MS;
     if (heirs.best != NULL) {
         if (may_ask) ask(cluster, heirs.best);
@@ -391,11 +401,13 @@ static void on_position(struct cluster *cluster, struct peer *sender,
     if (eir_position_read(message->payload, &told) || !position_is_spoken_by(sender)) return;
     if (!node_id_equal(&told.primary, &peer_shard_primary(cluster->me)->id)) return;
     bool is_question = told.purpose == POSITION_QUESTION && sender == cluster->me->primary;
+    bool has_streamed = cluster->facts.link_active_ms > 0; /* in this run: see has_restarted */
     if (is_question && cluster->positions.has_facts)
-        position_send(cluster, sender, POSITION_ANSWER, election_is_eligible(cluster));
+        position_send(cluster, sender, POSITION_ANSWER, has_streamed);
     if (told.purpose != POSITION_ANSWER || !cluster->lineage.is_lost) return;
     ensure(sender != cluster->me);
-    position_report_put(cluster, &(struct position_report){ sender, told.position, false });
+    struct position_report report = { sender, told.position, told.is_eligible };
+    position_report_put(cluster, &report);
     look_for_heir(cluster);
 }
 

@@ -20,7 +20,7 @@ enum attachment {
 struct position_report {
     const struct peer *peer; /* borrowed */
     struct position position;
-    bool is_eligible; /* it may start an election */
+    bool is_eligible; /* it may start an election; to its primary: it has not restarted */
 };
 
 struct positions {

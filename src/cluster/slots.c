@@ -150,12 +150,25 @@ static void reopen_import(struct cluster *cluster, const struct claim *claim, un
           slot, ID_TEXT(claim->claimer->id));
 }
 
+/* The target of a move took the slot by SETSLOT NODE and failed before it was heard. The move has
+ * gone on with its successor, which may hold newer keys. */
+static bool is_from_replaced_target(const struct cluster *cluster, const struct claim *claim,
+                                    unsigned slot)
+{
+    const struct slot_move *move = move_find(cluster, slot);
+    if (move == NULL || cluster->options.is_classic) return false;
+    const struct peer *target = move->state == SLOT_MIGRATING ? move->partner : claim->my_shard;
+    return target != claim->claimer && peer_is_primary(target) &&
+           peers_share_shard(target, claim->claimer) && target->config_epoch > claim->epoch;
+}
+
 static void claim_slot(struct cluster *cluster, struct claim *claim, unsigned slot)
 {
     struct peer *owner = slot_owner(cluster, slot);
     ensure(owner != claim->claimer);
     bool is_open = owner == NULL || slot_set_has(&cluster->unclaimed, slot);
     if (!is_open && owner->config_epoch >= claim->epoch) return;
+    if (is_from_replaced_target(cluster, claim, slot)) return;
     claim->took_any = true;
     if (outbids_last_import(cluster, claim, slot)) {
         reopen_import(cluster, claim, slot);
@@ -191,6 +204,27 @@ static void claim_range(struct cluster *cluster, struct claim *claim, unsigned f
     }
 }
 
+static void take_imported(struct cluster *cluster, unsigned slot)
+{
+    move_clear(cluster, slot);
+    slot_bind(cluster, slot, cluster->me);
+    if (!epochs_bump(cluster)) cluster_save_first(cluster);
+    cluster->pong_to_all = true;
+}
+
+/* The source gave its last slot to my predecessor, which had been replaced, and has joined this
+ * shard. Nobody claims the slot, and the keys are here. */
+static void take_from_my_replica(struct cluster *cluster, const struct peer *replica)
+{
+    ensure(replica->primary == cluster->me);
+    for (uint32_t i = cluster->move_count; i-- > 0;) {
+        struct slot_move move = cluster->moves[i];
+        if (move.state != SLOT_IMPORTING || move.partner != replica) continue;
+        if (slot_owner(cluster, move.slot) == NULL && epochs_may_rise(cluster))
+            take_imported(cluster, move.slot);
+    }
+}
+
 /* The claimer does not claim a slot that is bound to it. */
 static void claim_omits(struct cluster *cluster, const struct claim *claim, unsigned slot)
 {
@@ -205,11 +239,7 @@ static void claim_omits(struct cluster *cluster, const struct claim *claim, unsi
         slot_set_add(&cluster->unclaimed, slot);
         return;
     }
-    /* It gave the slot up while I was importing it: I have the keys. */
-    move_clear(cluster, slot);
-    slot_bind(cluster, slot, cluster->me);
-    if (!epochs_bump(cluster)) cluster_save_first(cluster);
-    cluster->pong_to_all = true;
+    take_imported(cluster, slot); /* it gave the slot up while I was importing it */
 }
 
 static void drop_lost_keys(struct cluster *cluster, const struct claim *claim)
@@ -242,10 +272,14 @@ static struct peer *successor_of_shard(const struct cluster *cluster, const stru
 
 static void claim_conclude(struct cluster *cluster, const struct claim *claim)
 {
-    /* Slots in doubt are no reason to stay: a node that was replaced cannot win them any more. To
-     * stay would mean to drop the keys of all the others, of which this may be the second copy. */
-    bool is_replaced =
-        cluster->transfer.is_in_doubt && peers_share_shard(claim->claimer, cluster->me);
+    /* Slots that its successor did not know of, being in doubt or just imported, are no reason to
+     * stay: a node that was replaced cannot win them any more. To stay would mean to drop the keys
+     * of all the others, of which this may be the second copy. */
+    bool is_taken_over = claim->lost_count > claim->given_count &&
+                         claim->lost_count >= cluster->me->slot_count &&
+                         !cluster->options.is_classic;
+    bool is_replaced = (cluster->transfer.is_in_doubt || is_taken_over) &&
+                       peers_share_shard(claim->claimer, cluster->me);
     bool is_last = claim->took_from_my_shard && (claim->my_shard->slot_count == 0 || is_replaced);
     struct peer *successor = is_last ? successor_of_shard(cluster, claim) : claim->claimer;
     bool keeps_copy = cluster->transfer.is_in_doubt && peer_is_replica(cluster->me);
@@ -420,6 +454,8 @@ void slots_on_header(struct cluster *cluster, struct peer *sender,
 {
     struct peer *claimer = peer_shard_primary(sender);
     if (claimer == sender && peer_is_replica(sender)) return; /* of a primary unknown here */
+    if (sender->primary == cluster->me && !cluster->options.is_classic)
+        take_from_my_replica(cluster, sender);
     if (has_lost_memory(cluster, sender, message)) send_update(cluster, sender, sender);
     bool is_known = claim_is_known(cluster, claimer, message->slots);
     if (is_known && claimer == sender) peer_share_slots(sender, message->slots);

@@ -480,6 +480,8 @@ void vote_on_header(struct cluster *cluster, struct peer *sender,
     if (message->type != MESSAGE_AUTH_REQUEST && message->type != MESSAGE_AUTH_ACK) {
         sender->lease.is_paused = (message->message_flags & MESSAGE_PAUSED) != 0;
     }
+    /* The forced failover has happened. If this node is elected again, it needs a lease at once. */
+    if (peer_is_replica(sender)) sender->lease.withheld_until_ms = 0;
     note_proof(sender, message);
     if (cluster->voting.cast_count > 0) sender->lease.is_opposed = is_opposed(cluster, sender);
     if (cluster->voting.parked_count + cluster->voting.cast_count > 0) review(cluster);

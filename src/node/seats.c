@@ -46,7 +46,7 @@ bool seat_serve(struct seat *seat, struct buffer *input, time_ms now_ms, struct 
         struct cluster_message *message = NULL;
         struct bytes frame = bytes_of(input->data + at, MIN(input->size - at, WIRE_QUESTION_MAX));
         enum wire_result result = wire_decode(frame, &message, &used);
-        if (result == WIRE_MORE && used == WIRE_QUESTION_MAX) break;
+        if (result == WIRE_MORE && used <= WIRE_QUESTION_MAX) break;
         if (result != WIRE_MESSAGE) return false;
         bool is_question = message->type == MESSAGE_BEAT;
         if (is_question) write_and_destroy(seat_answer(seat, message, now_ms), output);

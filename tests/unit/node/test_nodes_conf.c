@@ -178,11 +178,11 @@ END_TEST
 
 START_TEST(the_end_waits_for_no_writer)
 {
-    nodes_conf_finish(node);
+    nodes_conf_finish(node, true);
     ck_assert(has_epoch("nodes.conf", 0));
     change(7);
     nodes_conf_save_later(node);
-    nodes_conf_finish(node);
+    nodes_conf_finish(node, true);
     ck_assert(has_epoch("nodes.conf", 7));
 }
 END_TEST
