@@ -5,9 +5,14 @@
  * time, so that a time-out concerns one client.
  *
  * Keys of an open slot are followed by WAIT, and are deleted only when it has counted the target's
- * replicas: until those have the keys, a failover over there would lose the only copy. */
+ * replicas: until those have the keys, a failover over there would lose the only copy.
+ *
+ * A kept connection may be dead without a sign, as after a power cut over there. If it breaks
+ * before a byte has come, the same requests go once more over a new one. Had the first ones arrived
+ * after all, the answer is BUSYKEY and the keys stay: REPLACE is only the caller's to give. */
 #include "node/flights.h"
 
+#include "base/ensure.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "cluster/view.h"
@@ -41,12 +46,15 @@ struct flight {
     uint32_t db;
     int64_t target_db;
     bool copies;
+    bool may_retry;         /* the connection was a kept one, and has said nothing yet */
     bool is_over;           /* the target has said all that it will */
     bool wait_is_due;       /* its answer follows those for the keys */
     struct node_id target;  /* whose replicas WAIT counts, */
     unsigned replicas;      /* and how many it should */
     uint32_t greetings_due; /* answers to AUTH and SELECT */
     struct output restores; /* until those have come */
+    struct buffer login;    /* the AUTH request, or empty */
+    struct buffer sent;     /* a copy of the restores that have left, while may_retry */
     struct buffer names;    /* of the keys, one behind the other */
     struct bytes *keys;     /* owned; into `names` */
     uint32_t key_count;
@@ -62,7 +70,13 @@ struct flight {
 
 /* ---- connections ---- */
 
-static struct route *route_take(struct node *node, const struct flight_plan *plan)
+static void route_connect(struct node *node, struct route *route)
+{
+    route->db = DB_UNKNOWN;
+    route->connection = target_connect(node, route->host, route->port);
+}
+
+static struct route *route_take(struct node *node, const struct flight_plan *plan, bool *is_kept)
 {
     struct flights *flights = &node->moves->flights;
     LIST_EACH(&flights->routes, struct route, kept, link)
@@ -71,13 +85,14 @@ static struct route *route_take(struct node *node, const struct flight_plan *pla
         if (node_link_find(node, kept->connection) == NULL) continue;
         list_remove(&kept->link);
         flights->route_count--;
+        *is_kept = true;
         return kept;
     }
     struct route *route = memory_alloc_zero(sizeof(*route));
     memcpy(route->host, plan->host, sizeof(route->host));
     route->port = plan->port;
-    route->db = DB_UNKNOWN;
-    route->connection = target_connect(node, plan->host, plan->port);
+    route_connect(node, route);
+    *is_kept = false;
     return route;
 }
 
@@ -103,6 +118,8 @@ static void routes_tidy(struct node *node)
 static void flight_destroy(struct flight *flight)
 {
     output_fini(&flight->restores);
+    buffer_fini(&flight->login);
+    buffer_fini(&flight->sent);
     buffer_fini(&flight->names);
     memory_free(flight->keys);
     memory_free(flight->removal);
@@ -206,6 +223,7 @@ static void hold_keys(struct node *node, const struct flight *flight, bool is_he
 static void send_keys(struct node *node, struct flight *flight, struct link *link)
 {
     flight->route->db = flight->target_db;
+    if (flight->may_retry) output_copy(&flight->restores, &flight->sent);
     struct iovec slice;
     while (flight->restores.size > 0 && output_slices(&flight->restores, &slice, 1) > 0) {
         output_append(&link->output, bytes_of(slice.iov_base, slice.iov_len));
@@ -214,19 +232,26 @@ static void send_keys(struct node *node, struct flight *flight, struct link *lin
     node_link_wants_send(node, link);
 }
 
-static void greet(const struct call *call, const struct flight_plan *plan, struct flight *flight)
+static void pack_login(const struct call *call, const struct flight_plan *plan, struct buffer *into)
 {
-    struct node *node = node_of(call);
+    if (plan->auth_count == 0) return;
+    struct bytes argv[3] = { BYTES("AUTH") };
+    memcpy(argv + 1, call->argv + plan->auth_first, plan->auth_count * sizeof(*argv));
+    resp_write_command(into, 1 + plan->auth_count, argv);
+}
+
+static void greet(struct node *node, struct flight *flight)
+{
     struct link *link = node_link_find(node, flight->route->connection);
-    if (plan->auth_count > 0) {
-        struct bytes argv[3] = { BYTES("AUTH") };
-        memcpy(argv + 1, call->argv + plan->auth_first, plan->auth_count * sizeof(*argv));
-        resp_output_command(&link->output, 1 + plan->auth_count, argv);
+    flight->greetings_due = 0;
+    if (flight->login.size > 0) {
+        output_append(&link->output, buffer_bytes(&flight->login));
         flight->greetings_due++;
     }
-    if (flight->route->db == DB_UNKNOWN || flight->route->db != plan->db) {
+    if (flight->route->db == DB_UNKNOWN || flight->route->db != flight->target_db) {
         char number[NUMBER_TEXT_MAX];
-        struct bytes argv[] = { BYTES("SELECT"), bytes_of(number, number_print(plan->db, number)) };
+        struct bytes argv[] = { BYTES("SELECT"),
+                                bytes_of(number, number_print(flight->target_db, number)) };
         resp_output_command(&link->output, COUNT_OF(argv), argv);
         flight->route->db = DB_UNKNOWN;
         flight->greetings_due++;
@@ -255,14 +280,32 @@ void flights_start(struct call *call, const struct flight_plan *plan)
         reply_error(call, "ERR MIGRATE waits for another server: it cannot be called by a script, "
                           "and in a transaction only as the last command");
     } else {
-        flight->route = route_take(node, plan);
+        flight->route = route_take(node, plan, &flight->may_retry);
+        pack_login(call, plan, &flight->login);
         pack_wait(node, flight, &flight->restores);
         hold_keys(node, flight, true);
-        greet(call, plan, flight);
+        greet(node, flight);
         list_append(&node->moves->flights.flying, &flight->link);
         return;
     }
     flight_destroy(flight);
+}
+
+static void forgo_retry(struct flight *flight)
+{
+    flight->may_retry = false;
+    buffer_fini(&flight->sent);
+    flight->sent = (struct buffer){ 0 };
+}
+
+static void retry(struct node *node, struct flight *flight)
+{
+    ensure(flight->answer_count == 0 && (flight->sent.size == 0) != (flight->restores.size == 0));
+    if (flight->sent.size > 0) output_append(&flight->restores, buffer_bytes(&flight->sent));
+    forgo_retry(flight);
+    route_connect(node, flight->route);
+    greet(node, flight);
+    flight->moved_ms = node->clock.now_ms;
 }
 
 /* ---- answers ---- */
@@ -378,6 +421,7 @@ void flights_received(struct node *node, struct link *link)
     {
         if (flight->route->connection != link->number || flight->is_over) continue;
         flight->unsent = link->output.size;
+        if (link->input.size > 0) forgo_retry(flight);
         take_answers(node, flight, link);
         return;
     }
@@ -388,6 +432,8 @@ void flights_received(struct node *node, struct link *link)
 
 static void watch(struct node *node, struct flight *flight)
 {
+    if (flight->may_retry && node_link_find(node, flight->route->connection) == NULL)
+        retry(node, flight);
     const struct link *link = node_link_find(node, flight->route->connection);
     if (link != NULL && link->output.size != flight->unsent) {
         flight->unsent = link->output.size;

@@ -5,6 +5,7 @@ import socket
 
 import eirtest
 from eirtest import wait_until
+from resp_client import encode
 from slot_moves import wait_whole
 
 
@@ -135,6 +136,75 @@ class InFlight(eirtest.TestCase):
         self.take_off(500)
         self.assertIn("error or timeout reading", str(self.mover.read()))
         self.assertEqual(self.source.call("INCR", "a"), 6)
+
+
+class KeptConnection(eirtest.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.source = self.start_server()
+        self.mover = self.source.client()
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.listener.settimeout(60)
+        self.addCleanup(self.listener.close)
+
+    def migrate(self, *more, timeout_ms=600000):
+        self.source.call("SET", "a", 5)
+        self.mover.send("MIGRATE", *self.listener.getsockname(), "a", 3, timeout_ms, *more)
+
+    def accept(self):
+        far = self.listener.accept()[0]
+        far.settimeout(60)
+        self.addCleanup(far.close)
+        return far
+
+    def serve(self, greeting, answer=b"+OK\r\n"):
+        """Answers one MIGRATE on a new connection; returns that and the RESTORE."""
+        far = self.accept()
+        self.assertEqual(far.recv(1000), b"".join(encode(*request) for request in greeting))
+        far.sendall(b"+OK\r\n" * len(greeting))
+        restore = far.recv(1000)
+        far.sendall(answer)
+        return far, restore
+
+    def reuse(self, *more, **options):
+        """A MIGRATE has sent its first request over a kept connection."""
+        self.migrate()
+        far, restore = self.serve([("SELECT", 3)])
+        self.assertEqual(self.mover.read(), "OK")
+        self.migrate(*more, **options)
+        far.recv(1, socket.MSG_PEEK)  # closing with unread bytes resets
+        return far, restore
+
+    def test_a_reset_is_followed_by_the_same_requests_on_a_new_connection(self):
+        for login in ((), ("AUTH", "secret")):
+            far, first = self.reuse(*login)
+            far.close()
+            far, second = self.serve([login] * bool(login) + [("SELECT", 3)])
+            self.assertEqual((second, self.mover.read()), (first, "OK"))
+            self.assertEqual(self.source.call("EXISTS", "a"), 0)
+            far.close()
+            wait_until(lambda: self.mover.info("stats")["migrate_cached_sockets"] == "0")
+
+    def test_the_key_stays_if_the_first_try_had_arrived(self):
+        self.reuse()[0].close()
+        self.serve([("SELECT", 3)], b"-BUSYKEY Target key name already exists.\r\n")
+        self.assertIn("BUSYKEY", str(self.mover.read()))
+        self.assertEqual(self.source.call("GET", "a"), b"5")
+
+    def test_no_third_try_and_none_after_an_answer_or_a_time_out(self):
+        self.reuse()[0].close()
+        self.accept().close()
+        self.assertEqual(self.mover.read().code, "IOERR")
+        far = self.reuse()[0]
+        far.recv(1000)
+        far.sendall(b"+O")
+        far.close()
+        self.assertEqual(self.mover.read().code, "IOERR")
+        self.reuse(timeout_ms=200)
+        self.assertEqual(self.mover.read().code, "IOERR")
+        self.listener.setblocking(False)
+        self.assertRaises(BlockingIOError, self.listener.accept)
+        self.assertEqual(self.source.call("GET", "a"), b"5")
 
 
 if __name__ == "__main__":
