@@ -218,3 +218,39 @@ void tls_peer_names(const struct tls_link *link, enum tls_name kind, struct buff
     }
     openssl.ERR_clear_error();
 }
+
+/* ---- a trial handshake ---- */
+
+static int trust_any(int is_verified, X509_STORE_CTX *check)
+{
+    return 1;
+}
+
+static void pass_wire(struct tls_link *from, struct tls_link *to)
+{
+    struct buffer plain = { 0 };
+    enum err err = tls_receive(to, buffer_bytes(&from->wire), &plain);
+    ensure(err == to->end);
+    from->wire.size = 0;
+    buffer_fini(&plain);
+}
+
+const char *tls_try_handshake(const struct tls_setup *setup, enum tls_demand demand)
+{
+    struct tls_link *client = tls_connect(setup, NULL);
+    struct tls_link *server = tls_accept(setup, demand);
+    openssl.SSL_set_verify(client->ssl, SSL_VERIFY_NONE, NULL);
+    openssl.SSL_set_verify(server->ssl, openssl.SSL_get_verify_mode(server->ssl), trust_any);
+    do {
+        pass_wire(server, client);
+        pass_wire(client, server);
+    } while (server->wire.size > 0 && !server->end && !client->end);
+    /* The first to fail knows the cause; the other has only its alert. */
+    unsigned long fault = client->end ? client->fault : server->fault;
+    bool is_made = client->is_ready && server->is_ready && !client->end && !server->end;
+    tls_destroy(client);
+    tls_destroy(server);
+    if (is_made) return NULL;
+    const char *reason = openssl.ERR_reason_error_string(fault);
+    return reason != NULL ? reason : "broken off";
+}

@@ -42,8 +42,16 @@ struct tls_setup *tls_setup_create(const struct tls_options *options, struct buf
 /* Its links live on. NULL is allowed. */
 void tls_setup_destroy(struct tls_setup *setup);
 struct certificate tls_setup_certificate(const struct tls_setup *setup, enum certificate_use use);
-/* What a peer checks of our certificates: who signed them, and what each may be used for. */
-enum tls_fit { TLS_FIT_CA, TLS_FIT_SERVER, TLS_FIT_CLIENT, TLS_FIT_COUNT };
+/* What a peer checks of our certificates: who signed them, what each may be used for, and whether
+ * a handshake can be made with each. */
+enum tls_fit {
+    TLS_FIT_CA,
+    TLS_FIT_SERVER,
+    TLS_FIT_CLIENT,
+    TLS_FIT_SERVER_HANDSHAKE,
+    TLS_FIT_CLIENT_HANDSHAKE,
+    TLS_FIT_COUNT
+};
 /* Why a peer with this same setup would refuse them in that check (static text), or NULL. */
 const char *tls_setup_misfit(const struct tls_setup *setup, enum tls_fit fit);
 /* A number that changes when the content of one of the files does, wherever links lead. */

@@ -24,4 +24,8 @@ struct tls_setup {
     const char *misfits[TLS_FIT_COUNT];
 };
 
+/* A handshake in memory between the setup's two contexts, whoever signed their certificates.
+ * Why it fails (static text), or NULL. */
+const char *tls_try_handshake(const struct tls_setup *setup, enum tls_demand demand);
+
 #endif

@@ -29,6 +29,7 @@
     F(SSL_CTX_set_num_tickets) F(SSL_CTX_set_options) F(SSL_CTX_set_timeout) \
     F(SSL_CTX_set_verify) F(SSL_CTX_use_PrivateKey_file) F(SSL_CTX_use_certificate_chain_file) \
     F(SSL_ctrl) F(SSL_do_handshake) F(SSL_free) F(SSL_get0_peer_certificate) F(SSL_get_shutdown) \
+    F(SSL_get_verify_mode) \
     F(SSL_get_verify_result) F(SSL_new) F(SSL_read_ex) F(SSL_set_accept_state) F(SSL_set_bio) \
     F(SSL_set_connect_state) F(SSL_set_session_id_context) F(SSL_set_shutdown) F(SSL_set_verify) \
     F(SSL_shutdown) F(SSL_want) F(SSL_write_ex) F(TLS_client_method) F(TLS_server_method) \

@@ -264,6 +264,9 @@ static bool make_accepting(struct tls_setup *setup, const struct tls_options *op
     if (misfits[TLS_FIT_CA] == NULL) misfits[TLS_FIT_CA] = misfit_of(setup->connecting);
     misfits[TLS_FIT_SERVER] = misuse_of(context, X509_PURPOSE_SSL_SERVER);
     misfits[TLS_FIT_CLIENT] = misuse_of(setup->connecting, X509_PURPOSE_SSL_CLIENT);
+    openssl.ERR_clear_error();
+    misfits[TLS_FIT_SERVER_HANDSHAKE] = tls_try_handshake(setup, TLS_ASKS_NOTHING);
+    misfits[TLS_FIT_CLIENT_HANDSHAKE] = tls_try_handshake(setup, TLS_NEEDS_CERTIFICATE);
     return true;
 }
 

@@ -76,6 +76,8 @@ static bool is_acceptable(struct look *look)
         [TLS_FIT_SERVER] = "is not for servers (serverAuth)",
         [TLS_FIT_CLIENT] = "is not for clients (clientAuth), so other nodes would refuse this one "
                            "unless tls-client-cert-file names another",
+        [TLS_FIT_SERVER_HANDSHAKE] = "fails a trial handshake as a server",
+        [TLS_FIT_CLIENT_HANDSHAKE] = "fails a trial handshake as a client",
     };
     for (enum tls_fit fit = 0; fit < TLS_FIT_COUNT; fit++) {
         const char *misfit = look->must_fit[fit] ? tls_setup_misfit(look->setup, fit) : NULL;
@@ -137,6 +139,7 @@ static struct look *look_create(const struct keyring *keyring, const struct conf
         look->must_fit[fit] =
             keyring->setup != NULL && tls_setup_misfit(keyring->setup, fit) == NULL;
     look->must_fit[TLS_FIT_CLIENT] &= is_verified_as_client(config);
+    look->must_fit[TLS_FIT_CLIENT_HANDSHAKE] &= is_verified_as_client(config);
     return look;
 }
 
@@ -173,6 +176,10 @@ bool keyring_configure(struct keyring *keyring, const struct config *config,
     struct look *look = look_create(keyring, config, clock);
     /* An operator may mean it, unless the other nodes would shut this one out. */
     look->must_fit[TLS_FIT_CA] &= config->cluster_enabled && config->tls_cluster;
+    /* Ciphers may be set before the certificate that goes with them: only new files are tried. */
+    struct tls_options options = options_of(config);
+    if (keyring->setup != NULL && tls_files_digest(&options) == keyring->digest)
+        look->must_fit[TLS_FIT_SERVER_HANDSHAKE] = look->must_fit[TLS_FIT_CLIENT_HANDSHAKE] = false;
     look_run(&look->job);
     bool is_taken = look->setup != NULL;
     char why[sizeof(keyring->shown.refusal)];

@@ -247,6 +247,24 @@ class Renewal(EncryptedCase):
             self.assertEqual(serial_shown(member), first)
         wait_until(lambda: serial_shown(alone) != first)
 
+    def test_a_key_that_no_handshake_can_use_is_refused(self):
+        self.mount("first", self.authority.identity)
+        files = (self.folder + "/data/tls.crt", self.folder + "/data/tls.key")
+        serving = self.start_encrypted(tls_cert_file=files[0], tls_key_file=files[1],
+                                       tls_auto_reload_interval=1)
+        calling = self.start_encrypted(tls_client_cert_file=files[0], tls_client_key_file=files[1],
+                                       tls_auto_reload_interval=1)
+        first = serial_shown(serving)
+        self.authority.algorithm = ["ec", "-pkeyopt", "ec_paramgen_curve:secp256k1"]
+        odd = self.authority.issue("odd")
+        self.mount("odd", odd)
+        for server, role in (serving, "server"), (calling, "client"):
+            wait_until(lambda: "trial handshake as a " + role
+                       in server.client().info("tls")["eir_tls_reload_error"])
+        self.assertEqual(serial_shown(serving), first)
+        self.assertEqual(serving.client().ask("CONFIG", "SET", "tls-cert-file", odd[0],
+                                              "tls-key-file", odd[1]).code, "ERR")
+
     def test_the_oldest_version_is_the_machines_unless_one_is_named(self):
         with open(self.folder + "/openssl.cnf", "w", encoding="ascii") as file:
             file.write("openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n"
