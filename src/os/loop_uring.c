@@ -15,6 +15,7 @@
  * little. Large sends are made at once: there the copying costs, not the call. */
 #include "base/memory.h"
 #include "os/loop_internal.h"
+#include "os/process.h"
 #include <errno.h>
 #include <liburing.h>
 #include <poll.h>
@@ -158,8 +159,25 @@ static void watch_epoll(struct uring *uring, int epoll_fd)
     sqe->user_data = (uint64_t)URING_EPOLL << 62;
 }
 
+/* A filter may kill for any of the three calls, or fail one that is only made once we serve. */
+static enum err try_calls(const void *unused)
+{
+    struct io_uring ring;
+    int result = io_uring_queue_init(1, &ring, 0);
+    if (result < 0) return ERR_NONE; /* uring_create will meet the same, and say it */
+    (void)io_uring_unregister_buffers(&ring);
+    io_uring_prep_nop(io_uring_get_sqe(&ring));
+    result = io_uring_submit(&ring);
+    return result < 0 ? err_from_errno(-result) : ERR_NONE;
+}
+
 struct uring *uring_create(int epoll_fd, char *why, size_t why_size)
 {
+    enum err err = process_has_filter() ? process_try_in_child(try_calls, NULL) : ERR_NONE;
+    if (err) {
+        snprintf(why, why_size, "io_uring under the system call filter: %s", err_text(err));
+        return NULL;
+    }
     struct uring *uring = memory_alloc_zero(sizeof(*uring));
     /* Together they came with 6.1, by which time everything else that is used here was there. */
     struct io_uring_params parameters = { .flags = IORING_SETUP_SINGLE_ISSUER |

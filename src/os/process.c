@@ -194,6 +194,22 @@ bool process_has_filter(void)
     return prctl(PR_GET_SECCOMP, 0, 0, 0, 0) > 0;
 }
 
+enum err process_try_in_child(enum err (*attempt)(const void *context), const void *context)
+{
+    pid_t child = fork();
+    if (child < 0) return err_from_errno(errno);
+    if (child == 0) {
+        /* Its death is an answer, and worth neither a crash report nor a core file. */
+        (void)signal(SIGSYS, SIG_DFL);
+        (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
+        _exit((int)attempt(context));
+    }
+    int status;
+    while (waitpid(child, &status, 0) < 0)
+        if (errno != EINTR) return err_from_errno(errno);
+    return WIFEXITED(status) ? (enum err)WEXITSTATUS(status) : ERR_PERMISSION;
+}
+
 void process_prepare_signals(void)
 {
     /* What is ignored or blocked is inherited from whoever started us. With SIGCHLD ignored the

@@ -44,6 +44,10 @@ bool process_set_oom_score(int score);
 uint64_t process_boot_id(void);
 /* Behind a filter of system calls, which may kill for changing a priority or an owner. */
 bool process_has_filter(void);
+/* Runs system calls that such a filter may kill for, and nothing but system calls, in a child
+ * process. Returns what `attempt` does, or ERR_PERMISSION if the child was killed. */
+NODISCARD enum err process_try_in_child(enum err (*attempt)(const void *context),
+                                        const void *context);
 /* Ignores SIGPIPE and SIGHUP, and forgets what a parent had ignored or blocked. */
 void process_prepare_signals(void);
 

@@ -106,8 +106,9 @@ class Filters(Place):
         self.assertEqual(replica.call("GET", "k"), b"v")
 
     def test_without_io_uring_it_says_why_and_serves(self):
-        for error in "EPERM", "ENOSYS":
-            server = self.behind("io_uring_setup=" + error).start()
+        for rule in ("setup=EPERM", "setup=ENOSYS", "setup=KILL", "register=KILL", "enter=KILL",
+                     "enter=EPERM"):
+            server = self.behind("io_uring_" + rule).start()
             self.save(server)
             self.assertIn("Event loop: epoll", server.log())
 

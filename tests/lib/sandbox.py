@@ -6,6 +6,7 @@
     UNIT        a systemd unit: what its SystemCallFilter, MemoryDenyWriteExecute and
                 RestrictAddressFamilies say. A call that is not allowed kills the process.
     NAME=ERROR  this call fails so: io_uring_setup=EPERM; socket6 is a socket for IPv6
+    NAME=KILL   this call kills the process
 
 Needs python3-seccomp, and for a unit systemd-analyze, which knows what its groups stand for. Ends
 with 77 where they are missing."""
@@ -66,7 +67,8 @@ def allow_only(lines):
 
 def refuse(name, error, *arguments):
     filter_ = seccomp.SyscallFilter(seccomp.ALLOW)
-    filter_.add_rule(seccomp.ERRNO(getattr(errno, error)), name, *arguments)
+    action = seccomp.KILL_PROCESS if error == "KILL" else seccomp.ERRNO(getattr(errno, error))
+    filter_.add_rule(action, name, *arguments)
     filter_.load()
 
 
