@@ -150,13 +150,13 @@ static void undo(struct view *view)
               "[ERR] No cluster was created; the nodes are as empty as before.\n");
 }
 
-static bool build(struct view *view, const struct layout *layout)
+static bool build(struct view *view, const struct layout *layout, time_ms patience_ms)
 {
     if (!give_slots(view, layout) || !give_epochs(view) || !introduce(view)) {
         undo(view);
         return false;
     }
-    if (!join_wait(view, view->count, false)) return false;
+    if (!join_wait(view, view->count, patience_ms, false)) return false;
     bool is_good = true;
     for (size_t i = 0; i < layout->replica_count; ++i) {
         size_t replica = layout->replicas[i];
@@ -184,7 +184,7 @@ int verb_create(struct cluster_run *run)
     say_nodes(view, &layout);
     bool is_good = true; /* who says no is obeyed: status 0 */
     if (voice_confirm(view->voice, "Can I set the above configuration?", false))
-        is_good = build(view, &layout);
+        is_good = build(view, &layout, run->options->timeout_ms);
     layout_fini(&layout);
     memory_free(hosts);
     return is_good ? 0 : 1;

@@ -8,7 +8,6 @@
 #include <stdio.h>
 
 #define JOIN_HINT_MS  15000
-#define JOIN_MAX_MS   300000 /* a thousand nodes need a minute */
 #define JOIN_PAUSE_US 100000
 #define IP_TEXT_MAX   64
 #define REPLICATE_MS  10000
@@ -43,26 +42,61 @@ bool join_meet(struct server *member, struct server *newcomer)
                         newcomer->self.bus_port > 0 ? bus_port : NULL, NULL);
 }
 
-static bool has_joined(const struct view *view, size_t count)
+static bool disagrees(const struct view *view, const struct server *server)
 {
-    for (size_t i = 0; i < view->count; ++i)
-        if (view->servers[i]->known_count < count) return false;
-    return view_agrees(view);
+    return memcmp(server->digest, view->servers[0]->digest, SHA1_SIZE) != 0;
 }
 
-bool join_wait(struct view *view, size_t count, bool is_quiet)
+/* Nodes that somebody has yet to meet, and nodes that have yet to agree. */
+static size_t steps_left(const struct view *view, size_t count)
+{
+    size_t left = 0;
+    for (size_t i = 0; i < view->count; ++i)
+        left +=
+            count - MIN(view->servers[i]->known_count, count) + disagrees(view, view->servers[i]);
+    return left;
+}
+
+static void say_stuck(const struct view *view, size_t count, time_ms patience_ms)
+{
+    voice_say(view->voice, VOICE_BAD,
+              "\n[ERR] No progress for %lld ms (--cluster-timeout). Is the cluster bus port of "
+              "every node open?\n",
+              (long long)patience_ms);
+    for (size_t i = 0; i < view->count; ++i) {
+        const struct server *server = view->servers[i];
+        if (server->known_count < count)
+            voice_say(view->voice, VOICE_BAD, "[ERR] %s (bus port %u) knows %zu of %zu nodes.\n",
+                      server->address, server->self.bus_port, server->known_count, count);
+        else if (disagrees(view, server))
+            voice_say(view->voice, VOICE_BAD,
+                      "[ERR] %s (bus port %u) does not agree with %s about the slots.\n",
+                      server->address, server->self.bus_port, view->servers[0]->address);
+    }
+}
+
+bool join_wait(struct view *view, size_t count, time_ms patience_ms, bool is_quiet)
 {
     time_ms start = clock_now_ms();
+    /* A large cluster takes long, so the limit is on standing still. Only a new least counts. */
+    time_ms progressed = 0;
+    size_t least_left = SIZE_MAX;
     time_ms dots = 0;
     bool has_hint = false;
     if (!is_quiet) voice_say(view->voice, VOICE_PLAIN, "Waiting for the cluster to join\n");
     while (view_refresh(view)) {
         time_ms waited = clock_now_ms() - start;
-        if (has_joined(view, count)) {
+        size_t left = steps_left(view, count);
+        if (left == 0) {
             if (!is_quiet) voice_say(view->voice, VOICE_PLAIN, "\n");
             return true;
         }
-        if (waited > JOIN_MAX_MS) break;
+        if (left < least_left) progressed = waited;
+        least_left = MIN(least_left, left);
+        if (waited - progressed > patience_ms) {
+            say_stuck(view, count, patience_ms);
+            break;
+        }
         if (waited > JOIN_HINT_MS && !has_hint) {
             voice_say(
                 view->voice, VOICE_WARNING,

@@ -77,7 +77,8 @@ static bool add(struct cluster_run *run, struct server *server)
     voice_say(view->voice, VOICE_TITLE,
               ">>> Send CLUSTER MEET to node %s to make it join the cluster.\n", server->address);
     if (!join_meet(view->servers[0], server)) return false;
-    if (!join_wait(view, view->servers[0]->known_count + 1, primary == NULL)) return false;
+    size_t count = view->servers[0]->known_count + 1;
+    if (!join_wait(view, count, run->options->timeout_ms, primary == NULL)) return false;
     if (primary == NULL) return true;
     voice_say(view->voice, VOICE_TITLE, ">>> Configure node as replica of %s.\n", primary->address);
     return join_replicate(server, primary->self.id) && view_settle(view);

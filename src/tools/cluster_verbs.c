@@ -21,7 +21,8 @@ struct verb_row {
 /* clang-format off */
 static const struct verb_row rows[] = {
     { "create", verb_create, 1, ANY, false, "host1:port1 ... hostN:portN",
-      "--cluster-replicas <number of each primary>\n" },
+      "--cluster-replicas <number of each primary>\n"
+      "--cluster-timeout <milliseconds without progress in joining>\n" },
     { "check", verb_check, 1, 2, true, NODE, "--cluster-search-multiple-owners\n" },
     { "info", verb_info, 1, 2, true, NODE, "" },
     { "fix", verb_fix, 1, 2, true, NODE,
@@ -45,7 +46,8 @@ static const struct verb_row rows[] = {
       "--cluster-replace\n" },
     { "add-node", verb_add_node, 2, 2, false, "new_host:new_port existing_host:existing_port",
       "--cluster-replica\n"
-      "--cluster-primary-id <id>\n" },
+      "--cluster-primary-id <id>\n"
+      "--cluster-timeout <milliseconds without progress in joining>\n" },
     { "del-node", verb_del_node, 2, 2, false, "host:port node_id", "" },
     { "call", verb_call, 2, ANY, false, "host:port command argument ...",
       "--cluster-only-primaries\n"

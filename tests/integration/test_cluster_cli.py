@@ -262,6 +262,17 @@ class Creating(TestCase):
                       eir("create", place(other), place(nodes[0]), "--cluster-yes", status=1))
         self.assertEqual(known_nodes(other), 1)
 
+    def test_a_closed_bus_port_ends_the_wait_with_the_reason(self):
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            port = closed.getsockname()[1]
+            nodes = self.start_nodes(2) + self.start_nodes(1, cluster_announce_bus_port=port)
+            done = run(eirtest.eir_cli(), "create", *map(place, nodes), "--cluster-yes",
+                       "--cluster-timeout", 1000)
+        self.assertEqual(done.status, 1, done)
+        self.assertIn("No progress for 1000 ms", str(done))
+        self.assertIn("%s (bus port %d)" % (place(nodes[2]), port), str(done))
+
     def test_no_is_an_answer_and_so_is_silence(self):
         places = [place(node) for node in self.start_nodes(3)]
         for answers in (["no"], ["YES"], [""], []):
