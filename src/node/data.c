@@ -245,3 +245,9 @@ time_ms data_deadline(const struct node *node)
     time_ms wait_ms = MAX(due_wall_ms - node->clock.wall_ms, CYCLE_MS);
     return node->clock.now_ms + wait_ms;
 }
+
+void data_note_load(struct node *node, const struct snapshot_result *result)
+{
+    node->snapshots->loaded_keys = result->keys_loaded;
+    node->snapshots->expired_keys = result->keys_expired;
+}

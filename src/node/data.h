@@ -28,6 +28,8 @@ void data_flush_slot(struct node *node, unsigned slot, bool propagates);
 void data_sweep(struct node *node);
 void data_adopt(struct node *node, struct keyspace *keyspace);
 void data_tell_skipped(struct node *node, const struct snapshot_result *result);
+/* For INFO, after every load: at start, in a full sync, by DEBUG RELOAD. */
+void data_note_load(struct node *node, const struct snapshot_result *result);
 void data_expire(struct node *node);
 /* A primary has loaded a snapshot at its start: what has expired goes, through the stream. */
 void data_expire_loaded(struct node *node);

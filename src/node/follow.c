@@ -359,6 +359,7 @@ void follow_load_end(struct node *node)
     event.epoch = result->lineage.epoch;
     node_trace(node, LOG_LEVEL_NOTICE, "PRIMARY <-> REPLICA sync: Finished with success, %llu keys",
                (unsigned long long)result->keys_loaded);
+    data_note_load(node, result);
     data_tell_skipped(node, result);
     long_script_forget(node);
     aof_data_replaced(node);

@@ -63,8 +63,7 @@ static enum err take_result(struct intake *intake, struct node *node)
                                 intake->reason, sizeof(intake->reason)))
         return ERR_MALFORMED;
     slot_notes_take_imports(node, buffer_bytes(&result->imports));
-    node->snapshots->loaded_keys = result->keys_loaded;
-    node->snapshots->expired_keys = result->keys_expired;
+    data_note_load(node, result);
     if (result->server_version[0] != 0)
         log_notice("Loading RDB produced by Valkey version %s", result->server_version);
     if (result->created_s != 0)

@@ -123,6 +123,7 @@ static bool load_whole(struct node *node, struct keyspace *keyspace)
                                         error.reason, sizeof(error.reason)))
         err = ERR_MALFORMED;
     if (err) log_warning("Loading %s failed: %s", file_name(node), error.reason);
+    if (!err) data_note_load(node, result);
     snapshot_reader_destroy(reader);
     return err == ERR_NONE;
 }

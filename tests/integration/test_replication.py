@@ -32,6 +32,15 @@ class Links(eirtest.TestCase):
         link.sendall(encode("REPLCONF", "ACK", 0))
         return link
 
+    def test_info_counts_the_keys_of_a_full_sync_and_of_a_reload(self):
+        primary = self.start_server(repl_diskless_sync_delay=0, enable_debug_command="yes")
+        primary.call("MSET", "a", 1, "b", 1)
+        replica = self.start_server(replicaof=("127.0.0.1", primary.port))
+        wait_until(lambda: replica.client().ask("DBSIZE") == 2)
+        primary.call("DEBUG", "RELOAD")
+        for server in replica, primary:
+            self.assertEqual(server.client().info("persistence")["rdb_last_load_keys_loaded"], "2")
+
     def test_only_the_stream_goes_to_a_replica(self):
         primary = self.start_server(repl_diskless_sync_delay=0)
         for request in (("PING",), ("GET", "a"), ("NOSUCH",), ("REPLCONF", "capa", "eof")):
