@@ -103,6 +103,11 @@ int64_t file_modified_ns(struct file *file)
     return file->ops->modified_ns != NULL ? file->ops->modified_ns(file) : 0;
 }
 
+bool file_has_name(struct file *file, const char *name)
+{
+    return file->ops->has_name == NULL || file->ops->has_name(file, name);
+}
+
 void file_close(struct file *file)
 {
     if (file != NULL) file->ops->close(file);

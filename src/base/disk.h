@@ -53,6 +53,7 @@ struct file_ops {
     void (*write_out)(struct file *file);              /* may be NULL */
     void (*uncache)(struct file *file, uint64_t size); /* may be NULL */
     int64_t (*modified_ns)(struct file *file);         /* may be NULL */
+    bool (*has_name)(struct file *file, const char *name); /* may be NULL */
     void (*close)(struct file *file);
 };
 
@@ -98,6 +99,8 @@ void file_write_out(struct file *file);
 void file_uncache(struct file *file, uint64_t size);
 /* Unix time of its last write, which a copy changes; 0: not known. */
 int64_t file_modified_ns(struct file *file);
+/* False: the name is known to lead to another file by now, or to none. */
+bool file_has_name(struct file *file, const char *name);
 void file_close(struct file *file); /* NULL is allowed */
 
 /* The whole file at the end of `into`; ERR_TOO_LARGE over size_max. */

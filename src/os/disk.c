@@ -101,6 +101,15 @@ static int64_t os_file_modified_ns(struct file *file)
     return (int64_t)about.st_mtim.tv_sec * 1000000000 + about.st_mtim.tv_nsec;
 }
 
+static bool os_file_has_name(struct file *file, const char *name)
+{
+    struct stat own;
+    struct stat named;
+    if (fstat(os_file_of(file)->fd, &own) < 0) return errno != ESTALE;
+    if (stat(name, &named) < 0) return errno != ENOENT;
+    return own.st_dev == named.st_dev && own.st_ino == named.st_ino;
+}
+
 static void os_file_close(struct file *file)
 {
     struct os_file *os_file = os_file_of(file);
@@ -119,6 +128,7 @@ static const struct file_ops os_file_ops = {
     .write_out = os_file_write_out,
     .uncache = os_file_uncache,
     .modified_ns = os_file_modified_ns,
+    .has_name = os_file_has_name,
     .close = os_file_close,
 };
 
@@ -267,23 +277,62 @@ static enum err os_disk_make_directory(struct disk *disk, const char *name)
     return mkdir(name, 0755) < 0 ? err_from_errno(errno) : ERR_NONE;
 }
 
-/* NFS without its lock service says ENOLCK, and EBADF of a file that is open for reading only. */
+/* NFS without its lock service says ENOLCK, and EBADF of a file that is open for reading only.
+ * EPERM is the word of a system call filter. */
 static bool means_no_locks(int errno_value)
 {
     return errno_value == ENOLCK || errno_value == ENOSYS || errno_value == ENOTSUP ||
-           errno_value == EINVAL || errno_value == EBADF;
+           errno_value == EINVAL || errno_value == EBADF || errno_value == EPERM;
+}
+
+/* By the kernel's list, which has only the processes that we can see. The device is left out: on
+ * btrfs and overlays it is not the one that stat reports. */
+static bool is_seen_locked(ino_t inode)
+{
+    FILE *locks = fopen("/proc/locks", "re");
+    if (locks == NULL) return false;
+    char wanted[32];
+    char line[256];
+    snprintf(wanted, sizeof(wanted), ":%llu ", (unsigned long long)inode);
+    bool is_locked = false;
+    while (!is_locked && fgets(line, sizeof(line), locks) != NULL)
+        is_locked = strstr(line, wanted) != NULL;
+    (void)fclose(locks);
+    return is_locked;
+}
+
+/* A run as root may have left the file. Locking it takes no right to write; one that cannot even be
+ * read is replaced. */
+static enum err open_lock(const char *name, int *fd)
+{
+    *fd = open(name, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+    if (*fd >= 0) return ERR_NONE;
+    if (errno != EACCES) return err_from_errno(errno);
+    *fd = open(name, O_RDONLY | O_CLOEXEC);
+    if (*fd >= 0) return ERR_NONE;
+    struct stat about;
+    if (stat(name, &about) < 0) return ERR_PERMISSION;
+    if (is_seen_locked(about.st_ino)) return ERR_LOCKED;
+    if (unlink(name) < 0) {
+        log_warning("The lock file %s can be neither read nor replaced: remove it", name);
+        return ERR_PERMISSION;
+    }
+    log_warning("The lock file %s could not be read, and was replaced", name);
+    *fd = open(name, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+    return *fd < 0 ? err_from_errno(errno) : ERR_NONE;
 }
 
 static enum err os_disk_lock(struct disk *disk, const char *name, struct file **file)
 {
     (void)disk;
-    int fd = open(name, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
-    /* A run as root has left the file. Locking it takes no right to write. */
-    if (fd < 0 && errno == EACCES) {
-        fd = open(name, O_RDONLY | O_CLOEXEC);
-        if (fd < 0) return ERR_PERMISSION;
-    }
-    if (fd < 0) return err_from_errno(errno);
+    int fd;
+    enum err err = open_lock(name, &fd);
+    if (err) return err;
+    /* Whatever the umask: the next server may be another user's. */
+    struct stat about;
+    if (fstat(fd, &about) == 0 && (about.st_mode & 0044) != 0044 && about.st_size == 0 &&
+        about.st_nlink == 1)
+        (void)fchmod(fd, (about.st_mode & 0777) | 0044);
     int refusal = flock(fd, LOCK_EX | LOCK_NB) < 0 ? errno : 0;
     if (means_no_locks(refusal)) {
         log_warning("Cannot lock %s (%s): make sure that no other server uses these files", name,

@@ -69,6 +69,18 @@ class Owners(Place):
         self.assertEqual(server.call("SAVE"), "OK")
         self.assertEqual(server.client().info("persistence")["aof_last_bgrewrite_status"], "ok")
 
+    def test_an_unreadable_lock_file_is_replaced_unless_it_is_held(self):
+        server = self.place_server("WITH='%s'" % UNPRIVILEGED, appendonly="yes",
+                                   cluster_enabled="yes")
+        foreign(server.folder, "appendonlydir/.appendonly.aof.lock", 0o600)
+        with foreign(server.folder, "nodes.conf.lock", 0o600).open("rb") as held:
+            fcntl.flock(held, fcntl.LOCK_EX)
+            self.assertIn("already used", self.refuse_to_start(server))
+        self.addCleanup(os.umask, os.umask(0o077))
+        server.start()
+        for name in "nodes.conf.lock", "appendonlydir/.appendonly.aof.lock":
+            self.assertEqual(pathlib.Path(server.folder, name).stat().st_mode & 0o777, 0o644)
+
     def test_a_fetched_snapshot_keeps_the_owner_of_the_file(self):
         server = self.start_server(repl_diskless_sync_delay=0)
         runs = ("", 0o640, 0), (UNPRIVILEGED, 0o660, 0), (UNPRIVILEGED, 0o640, 1)
@@ -85,7 +97,7 @@ class Owners(Place):
 class Locks(Place):
     @needs_filters
     def test_a_file_system_without_locks_is_a_warning(self):
-        for error in "ENOLCK", "ENOSYS":
+        for error in "ENOLCK", "ENOSYS", "EPERM":
             server = self.place_server("WITH='%s flock=%s --'" % (SANDBOX, error), appendonly="yes",
                                        cluster_enabled="yes", environment=NO_LEAK_CHECK).start()
             self.assertIn("make sure that no other server uses these files", server.log())
