@@ -253,7 +253,8 @@ static void give_up(struct node *node)
     const struct aof_status *status = &node->aof->status;
     const char *why = status->is_broken ? "a sync has failed" : "the disk is too far behind";
     node_trace(node, LOG_LEVEL_WARNING, "The AOF is rewritten: %s",
-               status->lacks_files ? "its directory or one of its files was removed" : why);
+               status->lacks_files ? "its directory or one of its files was removed or replaced"
+                                   : why);
     aof_rewrite_cancel(node);
     aof_stop_recording(node);
     node->aof->rewrite.next_ms = node->clock.now_ms + RETRY_PERIOD_MS;
@@ -316,6 +317,27 @@ void aof_turn(struct node *node)
 }
 
 /* ---- the end ------------------------------------------------------------------------------ */
+
+static void then_files_checked(struct node *node, struct aof_order *order)
+{
+    (void)order;
+    node->aof->is_checking_files = false;
+    node->aof->files_known_until_ms = node->clock.now_ms + SYNC_PERIOD_MS;
+}
+
+bool aof_check_files(struct node *node)
+{
+    struct aof *aof = node->aof;
+    if (aof->state != AOF_ON || aof->status.err || aof_is_stalled(node)) return true;
+    if (aof->status.lacks_files) return false; /* the next turn begins the rewrite */
+    if (node->clock.now_ms < aof->files_known_until_ms) return true;
+    if (aof->is_checking_files) return false;
+    aof->is_checking_files = true;
+    struct aof_order *order = aof_order(node, false);
+    order->flush.checks_files = true;
+    order->then = then_files_checked;
+    return false;
+}
 
 enum aof_flushing aof_flush(struct node *node)
 {

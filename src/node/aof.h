@@ -81,6 +81,8 @@ struct aof {
     bool wants_sync;     /* at once: somebody waits */
     uint64_t saves_told; /* snapshots that a sync line has followed */
     int64_t safe_offset; /* -1: none */
+    bool is_checking_files;
+    time_ms files_known_until_ms; /* aof_check_files */
 
     const char *trouble; /* static; NULL: none. Writes are refused */
     time_ms trouble_since_ms;
@@ -119,6 +121,8 @@ bool aof_is_overdue(const struct node *node, const struct unsafe_reply *reply);
 /* How often AOF_PATIENCE_MS has passed since writes are refused. */
 unsigned aof_alarms(const struct node *node);
 
+/* Before a stop: were the files removed or replaced? Then they are rewritten. False: ask again. */
+bool aof_check_files(struct node *node);
 enum aof_flushing { AOF_FLUSHED, AOF_FLUSHING, AOF_FLUSH_FAILED };
 /* Asks for everything to be on the disk, whatever the policy; again in each turn until it is. */
 enum aof_flushing aof_flush(struct node *node);

@@ -5,7 +5,10 @@
  * that was shut down leaves an AOF without times beside a snapshot of the same data.
  *
  * Being newer does not make a snapshot the right one: a single start with the wrong options writes
- * an empty one. It replaces the AOF only if it continues the AOF's replication stream. */
+ * an empty one. It replaces the AOF only if it continues the AOF's replication stream.
+ *
+ * Valkey's AOF names no stream, and its replay need not give what Valkey saved at the shutdown. So
+ * no difference between those two refuses a start: the AOF is loaded, as Valkey would do. */
 #include "node/aof_load.h"
 
 #include "base/log.h"
@@ -20,6 +23,8 @@
 /* The process before us may still be ending: orchestrators start the next one early. */
 #define LOCK_PATIENCE_MS 10000
 #define LOCK_RETRY_MS    50
+/* The kernel dates files by a clock that is up to a tick behind. */
+#define FILE_DATE_LAG_NS 50000000
 
 void aof_load_pass_over(const struct node *node)
 {
@@ -55,6 +60,30 @@ static enum err take_lock(struct aof_load *load, const struct node *node, char *
     return err;
 }
 
+static enum err check_unlisted(const struct aof_load *load, const struct node *node, char *why)
+{
+    struct aof_home home = aof_home_of(node);
+    struct aof_path unlisted = aof_folder_find_unlisted(&home, &load->manifest);
+    if (unlisted.text[0] == 0) return ERR_NONE;
+    if (load->manifest.count == 0) {
+        log_warning(
+            "Found %s, but not the manifest %s. Nothing was changed. Put the manifest back; "
+            "or, to start without the data of the AOF, run in %s: mv '%s' '%s.unused'",
+            unlisted.text, aof_manifest_path(&home).text, node->config->dir, home.folder,
+            home.folder);
+        snprintf(why, AOF_REASON_SIZE, "Fatal error: the AOF has lost its manifest. Exiting.");
+        return ERR_INVALID;
+    }
+    log_warning("%s holds data, but the manifest %s does not list it. Nothing was changed. Put the "
+                "right manifest back, or add the line 'file NAME seq NUMBER type i' ('type b' for "
+                "a base) in the order of the numbers.",
+                unlisted.text, aof_manifest_path(&home).text);
+    log_warning("To start from the listed files alone, run in %s: mv '%s' '%s.unused'",
+                node->config->dir, unlisted.text, unlisted.text);
+    snprintf(why, AOF_REASON_SIZE, "Fatal error: the AOF manifest is incomplete. Exiting.");
+    return ERR_INVALID;
+}
+
 enum err aof_load_open(struct aof_load *load, struct node *node, char *why)
 {
     struct aof_home home = aof_home_of(node);
@@ -66,17 +95,8 @@ enum err aof_load_open(struct aof_load *load, struct node *node, char *why)
         log_warning("*** FATAL AOF MANIFEST FILE ERROR *** %s", aof_manifest_path(&home).text);
         return err;
     }
-    struct aof_path unlisted = { .text = "" };
-    if (load->manifest.count == 0) unlisted = aof_folder_find_unlisted(&home);
-    if (unlisted.text[0] != 0) {
-        log_warning(
-            "Found %s, but not the manifest %s. Nothing was changed. Put the manifest back; "
-            "or, to start without the data of the AOF, run in %s: mv '%s' '%s.unused'",
-            unlisted.text, aof_manifest_path(&home).text, node->config->dir, home.folder,
-            home.folder);
-        snprintf(why, AOF_REASON_SIZE, "Fatal error: the AOF has lost its manifest. Exiting.");
-        return ERR_INVALID;
-    }
+    err = check_unlisted(load, node, why);
+    if (err) return err;
     if (is_upgraded)
         log_notice("Successfully migrated an old-style AOF into the AOF directory (%s).",
                    home.folder);
@@ -131,17 +151,22 @@ static int64_t modified_ns(struct disk *disk, const char *path)
 }
 
 /* Valkey's records say neither time nor offset, so the date of their file is all there is. A copy
- * that loses the dates makes the AOF the newer one, which is what Valkey itself would load. */
-static bool is_newer_by_date(const struct aof_replay *replay, const char *snapshot,
-                             int64_t created_s)
+ * can only make that later. The date of the snapshot's file proves nothing, for the same reason. */
+static bool was_saved_later(const struct aof_replay *replay, int64_t created_s)
 {
-    const struct aof_story *story = &replay->story;
-    if (story->lineage.is_known || (story->is_dated && created_s > story->written_s)) return false;
-    struct disk *disk = replay->home.disk;
-    int64_t log_ns = modified_ns(disk, aof_path(&replay->home, replay->part->name).text);
-    if (log_ns == 0) return false;
-    return log_ns >= modified_ns(disk, snapshot) ||
-           (created_s > 0 && log_ns / 1000000000 > created_s);
+    if (replay->story.is_dated && created_s > replay->story.written_s) return true;
+    int64_t log_ns =
+        modified_ns(replay->home.disk, aof_path(&replay->home, replay->part->name).text);
+    return log_ns > 0 && created_s > (log_ns + FILE_DATE_LAG_NS) / 1000000000;
+}
+
+/* A server with the AOF on has an increment, or the single file of old. Only Eir saves an epoch. */
+static bool may_be_of_shutdown(const struct aof_replay *replay,
+                               const struct snapshot_lineage *snapshot)
+{
+    const struct aof_part *last = replay->part;
+    return (last->kind == AOF_INCREMENT || strcmp(last->name, replay->home.stem) == 0) &&
+           !data_epoch_is_known(&snapshot->epoch);
 }
 
 bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
@@ -162,12 +187,15 @@ bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
                     ? AOF_SNAPSHOT_DESCENDS
                     : aof_age_compare(&load->replay.story, created_s, &lineage);
     if (load->age == AOF_LOG_IS_YOUNGER) return false;
-    load->is_newer_by_date = is_newer_by_date(&load->replay, snapshot, created_s);
+    bool is_valkeys = !load->replay.story.lineage.is_known;
+    bool may_descend = is_valkeys && was_saved_later(&load->replay, created_s);
+    load->wins_in_doubt =
+        is_valkeys && (!may_descend || may_be_of_shutdown(&load->replay, &lineage));
     log_notice("The snapshot %s (Unix time %lld) may be younger than the append log (%lld%s): "
                "loading it to compare",
                snapshot, (long long)created_s, (long long)load->replay.story.written_s,
                load->replay.story.is_dated ? "" : " or later");
-    load->digest = data_digest(node, load->replay.story.lineage.is_known ? NULL : &load->terms);
+    load->digest = data_digest(node, may_descend ? &load->terms : NULL);
     data_flush(node);
     return true;
 }
@@ -186,7 +214,7 @@ static enum err load_log_again(struct aof_load *load, struct node *node)
 static void compare_data(struct aof_load *load, struct node *node)
 {
     struct buffer terms = { 0 };
-    bool may_descend = load->terms.size > 0 && !load->is_newer_by_date;
+    bool may_descend = load->terms.size > 0;
     load->has_data = data_digest(node, may_descend ? &terms : NULL) == load->digest;
     if (may_descend && !load->has_data && aof_digests_contain(&terms, &load->terms))
         load->age = AOF_SNAPSHOT_DESCENDS;
@@ -200,7 +228,7 @@ enum err aof_load_choose(struct aof_load *load, struct node *node)
     compare_data(load, node);
     if (load->has_data) log_notice("%s and the append log hold the same data", snapshot);
     if (load->has_data || load->age == AOF_SNAPSHOT_DESCENDS) return ERR_NONE;
-    if (load->is_newer_by_date) return load_log_again(load, node);
+    if (load->wins_in_doubt) return load_log_again(load, node);
     log_warning("The snapshot %s and the AOF %s hold different data, and nothing shows that one "
                 "continues the other. Nothing was changed.",
                 snapshot, aof_manifest_path(&load->replay.home).text);
@@ -250,7 +278,7 @@ static enum err sync_last_part(const struct aof_replay *replay)
     return err;
 }
 
-/* File dates are weak evidence, so the next save must not destroy what they spoke against. */
+/* It may be the right one all the same, so the next save must not destroy it. */
 static void set_snapshot_aside(const struct node *node)
 {
     const char *snapshot = node->config->dbfilename;
@@ -258,9 +286,12 @@ static void set_snapshot_aside(const struct node *node)
     snprintf(aside.text, sizeof(aside.text), "%s.replaced-%lld", snapshot,
              (long long)(node->clock.wall_ms / 1000));
     enum err err = disk_rename(node->options.disk, snapshot, aside.text);
-    log_warning("The snapshot %s holds other data than the AOF, whose file is newer. The AOF was "
-                "loaded, and the snapshot %s renamed to %s",
+    log_warning("The snapshot %s holds other data than the AOF. The AOF was loaded, as Valkey "
+                "would do, and the snapshot %s renamed to %s",
                 snapshot, err ? "could not be" : "was", aside.text);
+    log_warning("If the data were last changed with 'appendonly no', the snapshot is the right "
+                "one: stop the server, give the snapshot its name back, and move %s away",
+                node->config->appenddirname);
 }
 
 static enum err resume_log(struct aof_load *load, struct node *node)

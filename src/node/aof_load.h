@@ -11,10 +11,10 @@ struct aof_load {
     struct aof_replay replay;
     bool has_data; /* the log is what the node goes on with, as far as is known yet */
     enum aof_age age;
-    bool is_newer_by_date;   /* of its file: it wins where its marks leave the age unknown */
+    bool wins_in_doubt;      /* Valkey wrote it last, and would load it */
     bool overrules_snapshot; /* it has won so, and is loaded again */
     uint64_t digest;         /* of what the log held, while the snapshot is loaded in its place */
-    struct buffer terms;     /* of that digest, if Valkey wrote the log last */
+    struct buffer terms;     /* of that digest, if only its keys can prove a descent */
 };
 
 /* With `appendonly no`, in the place of all others. */

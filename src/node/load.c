@@ -2,7 +2,7 @@
  *
  *     LOAD_LOG ----------------------------------> over
  *        '-> may be older -> LOAD_SNAPSHOT ------> over
- *                               '-> differs, and is older by date -> LOAD_LOG -> over
+ *                               '-> differs from Valkey's AOF -> LOAD_LOG -> over
  *
  * Nothing is overwritten before all is loaded. */
 #include "node/load.h"

@@ -238,6 +238,7 @@ static bool stop_save(struct node *node)
 static bool stop_flush_log(struct node *node)
 {
     const struct stop *stop = node->stop;
+    if (!stop->is_forced && !aof_check_files(node)) return false;
     bool needs_base = node->aof->state == AOF_NEEDS_BASE;
     if (needs_base && (stop->is_forced || !node_data_are_whole(node))) return true;
     if (node_is_replica(node) && (!needs_base || node->clock.now_ms >= stop->by_ms)) return true;

@@ -3,10 +3,14 @@
 #include "persist/aof_folder.h"
 
 #include "base/digest.h"
+#include "base/log.h"
 #include <stdio.h>
+#include <stdlib.h>
 
 #define NOTE_SIZE   48
 #define SAMPLE_SIZE 512
+#define COPIES_MAX  1000
+#define HEAD_SIZE   4096 /* more than the comments with which an increment begins */
 
 /* What cannot be opened is there all the same: an error must not pass for "no log". */
 static bool exists(struct disk *disk, const char *path)
@@ -117,7 +121,7 @@ size_t aof_folder_tidy(const struct aof_home *home)
     return count;
 }
 
-/* ---- files without a manifest ------------------------------------------------------------- */
+/* ---- files that no manifest lists --------------------------------------------------------- */
 
 /* The mark is the manifest's temporary file, so saving the manifest removes it. Where it cannot be
  * made, a crash at the wrong moment costs a refused start. */
@@ -141,7 +145,7 @@ static bool is_whole_part(const char *stem, const char *name)
     return is_part(stem, name) && (strcmp(ending, ".aof") == 0 || strcmp(ending, ".rdb") == 0);
 }
 
-struct aof_path aof_folder_find_unlisted(const struct aof_home *home)
+static struct aof_path find_without_manifest(const struct aof_home *home)
 {
     struct aof_path path = { .text = "" };
     if (exists(home->disk, aof_temporary_path(home, "manifest").text)) return path;
@@ -150,6 +154,116 @@ struct aof_path aof_folder_find_unlisted(const struct aof_home *home)
     if (!err && gathering.found.count > 0) path = aof_path(home, gathering.found.parts[0].name);
     aof_manifest_fini(&gathering.found);
     return path;
+}
+
+/* What cannot be read may hold some. */
+static bool holds_records(struct disk *disk, const char *path)
+{
+    struct file *file = NULL;
+    char head[HEAD_SIZE];
+    size_t got = 0;
+    enum err err = disk_open(disk, path, DISK_READ, &file);
+    if (!err) err = file_read(file, 0, head, sizeof(head), &got);
+    file_close(file);
+    if (err) return err != ERR_NOT_FOUND;
+    for (size_t i = 0; i < got; i++)
+        if (head[i] == '*' && (i == 0 || head[i - 1] == '\n')) return true;
+    return got == sizeof(head);
+}
+
+static bool is_listed(const struct aof_manifest *manifest, const char *name)
+{
+    for (size_t i = 0; i < manifest->count; i++)
+        if (strcmp(manifest->parts[i].name, name) == 0) return true;
+    return false;
+}
+
+static int64_t first_increment(const struct aof_manifest *manifest)
+{
+    for (size_t i = 0; i < manifest->count; i++)
+        if (manifest->parts[i].kind == AOF_INCREMENT) return manifest->parts[i].sequence;
+    return 0;
+}
+
+/* The unlisted files of one kind that hold data, but for history: that has lower numbers than what
+ * is listed, and outlives its line where a removal was cut off. `found` is due for `fini`. */
+static enum err list_unlisted(const struct aof_home *home, const struct aof_manifest *manifest,
+                              enum aof_part_kind kind, struct aof_manifest *found)
+{
+    struct gathering all = { .stem = home->stem, .wants = is_whole_part };
+    enum err err = disk_list(home->disk, home->folder, gather, &all);
+    int64_t first = kind == AOF_BASE ? manifest->base_sequence : first_increment(manifest);
+    *found = (struct aof_manifest){ 0 };
+    for (size_t i = 0; !err && i < all.found.count; i++) {
+        const char *name = all.found.parts[i].name;
+        const char *number = behind(behind(name, home->stem), ".");
+        if (number == NULL) continue;
+        char *rest;
+        int64_t sequence = strtoll(number, &rest, 10);
+        bool is_of_kind = kind == AOF_BASE
+                              ? strcmp(rest, ".base.rdb") == 0 || strcmp(rest, ".base.aof") == 0
+                              : strcmp(rest, ".incr.aof") == 0;
+        if (!is_of_kind || sequence <= first || is_listed(manifest, name)) continue;
+        if (kind == AOF_BASE || holds_records(home->disk, aof_path(home, name).text))
+            aof_manifest_add(found, name, sequence, AOF_HISTORY);
+    }
+    aof_manifest_fini(&all.found);
+    return err;
+}
+
+/* An increment gets records only once it is listed, with one exception. The rewrite that switches
+ * an AOF on names its base, then its increment, and then saves the manifest: so what a crash leaves
+ * unlisted always includes a new base. A rewrite also opens a further increment, by which a first
+ * base that is not listed yet differs from one whose line was lost. */
+struct aof_path aof_folder_find_unlisted(const struct aof_home *home,
+                                         const struct aof_manifest *manifest)
+{
+    if (manifest->count == 0) return find_without_manifest(home);
+    struct aof_manifest bases;
+    struct aof_manifest increments = { 0 };
+    enum err err = list_unlisted(home, manifest, AOF_BASE, &bases);
+    if (!err) err = list_unlisted(home, manifest, AOF_INCREMENT, &increments);
+    struct aof_path path = { .text = "" };
+    if (!err && bases.count == 0 && increments.count > 0) {
+        path = aof_path(home, increments.parts[0].name);
+    } else if (!err && bases.count > 0 && aof_manifest_base(manifest) == NULL) {
+        struct aof_manifest next = aof_manifest_copy(manifest);
+        const char *name = aof_manifest_add_increment(&next, home->stem)->name;
+        bool has_further = first_increment(manifest) < manifest->increment_sequence ||
+                           exists(home->disk, aof_path(home, name).text);
+        if (!has_further || bases.parts[0].sequence > 1) path = aof_path(home, bases.parts[0].name);
+        aof_manifest_fini(&next);
+    }
+    aof_manifest_fini(&bases);
+    aof_manifest_fini(&increments);
+    return path;
+}
+
+static enum err rename_unlisted(const struct aof_home *home, const struct aof_manifest *manifest,
+                                enum aof_part_kind kind)
+{
+    struct aof_manifest found;
+    enum err err = list_unlisted(home, manifest, kind, &found);
+    for (size_t i = 0; !err && i < found.count; i++) {
+        struct aof_path from = aof_path(home, found.parts[i].name);
+        struct aof_path to;
+        err = ERR_EXISTS;
+        for (int number = 1; err == ERR_EXISTS && number <= COPIES_MAX; number++) {
+            snprintf(to.text, sizeof(to.text), "%.4300s.unlisted-%d", from.text, number);
+            if (!exists(home->disk, to.text)) err = disk_rename(home->disk, from.text, to.text);
+        }
+        if (!err) log_warning("%s is not in the manifest: renamed to %s", from.text, to.text);
+    }
+    aof_manifest_fini(&found);
+    return err;
+}
+
+/* Increments first: without its base, one would refuse the next start. */
+enum err aof_folder_rename_unlisted(const struct aof_home *home,
+                                    const struct aof_manifest *manifest)
+{
+    enum err err = rename_unlisted(home, manifest, AOF_INCREMENT);
+    return err ? err : rename_unlisted(home, manifest, AOF_BASE);
 }
 
 /* ---- setting a log aside ------------------------------------------------------------------ */

@@ -13,8 +13,13 @@ NODISCARD enum err aof_folder_open(const struct aof_home *home, struct aof_manif
 /* Before the files of a first base get their names: until the manifest is saved, a start shall take
  * them for unfinished work, not for an AOF that has lost its manifest. */
 void aof_folder_mark_unfinished(const struct aof_home *home);
-/* Where there is no manifest: a base or an increment that was part of an AOF; empty: none. */
-struct aof_path aof_folder_find_unlisted(const struct aof_home *home);
+/* A base or an increment with data that the manifest, which may be empty, ought to list; empty:
+ * none. What a crash in a rewrite leaves does not count. */
+struct aof_path aof_folder_find_unlisted(const struct aof_home *home,
+                                         const struct aof_manifest *manifest);
+/* Before a new file takes a name: unlisted files with data become NAME.unlisted-N. */
+NODISCARD enum err aof_folder_rename_unlisted(const struct aof_home *home,
+                                              const struct aof_manifest *manifest);
 /* The files of the log, listed or not, go to a new folder. `aside` is empty if there were none. */
 NODISCARD enum err aof_folder_set_aside(const struct aof_home *home,
                                         const struct aof_manifest *manifest, int64_t wall_s,

@@ -36,10 +36,11 @@ enum err aof_lock(const struct aof_home *home, long process_id, struct file **lo
 enum err aof_lock_renew(const struct aof_home *home, long process_id, struct file **lock,
                         char *holder)
 {
+    struct aof_path path = aof_hidden_path(home, "lock");
     struct file *file = NULL;
-    enum err err = disk_open(home->disk, aof_hidden_path(home, "lock").text, DISK_READ, &file);
+    enum err err = disk_open(home->disk, path.text, DISK_READ, &file);
     file_close(file);
-    if (err != ERR_NOT_FOUND) return ERR_NONE;
+    if (err != ERR_NOT_FOUND && file_has_name(*lock, path.text)) return ERR_NONE;
     err = aof_lock(home, process_id, &file, holder);
     if (err) return err;
     file_close(*lock);

@@ -11,7 +11,8 @@
  * ERR_LOCKED: `holder` (AOF_HOLDER_SIZE) names who has it, as "process 17". */
 NODISCARD enum err aof_lock(const struct aof_home *home, long process_id, struct file **lock,
                             char *holder);
-/* For the holder: if the lock's file is gone, perhaps with its directory, both are made again. */
+/* For the holder: if the lock's file is gone or replaced, perhaps with its directory, it is taken
+ * again. */
 NODISCARD enum err aof_lock_renew(const struct aof_home *home, long process_id, struct file **lock,
                                   char *holder);
 

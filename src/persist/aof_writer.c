@@ -153,11 +153,19 @@ static struct aof_path unlisted_path(const struct aof_writer *writer)
     return aof_temporary_path(&writer->home, "incr");
 }
 
-/* Appends to a removed file succeed, so only looking for its name tells. */
+static bool is_file_replaced(const struct aof_writer *writer)
+{
+    const struct aof_part *last = aof_manifest_last_increment(&writer->manifest);
+    return writer->file != NULL && last != NULL &&
+           !file_has_name(writer->file, aof_path(&writer->home, last->name).text);
+}
+
+/* Appends to a removed or replaced file succeed, so only looking for its name tells. */
 static void check_files(struct aof_writer *writer, bool has_failed)
 {
     if (!writer->is_listed || (writer->must_save_manifest && !has_failed)) return;
-    if (!aof_folder_lacks_files(&writer->home, &writer->manifest)) return;
+    if (!is_file_replaced(writer) && !aof_folder_lacks_files(&writer->home, &writer->manifest))
+        return;
     writer->status.is_broken = writer->status.lacks_files = true;
     writer->must_save_manifest = false; /* it would name what is not there */
 }
@@ -522,9 +530,11 @@ static enum err open_next(struct aof_writer *writer, struct bytes head, struct f
 {
     const struct aof_home *home = &writer->home;
     if (!writer->is_listed) return create_increment(writer, unlisted_path(writer).text, head, file);
+    enum err err = aof_folder_rename_unlisted(home, &writer->manifest);
+    if (err) return err;
     struct aof_manifest next = aof_manifest_copy(&writer->manifest);
     const struct aof_part *part = aof_manifest_add_increment(&next, home->stem);
-    enum err err = create_increment(writer, aof_path(home, part->name).text, head, file);
+    err = create_increment(writer, aof_path(home, part->name).text, head, file);
     aof_manifest_fini(err ? &next : &writer->manifest);
     if (err) return err;
     writer->manifest = next;
@@ -650,7 +660,8 @@ void aof_writer_flush(struct aof_writer *writer, const struct aof_flush *flush)
         has_second_try = false;
     }
     writer->status.err = err;
-    if (writer->files_checked_s != flush->wall_s) check_files(writer, err == ERR_NOT_FOUND);
+    if (flush->checks_files || writer->files_checked_s != flush->wall_s)
+        check_files(writer, err == ERR_NOT_FOUND);
     writer->files_checked_s = flush->wall_s;
     if (err || writer->status.is_broken || writer->file == NULL || writer->is_reserve_lent) return;
     if (writer->reserve_filled_s == flush->wall_s && !writer->reserve.is_short) return;
@@ -717,6 +728,7 @@ enum err aof_writer_commit(struct aof_writer *writer, bool is_snapshot)
     }
     uint64_t size = 0;
     enum err err = size_of(writer->home.disk, aof_writer_base_path(writer).text, &size);
+    if (!err) err = aof_folder_rename_unlisted(&writer->home, &writer->manifest);
     if (err) return err;
     struct aof_manifest next = aof_manifest_copy(&writer->manifest);
     err = give_names(writer, &next, is_snapshot);

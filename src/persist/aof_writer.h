@@ -34,6 +34,7 @@ struct aof_flush {
     bool tells_time;  /* a sync line in any case */
     bool forgets;     /* no sync is to be expected soon: what is written is not kept */
     int64_t wall_s;
+    bool checks_files; /* now, and not only once a second */
 };
 
 struct aof_status {

@@ -4,6 +4,7 @@
 #include "tools/check_aof.h"
 
 #include "os/terminal.h"
+#include "persist/aof_folder.h"
 #include "persist/aof_reader.h"
 #include "tools/check_mend.h"
 #include "tools/check_rdb.h"
@@ -70,10 +71,10 @@ static enum aof_step read_through(struct examination *exam, struct aof_reader *r
 static bool may_cut(const struct subject *subject)
 {
     if (subject->is_last) return true;
-    printf(
-        "Failed to truncate AOF %s because it is not the last file\n"
-        "To give up all that was written later, remove the later files from the manifest first.\n",
-        subject->name);
+    printf("Failed to truncate AOF %s because it is not the last file\n"
+           "To give up all that was written later, first remove the later files from the manifest\n"
+           "and move them away.\n",
+           subject->name);
     return false;
 }
 
@@ -215,6 +216,25 @@ static bool check_file(struct examination *exam, struct subject subject)
     return is_good;
 }
 
+/* A manifest under another name says nothing of the files beside it. */
+static bool check_unlisted(struct examination *exam, const struct aof_manifest *manifest)
+{
+    const char *file = exam->options->file;
+    const char *slash = strrchr(file, '/');
+    char folder[AOF_PATH_SIZE] = ".";
+    char stem[AOF_PATH_SIZE];
+    if (slash != NULL) snprintf(folder, sizeof(folder), "%.*s", (int)(slash - file), file);
+    snprintf(stem, sizeof(stem), "%s", slash != NULL ? slash + 1 : file);
+    char *ending = strrchr(stem, '.');
+    if (ending == NULL || strcmp(ending, ".manifest") != 0) return true;
+    *ending = 0;
+    struct aof_home home = { .disk = exam->disk, .folder = folder, .stem = stem };
+    struct aof_path unlisted = aof_folder_find_unlisted(&home, manifest);
+    if (unlisted.text[0] == 0) return true;
+    return fail(exam, "Found", unlisted.text,
+                "a file with data is not in the manifest. Add its line, or move it away");
+}
+
 static bool check_parts(struct examination *exam, const struct aof_manifest *manifest)
 {
     const char *file = exam->options->file;
@@ -274,6 +294,10 @@ static bool check_all(struct examination *exam)
     if (has_manifest) SAY(exam, "Start checking Multi Part AOF\n");
     if (has_manifest && aof_manifest_read(exam->disk, file, &manifest, why))
         return fail(exam, "*** FATAL AOF MANIFEST FILE ERROR ***", file, why);
+    if (has_manifest && !check_unlisted(exam, &manifest)) {
+        aof_manifest_fini(&manifest);
+        return false;
+    }
     struct subject alone = { .path = file, .name = file, .role = "", .is_last = true };
     json_open(&exam->json, "parts", '[');
     bool is_good = has_manifest ? check_parts(exam, &manifest) : check_file(exam, alone);

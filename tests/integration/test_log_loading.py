@@ -246,15 +246,29 @@ class Snapshots(log_files.TestCase):
                          [snapshot(100, k="snapshot", deleted="later")])
         self.assertIn("was renamed to dump.rdb.replaced-", self.server.log())
 
+    def put_valkeys(self, log, written, **keys):
+        shutil.rmtree(self.path("appendonlydir"), ignore_errors=True)  # with Eir's hidden files
+        self.put_log(log, base=snapshot(50))
+        os.utime(self.path(INCREMENT), (written, written))
+        self.put("dump.rdb", snapshot(100, **keys))
+
     def test_a_newer_one_that_has_all_keys_of_such_records_is_loaded(self):
-        self.put("dump.rdb", snapshot(100, k="log", unlogged="1"))
-        self.put_log(SET + records("FLUSHALL"))
-        os.utime(self.path(INCREMENT), (99, 99))
-        self.put("appendonlydir/.appendonly.aof.lock", b"")
-        self.refused("hold different data")
-        self.put_log(SET)
-        os.utime(self.path(INCREMENT), (99, 99))
+        self.put_valkeys(SET, 99, k="log", unlogged="1")
         self.loads_to(k="log", unlogged="1")
+
+    def test_not_if_it_may_be_older_whatever_the_date_of_its_file(self):
+        for written in 99.999, 100, 100.9:
+            self.put_valkeys(SET + records("SET gone 1", "DEL gone"), written, k="log", gone="1")
+            self.loads_to(k="log")
+
+    def test_no_snapshot_of_a_shutdown_keeps_valkeys_aof_from_loading(self):
+        for log, keys in ((SET, {"k": "log"}), (records("#TS:60") + SET, {"k": "log"}),
+                          (SET + records("FLUSHALL"), {})):
+            self.put_valkeys(log, 60, k="replays otherwise")
+            self.loads_to(**keys)
+            kept, = self.names("dump.rdb.replaced-*")
+            self.assertEqual(self.get(kept), snapshot(100, k="replays otherwise"))
+            os.remove(kept)
 
     def test_an_older_one_is_not(self):
         self.put_log(records("#TS:100") + SET)
@@ -267,11 +281,9 @@ class Snapshots(log_files.TestCase):
         self.loads_to(k="backup")
 
     def test_doubt_is_no_start_unless_both_hold_the_same(self):
-        for log in (SET, records("#TS:100") + SET):
-            self.put_log(log, base=snapshot(50))
-            self.put("dump.rdb", snapshot(100, k="snapshot"))
-            os.utime(self.path(INCREMENT), (100, 100))
-            self.refused("To start from the AOF", "To start from the snapshot")
+        self.put_log(records("#ID:%s 0 0" % REPLICATION_ID, "#TS:100", "SET k log"))
+        self.put("dump.rdb", snapshot(100, k="snapshot"))
+        self.refused("To start from the AOF", "To start from the snapshot")
         self.put("dump.rdb", snapshot(100, k="log"))
         self.loads_to(k="log")
         self.assertEqual(self.names("appendonlydir.*"), [])
@@ -298,6 +310,44 @@ class Snapshots(log_files.TestCase):
         self.put("appendonlydir/temp-appendonly.aof.manifest", b"")
         self.loads_to()
         self.assertEqual([self.get(name) for name in self.names("appendonlydir.*/*")], [SET])
+
+
+class Unlisted(log_files.TestCase):
+    def test_a_manifest_that_lost_a_line_is_no_start(self):
+        for count, lost in (1, 0), (1, 1), (3, 2), (3, 3):
+            self.put_log(*[SET] * count, base=snapshot(1, old="1"))
+            lines = self.get(MANIFEST).splitlines(keepends=True)
+            name = lines.pop(lost).split()[1].decode()
+            self.put(MANIFEST, b"".join(lines))
+            self.refused(name + " holds data", "does not list it")
+            done = subprocess.run([eirtest.eir_check(), self.path(MANIFEST)], capture_output=True,
+                                  check=False, text=True)
+            self.assertEqual((done.returncode, name in done.stdout), (1, True))
+        log_files.choose(self.server, "listed files")
+        self.loads_to(old="1", k="log")
+
+    def test_what_a_crash_in_a_rewrite_leaves_starts_and_is_not_overwritten(self):
+        head = records("#ID:%s 0 0" % REPLICATION_ID)
+        for base in snapshot(1), None:
+            new_base = "%d.base.rdb" % (2 if base else 1)
+            for left in {"2.incr.aof": head}, {new_base: snapshot(2), "2.incr.aof": head + SET}:
+                shutil.rmtree(self.path("appendonlydir"), ignore_errors=True)
+                self.put_log(SET, base=base)
+                for name, data in left.items():
+                    self.put("appendonlydir/appendonly.aof." + name, data)
+                log_files.rewrite(self.server.start())
+                self.server.stop()
+                self.loads_to(k="log")
+                self.assertEqual([self.get(name) for name in self.names("*/*.unlisted-1")],
+                                 [data for data in left.values() if data != head])
+
+    def test_switching_on_at_run_time_overwrites_nothing(self):
+        self.put_log(base=snapshot(1))
+        self.put(INCREMENT, SET)
+        self.server.options["appendonly"] = "no"
+        self.server.start().call("CONFIG", "SET", "appendonly", "yes")
+        wait_rewritten(self.server)
+        self.assertEqual(self.get(INCREMENT + ".unlisted-1"), SET)
 
 
 class Lock(log_files.TestCase):

@@ -1,5 +1,6 @@
 """The running append log, with real processes: what is in it, kills, disks that are slow, fail or
 are full, and replicas. EIR_KILLS=200 kills that often."""
+import fcntl
 import glob
 import os
 import random
@@ -164,6 +165,26 @@ class Files(eirtest.TestCase):
             wait_until(lambda: client.call("INCR", "n") and field(server, "aof_rewrites") == "1")
             count = client.call("INCR", "n")
             server.kill()
+            self.assertEqual(int(server.start().call("GET", "n")), count)
+
+    def test_so_is_one_that_was_replaced_by_a_copy(self):
+        server = self.start_server(appendonly="yes")
+        folder = os.path.join(server.folder, "appendonlydir")
+        for stops_at_once in False, True:
+            client = server.client()
+            client.call("INCR", "n")
+            old = folder + ".%s" % stops_at_once
+            shutil.copytree(folder, folder + ".copy")
+            os.rename(folder, old)
+            os.rename(folder + ".copy", folder)
+            if not stops_at_once:
+                wait_until(lambda: client.call("INCR", "n")
+                           and field(server, "aof_rewrites") == "1")
+            count = client.call("INCR", "n")
+            if not stops_at_once:
+                with open(folder + "/.appendonly.aof.lock", "rb") as lock:
+                    self.assertRaises(OSError, fcntl.flock, lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            self.assertEqual(server.stop(), 0)
             self.assertEqual(int(server.start().call("GET", "n")), count)
 
     def test_the_log_takes_no_room_from_keys(self):

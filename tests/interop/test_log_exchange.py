@@ -68,6 +68,14 @@ class Alone(log_files.TestCase):
             self.assertEqual(server.start().call("DBSIZE"), 3)
             self.assertEqual(server.call("XPENDING", "s", "g")[0], 2)
 
+    def test_also_where_its_aof_replays_to_other_data_than_it_saved(self):
+        server = self.start_server(program=program_of(VALKEY), appendonly="yes", save="3600 1")
+        server.client().pipeline([("CONFIG", "SET", "hll-sparse-max-bytes", 10),
+                                  ("PFADD", "p", *range(13))])
+        self.assertEqual(server.stop(), 0)
+        server.program = program_of(EIR)
+        self.assertEqual(server.start().call("PFCOUNT", "p"), 13)
+
     def test_what_valkey_appended_is_not_counted_in_our_stream(self):
         self.write_log("SET k ours")
         self.server.program = program_of(VALKEY)

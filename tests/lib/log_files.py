@@ -57,6 +57,8 @@ class TestCase(eirtest.TestCase):
             file.write(data)
 
     def put_log(self, *increments: bytes, base: Optional[bytes] = None) -> None:
+        for name in self.names("appendonlydir/*.incr.aof") + self.names(BASE):
+            os.remove(name)
         lines = ""
         if base is not None:
             lines += "file appendonly.aof.1.base.rdb seq 1 type b\n"
