@@ -346,7 +346,8 @@ static struct cluster_event bus_link_down(const struct node *node, const struct 
     event.cause = cause;
     /* A caller that has said nothing may be a health check. */
     bool is_node = link->speaks_eir || (link->bus_link & 1) != 0;
-    event.is_unproved = is_node && link->secret != NULL && !link->secret->proof.is_proved;
+    bool was_asked = link->secret != NULL && (!link->names.is_tls || link->is_secured);
+    event.is_unproved = is_node && was_asked && !link->secret->proof.is_proved;
     return event;
 }
 

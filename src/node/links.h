@@ -27,7 +27,8 @@ struct link {
     bool is_held;
     uint8_t holds; /* CLIENT: a bit for each enum hold that its output waits for (withhold.h) */
     time_ms created_wall_ms;
-    bool is_up; /* BUS, PRIMARY: a connection that we made is established */
+    bool is_up;      /* BUS, PRIMARY: a connection that we made is established */
+    bool is_secured; /* NODE_SECURED has come */
     struct endpoint_names names;
 
     struct session *session;   /* CLIENT; owned by the engine */

@@ -315,7 +315,7 @@ static void take_one(struct node *node, const struct node_input *input)
         if (link != NULL) input_connected(node, input, link);
         break;
     case NODE_SECURED:
-        if (link != NULL) link->names.is_tls = true;
+        if (link != NULL) link->names.is_tls = link->is_secured = true;
         if (link != NULL) users_certified(node, link->session, input->bytes);
         break;
     case NODE_ENDED:

@@ -50,9 +50,10 @@ struct node_clock {
 
 enum node_input_type {
     NODE_RECEIVED,      /* bytes of a connection; borrowed for this call */
-    NODE_CONNECTED,     /* a connection made by NODE_CONNECT is up; names */
-    NODE_SECURED,       /* an accepted one has finished its TLS handshake; bytes: the users that
-                           its certificate names, a zero behind each */
+    NODE_CONNECTED,     /* a connection made by NODE_CONNECT is up; names. On the bus, its TLS
+                           handshake is still to come, and what is written waits for that */
+    NODE_SECURED,       /* an accepted one, or one of the bus, has finished its TLS handshake;
+                           bytes: the users that its certificate names, a zero behind each */
     NODE_ENDED,         /* a client sends no more, and may still read; the node closes it */
     NODE_CLOSED,        /* the connection is gone, or never came up; cause */
     NODE_RESOLVED,      /* token, addresses */

@@ -8,7 +8,8 @@
 #include "base/log.h"
 #include "server/internal.h"
 
-#define INSISTS_MS 10000 /* longer than the node takes to call again */
+#define INSISTS_MS     10000 /* longer than the node takes to call again */
+#define REPLACEMENT_MS 2000  /* a peer that hangs must not keep the plain links open */
 
 struct insisting {
     uint32_t peer;
@@ -55,10 +56,24 @@ enum bus_verdict bus_gate_judge(struct server *server, struct connection *connec
     return BUS_REFUSED;
 }
 
-/* A few at a time: a primary that loses the links to most voters at once stops writing. */
+static bool awaits_replacements(const struct server *server)
+{
+    if (server->clock.now_ms - server->encryption.plain_ended_ms >= REPLACEMENT_MS) return false;
+    for (size_t place = 0; place < server->connection_capacity; place++) {
+        const struct connection *connection = &server->connections[place];
+        if (connection->number == 0 || connection->kind != CONNECTION_BUS) continue;
+        if (secure_is_in_handshake(connection)) return true;
+    }
+    return false;
+}
+
+/* A few at a time, and the next when those are replaced: a primary that loses the links to most
+ * voters at once stops writing. */
 void bus_gate_end_plain(struct server *server)
 {
     if (!node_config(server->node)->tls_cluster || !server->may_have_plain_bus) return;
+    if (awaits_replacements(server)) return;
+    server->encryption.plain_ended_ms = server->clock.now_ms;
     size_t count = 0;
     for (size_t place = 0; place < server->connection_capacity; place++) {
         const struct connection *connection = &server->connections[place];

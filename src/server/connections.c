@@ -294,14 +294,16 @@ static void connection_made(struct server *server, struct connection *connection
     loop_prefer(server->loop, event->handle); /* a link of the bus, or to our primary */
     dialing_destroy(connection->dialing);
     connection->dialing = NULL;
-    if (connection->secure != NULL) {
-        secure_begin(server, connection, names_of(server, event));
-        return;
-    }
-    connection->is_up = true;
+    struct endpoint_names *names = names_of(server, event);
+    names->is_tls = connection->secure != NULL;
+    if (names->is_tls)
+        secure_begin(server, connection, names);
+    else
+        connection->is_up = true;
+    if (secure_delays_connected(connection)) return;
     struct node_input *input = server_add_input(server, NODE_CONNECTED);
     input->connection = event->tag;
-    input->names = names_of(server, event);
+    input->names = names;
 }
 
 /* False: it is gone. */

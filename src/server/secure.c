@@ -131,6 +131,20 @@ void secure_begin(struct server *server, struct connection *connection,
     if (connection->is_ours) go_away(server, handshake);
 }
 
+/* The cluster gives a connect only the time that a kernel needs to answer, 200 ms at the least. A
+ * handshake needs the peer's process, like any answer on a link, and must be given as long: else
+ * slow nodes abandon every handshake, and are slower still for the new ones. */
+bool secure_delays_connected(const struct connection *connection)
+{
+    return connection->secure != NULL && connection->is_ours && connection->kind != CONNECTION_BUS;
+}
+
+bool secure_is_in_handshake(const struct connection *connection)
+{
+    const struct secure *secure = connection->secure;
+    return secure != NULL && secure->handshake != NULL && secure->handshake->names.is_tls;
+}
+
 /* `first`: plain bytes that come before these. */
 static void decrypt(struct server *server, struct connection *connection, struct bytes first,
                     struct bytes bytes)
@@ -225,8 +239,8 @@ static void succeed(struct server *server, struct connection *connection)
     if (connection->kind == CONNECTION_CLIENT && field != CONFIG_TLS_USER_OFF)
         tls_peer_names(secure->link, field == CONFIG_TLS_USER_CN ? TLS_COMMON_NAME : TLS_URI,
                        &handshake->users);
-    struct node_input *input =
-        server_add_input(server, connection->is_ours ? NODE_CONNECTED : NODE_SECURED);
+    bool is_news = secure_delays_connected(connection);
+    struct node_input *input = server_add_input(server, is_news ? NODE_CONNECTED : NODE_SECURED);
     input->connection = connection->number;
     input->names = &handshake->names;
     input->bytes = buffer_bytes(&handshake->users);

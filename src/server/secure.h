@@ -19,6 +19,7 @@ struct encryption {
     struct buffer plain;       /* all that was decrypted for this turn */
     struct number_list ending; /* connections to close when the node has had their last bytes */
     struct buffer insisting;   /* bus_gate.c: peers that have refused a plain link */
+    time_ms plain_ended_ms;    /* bus_gate.c: when plain links were last closed */
     time_ms next_watch_ms;
     time_ms failures_since_ms; /* failed handshakes are logged, but not a storm of them */
     unsigned failure_count;
@@ -29,6 +30,10 @@ void secure_attach(struct server *server, struct connection *connection, struct 
 /* Its socket is there, between these ends: the handshake begins. */
 void secure_begin(struct server *server, struct connection *connection,
                   const struct endpoint_names *names);
+/* Whether the node hears NODE_CONNECTED only after the handshake. */
+bool secure_delays_connected(const struct connection *connection);
+/* From secure_begin until the handshake has succeeded. */
+bool secure_is_in_handshake(const struct connection *connection);
 void secure_received(struct server *server, struct connection *connection, struct bytes bytes);
 /* A job of a handshake is back, and adopted. Its connection, if that may have bytes to send. */
 connection_number secure_shaken(struct server *server, struct node_job *job);

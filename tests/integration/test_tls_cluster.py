@@ -99,6 +99,31 @@ class Clusters(ClusterCase):
         wait_until(lambda: "A link without TLS was refused" in node.log())
         self.assertEqual(node.client().cluster_info()["cluster_known_nodes"], "1")
 
+    def test_a_slow_handshake_on_the_bus_is_not_abandoned(self):
+        one, slow = (self.start_encrypted(cluster_enabled="yes", cluster_node_timeout=60000)
+                     for _ in range(2))
+        one.call("CLUSTER", "MEET", "127.0.0.1", slow.port)
+        slow_id = slow.call("CLUSTER", "MYID")
+        wait_until(lambda: slow_id in one.call("CLUSTER", "NODES"))
+
+        def outbound_links():
+            links = [dict(zip(link[::2], link[1::2])) for link in one.call("CLUSTER", "LINKS")]
+            return [link[b"create-time"] for link in links if link[b"direction"] == b"to"]
+
+        slow.signal(signal.SIGSTOP)  # its kernel still accepts connections
+        self.addCleanup(slow.signal, signal.SIGCONT)
+        one.call("DEBUG", "CLUSTERLINK", "KILL", "TO", slow_id)
+        wait_until(lambda: has_links_to(one, [slow.port]))
+        created = outbound_links()
+        time.sleep(1.5)  # longer than a connect may take
+        slow.signal(signal.SIGCONT)
+        with slow.client() as subscriber:
+            subscriber.call("SUBSCRIBE", "news")
+            one.call("PUBLISH", "news", "heard")
+            self.assertEqual(subscriber.read()[2], b"heard")
+        (before,), (after,) = created, outbound_links()
+        self.assertAlmostEqual(after, before, delta=500)  # computed from two clocks
+
     def test_a_foreign_primary_is_not_followed(self):
         replica = self.start_encrypted()
         self.authority = self.new_authority("other")
