@@ -90,7 +90,8 @@ struct replica {
 
     struct unpacker *unpacker; /* owned while the link is up; the stream passes through it */
     struct stream stream;
-    struct resync resync;
+    struct resync resync; /* after a divergence */
+    struct resync reload; /* after a snapshot that could not be loaded */
 
     int64_t durable_offset;
     time_ms due_ms; /* WAITING: next try; afterwards: give the link up */
@@ -750,6 +751,7 @@ static void loaded(struct replica *replica, const struct replica_event *event,
     if (!replica->is_loading || replica->transfer.frame != TRANSFER_DONE) return;
     replica->is_loading = false;
     resync_done(&replica->resync, event->now_ms);
+    replica->reload = (struct resync){ 0 };
     backlog_restart(replica->backlog, replica->sync_id, replica->sync_offset, event->db);
     backlog_set_epoch(replica->backlog, &event->epoch);
     go_online(replica, event->db, event->now_ms, effects);
@@ -764,6 +766,12 @@ static void load_failed(struct replica *replica, const struct replica_event *eve
     stream_drop(&replica->stream);
     reject_link(replica, event->text == NULL ? "the snapshot cannot be loaded" : event->text,
                 event->now_ms, effects);
+    /* Each attempt costs the primary a whole snapshot, and the next will hardly be different. */
+    time_ms delay_ms = resync_plan(&replica->reload, event->now_ms);
+    resync_done(&replica->reload, event->now_ms);
+    replica->due_ms = event->now_ms + delay_ms;
+    repl_trace(effects, LOG_LEVEL_NOTICE, "The next attempt to sync is in %" PRId64 " s",
+               delay_ms / 1000);
 }
 
 static void drain_timeout(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
@@ -854,6 +862,7 @@ static void stop_following(struct replica *replica, time_ms now_ms, struct repl_
     memory_free(replica->host);
     replica->host = NULL;
     replica->port = 0;
+    replica->reload = (struct resync){ 0 };
     replica->error[0] = '\0';
     replica->is_draining = replica->is_drained = false;
     replica->hand_over = HAND_OVER_NONE;

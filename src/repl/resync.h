@@ -1,4 +1,5 @@
-/* When a replica that could not apply its primary's stream asks for a full sync.
+/* When a replica that could not apply its primary's stream, or load its snapshot, asks for a full
+ * sync.
  *
  * A full sync repairs the data, but not the cause: the primary's clients may send the same unknown
  * command again at once. So the wait doubles each time, and starts anew after a calm period. */

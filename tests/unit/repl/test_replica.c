@@ -351,6 +351,26 @@ START_TEST(a_snapshot_that_cannot_be_loaded_is_asked_for_again_after_a_second)
 }
 END_TEST
 
+static time_ms wait_after_failed_load(void)
+{
+    shake_hands();
+    receive(BYTES("+FULLRESYNC " ID_B " 7\r\n$5\r\nBROKE"));
+    step(REPLICA_LOAD_FAILED, BYTES_EMPTY);
+    time_ms wait_ms = replica_deadline(replica) - now_ms;
+    now_ms += wait_ms;
+    step(REPLICA_TIMEOUT, BYTES_EMPTY);
+    return wait_ms;
+}
+
+START_TEST(the_wait_doubles_while_snapshots_of_one_primary_cannot_be_loaded)
+{
+    follow("h", 1, false);
+    for (int i = 0; i < 12; i++) ck_assert_int_eq(wait_after_failed_load(), MIN(1000 << i, 300000));
+    follow("other", 1, false);
+    ck_assert_int_eq(wait_after_failed_load(), 1000);
+}
+END_TEST
+
 START_TEST(the_stream_right_behind_a_snapshot_waits_until_that_is_loaded)
 {
     follow("h", 1, false);
@@ -645,6 +665,7 @@ int main(void)
     tcase_add_test(tcase, a_refusal_is_asked_again_soon_at_first_and_once_a_second_later);
     tcase_add_test(tcase, a_broken_transfer_leaves_data_and_history_alone);
     tcase_add_test(tcase, a_snapshot_that_cannot_be_loaded_is_asked_for_again_after_a_second);
+    tcase_add_test(tcase, the_wait_doubles_while_snapshots_of_one_primary_cannot_be_loaded);
     tcase_add_test(tcase, the_stream_right_behind_a_snapshot_waits_until_that_is_loaded);
     tcase_add_test(tcase, newlines_tell_the_primary_that_loading_goes_on);
     tcase_add_test(tcase, silence_ends_the_link);
