@@ -15,6 +15,7 @@
 #include "node/snapshots.h"
 #include "node/state.h"
 #include "repl/replica.h"
+#include <stdio.h>
 
 /* Seeds are tried four times by then, and a replica takes over from a primary without its data. */
 #define LOOK_ROUND_MS 3000
@@ -84,20 +85,31 @@ static bool waits_for_others(const struct node *node, const struct cluster_statu
     return !hears_all(node, false) && (status->serves || !has_heir(node));
 }
 
-/* A primary that does not run is none of its business. */
-static const char *why_not_alone(const struct node *node, const struct replica_view *replica)
+/* A replica that its primary refuses waits for an operator, not for data. */
+static const char *why_not_synced(struct node *node, const struct replica_view *replica)
 {
-    if (replica->state == REPLICA_IDLE || replica->has_synced) return NULL;
-    return replica->last_io_ms != 0 || !has_looked_round(node) ? why_no_data : NULL;
+    if (replica->error[0] == '\0' || replica->state == REPLICA_TRANSFER)
+        return replica->has_synced ? why_no_stream : why_no_data;
+    (void)snprintf(node->why_not_synced, sizeof(node->why_not_synced),
+                   "the sync with the primary failed: %s", replica->error);
+    return node->why_not_synced;
 }
 
-static const char *why_not_following(const struct node *node, const struct replica_view *replica)
+/* A primary that does not run is none of its business. */
+static const char *why_not_alone(struct node *node, const struct replica_view *replica)
+{
+    if (replica->state == REPLICA_IDLE || replica->has_synced) return NULL;
+    return replica->last_io_ms != 0 || !has_looked_round(node) ? why_not_synced(node, replica)
+                                                               : NULL;
+}
+
+static const char *why_not_following(struct node *node, const struct replica_view *replica)
 {
     ptrdiff_t primary = cluster_peer_primary(node->cluster, 0);
     if (primary < 0 || replica->state == REPLICA_CONNECTED) return NULL;
     uint16_t flags = cluster_peer_flags(node->cluster, (size_t)primary);
     if (flags & (NODE_PFAIL | NODE_FAIL)) return NULL;
-    return replica->has_synced ? why_no_stream : why_no_data;
+    return why_not_synced(node, replica);
 }
 
 static const char *why_not_in_cluster(struct node *node, const struct replica_view *replica)

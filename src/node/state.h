@@ -26,8 +26,9 @@ struct node {
     struct prng prng;
     char run_id[40];
     struct node_clock started;
-    time_ms well_ms;    /* readiness.c: when the cluster was last ok and heard; 0: not yet */
-    time_ms awaited_ms; /* ... and when a node that runs last owed it a first answer */
+    time_ms well_ms;          /* readiness.c: when the cluster was last ok and heard; 0: not yet */
+    time_ms awaited_ms;       /* ... and when a node that runs last owed it a first answer */
+    char why_not_synced[256]; /* readiness.c: its last answer that quotes the sync error */
     size_t memory_at_start;
 
     /* The cores, owned. */

@@ -99,6 +99,14 @@ class Probes(PagesCase):
         # It has all the data, and its primary may not be there for a reason.
         self.wait_page(replica, "/ready", 200)
 
+    def test_a_replica_that_is_refused_says_why(self):
+        primary = self.start_server()
+        primary.call("CONFIG", "SET", "requirepass", "sesame")
+        replica = self.start_with_pages(replicaof=("127.0.0.1", primary.port))
+        self.wait_page(replica, "/ready", 503, "primaryauth")
+        replica.call("CONFIG", "SET", "primaryauth", "sesame")
+        self.wait_page(replica, "/ready", 200)
+
     def test_who_waits_for_others_is_ready_and_who_lost_them_is_not(self):
         ports = [eirtest.free_port() for _ in range(3)]
         options = dict(cluster_enabled="yes", cluster_seeds="127.0.0.1:%d" % ports[0],
