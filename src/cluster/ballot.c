@@ -14,18 +14,6 @@
 
 #include "cluster/rules.h"
 
-bool ballot_is_replaced(const struct cluster *cluster, const struct peer *peer)
-{
-    ensure(peer != NULL);
-    PEERS_EACH(cluster, other)
-    {
-        if (peer_is_primary(other) && other->config_epoch > peer->config_epoch &&
-            peers_share_shard(other, peer))
-            return true;
-    }
-    return false;
-}
-
 static bool has_voting_sibling(const struct cluster *cluster, const struct peer *peer)
 {
     VOTERS_EACH(cluster, other)
@@ -91,7 +79,7 @@ static bool has_newer_claim(const struct cluster *cluster, const struct peer *as
         if (owner->config_epoch <= ballot->known_epoch) continue;
         bool is_end = node_id_equal(&owner->id, &ballot->source) ||
                       node_id_equal(&owner->id, &ballot->target) || peers_share_shard(owner, asker);
-        if (!is_end || !ballot_is_replaced(cluster, owner)) return true;
+        if (!is_end || !peer_is_replaced(cluster, owner)) return true;
     }
     return false;
 }
@@ -134,13 +122,13 @@ enum ballot_verdict ballot_judge(struct cluster *cluster, const struct peer *ask
 
     uint64_t highest = highest_ballot(cluster, target);
     if (ballot->kind == BALLOT_CONFIRM) {
-        if (!owns_all(cluster, asker, ballot) || ballot_is_replaced(cluster, asker))
+        if (!owns_all(cluster, asker, ballot) || peer_is_replaced(cluster, asker))
             return BALLOT_REFUSED;
         return ballot->epoch < highest ? BALLOT_OVERTAKEN : BALLOT_AGREED;
     }
     if (has_lost_slots(cluster, asker, claimed, ballot) || has_newer_claim(cluster, asker, ballot))
         return BALLOT_REFUSED;
-    if (asker == target && asker->slot_count == 0 && ballot_is_replaced(cluster, asker))
+    if (asker == target && asker->slot_count == 0 && peer_is_replaced(cluster, asker))
         return BALLOT_REFUSED;
     return source != target && ballot->epoch <= highest ? BALLOT_OVERTAKEN : BALLOT_AGREED;
 }

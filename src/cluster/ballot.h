@@ -16,7 +16,5 @@ bool ballot_record_vote(struct cluster *cluster, const struct eir_ballot *ballot
 /* Whether its answer counts: it was a voter before the slots moved. */
 bool ballot_counts(const struct cluster *cluster, const struct peer *peer,
                    const struct eir_ballot *ballot);
-/* Another primary of its shard has a higher config epoch. */
-bool ballot_is_replaced(const struct cluster *cluster, const struct peer *peer);
 
 #endif

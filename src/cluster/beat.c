@@ -19,7 +19,9 @@
 /* The one place that says who asks whom. */
 static bool is_asked(const struct cluster *cluster, const struct peer *peer)
 {
-    if (peer == cluster->me || !peer_is_voter(cluster->me) || !peer_is_voter(peer)) return false;
+    const struct peer *me = cluster->me;
+    if (peer == me || !peer_is_owner(me) || !peer_is_owner(peer)) return false;
+    if (!peer_is_voter(me) && !(peer_is_voter(peer) && position_is_spoken_by(peer))) return false;
     return promise_is_short(cluster, peer) && !twin_is_out(cluster) && !lineage_is_mute(cluster);
 }
 
@@ -209,7 +211,7 @@ static void excuse_my_absence(struct cluster *cluster)
     time_ms absent_ms = cluster->now_ms - cluster->beats.due_ms;
     if (absent_ms <= late_ms(cluster) / 4) return;
     cluster->beats.awake_ms = cluster->now_ms;
-    VOTERS_EACH(cluster, peer)
+    PEERS_EACH(cluster, peer)
     {
         if (peer->beat.waiting_ms != 0)
             peer->beat.waiting_ms = MIN(peer->beat.waiting_ms + absent_ms, cluster->now_ms);
@@ -268,7 +270,7 @@ static time_ms next_round_ms(const struct cluster *cluster)
 static time_ms look_at(struct cluster *cluster, struct peer *peer, bool is_round)
 {
     bool is_missed = peer->beat.link == NULL || peer->beat.waiting_ms != 0;
-    judge(cluster, peer);
+    if (peer_is_voter(cluster->me)) judge(cluster, peer);
     if (peer->beat.link == NULL || waited_ms(cluster, peer) > late_ms(cluster)) dial(cluster, peer);
     if (is_round) ask(cluster, peer);
     if (!is_missed || peer_is_failed(peer)) return cluster->beats.round_ms;

@@ -71,7 +71,8 @@ bool epochs_may_rise(struct cluster *cluster)
     const struct peer *me = cluster->me;
     if (cluster->options.is_classic || me->replica_count == 0) return true;
     if (me->slot_count > 0) return lease_holds(cluster);
-    /* A node without slots has no lease. After a restart it hears its replicas first. */
+    if (peer_is_owner(me) && !lease_holds(cluster)) return false;
+    /* A node without slots may need no lease. After a restart it hears its replicas first. */
     PEERS_EACH(cluster, peer)
     {
         if (peer->primary == me && peer->answered_ms == 0 && !peer_is_failed(peer)) return false;

@@ -19,6 +19,11 @@ void first_slot_review(struct cluster *cluster)
     if (flags == me->eir_flags) return;
     me->eir_flags = flags;
     cluster->pong_to_voters = true;
+    /* It needs a lease from now on, or none any more. */
+    lease_on_voters_changed(cluster);
+    lease_refresh(cluster);
+    beat_look_soon(cluster);
+    cluster_changed(cluster);
 }
 
 static bool has_replaced(const struct peer *successor, const struct peer *former)
@@ -42,8 +47,10 @@ void first_slot_on_header(struct cluster *cluster, struct peer *sender)
     const struct peer *mine = peer_shard_primary(cluster->me);
     /* A replica shows the epoch of its primary, which stays with it for a while after that. */
     if (!peer_is_primary(mine) || !has_replaced(sender, mine)) return;
-    bool is_importing = first_slot_is_awaited(cluster) || sender->eir_flags & EIR_IMPORTS;
-    if (sender->slot_count == 0 && !is_importing) return;
+    /* The import may have ended with the election. Only in other servers does a node that has left
+     * a shard keep its id. */
+    bool is_elected = first_slot_is_awaited(cluster) || position_is_spoken_by(sender);
+    if (sender->slot_count == 0 && !is_elected) return;
     trace(cluster, LOG_LEVEL_NOTICE,
           "Node " ID_FORMAT " is the primary of this shard now; becoming its replica",
           ID_TEXT(sender->id));

@@ -21,6 +21,9 @@
  * moved to others. (A reshard that adds voters on the far side of a partition is beyond this: only
  * an operator does that.)
  *
+ * A primary that imports its first slot is no voter, and so needs one promise more. Only voters of
+ * this release give it any: beside others it has no lease, and needs none, as in Valkey.
+ *
  * Valkey voters promise nothing. Where they alone could elect, or where the Eir voters that are
  * left are too few to bind an election, their PONGs count as answers and the guarantee is the
  * classic one: hardly more than the cluster state's own minority rule. */
@@ -154,14 +157,23 @@ bool lease_may_be_succeeded(const struct cluster *cluster)
     return cluster->me->replica_count > 0 || cluster->facts.replicas_online > 0;
 }
 
+static unsigned promises_needed(const struct cluster *cluster, unsigned voters)
+{
+    if (peer_is_voter(cluster->me)) return lease_needed(voters);
+    if (voters == 0 || !lease_may_be_succeeded(cluster)) return 0;
+    VOTERS_EACH(cluster, peer)
+    if ((peer->is_eir || peer->answered_ms > 0) && !position_is_spoken_by(peer)) return 0;
+    return lease_needed(voters) + 1;
+}
+
 static time_ms compute_until_ms(struct cluster *cluster, const struct lease_facts *facts)
 {
     cluster->lease.missing = 0;
-    if (!peer_is_voter(cluster->me)) return 0;
+    if (!peer_is_owner(cluster->me)) return 0;
     if (cluster->options.is_classic) return TIME_NEVER;
     if (cluster->options.plant == PLANT_LEASE_NEVER_EXPIRES) return TIME_NEVER;
     if (cluster->me->lease.is_opposed) return 0;
-    unsigned needed = lease_needed(facts->voters);
+    unsigned needed = promises_needed(cluster, facts->voters);
     if (needed == 0) return TIME_NEVER;
 
     /* Others that have lost every link to us may come to hold hard evidence. A majority of links
@@ -191,7 +203,7 @@ static time_ms period_ms(const struct cluster *cluster)
 static void schedule(struct cluster *cluster)
 {
     struct lease *lease = &cluster->lease;
-    bool is_needed = peer_is_voter(cluster->me) && lease->until_ms != TIME_NEVER;
+    bool is_needed = peer_is_owner(cluster->me) && lease->until_ms != TIME_NEVER;
     if (!is_needed) {
         cluster_deadline_set(cluster, DEADLINE_LEASE, TIME_NEVER);
         return;
@@ -272,7 +284,7 @@ static void look_again(struct cluster *cluster)
     if (lease->guarantee != before) cluster_changed(cluster);
 
     bool is_held = holds(cluster);
-    if (is_held != was_held && peer_is_voter(cluster->me)) {
+    if (is_held != was_held && peer_is_owner(cluster->me)) {
         trace(cluster, LOG_LEVEL_DEBUG, "%s", is_held ? "lease held" : "lease ended: writes wait");
         cluster_changed(cluster);
         /* It may say ok now, after a minority (state.c). */
@@ -280,7 +292,7 @@ static void look_again(struct cluster *cluster)
             cluster_deadline_set(cluster, DEADLINE_STATE, cluster->now_ms);
     }
     /* The first one, and one that was lost, are asked for at once. */
-    if (!is_held && peer_is_voter(cluster->me)) {
+    if (!is_held && peer_is_owner(cluster->me)) {
         if (cluster->now_ms - lease->pinged_ms >= RETRY_MS) ping_voters(cluster);
     }
     schedule(cluster);
@@ -377,7 +389,7 @@ void lease_restart(struct cluster *cluster)
 void lease_on_suspended(struct cluster *cluster, time_ms gap_ms)
 {
     ensure(gap_ms >= 0);
-    if (!peer_is_voter(cluster->me)) return;
+    if (!peer_is_owner(cluster->me)) return;
     trace(cluster, LOG_LEVEL_NOTICE, "stood still for %lld ms: lease is void until renewed",
           (long long)gap_ms);
     make_void(cluster);
@@ -409,7 +421,7 @@ void lease_on_new_incarnation(struct cluster *cluster, struct peer *peer)
 
 void lease_on_deadline(struct cluster *cluster)
 {
-    if (!peer_is_voter(cluster->me)) return;
+    if (!peer_is_owner(cluster->me)) return;
     time_ms asked_ms = cluster->lease.pinged_ms;
     ensure(asked_ms <= cluster->now_ms);
     if (cluster->now_ms - asked_ms >= period_ms(cluster)) ping_voters(cluster);
@@ -444,8 +456,8 @@ void cluster_lease_view(const struct cluster *cluster, struct lease_view *view)
 {
     *view = (struct lease_view){ .silence_ms = cluster->promises.silence_ms,
                                  .longest_wait_ms = cluster->beats.longest_wait_ms };
-    if (!peer_is_voter(cluster->me)) return;
-    view->needed = lease_needed(cluster->lease.voters);
+    if (!peer_is_owner(cluster->me)) return;
+    view->needed = promises_needed(cluster, cluster->lease.voters);
     VOTERS_EACH(cluster, peer)
     {
         if (peer == cluster->me || bound_ms(cluster, peer) <= cluster->now_ms) continue;

@@ -187,6 +187,10 @@ static inline bool peer_is_owner(const struct peer *peer)
     return peer_is_primary(peer) && (peer->slot_count > 0 || (peer->eir_flags & EIR_IMPORTS));
 }
 
+struct cluster;
+/* Another primary of its shard has a higher config epoch. */
+bool peer_is_replaced(const struct cluster *cluster, const struct peer *peer);
+
 static inline bool peer_is_failed(const struct peer *peer)
 {
     return (peer->flags & NODE_FAIL) != 0;

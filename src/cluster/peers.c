@@ -264,3 +264,15 @@ void peer_set_role(struct cluster *cluster, struct peer *peer, enum node_flag ro
     if (was_voter && !peer_is_voter(peer)) cluster->size--;
     if (!was_voter && peer_is_voter(peer)) cluster->size++;
 }
+
+bool peer_is_replaced(const struct cluster *cluster, const struct peer *peer)
+{
+    ensure(peer != NULL);
+    PEERS_EACH(cluster, other)
+    {
+        if (peer_is_primary(other) && other->config_epoch > peer->config_epoch &&
+            peers_share_shard(other, peer))
+            return true;
+    }
+    return false;
+}

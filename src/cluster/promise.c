@@ -144,7 +144,8 @@ static bool may_promise(const struct cluster *cluster, const struct peer *peer)
 {
     ensure(peer != cluster->me);
     if (cluster->options.is_classic || !peer_is_voter(cluster->me)) return false;
-    if (!peer_is_voter(peer)) return false;
+    if (!peer_is_owner(peer)) return false;
+    if (peer->slot_count == 0 && peer_is_replaced(cluster, peer)) return false;
     if (peer->lease.is_opposed) return false; /* the election that I voted in may win */
     if (peer_is_failed(peer)) return false;   /* a quorum holds it for dead: let it run out */
     return cluster->now_ms >= peer->lease.withheld_until_ms;

@@ -36,7 +36,7 @@ bool successor_review(struct cluster *cluster)
 {
     struct successor *successor = &cluster->successor;
     const struct cluster_facts *facts = &cluster->facts;
-    if (!peer_is_voter(cluster->me)) return false;
+    if (!peer_is_owner(cluster->me)) return false;
     take_sample(cluster);
     uint64_t offset = MIN(successor->samples[0].offset, facts->offset);
     bool had_one = successor->offset != BEAT_NO_SUCCESSOR;
@@ -50,7 +50,7 @@ bool successor_review(struct cluster *cluster)
 
 bool cluster_lacks_successor(const struct cluster *cluster)
 {
-    return peer_is_voter(cluster->me) && cluster->successor.offset == BEAT_NO_SUCCESSOR;
+    return peer_is_owner(cluster->me) && cluster->successor.offset == BEAT_NO_SUCCESSOR;
 }
 
 bool successor_is_ready(struct cluster *cluster, const struct peer *primary)

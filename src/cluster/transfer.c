@@ -181,10 +181,10 @@ static enum transfer_phase phase_in_doubt(const struct cluster *cluster, const s
     const struct peer *owner = owner_of(cluster, &transfer->slots);
     if (owner == NULL) return TRANSFER_VOTING;
     if (owner == partner)
-        return ballot_is_replaced(cluster, partner) ? TRANSFER_VOTING : TRANSFER_INQUIRING;
+        return peer_is_replaced(cluster, partner) ? TRANSFER_VOTING : TRANSFER_INQUIRING;
     bool is_new = owner->config_epoch > transfer->source_epoch;
     if (owner != cluster->me && peers_share_shard(owner, cluster->me) &&
-        ballot_is_replaced(cluster, owner))
+        peer_is_replaced(cluster, owner))
         return TRANSFER_VOTING; /* my predecessor had begun to take them back */
     /* A third node was elected with these slots, or has got them from a confirmed owner. */
     if (owner != cluster->me) return is_new ? TRANSFER_IDLE : TRANSFER_VOTING;
@@ -209,8 +209,7 @@ static void return_last_slots(struct cluster *cluster)
     const struct peer *owner = owner_of(cluster, &transfer->slots);
     if (transfer->role != TRANSFER_SOURCE || primary == NULL || owner == NULL) return;
     if (!peer_is_primary(primary) || primary->slot_count > 0) return;
-    if (!node_id_equal(&owner->id, &transfer->partner) || !ballot_is_replaced(cluster, owner))
-        return;
+    if (!node_id_equal(&owner->id, &transfer->partner) || !peer_is_replaced(cluster, owner)) return;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (slot_set_has(&transfer->slots, slot) && slot_owner(cluster, slot) == owner)
             slot_bind(cluster, slot, primary);
@@ -431,7 +430,7 @@ bool cluster_peer_is_replaced(const struct cluster *cluster, size_t index)
 {
     ensure(index < cluster->peer_count);
     const struct peer *peer = cluster->peers[index];
-    return peer_is_replica(peer) || (peer->slot_count == 0 && ballot_is_replaced(cluster, peer));
+    return peer_is_replica(peer) || (peer->slot_count == 0 && peer_is_replaced(cluster, peer));
 }
 
 /* ---- nodes.conf ---- */

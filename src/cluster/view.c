@@ -71,6 +71,8 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
         .is_connected = is_me || peer_is_connected(peer),
         .has_answered = is_me || peer->answered_ms != 0,
         .is_eir = is_me ? !cluster->options.is_classic : peer->is_eir,
+        .lacks_votes = peer->report_count > 0 && cluster->size > 0 &&
+                       peer->report_count + cluster_quorum(cluster) > cluster->size,
         .may_succeed = !is_me && !(peer->flags & NODE_NOFAILOVER) &&
                        (!peer->is_eir || (peer->eir_flags & EIR_ELIGIBLE)),
         .lacks_data = lacks_data(cluster, peer),
@@ -175,6 +177,7 @@ void cluster_status(const struct cluster *cluster, struct cluster_status *status
     *status = (struct cluster_status){
         .is_ok = cluster->is_ok,
         .is_primary = peer_is_primary(me),
+        .is_owner = peer_is_owner(me),
         .lease_until_ms = lease_until_ms(cluster),
         .guarantee = lease_guarantee(cluster),
         .reads_need_lease =

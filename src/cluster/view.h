@@ -18,6 +18,7 @@ struct cluster_peer_view {
     bool is_connected; /* outbound link up (myself: true) */
     bool has_answered; /* a PING of this run (myself: true) */
     bool is_eir;
+    bool lacks_votes; /* so many voters suspect it that the others could not elect it */
     bool may_succeed; /* a replica that says that it could take over */
     bool lacks_data; /* a replica that has not got yet what its primary wrote: not to be read */
     unsigned slot_count;
@@ -83,6 +84,7 @@ struct cluster_status {
     const char *why_not;    /* when it does not; borrowed until the next step */
     bool needs_operator;    /* ... and starting more nodes will not change that */
     bool looks_for_place;   /* it has no slots and no primary yet, and may get one at any moment */
+    bool is_owner;          /* a primary with slots, or one that imports its first */
     time_ms lease_until_ms; /* primary, monotonic: what lease_allows_writes wants to know */
     enum cluster_guarantee guarantee;
     bool reads_need_lease; /* a successor may write once the lease has ended */

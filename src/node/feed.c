@@ -75,7 +75,7 @@ static void consider_successor(void *context, const struct follower_view *view)
         if (index < 0) return;
         struct cluster_peer_view replica;
         cluster_peer_view(search->cluster, (size_t)index, &replica);
-        if (!replica.may_succeed) return;
+        if (!replica.may_succeed || replica.lacks_votes) return;
     }
     struct cluster_facts *facts = search->facts;
     facts->has_successor = true;

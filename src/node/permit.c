@@ -189,15 +189,14 @@ void permit_refresh_cluster(struct node *node)
     cluster_status(node->cluster, &status);
     log_state_change(node, !status.is_ok, permit->is_cluster_down);
     permit->is_cluster_down = !status.is_ok;
-    struct cluster_peer_view myself;
-    cluster_peer_view(node->cluster, 0, &myself);
     /* A shard has got its first slot, or lost its last: other promises count from now on. */
     if (status.size != node->loans->voters && permit_has_lease(permit, node->clock.now_ms))
         permit_await_lease(node);
     node->loans->voters = status.size;
-    /* Who owns no slots has nothing that a successor could also write. */
-    permit->needs_lease =
-        status.is_primary && myself.slot_count > 0 && status.lease_until_ms != TIME_NEVER;
+    /* Who has no keys to serve has nothing that a successor could also write. */
+    bool needs_lease = status.is_owner && status.lease_until_ms != TIME_NEVER;
+    if (needs_lease && !permit->needs_lease) permit_await_lease(node);
+    permit->needs_lease = needs_lease;
     permit->reads_need_lease =
         status.reads_need_lease && !node->config->cluster_allow_reads_when_down;
     /* Who waits for a lease goes on when there is one. */

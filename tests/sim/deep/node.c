@@ -314,7 +314,7 @@ void node_shell_create(struct deep *deep, unsigned who)
         .rows = admin_rows,
         .seed = prng_next(&deep->prng),
         .ticks = no_ticks,
-        .boot_id = 2 + shell->reboots,
+        .boot_id = deep->options.keeps_id ? 0 : 2 + shell->reboots, /* or it hides that bug */
         .process_id = 100 + who,
         .executable = "eir-server",
         .config_path = "",

@@ -50,8 +50,9 @@ START_TEST(a_question_with_any_byte_changed_is_answered_or_ends_the_link)
         write_question(&input);
         input.data[change / 256] = (char)change;
         bool stays = seat_serve(seat, &input, 1000, &output);
-        /* With the length of an extended question, the rest of that is awaited. */
-        bool is_half = input.size > 7 && input.data[7] == WIRE_QUESTION_MAX;
+        /* With a length up to that of an extended question, the rest is awaited. */
+        bool is_half = input.size > 7 && input.data[7] > WIRE_QUESTION_SIZE &&
+                       input.data[7] <= WIRE_QUESTION_MAX;
         ck_assert(stays == (output.size > 0 || is_half));
         buffer_fini(&input);
         buffer_fini(&output);
