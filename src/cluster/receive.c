@@ -96,7 +96,7 @@ static void apply_common(struct cluster *cluster, const struct arrival *arrival)
 static bool is_from_before_promotion(const struct cluster *cluster, const struct peer *sender,
                                      const struct cluster_message *message)
 {
-    if (!sender->was_primary || !peer_is_primary(sender)) return false;
+    if (!sender->was_primary || !peer_is_voter(sender)) return false;
     if (node_id_is_none(&message->primary_id)) return false;
     const struct peer *former = peers_find(cluster, &message->primary_id);
     return former != NULL && peers_share_shard(former, sender) &&
@@ -213,7 +213,7 @@ static void on_mistaken_identity(struct cluster *cluster, const struct arrival *
           ID_TEXT(expected->id), expected->address.ip, (unsigned)expected->address.port);
     link_close(cluster, arrival->link);
     memset(&expected->address, 0, sizeof(expected->address));
-    expected->flags |= NODE_NOADDR;
+    expected->flags = (expected->flags & (uint16_t)~NODE_MEET) | NODE_NOADDR;
     ensure(expected->outbound == NULL);
     cluster_save_later(cluster);
     cluster_changed(cluster);

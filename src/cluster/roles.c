@@ -120,6 +120,7 @@ void role_promote(struct cluster *cluster, uint64_t config_epoch)
     for (unsigned slot = 0; old->slot_count > 0; slot++)
         if (slot_owner(cluster, slot) == old) slot_bind(cluster, slot, me);
     me->config_epoch = config_epoch;
+    cluster->facts.imports_slots = false; /* a failover ends such a job: no header may show it */
     /* A majority has just spoken: there is no older news to wait for (ok_from_ms). */
     cluster->had_slots_at_start = false;
     cluster->minority_ms = 0;

@@ -80,6 +80,8 @@ static time_ms meet_due_ms(const struct cluster *cluster, const struct peer *pee
 {
     if (is_placeholder(peer) || peer->inbound != NULL || !peer_is_connected(peer))
         return TIME_NEVER;
+    /* Until it has answered on this link, a node of another cluster may have its address. */
+    if (peer->outbound->received_ms == 0 && !cluster->options.is_classic) return TIME_NEVER;
     /* Of a node that is Eir the flags may not count yet: identity_is_apart. */
     if (!peer->is_eir && !(peer->flags & NODE_LIGHT_MODULE)) return TIME_NEVER;
     bool is_soon = peer->meet_sent_ms == 0 && cluster->peer_count <= CROWD;

@@ -237,6 +237,10 @@ static enum seed_state judge_stranger(const struct cluster *cluster, const struc
         return SEED_OTHER_NAME;
     if (!placeholder->is_own_idea) return SEED_ANSWERED;
     if (said->flags & INTRODUCTION_REMOVED) return SEED_REMOVED;
+    /* A cluster that was built by hand has no id, and its spares would take any other's. */
+    if (!is_open && message->eir.is_present && message->eir.cluster_id != cluster->cluster_id &&
+        introduction_shows_past(message))
+        return SEED_OTHER_NAME;
     if (message->eir.is_present) return SEED_ANSWERED; /* identity_is_foreign guards both sides */
     /* Nothing would keep a Valkey node from believing the claims of a cluster that formed, or is
      * about to form, while that node was down. */

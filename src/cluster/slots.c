@@ -159,7 +159,7 @@ static bool is_from_replaced_target(const struct cluster *cluster, const struct 
     if (move == NULL || cluster->options.is_classic) return false;
     const struct peer *target = move->state == SLOT_MIGRATING ? move->partner : claim->my_shard;
     return target != claim->claimer && peer_is_primary(target) &&
-           peers_share_shard(target, claim->claimer) && target->config_epoch > claim->epoch;
+           peers_share_shard(target, claim->claimer) && target->config_epoch >= claim->epoch;
 }
 
 static void claim_slot(struct cluster *cluster, struct claim *claim, unsigned slot)
@@ -419,7 +419,10 @@ struct peer *slots_newer_owner(const struct cluster *cluster, const struct peer 
                 if (!slot_set_has(&cluster->unclaimed, at)) return owner;
         }
     }
-    return NULL;
+    /* A replica that has not heard of its primary's first slots would be elected without them. */
+    struct peer *primary = sender->primary;
+    if (cluster->options.is_classic || primary == NULL || !slot_set_is_empty(slots)) return NULL;
+    return peer_is_voter(primary) && primary->config_epoch > message->config_epoch ? primary : NULL;
 }
 
 void slots_correct_sender(struct cluster *cluster, struct peer *sender,

@@ -217,6 +217,17 @@ static void bus_step(struct node *node, const struct cluster_event *event)
 
 /* ---- facts ------------------------------------------------------------------------------- */
 
+/* Not those that a failover or a restart has ended, whose keys are about to be dropped. */
+static bool imports_go_on(const struct node *node)
+{
+    LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
+    {
+        if (node_is_replica(node) || job->import != NULL) return true;
+        if (cluster_slot_is_in_transfer(node->cluster, job->ranges.items[0].first)) return true;
+    }
+    return false;
+}
+
 static void bus_collect_facts(const struct node *node, struct cluster_facts *facts)
 {
     struct replica_view view;
@@ -229,7 +240,7 @@ static void bus_collect_facts(const struct node *node, struct cluster_facts *fac
     memcpy(facts->history_id, is_at_fork ? lineage->former_id : lineage->id, REPL_ID_SIZE);
     facts->is_in_full_sync = view.state == REPLICA_TRANSFER;
     facts->unchecked_connection = follow_unchecked_connection(node);
-    facts->imports_slots = !list_is_empty(&node->moves->jobs.imports);
+    facts->imports_slots = imports_go_on(node);
     uint64_t in_snapshot = MAX(node->snapshots->dirty_at_start, node->snapshots->dirty_saved);
     if (!node->config->appendonly && keyspace_dirty(node->keyspace) > in_snapshot)
         facts->unsaved_since = in_snapshot + 1;

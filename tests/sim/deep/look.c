@@ -197,6 +197,8 @@ static const char *why_not_serving(struct deep *deep, unsigned who)
     if (!status.is_ok) return "says that the cluster is down";
     if (status.manual_failover_runs) return "is in a planned failover";
     if (slot_jobs_run(&deep->nodes[who].node->moves->jobs)) return "has a running slot migration";
+    struct transfer_view transfer;
+    if (cluster_transfer_view(cluster_of(deep, who), &transfer)) return "is in doubt about slots";
     if (look_is_primary(deep, who)) {
         bool is_owner = cluster_peer_slot_count(cluster_of(deep, who), 0) > 0;
         return is_owner && !takes_writes(deep, who) ? "takes no writes" : NULL;
