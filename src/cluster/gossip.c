@@ -292,6 +292,18 @@ static void take_pong_time(struct cluster *cluster, struct peer *peer, const str
     heartbeat_schedule(cluster, peer);
 }
 
+/* Nodes that restart together at new addresses cannot call each other. Waiting until they suspect
+ * each other would take the node timeout, and the cluster down with it. The sender must have no
+ * PING outstanding there: otherwise its address may be as old as this node's. */
+static bool is_found_by_sender(const struct cluster *cluster, const struct peer *peer,
+                               const struct gossip *entry)
+{
+    if (cluster->options.is_classic || peer->answered_ms != 0) return false;
+    if (peer->inbound != NULL || peer_is_connected(peer) || peer->ping_sent_ms == 0) return false;
+    bool has_tried = peer->outbound == NULL || cluster->now_ms - peer->ping_sent_ms >= TICK_MS;
+    return has_tried && entry->ping_sent_s == 0 && entry->pong_received_s != 0;
+}
+
 static void hear_of_known(struct cluster *cluster, struct peer *peer, struct peer *sender,
                           const struct gossip *entry)
 {
@@ -304,7 +316,8 @@ static void hear_of_known(struct cluster *cluster, struct peer *peer, struct pee
     if (fails_there || (entry->flags & NODE_NOADDR)) return;
     ensure(peer != cluster->me);
     take_pong_time(cluster, peer, entry);
-    if (!peer_is_healthy(peer) || (peer->flags & NODE_NOADDR))
+    bool is_lost = !peer_is_healthy(peer) || (peer->flags & NODE_NOADDR);
+    if (is_lost || is_found_by_sender(cluster, peer, entry))
         address_adopt(cluster, peer, &entry->address);
 }
 

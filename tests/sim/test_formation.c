@@ -91,13 +91,24 @@ END_TEST
 
 START_TEST(all_addresses_may_change_at_once)
 {
-    struct sim *sim = sim_create(&(struct sim_options){
-        .primaries = 3, .replicas = 1, .by_formation = true, .seed = (uint64_t)_i });
+    struct sim *sim = sim_create(&(struct sim_options){ .primaries = 3,
+                                                        .replicas = 1,
+                                                        .by_formation = true,
+                                                        .node_timeout_ms = 15000,
+                                                        .seed = (uint64_t)_i });
     wait_for(sim, sim_is_healthy, 10000, 0);
     sim_run(sim, 2000);
     for (unsigned i = 0; i < 6; i++) sim_crash(sim, i);
     for (unsigned i = 0; i < 6; i++) sim_readdress(sim, i);
     for (unsigned i = 0; i < 6; i++) sim_restart(sim, i, RESTART_WITH_DATA);
+    sim_run(sim, 5000); /* a third of the node timeout: nobody is suspected yet */
+    for (unsigned i = 0; i < 6; i++) {
+        for (size_t other = 1; other < 6; other++) {
+            struct cluster_peer_view view;
+            cluster_peer_view(sim_core(sim, i), other, &view);
+            ck_assert(view.is_connected);
+        }
+    }
     wait_for(sim, sim_is_healthy, 60000, 0);
     sim_destroy(sim);
 }
