@@ -173,6 +173,11 @@ static void on_link_up(struct cluster *cluster, const struct cluster_event *even
     struct link *link = links_find(cluster, event->link);
     if (link == NULL) return; /* closed meanwhile */
     ensure(!link->is_inbound);
+    if (link->is_port_check) {
+        seeds_on_link_event(cluster, event);
+        link_close(cluster, link);
+        return;
+    }
     link_ready(cluster, link, event);
     seeds_on_link_event(cluster, event);
     if (link->is_for_beats)
@@ -204,11 +209,11 @@ static void on_link_refused(struct cluster *cluster, const struct cluster_event 
     struct link *link = links_find(cluster, event->link);
     if (link == NULL) return;
     struct peer *peer = link->peer;
-    ensure(!link->is_inbound && peer != NULL);
+    ensure(!link->is_inbound && (peer != NULL || link->is_port_check));
     bool is_for_beats = link->is_for_beats;
     seeds_on_link_event(cluster, event);
     link_forget(cluster, link);
-    if (is_for_beats) return;
+    if (is_for_beats || peer == NULL) return;
     evidence_on_refused(cluster, peer, event->cause);
     heartbeat_on_refused(cluster, peer);
 }

@@ -117,6 +117,7 @@ static bool is_worth_naming(const struct cluster *cluster, const struct seed_pro
 {
     const struct seeds *seeds = &cluster->formation.seeds;
     if (seeds_state(cluster, probe) != state) return false;
+    if (probe->is_guess && state < SEED_SILENT) return false; /* its seed is named already */
     if (state != SEED_REFUSES && state != SEED_UNREACHABLE) return true;
     bool is_ipv6 = strchr(probe->address.ip, ':') != NULL;
     for (size_t i = 0; i < seeds->probe_count; i++) {
@@ -145,7 +146,11 @@ static void print_seeds_in(const struct cluster *cluster, struct report *report,
     }
     if (count == 0) return;
     print_others(report, count);
-    if (state == SEED_OTHER_SECRET) report->needs_operator = true;
+    if (state == SEED_OTHER_SECRET || state == SEED_NO_BUS) report->needs_operator = true;
+    /* Those ignore the request for a proof, so they look like an Eir node that hangs. */
+    if (state == SEED_SILENT && cluster->options.requires_secret)
+        buffer_append_text(&report->text, ": if it is Valkey or Redis, it cannot prove the "
+                                          "cluster-secret that this node requires");
 }
 
 static void print_seeds(const struct cluster *cluster, struct report *report)
@@ -155,6 +160,8 @@ static void print_seeds(const struct cluster *cluster, struct report *report)
         const char *text;
     } rows[] = {
         { SEED_OTHER_SECRET, "has another cluster-secret, or only one side has one" },
+        { SEED_NO_BUS, "accepts clients but no connection to its cluster bus port, and may be a "
+                       "member: if it has a cluster-port, write the seed as host:port@busport" },
         { SEED_SILENT, "accepts connections but does not answer, and may be a member" },
         { SEED_OTHER_NAME, "has another cluster-name" },
         { SEED_REMOVED, "was reset and waits for CLUSTER MEET" },

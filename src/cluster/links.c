@@ -27,10 +27,10 @@ static struct link *link_add(struct cluster *cluster, link_number number, bool i
     return link;
 }
 
-static struct link *link_dial(struct cluster *cluster, struct peer *peer, bool is_for_beats)
+/* `peer` is NULL for a port check. */
+static struct link *link_dial_address(struct cluster *cluster, const struct address *address,
+                                      struct peer *peer, bool is_for_beats)
 {
-    ensure(peer != cluster->me);
-    ensure(!(peer->flags & NODE_NOADDR));
     struct link *link = link_add(cluster, cluster->link_next, false, "", "");
     cluster->link_next += 2;
     link->state = LINK_CONNECTING;
@@ -40,10 +40,26 @@ static struct link *link_dial(struct cluster *cluster, struct peer *peer, bool i
     struct cluster_effect *effect = effects_add(cluster, CLUSTER_CONNECT);
     effect->needs_save = false; /* an address, nothing of our state */
     effect->link = link->number;
-    effect->node = peer->id;
-    effect->address = peer->address;
+    if (peer != NULL) effect->node = peer->id;
+    effect->address = *address;
     effect->is_for_beats = is_for_beats;
     return link;
+}
+
+static struct link *link_dial(struct cluster *cluster, struct peer *peer, bool is_for_beats)
+{
+    ensure(peer != cluster->me);
+    ensure(!(peer->flags & NODE_NOADDR));
+    return link_dial_address(cluster, &peer->address, peer, is_for_beats);
+}
+
+link_number link_check_client_port(struct cluster *cluster, const struct address *address)
+{
+    struct address target = *address;
+    target.bus_port = address->port; /* the one that the shell connects to */
+    struct link *link = link_dial_address(cluster, &target, NULL, false);
+    link->is_port_check = true;
+    return link->number;
 }
 
 void link_connect(struct cluster *cluster, struct peer *peer)

@@ -50,6 +50,7 @@ struct link {
     enum link_state state;
     bool is_inbound;
     bool is_for_beats; /* one of peer->beat: no evidence, and none of the peer's two links */
+    bool is_port_check; /* to a seed's client port: it has no peer, and is closed once it is up */
     uint32_t greet_after_ms; /* outbound: its first PING is due so long after created_ms; 0: sent */
     bool has_extensions; /* a message with MESSAGE_HAS_EXTENSIONS arrived on it */
     time_ms created_ms;

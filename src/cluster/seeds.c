@@ -5,7 +5,10 @@
  * believes the slot claims of whoever has met it, and deletes its keys for them.
  *
  * Addresses are recorded apart from placeholders, which come and go: a seed that has once accepted
- * a connection must still count as silent between two attempts. */
+ * a connection must still count as silent between two attempts.
+ *
+ * A closed bus port does not prove that a seed is down: it may have another cluster-port. So its
+ * client port is checked too, by a connection on which nothing is said. */
 #include "cluster/seeds.h"
 
 #include "cluster/rules.h"
@@ -14,6 +17,7 @@
 #define PAUSE_MAX_MS    2000
 #define SEARCH_MS       5000 /* two tries at the longest pause, in case a name fails to resolve */
 #define ANSWER_MS       1000 /* a seed that has answered before is not silent sooner */
+#define CHECK_MS        2000 /* a check of a client port is given up after so long */
 #define BUS_PORT_OFFSET 10000
 
 static bool is_same_place(const struct address *a, const struct address *b)
@@ -38,6 +42,65 @@ static void probe_add(struct cluster *cluster, size_t seed_index, const struct a
     seeds->probes[seeds->probe_count++] = (struct seed_probe){
         .seed_index = seed_index, .address = *address, .state = state, .created_ms = cluster->now_ms
     };
+}
+
+/* --- the client port --- */
+
+static void check_client_port(struct cluster *cluster, struct seed_probe *probe)
+{
+    ensure(probe->address.ip[0] != 0);
+    if (probe->is_guess || probe->state >= SEED_SILENT) return;
+    if (probe->check_link != 0 && links_find(cluster, probe->check_link) != NULL) return;
+    probe->check_link = link_check_client_port(cluster, &probe->address);
+}
+
+/* By the links, because a check may outlive its probe. */
+static void close_overdue_checks(struct cluster *cluster)
+{
+    for (uint32_t i = 0; i < cluster->links.capacity; i++) {
+        struct link *link = cluster->links.cells[i].value;
+        if (link == NULL || !link->is_port_check) continue;
+        if (cluster->now_ms - link->created_ms >= CHECK_MS) link_close(cluster, link);
+    }
+}
+
+static void on_check_result(struct cluster *cluster, const struct cluster_event *event)
+{
+    struct seeds *seeds = &cluster->formation.seeds;
+    /* Where a TLS handshake fails, somebody listens. */
+    bool listens = event->type == CLUSTER_LINK_UP ||
+                   (event->cause != CLOSE_REFUSED && event->cause != CLOSE_UNREACHABLE);
+    for (size_t i = 0; i < seeds->probe_count; i++) {
+        struct seed_probe *probe = &seeds->probes[i];
+        if (probe->check_link != event->link) continue;
+        probe->is_checked = true;
+        if (!listens) probe->listens_ms = 0;
+        if (listens && probe->listens_ms == 0) probe->listens_ms = cluster->now_ms;
+    }
+}
+
+static bool has_client_address(const struct address *node, const struct address *seed)
+{
+    bool is_same_port = node->port == seed->port || node->port_other == seed->port;
+    return is_same_port && strcmp(node->ip, seed->ip) == 0;
+}
+
+/* Its bus has been found at another port: by a guess, or because that node has called this one. */
+static bool is_found_elsewhere(const struct cluster *cluster, const struct seed_probe *probe)
+{
+    const struct seeds *seeds = &cluster->formation.seeds;
+    ensure(probe->state < SEED_SILENT);
+    for (size_t i = 0; i < seeds->probe_count; i++) {
+        const struct seed_probe *other = &seeds->probes[i];
+        if (other->state >= SEED_SILENT && has_client_address(&other->address, &probe->address))
+            return true;
+    }
+    PEERS_EACH(cluster, peer)
+    {
+        if (!peer_is_placed(peer) || !peer_is_connected(peer) || peer->answered_ms == 0) continue;
+        if (has_client_address(&peer->address, &probe->address)) return true;
+    }
+    return false;
 }
 
 /* --- trying --- */
@@ -80,6 +143,7 @@ void seeds_try(struct cluster *cluster)
     if (cluster->options.seed_count == 0 || cluster->now_ms < seeds->due_ms) return;
     time_ms pause_ms = (time_ms)FIRST_PAUSE_MS << MIN(seeds->tries, 4U);
     seeds->due_ms = cluster->now_ms + MIN(pause_ms, PAUSE_MAX_MS);
+    close_overdue_checks(cluster);
     if (!needs_seeds(cluster)) return;
     seeds->tries++;
     bool is_first = formation_is_open(cluster) && seeds->probe_count == 0;
@@ -138,18 +202,37 @@ static void drop_old_addresses(struct seeds *seeds, const struct cluster_event *
 }
 
 static void record_address(struct cluster *cluster, size_t seed_index,
-                           const struct address *address)
+                           const struct address *address, bool is_guess)
 {
-    const struct seeds *seeds = &cluster->formation.seeds;
+    struct seeds *seeds = &cluster->formation.seeds;
     for (size_t i = 0; i < seeds->probe_count; i++) {
-        const struct seed_probe *probe = &seeds->probes[i];
-        if (probe->seed_index == seed_index && is_same_place(&probe->address, address)) return;
+        struct seed_probe *probe = &seeds->probes[i];
+        if (probe->seed_index != seed_index || !is_same_place(&probe->address, address)) continue;
+        check_client_port(cluster, probe);
+        return;
     }
     const struct peer *peer = peer_at(cluster, address);
     enum seed_state state = SEED_CONNECTING;
     if (peer != NULL && peer_is_connected(peer))
         state = peer->outbound->received_ms != 0 ? SEED_ANSWERED : SEED_SILENT;
     probe_add(cluster, seed_index, address, peer == cluster->me ? SEED_ANSWERED : state);
+    seeds->probes[seeds->probe_count - 1].is_guess = is_guess;
+}
+
+static void try_address(struct cluster *cluster, size_t seed_index, const struct address *address,
+                        bool is_guess)
+{
+    if (formation_is_open(cluster)) record_address(cluster, seed_index, address, is_guess);
+    seeds_probe(cluster, address);
+}
+
+/* A seed with this node's client port is this node, or is probably configured like it. At a seed
+ * with another client port, this node's bus port could belong to any other node of that host. */
+static bool may_share_bus_port(const struct cluster *cluster, const struct cluster_seed *seed)
+{
+    const struct address *mine = &cluster->options.announced;
+    if (seed->bus_port != 0 || mine->bus_port == seed->port + BUS_PORT_OFFSET) return false;
+    return seed->port == mine->port || seed->port == mine->port_other;
 }
 
 void seeds_on_resolved(struct cluster *cluster, const struct cluster_event *event)
@@ -164,8 +247,10 @@ void seeds_on_resolved(struct cluster *cluster, const struct cluster_event *even
         /* Zero behind the text: addresses are compared as a whole. */
         bool is_whole = bytes_to_text(bytes_text(event->addresses[i]), address.ip, ADDRESS_IP_SIZE);
         if (!is_whole || address.ip[0] == 0) continue;
-        if (formation_is_open(cluster)) record_address(cluster, event->seed_index, &address);
-        seeds_probe(cluster, &address);
+        try_address(cluster, event->seed_index, &address, false);
+        if (!may_share_bus_port(cluster, seed)) continue;
+        address.bus_port = cluster->options.announced.bus_port;
+        try_address(cluster, event->seed_index, &address, true);
     }
 }
 
@@ -175,10 +260,12 @@ static void probe_accepted(const struct cluster *cluster, struct seed_probe *pro
 {
     if (probe->accepted_ms == 0) probe->accepted_ms = cluster->now_ms;
     if (probe->state < SEED_SILENT) probe->state = SEED_SILENT;
+    probe->is_checked = false;
+    probe->listens_ms = 0;
+    probe->check_link = 0;
 }
 
-static void probe_refused(const struct cluster *cluster, struct seed_probe *probe,
-                          enum close_cause cause)
+static void probe_refused(struct cluster *cluster, struct seed_probe *probe, enum close_cause cause)
 {
     if (cause == CLOSE_REFUSED) {
         probe->state = SEED_REFUSES;
@@ -189,6 +276,7 @@ static void probe_refused(const struct cluster *cluster, struct seed_probe *prob
         /* Only a refusal proves that a silent process is gone. */
         probe->state = SEED_UNREACHABLE;
     }
+    if (probe->check_link == 0) check_client_port(cluster, probe); /* later ones: at each try */
 }
 
 void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *event)
@@ -196,6 +284,10 @@ void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *ev
     struct seeds *seeds = &cluster->formation.seeds;
     const struct link *link = formation_is_open(cluster) ? links_find(cluster, event->link) : NULL;
     if (link == NULL || link->is_for_beats) return;
+    if (link->is_port_check) {
+        on_check_result(cluster, event);
+        return;
+    }
     if (link->is_inbound) {
         if (!event->is_unproved) return;
         memcpy(seeds->unproved_ip, link->remote_ip, strlen(link->remote_ip) + 1);
@@ -275,8 +367,15 @@ enum seed_state seeds_state(const struct cluster *cluster, const struct seed_pro
     ensure(probe->state < SEED_STATE_COUNT);
     bool is_overdue = probe->accepted_ms != 0 && cluster->now_ms - probe->accepted_ms >= ANSWER_MS;
     if (probe->state > SEED_OTHER_SECRET && is_overdue) return SEED_SILENT;
+    if (probe->state < SEED_CONNECTING || probe->state >= SEED_SILENT) return probe->state;
+    if (is_found_elsewhere(cluster, probe)) return SEED_ANSWERED;
+    /* A seed that is starting opens its bus port last. */
+    if (probe->listens_ms != 0)
+        return cluster->now_ms - probe->listens_ms >= ANSWER_MS ? SEED_NO_BUS : SEED_CONNECTING;
     /* A host that drops every packet is given as long as a member would be. */
     bool is_given_up = cluster->now_ms - probe->created_ms >= cluster->options.node_timeout_ms;
+    bool awaits_check = probe->state == SEED_REFUSES && !probe->is_guess && !probe->is_checked;
+    if (awaits_check && !is_given_up) return SEED_CONNECTING;
     return probe->state == SEED_CONNECTING && is_given_up ? SEED_UNREACHABLE : probe->state;
 }
 
@@ -288,7 +387,7 @@ bool seeds_may_hide_member(const struct cluster *cluster)
     for (size_t i = 0; i < seeds->probe_count; i++) {
         enum seed_state state = seeds_state(cluster, &seeds->probes[i]);
         if (state == SEED_RESOLVING || state == SEED_CONNECTING) return true;
-        if (state == SEED_SILENT || state == SEED_OTHER_SECRET) return true;
+        if (state == SEED_NO_BUS || state == SEED_SILENT || state == SEED_OTHER_SECRET) return true;
     }
     return false;
 }

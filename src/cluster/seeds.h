@@ -12,6 +12,7 @@ enum seed_state {
     SEED_CONNECTING,
     SEED_UNREACHABLE,
     SEED_REFUSES,
+    SEED_NO_BUS,       /* only its client port accepts connections; derived by seeds_state */
     SEED_SILENT,       /* it has accepted a connection and has not answered */
     SEED_OTHER_SECRET, /* ... because the cluster secret was not proved */
     /* From here on it has answered. */
@@ -29,6 +30,11 @@ struct seed_probe {
     enum seed_state state;
     time_ms created_ms;
     time_ms accepted_ms; /* of the first connection since its last answer; 0: none */
+    bool is_guess;       /* at this node's own bus port, beside the probe at the default one */
+    /* Its client port, while its bus port accepts no connection. */
+    link_number check_link; /* the latest check; it may have ended */
+    bool is_checked;        /* a check has had a result */
+    time_ms listens_ms;     /* since when the checks succeed; 0: they do not */
 };
 
 struct seeds {

@@ -1,6 +1,7 @@
 """What a node that cannot form says, and what a node shows of its peers and links."""
 import os
 import signal
+import socket
 
 import eirtest
 from eirtest import wait_until
@@ -40,6 +41,36 @@ class Reasons(PagesCase):
         for node in nodes:
             self.expect_reason(node, 503, "seed 127.0.0.1:%d has another cluster-secret" % port)
         self.expect_reason(seed, 200, "a node at 127.0.0.1 connects with another cluster-secret")
+
+    def test_a_silent_seed_may_be_one_that_cannot_prove_the_secret(self):
+        port = eirtest.free_port()
+        with socket.create_server(("127.0.0.1", port + 10000)):
+            node = self.start_fresh(port, cluster_secret="one")
+            self.expect_reason(node, 200, "cannot prove the cluster-secret")
+
+    def test_nothing_forms_beside_a_seed_whose_bus_port_is_unknown(self):
+        bus_port = eirtest.free_port()
+        seed = self.start_server(cluster_enabled="yes", cluster_port=bus_port)
+        seed.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        nodes = [self.start_fresh(seed.port, cluster_shards=1, **secret)
+                 for secret in ({}, {"cluster_secret": "one"})]
+        for node in nodes:
+            self.expect_reason(node, 503, "write the seed as host:port@busport")
+        nodes[0].call("CONFIG", "SET", "cluster-seeds", "127.0.0.1:%d@%d" % (seed.port, bus_port))
+        wait_until(lambda: "Joined the cluster" in nodes[0].log(), 20)
+        seed.stop()
+        wait_until(lambda: eirtest.Cluster.node_is_ok(nodes[1]), 20)
+
+    def test_a_node_with_a_cluster_port_may_be_its_own_seed(self):
+        ports = {"port": eirtest.free_port(), "cluster_port": eirtest.free_port()}
+        seed = self.start_fresh(ports["port"], cluster_shards=1, **ports)
+        wait_until(lambda: eirtest.Cluster.node_is_ok(seed), 20, "it is its own seed")
+
+    def test_a_seed_that_has_called_needs_no_bus_port(self):
+        port = eirtest.free_port()
+        node = self.start_fresh(port, cluster_shards=2)
+        self.start_fresh(node.port, cluster_shards=2, port=port, cluster_port=eirtest.free_port())
+        wait_until(lambda: eirtest.Cluster.node_is_ok(node), 20)
 
     def test_a_node_that_was_stopped_before_it_joined_goes_on_forming(self):
         port = eirtest.free_port()
