@@ -330,7 +330,8 @@ static enum seed_state judge_stranger(const struct cluster *cluster, const struc
     if (!placeholder->is_own_idea) return SEED_ANSWERED;
     if (said->flags & INTRODUCTION_REMOVED) return SEED_REMOVED;
     /* A cluster that was built by hand has no id, and its spares would take any other's. */
-    if (!is_open && message->eir.is_present && message->eir.cluster_id != cluster->cluster_id &&
+    bool is_member = !is_open && cluster->slots_assigned > 0;
+    if (is_member && message->eir.is_present && message->eir.cluster_id != cluster->cluster_id &&
         introduction_shows_past(message))
         return SEED_OTHER_NAME;
     if (message->eir.is_present) return SEED_ANSWERED; /* identity_is_foreign guards both sides */
