@@ -272,8 +272,6 @@ void role_promote(struct cluster *cluster, uint64_t config_epoch);
 struct link *links_find(const struct cluster *cluster, link_number number);
 void link_connect(struct cluster *cluster, struct peer *peer);
 void link_connect_for_beats(struct cluster *cluster, struct peer *peer); /* its beat.trial */
-/* Only finds out whether somebody listens there; seeds.c gets the result. */
-link_number link_check_client_port(struct cluster *cluster, const struct address *address);
 void link_accept(struct cluster *cluster, const struct cluster_event *event);
 void link_ready(struct cluster *cluster, struct link *link, const struct cluster_event *event);
 void link_close(struct cluster *cluster, struct link *link);

@@ -48,6 +48,9 @@ struct seeds {
     time_ms unproved_ms;
 };
 
+/* In links.c: only finds out if somebody listens there; seeds_on_link_event gets the result. */
+link_number link_check_client_port(struct cluster *cluster, const struct address *address);
+
 void seeds_fini(struct seeds *seeds);
 /* Resolves and probes the seeds when that is due and this node needs them. */
 void seeds_try(struct cluster *cluster);

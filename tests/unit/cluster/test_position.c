@@ -264,6 +264,36 @@ START_TEST(a_primary_that_imports_its_first_slot_is_replaced)
 }
 END_TEST
 
+START_TEST(a_replica_that_has_not_heard_of_the_first_slot_is_elected_with_it)
+{
+    struct toy *toy = importing_first_slot((uint64_t)_i);
+    toy_crash(toy, ITS_REPLICA);
+    open_slot(toy, IMPORTER, SET_SLOT_NODE, IMPORTER);
+    toy_run(toy, 500);
+    toy_crash(toy, IMPORTER);
+    toy_restart(toy, ITS_REPLICA);
+    ck_assert_int_ge(toy_await(toy, ITS_REPLICA, 0, 30000), 0);
+    toy_destroy(toy);
+}
+END_TEST
+
+START_TEST(a_claim_that_went_unheard_does_not_beat_the_successor)
+{
+    struct toy *toy = importing_first_slot((uint64_t)_i);
+    toy->nodes[IMPORTER].is_cut = true;
+    open_slot(toy, IMPORTER, SET_SLOT_NODE, IMPORTER);
+    toy_run(toy, 30000);
+    ck_assert(toy_self(toy, ITS_REPLICA).flags & NODE_PRIMARY);
+    toy->nodes[IMPORTER].is_cut = false;
+    toy_run(toy, 10000);
+    struct node_id successor = toy_id(toy, ITS_REPLICA);
+    struct cluster_peer_view former = toy_self(toy, IMPORTER);
+    ck_assert(node_id_equal(&former.primary_id, &successor));
+    ck_assert(toy_executes(toy, 0, 0));
+    toy_destroy(toy);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("position");
@@ -278,5 +308,8 @@ int main(void)
     tcase_add_loop_test(tests, a_diverged_replica_ranks_last_and_waits_for_the_node_timeout, 0, 4);
     tcase_add_test(tests, a_connection_counts_only_once_the_primary_has_answered_behind_it);
     tcase_add_loop_test(tests, a_primary_that_imports_its_first_slot_is_replaced, 0, 6);
+    tcase_add_loop_test(tests, a_replica_that_has_not_heard_of_the_first_slot_is_elected_with_it, 0,
+                        3);
+    tcase_add_loop_test(tests, a_claim_that_went_unheard_does_not_beat_the_successor, 0, 6);
     return suite_run("position", tests);
 }
