@@ -267,6 +267,10 @@ END_TEST
 START_TEST(a_replica_that_has_not_heard_of_the_first_slot_is_elected_with_it)
 {
     struct toy *toy = importing_first_slot((uint64_t)_i);
+    toy->nodes[ITS_REPLICA].facts.imports_slots = true; /* as in CLUSTER MIGRATESLOTS */
+    open_slot(toy, ITS_REPLICA, SET_SLOT_STABLE, 0);
+    toy_do(toy, 1, (struct cluster_order){ .type = ORDER_BUMP_EPOCH }); /* it claims by a new one */
+    toy_run(toy, 500);
     toy_crash(toy, ITS_REPLICA);
     open_slot(toy, IMPORTER, SET_SLOT_NODE, IMPORTER);
     toy_run(toy, 500);
