@@ -60,9 +60,17 @@ static unsigned replicas_assigned(const struct node *node)
 #define ACK_OVERDUE_MS 2500
 
 struct successor_search {
-    const struct cluster *cluster;
+    const struct node *node;
     struct cluster_facts *facts;
 };
+
+/* The voters' reports against a replica that has just come back are withdrawn only by gossip. */
+static bool has_just_returned(const struct node *node, const struct follower_view *view)
+{
+    const struct link *link = node_link_find(node, view->link);
+    return link != NULL &&
+           node->clock.wall_ms - link->created_wall_ms < node->config->cluster_node_timeout_ms;
+}
 
 static void consider_successor(void *context, const struct follower_view *view)
 {
@@ -71,11 +79,12 @@ static void consider_successor(void *context, const struct follower_view *view)
     /* One that does not say who it is counts: the voters look at the replica themselves. */
     struct node_id id;
     if (node_id_parse(bytes_text(view->node_id), &id)) {
-        ptrdiff_t index = cluster_peer_find(search->cluster, &id);
+        ptrdiff_t index = cluster_peer_find(search->node->cluster, &id);
         if (index < 0) return;
         struct cluster_peer_view replica;
-        cluster_peer_view(search->cluster, (size_t)index, &replica);
-        if (!replica.may_succeed || replica.lacks_votes) return;
+        cluster_peer_view(search->node->cluster, (size_t)index, &replica);
+        if (!replica.may_succeed) return;
+        if (replica.lacks_votes && !has_just_returned(search->node, view)) return;
     }
     struct cluster_facts *facts = search->facts;
     facts->has_successor = true;
@@ -84,7 +93,7 @@ static void consider_successor(void *context, const struct follower_view *view)
 
 void feed_find_successor(const struct node *node, struct cluster_facts *facts)
 {
-    struct successor_search search = { node->cluster, facts };
+    struct successor_search search = { node, facts };
     primary_each(node->primary, node->clock.now_ms, consider_successor, &search);
 }
 

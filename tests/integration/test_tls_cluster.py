@@ -105,6 +105,7 @@ class Clusters(ClusterCase):
         one.call("CLUSTER", "MEET", "127.0.0.1", slow.port)
         slow_id = slow.call("CLUSTER", "MYID")
         wait_until(lambda: slow_id in one.call("CLUSTER", "NODES"))
+        wait_until(lambda: one.call("CLUSTER", "MYID") in slow.call("CLUSTER", "NODES"))
 
         def outbound_links():
             links = [dict(zip(link[::2], link[1::2])) for link in one.call("CLUSTER", "LINKS")]

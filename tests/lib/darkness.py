@@ -101,6 +101,13 @@ def lease_of(node: Any) -> dict[str, int]:
             for name in ("needed", "by_heartbeat", "by_ping", "busy")}
 
 
+def has_short_lease(node: Any) -> bool:
+    """A primary without a current replica has one of the node timeout."""
+    with node.client() as client:
+        info = client.cluster_info()
+    return 0 < int(info["eir_lease_left_ms"]) <= int(info["eir_silence_timeout_ms"])
+
+
 def wait_whole(cluster: Any) -> None:
     cluster.wait_ok()
     for node in cluster.primaries():
@@ -172,6 +179,7 @@ def replace_once(cluster: Any, fault: Any, wait_for_writes: Callable[[], None]) 
     old = cluster.primary_of(0)
     heir, = cluster.replicas_of(old)
     wait_for_writes()
+    wait_until(lambda: has_short_lease(old), 30, "the voters know that the replica is current")
     with fault(old):
         start = time.monotonic()
         wait_for_write(heir, KEY)
