@@ -54,6 +54,18 @@ static void survey_choose(const struct cluster *cluster, struct survey *survey)
     }
 }
 
+/* A sibling in its first full sync is no copy yet: it shows no offset. */
+static bool leaves_copy_behind(const struct cluster *cluster)
+{
+    const struct peer *me = cluster->me;
+    ensure(me->primary != NULL);
+    if (cluster->options.is_classic || position_offset_shown(cluster) == 0) return true;
+    PEERS_EACH(cluster, peer)
+    if (peer != me && peer->primary == me->primary && peer_is_healthy(peer) && peer->offset > 0)
+        return true;
+    return false;
+}
+
 /* The orphan that I should move to, or NULL. */
 static struct peer *find_orphan(const struct cluster *cluster)
 {
@@ -67,7 +79,7 @@ static struct peer *find_orphan(const struct cluster *cluster)
     unsigned mine = survey.healthy[primary->index];
     bool has_spare = mine >= 2 && mine == survey.most &&
                      (int)mine > cluster->options.migration_barrier;
-    if (has_spare) survey_choose(cluster, &survey);
+    if (has_spare && leaves_copy_behind(cluster)) survey_choose(cluster, &survey);
     memory_free(survey.healthy);
     return survey.mover == cluster->me ? survey.orphan : NULL;
 }

@@ -160,6 +160,7 @@ void ledger_note_holders(struct deep *deep)
     for (unsigned who = 0; who < deep->node_count; who++) {
         if (!deep->nodes[who].has_loaded) continue;
         loaded |= NODE_BIT(who);
+        if (look_has_foreign_data(deep, who)) continue;
         for (unsigned group = 0; group < GROUP_COUNT; group++)
             if (look_keeps_slot(deep, who, ledger->slots[group])) keepers[group] |= NODE_BIT(who);
     }
@@ -176,10 +177,12 @@ void ledger_node_loaded(struct deep *deep, unsigned who)
 {
     struct ledger *ledger = deep->ledger;
     unsigned missing = 0;
+    /* Files from before a change of shard are no copy of this one, whatever keys they have. */
+    bool is_foreign = look_has_foreign_data(deep, who);
     search(deep, NODE_BIT(who));
     for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
         struct write *write = ledger_write_at(ledger, i);
-        if (write->found != 0 || !(write->holders & NODE_BIT(who))) continue;
+        if ((write->found != 0 && !is_foreign) || !(write->holders & NODE_BIT(who))) continue;
         write->holders &= ~NODE_BIT(who);
         missing++;
     }

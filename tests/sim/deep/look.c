@@ -190,6 +190,15 @@ static const char *why_not_running(struct deep *deep, unsigned who)
     return shell->has_loaded ? NULL : "is loading";
 }
 
+bool look_has_foreign_data(struct deep *deep, unsigned who)
+{
+    const char *shard = backlog_lineage(deep->nodes[who].node->backlog)->epoch.shard_id;
+    struct cluster_peer_view myself;
+    cluster_peer_view(cluster_of(deep, who), 0, &myself);
+    return !(myself.flags & NODE_PRIMARY) && shard[0] != 0 &&
+           memcmp(shard, myself.shard_id.hex, NODE_ID_SIZE) != 0;
+}
+
 static const char *why_not_serving(struct deep *deep, unsigned who)
 {
     struct cluster_status status;

@@ -18,6 +18,8 @@ node_set look_shard(struct deep *deep, unsigned who);
 node_set look_replicas(struct deep *deep, unsigned who);
 /* A replica whose stream flows. */
 bool look_is_attached(struct deep *deep, unsigned who);
+/* A replica whose data are still those of another shard. */
+bool look_has_foreign_data(struct deep *deep, unsigned who);
 /* The running members that claim slots. */
 node_set look_owners(struct deep *deep);
 /* The running member that claims this slot with the highest epoch, or DEEP_NOBODY. */

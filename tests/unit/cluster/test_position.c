@@ -210,6 +210,18 @@ START_TEST(a_connection_counts_only_once_the_primary_has_answered_behind_it)
 }
 END_TEST
 
+START_TEST(the_only_replica_with_data_does_not_move_to_an_orphan)
+{
+    struct toy *toy = toy_settled(6, 3, (uint64_t)_i);
+    move_to_first_shard(toy, OF_ANOTHER_SHARD);
+    toy_run(toy, 20000);
+    struct cluster_peer_view complete = toy_self(toy, FIRST);
+    struct node_id primary = toy_id(toy, 0);
+    ck_assert(node_id_equal(&complete.primary_id, &primary));
+    toy_destroy(toy);
+}
+END_TEST
+
 enum { IMPORTER = 6, ITS_REPLICA = 7 };
 
 static void open_slot(struct toy *toy, int index, int action, int partner)
@@ -311,6 +323,7 @@ int main(void)
     tcase_add_test(tests, a_restart_from_a_snapshot_that_writes_have_passed_waits_for_the_replica);
     tcase_add_loop_test(tests, a_diverged_replica_ranks_last_and_waits_for_the_node_timeout, 0, 4);
     tcase_add_test(tests, a_connection_counts_only_once_the_primary_has_answered_behind_it);
+    tcase_add_loop_test(tests, the_only_replica_with_data_does_not_move_to_an_orphan, 0, 6);
     tcase_add_loop_test(tests, a_primary_that_imports_its_first_slot_is_replaced, 0, 6);
     tcase_add_loop_test(tests, a_replica_that_has_not_heard_of_the_first_slot_is_elected_with_it, 0,
                         3);
