@@ -87,6 +87,7 @@ struct cluster_facts {
     uint64_t offset;          /* replication offset: own, or processed as a replica */
     struct data_epoch epoch;  /* of the data at hand: with the offset, their position */
     char history_id[40];      /* the replication id under which their last byte was written */
+    uint64_t fork_offset;     /* where the present replication id began; 0: there was no other */
     uint64_t unchecked_connection; /* replica: to its primary's address (primary_check.c); 0 */
     bool is_in_full_sync;     /* replica: a snapshot is coming in */
     bool has_diverged;        /* replica: it could not apply a write of its primary's stream */

@@ -168,6 +168,7 @@ static bool has_reported(const struct cluster *cluster, const struct peer *repli
 static bool has_more(const struct cluster *cluster, const struct peer *replica)
 {
     struct position mine = position_of_me(cluster);
+    if (cluster->lineage.loaded_offset > 0) mine.offset = cluster->lineage.loaded_offset;
     struct position theirs = position_of(cluster, replica);
     /* Keys that this shard never wrote were put here by an operator, who restores a backup. */
     bool is_unrelated = memcmp(mine.history_id, theirs.history_id, sizeof(mine.history_id)) != 0;
@@ -328,6 +329,9 @@ static void check(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
     struct lineage_record data = data_at_hand(cluster);
+    /* Deleting expired and stray keys after the load has moved the offset, under a new id. */
+    if (cluster->facts.fork_offset > 0 && cluster->facts.fork_offset < data.offset)
+        data.offset = lineage->loaded_offset = cluster->facts.fork_offset;
     enum lineage_verdict verdict = lineage_judge(&lineage->record, &data);
     ensure(!lineage->is_checked);
     lineage->is_checked = true;
@@ -463,6 +467,7 @@ void lineage_on_slots_restored(struct cluster *cluster)
     struct lineage *lineage = &cluster->lineage;
     if (cluster->options.is_classic || lineage->is_lost || !peer_is_voter(cluster->me)) return;
     ensure(lineage->is_checked); /* nothing was to be checked: it owned no slots */
+    lineage->loaded_offset = 0;
     begin_loss(cluster, false);
     cluster_changed(cluster);
     look_for_heir(cluster);

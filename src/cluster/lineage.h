@@ -31,6 +31,7 @@ struct lineage {
     bool has_met_silent; /* ... and a replica took a connection, but did not answer */
     bool is_boot_unsaved; /* nodes.conf had another boot_id at the start */
     uint64_t boot_id;     /* for nodes.conf; 0: the node has stopped cleanly */
+    uint64_t loaded_offset; /* that of the files, if deletions have followed the load; else 0 */
     struct lineage_record record;
     time_ms recorded_ms; /* in this run */
     time_ms lost_ms;     /* since when */

@@ -238,6 +238,7 @@ static void bus_collect_facts(const struct node *node, struct cluster_facts *fac
     facts->epoch = lineage->epoch;
     bool is_at_fork = lineage->former_end == lineage->offset + 1;
     memcpy(facts->history_id, is_at_fork ? lineage->former_id : lineage->id, REPL_ID_SIZE);
+    facts->fork_offset = (uint64_t)MAX(lineage->former_end - 1, 0);
     facts->is_in_full_sync = view.state == REPLICA_TRANSFER;
     facts->unchecked_connection = follow_unchecked_connection(node);
     facts->imports_slots = imports_go_on(node);

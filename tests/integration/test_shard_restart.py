@@ -69,6 +69,21 @@ class ShardRestart(eirtest.TestCase):
         replica.stop()
         self.assert_waits_for(primary, replica)
 
+    def test_keys_that_expire_meanwhile_do_not_make_up_for_missing_writes(self):
+        primary, replica = self.shard(save="900 1")
+        replica.call("CONFIG", "SET", "cluster-replica-no-failover", "yes")
+        primary.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+        for number in range(100):
+            primary.call("SET", eirtest.key_in_slot(0, "brief%d" % number), "v", "PX", 1000)
+        primary.call("SAVE")
+        confirm(primary, "new")
+        with replica.client() as client:
+            client.call("READONLY")
+            wait_until(lambda: client.call("EXISTS", eirtest.key_in_slot(0, "brief99")) == 0)
+        primary.kill()
+        primary.start()
+        wait_until(lambda: read(primary) == b"new")
+
     def test_with_all_its_data_it_serves_without_the_replica(self):
         for options, end, reboots in ((dict(appendonly="yes"), "kill", False),
                                       (dict(appendonly="yes"), "stop", True),
