@@ -196,7 +196,7 @@ def wait_replicated(primary, replicas=1, seconds=20.0):
             info = client.info("replication")
         rows = [info["slave%d" % number] for number in range(int(info["connected_slaves"]))]
         offset = ",offset=%s," % info["master_repl_offset"]
-        return sum(offset in row for row in rows) >= replicas
+        return sum(offset in row and "state=online" in row for row in rows) >= replicas
     wait_until(is_there, seconds, "%d replicas have all of %s" % (replicas, primary.name))
 
 
