@@ -74,8 +74,8 @@ static bool is_acceptable(struct look *look)
     static const char *const faults[TLS_FIT_COUNT] = {
         [TLS_FIT_CA] = "does not fit the CA",
         [TLS_FIT_SERVER] = "is not for servers (serverAuth)",
-        [TLS_FIT_CLIENT] = "is not for clients (clientAuth), so other nodes would refuse this one "
-                           "unless tls-client-cert-file names another",
+        [TLS_FIT_CLIENT] = ("is not for clients (clientAuth), so other nodes would refuse this one "
+                            "unless tls-client-cert-file names another"),
         [TLS_FIT_SERVER_HANDSHAKE] = "fails a trial handshake as a server",
         [TLS_FIT_CLIENT_HANDSHAKE] = "fails a trial handshake as a client",
     };
