@@ -77,6 +77,7 @@ struct permit {
     bool reads_need_lease;            /* without it a successor may have written newer values */
     time_ms writes_until_ms;          /* the lease: monotonic; permit_has_lease */
     time_ms lease_awaited_until_ms;   /* until then writes wait for a lease instead of failing */
+    time_ms handover_until_ms;        /* until then the lease keeps no successor from writing */
     uint8_t verdicts[SLOT_COUNT];     /* enum slot_verdict */
     const struct slot_route *routes;  /* borrowed; one a slot */
     const struct endpoint *endpoints; /* borrowed; replaced as a whole */

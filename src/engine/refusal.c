@@ -257,6 +257,16 @@ static void delay_ask(const struct call *call, struct refusal *refusal)
     refusal->until_ms = call->now_ms + 100;
 }
 
+/* A primary that has paused for a planned failover has released its voters, so its successor may
+ * write before this node hears of it. Reads wait for the outcome, as writes do. */
+static void await_handover(const struct call *call, struct refusal *refusal)
+{
+    const struct permit *permit = &call->engine->permit;
+    if (!permit->reads_need_lease || call->now_ms >= permit->handover_until_ms) return;
+    refusal->must_wait = true;
+    refusal->until_ms = permit->handover_until_ms;
+}
+
 static void decide_cluster(struct engine *engine, const struct call *call, uint32_t flags,
                            struct refusal *refusal)
 {
@@ -273,6 +283,9 @@ static void decide_cluster(struct engine *engine, const struct call *call, uint3
 
     if (keys.slot < 0) {
         if (is_write && !has_lease && !permit->is_replica) lack_lease(call, refusal);
+        /* A script may read keys that it has not declared. */
+        uint32_t queued = flags & CMD_IS_EXEC ? call->session->queue_flags_any : 0;
+        if ((flags | queued) & CMD_RUNS && refusal->text[0] == '\0') await_handover(call, refusal);
         return;
     }
     refusal->is_crossing = keys.is_crossing;
@@ -297,6 +310,7 @@ static void decide_cluster(struct engine *engine, const struct call *call, uint3
     decide_slot(engine, call, flags, &keys, refusal);
     bool needs_lease = is_write || (permit->reads_need_lease && !is_shard_pubsub(call));
     if (refusal->text[0] == '\0' && needs_lease && !has_lease) lack_lease(call, refusal);
+    if (refusal->text[0] == '\0' && needs_lease) await_handover(call, refusal);
 }
 
 static void decide_lone_slot(const struct call *call, unsigned slot, struct refusal *refusal)

@@ -236,6 +236,7 @@ void permit_pause_refresh(struct node *node)
     time_ms until_ms = node->stop->holds_writes ? TIME_NEVER : node->loans->paused_until_ms;
     permit->pause = until_ms ? PAUSE_WRITES : PAUSE_NONE;
     permit->pause_until_ms = until_ms;
+    permit->handover_until_ms = node->loans->paused_until_ms;
     permit->generation++;
     feed_facts(node);
 }

@@ -194,6 +194,26 @@ START_TEST(a_slot_that_changes_hands_lets_commands_wait)
 }
 END_TEST
 
+START_TEST(reads_wait_for_the_outcome_of_a_planned_failover)
+{
+    permit->needs_lease = true;
+    permit->writes_until_ms = TIME_NEVER;
+    permit->pause = PAUSE_WRITES;
+    permit->pause_until_ms = permit->handover_until_ms = world->clock.now_ms + 10000;
+    ASK("one a", ":1"); /* no successor is possible, or stale reads are allowed */
+    permit->reads_need_lease = true;
+    ASK("PING", "+PONG");
+    ck_assert_str_eq(world_ask(world, "one a"), "");
+    permit->pause = PAUSE_NONE;
+    permit->pause_until_ms = permit->handover_until_ms = 0;
+    permit->verdicts[SLOT_A] = SLOT_ELSEWHERE;
+    routes[SLOT_A].owner = 1;
+    permit->generation++;
+    engine_turn(world->engine, world->clock, NULL, 0);
+    ck_assert_str_eq(world_heard(world, world->me), "-MOVED 15495 10.0.0.2:7002\r\n");
+}
+END_TEST
+
 START_TEST(without_a_lease_nothing_is_written)
 {
     permit->needs_lease = true;
@@ -318,6 +338,7 @@ int main(void)
         a_redirect_inside_multi_spoils_the_transaction,
         a_slot_that_leaves_between_queueing_and_exec_is_noticed,
         a_slot_that_changes_hands_lets_commands_wait,
+        reads_wait_for_the_outcome_of_a_planned_failover,
         without_a_lease_nothing_is_written,
         the_turn_of_the_last_write_is_remembered_with_the_place_before_its_reply,
         states_refuse_in_their_order,
