@@ -151,7 +151,8 @@ static const char *pid_file_of(const struct config *config)
     return manager_of(config) == HOST_PARENT ? "/var/run/valkey.pid" : "";
 }
 
-/* Where users are declared, or other machines get in, the node has more to say (node/users.c). */
+/* Where users are declared, or other machines get in, the node has more to say
+ * (node/clients/acl_store.c). */
 static void warn_of_open_default(const struct config *config)
 {
     if (config->aclfile[0] != '\0' || config->users.count > 0 || config_is_exposed(config)) return;

@@ -10,9 +10,9 @@ add_test_setup('usual', is_default: true, exclude_suites: ['huge'])
 # integration, interop and differential tests run.
 test_link_args = whole_program ? ['-fno-lto'] : []
 
-# Prints the files that fit a pattern, in the folder of the meson.build that asks. A new file is seen
-# after `meson setup --reconfigure`, which tools/test does.
-list_names = ['sh', '-c', 'cd "$MESON_SOURCE_ROOT/$MESON_SUBDIR" && LC_ALL=C ls $1', 'sh']
+# Takes a directory, relative to the meson.build that asks, and a pattern; prints the files in it and
+# below it that fit. A new file is seen after `meson setup --reconfigure`, which tools/test does.
+list_names = ['sh', '-c', 'cd "$MESON_SOURCE_ROOT/$MESON_SUBDIR" && find "$1" -name "$2" | sed "s|^[.]/||" | LC_ALL=C sort', 'sh']
 
 subdir('lib')
 if check_dep.found()

@@ -1,12 +1,13 @@
-/* ACL and its subcommands. What rules mean stands in engine/acl.h, the files in node/users.h. */
-#include "engine/acl.h"
+/* ACL and its subcommands. What rules mean stands in engine/acl/acl.h, the files in
+ * node/clients/acl_store.h. */
+#include "engine/acl/acl.h"
 
 #include "admin/rows.h"
 #include "base/digest.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "node/state.h"
-#include "node/users.h"
+#include "node/clients/acl_store.h"
+#include "node/core/state.h"
 
 #define GENPASS_BITS_MAX 4096
 #define SHOWN(text)      (int)MIN((text).size, KIB), (text).data /* for %.*s */

@@ -8,12 +8,12 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "cluster/view.h"
-#include "node/bus.h"
-#include "node/data.h"
-#include "node/moves.h"
-#include "node/replication.h"
-#include "node/slot_changes.h"
-#include "node/state.h"
+#include "node/bus/bus.h"
+#include "node/core/data.h"
+#include "node/core/state.h"
+#include "node/migrate/changes.h"
+#include "node/migrate/migrate.h"
+#include "node/repl/replication.h"
 #include <stdio.h>
 
 /* ---- arguments ---------------------------------------------------------------------------- */

@@ -5,11 +5,11 @@
 
 #include "base/memory.h"
 #include "cluster/view.h"
-#include "node/moves.h"
-#include "node/slot_export.h"
-#include "node/slot_follow.h"
-#include "node/slot_import.h"
-#include "node/state.h"
+#include "node/core/state.h"
+#include "node/migrate/export.h"
+#include "node/migrate/import.h"
+#include "node/migrate/migrate.h"
+#include "node/migrate/replica.h"
 
 #define QUOTED(bytes) (int)MIN((bytes).size, 128), (bytes).data
 

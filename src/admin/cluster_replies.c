@@ -3,9 +3,9 @@
 
 #include "base/memory.h"
 #include "cluster/view.h"
-#include "node/bus.h"
-#include "node/permit.h"
-#include "node/state.h"
+#include "node/bus/bus.h"
+#include "node/core/permit.h"
+#include "node/core/state.h"
 #include <stdlib.h>
 
 static enum cluster_reader reader_of(const struct call *call)

@@ -2,7 +2,7 @@
 #ifndef EIR_ADMIN_CLUSTER_REPLIES_H
 #define EIR_ADMIN_CLUSTER_REPLIES_H
 
-#include "cluster/types.h"
+#include "cluster/codec/types.h"
 
 struct call;
 

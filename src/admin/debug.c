@@ -5,8 +5,8 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "engine/slices.h"
-#include "node/effects.h"
-#include "node/state.h"
+#include "node/core/effects.h"
+#include "node/core/state.h"
 #include "persist/dump.h"
 #include "repl/backlog.h"
 #include <stdlib.h>

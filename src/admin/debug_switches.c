@@ -6,10 +6,10 @@
 #include "admin/debug.h"
 #include "base/memory.h"
 #include "cluster/view.h"
-#include "node/bus.h"
-#include "node/options.h"
-#include "node/state.h"
-#include "node/switches.h"
+#include "node/bus/bus.h"
+#include "node/core/options.h"
+#include "node/core/state.h"
+#include "node/core/switches.h"
 
 #define PEAK_NEVER ((time_ms)1 << 50)
 

@@ -8,7 +8,7 @@
 
 #include "admin/rows.h"
 #include "base/memory.h"
-#include "node/state.h"
+#include "node/core/state.h"
 
 enum shown {
     SHOWN_BY_DEFAULT = 1,

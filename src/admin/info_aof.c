@@ -1,8 +1,8 @@
 /* The append log's part of INFO persistence. */
 #include "admin/info.h"
-#include "node/aof.h"
-#include "node/snapshots.h"
-#include "node/state.h"
+#include "node/aof/aof.h"
+#include "node/core/state.h"
+#include "node/snapshot/snapshots.h"
 
 static void print_rewrites(struct node *node, struct info_sink *sink)
 {

@@ -1,10 +1,10 @@
 /* INFO's sections about the cluster, the second of which is what CLUSTER INFO answers. */
 #include "admin/info.h"
 #include "cluster/view.h"
-#include "node/bus.h"
-#include "node/permit.h"
-#include "node/secret.h"
-#include "node/state.h"
+#include "node/bus/bus.h"
+#include "node/bus/secret.h"
+#include "node/core/permit.h"
+#include "node/core/state.h"
 #include <stdio.h>
 
 /* clang-format off */

@@ -3,7 +3,7 @@
 #include "base/histogram.h"
 #include "base/memory.h"
 #include "base/number.h"
-#include "node/state.h"
+#include "node/core/state.h"
 #include <stdio.h>
 
 /* clang-format off */

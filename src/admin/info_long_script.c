@@ -1,7 +1,7 @@
 /* The script that is between two slices, for INFO and /metrics. */
 #include "admin/info.h"
 #include "engine/slices.h"
-#include "node/state.h"
+#include "node/core/state.h"
 #include <stdio.h>
 
 /* Names are labels of one metric alone, so that the others keep their series. */

@@ -1,7 +1,7 @@
 /* Slot migrations in CLUSTER INFO and /metrics: how many run, and how the others ended. */
 #include "admin/info.h"
-#include "node/moves.h"
-#include "node/state.h"
+#include "node/core/state.h"
+#include "node/migrate/migrate.h"
 
 /* clang-format off */
 static void print_side(const struct slot_jobs *jobs, bool is_export, struct info_sink *sink)

@@ -1,9 +1,9 @@
 /* INFO's section Replication: whom this node follows, and whom it feeds. */
 #include "admin/info.h"
 #include "base/number.h"
-#include "node/exposure.h"
-#include "node/failover.h"
-#include "node/state.h"
+#include "node/core/state.h"
+#include "node/repl/failover.h"
+#include "node/repl/lag.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
 #include <stdio.h>

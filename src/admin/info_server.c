@@ -3,12 +3,12 @@
 #include "base/compatible.h"
 #include "base/memory.h"
 #include "base/number.h"
-#include "node/aof.h"
-#include "node/defrag.h"
-#include "node/moves.h"
-#include "node/state.h"
+#include "node/aof/aof.h"
+#include "node/clients/stalled.h"
+#include "node/core/defrag.h"
+#include "node/core/state.h"
+#include "node/migrate/migrate.h"
 #include "node/stop.h"
-#include "node/waiting.h"
 #include "script/scripts.h"
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 /* INFO's section TLS: the certificates in force, and how their renewal went. */
 #include "admin/info.h"
-#include "node/state.h"
+#include "node/core/state.h"
 
 /* clang-format off */
 static void print_certificate(const struct node *node, struct info_sink *sink,

@@ -2,7 +2,7 @@
 #include "admin/info.h"
 #include "base/histogram.h"
 #include "base/number.h"
-#include "node/state.h"
+#include "node/core/state.h"
 
 /* clang-format off */
 

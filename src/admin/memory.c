@@ -1,12 +1,12 @@
 /* MEMORY: what keys, tables and buffers take, and what the allocator makes of it. */
-#include "base/memory.h"
 #include "admin/rows.h"
+#include "base/memory.h"
 #include "base/number.h"
-#include "node/aof.h"
-#include "node/defrag.h"
-#include "node/moves.h"
-#include "node/state.h"
-#include "node/waiting.h"
+#include "node/aof/aof.h"
+#include "node/clients/stalled.h"
+#include "node/core/defrag.h"
+#include "node/core/state.h"
+#include "node/migrate/migrate.h"
 #include "repl/primary.h"
 #include "script/scripts.h"
 

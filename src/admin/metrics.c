@@ -5,8 +5,8 @@
 #include "base/compatible.h"
 #include "base/memory.h"
 #include "base/number.h"
-#include "engine/commandlog.h"
-#include "node/state.h"
+#include "engine/builtin/commandlog.h"
+#include "node/core/state.h"
 #include "repl/backlog.h"
 
 /* clang-format off */

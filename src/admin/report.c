@@ -1,7 +1,7 @@
 /* What a node says of itself when it crashed. */
 #include "admin/admin.h"
 #include "admin/info.h"
-#include "node/state.h"
+#include "node/core/state.h"
 
 static void report_running(struct node *node, struct buffer *into)
 {

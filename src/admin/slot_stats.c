@@ -5,12 +5,12 @@
  *
  * Slots of equal value stand in ascending order, whichever way the values run. What costs time to
  * count is only counted, shown and sorted by while cluster-slot-stats-enabled says so. */
-#include "node/slot_stats.h"
+#include "node/bus/slot_stats.h"
 #include "admin/cluster_replies.h"
 #include "base/memory.h"
 #include "cluster/view.h"
-#include "engine/slot_counts.h"
-#include "node/state.h"
+#include "engine/builtin/slot_counts.h"
+#include "node/core/state.h"
 #include <stdlib.h>
 
 enum metric { METRIC_KEYS, METRIC_CPU, METRIC_IN, METRIC_OUT, METRIC_COUNT };

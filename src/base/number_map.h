@@ -1,8 +1,8 @@
 /* Finds things by a 64-bit number: open addressing, linear probing, grows by doubling.
  *
  * For numbers that are our own. Whoever looks up what outsiders chose hashes it with a secret first
- * (cluster/peers.c does), for a map that is full of collisions is slow. It owns nothing that it
- * points to, and knows no order: types/id_map.h keeps one. */
+ * (cluster/state/peers.c does), for a map that is full of collisions is slow. It owns nothing that
+ * it points to, and knows no order: types/id_map.h keeps one. */
 #ifndef EIR_BASE_NUMBER_MAP_H
 #define EIR_BASE_NUMBER_MAP_H
 

@@ -9,8 +9,8 @@
 #include "base/close_cause.h"
 #include "base/data_epoch.h"
 #include "base/err.h"
-#include "cluster/effects.h"
-#include "cluster/message.h"
+#include "cluster/codec/message.h"
+#include "cluster/state/effects.h"
 
 struct cluster;
 

@@ -11,9 +11,9 @@
  *   eir-transfer    slots whose change of owner is in doubt (transfer.c)
  *   eir-secret      "required": a restart must not open the bus to everybody
  *   eir-promise-ms  no promise of this node lasts longer (promise.c)
- *   eir-farewells   nodes that were forgotten for good, or asked back (farewell.c) */
+ *   eir-farewells   nodes that were forgotten for good, or asked back (gossip/tombstones.c) */
 #include "cluster/ours.h"
-#include "cluster/internal.h"
+#include "cluster/state/internal.h"
 
 static void write_id(const struct cluster *cluster, struct buffer *into)
 {

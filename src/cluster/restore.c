@@ -1,7 +1,7 @@
 /* nodes.conf, between its text (conf.h) and the state of the core. */
 #include "cluster/restore.h"
 
-#include "cluster/conf.h"
+#include "cluster/codec/conf.h"
 #include "cluster/ours.h"
 #include "cluster/rules.h"
 

@@ -3,8 +3,8 @@
 #ifndef EIR_CLUSTER_RULES_H
 #define EIR_CLUSTER_RULES_H
 
-#include "cluster/first_slot.h"
-#include "cluster/internal.h"
+#include "cluster/gossip/first_slot.h"
+#include "cluster/state/internal.h"
 
 /* --- epochs.c --- */
 
@@ -139,7 +139,7 @@ void gossip_ping_inbound(struct cluster *cluster, struct peer *peer);
 /* A PONG to all placed nodes, or to those for whom one is due only. */
 void gossip_broadcast_pong(struct cluster *cluster);
 
-/* --- pledge.c: promises renewed in a few bytes --- */
+/* --- liveness/renewal.c: promises renewed in a few bytes --- */
 
 void pledge_ask(struct cluster *cluster, struct peer *peer);
 /* The question `echo` was answered with this promise; 0: with none. */
@@ -211,7 +211,7 @@ bool heartbeat_is_due(const struct cluster *cluster, const struct peer *peer,
 void heartbeat_schedule(struct cluster *cluster, struct peer *peer);
 time_ms handshake_timeout_ms(const struct cluster *cluster);
 
-/* --- heartbeat.c: does what is due --- */
+/* --- gossip/ping.c: does what is due --- */
 
 void heartbeat_on_due(struct cluster *cluster, struct peer *peer);
 void heartbeat_on_second(struct cluster *cluster);

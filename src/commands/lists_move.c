@@ -4,7 +4,7 @@
 #include "commands/lists.h"
 #include "commands/rows.h"
 #include "commands/timeout.h"
-#include "engine/blocking.h"
+#include "engine/wait/blocking.h"
 
 /* --- moving ------------------------------------------------------------------------------ */
 

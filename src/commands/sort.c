@@ -6,7 +6,7 @@
 #include "base/memory.h"
 #include "commands/patterns.h"
 #include "commands/rows.h"
-#include "engine/acl.h"
+#include "engine/acl/acl.h"
 #include "types/quicklist.h"
 
 /* --- what is asked for --------------------------------------------------------------------- */

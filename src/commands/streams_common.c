@@ -1,7 +1,7 @@
 /* Ids, ranges and entries of streams, as clients write and read them. */
 #include "base/memory.h"
 #include "commands/streams.h"
-#include "keyspace/picture.h"
+#include "keyspace/snapshot_iterator.h"
 
 /* ---- ids ---- */
 

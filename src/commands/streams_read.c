@@ -2,7 +2,7 @@
 #include "base/memory.h"
 #include "commands/rows.h"
 #include "commands/streams.h"
-#include "engine/blocking.h"
+#include "engine/wait/blocking.h"
 
 /* Where reading one stream starts. */
 struct read_start {

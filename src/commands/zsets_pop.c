@@ -3,7 +3,7 @@
 #include "commands/rows.h"
 #include "commands/timeout.h"
 #include "commands/zsets.h"
-#include "engine/blocking.h"
+#include "engine/wait/blocking.h"
 
 /* How popped elements are answered. */
 enum pop_form {

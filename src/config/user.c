@@ -1,5 +1,5 @@
 /* `user` lines, as words. What they mean depends on the table of commands, which is not known
- * here: node/users.c reads them at start, and hands new ones in for CONFIG REWRITE. */
+ * here: node/clients/acl_store.c reads them at start, and hands new ones in for CONFIG REWRITE. */
 #include "base/digest.h"
 #include "base/ensure.h"
 #include "base/memory.h"

@@ -7,7 +7,7 @@
 
 #include "base/ensure.h"
 #include "engine/engine.h"
-#include "engine/notify.h"
+#include "engine/pubsub/notify.h"
 #include "keyspace/keyspace.h"
 #include "resp/inline.h"
 

@@ -1,9 +1,9 @@
 /* The engine as a whole: made, asked, taken apart. */
-#include "engine/engine.h"
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "engine/engine.h"
 #include "engine/internal.h"
-#include "engine/unsafe.h"
+#include "engine/wait/uncommitted.h"
 #include "types/set.h"
 
 #define OWN_ROWS(rows) register_closed(engine, rows)

@@ -14,8 +14,8 @@
 #define EIR_ENGINE_ENGINE_H
 
 #include "base/err.h"
+#include "engine/builtin/commandlog.h"
 #include "engine/command.h"
-#include "engine/commandlog.h"
 #include "engine/permit.h"
 #include "engine/session.h"
 #include "keyspace/evict.h"

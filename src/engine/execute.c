@@ -3,8 +3,8 @@
 #include "base/number.h"
 #include "engine/internal.h"
 #include "engine/multi.h"
-#include "engine/unsafe.h"
-#include "keyspace/picture.h"
+#include "engine/wait/uncommitted.h"
+#include "keyspace/snapshot_iterator.h"
 
 #define SHOWN_MAX 128 /* bytes of an unknown name, and of its arguments, that an error repeats */
 

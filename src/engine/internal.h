@@ -3,20 +3,20 @@
 #define EIR_ENGINE_INTERNAL_H
 
 #include "base/prng.h"
-#include "engine/acl.h"
+#include "engine/acl/acl.h"
 #include "engine/batch.h"
-#include "engine/blocking.h"
+#include "engine/builtin/commandlog.h"
+#include "engine/builtin/latency.h"
+#include "engine/builtin/slot_counts.h"
 #include "engine/call.h"
-#include "engine/commandlog.h"
-#include "engine/edits.h"
-#include "engine/latency.h"
-#include "engine/pubsub.h"
+#include "engine/pubsub/pubsub.h"
+#include "engine/pubsub/tracking.h"
 #include "engine/refusal.h"
 #include "engine/slicer.h"
-#include "engine/slot_counts.h"
 #include "engine/table.h"
-#include "engine/tracking.h"
-#include "engine/waiters.h"
+#include "engine/wait/blocking.h"
+#include "engine/wait/snapshot_wait.h"
+#include "engine/wait/waiters.h"
 
 #define ENGINE_MAGIC 0xe9619e00u
 
@@ -39,7 +39,7 @@ struct error_count {
 enum observer {
     OBSERVER_MONITOR = 1 << 0,
     OBSERVER_SLOTS = 1 << 1,  /* slot_counts.c */
-    OBSERVER_UNSAFE = 1 << 2, /* unsafe.c */
+    OBSERVER_UNSAFE = 1 << 2, /* wait/uncommitted.c */
 };
 
 struct propagation_record {

@@ -6,8 +6,8 @@
  * untouched; this file refuses nothing and answers no error. */
 #include "base/ensure.h"
 #include "engine/internal.h"
-#include "engine/unsafe.h"
-#include "keyspace/picture.h"
+#include "engine/wait/uncommitted.h"
+#include "keyspace/snapshot_iterator.h"
 
 /* A log that wants to know of commands shorter than this has them measured one by one. Rows whose
  * work grows with their value are not plain, so what is takes far less. */

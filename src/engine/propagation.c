@@ -2,7 +2,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "engine/internal.h"
-#include "engine/unsafe.h"
+#include "engine/wait/uncommitted.h"
 #include "resp/reply.h"
 
 #define PROPAGATION_KEPT (256 * KIB) /* memory that an idle list keeps */

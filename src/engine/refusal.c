@@ -4,9 +4,9 @@
  * The plain cases (no cluster; one key in a slot that is served) are decided without a call.
  * Everything else may take its time. */
 #include "base/ensure.h"
-#include "engine/holds.h"
 #include "engine/internal.h"
 #include "engine/multi.h"
+#include "engine/wait/migration_locks.h"
 #include <stdarg.h>
 #include <stdio.h>
 

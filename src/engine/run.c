@@ -1,7 +1,7 @@
 /* One call: its row found, run, measured, and its effects propagated. Nothing is checked here. */
 #include "base/ensure.h"
 #include "engine/internal.h"
-#include "engine/unsafe.h"
+#include "engine/wait/uncommitted.h"
 
 struct command_entry *engine_find_entry(const struct engine *engine, const struct bytes *argv,
                                         uint32_t argc)

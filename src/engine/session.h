@@ -67,7 +67,7 @@ enum session_flag {
     SESSION_IMPORTS = 1 << 26, /* connections of slot migrations: their bytes are the node's */
     SESSION_EXPORTS = 1 << 27,
     SESSION_MEMBER = 1 << 29,     /* logged in as ENGINE_MEMBER: may also run CMD_IMPORTS */
-    SESSION_RESTRICTED = 1 << 30, /* its user may not do everything: engine/acl.h */
+    SESSION_RESTRICTED = 1 << 30, /* its user may not do everything: engine/acl/acl.h */
 };
 
 /* What a client from outside is told while the default user has no password. */
@@ -146,7 +146,7 @@ struct session {
     /* Output: replies and pushes. */
     struct output output;
     struct resp_writer writer;     /* into output; its protocol is the connection's */
-    struct unsafe_replies *unsafe; /* owned; NULL: none, see unsafe.h */
+    struct unsafe_replies *unsafe; /* owned; NULL: none, see wait/uncommitted.h */
     uint64_t unsafe_write;         /* the last write that the running request tells of */
     /* Its script is between two slices, and holds marks in the output: nothing is sent, and what
      * was on its way is taken out afterwards. */

@@ -29,7 +29,7 @@ struct slicer {
     struct batch_item item;
     struct buffer arguments;      /* item.argc slices, then their bytes */
     struct output_mark reply;     /* where that of a transaction begins */
-    uint64_t reply_from;          /* of any request, as unsafe.h counts */
+    uint64_t reply_from;          /* of any request, as wait/uncommitted.h counts */
     bool must_wait;               /* the request was not touched */
     const char *cancelled;        /* the error of the whole request; NULL: it goes on */
     bool is_orphan;               /* the caller's session is ours to destroy */

@@ -6,7 +6,7 @@
  * slice. */
 #include "base/fiber.h"
 #include "engine/internal.h"
-#include "engine/unsafe.h"
+#include "engine/wait/uncommitted.h"
 
 /* Lua nests 200 calls of C at most, the largest of which (gsub) holds a buffer of 8 KiB; a command
  * on top of them finds about what the main stack has. Only touched pages are memory. */

@@ -1,7 +1,7 @@
 /* The expiry cycle: finds what is due through the index and deletes it. */
 #include "base/ensure.h"
 #include "keyspace/internal.h"
-#include "keyspace/picture.h"
+#include "keyspace/snapshot_iterator.h"
 
 /* More than a group of four buckets ever holds, nearly always. */
 #define FOUND_MAX 64

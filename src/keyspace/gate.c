@@ -6,7 +6,7 @@
 #include "base/ensure.h"
 #include "base/table_inline.h"
 #include "keyspace/internal.h"
-#include "keyspace/picture_inside.h"
+#include "keyspace/snapshot_iterator_internal.h"
 
 #define ALWAYS_TOLD                                                                                \
     (1u << CHANGE_EXPIRED | 1u << CHANGE_EVICTED | 1u << CHANGE_FIELDS | 1u << CHANGE_FIELD |      \

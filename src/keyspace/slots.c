@@ -3,7 +3,7 @@
 #include "base/memory.h"
 #include "base/table_inline.h"
 #include "keyspace/internal.h"
-#include "keyspace/picture_inside.h"
+#include "keyspace/snapshot_iterator_internal.h"
 
 /* Which watched keys a change of many keys concerns. */
 struct reach {

@@ -9,12 +9,12 @@
 
 #include "base/log.h"
 #include "base/memory.h"
-#include "node/aof_load.h"
-#include "node/data.h"
-#include "node/effects.h"
-#include "node/follow.h"
-#include "node/snapshots.h"
-#include "node/state.h"
+#include "node/aof/load.h"
+#include "node/core/data.h"
+#include "node/core/effects.h"
+#include "node/core/state.h"
+#include "node/repl/follow.h"
+#include "node/snapshot/snapshots.h"
 #include <stdio.h>
 
 #define TELL_PERIOD_MS 2000

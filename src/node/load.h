@@ -3,7 +3,7 @@
 #ifndef EIR_NODE_LOAD_H
 #define EIR_NODE_LOAD_H
 
-#include "node/intake.h"
+#include "node/snapshot/rdb_load.h"
 
 enum load_stage {
     LOAD_OVER,
@@ -23,10 +23,10 @@ struct load {
     time_ms started_ms;
     time_ms started_wall_ms;
     time_ms told_ms;  /* progress, in the server's log */
-    time_ms next_ms;  /* the next slice may wait (pace.c) */
+    time_ms next_ms;  /* the next slice may wait (snapshot/test_delays.c) */
     time_ms ended_ms; /* 0: there was nothing to load */
 
-    uint64_t reloading_session; /* aof_reload.c; 0: none */
+    uint64_t reloading_session; /* aof/reload.c; 0: none */
     time_ms reload_asked_ms;
 };
 
@@ -40,7 +40,7 @@ struct load_progress {
 };
 struct load_progress load_progress(const struct node *node);
 
-/* ---- aof_reload.c: DEBUG LOADAOF ---- */
+/* ---- aof/reload.c: DEBUG LOADAOF ---- */
 struct call;
 void aof_reload_command(struct call *call);
 /* At the end of a turn, while somebody waits for it. */

@@ -13,7 +13,7 @@
 #include "base/disk.h"
 #include "base/output.h"
 #include "config/config.h"
-#include "node/job.h"
+#include "node/core/job.h"
 
 struct command;
 struct node;
@@ -85,7 +85,7 @@ enum node_effect_type {
     NODE_UNHOLD,
     NODE_PREFER,  /* what it sends is heard first: others depend on it */
     NODE_SEAT,    /* connection, seat, first: the node has forgotten it. Send `first` and serve it
-                     by seats.h, also during turns. Both are owned by who performs it */
+                     by bus/heartbeat_links.h, also during turns. Both are owned by who performs it */
     NODE_RESOLVE, /* token, host: answer NODE_RESOLVED */
     NODE_FREE,    /* garbage: free off-thread */
     NODE_TOUCH,   /* region: slabs_touch() off-thread, at the lowest priority */

@@ -11,9 +11,9 @@
  * says for a while that the cluster is down; but if the supervisor has taken them away, it starts
  * them only when this one is ready. */
 #include "cluster/view.h"
+#include "node/core/state.h"
 #include "node/load.h"
-#include "node/snapshots.h"
-#include "node/state.h"
+#include "node/snapshot/snapshots.h"
 #include "repl/replica.h"
 #include <stdio.h>
 

@@ -1,9 +1,9 @@
 /* SAVE, BGSAVE, LASTSAVE and SHUTDOWN. */
 #include "base/log.h"
-#include "node/aof.h"
+#include "node/aof/aof.h"
+#include "node/core/state.h"
 #include "node/rows.h"
-#include "node/snapshots.h"
-#include "node/state.h"
+#include "node/snapshot/snapshots.h"
 #include "node/stop.h"
 
 static void run_save(struct call *call)

@@ -5,7 +5,7 @@ has_unwinder = cc.links('''
   { return _URC_END_OF_STACK; }
   int main(void) { return _Unwind_Backtrace(end, 0) == _URC_NO_REASON; }''', name: 'unwinder')
 os_lib = static_library('eir_os',
-  files('alarm.c', 'append.c', 'channel.c', 'clock.c', 'connect.c', 'courtesy.c', 'crash.c',
+  files('alarm.c', 'append.c', 'channel.c', 'clock.c', 'connect.c', 'yield.c', 'crash.c',
     'disk.c', 'host.c', 'http.c',
     'http_head.c', 'loop.c', 'loop_epoll.c', 'loop_places.c', 'loop_read.c', 'memory_limit.c',
     'orphans.c', 'owner.c', 'pages.c', 'pipe_file.c',

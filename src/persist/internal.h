@@ -3,7 +3,7 @@
 #ifndef EIR_PERSIST_INTERNAL_H
 #define EIR_PERSIST_INTERNAL_H
 
-#include "persist/draft.h"
+#include "persist/chunks.h"
 #include "persist/snapshot.h"
 #include "types/hash.h"
 #include "types/id_map.h"
@@ -101,7 +101,7 @@ enum rdb_token rdb_take_string(struct rdb_cursor *cursor, struct buffer *room, s
 /* Unpacks nothing: `text` is empty unless the string stands there as it is. */
 enum rdb_token rdb_skip_string(struct rdb_cursor *cursor, struct bytes *text);
 
-/* ---- snapshot_scout.c ---- */
+/* ---- snapshot_prefetch.c ---- */
 
 /* `input` begins at an opcode. Returns how many of its bytes need no scouting again. */
 size_t snapshot_scout(const struct keyspace *keyspace, uint32_t db, struct bytes input);

@@ -6,11 +6,11 @@
 #ifndef EIR_PERSIST_SNAPSHOT_STEPS_H
 #define EIR_PERSIST_SNAPSHOT_STEPS_H
 
-#include "keyspace/picture.h"
-#include "persist/draft.h"
+#include "keyspace/snapshot_iterator.h"
+#include "persist/chunks.h"
 #include "persist/snapshot.h"
 
-/* ---- snapshot_draft.c ---- */
+/* ---- snapshot_encode.c ---- */
 
 struct drafter;
 
@@ -29,7 +29,7 @@ size_t drafter_aside(const struct drafter *drafter);
 NODISCARD enum err drafter_check(const struct drafter *drafter, struct snapshot_error *error);
 struct picture_progress drafter_progress(const struct drafter *drafter);
 
-/* ---- snapshot_press.c ---- */
+/* ---- snapshot_writer.c ---- */
 
 struct press;
 

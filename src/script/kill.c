@@ -1,6 +1,6 @@
 /* Commands about the script that runs. They come between its slices, and only those of its own
- * kind get here (engine/busy.c). */
-#include "engine/acl.h"
+ * kind get here (engine/wait/busy.c). */
+#include "engine/acl/acl.h"
 #include "script/internal.h"
 
 /* Whether it can be undone the node knows, and answers. */

@@ -3,9 +3,9 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
-#include "node/seats.h"
+#include "node/bus/heartbeat_links.h"
 #include "os/socket.h"
-#include "server/answerer.h"
+#include "server/heartbeat_responder.h"
 
 /* What NODE_SEAT has brought, while a send is still on its way: the session tickets of TLS. */
 struct seating {

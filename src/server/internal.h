@@ -101,7 +101,7 @@ struct server {
 /* Room for one more input of the coming turn. */
 struct node_input *server_add_input(struct server *server, enum node_input_type type);
 
-/* ---- lanes.c ---- */
+/* ---- worker_queues.c ---- */
 
 /* The loop is woken when a job has run. */
 struct lanes *lanes_create(struct loop *loop);

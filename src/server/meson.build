@@ -1,21 +1,21 @@
 server_lib = static_library('eir_server',
   files(
-    'answerer.c',
     'bus_gate.c',
     'connections.c',
     'crash_report.c',
     'dialing.c',
     'encryption.c',
     'face.c',
+    'heartbeat_responder.c',
     'inputs.c',
     'keyring.c',
-    'lanes.c',
     'listeners.c',
     'log_file.c',
     'manager.c',
     'pages.c',
     'secure.c',
     'server.c',
+    'worker_queues.c',
   ),
   include_directories: src_inc, dependencies: [admin_dep, node_dep, config_dep, os_dep, base_dep])
 server_dep = declare_dependency(link_with: server_lib, include_directories: src_inc, dependencies: [admin_dep, node_dep, config_dep, os_dep, base_dep])

@@ -1,15 +1,15 @@
 # eir-cli, eir-benchmark, eir-check; what prints valkey.conf.
 # What --cluster decides without a server, for unit tests and a fuzzer.
 cluster_plan_lib = static_library('eir_cluster_plan',
-  files('cluster_balance.c', 'cluster_layout.c', 'cluster_members.c', 'cluster_options.c',
-    'cluster_slots.c'),
+  files('cluster/balance.c', 'cluster/layout.c', 'cluster/members.c', 'cluster/options.c',
+    'cluster/slots.c'),
   include_directories: src_inc, dependencies: base_dep)
 cluster_plan_dep = declare_dependency(link_with: cluster_plan_lib, include_directories: src_inc,
   dependencies: base_dep)
 
 # What reads the tools' input without a server, for unit tests and a fuzzer.
 tool_input_lib = static_library('eir_tool_input',
-  files('cli_context.c', 'cli_requests.c', 'uri.c'),
+  files('cli/context.c', 'cli/requests.c', 'common/uri.c'),
   include_directories: src_inc, dependencies: [resp_dep, base_dep])
 tool_input_dep = declare_dependency(link_with: tool_input_lib, include_directories: src_inc,
   dependencies: [resp_dep, base_dep])
@@ -17,18 +17,18 @@ tool_input_dep = declare_dependency(link_with: tool_input_lib, include_directori
 eir_cli = disabler() # with it, every test that runs it is left out
 if edit_dep.found()
   eir_cli = executable('eir-cli',
-    files('cli.c', 'cli_format.c', 'cli_help.c', 'cli_link.c', 'cli_options.c', 'cli_pipe.c',
-      'cli_run.c', 'cli_session.c', 'prompt.c',
-      'cli_bigkeys.c', 'cli_debug.c', 'cli_eval.c', 'cli_hint.c', 'cli_hotkeys.c',
-      'cli_intrinsic.c', 'cli_latency.c', 'cli_listen.c', 'cli_lru.c', 'cli_peers.c',
-      'cli_preferences.c', 'cli_rdb.c', 'cli_replica.c',
-      'cli_scan.c', 'cli_script.c', 'cli_spectrum.c', 'cli_stat.c', 'cli_syntax.c', 'cli_transfer.c', 'cli_walk.c',
-      'benchmark_json.c', 'cluster_adopt.c', 'cluster_backup.c', 'cluster_call.c',
-      'cluster_check.c', 'cluster_create.c', 'cluster_fix.c', 'cluster_import.c', 'cluster_join.c',
-      'cluster_json.c', 'cluster_membership.c', 'cluster_move.c', 'cluster_rebalance.c',
-      'cluster_replicas.c',
-      'cluster_report.c', 'cluster_reshard.c', 'cluster_server.c', 'cluster_verbs.c',
-      'cluster_view.c', 'cluster_voice.c', 'sync_file.c'),
+    files('cli/main.c', 'cli/format.c', 'cli/help.c', 'cli/link.c', 'cli/options.c', 'cli/pipe.c',
+      'cli/run.c', 'cli/session.c', 'cli/prompt.c',
+      'cli/bigkeys.c', 'cli/debug.c', 'cli/eval.c', 'cli/hint.c', 'cli/hotkeys.c',
+      'cli/intrinsic.c', 'cli/latency.c', 'cli/listen.c', 'cli/lru.c', 'cli/peers.c',
+      'cli/preferences.c', 'cli/rdb.c', 'cli/replica.c',
+      'cli/scan.c', 'cli/script.c', 'cli/spectrum.c', 'cli/stat.c', 'cli/syntax.c', 'cli/transfer.c', 'cli/walk.c',
+      'common/json.c', 'cluster/adopt.c', 'cluster/backup.c', 'cluster/call.c',
+      'cluster/check.c', 'cluster/create.c', 'cluster/fix.c', 'cluster/import.c', 'cluster/join.c',
+      'cluster/json.c', 'cluster/membership.c', 'cluster/move.c', 'cluster/rebalance.c',
+      'cluster/replicas.c',
+      'cluster/report.c', 'cluster/reshard.c', 'cluster/server.c', 'cluster/subcommands.c',
+      'cluster/view.c', 'cluster/console.c', 'cli/sync_file.c'),
     include_directories: src_inc,
     dependencies: [cluster_plan_dep, tool_input_dep, resp_dep, os_dep, base_dep, edit_dep],
     install: true)
@@ -37,41 +37,41 @@ endif
 # A library, because unit tests need its parts.
 benchmark_lib = static_library('eir_benchmark',
   files(
-    'benchmark_cluster.c',
-    'benchmark_compare.c',
-    'benchmark_elements.c',
-    'benchmark_fairness.c',
-    'benchmark_json.c',
-    'benchmark_link.c',
-    'benchmark_load.c',
-    'benchmark_measure.c',
-    'benchmark_options.c',
-    'benchmark_replica.c',
-    'benchmark_report.c',
-    'benchmark_request.c',
-    'benchmark_run.c',
-    'benchmark_scenarios.c',
-    'benchmark_scripts.c',
-    'benchmark_server.c',
-    'benchmark_targets.c',
-    'benchmark_tests.c',
-    'benchmark_types.c',
+    'benchmark/cluster.c',
+    'benchmark/compare.c',
+    'benchmark/elements.c',
+    'benchmark/fairness.c',
+    'benchmark/link.c',
+    'benchmark/load.c',
+    'benchmark/measure.c',
+    'benchmark/options.c',
+    'benchmark/replica.c',
+    'benchmark/report.c',
+    'benchmark/request.c',
+    'benchmark/run.c',
+    'benchmark/scenarios.c',
+    'benchmark/scripts.c',
+    'benchmark/server.c',
+    'benchmark/targets.c',
+    'benchmark/tests.c',
+    'benchmark/types.c',
+    'common/json.c',
   ),
   include_directories: src_inc, dependencies: [tool_input_dep, resp_dep, os_dep, base_dep])
 benchmark_dep = declare_dependency(link_with: benchmark_lib, include_directories: src_inc,
   dependencies: [tool_input_dep, resp_dep, os_dep, base_dep])
 
-eir_benchmark = executable('eir-benchmark', 'benchmark.c', include_directories: src_inc,
+eir_benchmark = executable('eir-benchmark', 'benchmark/main.c', include_directories: src_inc,
   dependencies: [benchmark_dep], install: true)
 
 eir_check = executable('eir-check',
-  'benchmark_json.c', files(
-    'check.c',
-    'check_aof.c',
-    'check_mend.c',
-    'check_rdb.c',
-    'check_report.c',
-    'check_stats.c',
+  'common/json.c', files(
+    'check/aof.c',
+    'check/main.c',
+    'check/rdb.c',
+    'check/repair.c',
+    'check/report.c',
+    'check/stats.c',
   ),
   include_directories: src_inc, dependencies: [persist_dep, os_dep, base_dep], install: true)
 

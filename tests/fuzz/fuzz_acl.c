@@ -3,7 +3,7 @@
  * The input is read as a file, and again as the arguments of ACL SETUSER, one a line. */
 #include "base/ensure.h"
 #include "commands/commands.h"
-#include "engine/acl.h"
+#include "engine/acl/acl.h"
 #include "keyspace/keyspace.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,7 +1,7 @@
 /* Files of commands: reading ends, and cutting leads to a file that is sound. */
 #include "base/ensure.h"
 #include "lib/memory_disk.h"
-#include "persist/aof_reader.h"
+#include "persist/aof/reader.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

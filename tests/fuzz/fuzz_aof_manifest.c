@@ -1,6 +1,6 @@
 /* Manifests: what is accepted names no path, and reads back from its print as it was. */
 #include "base/ensure.h"
-#include "persist/aof_manifest.h"
+#include "persist/aof/manifest.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,9 +2,9 @@
  * What is understood can be written and is understood again; a question is the only thing that the
  * thread answers, however the bytes are cut. */
 #include "base/ensure.h"
-#include "cluster/desk.h"
-#include "cluster/wire.h"
-#include "node/seats.h"
+#include "cluster/codec/wire.h"
+#include "cluster/liveness/responder.h"
+#include "node/bus/heartbeat_links.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

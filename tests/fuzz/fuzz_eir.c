@@ -1,8 +1,8 @@
 /* Fuzzes what Eir nodes tell each other, and what agreement and votes read from nodes.conf: any
  * bytes are refused or understood, and what is understood is written again as the same bytes. */
 #include "base/ensure.h"
-#include "cluster/agreement.h"
-#include "cluster/eir_messages.h"
+#include "cluster/codec/eir_messages.h"
+#include "cluster/placement/agreement.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* Proofs of the secret on hostile input: without it nobody is believed, whatever is said or sent
  * back, in any order. Each step of the input is one message, without the bus's header. */
 #include "base/ensure.h"
-#include "cluster/proof.h"
+#include "cluster/codec/auth.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,8 +2,8 @@
  * --pipe, which must come out the same however it is cut into pieces. */
 #include "base/ensure.h"
 #include "base/text.h"
-#include "tools/cli_requests.h"
-#include "tools/uri.h"
+#include "tools/cli/requests.h"
+#include "tools/common/uri.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

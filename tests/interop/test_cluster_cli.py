@@ -138,7 +138,7 @@ class LookingAtBoth(Looking, eirtest.TestCase):
 class Plans(eirtest.TestCase):
     def test_create_spreads_nodes_over_hosts(self):
         """Loopback has more than one address. The expected plans of the unit test of
-        cluster_layout.c come from here."""
+        tools/cluster/layout.c come from here."""
         nodes = start_nodes(self, [VALKEY], 9, bind=tuple(ADDRESSES))
         for hosts, replicas in (("111", 0), ("112233", 1), ("111222", 1),
                                 ("12341234", 1), ("123123123", 2)):

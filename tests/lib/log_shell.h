@@ -9,7 +9,7 @@
 #include "lib/jobs.h"
 #include "lib/memory_disk.h"
 #include "lib/suite.h"
-#include "node/state.h"
+#include "node/core/state.h"
 
 #define SHELL_CLIENTS 4
 

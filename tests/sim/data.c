@@ -158,7 +158,7 @@ static bool data_may_continue(const struct sim_data *data, const struct sim_data
     return replid_equal(&data->replid, &source->replid2) && data->offset <= source->offset2;
 }
 
-/* As node/position.c does it. */
+/* As node/bus/position.c does it. */
 static void data_update_epoch(struct sim_node *node, struct data_epoch epoch)
 {
     if (node->is_classic || !cluster_data_epoch(node->core, &epoch)) return;

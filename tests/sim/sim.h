@@ -1,8 +1,8 @@
 /* A simulated world of cluster cores: virtual time, links that break, disks that fail.
  *
  * One seed gives one run, event by event. Tests tell stories with the functions below; histories
- * (history.h) draw the stories by chance. Checkers (check.c) watch every run: the first broken
- * promise ends it and stands in sim_violation(). */
+ * (history.h) draw the stories by chance. Checkers (tools/check/main.c) watch every run: the first
+ * broken promise ends it and stands in sim_violation(). */
 #ifndef EIR_TESTS_SIM_H
 #define EIR_TESTS_SIM_H
 

@@ -1,7 +1,7 @@
 /* Making the world and turning its wheel: events in order of time, each handed to its place. */
 #include "sim/world.h"
 
-#include "cluster/conf.h"
+#include "cluster/codec/conf.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* The inside of the simulated world: what its files share. Tests include sim.h instead.
  *
  *   story.c history.c     what happens to the world
- *   check.c               what must hold in it
+ *   tools/check/main.c               what must hold in it
  *   check_failover.c      how long slots may be without an owner
  *   world.c               create, the event loop
  *   node.c data.c         one process: steps, effects, disk; its data and its writers
@@ -79,7 +79,7 @@ struct sim_link *net_link_of(struct sim *sim, struct sim_node *node, link_number
 void net_release_link(struct sim_link *link);
 void net_fini(struct sim *sim);
 
-/* check.c */
+/* tools/check/main.c */
 void check_init(struct sim *sim);
 void check_fini(struct sim *sim);
 void check_sent(struct sim *sim, struct sim_node *from, struct sim_node *to,

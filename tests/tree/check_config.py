@@ -5,7 +5,7 @@
 
 - A row without `.unused` names a field of struct config, and code must read that field. Comments
   and the printing of INFO do not count, unless the option is there to be printed.
-- What node/options.c copies from the configuration into a core must be read in that core.
+- What node/core/options.c copies from the configuration into a core must be read in that core.
 - An INFO field whose value is a constant number is named in docs/info.md, under "Constant fields";
   and what is named there is a constant.
 """
@@ -45,11 +45,11 @@ def check_options(paths):
     for name, field, rest in rows:
         if ".unused" not in rest and field not in (printed if name in FOR_INFO else obeyed):
             yield f"{name} is documented as honoured, and nothing obeys {field}"
-    options = paths("src/node/options.c")
+    options = paths("src/node/core/options.c")
     in_cores = fields_read(sources - reports - options)
     for field in COPIED.findall(text_of(options)):
         if field not in in_cores:
-            yield f"node/options.c sets {field}, and nothing reads it"
+            yield f"node/core/options.c sets {field}, and nothing reads it"
 
 
 def check_constants(paths):

@@ -39,9 +39,26 @@ LAYERS = {
     "tools/reference": ["config", "base"],
 }
 
+# The sub-directories of a directory, from the bottom up: a file may use its own and those before
+# it. "" is the directory itself. Names in one tuple are one layer, and may use each other.
+SUBLAYERS = {
+    "node": ["core", "snapshot", "aof", "repl", "bus", "migrate", "clients", ""],
+    "cluster": ["codec", "state", "liveness", "gossip", "election", "placement", ""],
+    "persist": ["", "aof"],
+    "tools": ["common", ("cli", "cluster"), "benchmark", "check", ""],
+    "engine": [("", "acl", "builtin", "pubsub", "wait")],  # grouped by subject
+}
+
+# Directories whose files still use sub-directories above their own; --all shows where.
+UNLAYERED = ["cluster", "node", "persist"]
+
+# The struct that holds all parts of a directory. Its header names every part, which is no use of
+# one; to name a part's field is a use of the header that defines the part.
+WHOLES = {"node": "src/node/core/state.h", "cluster": "src/cluster/state/internal.h"}
+
 # Headers that show a folder's inside to a few others, where internal.h would show it to nobody.
 INSIDES = {
-    "node/state.h": ["node", "admin"],  # the shell speaks to a node in bytes, by node.h
+    "node/core/state.h": ["node", "admin"],  # the shell speaks to a node in bytes, by node.h
 }
 
 FUNCTION_LINES = 70
@@ -88,7 +105,7 @@ INCLUDES = [
     (r"openssl/", ["src/os/tls_library.h"]),
     (r"lzf\.h|lz4", ["src/base/compress.c"]),
     (r"lua|lauxlib|lualib", ["src/script/"]),
-    (r"histedit|editline|readline", ["src/tools/prompt.c"]),
+    (r"histedit|editline|readline", ["src/tools/cli/prompt.c"]),
     (r"sys/uio\.h|arpa/inet\.h", ["src/"]),  # struct iovec; inet_pton, which only reads text
     (r"signal\.h", SYSTEM_DOOR + ["src/server/"]),  # the numbers; the calls have their own rule
     (r"unistd|fcntl|sys/|netinet/|arpa/|netdb|poll\.h|signal\.h|dirent|termios|sched\.h|"
@@ -106,7 +123,7 @@ GLOBALS = {
     "src/base/ensure.c": "the hook that dumps a trace before the abort, and what it is about",
     "src/os/tls.c": "the kind of BIO that OpenSSL knows us by, made once",
     "src/os/tls_library.c": "OpenSSL's functions, found once",
-    "src/os/courtesy.c": "what a thread has learned about its core",
+    "src/os/yield.c": "what a thread has learned about its core",
     "src/os/pipe_file.c": "the pipes that the process has read",
     "src/os/crash.c": "a signal handler is given nothing",
     "src/os/terminal.c": "a signal handler is given nothing",
@@ -155,6 +172,12 @@ class File:
         parts = self.path.split("/")
         return parts[1] if len(parts) > 2 else os.path.splitext(parts[1])[0]
 
+    @property
+    def subdirectory(self) -> str:
+        """The sub-directory of its folder, or ""."""
+        parts = self.path.split("/")
+        return parts[2] if len(parts) > 3 else ""
+
     def line_at(self, offset):
         return self.text.count("\n", 0, offset) + 1
 
@@ -193,8 +216,8 @@ def may(path, doors):
 
 def check_layers(tree):
     for file in tree.sources:
-        # A program in tools/ may have a line of its own: for its file, and those named after it.
-        program = re.split(r"[_.]", os.path.basename(file.path))[0]
+        # A program in tools/ may have a line of its own: for its directory, or its one file.
+        program = file.subdirectory or os.path.splitext(os.path.basename(file.path))[0]
         allowed = LAYERS.get(file.folder + "/" + program, LAYERS.get(file.folder))
         if allowed is None:
             yield Problem(file.path, 1, "the folder '%s' is not on the map" % file.folder)
@@ -247,6 +270,61 @@ def uses(tree, folder):
                 edges[file.path].setdefault(owner, "line %d: %s" % (
                     file.line_at(match.start()), match.group(0)))
     return edges
+
+
+def includes_within(tree: Tree, folder: str) -> Iterator[tuple[str, str, str]]:
+    """(file, header, where) for every include within a folder."""
+    for file in tree.sources:
+        if file.folder != folder or file.path == WHOLES.get(folder):
+            continue
+        for line, name, is_system in file.includes():
+            if not is_system and name.startswith(folder + "/") and "src/" + name in tree.by_path:
+                yield file.path, "src/" + name, "line %d: #include" % line
+
+
+def fields_within(tree: Tree, folder: str) -> Iterator[tuple[str, str, str]]:
+    """(file, header, where) for every `node->part` or `cluster->part`."""
+    if WHOLES.get(folder) not in tree.by_path:
+        return
+    files = [file for file in tree.sources if file.folder == folder]
+    homes = {name: file.path for file in files
+             for name in re.findall(r"^struct (\w+) \{", file.code, re.M)}
+    whole = re.search(r"^struct %s \{(.*?)^\}" % folder, tree.by_path[WHOLES[folder]].code,
+                      re.M | re.S)
+    members = re.findall(r"struct (\w+) \**(\w+)", whole.group(1)) if whole else []
+    parts = {field: homes[kind] for kind, field in members if kind in homes}
+    for file in files:
+        for match in re.finditer(r"\b%s\)?->(\w+)" % folder, file.code):
+            if match.group(1) in parts:
+                yield file.path, parts[match.group(1)], "line %d: %s" % (
+                    file.line_at(match.start()), match.group(0))
+
+
+def check_sublayers(tree: Tree) -> Iterator[Problem]:
+    for file in tree.sources:
+        if file.subdirectory and file.folder not in SUBLAYERS:
+            yield Problem(file.path, 1, "%s has no sub-directories on the map" % file.folder)
+    for folder, layers in SUBLAYERS.items():
+        heights = {name: height for height, layer in enumerate(layers)
+                   for name in (layer if isinstance(layer, tuple) else (layer,))}
+        strangers = [file for file in tree.sources
+                     if file.folder == folder and file.subdirectory not in heights]
+        for file in strangers:
+            yield Problem(file.path, 1, "%s/%s is not on the map" % (folder, file.subdirectory))
+        if strangers or folder in UNLAYERED and len(tree.sources) > 100 and "--all" not in sys.argv:
+            continue
+        calls = [(path, other, where) for path, others in uses(tree, folder).items()
+                 for other, where in others.items()]
+        told = set()
+        for path, other, where in (*calls, *fields_within(tree, folder),
+                                   *includes_within(tree, folder)):
+            user, used = tree.by_path[path].subdirectory, tree.by_path[other].subdirectory
+            pair = path, os.path.splitext(other)[0]
+            if heights[used] > heights[user] and pair not in told:
+                told.add(pair)
+                line, _, what = where.removeprefix("line ").partition(": ")
+                yield Problem(path, int(line), "%s is above %s/%s (%s)"
+                              % (other.removeprefix("src/"), folder, user, what))
 
 
 def reachable(edges, start):
@@ -478,8 +556,8 @@ def check_design(tree: Tree) -> Iterator[Problem]:
                               "%s has no section %s" % (DESIGN, match.group(1)))
 
 
-CHECKS = [check_layers, check_circles, check_sizes, check_doors, check_globals, check_purposes,
-          check_tour, check_design]
+CHECKS = [check_layers, check_sublayers, check_circles, check_sizes, check_doors, check_globals,
+          check_purposes, check_tour, check_design]
 
 
 def check(root):
@@ -488,8 +566,8 @@ def check(root):
 
 
 def main():
-    root = sys.argv[1] if len(sys.argv) > 1 else os.path.dirname(os.path.dirname(os.path.dirname(
-        os.path.abspath(__file__))))
+    root = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+    root = next((word for word in sys.argv[1:] if word != "--all"), root)
     problems = check(root)
     for problem in problems:
         print(problem)

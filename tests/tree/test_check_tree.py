@@ -37,10 +37,35 @@ class Rules(unittest.TestCase):
 
     def test_each_program_of_tools_has_its_own_layers(self):
         files = {"src/keyspace/a.h": OPENING,
-                 "src/tools/check.c": OPENING + '#include "keyspace/a.h"\n'}
+                 "src/tools/check/main.c": OPENING + '#include "keyspace/a.h"\n'}
         self.expect_none(files)
-        files["src/tools/cli.c"] = files["src/tools/check.c"]
-        self.expect(files, "src/tools/cli.c:2", "tools may not include keyspace")
+        files["src/tools/cli/main.c"] = files["src/tools/check/main.c"]
+        self.expect(files, "src/tools/cli/main.c:2", "tools may not include keyspace")
+
+    def test_a_sub_directory_includes_only_those_below_it(self):
+        files = {"src/node/aof/a.h": OPENING,
+                 "src/node/repl/b.h": OPENING + '#include "node/aof/a.h"\n'}
+        self.expect_none(files)
+        files["src/node/core/c.h"] = files["src/node/repl/b.h"]
+        self.expect(files, "src/node/core/c.h:2", "node/aof/a.h is above node/core")
+
+    def test_a_call_into_a_higher_sub_directory_is_a_use(self):
+        files = {"src/node/aof/a.c": OPENING + "void aa(void)\n{\n}\n",
+                 "src/node/core/b.c": OPENING + "void bb(void)\n{\n    aa();\n}\n"}
+        self.expect(files, "src/node/core/b.c:4", "node/aof/a.c is above node/core (aa)")
+
+    def test_a_field_of_a_higher_sub_directory_is_a_use(self):
+        whole = '#include "node/aof/a.h"\nstruct node {\n    struct aof *aof;\n};\n'
+        files = {"src/node/aof/a.h": OPENING + "struct aof {\n    int size;\n};\n",
+                 "src/node/core/state.h": OPENING + whole,
+                 "src/node/repl/b.c": OPENING + "void bb(void)\n{\n    node->aof->size++;\n}\n"}
+        self.expect_none(files)
+        files["src/node/core/b.c"] = files.pop("src/node/repl/b.c")
+        self.expect(files, "src/node/core/b.c:4", "node/aof/a.h is above node/core (node->aof)")
+
+    def test_a_sub_directory_must_be_on_the_map(self):
+        self.expect({"src/node/misc/a.c": OPENING}, "node/misc is not on the map")
+        self.expect({"src/base/misc/a.c": OPENING}, "base has no sub-directories on the map")
 
     def test_an_internal_header_stays_inside(self):
         files = {"src/base/internal.h": OPENING,
@@ -48,8 +73,8 @@ class Rules(unittest.TestCase):
         self.expect(files, "for its own folder alone")
 
     def test_the_inside_of_a_node_is_not_for_its_shell(self):
-        files = {"src/node/state.h": OPENING,
-                 "src/admin/b.c": OPENING + '#include "node/state.h"\n'}
+        files = {"src/node/core/state.h": OPENING,
+                 "src/admin/b.c": OPENING + '#include "node/core/state.h"\n'}
         self.expect_none(files)
         files["src/server/b.c"] = files["src/admin/b.c"]
         self.expect(files, "src/server/b.c:2", "for node and admin alone")
@@ -112,7 +137,7 @@ class Rules(unittest.TestCase):
         self.expect({"src/resp/a.c": OPENING + "#include <openssl/ssl.h>\n"},
                     "src/os/tls_library.h")
         self.expect({"src/resp/a.c": OPENING + "#include <unistd.h>\n"}, "<unistd.h>")
-        self.expect_none({"src/tools/prompt.c": OPENING + "#include <histedit.h>\n",
+        self.expect_none({"src/tools/cli/prompt.c": OPENING + "#include <histedit.h>\n",
                           "src/base/output.h": OPENING + "#include <sys/uio.h>\n"})
 
     def test_state_that_changes_is_a_breach(self):

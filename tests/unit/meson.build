@@ -11,7 +11,7 @@ unit_folders = {
   'config': [config_dep],
   'engine': [engine_dep],
   'keyspace': [keyspace_dep],
-  'node': [node_dep],
+  'node': [admin_dep], # a whole node has the commands of admin/
   'os': [os_dep],
   'persist': [persist_dep],
   'repl': [repl_dep],
@@ -26,11 +26,11 @@ unit_folders = {
 end_by_signals = ['base/memory', 'os/crash']
 
 foreach folder, links : unit_folders
-  foreach file : run_command(list_names, folder / 'test_*.c', check: true).stdout().split()
-    name = file.split('/')[1].substring(5, -2)
-    shares = get_option('b_sanitize') != 'none' and folder / name not in end_by_signals
-    test(folder + '/' + name,
-      executable('unit_' + folder + '_' + name, file,
+  foreach file : run_command(list_names, folder, 'test_*.c', check: true).stdout().split()
+    name = file.replace('/test_', '/').substring(0, -2)
+    shares = get_option('b_sanitize') != 'none' and name not in end_by_signals
+    test(name,
+      executable('unit_' + name.underscorify(), file,
         include_directories: [src_inc, tests_inc], dependencies: [links, test_lib_dep, check_dep],
         link_args: test_link_args,
         c_args: ['-DTESTS_DATA="@0@"'.format(tests_data)]),

@@ -3,7 +3,7 @@
 
 #include "keyspace/hidden.h"
 #include "look.h"
-#include "node/state.h"
+#include "node/core/state.h"
 #include <stdio.h>
 
 static long long shown_ms(time_ms ms)

@@ -41,7 +41,7 @@ extern const struct fault faults[]; /* closed by a row without a name */
 /* A violation unless the slot is served again within the time that an election may take. */
 void fault_expect_service(struct deep *deep, unsigned slot);
 
-/* syncs.c */
+/* node/repl/full_sync.c */
 void fault_change_shard(struct deep *deep, struct episode *episode);
 void fault_slow_sync(struct deep *deep, struct episode *episode);
 void fault_old_history(struct deep *deep, struct episode *episode);
@@ -51,7 +51,7 @@ void fault_wipe(struct deep *deep, struct episode *episode);
 void fault_reused_address(struct deep *deep, struct episode *episode);
 void fault_fresh_nodes(struct deep *deep, struct episode *episode);
 void fault_foreign_cluster(struct deep *deep, struct episode *episode);
-/* moves.c */
+/* node/migrate/migrate.c */
 void fault_move_slots(struct deep *deep, struct episode *episode);
 void fault_move_keys(struct deep *deep, struct episode *episode);
 void fault_crossing_moves(struct deep *deep, struct episode *episode);

@@ -7,9 +7,9 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "base/number.h"
-#include "cluster/types.h"
+#include "cluster/codec/types.h"
 #include "deep.h"
-#include "node/seats.h"
+#include "node/bus/heartbeat_links.h"
 
 /* Who is at the end of a wire: a node, or a client (behind the nodes in number). */
 #define DEEP_CLIENT(i) (DEEP_NODES_MAX + (i))

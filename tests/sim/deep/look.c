@@ -3,8 +3,8 @@
 
 #include "cluster/view.h"
 #include "keyspace/keyspace.h"
-#include "node/moves.h"
-#include "node/state.h"
+#include "node/core/state.h"
+#include "node/migrate/migrate.h"
 #include "repl/replica.h"
 
 static const struct cluster *cluster_of(const struct deep *deep, unsigned who)

@@ -4,7 +4,7 @@
 #include "cluster/view.h"
 #include "ledger.h"
 #include "look.h"
-#include "node/state.h"
+#include "node/core/state.h"
 #include "operator.h"
 #include "trace.h"
 #include <stdio.h>

@@ -11,9 +11,9 @@
 #include "keyspace/keyspace.h"
 #include "ledger.h"
 #include "look.h"
-#include "node/moves.h"
-#include "node/state.h"
-#include "node/switches.h"
+#include "node/core/state.h"
+#include "node/core/switches.h"
+#include "node/migrate/migrate.h"
 #include "operator.h"
 #include "trace.h"
 

@@ -7,7 +7,7 @@
 #include "ledger.h"
 #include "lib/jobs.h"
 #include "look.h"
-#include "node/state.h"
+#include "node/core/state.h"
 #include "trace.h"
 #include <stdio.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "cluster/view.h"
 #include "ledger.h"
 #include "look.h"
-#include "node/state.h"
+#include "node/core/state.h"
 #include "operator.h"
 
 /* A shard has about thirty keys, so a sync takes about six seconds. */

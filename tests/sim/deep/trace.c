@@ -5,7 +5,7 @@
 #include "cluster/view.h"
 #include "internal.h"
 #include "keyspace/keyspace.h"
-#include "node/state.h"
+#include "node/core/state.h"
 #include "repl/replica.h"
 #include <stdarg.h>
 #include <stdio.h>

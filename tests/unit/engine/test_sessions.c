@@ -1,5 +1,5 @@
 /* Connections about themselves and each other: AUTH, HELLO, CLIENT, MULTI with WATCH, pub/sub. */
-#include "engine/acl.h"
+#include "engine/acl/acl.h"
 #include "engine/internal.h"
 #include "unit/engine/runner.h"
 #include <stdio.h>

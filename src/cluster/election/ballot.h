@@ -1,0 +1,20 @@
+/* A voter's part in a slot transfer, and who the voters of one are. */
+#ifndef EIR_CLUSTER_ELECTION_BALLOT_H
+#define EIR_CLUSTER_ELECTION_BALLOT_H
+
+#include "cluster/codec/eir_messages.h"
+
+struct cluster;
+struct peer;
+
+/* Decides a BALLOT_VOTE or BALLOT_CONFIRM of `asker`, which may be this node and claims `claimed`
+ * now. Records nothing. */
+enum ballot_verdict ballot_judge(struct cluster *cluster, const struct peer *asker,
+                                 const struct slot_set *claimed, const struct eir_ballot *ballot);
+/* Records a vote. True when that must be saved before anybody relies on it. */
+bool ballot_record_vote(struct cluster *cluster, const struct eir_ballot *ballot);
+/* Whether its answer counts: it was a voter before the slots moved. */
+bool ballot_counts(const struct cluster *cluster, const struct peer *peer,
+                   const struct eir_ballot *ballot);
+
+#endif

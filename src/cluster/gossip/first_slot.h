@@ -1,0 +1,17 @@
+/* Failover of a shard that is importing its first slot. */
+#ifndef EIR_CLUSTER_GOSSIP_FIRST_SLOT_H
+#define EIR_CLUSTER_GOSSIP_FIRST_SLOT_H
+
+#include <stdbool.h>
+
+struct cluster;
+struct peer;
+
+/* My shard has no slot yet, and is importing one. */
+bool first_slot_is_awaited(const struct cluster *cluster);
+/* Keeps peer_is_owner true to that for this node, and has the voters told of a change. */
+void first_slot_review(struct cluster *cluster);
+/* A header of this known node was applied: it may have replaced a primary without slots. */
+void first_slot_on_header(struct cluster *cluster, struct peer *sender);
+
+#endif

@@ -1,0 +1,287 @@
+/* Promises: a voter that answers a primary will not vote against it for a time.
+ *
+ * That time is the silence timeout where both have one, else the node timeout. Each answer names
+ * its length, so nodes need not agree on either. What is hard is to keep promises that one does not
+ * remember. A node timeout of abstention would do, but would make every restart and every failover
+ * the start of fifteen slow seconds. So nodes.conf holds a length that no promise exceeds, raised
+ * before a longer one leaves; and electors tell a successor the longest that they have seen.
+ *
+ * LONG PROMISES. A primary without a successor (successor.c) has nothing to gain from a short
+ * lease. So every promise of the desk also binds for the node timeout, and a heartbeat that names a
+ * successor releases the voter from that: the primary has stopped relying on it before. A voter
+ * that has just started or been promoted is bound in the same way until it hears such a heartbeat,
+ * so long promises need no record and slow down no other shard's failover. */
+#include "base/number.h"
+#include "cluster/liveness/responder.h"
+#include "cluster/state/internal.h"
+
+/* Longer than a forced candidate lets pass between two requests: an attempt of 200 ms, half a
+ * second in which a voter keeps the request, a second's pause at most (election.c, vote.c). */
+#define WITHHELD_MS 2000
+
+/* --- lengths --- */
+
+static time_ms long_ms(const struct cluster *cluster)
+{
+    return MIN(cluster->options.node_timeout_ms, (time_ms)UINT32_MAX); /* as the wire holds it */
+}
+
+static bool can_beat(const struct peer *peer)
+{
+    return peer->is_eir && (peer->eir_capabilities & EIR_CAN_BEAT);
+}
+
+bool promise_is_short(const struct cluster *cluster, const struct peer *peer)
+{
+    return cluster->promises.silence_ms > 0 && can_beat(peer);
+}
+
+static time_ms length_for_ms(const struct cluster *cluster, const struct peer *peer)
+{
+    return promise_is_short(cluster, peer) ? cluster->promises.silence_ms : long_ms(cluster);
+}
+
+/* Where no election can do without voters that wait for the node timeout, a short lease would only
+ * stop writes sooner, and bring no successor. */
+static time_ms silence_wanted_ms(const struct cluster *cluster)
+{
+    if (cluster->options.is_classic || cluster->options.silence_timeout_ms == 0) return 0;
+    unsigned slow = 0;
+    VOTERS_EACH(cluster, peer)
+    {
+        bool has_spoken = peer->is_eir || peer->answered_ms > 0;
+        if (peer != cluster->me && has_spoken && !can_beat(peer)) slow++;
+    }
+    ensure(slow <= cluster->size);
+    if (slow > 0 && cluster->size - slow <= cluster_quorum(cluster)) return 0;
+    return MIN(cluster->options.silence_timeout_ms, long_ms(cluster));
+}
+
+void promise_note(struct cluster *cluster, time_ms length_ms)
+{
+    struct promises *promises = &cluster->promises;
+    if (length_ms <= promises->silence_ms) return;
+    promises->long_until_ms = MAX(promises->long_until_ms, cluster->now_ms + length_ms);
+}
+
+time_ms promises_longest_ms(const struct cluster *cluster)
+{
+    const struct promises *promises = &cluster->promises;
+    time_ms longest_ms = MAX(promises->long_until_ms, promises->past_until_ms) - cluster->now_ms;
+    VOTERS_EACH(cluster, peer)
+    {
+        if (peer == cluster->me) continue;
+        longest_ms = MAX(longest_ms, length_for_ms(cluster, peer));
+        longest_ms = MAX(longest_ms, peer->lease.usual_ms);
+    }
+    return MAX(longest_ms, 0);
+}
+
+/* --- the record --- */
+
+static time_ms on_record_ms(const struct cluster *cluster)
+{
+    return cluster->promises.recorded_ms > 0 ? cluster->promises.recorded_ms : long_ms(cluster);
+}
+
+static void record_at_least(struct cluster *cluster, time_ms length_ms)
+{
+    if (length_ms <= on_record_ms(cluster)) return;
+    cluster->promises.recorded_ms = length_ms;
+    cluster_save_first(cluster);
+}
+
+void promises_review(struct cluster *cluster)
+{
+    struct promises *promises = &cluster->promises;
+    time_ms before_ms = promises->silence_ms;
+    promises->silence_ms = silence_wanted_ms(cluster);
+    promise_note(cluster, before_ms);
+    record_at_least(cluster, promises->silence_ms);
+
+    if (promises->silence_ms == 0 || promises->recorded_ms == promises->silence_ms) return;
+    if (cluster->now_ms < MAX(promises->long_until_ms, promises->past_until_ms)) return;
+    promises->recorded_ms = promises->silence_ms;
+    cluster_save_later(cluster);
+}
+
+void promises_inherit(struct cluster *cluster, time_ms length_ms)
+{
+    struct promises *promises = &cluster->promises;
+    ensure(length_ms > 0);
+    length_ms = MIN(length_ms, (time_ms)UINT32_MAX);
+    promises->past_until_ms = MAX(promises->past_until_ms, cluster->now_ms + length_ms);
+    promises->past_ms = cluster->now_ms;
+    record_at_least(cluster, length_ms);
+}
+
+void promises_init(struct cluster *cluster)
+{
+    struct promises *promises = &cluster->promises;
+    promises->silence_ms = silence_wanted_ms(cluster);
+    if (cluster->current_epoch == 0 || cluster->options.plant == PLANT_VOTE_AFTER_RESTART) return;
+    promises->past_until_ms = cluster->now_ms + on_record_ms(cluster);
+    promises->past_ms = cluster->now_ms;
+}
+
+void promises_write_record(const struct cluster *cluster, struct buffer *into)
+{
+    time_ms recorded_ms = cluster->promises.recorded_ms;
+    if (recorded_ms > 0) buffer_printf(into, "%lld", (long long)recorded_ms);
+}
+
+bool promises_read_record(struct cluster *cluster, struct bytes text)
+{
+    uint64_t length_ms;
+    if (!number_parse_unsigned(text, &length_ms) || length_ms > UINT32_MAX) return false;
+    cluster->promises.recorded_ms = (time_ms)length_ms;
+    return true;
+}
+
+/* --- giving and keeping --- */
+
+static bool may_promise(const struct cluster *cluster, const struct peer *peer)
+{
+    ensure(peer != cluster->me);
+    if (cluster->options.is_classic || !peer_is_voter(cluster->me)) return false;
+    if (!peer_is_owner(peer)) return false;
+    if (peer->slot_count == 0 && peer_is_replaced(cluster, peer)) return false;
+    if (peer->lease.is_opposed) return false; /* the election that I voted in may win */
+    if (peer_is_failed(peer)) return false;   /* a quorum holds it for dead: let it run out */
+    return cluster->now_ms >= peer->lease.withheld_until_ms;
+}
+
+time_ms promise_give(struct cluster *cluster, struct peer *peer)
+{
+    if (!may_promise(cluster, peer)) return 0;
+    time_ms length_ms = length_for_ms(cluster, peer);
+    record_at_least(cluster, length_ms);
+    promise_note(cluster, length_ms);
+    /* Never earlier than it was: the timeout may have been made shorter, and the primary has the
+     * older answer, while this one is still on its way. */
+    peer->lease.promised_until_ms = MAX(peer->lease.promised_until_ms, cluster->now_ms + length_ms);
+    return length_ms;
+}
+
+void promise_withhold(struct cluster *cluster, struct peer *peer)
+{
+    ensure(peer != NULL);
+    peer->lease.withheld_until_ms = cluster->now_ms + WITHHELD_MS;
+}
+
+time_ms promise_end_ms(const struct peer *peer)
+{
+    time_ms at_desk_ms = peer->lease.seat != NULL ? seat_promised_until_ms(peer->lease.seat) : 0;
+    return MAX(peer->lease.promised_until_ms, at_desk_ms);
+}
+
+bool promise_binds(const struct cluster *cluster, const struct peer *peer)
+{
+    ensure(peer != cluster->me);
+    time_ms now_ms = cluster->now_ms;
+    if (now_ms < cluster->promises.past_until_ms) return true;
+    if (cluster->options.plant == PLANT_PROMISE_TOO_SHORT)
+        now_ms += length_for_ms(cluster, peer) / 2;
+    if (now_ms < promise_end_ms(peer)) return true;
+    return peer->lease.seat != NULL && now_ms < seat_stop_promising(peer->lease.seat);
+}
+
+/* --- long promises --- */
+
+bool promise_can_be_long(const struct peer *peer)
+{
+    return can_beat(peer) && (peer->eir_capabilities & EIR_CAN_SUCCESSOR);
+}
+
+static time_ms last_grant(const struct peer *peer, uint64_t *successor_offset)
+{
+    const struct seat *seat = peer->lease.seat;
+    time_ms granted_ms = seat != NULL ? seat_granted_ms(seat, successor_offset) : 0;
+    if (granted_ms != 0) return granted_ms;
+    *successor_offset = peer->lease.successor_offset;
+    return peer->lease.granted_ms;
+}
+
+time_ms promise_granted_ms(const struct peer *peer)
+{
+    uint64_t unused;
+    return last_grant(peer, &unused);
+}
+
+uint64_t promise_successor_offset(const struct peer *peer)
+{
+    uint64_t offset;
+    return last_grant(peer, &offset) != 0 ? offset : BEAT_NO_SUCCESSOR;
+}
+
+bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, uint64_t offset)
+{
+    ensure(peer != cluster->me);
+    const struct promises *promises = &cluster->promises;
+    bool has_spoken = peer->is_eir || peer->answered_ms > 0;
+    if (has_spoken && !promise_can_be_long(peer)) return false;
+    uint64_t needed;
+    time_ms granted_ms = last_grant(peer, &needed);
+    /* What it said before my promotion, it said to another voter than the one that I am now. */
+    bool is_told = granted_ms != 0 && granted_ms >= promises->past_ms;
+    if (is_told && needed != BEAT_NO_SUCCESSOR && offset >= needed) return false;
+    if (granted_ms != 0 && cluster->now_ms < granted_ms + promises->long_ms) return true;
+    if (cluster->options.silence_timeout_ms == 0 || promises->past_ms == 0) return false;
+    return cluster->now_ms < promises->past_ms + long_ms(cluster);
+}
+
+/* --- the desk --- */
+
+struct seat *promise_open_seat(struct cluster *cluster, struct peer *peer)
+{
+    ensure(peer != cluster->me);
+    if (peer->lease.seat != NULL) return peer->lease.seat;
+    cluster->promises.seat_count++;
+    peer->lease.seat = seat_create();
+    return peer->lease.seat;
+}
+
+void promise_close_seat(struct cluster *cluster, struct peer *peer)
+{
+    struct seat *seat = peer->lease.seat;
+    if (seat == NULL) return;
+    time_ms until_ms = seat_stop_promising(seat);
+    peer->lease.promised_until_ms = MAX(peer->lease.promised_until_ms, until_ms);
+    peer->lease.granted_ms = last_grant(peer, &peer->lease.successor_offset);
+    seat_revoke(seat);
+    seat_destroy(seat);
+    peer->lease.seat = NULL;
+    ensure(cluster->promises.seat_count > 0);
+    cluster->promises.seat_count--;
+}
+
+/* The desk's answers do not stand behind a save, as the core's own do: it learns of a longer record
+ * one step later. */
+void promises_on_step_begin(struct cluster *cluster)
+{
+    if (!cluster->save_failed) cluster->promises.durable_ms = on_record_ms(cluster);
+}
+
+void promises_on_step_end(struct cluster *cluster)
+{
+    struct promises *promises = &cluster->promises;
+    if (promises->seat_count == 0) return;
+    /* After the node timeout was lowered, the longer promises that are under way still bind. */
+    if (long_ms(cluster) >= promises->long_ms || cluster->now_ms >= promises->lowered_until_ms) {
+        promises->long_ms = long_ms(cluster);
+        promises->lowered_until_ms = cluster->now_ms + promises->long_ms + promises->silence_ms;
+    }
+    /* A node that says nothing on the bus wants to be replaced. */
+    bool is_mute = cluster->save_failed || cluster->is_twin || lineage_is_mute(cluster);
+    time_ms length_ms = MIN(promises->silence_ms, promises->durable_ms);
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer->lease.seat == NULL) continue;
+        /* What releases me from a promise is ended by a message to the loop, not to the desk. */
+        bool is_released = peer->lease.is_paused || peer->evidence.is_hard;
+        bool is_open = may_promise(cluster, peer) && !is_released;
+        seat_set_long_promise(peer->lease.seat, long_ms(cluster));
+        seat_instruct(peer->lease.seat, is_open ? length_ms : 0,
+                      is_mute ? 0 : cluster->beats.due_ms);
+    }
+}

@@ -1,0 +1,119 @@
+/* Introductions: a node's cluster name, shape and state, sent in front of a PONG.
+ *
+ * The header has no room for them, and other Eir messages pass only between nodes that have met.
+ * An introduction travels on the link of the PING, so the asker has it when the PONG arrives and
+ * can decide then whether to meet at all. A PONG without one is from a node that has none to give:
+ * Valkey, or an earlier release. Members of a running cluster do not send them to each other. */
+#include "cluster/placement/introduction.h"
+
+#include "cluster/rules.h"
+
+bool introduction_shows_past(const struct cluster_message *message)
+{
+    ensure(!message->is_light);
+    return message->current_epoch > 0 || message->eir.cluster_id != 0 ||
+           !slot_set_is_empty(slot_map_set(message->slots));
+}
+
+/* The name and shape that a node was formed with outrank its options. */
+static void describe_me(const struct cluster *cluster, struct eir_introduction *me)
+{
+    const struct formation *formation = &cluster->formation;
+    const struct plan_shape *shape = &formation->agreement.shape;
+    const struct cluster_options *options = &cluster->options;
+    bool has_set = formation->has_agreement;
+    *me = (struct eir_introduction){
+        .shards = has_set ? shape->shards : options->shards,
+        .replicas_per_shard = has_set ? shape->replicas_per_shard : options->replicas_per_shard,
+    };
+    bool is_whole = bytes_to_text(bytes_text(has_set ? shape->name : options->name), me->name,
+                                  sizeof(me->name));
+    ensure(is_whole);
+    if (formation_is_open(cluster))
+        me->flags |= INTRODUCTION_FORMING;
+    else if (has_set)
+        me->flags |= INTRODUCTION_FORMED;
+    else if (cluster->cluster_id != 0 && me->name[0] == 0 && me->shards == 0)
+        me->flags |= INTRODUCTION_NAME_UNKNOWN;
+    if (formation->membership == MEMBERSHIP_REMOVED) me->flags |= INTRODUCTION_REMOVED;
+    if (cluster->slots_assigned > 0 || formation->membership == MEMBERSHIP_JOINED)
+        me->flags |= INTRODUCTION_KNOWS_OWNERS;
+    if (cluster->facts.has_keys || formation->exclusion == EXCLUSION_DATA)
+        me->flags |= INTRODUCTION_HAS_DATA;
+    if (shard_is_importing(cluster)) me->flags |= INTRODUCTION_IMPORTING;
+}
+
+static bool is_needed(const struct cluster *cluster, const struct peer *sender,
+                      const struct cluster_message *ping)
+{
+    ensure(ping->type == MESSAGE_PING || ping->type == MESSAGE_MEET);
+    if (cluster->options.is_classic || !ping->eir.is_present) return false;
+    if (!(ping->eir.capabilities & EIR_CAN_INTRODUCTION)) return false;
+    /* Nodes that it knows hear the same from its formation messages. */
+    if (formation_is_open(cluster)) return sender == NULL;
+    if (cluster->formation.membership == MEMBERSHIP_REMOVED) return true;
+    if (!introduction_shows_past(ping)) return true;
+    bool is_spare = sender != NULL && peer_is_primary(sender) && sender->slot_count == 0;
+    return is_spare && shard_is_importing(cluster);
+}
+
+static void introduce_on(struct cluster *cluster, struct link *link)
+{
+    struct eir_introduction me;
+    describe_me(cluster, &me);
+    struct buffer payload;
+    buffer_init(&payload);
+    eir_introduction_write(&me, &payload);
+    struct cluster_message *message = message_start(cluster, MESSAGE_EIR);
+    message->eir_type = EIR_INTRODUCTION;
+    message_set_body(message, BYTES_EMPTY, buffer_bytes(&payload));
+    send_on_link(cluster, link, message);
+    buffer_fini(&payload);
+}
+
+void introduction_send(struct cluster *cluster, struct link *link, const struct peer *sender,
+                       const struct cluster_message *ping)
+{
+    if (is_needed(cluster, sender, ping)) introduce_on(cluster, link);
+}
+
+void introduction_announce(struct cluster *cluster, struct peer *peer)
+{
+    ensure(peer_is_connected(peer));
+    if (peer->eir_capabilities & EIR_CAN_INTRODUCTION) introduce_on(cluster, peer->outbound);
+}
+
+/* What to do about it is decided by its answer, as with a seed; until then nothing is formed. */
+static void on_announcement(struct cluster *cluster, const struct cluster_message *message)
+{
+    struct peer *peer = peers_find(cluster, &message->sender);
+    if (peer == NULL || peer == cluster->me || !formation_is_open(cluster)) return;
+    peer->formation.may_be_member = true;
+    peer_ping_soon(cluster, peer);
+}
+
+void introduction_on_message(struct cluster *cluster, struct link *link,
+                             const struct cluster_message *message)
+{
+    struct peer *peer = link->peer;
+    if (cluster->options.is_classic) return;
+    if (link->is_inbound) {
+        on_announcement(cluster, message);
+        return;
+    }
+    ensure(peer != NULL);
+    if (!(peer->flags & NODE_HANDSHAKE) && !node_id_equal(&peer->id, &message->sender)) return;
+    struct eir_introduction said;
+    if (eir_introduction_read(message->payload, &said) != ERR_NONE) return;
+    struct eir_introduction me;
+    describe_me(cluster, &me);
+    bool are_names_known = !((said.flags | me.flags) & INTRODUCTION_NAME_UNKNOWN);
+    peer->formation.introduction = (struct introduction){
+        .shards = said.shards,
+        .replicas_per_shard = said.replicas_per_shard,
+        .flags = said.flags,
+        .is_known = true,
+        .has_other_name = are_names_known && strcmp(said.name, me.name) != 0,
+    };
+    if (said.flags & INTRODUCTION_IMPORTING) peer->formation.filled_ms = cluster->now_ms;
+}

@@ -1,0 +1,32 @@
+/* Introductions: what a node says about itself to one that is looking for its cluster or shard. */
+#ifndef EIR_CLUSTER_PLACEMENT_INTRODUCTION_H
+#define EIR_CLUSTER_PLACEMENT_INTRODUCTION_H
+
+#include "cluster/codec/message.h"
+
+struct cluster;
+struct link;
+struct peer;
+
+/* What a peer has said last; all zero while it has said nothing. */
+struct introduction {
+    uint32_t shards;
+    uint32_t replicas_per_shard;
+    uint8_t flags; /* enum introduction_flag */
+    bool is_known;
+    bool has_other_name;
+};
+
+/* Sends this node's introduction, if the sender of this PING or MEET needs it. `sender` is NULL
+ * when that node is unknown. */
+void introduction_send(struct cluster *cluster, struct link *link, const struct peer *sender,
+                       const struct cluster_message *ping);
+/* Tells a node that is still forming, unasked, that this one has found a cluster. */
+void introduction_announce(struct cluster *cluster, struct peer *peer);
+/* EIR_INTRODUCTION; the sender need not be known. */
+void introduction_on_message(struct cluster *cluster, struct link *link,
+                             const struct cluster_message *message);
+/* Whether this header shows slots, an epoch or a cluster id. */
+bool introduction_shows_past(const struct cluster_message *message);
+
+#endif

@@ -1,0 +1,394 @@
+/* Seeds: resolving their names, asking who is there, and deciding whether to meet that node.
+ *
+ * A seed is greeted with PING, which every node answers and which commits neither side. Only a
+ * node that belongs with this one gets a MEET. The opposite order would be too late: a Valkey node
+ * believes the slot claims of whoever has met it, and deletes its keys for them.
+ *
+ * Addresses are recorded apart from placeholders, which come and go: a seed that has once accepted
+ * a connection must still count as silent between two attempts.
+ *
+ * A closed bus port does not prove that a seed is down: it may have another cluster-port. So its
+ * client port is checked too, by a connection on which nothing is said. */
+#include "cluster/placement/seeds.h"
+
+#include "cluster/rules.h"
+
+#define FIRST_PAUSE_MS  200
+#define PAUSE_MAX_MS    2000
+#define SEARCH_MS       5000 /* two tries at the longest pause, in case a name fails to resolve */
+#define ANSWER_MS       1000 /* a seed that has answered before is not silent sooner */
+#define CHECK_MS        2000 /* a check of a client port is given up after so long */
+#define BUS_PORT_OFFSET 10000
+
+static bool is_same_place(const struct address *a, const struct address *b)
+{
+    return a->bus_port == b->bus_port && strcmp(a->ip, b->ip) == 0;
+}
+
+void seeds_fini(struct seeds *seeds)
+{
+    ensure(seeds->probe_count == 0 || seeds->probes != NULL);
+    memory_free(seeds->probes);
+    *seeds = (struct seeds){ 0 };
+}
+
+static void probe_add(struct cluster *cluster, size_t seed_index, const struct address *address,
+                      enum seed_state state)
+{
+    struct seeds *seeds = &cluster->formation.seeds;
+    ensure(seed_index < cluster->options.seed_count);
+    seeds->probes =
+        memory_realloc(seeds->probes, (seeds->probe_count + 1) * sizeof(*seeds->probes));
+    seeds->probes[seeds->probe_count++] = (struct seed_probe){
+        .seed_index = seed_index, .address = *address, .state = state, .created_ms = cluster->now_ms
+    };
+}
+
+/* --- the client port --- */
+
+static void check_client_port(struct cluster *cluster, struct seed_probe *probe)
+{
+    ensure(probe->address.ip[0] != 0);
+    if (probe->is_guess || probe->state >= SEED_SILENT) return;
+    if (probe->check_link != 0 && links_find(cluster, probe->check_link) != NULL) return;
+    probe->check_link = link_check_client_port(cluster, &probe->address);
+}
+
+/* By the links, because a check may outlive its probe. */
+static void close_overdue_checks(struct cluster *cluster)
+{
+    for (uint32_t i = 0; i < cluster->links.capacity; i++) {
+        struct link *link = cluster->links.cells[i].value;
+        if (link == NULL || !link->is_port_check) continue;
+        if (cluster->now_ms - link->created_ms >= CHECK_MS) link_close(cluster, link);
+    }
+}
+
+static void on_check_result(struct cluster *cluster, const struct cluster_event *event)
+{
+    struct seeds *seeds = &cluster->formation.seeds;
+    /* Where a TLS handshake fails, somebody listens. */
+    bool listens = event->type == CLUSTER_LINK_UP ||
+                   (event->cause != CLOSE_REFUSED && event->cause != CLOSE_UNREACHABLE);
+    for (size_t i = 0; i < seeds->probe_count; i++) {
+        struct seed_probe *probe = &seeds->probes[i];
+        if (probe->check_link != event->link) continue;
+        probe->is_checked = true;
+        if (!listens) probe->listens_ms = 0;
+        if (listens && probe->listens_ms == 0) probe->listens_ms = cluster->now_ms;
+    }
+}
+
+static bool has_client_address(const struct address *node, const struct address *seed)
+{
+    bool is_same_port = node->port == seed->port || node->port_other == seed->port;
+    return is_same_port && strcmp(node->ip, seed->ip) == 0;
+}
+
+/* Its bus has been found at another port: by a guess, or because that node has called this one. */
+static bool is_found_elsewhere(const struct cluster *cluster, const struct seed_probe *probe)
+{
+    const struct seeds *seeds = &cluster->formation.seeds;
+    ensure(probe->state < SEED_SILENT);
+    for (size_t i = 0; i < seeds->probe_count; i++) {
+        const struct seed_probe *other = &seeds->probes[i];
+        if (other->state >= SEED_SILENT && has_client_address(&other->address, &probe->address))
+            return true;
+    }
+    PEERS_EACH(cluster, peer)
+    {
+        if (!peer_is_placed(peer) || !peer_is_connected(peer) || peer->answered_ms == 0) continue;
+        if (has_client_address(&peer->address, &probe->address)) return true;
+    }
+    return false;
+}
+
+/* --- trying --- */
+
+/* A member needs its seeds when it has lost everybody. It also tries them for a while when it has
+ * found a stranger at a member's address: that node may have lost its files, and would otherwise
+ * form a second cluster with others like it. */
+static bool member_needs_seeds(struct cluster *cluster)
+{
+    struct seeds *seeds = &cluster->formation.seeds;
+    ensure(!formation_is_open(cluster));
+    unsigned addressless = 0;
+    bool has_company = false;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer == cluster->me) continue;
+        if (peer->flags & NODE_NOADDR) addressless++;
+        if (peer_is_placed(peer) && peer_is_connected(peer)) has_company = true;
+    }
+    if (addressless > seeds->addressless_count)
+        seeds->search_until_ms = cluster->now_ms + SEARCH_MS;
+    seeds->addressless_count = addressless;
+    return !has_company || cluster->now_ms < seeds->search_until_ms;
+}
+
+static bool needs_seeds(struct cluster *cluster)
+{
+    const struct agreement *agreement = &cluster->formation.agreement;
+    if (cluster->formation.membership == MEMBERSHIP_REMOVED) return false;
+    if (!formation_is_open(cluster)) return member_needs_seeds(cluster);
+    /* However many empty nodes are found, another seed may lead to a cluster. */
+    if (agreement->phase < FORMATION_LOCKED) return true;
+    return agreement->voice_count + 1 < plan_size(&agreement->shape);
+}
+
+/* Names are resolved again at each try: they outlive addresses. */
+void seeds_try(struct cluster *cluster)
+{
+    struct seeds *seeds = &cluster->formation.seeds;
+    if (cluster->options.seed_count == 0 || cluster->now_ms < seeds->due_ms) return;
+    time_ms pause_ms = (time_ms)FIRST_PAUSE_MS << MIN(seeds->tries, 4U);
+    seeds->due_ms = cluster->now_ms + MIN(pause_ms, PAUSE_MAX_MS);
+    close_overdue_checks(cluster);
+    if (!needs_seeds(cluster)) return;
+    seeds->tries++;
+    bool is_first = formation_is_open(cluster) && seeds->probe_count == 0;
+    for (size_t i = 0; i < cluster->options.seed_count; i++) {
+        effects_add(cluster, CLUSTER_RESOLVE)->seed_index = i;
+        if (is_first) probe_add(cluster, i, &(struct address){ 0 }, SEED_RESOLVING);
+    }
+}
+
+/* This node, or the one that it is connected to or is greeting at this address; else NULL. No
+ * address is taken for this node's by its looks: several nodes may share a host, and a port, at
+ * different addresses of its loopback. A node that probes itself notices that by the id. */
+static const struct peer *peer_at(const struct cluster *cluster, const struct address *address)
+{
+    ensure(address->ip[0] != 0);
+    PEERS_EACH(cluster, peer)
+    {
+        if (!is_same_place(&peer->address, address)) continue;
+        if (peer == cluster->me || peer_is_connected(peer) || (peer->flags & NODE_HANDSHAKE))
+            return peer;
+    }
+    return NULL;
+}
+
+void seeds_probe(struct cluster *cluster, const struct address *address)
+{
+    if (peer_at(cluster, address) != NULL || !handshake_start(cluster, address, 0)) return;
+    struct peer *placeholder = cluster->peers[cluster->peer_count - 1];
+    ensure(placeholder->flags & NODE_HANDSHAKE);
+    placeholder->is_own_idea = true;
+}
+
+/* --- what a name has resolved to --- */
+
+static bool is_among(const struct cluster_event *event, const char *ip)
+{
+    for (size_t i = 0; i < event->address_count; i++)
+        if (strcmp(event->addresses[i], ip) == 0) return true;
+    return false;
+}
+
+/* A failed look-up says nothing about the addresses that are known. */
+static void drop_old_addresses(struct seeds *seeds, const struct cluster_event *event)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < seeds->probe_count; i++) {
+        struct seed_probe probe = seeds->probes[i];
+        if (probe.seed_index == event->seed_index) {
+            if (event->address_count > 0 && !is_among(event, probe.address.ip)) continue;
+            if (probe.state == SEED_RESOLVING) probe.state = SEED_UNRESOLVED;
+        }
+        seeds->probes[kept++] = probe;
+    }
+    ensure(kept <= seeds->probe_count);
+    seeds->probe_count = kept;
+}
+
+static void record_address(struct cluster *cluster, size_t seed_index,
+                           const struct address *address, bool is_guess)
+{
+    struct seeds *seeds = &cluster->formation.seeds;
+    for (size_t i = 0; i < seeds->probe_count; i++) {
+        struct seed_probe *probe = &seeds->probes[i];
+        if (probe->seed_index != seed_index || !is_same_place(&probe->address, address)) continue;
+        check_client_port(cluster, probe);
+        return;
+    }
+    const struct peer *peer = peer_at(cluster, address);
+    enum seed_state state = SEED_CONNECTING;
+    if (peer != NULL && peer_is_connected(peer))
+        state = peer->outbound->received_ms != 0 ? SEED_ANSWERED : SEED_SILENT;
+    probe_add(cluster, seed_index, address, peer == cluster->me ? SEED_ANSWERED : state);
+    seeds->probes[seeds->probe_count - 1].is_guess = is_guess;
+}
+
+static void try_address(struct cluster *cluster, size_t seed_index, const struct address *address,
+                        bool is_guess)
+{
+    if (formation_is_open(cluster)) record_address(cluster, seed_index, address, is_guess);
+    seeds_probe(cluster, address);
+}
+
+/* A seed with this node's client port is this node, or is probably configured like it. At a seed
+ * with another client port, this node's bus port could belong to any other node of that host. */
+static bool may_share_bus_port(const struct cluster *cluster, const struct cluster_seed *seed)
+{
+    const struct address *mine = &cluster->options.announced;
+    if (seed->bus_port != 0 || mine->bus_port == seed->port + BUS_PORT_OFFSET) return false;
+    return seed->port == mine->port || seed->port == mine->port_other;
+}
+
+void seeds_on_resolved(struct cluster *cluster, const struct cluster_event *event)
+{
+    ensure(event->seed_index < cluster->options.seed_count);
+    if (cluster->formation.membership == MEMBERSHIP_REMOVED) return; /* since it asked */
+    const struct cluster_seed *seed = &cluster->options.seeds[event->seed_index];
+    drop_old_addresses(&cluster->formation.seeds, event);
+    for (size_t i = 0; i < event->address_count; i++) {
+        struct address address = { .port = seed->port, .bus_port = seed->bus_port };
+        if (address.bus_port == 0) address.bus_port = (uint16_t)(seed->port + BUS_PORT_OFFSET);
+        /* Zero behind the text: addresses are compared as a whole. */
+        bool is_whole = bytes_to_text(bytes_text(event->addresses[i]), address.ip, ADDRESS_IP_SIZE);
+        if (!is_whole || address.ip[0] == 0) continue;
+        try_address(cluster, event->seed_index, &address, false);
+        if (!may_share_bus_port(cluster, seed)) continue;
+        address.bus_port = cluster->options.announced.bus_port;
+        try_address(cluster, event->seed_index, &address, true);
+    }
+}
+
+/* --- what links and answers tell --- */
+
+static void probe_accepted(const struct cluster *cluster, struct seed_probe *probe)
+{
+    if (probe->accepted_ms == 0) probe->accepted_ms = cluster->now_ms;
+    if (probe->state < SEED_SILENT) probe->state = SEED_SILENT;
+    probe->is_checked = false;
+    probe->listens_ms = 0;
+    probe->check_link = 0;
+}
+
+static void probe_refused(struct cluster *cluster, struct seed_probe *probe, enum close_cause cause)
+{
+    if (cause == CLOSE_REFUSED) {
+        probe->state = SEED_REFUSES;
+        probe->accepted_ms = 0;
+    } else if (cause == CLOSE_BY_PEER || cause == CLOSE_RESET) {
+        probe_accepted(cluster, probe); /* somebody listens, and has ended the TLS handshake */
+    } else if (probe->state != SEED_SILENT && probe->state != SEED_OTHER_SECRET) {
+        /* Only a refusal proves that a silent process is gone. */
+        probe->state = SEED_UNREACHABLE;
+    }
+    if (probe->check_link == 0) check_client_port(cluster, probe); /* later ones: at each try */
+}
+
+void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *event)
+{
+    struct seeds *seeds = &cluster->formation.seeds;
+    const struct link *link = formation_is_open(cluster) ? links_find(cluster, event->link) : NULL;
+    if (link == NULL || link->is_for_beats) return;
+    if (link->is_port_check) {
+        on_check_result(cluster, event);
+        return;
+    }
+    if (link->is_inbound) {
+        if (!event->is_unproved) return;
+        memcpy(seeds->unproved_ip, link->remote_ip, strlen(link->remote_ip) + 1);
+        seeds->unproved_ms = cluster->now_ms;
+        return;
+    }
+    ensure(link->peer != NULL);
+    for (size_t i = 0; i < seeds->probe_count; i++) {
+        struct seed_probe *probe = &seeds->probes[i];
+        if (!is_same_place(&probe->address, &link->peer->address)) continue;
+        if (event->type == CLUSTER_LINK_UP)
+            probe_accepted(cluster, probe);
+        else if (event->type == CLUSTER_LINK_REFUSED)
+            probe_refused(cluster, probe, event->cause);
+        else if (event->is_unproved && link->received_ms == 0)
+            probe->state = SEED_OTHER_SECRET;
+    }
+}
+
+/* This node, or one that it would lead a stranger to, has locked a set. */
+static bool is_set_locked(const struct formation *formation)
+{
+    const struct agreement *agreement = &formation->agreement;
+    if (!formation->has_agreement) return false;
+    for (uint32_t i = 0; i < agreement->voice_count; i++)
+        if (agreement->voices[i].phase >= FORMATION_LOCKED) return true;
+    return agreement->phase >= FORMATION_LOCKED;
+}
+
+/* SEED_ANSWERED: the node that has answered a placeholder may become known. */
+static enum seed_state judge_stranger(const struct cluster *cluster, const struct peer *placeholder,
+                                      const struct cluster_message *message)
+{
+    const struct formation *formation = &cluster->formation;
+    const struct introduction *said = &placeholder->formation.introduction;
+    bool is_open = formation_is_open(cluster);
+    ensure(placeholder->flags & NODE_HANDSHAKE);
+    if (said->has_other_name && (is_open || (said->flags & INTRODUCTION_FORMING)))
+        return SEED_OTHER_NAME;
+    if (!placeholder->is_own_idea) return SEED_ANSWERED;
+    if (said->flags & INTRODUCTION_REMOVED) return SEED_REMOVED;
+    /* A cluster that was built by hand has no id, and its spares would take any other's. */
+    bool is_member = !is_open && cluster->slots_assigned > 0;
+    if (is_member && message->eir.is_present && message->eir.cluster_id != cluster->cluster_id &&
+        introduction_shows_past(message))
+        return SEED_OTHER_NAME;
+    if (message->eir.is_present) return SEED_ANSWERED; /* identity_is_foreign guards both sides */
+    /* Nothing would keep a Valkey node from believing the claims of a cluster that formed, or is
+     * about to form, while that node was down. */
+    if (is_set_locked(formation) || cluster->cluster_id != 0) return SEED_NOT_EIR;
+    return is_open && !introduction_shows_past(message) && message->gossip_count == 0
+               ? SEED_NOT_EIR
+               : SEED_ANSWERED;
+}
+
+bool seeds_on_answer(struct cluster *cluster, const struct peer *peer,
+                     const struct cluster_message *message)
+{
+    struct seeds *seeds = &cluster->formation.seeds;
+    ensure(message->type == MESSAGE_PONG);
+    bool is_stranger =
+        (peer->flags & NODE_HANDSHAKE) && peers_find(cluster, &message->sender) == NULL;
+    enum seed_state state = is_stranger ? judge_stranger(cluster, peer, message) : SEED_ANSWERED;
+    for (size_t i = 0; i < seeds->probe_count; i++) {
+        struct seed_probe *probe = &seeds->probes[i];
+        if (!is_same_place(&probe->address, &peer->address)) continue;
+        probe->state = state;
+        probe->accepted_ms = 0;
+    }
+    if (state == SEED_OTHER_NAME && !peer->is_own_idea)
+        trace(cluster, LOG_LEVEL_WARNING, "Node %s:%u has another cluster-name: MEET refused",
+              peer->address.ip, (unsigned)address_port(&peer->address, false));
+    return state == SEED_ANSWERED;
+}
+
+enum seed_state seeds_state(const struct cluster *cluster, const struct seed_probe *probe)
+{
+    ensure(probe->state < SEED_STATE_COUNT);
+    bool is_overdue = probe->accepted_ms != 0 && cluster->now_ms - probe->accepted_ms >= ANSWER_MS;
+    if (probe->state > SEED_OTHER_SECRET && is_overdue) return SEED_SILENT;
+    if (probe->state < SEED_CONNECTING || probe->state >= SEED_SILENT) return probe->state;
+    if (is_found_elsewhere(cluster, probe)) return SEED_ANSWERED;
+    /* A seed that is starting opens its bus port last. */
+    if (probe->listens_ms != 0)
+        return cluster->now_ms - probe->listens_ms >= ANSWER_MS ? SEED_NO_BUS : SEED_CONNECTING;
+    /* A host that drops every packet is given as long as a member would be. */
+    bool is_given_up = cluster->now_ms - probe->created_ms >= cluster->options.node_timeout_ms;
+    bool awaits_check = probe->state == SEED_REFUSES && !probe->is_guess && !probe->is_checked;
+    if (awaits_check && !is_given_up) return SEED_CONNECTING;
+    return probe->state == SEED_CONNECTING && is_given_up ? SEED_UNREACHABLE : probe->state;
+}
+
+bool seeds_may_hide_member(const struct cluster *cluster)
+{
+    const struct seeds *seeds = &cluster->formation.seeds;
+    ensure(formation_is_open(cluster));
+    if (cluster->options.seed_count > 0 && seeds->tries == 0) return true;
+    for (size_t i = 0; i < seeds->probe_count; i++) {
+        enum seed_state state = seeds_state(cluster, &seeds->probes[i]);
+        if (state == SEED_RESOLVING || state == SEED_CONNECTING) return true;
+        if (state == SEED_NO_BUS || state == SEED_SILENT || state == SEED_OTHER_SECRET) return true;
+    }
+    return false;
+}

@@ -1,0 +1,71 @@
+/* Seeds: the addresses at which a node looks for its cluster, and what it has found there. */
+#ifndef EIR_CLUSTER_PLACEMENT_SEEDS_H
+#define EIR_CLUSTER_PLACEMENT_SEEDS_H
+
+#include "cluster/cluster.h"
+
+struct peer;
+
+enum seed_state {
+    SEED_RESOLVING,
+    SEED_UNRESOLVED,
+    SEED_CONNECTING,
+    SEED_UNREACHABLE,
+    SEED_REFUSES,
+    SEED_NO_BUS,       /* only its client port accepts connections; derived by seeds_state */
+    SEED_SILENT,       /* it has accepted a connection and has not answered */
+    SEED_OTHER_SECRET, /* ... because the cluster secret was not proved */
+    /* From here on it has answered. */
+    SEED_OTHER_NAME,
+    SEED_REMOVED,
+    SEED_NOT_EIR,
+    SEED_ANSWERED,
+    SEED_STATE_COUNT
+};
+
+/* One address of a seed. A seed whose name is not resolved has one probe, with an empty IP. */
+struct seed_probe {
+    size_t seed_index;
+    struct address address;
+    enum seed_state state;
+    time_ms created_ms;
+    time_ms accepted_ms; /* of the first connection since its last answer; 0: none */
+    bool is_guess;       /* at this node's own bus port, beside the probe at the default one */
+    /* Its client port, while its bus port accepts no connection. */
+    link_number check_link; /* the latest check; it may have ended */
+    bool is_checked;        /* a check has had a result */
+    time_ms listens_ms;     /* since when the checks succeed; 0: they do not */
+};
+
+struct seeds {
+    struct seed_probe *probes; /* owned; kept only while the formation is open */
+    size_t probe_count;
+    time_ms due_ms; /* of the next try */
+    unsigned tries;
+    unsigned addressless_count; /* known nodes without an address, at the last look */
+    time_ms search_until_ms;    /* a member tries its seeds until then, even if it has company */
+    char unproved_ip[ADDRESS_IP_SIZE]; /* of the last caller that did not prove the secret */
+    time_ms unproved_ms;
+};
+
+/* In links.c: only finds out if somebody listens there; seeds_on_link_event gets the result. */
+link_number link_check_client_port(struct cluster *cluster, const struct address *address);
+
+void seeds_fini(struct seeds *seeds);
+/* Resolves and probes the seeds when that is due and this node needs them. */
+void seeds_try(struct cluster *cluster);
+void seeds_on_resolved(struct cluster *cluster, const struct cluster_event *event);
+/* Asks who is at this address, unless a known node is. */
+void seeds_probe(struct cluster *cluster, const struct address *address);
+/* CLUSTER_LINK_UP, CLUSTER_LINK_DOWN or CLUSTER_LINK_REFUSED, while the link is still known. */
+void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *event);
+/* A PONG on the outbound link of `peer`. False: `peer` is a placeholder, and the node that has
+ * answered must not become known. */
+bool seeds_on_answer(struct cluster *cluster, const struct peer *peer,
+                     const struct cluster_message *message);
+/* The state of a probe, with the time that it has had to answer taken into account. */
+enum seed_state seeds_state(const struct cluster *cluster, const struct seed_probe *probe);
+/* Whether some seed may be a member of a cluster and has not said so yet. */
+bool seeds_may_hide_member(const struct cluster *cluster);
+
+#endif

@@ -1,0 +1,142 @@
+/* Positions: how far the data of a node are in the history of its shard.
+ *
+ * An offset alone says nothing: a replica that comes from another shard, or was ahead of the winner
+ * of the last election, has a high one and the wrong data. So a position is (epoch, offset), in
+ * that order, and a node with another shard's data or with none has no position at all.
+ *
+ * Bus headers have room for the offset only, and Valkey and earlier releases rank by it. So a
+ * replica shows 0 there until it is attached to its primary (shown.c), and whole positions travel
+ * in EIR_POSITION when they are needed: between siblings before an election, and to a primary that
+ * has restarted. */
+#include "cluster/state/internal.h"
+
+static int compare_numbers(uint64_t a, uint64_t b)
+{
+    return a < b ? -1 : a > b;
+}
+
+static uint64_t offset_as_shown(const struct position *position)
+{
+    return position->is_attached ? position->offset : 0;
+}
+
+int position_compare(const struct position *a, const struct position *b)
+{
+    /* The other node compares headers, and both must come to the same order. */
+    if (a->is_offset_only || b->is_offset_only)
+        return compare_numbers(offset_as_shown(a), offset_as_shown(b));
+    if (!a->exists || !b->exists) return compare_numbers(a->exists, b->exists);
+    /* One replication id is one history, also where a file did not record the epoch. */
+    bool is_one_history = memcmp(a->history_id, b->history_id, sizeof(a->history_id)) == 0;
+    int order = is_one_history ? 0 : data_epoch_compare(&a->epoch, &b->epoch);
+    return order != 0 ? order : compare_numbers(a->offset, b->offset);
+}
+
+struct position position_of_me(const struct cluster *cluster)
+{
+    const struct cluster_facts *facts = &cluster->facts;
+    struct position position = { .exists = position_exists(cluster),
+                                 .is_offset_only = cluster->options.is_classic,
+                                 .is_attached = position_is_attached(cluster),
+                                 .has_keys = facts->has_keys,
+                                 .has_diverged = facts->has_diverged,
+                                 .epoch = facts->epoch,
+                                 .offset = facts->offset };
+    memcpy(position.history_id, facts->history_id, sizeof(position.history_id));
+    ensure(position.exists || !position.is_attached || position.is_offset_only);
+    return position;
+}
+
+struct position position_of(const struct cluster *cluster, const struct peer *peer)
+{
+    ensure(peer != cluster->me);
+    const struct position_report *report = position_report_find(cluster, peer);
+    return report != NULL ? report->position : position_from_offset(peer->offset);
+}
+
+bool position_is_spoken_by(const struct peer *peer)
+{
+    return peer->is_eir && (peer->eir_capabilities & EIR_CAN_POSITION);
+}
+
+void position_send(struct cluster *cluster, struct peer *peer, enum position_purpose purpose,
+                   bool is_eligible)
+{
+    ensure(position_is_spoken_by(peer));
+    struct eir_position message = { .primary = peer_shard_primary(cluster->me)->id,
+                                    .purpose = (uint8_t)purpose,
+                                    .is_eligible = is_eligible,
+                                    .position = position_of_me(cluster) };
+    struct buffer payload = { 0 };
+    eir_position_write(&message, &payload);
+    send_eir(cluster, peer, EIR_POSITION, buffer_bytes(&payload));
+    buffer_fini(&payload);
+}
+
+/* --- reports --- */
+
+const struct position_report *position_report_find(const struct cluster *cluster,
+                                                   const struct peer *peer)
+{
+    const struct positions *positions = &cluster->positions;
+    for (uint32_t i = 0; i < positions->report_count; i++)
+        if (positions->reports[i].peer == peer) return &positions->reports[i];
+    return NULL;
+}
+
+void position_report_remove(struct cluster *cluster, const struct peer *peer)
+{
+    struct positions *positions = &cluster->positions;
+    const struct position_report *report = position_report_find(cluster, peer);
+    if (report == NULL) return;
+    ensure(positions->report_count > 0);
+    positions->reports[report - positions->reports] = positions->reports[--positions->report_count];
+}
+
+void position_report_put(struct cluster *cluster, const struct position_report *report)
+{
+    struct positions *positions = &cluster->positions;
+    position_report_remove(cluster, report->peer);
+    ensure(positions->report_count < cluster->peer_count);
+    positions->reports =
+        memory_realloc(positions->reports, (positions->report_count + 1) * sizeof(*report));
+    positions->reports[positions->report_count++] = *report;
+}
+
+void position_reports_clear(struct cluster *cluster)
+{
+    memory_free(cluster->positions.reports);
+    cluster->positions.reports = NULL;
+    cluster->positions.report_count = 0;
+}
+
+/* --- my own data --- */
+
+void position_on_facts(struct cluster *cluster)
+{
+    struct positions *positions = &cluster->positions;
+    const struct cluster_facts *facts = &cluster->facts;
+    ensure(!facts->link_is_up || !facts->is_in_full_sync);
+    positions->has_facts = !facts->is_loading;
+    if (facts->link_is_up) positions->attachment = ATTACHMENT_SYNCED;
+    if (facts->is_in_full_sync) positions->attachment = ATTACHMENT_NONE;
+}
+
+bool cluster_data_epoch(const struct cluster *cluster, struct data_epoch *epoch)
+{
+    const struct peer *me = cluster->me;
+    if (peer_is_replica(me)) {
+        if (me->primary == NULL) return false;
+        if (!position_is_spoken_by(me->primary))
+            *epoch = (struct data_epoch){ .config_epoch = me->primary->config_epoch };
+    } else {
+        const struct lineage *lineage = &cluster->lineage;
+        if (!lineage->is_checked || lineage->is_lost) return false;
+        /* A fresh node has no history yet, and its files must not look as if it had. */
+        if (!peer_is_owner(me) && me->replica_count == 0) return false;
+        *epoch = (struct data_epoch){ .config_epoch = me->config_epoch,
+                                      .restart_ms = lineage->restart_ms };
+    }
+    memcpy(epoch->shard_id, me->shard_id.hex, NODE_ID_SIZE);
+    return true;
+}

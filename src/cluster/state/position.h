@@ -1,0 +1,60 @@
+/* Positions: how far the data of a node are in the history of its shard (docs/design.md, 10). */
+#ifndef EIR_CLUSTER_STATE_POSITION_H
+#define EIR_CLUSTER_STATE_POSITION_H
+
+#include "cluster/codec/eir_messages.h"
+#include "cluster/codec/message.h"
+
+struct cluster;
+struct cluster_facts;
+struct peer;
+
+/* Whether a replica's data are those of its present primary. */
+enum attachment {
+    ATTACHMENT_AS_LOADED, /* nothing has happened since the start: the files decide */
+    ATTACHMENT_NONE,      /* it has another primary now, or a full sync has begun */
+    ATTACHMENT_SYNCED,    /* the primary has continued its stream, or finished its full sync */
+};
+
+/* What a node of my shard has said of its data. */
+struct position_report {
+    const struct peer *peer; /* borrowed */
+    struct position position;
+    bool is_eligible; /* it may start an election; to its primary: it has not restarted */
+};
+
+struct positions {
+    enum attachment attachment;
+    bool has_facts;                  /* the data side has spoken: it is not loading any more */
+    struct position_report *reports; /* owned */
+    uint32_t report_count;
+};
+
+/* Positive if `a` holds more than `b`, 0 if they hold the same. */
+int position_compare(const struct position *a, const struct position *b);
+struct position position_of_me(const struct cluster *cluster);
+/* As it has reported it; without a report, as far as its headers tell. */
+struct position position_of(const struct cluster *cluster, const struct peer *peer);
+
+/* These three stand in shown.c. My data belong to the history of my shard; */
+bool position_exists(const struct cluster *cluster);
+/* and, for a replica, to that of its present primary. */
+bool position_is_attached(const struct cluster *cluster);
+/* The replication offset in my headers. */
+uint64_t position_offset_shown(const struct cluster *cluster);
+
+/* It understands EIR_POSITION. */
+bool position_is_spoken_by(const struct peer *peer);
+void position_send(struct cluster *cluster, struct peer *peer, enum position_purpose purpose,
+                   bool is_eligible);
+
+/* NULL: it has made none. Borrowed until the reports change. */
+const struct position_report *position_report_find(const struct cluster *cluster,
+                                                   const struct peer *peer);
+void position_report_put(struct cluster *cluster, const struct position_report *report);
+void position_report_remove(struct cluster *cluster, const struct peer *peer);
+void position_reports_clear(struct cluster *cluster);
+
+void position_on_facts(struct cluster *cluster);
+
+#endif

@@ -1,0 +1,180 @@
+/* The users in force, and the sessions that point to them.
+ *
+ * A user that is replaced lives until every session has been pointed to its successor. That is one
+ * walk over the sessions for a change, and no look-up for any command. */
+#include "engine/acl/acl.h"
+
+#include "engine/internal.h"
+
+const struct acl *engine_acl(const struct engine *engine)
+{
+    return &engine->acl;
+}
+
+struct acl_terms acl_terms_of(const struct engine *engine)
+{
+    return (struct acl_terms){ .table = &engine->table,
+                               .opens_channels = engine->settings.acl_opens_channels };
+}
+
+void acl_init(struct engine *engine)
+{
+    struct acl *acl = &engine->acl;
+    struct acl_terms terms = acl_terms_of(engine);
+    struct acl_error error;
+    struct acl_user *user = acl_user_create_default(NULL, BYTES_EMPTY, &terms);
+    acl_users_put(&acl->users, user);
+    acl->default_user = user;
+    acl->nobody =
+        acl_user_create(BYTES("(deleted)"), NULL, (struct acl_rules){ 0 }, &terms, &error);
+    list_init(&acl->log.entries);
+}
+
+void acl_fini(struct engine *engine)
+{
+    acl_log_clear(engine);
+    acl_users_fini(&engine->acl.users);
+    acl_user_destroy(engine->acl.nobody);
+    memory_free(engine->acl.places.items);
+}
+
+/* --- sessions ---------------------------------------------------------------------------- */
+
+static void session_become(struct session *session, const struct acl_user *user)
+{
+    session->user = user;
+    session->flags &= ~(uint32_t)SESSION_RESTRICTED;
+    if (!user->may_do_all) session->flags |= SESSION_RESTRICTED;
+}
+
+void acl_session_begin(struct engine *engine, struct session *session)
+{
+    const struct acl_user *user = engine->acl.default_user;
+    bool has_user = session->kind == SESSION_CLIENT || session->kind == SESSION_REPLICA;
+    if (has_user) session_become(session, user);
+    session->is_authenticated = session->has_logged_in = !has_user || acl_user_is_open(user);
+}
+
+/* One that has proved the secret has no user, so no change of rights reaches it. */
+static bool log_in_member(struct engine *engine, struct session *session, struct bytes ticket)
+{
+    /* The rest of the transaction would run with no user whose rights could be asked. */
+    if (session->flags & SESSION_EXECUTING) return false;
+    if (engine->is_member == NULL) return false;
+    enum member_proof proof = engine->is_member(engine->host, ticket);
+    if (proof == MEMBER_NOT) return false;
+    session->user = NULL;
+    session->flags &= ~(uint32_t)SESSION_RESTRICTED;
+    session->flags |= SESSION_REPLICATES | SESSION_MEMBER;
+    if (proof == MEMBER_BY_PASSWORD) session_become(session, engine->acl.default_user);
+    session->is_authenticated = session->has_logged_in = true;
+    return true;
+}
+
+bool acl_session_log_in(struct engine *engine, struct session *session, struct bytes name,
+                        struct bytes password)
+{
+    if (bytes_equal(name, BYTES(ENGINE_MEMBER))) return log_in_member(engine, session, password);
+    const struct acl_user *user = acl_users_find(&engine->acl.users, name);
+    if (!acl_user_admits(user, password)) return false;
+    if (session->user != NULL) session_become(session, user);
+    session->is_authenticated = session->has_logged_in = true;
+    return true;
+}
+
+void acl_session_certified(struct engine *engine, struct session *session, struct bytes names)
+{
+    struct bytes last = BYTES_EMPTY;
+    for (struct bytes name; bytes_next_part(&names, '\0', &name);) {
+        if (name.size == 0) continue;
+        last = name;
+        const struct acl_user *user = acl_users_find(&engine->acl.users, name);
+        if (user == NULL || !user->is_on) continue;
+        session_become(session, user);
+        session->is_authenticated = session->has_logged_in = true;
+        return;
+    }
+    if (last.size > 0) acl_log_certificate(engine, session, last);
+}
+
+/* `user` has the place of the session's own; NULL: nobody has. */
+static void session_follow(struct engine *engine, struct session *session,
+                           const struct acl_user *user)
+{
+    session_become(session, user != NULL ? user : engine->acl.nobody);
+    /* Who never logged in is served as long as a new connection would be, and no longer. */
+    if (!session->has_logged_in) session->is_authenticated = acl_user_is_open(session->user);
+    if (user != NULL && acl_allows_subscriptions(user, session)) return;
+    pubsub_drop_session(engine, session);
+    session_close(engine, session,
+                  session == engine->running ? SESSION_CLOSES_FLUSHED : SESSION_CLOSES_NOW);
+}
+
+static void list_follow(struct engine *engine, struct list *sessions, const struct acl_user *only)
+{
+    struct acl *acl = &engine->acl;
+    LIST_EACH(sessions, struct session, session, link)
+    {
+        const struct acl_user *old = session->user;
+        if (old == NULL || old == acl->nobody || (only != NULL && old != only)) continue;
+        const struct acl_user *user = acl_users_find(&acl->users, bytes_text(old->name));
+        if (user != old) session_follow(engine, session, user);
+    }
+}
+
+/* Those of one user that was replaced, or (NULL) all. */
+static void sessions_follow(struct engine *engine, const struct acl_user *only)
+{
+    engine->acl.default_user = acl_users_find(&engine->acl.users, ACL_DEFAULT_USER);
+    ensure(engine->acl.default_user != NULL);
+    list_follow(engine, &engine->sessions, only);
+    list_follow(engine, &engine->detached, only); /* a script may outlive its caller's connection */
+}
+
+/* --- changes ----------------------------------------------------------------------------- */
+
+void acl_put(struct engine *engine, struct acl_user *user)
+{
+    struct acl *acl = &engine->acl;
+    struct acl_user *old = acl_users_take(&acl->users, bytes_text(user->name));
+    acl_users_put(&acl->users, user);
+    acl->unsaved ^= acl_user_fingerprint(old) ^ acl_user_fingerprint(user);
+    if (old != NULL) sessions_follow(engine, old);
+    acl_user_destroy(old);
+}
+
+size_t acl_delete(struct engine *engine, const struct bytes *names, size_t count)
+{
+    struct acl_users gone = { 0 };
+    for (size_t i = 0; i < count; i++) {
+        struct acl_user *user = acl_users_take(&engine->acl.users, names[i]);
+        if (user == NULL) continue;
+        engine->acl.unsaved ^= acl_user_fingerprint(user);
+        acl_users_put(&gone, user);
+    }
+    size_t deleted = acl_users_count(&gone);
+    if (deleted > 0) sessions_follow(engine, NULL);
+    acl_users_fini(&gone);
+    return deleted;
+}
+
+void acl_adopt(struct engine *engine, struct acl_users *users)
+{
+    struct acl_users old = engine->acl.users;
+    engine->acl.users = *users;
+    *users = (struct acl_users){ 0 };
+    sessions_follow(engine, NULL);
+    acl_users_fini(&old);
+    acl_saved(engine);
+}
+
+void acl_require_password(struct engine *engine, struct bytes password)
+{
+    struct acl_terms terms = acl_terms_of(engine);
+    acl_put(engine, acl_user_create_default(engine->acl.default_user, password, &terms));
+}
+
+void acl_saved(struct engine *engine)
+{
+    engine->acl.unsaved = 0;
+}

@@ -1,0 +1,154 @@
+/* The text of an ACL file: a line `user NAME RULE...` for each user.
+ *
+ * Spaces and tabs separate words, and there are no quotes. Only a whole line can be a comment:
+ * within one, # begins a password's hash. What ACL SAVE writes loads in Valkey too. */
+#include "base/memory.h"
+#include "base/text.h"
+#include "engine/acl/users.h"
+
+#define WRONG_LINES_MAX 1000 /* then it is no ACL file at all, and nobody reads on */
+#define SHOWN_MAX       128  /* bytes of a name or a rule that an error repeats */
+#define WORDS_MAX       (ACL_USER_BYTES_MAX / sizeof(struct bytes))
+
+struct reader {
+    struct acl_users *users;
+    const struct acl_terms *terms;
+    const char *path;
+    struct buffer *errors;
+    size_t number;       /* of the line at hand */
+    struct bytes *words; /* owned; of that line */
+    size_t count;
+    size_t capacity;
+};
+
+static void word_add(struct reader *reader, struct bytes word)
+{
+    if (reader->count == reader->capacity) {
+        reader->capacity = MAX(64, 2 * reader->capacity);
+        reader->words = memory_realloc(reader->words, reader->capacity * sizeof(*reader->words));
+    }
+    reader->words[reader->count++] = word;
+}
+
+/* `tab` separates words besides the space. False: too many words. */
+static bool line_split(struct reader *reader, struct bytes line, char tab)
+{
+    /* The empty name is a name, and this is how its line is written. */
+    bool is_nameless =
+        bytes_starts_with(line, BYTES("user  on ")) || bytes_starts_with(line, BYTES("user  off "));
+    reader->count = 0;
+    for (struct bytes word; bytes_next_part(&line, ' ', &word);) {
+        if (word.size == 0 && is_nameless && reader->count == 1) word_add(reader, word);
+        for (struct bytes part; word.size > 0 && bytes_next_part(&word, tab, &part);) {
+            if (reader->count == WORDS_MAX) return false;
+            if (part.size > 0) word_add(reader, part);
+        }
+    }
+    return true;
+}
+
+/* Errors go into the log, and from there onto terminals. */
+static void append_shown(struct buffer *into, struct bytes text)
+{
+    for (size_t i = 0; i < MIN(text.size, SHOWN_MAX); i++)
+        buffer_append_byte(into, (char)((unsigned char)text.data[i] < ' ' ? '?' : text.data[i]));
+}
+
+static bool refuse_rule(struct reader *reader, struct acl_error *error)
+{
+    buffer_printf(reader->errors, "%s:%zu: ", reader->path, reader->number);
+    if (acl_error_may_be_quoted(error)) {
+        buffer_append_text(reader->errors, "Error in applying operation '");
+        append_shown(reader->errors, buffer_bytes(&error->rule));
+        buffer_append_text(reader->errors, "': ");
+    }
+    buffer_printf(reader->errors, "%s. ", acl_fault_text(error->fault));
+    buffer_fini(&error->rule);
+    return false;
+}
+
+static bool words_are_a_user(const struct reader *reader)
+{
+    if (reader->count < 2 || !acl_is_one_word(reader->words[1])) return false;
+    struct acl_error error = { 0 };
+    struct acl_rules rules = { reader->words + 2, reader->count - 2 };
+    struct acl_user *user = acl_user_create(reader->words[1], NULL, rules, reader->terms, &error);
+    bool is_user = user != NULL;
+    acl_user_destroy(user);
+    buffer_fini(&error.rule);
+    return is_user;
+}
+
+/* Valkey splits at spaces only, so a file that it loads may have a tab inside a password. */
+static bool has_tab_in_password(struct reader *reader, struct bytes line)
+{
+    if (bytes_index_of(line, '\t') < 0) return false;
+    if (!line_split(reader, line, '\t') || words_are_a_user(reader)) return false;
+    if (!line_split(reader, line, ' ') || !words_are_a_user(reader)) return false;
+    /* Anything that looks like a rule after the tab is a mistyped rule. */
+    for (size_t i = 0; i + 1 < line.size; i++)
+        if (line.data[i] == '\t' && strchr("+-~&%#", line.data[i + 1]) != NULL) return false;
+    return true;
+}
+
+static bool line_read(struct reader *reader, struct bytes line)
+{
+    if (!line_split(reader, line, has_tab_in_password(reader, line) ? ' ' : '\t'))
+        return refuse_rule(reader, &(struct acl_error){ .fault = ACL_FAULT_TOO_LARGE });
+    if (reader->count < 2 || !bytes_equal(reader->words[0], BYTES("user"))) {
+        buffer_printf(reader->errors,
+                      "%s:%zu should start with user keyword followed by the username. ",
+                      reader->path, reader->number);
+        return false;
+    }
+    struct bytes name = reader->words[1];
+    if (!acl_is_one_word(name)) { /* not repeated: behind a tab may stand a password */
+        buffer_printf(reader->errors, "%s:%zu: username contains invalid characters. ",
+                      reader->path, reader->number);
+        return false;
+    }
+    if (acl_users_find(reader->users, name) != NULL) {
+        buffer_append_text(reader->errors, "WARNING: Duplicate user '");
+        append_shown(reader->errors, name);
+        buffer_printf(reader->errors, "' found on line %zu. ", reader->number);
+        return false;
+    }
+    struct acl_error error;
+    struct acl_rules rules = { reader->words + 2, reader->count - 2 };
+    struct acl_user *user = acl_user_create(name, NULL, rules, reader->terms, &error);
+    bool is_read = user != NULL || refuse_rule(reader, &error);
+    /* The name of a wrong line is taken all the same, so that its duplicate is told at once. */
+    if (!is_read)
+        user = acl_user_create(name, NULL, (struct acl_rules){ 0 }, reader->terms, &error);
+    acl_users_put(reader->users, user);
+    return is_read;
+}
+
+bool acl_users_read(struct acl_users *users, const struct acl_terms *terms, const char *path,
+                    struct bytes text, struct buffer *errors)
+{
+    struct reader reader = { .users = users, .terms = terms, .path = path, .errors = errors };
+    size_t wrong = 0;
+    if (text_is_utf16(text)) {
+        buffer_printf(errors, "%s " TEXT_IS_UTF16 ". ", path);
+        return false;
+    }
+    for (struct bytes line; wrong < WRONG_LINES_MAX && text_next_line(&text, &line);) {
+        reader.number++;
+        line = bytes_trim(text_skip_bom(line)); /* of any line: files are joined with cat */
+        if (line.size > 0 && !text_is_comment(line) && !line_read(&reader, line)) wrong++;
+    }
+    if (wrong == WRONG_LINES_MAX) buffer_append_text(errors, "Further lines were not read. ");
+    memory_free(reader.words);
+    return wrong == 0;
+}
+
+void acl_users_print(const struct acl_users *users, struct buffer *into)
+{
+    const struct acl_user **sorted = acl_users_sorted(users);
+    for (size_t i = 0; sorted[i] != NULL; i++) {
+        acl_user_print(sorted[i], into);
+        buffer_append_byte(into, '\n');
+    }
+    memory_free(sorted);
+}

@@ -1,0 +1,345 @@
+/* Rules about a user as a whole: on and off, passwords, selectors. */
+#include "engine/acl/user.h"
+
+#include "base/digest.h"
+#include "base/ensure.h"
+#include "base/hash.h"
+#include "base/memory.h"
+
+const char *acl_fault_text(enum acl_fault fault)
+{
+    switch (fault) {
+    case ACL_FAULT_NONE: break;
+    case ACL_FAULT_SYNTAX: return "Syntax error";
+    case ACL_FAULT_UNKNOWN_NAME: return "Unknown command or category name in ACL";
+    case ACL_FAULT_ARGUMENT_OF_SUBCOMMAND:
+        return "Allowing first-arg of a subcommand is not supported";
+    case ACL_FAULT_AFTER_ALL_KEYS:
+        return "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does "
+               "not have any effect. Try 'resetkeys' to start with an empty list of patterns";
+    case ACL_FAULT_AFTER_ALL_CHANNELS:
+        return "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and "
+               "does not have any effect. Try 'resetchannels' to start with an empty list of "
+               "channels";
+    case ACL_FAULT_DATABASE_RANGE: return "The provided database ID is out of range";
+    case ACL_FAULT_NO_SUCH_PASSWORD:
+        return "The password you are trying to remove from the user does not exist";
+    case ACL_FAULT_HASH:
+        return "The password hash must be exactly 64 characters and contain only lowercase "
+               "hexadecimal characters";
+    case ACL_FAULT_PARENTHESIS: return "Unmatched parenthesis in acl selector";
+    case ACL_FAULT_TOO_LARGE: return "The rules of one user may take 64 MiB at most";
+    }
+    ensure_unreachable();
+}
+
+static bool is_password_sign(char c)
+{
+    return c == '>' || c == '<' || c == '#' || c == '!';
+}
+
+/* A word that is no rule at all is often a password without its sign, or its second half. */
+bool acl_error_may_be_quoted(const struct acl_error *error)
+{
+    for (size_t i = 0; i < error->rule.size; i++)
+        if (is_password_sign(error->rule.data[i])) return false;
+    return error->fault == ACL_FAULT_UNKNOWN_NAME;
+}
+
+/* --- passwords --------------------------------------------------------------------------- */
+
+static void passwords_reset(struct acl_user *user, bool takes_any)
+{
+    acl_words_fini(&user->passwords);
+    user->takes_any_password = takes_any;
+}
+
+static bool hash_read(struct bytes text, uint8_t digest[SHA256_SIZE])
+{
+    if (text.size != (size_t)2 * SHA256_SIZE) return false;
+    unsigned byte = 0;
+    bool is_hex = true;
+    for (size_t i = 0; i < text.size; i++) {
+        unsigned c = (unsigned char)text.data[i];
+        is_hex &= (c - '0' < 10) | (c - 'a' < 6); /* digits of a hash defeat any branch predictor */
+        byte = byte << 4 | (((c & 15) + 9 * (c >> 6)) & 15);
+        digest[i / 2] = (uint8_t)byte;
+    }
+    return is_hex;
+}
+
+/* >password, <password, #hash, !hash. */
+static enum acl_fault password_rule(struct acl_user *user, char sign, struct bytes text)
+{
+    uint8_t digest[SHA256_SIZE];
+    if (sign == '>' || sign == '<')
+        sha256(text, digest);
+    else if (!hash_read(text, digest))
+        return ACL_FAULT_HASH;
+    struct bytes word = bytes_of(digest, sizeof(digest));
+    if (sign == '<' || sign == '!')
+        return acl_words_remove(&user->passwords, word) ? ACL_FAULT_NONE
+                                                        : ACL_FAULT_NO_SUCH_PASSWORD;
+    acl_words_add(&user->passwords, word, ACL_WORD_PRESENT);
+    user->takes_any_password = false;
+    return ACL_FAULT_NONE;
+}
+
+/* The password is hashed even where there is no such user, and all bytes of every digest are
+ * compared. */
+bool acl_user_admits(const struct acl_user *user, struct bytes password)
+{
+    uint8_t digest[SHA256_SIZE];
+    sha256(password, digest);
+    if (user == NULL) return false;
+    bool is_found = user->takes_any_password;
+    for (uint32_t i = 0; i < user->passwords.count; i++)
+        is_found |= digest_equal(acl_word_at(&user->passwords, i).data, digest, SHA256_SIZE);
+    return is_found && user->is_on;
+}
+
+/* --- rules ------------------------------------------------------------------------------- */
+
+/* Room doubles whenever the count reaches a power of two; user_compile gives the rest back. */
+static struct acl_selector *selector_append(struct acl_user *user)
+{
+    size_t count = user->selector_count++;
+    if ((count & (count - 1)) == 0)
+        user->selectors =
+            memory_realloc(user->selectors, MAX(2 * count, 1) * sizeof(*user->selectors));
+    return &user->selectors[count];
+}
+
+static void selectors_cut(struct acl_user *user, uint32_t count)
+{
+    while (user->selector_count > count)
+        acl_selector_fini(&user->selectors[--user->selector_count]);
+}
+
+static void user_reset(struct acl_user *user, const struct acl_terms *terms)
+{
+    user->is_on = false;
+    passwords_reset(user, false);
+    selectors_cut(user, 0);
+    acl_selector_init(selector_append(user), terms);
+}
+
+/* What stands between the parentheses is split like an inline request, quotes included. */
+static enum acl_fault selector_rule(struct acl_user *user, const struct acl_terms *terms,
+                                    struct bytes inside)
+{
+    struct acl_selector *selector = selector_append(user);
+    acl_selector_init(selector, terms);
+    struct request words;
+    request_init(&words);
+    bool is_split = bytes_index_of(inside, '\0') < 0 && request_split_line(inside, &words);
+    enum acl_fault fault = is_split ? ACL_FAULT_NONE : ACL_FAULT_SYNTAX;
+    for (size_t i = 0; !fault && i < words.argc; i++)
+        fault = acl_selector_apply(selector, terms, words.argv[i]);
+    request_fini(&words);
+    return fault;
+}
+
+/* False: it is none of the words that speak of the whole user. */
+static bool word_rule(struct acl_user *user, const struct acl_terms *terms, struct bytes rule)
+{
+    if (bytes_is_word(rule, "on"))
+        user->is_on = true;
+    else if (bytes_is_word(rule, "off"))
+        user->is_on = false;
+    else if (bytes_is_word(rule, "nopass"))
+        passwords_reset(user, true);
+    else if (bytes_is_word(rule, "resetpass"))
+        passwords_reset(user, false);
+    else if (bytes_is_word(rule, "clearselectors"))
+        selectors_cut(user, 1);
+    else if (bytes_is_word(rule, "reset"))
+        user_reset(user, terms);
+    else /* files of older servers have these; payloads are always checked */
+        return bytes_is_word(rule, "sanitize-payload") ||
+               bytes_is_word(rule, "skip-sanitize-payload");
+    return true;
+}
+
+static enum acl_fault rule_apply(struct acl_user *user, const struct acl_terms *terms,
+                                 struct bytes rule)
+{
+    if (rule.size == 0) return ACL_FAULT_NONE;
+    char first = rule.data[0];
+    if (is_password_sign(first)) return password_rule(user, first, bytes_from(rule, 1));
+    if (first == '(') return selector_rule(user, terms, bytes_of(rule.data + 1, rule.size - 2));
+    enum acl_fault fault = acl_selector_apply(&user->selectors[0], terms, rule);
+    return fault == ACL_FAULT_SYNTAX && word_rule(user, terms, rule) ? ACL_FAULT_NONE : fault;
+}
+
+/* How many words the rule at this place has: a selector may be spread over several. 0: it never
+ * ends. */
+static size_t rule_length(struct acl_rules rules, size_t at)
+{
+    if (rules.words[at].size == 0 || rules.words[at].data[0] != '(') return 1;
+    for (size_t i = at; i < rules.count; i++) {
+        struct bytes word = rules.words[i];
+        if (word.size > 0 && word.data[word.size - 1] == ')') return i - at + 1;
+    }
+    return 0;
+}
+
+static size_t user_size(const struct acl_user *user)
+{
+    size_t size = user->passwords.text.size;
+    for (uint32_t i = 0; i < user->selector_count; i++)
+        size += sizeof(struct acl_selector) + acl_selector_size(&user->selectors[i]);
+    return size;
+}
+
+/* What is found before any rule is read, and before memory is taken for it. A user that is full
+ * must still take `reset`, so what it has counts only where a rule may add to it. */
+static bool rules_are_whole(const struct acl_user *user, struct acl_rules rules,
+                            struct acl_error *error)
+{
+    size_t size = user_size(user);
+    for (size_t at = 0, length; at < rules.count; at += length) {
+        struct bytes first = rules.words[at];
+        length = rule_length(rules, at);
+        int sign = first.size > 0 ? first.data[0] : 0;
+        for (size_t i = at; i < at + length; i++) size += rules.words[i].size;
+        size += sign == '(' ? sizeof(struct acl_selector) : sign == '>' ? SHA256_SIZE : 0;
+        bool is_keyword = first.size < 32 && (sign | 0x20) >= 'a' && (sign | 0x20) <= 'z';
+        if (length > 0 && (size <= ACL_USER_BYTES_MAX || is_keyword)) continue;
+        error->fault = length == 0 ? ACL_FAULT_PARENTHESIS : ACL_FAULT_TOO_LARGE;
+        buffer_append(&error->rule, bytes_of(first.data, MIN(first.size, 128)));
+        return false;
+    }
+    return true;
+}
+
+static bool rules_apply(struct acl_user *user, struct acl_rules rules,
+                        const struct acl_terms *terms, struct acl_error *error)
+{
+    struct buffer joined = { 0 };
+    for (size_t at = 0, length; at < rules.count && !error->fault; at += length) {
+        struct bytes rule = rules.words[at];
+        length = rule_length(rules, at);
+        buffer_clear(&joined);
+        for (size_t i = 0; i < length && length > 1; i++) {
+            if (i > 0) buffer_append_byte(&joined, ' ');
+            buffer_append(&joined, rules.words[at + i]);
+            rule = buffer_bytes(&joined);
+        }
+        error->fault = rule_apply(user, terms, rule);
+        if (error->fault) buffer_append(&error->rule, rule);
+    }
+    buffer_fini(&joined);
+    return !error->fault;
+}
+
+/* --- a user ------------------------------------------------------------------------------ */
+
+static struct acl_user *draft_create(struct bytes name, const struct acl_user *before,
+                                     const struct acl_terms *terms)
+{
+    ensure(acl_is_one_word(name));
+    struct acl_user *user = memory_alloc_zero(sizeof(*user) + name.size + 1);
+    bytes_to_text(name, user->name, name.size + 1);
+    if (before == NULL) {
+        user_reset(user, terms);
+        return user;
+    }
+    user->is_on = before->is_on;
+    user->takes_any_password = before->takes_any_password;
+    user->passwords = acl_words_copy(&before->passwords);
+    for (uint32_t i = 0; i < before->selector_count; i++)
+        *selector_append(user) = acl_selector_copy(&before->selectors[i]);
+    return user;
+}
+
+static struct acl_user *user_compile(struct acl_user *user, const struct acl_terms *terms)
+{
+    acl_words_pack(&user->passwords);
+    user->selectors =
+        memory_realloc(user->selectors, user->selector_count * sizeof(*user->selectors));
+    for (uint32_t i = 0; i < user->selector_count; i++) {
+        acl_selector_compile(&user->selectors[i], terms);
+        user->may_do_all |= acl_selector_allows_all(&user->selectors[i]);
+    }
+    return user;
+}
+
+struct acl_user *acl_user_create(struct bytes name, const struct acl_user *before,
+                                 struct acl_rules rules, const struct acl_terms *terms,
+                                 struct acl_error *error)
+{
+    *error = (struct acl_error){ .fault = ACL_FAULT_NONE };
+    struct acl_user *user = draft_create(name, before, terms);
+    if (rules_are_whole(user, rules, error) && rules_apply(user, rules, terms, error))
+        return user_compile(user, terms);
+    acl_user_destroy(user);
+    return NULL;
+}
+
+struct acl_user *acl_user_create_default(const struct acl_user *before, struct bytes requirepass,
+                                         const struct acl_terms *terms)
+{
+    static const char *const everything[] = { "on", "~*", "&*", "+@all" };
+    struct acl_user *user = draft_create(ACL_DEFAULT_USER, before, terms);
+    for (size_t i = 0; i < COUNT_OF(everything) && before == NULL; i++)
+        rule_apply(user, terms, bytes_text(everything[i]));
+    passwords_reset(user, true);
+    if (requirepass.size > 0) password_rule(user, '>', requirepass);
+    return user_compile(user, terms);
+}
+
+void acl_user_destroy(struct acl_user *user)
+{
+    if (user == NULL) return;
+    selectors_cut(user, 0);
+    memory_free(user->selectors);
+    acl_words_fini(&user->passwords);
+    memory_free(user);
+}
+
+/* --- printing ---------------------------------------------------------------------------- */
+
+void acl_user_print_password(const struct acl_user *user, uint32_t index, struct buffer *into)
+{
+    char hex[2 * SHA256_SIZE];
+    digest_hex((const uint8_t *)acl_word_at(&user->passwords, index).data, SHA256_SIZE, hex);
+    buffer_append(into, bytes_of(hex, sizeof(hex)));
+}
+
+static void parts_print(const struct acl_selector *selector, enum acl_style style,
+                        struct buffer *into)
+{
+    for (enum acl_part part = ACL_PART_KEYS; part <= ACL_PART_COMMANDS; part++)
+        acl_selector_print(selector, part, style, into);
+}
+
+void acl_user_print(const struct acl_user *user, struct buffer *into)
+{
+    buffer_append_text(into, "user ");
+    buffer_append_text(into, user->name);
+    buffer_append_text(into, user->is_on ? " on" : " off");
+    if (user->takes_any_password) buffer_append_text(into, " nopass");
+    for (uint32_t i = 0; i < user->passwords.count; i++) {
+        buffer_append_text(into, " #");
+        acl_user_print_password(user, i, into);
+    }
+    parts_print(&user->selectors[0], ACL_AS_RULES, into);
+    for (uint32_t i = 1; i < user->selector_count; i++) {
+        buffer_append_byte(into, ' ');
+        size_t start = into->size;
+        parts_print(&user->selectors[i], ACL_AS_ENCLOSED, into);
+        into->data[start] = '('; /* in place of the space before its first word */
+        buffer_append_byte(into, ')');
+    }
+}
+
+uint64_t acl_user_fingerprint(const struct acl_user *user)
+{
+    if (user == NULL) return 0;
+    struct buffer line = { 0 };
+    acl_user_print(user, &line);
+    uint64_t fingerprint = hash_bytes(&(struct hash_key){ { 0, 0 } }, buffer_bytes(&line));
+    buffer_fini(&line);
+    return fingerprint;
+}

@@ -1,0 +1,48 @@
+/* The second half of a call that waited for another server. No row runs then, so what the engine
+ * does around one is done here. */
+#include "engine/wait/deferred.h"
+
+#include "engine/internal.h"
+#include "engine/multi.h"
+
+bool call_answer_later(struct call *call)
+{
+    struct session *session = call->session;
+    if (session->kind != SESSION_CLIENT) return false;
+    if (session->flags & SESSION_EXECUTING && call->argv != session->queue_last->argv) return false;
+    session_block(call->engine, session, BLOCK_HOST, TIME_NEVER, NULL);
+    session->blocked.is_muted = call->writer != &session->writer;
+    return true;
+}
+
+bool engine_delete_moved(struct engine *engine, struct session *session, uint32_t db, uint32_t argc,
+                         const struct bytes *argv)
+{
+    time_ms until_ms;
+    if (engine_pause(engine, &until_ms) != PAUSE_NONE) return false;
+    struct access access = { .wall_ms = engine->clock.wall_ms,
+                             .may_expire = true,
+                             .changes = &engine->changes };
+    for (uint32_t i = 1; i < argc; i++) {
+        struct key key = keyspace_key(engine->keyspace, db, argv[i]);
+        if (keyspace_delete(engine->keyspace, &access, &key))
+            engine_notify_dropped(engine, db, argv[i]);
+    }
+    propagation_of_changes(engine);
+    if (session != NULL) session_mark_write(engine, session);
+    propagation_append(engine, session, (int32_t)db, argc, argv);
+    return true;
+}
+
+void engine_answer_blocked(struct engine *engine, struct session *session, const char *line)
+{
+    ensure(session->blocked.reason == BLOCK_HOST);
+    session_unblock(engine, session);
+    if (line[0] == '-') session->last_command->statistics.failed++;
+    if (session->blocked.is_muted) return;
+    if (line[0] == '-')
+        engine_error(engine, &session->writer, line + 1);
+    else
+        resp_simple(&session->writer, line + 1);
+    session_has_output(engine, session);
+}

@@ -1,0 +1,43 @@
+/* Edits of large collections that a picture has yet to read: the request waits, a turn at a time,
+ * while the collection is encoded in pieces. Transactions and scripts wait before they begin.
+ *
+ * This only spares other clients a pause. Whoever cannot wait (a primary's stream, a script with a
+ * key that it did not declare) has the rest encoded at once by the keyspace. */
+#include "engine/wait/snapshot_wait.h"
+
+#include "engine/internal.h"
+#include "engine/multi.h"
+#include "keyspace/snapshot_iterator.h"
+
+static bool request_must_wait(struct engine *engine, uint32_t db, const struct command_entry *entry,
+                              const struct bytes *argv, uint32_t argc)
+{
+    if (!(entry->flags & (CMD_EDITS | CMD_RUNS))) return false;
+    if (!keys_find(entry, argv, argc, &engine->places)) return false;
+    for (uint32_t i = 0; i < engine->places.count; i++) {
+        const struct key_place *place = &engine->places.items[i];
+        if (place->flags & (KEY_RO | KEY_OW)) continue;
+        struct key key = keyspace_key(engine->keyspace, db, argv[place->index]);
+        if (!pictures_make_way(engine->keyspace, &key, &engine->edits.pieces)) return true;
+    }
+    return false;
+}
+
+bool edits_must_wait(const struct call *call)
+{
+    struct engine *engine = call->engine;
+    const struct session *session = call->session;
+    if (engine->running != NULL || engine->runs_last) return false;
+    /* Who is served after BLPOP and the like must get its element before anybody else does. */
+    if (engine->waiting.served != NULL) return false;
+    if (engine->edits.turn != engine->turn)
+        engine->edits = (struct edits){ .turn = engine->turn, .pieces = PICTURE_PIECES_A_TURN };
+    if (!(call->entry->flags & CMD_IS_EXEC))
+        return !(session->flags & SESSION_MULTI) &&
+               request_must_wait(engine, session->db, call->entry, call->argv, call->argc);
+    for (const struct queued_command *queued = session->queue_first; queued != NULL;
+         queued = queued->next)
+        if (request_must_wait(engine, session->db, queued->entry, queued->argv, queued->argc))
+            return true;
+    return false;
+}

@@ -1,0 +1,357 @@
+/* The append log in the loop: when records go to the writer and when they are synced, what is safe,
+ * and what clients feel when the disk is slow or fails.
+ *
+ * Records go only while no job is out. So the slower the disk, the larger the batches, and under
+ * `always` all who wrote during one sync share the next.
+ *
+ * A writer's reply waits for that job under every policy: under `always` for its sync, else for its
+ * write(2), so that a killed process loses nothing that it has acknowledged. */
+#include "node/aof/aof.h"
+
+#include "base/log.h"
+#include "engine/wait/uncommitted.h"
+#include "node/aof/jobs.h"
+#include "node/core/effects.h"
+#include "node/core/options.h"
+#include "node/core/state.h"
+#include "node/snapshot/snapshots.h"
+#include "repl/primary.h"
+#include "repl/replica.h"
+
+/* Between two jobs that nobody waits for, as on a replica. Waking a thread and being woken by it
+ * costs as much as a whole turn. */
+#define WRITE_PERIOD_MS 2
+#define IDLE_PERIOD_MS  100 /* for marks without records */
+#define RETRY_PERIOD_MS 250
+#define SYNC_PERIOD_MS  1000
+#define AGE_LIMIT_MS    2000
+/* A sync is begun early when this part of the queue is taken, so that a quick disk never fills it.
+ */
+#define QUEUE_SHARE_SYNCED 4
+/* A replica cannot make its writer wait: it gives its log up at so many times the limit. */
+#define REPLICA_QUEUES 4
+/* A first base of less than this is written before the first client is served. */
+#define FOREGROUND_MAX (64 * MIB)
+
+void aof_init(struct node *node)
+{
+    struct aof *aof = node->aof;
+    struct aof_home home = { .disk = node->options.disk,
+                             .folder = node->config->appenddirname,
+                             .stem = node->config->appendfilename };
+    aof->writer = aof_writer_create(&home, node->options.process_id);
+    aof->status = aof_writer_status(aof->writer);
+    list_init(&aof->deferred);
+    aof->out_oldest_ms = TIME_NEVER;
+    aof->safe_offset = -1;
+    aof->rewrite.last_duration_ms = -1;
+}
+
+void aof_fini(struct node *node)
+{
+    aof_feed_stop(node);
+    LIST_EACH(&node->aof->deferred, struct node_job, job, link) job->destroy(job);
+    aof_writer_destroy(node->aof->writer);
+}
+
+/* ---- at the start: nobody is served yet, so the loop may wait for the disk ----------------- */
+
+enum err aof_resume(struct node *node, struct aof_found *found)
+{
+    struct aof *aof = node->aof;
+    ensure(aof->state == AOF_OFF && aof->jobs == 0);
+    enum err err = aof_writer_resume(aof->writer, found);
+    if (err) {
+        log_warning("Can't open the append-only file: %s", err_text(err));
+        return err;
+    }
+    aof->state = AOF_ON;
+    aof->is_relied_on = true;
+    aof_feed_start(node);
+    aof_writer_forget_history(aof->writer, !node->config->aof_disable_auto_gc);
+    aof_writer_put(aof->writer, aof_feed_take(node));
+    /* If this fails the data are served all the same, and it is tried again. */
+    struct aof_flush flush = { .syncs = true,
+                               .tells_sync = true,
+                               .wall_s = node->clock.wall_ms / 1000 };
+    aof_writer_flush(aof->writer, &flush);
+    aof->status = aof_writer_status(aof->writer);
+    aof->rewrite.size_after = aof->status.base_size;
+    return ERR_NONE;
+}
+
+enum err aof_begin(struct node *node, struct file *lock)
+{
+    struct aof *aof = node->aof;
+    ensure(aof->state == AOF_OFF && aof->jobs == 0);
+    char why[AOF_REASON_SIZE];
+    enum err err = aof_writer_open(aof->writer, lock, why);
+    if (err) {
+        log_warning("Can't open or create the append-only dir: %s", why);
+        return err;
+    }
+    aof->state = AOF_NEEDS_BASE;
+    aof->is_relied_on = true;
+    if (node_has_keys(node) && memory_used() > node->memory_at_start + FOREGROUND_MAX) {
+        log_notice("Creating the AOF from the loaded data: writers wait for it");
+        return ERR_NONE;
+    }
+    /* A disk that is too full for the log is no reason to keep the data from readers. */
+    aof->rewrite.last_err = aof_rewrite_now(node);
+    if (aof->rewrite.last_err)
+        log_warning("Can't create the AOF base file: %s", err_text(aof->rewrite.last_err));
+    return ERR_NONE;
+}
+
+/* ---- what clients feel -------------------------------------------------------------------- */
+
+/* Up to which write the kernel has the records. Writes that changed nothing have none. */
+static uint64_t written_writes(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    bool has_all = aof->state == AOF_ON && !aof->status.err && aof_unwritten(node) == 0;
+    return has_all || aof->state == AOF_OFF ? aof->fed_writes : aof->status.written_writes;
+}
+
+static void release_replies(struct node *node)
+{
+    struct aof *aof = node->aof;
+    if (aof->policy == CONFIG_FSYNC_ALWAYS)
+        aof->sync_writes = engine_last_write(node->engine, false);
+    engine_writes_are_safe(node->engine, aof->status.safe_writes);
+    if (engine_safe_write(node->engine) >= aof->sync_writes)
+        engine_writes_are_safe(node->engine, written_writes(node));
+}
+
+/* At the end of a turn, when the batch has all that was written. */
+static void tell_safe(struct node *node)
+{
+    struct aof *aof = node->aof;
+    int64_t offset = aof->state == AOF_ON ? MAX(aof->status.safe_offset, aof->safe_offset) : -1;
+    bool is_news = false;
+    if (aof_is_all_safe(node)) {
+        offset = aof->feed.cursor.offset;
+        is_news = aof->feed.private_offset >= 0;
+        aof->feed.private_offset = -1;
+        aof->wants_sync = false;
+        engine_writes_are_safe(node->engine, aof->fed_writes);
+    }
+    release_replies(node);
+    if (offset == aof->safe_offset && !is_news) return;
+    aof->safe_offset = offset;
+    replica_set_durable(node->replica, offset);
+    clients_check_wait(node);
+}
+
+static bool must_writers_wait(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    if (!aof->is_relied_on) return false;
+    if (aof->state == AOF_NEEDS_BASE) return true;
+    if (aof_queued(node) >= (uint64_t)node->config->aof_queue_limit_bytes) return true;
+    return aof->policy != CONFIG_FSYNC_ALWAYS && aof_oldest_age_ms(node) >= AGE_LIMIT_MS;
+}
+
+/* The readers of a replica do not suffer from its disk: the primary has what they read. */
+static enum unsafe_tracking replies_to_hold(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    if (!aof->is_relied_on) return UNSAFE_NOTHING;
+    if (node_is_replica(node) && (aof->state != AOF_ON || aof->trouble != NULL))
+        return UNSAFE_NOTHING;
+    return aof->policy == CONFIG_FSYNC_ALWAYS ? UNSAFE_READS_AND_WRITES : UNSAFE_WRITES;
+}
+
+void aof_before_clients(struct node *node)
+{
+    struct aof *aof = node->aof;
+    struct permit *permit = engine_permit(node->engine);
+    bool is_suspended = node->config->no_appendfsync_on_rewrite && snapshots_use_disk(node);
+    aof->policy = is_suspended ? CONFIG_FSYNC_NO : node->config->appendfsync;
+    aof_look_for_trouble(node);
+    engine_track_unsafe(node->engine, replies_to_hold(node));
+    /* Those who wait were promised the disk, whatever has changed since. */
+    if (aof->policy != CONFIG_FSYNC_ALWAYS && engine_safe_write(node->engine) < aof->sync_writes)
+        aof->wants_sync = true;
+    bool waits = must_writers_wait(node);
+    if (waits == permit->writers_wait) return;
+    aof->waits += waits;
+    permit->writers_wait = waits;
+    permit->generation++;
+}
+
+/* ---- the turn ----------------------------------------------------------------------------- */
+
+/* A sync that takes long begins earlier, so that it ends a second after the last one began. */
+static time_ms sync_due_ms(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    if (aof->is_syncing) return TIME_NEVER;
+    if (!aof->status.is_unsynced && aof->feed.batch->size == 0) return TIME_NEVER;
+    enum config_fsync policy = aof->policy;
+    if (aof->wants_sync || policy == CONFIG_FSYNC_ALWAYS) return 0;
+    if (policy == CONFIG_FSYNC_NO) return TIME_NEVER;
+    if (aof_queued(node) >= (uint64_t)node->config->aof_queue_limit_bytes / QUEUE_SHARE_SYNCED)
+        return 0;
+    return aof->sync_began_ms + SYNC_PERIOD_MS - MIN(2 * aof->sync_took_ms, SYNC_PERIOD_MS);
+}
+
+/* Under `always` the next batch usually brings a sync line; under `no` there is one a second. */
+static time_ms line_due_ms(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    if (!aof->status.is_untold || aof->is_syncing) return TIME_NEVER;
+    if (aof->policy == CONFIG_FSYNC_NO) return aof->sync_began_ms + SYNC_PERIOD_MS;
+    return aof->status.is_unsynced ? TIME_NEVER : aof->handed_ms + IDLE_PERIOD_MS;
+}
+
+time_ms aof_deadline(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    if (aof->feed.batch == NULL || aof->jobs > 0) return TIME_NEVER;
+    if (aof->status.err) return aof->moved_ms + RETRY_PERIOD_MS;
+    if (aof->policy == CONFIG_FSYNC_ALWAYS && aof->feed.batch->size > 0 &&
+        aof_gather_waits(&aof->gather, node->options.ticks(), aof->fed_writes))
+        return node->clock.now_ms + 1;
+    if (aof->policy != CONFIG_FSYNC_ALWAYS && aof->feed.batch->size > 0 &&
+        aof->fed_writes > MAX(engine_safe_write(node->engine), aof->status.written_writes))
+        return 0; /* a reply waits */
+    time_ms due_ms = MIN(sync_due_ms(node), line_due_ms(node));
+    if (aof->feed.batch->size > 0 || aof->saves_told != node->snapshots->saves)
+        return MIN(due_ms, aof->handed_ms + WRITE_PERIOD_MS);
+    if (aof->status.is_short || aof_feed_has_news(node))
+        return MIN(due_ms, aof->handed_ms + IDLE_PERIOD_MS);
+    return due_ms;
+}
+
+static void hand_over(struct node *node)
+{
+    struct aof *aof = node->aof;
+    time_ms now_ms = node->clock.now_ms;
+    bool tells = line_due_ms(node) <= now_ms;
+    bool syncs = sync_due_ms(node) <= now_ms && aof->policy != CONFIG_FSYNC_ALWAYS;
+    if (!aof->is_syncing) aof->wants_sync = false;
+    /* There all writers wait for the sync anyway. */
+    bool is_one_job = aof->policy == CONFIG_FSYNC_ALWAYS || aof->status.err;
+    struct aof_order *order = is_one_job ? aof_order(node, syncs) : aof_order_append(node, syncs);
+    order->flush.tells_sync |= tells;
+    if (tells) aof->sync_began_ms = now_ms;
+}
+
+/* Where writers cannot be made to wait, memory is bounded by beginning anew. */
+static bool is_hopeless(const struct node *node)
+{
+    if (node->aof->status.is_broken) return true;
+    if (aof_queued(node) / REPLICA_QUEUES < (uint64_t)node->config->aof_queue_limit_bytes)
+        return false;
+    return aof_oldest_age_ms(node) >= AGE_LIMIT_MS &&
+           (node_is_replica(node) || !node->aof->is_relied_on);
+}
+
+static void give_up(struct node *node)
+{
+    const struct aof_status *status = &node->aof->status;
+    const char *why = status->is_broken ? "a sync has failed" : "the disk is too far behind";
+    node_trace(node, LOG_LEVEL_WARNING, "The AOF is rewritten: %s",
+               status->lacks_files ? "its directory or one of its files was removed or replaced"
+                                   : why);
+    aof_rewrite_cancel(node);
+    aof_stop_recording(node);
+    node->aof->rewrite.next_ms = node->clock.now_ms + RETRY_PERIOD_MS;
+}
+
+static void then_switched_off(struct node *node, struct aof_order *order)
+{
+    (void)order;
+    options_log_switched(node, true);
+}
+
+static void follow_option(struct node *node)
+{
+    struct aof *aof = node->aof;
+    aof_rewrite_cancel(node);
+    aof->rewrite.next_ms = 0;
+    aof->rewrite.is_asked_for = false;
+    if (node->config->appendonly) {
+        aof->state = AOF_NEEDS_BASE;
+        aof_rewrite_switch_on(node);
+        return;
+    }
+    aof_stop_recording(node);
+    aof->state = AOF_OFF;
+    aof->is_relied_on = false;
+    clients_check_wait(node);
+    bool is_idle = aof->rewrite.state == REWRITE_IDLE;
+    struct aof_order *last = is_idle ? aof_order_close(node) : aof_order(node, false);
+    last->then = then_switched_off;
+}
+
+void aof_turn(struct node *node)
+{
+    struct aof *aof = node->aof;
+    if (!node->has_begun) return;
+    if (aof->has_finished) {
+        if (aof->feed.batch != NULL) log_notice("Calling fsync() on the AOF file.");
+        aof_orders_release(node);
+        aof_stop_recording(node);
+        return;
+    }
+    aof->fed_writes =
+        MAX(aof->fed_writes, engine_last_write(node->engine, !node_data_are_whole(node)));
+    if (aof->move != AOF_STAYS) aof_move_turn(node);
+    if (aof->move == AOF_STAYS && node->config->appendonly != (aof->state != AOF_OFF))
+        follow_option(node);
+    if (aof->feed.batch != NULL) {
+        aof_feed_collect(node);
+        if (is_hopeless(node)) give_up(node);
+    }
+    /* The backlog outlives the log that started it. */
+    if (aof->feed.batch != NULL || aof->run > 0)
+        backlog_set_idle(node->backlog,
+                         primary_count_online(node->primary) == 0 && !node_is_replica(node));
+    /* Switching the log off is the way out of a disk that hangs. */
+    if (aof_is_stalled(node)) options_log_switched(node, aof->state == AOF_OFF);
+    aof_rewrite_turn(node);
+    if (aof_deadline(node) <= node->clock.now_ms) hand_over(node);
+    tell_safe(node);
+}
+
+/* ---- the end ------------------------------------------------------------------------------ */
+
+static void then_files_checked(struct node *node, struct aof_order *order)
+{
+    (void)order;
+    node->aof->is_checking_files = false;
+    node->aof->files_known_until_ms = node->clock.now_ms + SYNC_PERIOD_MS;
+}
+
+bool aof_check_files(struct node *node)
+{
+    struct aof *aof = node->aof;
+    if (aof->state != AOF_ON || aof->status.err || aof_is_stalled(node)) return true;
+    if (aof->status.lacks_files) return false; /* the next turn begins the rewrite */
+    if (node->clock.now_ms < aof->files_known_until_ms) return true;
+    if (aof->is_checking_files) return false;
+    aof->is_checking_files = true;
+    struct aof_order *order = aof_order(node, false);
+    order->flush.checks_files = true;
+    order->then = then_files_checked;
+    return false;
+}
+
+enum aof_flushing aof_flush(struct node *node)
+{
+    struct aof *aof = node->aof;
+    if (aof->state == AOF_OFF) return AOF_FLUSHED;
+    if (aof->feed.batch != NULL) aof_feed_collect(node);
+    if (aof_is_all_safe(node)) return AOF_FLUSHED;
+    bool has_no_base = aof->state == AOF_NEEDS_BASE && aof->rewrite.last_err;
+    if (aof->status.err || has_no_base || aof_is_stalled(node)) return AOF_FLUSH_FAILED;
+    aof->wants_sync = true;
+    return AOF_FLUSHING;
+}
+
+void aof_finish(struct node *node)
+{
+    node->aof->has_finished = true;
+}

@@ -1,0 +1,140 @@
+/* The running append log, as the loop sees it.
+ *
+ *     backlog -> feed.c: a batch -> jobs.c: a job -> persist/aof/writer.c, on LANE_LOG
+ *                                       aof.c: when; what is safe; who waits  <- its status
+ *                                       rewrite.c: a new base */
+#ifndef EIR_NODE_AOF_AOF_H
+#define EIR_NODE_AOF_AOF_H
+
+#include "config/config.h"
+#include "node/aof/feed.h"
+#include "node/aof/group_commit.h"
+#include "node/aof/move.h"
+#include "persist/aof/writer.h"
+
+struct unsafe_reply;
+
+/* How long anybody waits for the disk. */
+#define AOF_PATIENCE_MS 10000
+
+enum aof_state {
+    AOF_OFF,
+    AOF_NEEDS_BASE, /* on, but no log on the disk leads to the data at hand */
+    AOF_ON,
+};
+
+enum rewrite_state {
+    REWRITE_IDLE,
+    REWRITE_PREPARING, /* on the lane: the lock, and is there room? */
+    REWRITE_READY,     /* for the end of a turn */
+    REWRITE_WRITING,
+    REWRITE_COMMITTING,
+    REWRITE_TIDYING, /* history goes, or what a failure left */
+};
+
+struct aof_rewrite {
+    enum rewrite_state state;
+    bool is_asked_for;
+    bool is_probe; /* nobody asked: it is begun if it would make room on a full disk */
+    bool is_cancelled;
+    bool is_snapshot;
+    uint64_t session_id; /* of BGREWRITEAOF: it hears whether it starts; 0: none */
+    time_ms started_ms;
+    time_ms next_ms; /* none starts by itself before */
+    time_ms next_probe_ms;
+    time_ms last_duration_ms; /* -1: never */
+    enum err last_err;
+    uint64_t size_after; /* of the log, when the last one ended */
+    uint64_t count;
+    uint64_t failures; /* in a row */
+};
+
+struct aof {
+    enum aof_state state;
+    enum aof_move move;
+    enum config_fsync policy;  /* `appendfsync` as it counts right now */
+    bool has_finished;         /* the process is about to end */
+    bool is_relied_on;         /* it was AOF_ON, or was to be from the start */
+    struct aof_writer *writer; /* owned; the lane's while a job is out */
+    struct aof_feed feed;
+    struct aof_gather gather;
+    struct aof_rewrite rewrite;
+    uint64_t
+        fed_writes; /* engine/wait/uncommitted.h: the stream or the batch has all up to this one */
+    uint64_t void_writes; /* those up to this one went with data that were replaced */
+    uint64_t sync_writes; /* those up to this one were made under `always` */
+
+    /* Jobs that are out. */
+    unsigned jobs;
+    unsigned sync_jobs;
+    bool is_syncing;      /* in the background: only appends go to the writer */
+    struct list deferred; /* owned: other orders wait here meanwhile, and count as jobs */
+    uint64_t out_bytes;
+    time_ms out_oldest_ms; /* of their records; TIME_NEVER: none */
+    time_ms moved_ms;      /* the first one went, or the writer was seen to get on */
+    uint64_t steps;        /* of the writer, then */
+    uint64_t run;          /* counts the stops of the writer: what it said before is void */
+
+    struct aof_status status; /* as the last job left it */
+    time_ms handed_ms;        /* the last job */
+    time_ms sync_began_ms;
+    time_ms sync_took_ms;
+    bool wants_sync;     /* at once: somebody waits */
+    uint64_t saves_told; /* snapshots that a sync line has followed */
+    int64_t safe_offset; /* -1: none */
+    bool is_checking_files;
+    time_ms files_known_until_ms; /* aof_check_files */
+
+    const char *trouble; /* static; NULL: none. Writes are refused */
+    time_ms trouble_since_ms;
+    bool takes_deletions; /* all the same */
+    char misconf[128];
+    uint64_t waits; /* times that writers began to wait */
+};
+
+void aof_init(struct node *node);
+void aof_fini(struct node *node);
+
+/* One of these when loading is over and `appendonly` is on, in a turn, after the backlog got its
+ * lineage. An error is logged, and the server must not start. */
+NODISCARD enum err aof_resume(struct node *node, struct aof_found *found); /* adopts what it owns */
+/* There is no log: one starts from the data at hand. Adopts the lock; NULL: takes it. */
+NODISCARD enum err aof_begin(struct node *node, struct file *lock);
+
+/* Before the clients of a turn: who is refused, who waits. */
+void aof_before_clients(struct node *node);
+/* When all writes of the turn are in the stream. */
+void aof_turn(struct node *node);
+time_ms aof_deadline(const struct node *node);
+/* The data are about to change by something that is no record: a full sync, DEBUG RELOAD. */
+void aof_data_replaced(struct node *node);
+
+/* Is a write that ended at this offset of the stream on the disk? */
+bool aof_is_safe(const struct node *node, int64_t offset);
+/* Somebody waits for that: the sync of this second is made now. */
+void aof_hurry(struct node *node);
+/* Of the records that wait in memory for the disk. */
+uint64_t aof_queued(const struct node *node);
+uint64_t aof_unwritten(const struct node *node);
+time_ms aof_oldest_age_ms(const struct node *node);
+/* It waits no longer. */
+bool aof_is_overdue(const struct node *node, const struct unsafe_reply *reply);
+/* How often AOF_PATIENCE_MS has passed since writes are refused. */
+unsigned aof_alarms(const struct node *node);
+
+/* Before a stop: were the files removed or replaced? Then they are rewritten. False: ask again. */
+bool aof_check_files(struct node *node);
+enum aof_flushing { AOF_FLUSHED, AOF_FLUSHING, AOF_FLUSH_FAILED };
+/* Asks for everything to be on the disk, whatever the policy; again in each turn until it is. */
+enum aof_flushing aof_flush(struct node *node);
+/* With NODE_EXIT: this turn hands out the last job, which the shell still runs. */
+void aof_finish(struct node *node);
+
+/* ---- rewrite.c ---- */
+
+struct call;
+void aof_rewrite_command(struct call *call);
+bool aof_rewrite_is_running(const struct node *node);
+bool aof_rewrite_is_scheduled(const struct node *node);
+
+#endif

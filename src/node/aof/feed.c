@@ -1,0 +1,138 @@
+/* A cursor follows the backlog, once a turn. Where log and stream part, a mark says the offset
+ * again (persist/aof/annotations.h), so that a restart knows it behind any record. */
+#include "node/aof/feed.h"
+
+#include "node/aof/aof.h"
+#include "node/core/state.h"
+#include "persist/aof/entry.h"
+
+void aof_feed_start(struct node *node)
+{
+    struct aof_feed *feed = &node->aof->feed;
+    ensure(feed->batch == NULL);
+    backlog_start(node->backlog);
+    backlog_set_logged(node->backlog, true);
+    const struct lineage *lineage = backlog_lineage(node->backlog);
+    *feed = (struct aof_feed){ .batch = aof_batch_create(lineage->offset, lineage->db),
+                               .private_offset = -1 };
+    backlog_cursor_set(node->backlog, &feed->cursor, lineage->offset);
+}
+
+void aof_feed_stop(struct node *node)
+{
+    struct aof_feed *feed = &node->aof->feed;
+    aof_batch_destroy(feed->batch);
+    feed->batch = NULL;
+    backlog_cursor_clear(node->backlog, &feed->cursor);
+    backlog_set_logged(node->backlog, false);
+}
+
+static void before_records(struct node *node)
+{
+    struct aof_feed *feed = &node->aof->feed;
+    char line[AOF_MARK_MAX];
+    if (feed->batch->size == 0) feed->batch->since_ms = node->clock.now_ms;
+    if (feed->ends_inside_multi) return;
+    if (feed->is_out_of_step)
+        aof_batch_copy(feed->batch, aof_mark_offset(line, feed->cursor.offset));
+    feed->is_out_of_step = false;
+    if (!node->config->aof_timestamp_enabled) return;
+    int64_t wall_s = node->clock.wall_ms / 1000;
+    if (wall_s != feed->stamped_s) aof_batch_copy(feed->batch, aof_mark_time(line, wall_s));
+    feed->stamped_s = wall_s;
+}
+
+static void take_until(struct node *node, int64_t offset)
+{
+    struct aof_feed *feed = &node->aof->feed;
+    if (feed->cursor.offset < offset) before_records(node);
+    while (feed->cursor.offset < offset) {
+        struct shared *shared;
+        struct bytes bytes = backlog_cursor_next(node->backlog, &feed->cursor, offset, &shared);
+        aof_batch_refer(feed->batch, shared, bytes);
+    }
+}
+
+static void skip_until(struct node *node, int64_t offset)
+{
+    struct aof_feed *feed = &node->aof->feed;
+    struct shared *shared;
+    while (feed->cursor.offset < offset)
+        (void)backlog_cursor_next(node->backlog, &feed->cursor, offset, &shared);
+    feed->is_out_of_step = true;
+}
+
+void aof_feed_collect(struct node *node)
+{
+    struct aof_feed *feed = &node->aof->feed;
+    struct backlog_gap gap;
+    while (backlog_take_gap(node->backlog, &gap)) {
+        take_until(node, gap.from);
+        skip_until(node, gap.to);
+    }
+    take_until(node, backlog_lineage(node->backlog)->offset);
+    feed->ends_inside_multi = feed->has_open_multi;
+}
+
+/* The SELECT before it also tells a loader that the offset is unknown until the next mark. */
+static void add_private(struct node *node, const struct propagation *element)
+{
+    struct aof_feed *feed = &node->aof->feed;
+    const struct lineage *lineage = backlog_lineage(node->backlog);
+    aof_feed_collect(node);
+    before_records(node);
+    uint32_t stream_db = (uint32_t)MAX(lineage->db, 0);
+    struct buffer record = { 0 };
+    if (element->db >= 0) aof_select_write((uint32_t)element->db, &record);
+    buffer_append(&record, element->command);
+    if (element->db >= 0 && (uint32_t)element->db != stream_db)
+        aof_select_write(stream_db, &record);
+    aof_batch_copy(feed->batch, buffer_bytes(&record));
+    buffer_fini(&record);
+    feed->is_out_of_step = true;
+    feed->private_offset = lineage->offset;
+}
+
+void aof_feed_element(struct node *node, const struct propagation *element)
+{
+    struct aof_feed *feed = &node->aof->feed;
+    bool is_logged = !(element->spared & SPARES_LOG);
+    bool is_streamed = !(element->spared & SPARES_REPLICAS);
+    if (is_streamed)
+        backlog_append_record(node->backlog, element->db, element->command);
+    else if (is_logged)
+        add_private(node, element);
+    if (is_streamed && !is_logged) backlog_leave_out(node->backlog, element->command.size);
+
+    /* Only MULTI and EXEC are one word for any database. */
+    bool is_bracket = element->argc == 1 && element->db == BACKLOG_DB_ANY;
+    if (is_bracket) feed->has_open_multi = !feed->has_open_multi;
+    if (element->spared != 0 || (is_bracket && feed->ends_inside_multi)) aof_feed_collect(node);
+}
+
+bool aof_feed_has_news(const struct node *node)
+{
+    const struct aof_feed *feed = &node->aof->feed;
+    const struct lineage *lineage = backlog_lineage(node->backlog);
+    return feed->batch->size > 0 || lineage->offset != feed->batch->offset_before ||
+           memcmp(feed->id, lineage->id, REPL_ID_SIZE) != 0 ||
+           !data_epoch_equal(&feed->epoch, &lineage->epoch);
+}
+
+/* An id that changed meanwhile stands for all of the batch: a new id inherits the history. */
+struct aof_batch *aof_feed_take(struct node *node)
+{
+    struct aof_feed *feed = &node->aof->feed;
+    const struct lineage *lineage = backlog_lineage(node->backlog);
+    aof_feed_collect(node);
+    ensure(!feed->has_open_multi);
+    struct aof_batch *batch = feed->batch;
+    memcpy(batch->id, lineage->id, REPL_ID_SIZE);
+    memcpy(feed->id, lineage->id, REPL_ID_SIZE);
+    batch->epoch = feed->epoch = lineage->epoch;
+    batch->offset = lineage->offset;
+    batch->writes = node->aof->fed_writes;
+    feed->batch = aof_batch_create(lineage->offset, lineage->db);
+    feed->is_out_of_step = false; /* the writer ends each batch with its offset */
+    return batch;
+}

@@ -1,0 +1,34 @@
+/* When a sync waits for more writers: see group_commit.h. */
+#include "node/aof/group_commit.h"
+
+/* A quicker sync is over before a client could be back, and the loop's timer is too coarse for it.
+ */
+#define SYNC_MIN_NS 700000
+#define WAIT_MAX_NS 2000000
+#define SKIPS       8
+
+void aof_gather_sync_begins(struct aof_gather *gather, uint64_t now_ns, uint64_t writes)
+{
+    bool was_in_vain = writes + gather->answered / 2 < gather->goal;
+    if (was_in_vain) gather->skips = SKIPS;
+    gather->goal = 0;
+    gather->began_ns = now_ns;
+    gather->answered = writes - gather->covered;
+    gather->covered = writes;
+}
+
+void aof_gather_sync_ended(struct aof_gather *gather, uint64_t now_ns, uint64_t writes)
+{
+    uint64_t took_ns = now_ns - gather->began_ns;
+    if (gather->skips > 0) {
+        gather->skips--;
+    } else if (took_ns >= SYNC_MIN_NS) {
+        gather->goal = writes + gather->answered;
+        gather->until_ns = now_ns + MIN(took_ns, WAIT_MAX_NS);
+    }
+}
+
+bool aof_gather_waits(const struct aof_gather *gather, uint64_t now_ns, uint64_t writes)
+{
+    return writes < gather->goal && now_ns < gather->until_ns;
+}

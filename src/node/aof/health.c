@@ -1,0 +1,125 @@
+/* How far the disk is behind, and whether it fails: read off the writer's last status and the jobs
+ * that are out. Trouble is a state, not an event, so it ends by itself when the disk is well. */
+#include "base/log.h"
+#include "engine/wait/uncommitted.h"
+#include "node/aof/jobs.h"
+#include "node/core/effects.h"
+#include "node/core/state.h"
+#include <stdio.h>
+
+/* ---- how things stand --------------------------------------------------------------------- */
+
+uint64_t aof_queued(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    return aof->status.queued + aof->out_bytes + (aof->feed.batch ? aof->feed.batch->size : 0);
+}
+
+uint64_t aof_unwritten(const struct node *node)
+{
+    return aof_queued(node) - (node->aof->status.err ? 0 : node->aof->status.queued);
+}
+
+time_ms aof_oldest_age_ms(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    time_ms oldest_ms = MIN(aof->status.oldest_ms, aof->out_oldest_ms);
+    if (aof->feed.batch != NULL) oldest_ms = MIN(oldest_ms, aof->feed.batch->since_ms);
+    return oldest_ms == TIME_NEVER ? 0 : node->clock.now_ms - oldest_ms;
+}
+
+bool aof_is_all_safe(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    return aof->state == AOF_ON && !aof->status.err && !aof->status.is_unsynced &&
+           aof_queued(node) == 0;
+}
+
+bool aof_is_safe(const struct node *node, int64_t offset)
+{
+    const struct aof *aof = node->aof;
+    /* A record that the stream lacks does not move the offset. */
+    bool is_in_doubt = offset == aof->safe_offset && offset <= aof->feed.private_offset;
+    return aof->state == AOF_ON && offset <= aof->safe_offset && !is_in_doubt;
+}
+
+void aof_hurry(struct node *node)
+{
+    if (node->aof->policy != CONFIG_FSYNC_NO) node->aof->wants_sync = true;
+}
+
+/* ---- trouble ------------------------------------------------------------------------------ */
+
+/* Since when the disk owes an answer; appends that succeed say nothing of a sync that hangs. */
+static time_ms waits_since_ms(const struct aof *aof)
+{
+    time_ms since_ms = aof->jobs > 0 ? aof->moved_ms : TIME_NEVER;
+    return aof->is_syncing ? MIN(since_ms, aof->sync_began_ms) : since_ms;
+}
+
+bool aof_is_stalled(const struct node *node)
+{
+    return waits_since_ms(node->aof) <= node->clock.now_ms - AOF_PATIENCE_MS;
+}
+
+/* In the system's words where Valkey has them. */
+static const char *text_of(enum err err)
+{
+    if (err == ERR_NO_SPACE) return "No space left on device";
+    if (err == ERR_TOO_LARGE) return "File too large";
+    return err == ERR_IO ? "Input/output error" : err_text(err);
+}
+
+static const char *find_trouble(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    if (!aof->is_relied_on) return NULL;
+    if (aof->status.err) return text_of(aof->status.err);
+    if (aof_is_stalled(node)) return "The disk does not answer";
+    if (aof->state == AOF_NEEDS_BASE)
+        return aof->rewrite.last_err ? text_of(aof->rewrite.last_err) : aof->trouble;
+    return aof->status.is_short ? text_of(ERR_NO_SPACE) : NULL;
+}
+
+void aof_look_for_trouble(struct node *node)
+{
+    struct aof *aof = node->aof;
+    uint64_t steps = aof_writer_steps(aof->writer);
+    if (steps != aof->steps) aof->moved_ms = node->clock.now_ms;
+    aof->steps = steps;
+    const char *trouble = find_trouble(node);
+    bool takes_deletions =
+        trouble != NULL && aof->state == AOF_ON && !aof->status.err && !aof_is_stalled(node);
+    if (trouble == aof->trouble && takes_deletions == aof->takes_deletions) return;
+    if (trouble != NULL) {
+        node_trace(node, LOG_LEVEL_WARNING,
+                   "Error writing to the AOF file: %s. Writes are refused%s", trouble,
+                   takes_deletions ? ", except those that delete" : "");
+        snprintf(aof->misconf, sizeof(aof->misconf), "MISCONF Errors writing to the AOF file: %s",
+                 trouble);
+    } else if (aof->state != AOF_OFF) {
+        node_trace(node, LOG_LEVEL_NOTICE,
+                   "AOF write error looks solved. The server can write again.");
+    }
+    if (aof->trouble == NULL)
+        aof->trouble_since_ms = aof_is_stalled(node) ? waits_since_ms(aof) : node->clock.now_ms;
+    aof->trouble = trouble;
+    aof->takes_deletions = takes_deletions;
+    node->permit_is_stale = true;
+}
+
+unsigned aof_alarms(const struct node *node)
+{
+    if (node->aof->trouble == NULL) return 0;
+    return (unsigned)((node->clock.now_ms - node->aof->trouble_since_ms) / AOF_PATIENCE_MS);
+}
+
+bool aof_is_overdue(const struct node *node, const struct unsafe_reply *reply)
+{
+    const struct aof *aof = node->aof;
+    if (reply->write <= aof->void_writes) return true;
+    /* Who comes when the disk has been out of order for that long is told at once. */
+    bool is_out_of_order = aof->trouble != NULL && !aof->takes_deletions;
+    if (is_out_of_order && reply->since_ms - aof->trouble_since_ms >= AOF_PATIENCE_MS) return true;
+    return node->clock.now_ms - reply->since_ms >= AOF_PATIENCE_MS;
+}

@@ -1,0 +1,343 @@
+/* AOF or snapshot?
+ *
+ * An AOF tells its age at its end, so it is loaded first, and nearly always that is all. If the
+ * snapshot may be newer, that is loaded in its place and the two are compared by digest: a Valkey
+ * that was shut down leaves an AOF without times beside a snapshot of the same data.
+ *
+ * Being newer does not make a snapshot the right one: a single start with the wrong options writes
+ * an empty one. It replaces the AOF only if it continues the AOF's replication stream.
+ *
+ * Valkey's AOF names no stream, and its replay need not give what Valkey saved at the shutdown. So
+ * no difference between those two refuses a start: the AOF is loaded, as Valkey would do. */
+#include "node/aof/load.h"
+
+#include "base/log.h"
+#include "node/aof/aof.h"
+#include "node/core/data.h"
+#include "node/core/state.h"
+#include "node/snapshot/snapshots.h"
+#include "persist/aof/directory.h"
+#include "persist/aof/lock.h"
+#include <stdio.h>
+
+/* The process before us may still be ending: orchestrators start the next one early. */
+#define LOCK_PATIENCE_MS 10000
+#define LOCK_RETRY_MS    50
+/* The kernel dates files by a clock that is up to a tick behind. */
+#define FILE_DATE_LAG_NS 50000000
+
+void aof_load_pass_over(const struct node *node)
+{
+    struct aof_home home = aof_home_of(node);
+    struct aof_path found = aof_folder_find(&home);
+    if (found.text[0] == 0) return;
+    log_warning("The append log %s is not loaded and left alone, because appendonly is no",
+                found.text);
+}
+
+static enum err take_lock(struct aof_load *load, const struct node *node, char *why)
+{
+    struct aof_home home = aof_home_of(node);
+    char holder[AOF_HOLDER_SIZE];
+    enum err err;
+    for (time_ms waited_ms = 0;; waited_ms += LOCK_RETRY_MS) {
+        err = aof_lock(&home, node->options.process_id, &load->lock, holder);
+        if (err != ERR_LOCKED || waited_ms >= LOCK_PATIENCE_MS || node->options.wait_us == NULL)
+            break;
+        if (waited_ms == 0)
+            log_warning("The append log in %s is in use by %s: waiting up to %d seconds",
+                        home.folder, holder, LOCK_PATIENCE_MS / 1000);
+        node->options.wait_us((time_us)LOCK_RETRY_MS * 1000);
+    }
+    if (err == ERR_LOCKED)
+        snprintf(why, AOF_REASON_SIZE,
+                 "Fatal error: the append log in %.60s is locked by %s. Stop that server, or give "
+                 "this one a 'dir' or 'appenddirname' of its own.",
+                 home.folder, holder);
+    else if (err)
+        snprintf(why, AOF_REASON_SIZE, "Can't open or create append-only dir %.100s: %s",
+                 home.folder, err_text(err));
+    return err;
+}
+
+static enum err check_unlisted(const struct aof_load *load, const struct node *node, char *why)
+{
+    struct aof_home home = aof_home_of(node);
+    struct aof_path unlisted = aof_folder_find_unlisted(&home, &load->manifest);
+    if (unlisted.text[0] == 0) return ERR_NONE;
+    if (load->manifest.count == 0) {
+        log_warning(
+            "Found %s, but not the manifest %s. Nothing was changed. Put the manifest back; "
+            "or, to start without the data of the AOF, run in %s: mv '%s' '%s.unused'",
+            unlisted.text, aof_manifest_path(&home).text, node->config->dir, home.folder,
+            home.folder);
+        snprintf(why, AOF_REASON_SIZE, "Fatal error: the AOF has lost its manifest. Exiting.");
+        return ERR_INVALID;
+    }
+    log_warning("%s holds data, but the manifest %s does not list it. Nothing was changed. Put the "
+                "right manifest back, or add the line 'file NAME seq NUMBER type i' ('type b' for "
+                "a base) in the order of the numbers.",
+                unlisted.text, aof_manifest_path(&home).text);
+    log_warning("To start from the listed files alone, run in %s: mv '%s' '%s.unused'",
+                node->config->dir, unlisted.text, unlisted.text);
+    snprintf(why, AOF_REASON_SIZE, "Fatal error: the AOF manifest is incomplete. Exiting.");
+    return ERR_INVALID;
+}
+
+enum err aof_load_open(struct aof_load *load, struct node *node, char *why)
+{
+    struct aof_home home = aof_home_of(node);
+    enum err err = take_lock(load, node, why);
+    if (err) return err;
+    bool is_upgraded;
+    err = aof_folder_open(&home, &load->manifest, &is_upgraded, why);
+    if (err) {
+        log_warning("*** FATAL AOF MANIFEST FILE ERROR *** %s", aof_manifest_path(&home).text);
+        return err;
+    }
+    err = check_unlisted(load, node, why);
+    if (err) return err;
+    if (is_upgraded)
+        log_notice("Successfully migrated an old-style AOF into the AOF directory (%s).",
+                   home.folder);
+    err = aof_replay_init(&load->replay, node, &load->manifest);
+    if (err) snprintf(why, AOF_REASON_SIZE, "Fatal error loading the append log. Exiting.");
+    load->has_data = !load->replay.is_done;
+    return err;
+}
+
+void aof_load_fini(struct aof_load *load, struct node *node)
+{
+    aof_replay_fini(&load->replay, node);
+    aof_manifest_fini(&load->manifest);
+    buffer_fini(&load->terms);
+    file_close(load->lock);
+    load->lock = NULL;
+}
+
+/* ---- choosing ----------------------------------------------------------------------------- */
+
+static void tell_alive(void *context, uint64_t bytes, uint64_t keys)
+{
+    const struct node *node = context;
+    (void)bytes;
+    (void)keys;
+    if (node->options.goes_on != NULL) node->options.goes_on(node->options.shell);
+}
+
+static uint64_t data_digest(struct node *node, struct buffer *terms)
+{
+    struct snapshot_options about;
+    snapshots_describe(node, &about);
+    about.progress = tell_alive;
+    about.progress_context = node;
+    return aof_data_digest(node->keyspace, &about, terms);
+}
+
+/* What Valkey makes when it is switched on beside a snapshot, and what lies there when a backup is
+ * put into the folder of a new server: it has no last write that a snapshot could be older than. */
+static bool was_never_written(const struct aof_load *load, struct node *node)
+{
+    return load->manifest.base_sequence <= 1 && load->replay.story.commands == 0 &&
+           !node_has_keys(node) && data_digest(node, NULL) == 0;
+}
+
+static int64_t modified_ns(struct disk *disk, const char *path)
+{
+    struct file *file = NULL;
+    int64_t time_ns = disk_open(disk, path, DISK_READ, &file) ? 0 : file_modified_ns(file);
+    file_close(file);
+    return time_ns;
+}
+
+/* Valkey's records say neither time nor offset, so the date of their file is all there is. A copy
+ * can only make that later. The date of the snapshot's file proves nothing, for the same reason. */
+static bool was_saved_later(const struct aof_replay *replay, int64_t created_s)
+{
+    if (replay->story.is_dated && created_s > replay->story.written_s) return true;
+    int64_t log_ns =
+        modified_ns(replay->home.disk, aof_path(&replay->home, replay->part->name).text);
+    return log_ns > 0 && created_s > (log_ns + FILE_DATE_LAG_NS) / 1000000000;
+}
+
+/* A server with the AOF on has an increment, or the single file of old. Only Eir saves an epoch. */
+static bool may_be_of_shutdown(const struct aof_replay *replay,
+                               const struct snapshot_lineage *snapshot)
+{
+    const struct aof_part *last = replay->part;
+    return (last->kind == AOF_INCREMENT || strcmp(last->name, replay->home.stem) == 0) &&
+           !data_epoch_is_known(&snapshot->epoch);
+}
+
+bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
+{
+    const char *snapshot = node->config->dbfilename;
+    if (load->overrules_snapshot || aof_has_noted_snapshot(&load->replay.home, snapshot))
+        return false;
+    int64_t created_s;
+    struct snapshot_lineage lineage;
+    enum err err = intake_peek(node, snapshot, &created_s, &lineage);
+    if (err == ERR_NOT_FOUND) return false;
+    if (err == ERR_MALFORMED || err == ERR_TRUNCATED) {
+        log_warning("%s is no snapshot (%s): going on with the append log", snapshot,
+                    err_text(err));
+        return false;
+    }
+    load->age = was_never_written(load, node)
+                    ? AOF_SNAPSHOT_DESCENDS
+                    : aof_age_compare(&load->replay.story, created_s, &lineage);
+    if (load->age == AOF_LOG_IS_YOUNGER) return false;
+    bool is_valkeys = !load->replay.story.lineage.is_known;
+    bool may_descend = is_valkeys && was_saved_later(&load->replay, created_s);
+    load->wins_in_doubt =
+        is_valkeys && (!may_descend || may_be_of_shutdown(&load->replay, &lineage));
+    log_notice("The snapshot %s (Unix time %lld) may be younger than the append log (%lld%s): "
+               "loading it to compare",
+               snapshot, (long long)created_s, (long long)load->replay.story.written_s,
+               load->replay.story.is_dated ? "" : " or later");
+    load->digest = data_digest(node, may_descend ? &load->terms : NULL);
+    data_flush(node);
+    return true;
+}
+
+static enum err load_log_again(struct aof_load *load, struct node *node)
+{
+    load->has_data = load->overrules_snapshot = true;
+    data_flush(node);
+    aof_replay_fini(&load->replay, node);
+    return aof_replay_init(&load->replay, node, &load->manifest);
+}
+
+/* Valkey's AOF names no stream, and Valkey saves some keys at a shutdown that it never logged. So
+ * there a newer snapshot proves its descent by having every key of the AOF unchanged. An AOF that
+ * was flushed has none to prove it by. */
+static void compare_data(struct aof_load *load, struct node *node)
+{
+    struct buffer terms = { 0 };
+    bool may_descend = load->terms.size > 0;
+    load->has_data = data_digest(node, may_descend ? &terms : NULL) == load->digest;
+    if (may_descend && !load->has_data && aof_digests_contain(&terms, &load->terms))
+        load->age = AOF_SNAPSHOT_DESCENDS;
+    buffer_fini(&terms);
+}
+
+enum err aof_load_choose(struct aof_load *load, struct node *node)
+{
+    const char *snapshot = node->config->dbfilename;
+    const char *folder = load->replay.home.folder;
+    compare_data(load, node);
+    if (load->has_data) log_notice("%s and the append log hold the same data", snapshot);
+    if (load->has_data || load->age == AOF_SNAPSHOT_DESCENDS) return ERR_NONE;
+    if (load->wins_in_doubt) return load_log_again(load, node);
+    log_warning("The snapshot %s and the AOF %s hold different data, and nothing shows that one "
+                "continues the other. Nothing was changed.",
+                snapshot, aof_manifest_path(&load->replay.home).text);
+    log_warning("To start from the AOF, as Valkey would, run in %s: mv '%s' '%s.unused'",
+                node->config->dir, snapshot, snapshot);
+    log_warning("To start from the snapshot, which is right if the data were last changed with "
+                "'appendonly no', run in %s: mv '%s' '%s.unused'",
+                node->config->dir, folder, folder);
+    return ERR_INVALID;
+}
+
+/* ---- going on ----------------------------------------------------------------------------- */
+
+static enum err cut_torn_end(const struct aof_replay *replay)
+{
+    const char *name = replay->part->name;
+    char what[AOF_REASON_SIZE];
+    aof_damage_describe(&replay->damage, what);
+    log_warning("!!! Warning: short read while loading the AOF file %s!!! %s", name, what);
+    log_warning("!!! Truncating the AOF %s at offset %llu !!!", name,
+                (unsigned long long)replay->tail.size);
+    struct aof_cut cut;
+    enum err err =
+        aof_cut(replay->home.disk, aof_path(&replay->home, name).text, replay->tail.size, &cut);
+    if (err) {
+        log_warning("Error truncating the AOF file %s: %s", name, err_text(err));
+        return err;
+    }
+    log_warning("AOF %s loaded anyway because aof-load-truncated is enabled. The %llu bytes that "
+                "were cut (checksum CRC-32C %08x) are %s%s",
+                name, (unsigned long long)cut.size, cut.checksum,
+                cut.kept.text[0] ? "kept in " : "not kept: there is no room", cut.kept.text);
+    return ERR_NONE;
+}
+
+/* The next sync line must name all that was loaded as synced. If it did not, and its own write were
+ * torn, everything since the line before would go with it: of a file of Valkey's, all. */
+static enum err sync_last_part(const struct aof_replay *replay)
+{
+    struct file *file = NULL;
+    enum err err = disk_open(replay->home.disk, aof_path(&replay->home, replay->part->name).text,
+                             DISK_APPEND, &file);
+    if (!err) err = file_sync(file);
+    file_close(file);
+    if (err)
+        log_warning("Can't sync the append-only file %s: %s", replay->part->name, err_text(err));
+    return err;
+}
+
+/* It may be the right one all the same, so the next save must not destroy it. */
+static void set_snapshot_aside(const struct node *node)
+{
+    const char *snapshot = node->config->dbfilename;
+    struct aof_path aside;
+    snprintf(aside.text, sizeof(aside.text), "%s.replaced-%lld", snapshot,
+             (long long)(node->clock.wall_ms / 1000));
+    enum err err = disk_rename(node->options.disk, snapshot, aside.text);
+    log_warning("The snapshot %s holds other data than the AOF. The AOF was loaded, as Valkey "
+                "would do, and the snapshot %s renamed to %s",
+                snapshot, err ? "could not be" : "was", aside.text);
+    log_warning("If the data were last changed with 'appendonly no', the snapshot is the right "
+                "one: stop the server, give the snapshot its name back, and move %s away",
+                node->config->appenddirname);
+}
+
+static enum err resume_log(struct aof_load *load, struct node *node)
+{
+    const struct aof_replay *replay = &load->replay;
+    enum err err = replay->is_torn ? cut_torn_end(replay) : sync_last_part(replay);
+    if (err) return err;
+    if (load->overrules_snapshot) set_snapshot_aside(node);
+    struct aof_found found = { .manifest = load->manifest,
+                               .lock = load->lock,
+                               .base_size = replay->base_size,
+                               .size = replay->size };
+    if (replay->part->kind == AOF_INCREMENT) found.tail = replay->tail;
+    found.tail.synced = found.tail.size;
+    load->manifest = (struct aof_manifest){ 0 };
+    load->lock = NULL;
+    aof_note_snapshot(&replay->home, node->config->dbfilename);
+    return aof_resume(node, &found);
+}
+
+/* Files without a manifest go aside too: the new log would take their names. */
+static enum err begin_log(struct aof_load *load, struct node *node)
+{
+    const struct aof_home *home = &load->replay.home;
+    struct aof_path aside;
+    enum err err = aof_folder_set_aside(home, &load->manifest, node->clock.wall_ms / 1000, &aside);
+    if (err) {
+        log_warning("Can't move the old append log from %s to %s: %s", home->folder, aside.text,
+                    err_text(err));
+        return err;
+    }
+    if (aside.text[0] != 0)
+        log_warning("The append log in %s %s: it was renamed to %s, and a new one begins",
+                    home->folder,
+                    load->manifest.count > 0 ? "is older than the snapshot" : "has no manifest",
+                    aside.text);
+    struct file *lock = load->lock;
+    load->lock = NULL;
+    aof_note_snapshot(home, node->config->dbfilename);
+    return aof_begin(node, lock);
+}
+
+enum err aof_load_finish(struct aof_load *load, struct node *node)
+{
+    size_t removed = aof_folder_tidy(&load->replay.home);
+    if (removed > 0)
+        log_notice("Removed %zu temporary files from %s", removed, load->replay.home.folder);
+    return load->has_data ? resume_log(load, node) : begin_log(load, node);
+}

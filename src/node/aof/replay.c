@@ -1,0 +1,281 @@
+/* Replaying a log: file by file, in each a snapshot or commands or both. Messages begin with
+ * Valkey's words where it has some, for operators and their scripts search for them. */
+#include "node/aof/replay.h"
+
+#include "base/log.h"
+#include "engine/replay.h"
+#include "node/core/data.h"
+#include "node/core/state.h"
+#include "node/snapshot/snapshots.h"
+
+#define NAME_SHOWN_MAX 64
+#define SLICE_NS       5000000 /* a few bytes can be a lot of work */
+
+struct aof_home aof_home_of(const struct node *node)
+{
+    return (struct aof_home){ .disk = node->options.disk,
+                              .folder = node->config->appenddirname,
+                              .stem = node->config->appendfilename };
+}
+
+static enum err open_part(struct aof_replay *replay, const struct aof_part *part)
+{
+    enum err err = disk_open(replay->home.disk, aof_path(&replay->home, part->name).text, DISK_READ,
+                             &replay->file);
+    if (!err) err = file_size(replay->file, &replay->file_size);
+    if (err == ERR_NOT_FOUND)
+        log_warning("The AOF file %s doesn't exist, but %s names it. Put it back, or remove its "
+                    "line to go on without its data.",
+                    part->name, aof_manifest_path(&replay->home).text);
+    else if (err)
+        log_warning("Fatal error: can't open the append log file %s for reading: %s", part->name,
+                    err_text(err));
+    return err;
+}
+
+static void close_part(struct aof_replay *replay)
+{
+    intake_fini(&replay->intake);
+    aof_reader_destroy(replay->reader);
+    file_close(replay->file);
+    buffer_fini(&replay->refusal);
+    replay->refusal = (struct buffer){ 0 };
+    replay->reader = NULL;
+    replay->file = NULL;
+}
+
+enum err aof_replay_init(struct aof_replay *replay, struct node *node,
+                         const struct aof_manifest *manifest)
+{
+    struct session_options options = { .kind = SESSION_LOADING, .fd = -1 };
+    *replay =
+        (struct aof_replay){ .home = aof_home_of(node),
+                             .manifest = manifest,
+                             .session = session_create(node->engine, &options, node->clock.now_ms),
+                             .is_done = aof_manifest_next(manifest, NULL) == NULL };
+    for (const struct aof_part *part = NULL; (part = aof_manifest_next(manifest, part)) != NULL;) {
+        enum err err = open_part(replay, part);
+        close_part(replay);
+        if (err) return err;
+        replay->size += replay->file_size;
+    }
+    return ERR_NONE;
+}
+
+void aof_replay_fini(struct aof_replay *replay, struct node *node)
+{
+    close_part(replay);
+    if (replay->session != NULL) session_destroy(node->engine, replay->session);
+    replay->session = NULL;
+}
+
+/* ---- one file ----------------------------------------------------------------------------- */
+
+static bool is_in_last_part(const struct aof_replay *replay)
+{
+    return aof_manifest_next(replay->manifest, replay->part) == NULL;
+}
+
+static enum err cannot_read(const struct aof_replay *replay, enum err err)
+{
+    log_warning("Unrecoverable error reading the append only file %s: %s", replay->part->name,
+                err_text(err));
+    return err;
+}
+
+static void begin_commands(struct aof_replay *replay, const struct node *node, uint64_t start)
+{
+    uint64_t end =
+        replay->is_torn && is_in_last_part(replay) ? replay->damage.sound_size : replay->file_size;
+    replay->reader = aof_reader_create(replay->file, start, MAX(start, end), &replay->story);
+    if (node->config->key_load_delay_us != 0) replay->reader->run_max = 1;
+}
+
+static enum err begin_part(struct aof_replay *replay, struct node *node)
+{
+    replay->part = aof_manifest_next(replay->manifest, replay->part);
+    replay->file_began_ms = node->clock.now_ms;
+    enum err err = open_part(replay, replay->part);
+    if (err) return err;
+    bool has_preamble = false;
+    if (replay->size_before == 0)
+        err = aof_has_preamble(replay->file, replay->part->name, &has_preamble);
+    if (err) return cannot_read(replay, err);
+    if (!has_preamble) {
+        begin_commands(replay, node, 0);
+        return ERR_NONE;
+    }
+    log_notice("Reading RDB base file on AOF loading...");
+    /* Commands that follow may give a key whose time has passed a new one. */
+    intake_init(&replay->intake, node, true);
+    return ERR_NONE;
+}
+
+static void tell_conversion(const struct aof_replay *replay)
+{
+    char head[8];
+    size_t got;
+    if (file_read(replay->file, 0, head, sizeof(head), &got)) return;
+    const char *conversion = aof_conversion_of(bytes_of(head, got));
+    if (conversion != NULL) log_warning("The file %s %s", replay->part->name, conversion);
+}
+
+static enum err read_preamble(struct aof_replay *replay, struct node *node)
+{
+    struct intake *intake = &replay->intake;
+    enum err err = intake_slice(intake, node, replay->file);
+    replay->loaded = replay->size_before + intake->offset;
+    if (err) tell_conversion(replay);
+    if (err)
+        log_warning("Error reading the RDB base file %s, AOF loading aborted: %s. Restore it from "
+                    "a backup or a replica, or see what 'eir-check --fix %s' can save.",
+                    replay->part->name, intake->reason, aof_manifest_path(&replay->home).text);
+    if (err || !intake->is_done) return err;
+    aof_story_date(&replay->story, snapshot_reader_result(intake->reader)->created_s);
+    begin_commands(replay, node, intake->offset);
+    intake_fini(intake);
+    return ERR_NONE;
+}
+
+static enum err end_part(struct aof_replay *replay, const struct node *node)
+{
+    if (replay->refusal.size > 0) {
+        log_warning("Error reading the append only file %s at offset %llu, error: %.*s",
+                    replay->part->name, (unsigned long long)replay->refused_at,
+                    (int)replay->refusal.size, replay->refusal.data);
+        return ERR_UNSUPPORTED;
+    }
+    bool is_base = replay->part->kind == AOF_BASE;
+    replay->tail = replay->reader->tail;
+    replay->size_before += replay->tail.size;
+    if (is_base) replay->base_size = replay->tail.size;
+    if (replay->tail.size > 0)
+        log_notice("DB loaded from %s file %s: %.3f seconds", is_base ? "base" : "incr",
+                   replay->part->name, (double)(node->clock.now_ms - replay->file_began_ms) / 1000);
+    close_part(replay);
+    replay->is_done = is_in_last_part(replay);
+    if (replay->is_done) replay->size = replay->size_before;
+    return ERR_NONE;
+}
+
+/* ---- damage ------------------------------------------------------------------------------- */
+
+static enum err refuse_damage(const struct aof_replay *replay, const struct aof_damage *damage)
+{
+    char what[AOF_REASON_SIZE];
+    aof_damage_describe(damage, what);
+    bool is_short = damage->fault == AOF_FAULT_SHORT || damage->fault == AOF_FAULT_TRANSACTION;
+    bool is_last = is_in_last_part(replay);
+    log_warning("%s reading the append only file %s: %s%s.",
+                is_short ? "Unexpected end of file" : "Bad file format", replay->part->name, what,
+                is_last ? "" : "; it is not the last file");
+    if (damage->conversion != NULL) {
+        log_warning("Nothing was changed. Convert the file back, or restore it from a backup.");
+        return ERR_MALFORMED;
+    }
+    const char *other = "";
+    if (is_last && damage->verdict == AOF_TORN)
+        other = " With 'aof-load-truncated yes' the server does that itself.";
+    else if (damage->fault == AOF_FAULT_CHECKSUM)
+        other = " If the file was edited on purpose, use --accept-edits in the place of --fix.";
+    log_warning("Nothing was changed. Restore the log from a backup or a replica, or run "
+                "'eir-check --fix %s' (also named valkey-check-aof), which cuts it off at offset "
+                "%llu and keeps the rest beside it.%s",
+                aof_manifest_path(&replay->home).text, (unsigned long long)damage->sound_size,
+                other);
+    return ERR_MALFORMED;
+}
+
+static enum err meet_damage(struct aof_replay *replay, struct node *node)
+{
+    const struct aof_damage *damage = &replay->reader->damage;
+    bool may_cut = node->config->aof_load_truncated && is_in_last_part(replay) && !replay->is_torn;
+    if (!may_cut || damage->verdict != AOF_TORN) return refuse_damage(replay, damage);
+    replay->is_torn = true;
+    replay->damage = *damage;
+    if (damage->sound_size == replay->reader->at) return end_part(replay, node);
+
+    log_notice("The last write to %s is torn, and part of it was applied: loading again without it",
+               replay->part->name);
+    close_part(replay);
+    data_flush(node);
+    replay->part = NULL;
+    replay->story = (struct aof_story){ 0 };
+    replay->size_before = replay->loaded = 0;
+    return ERR_NONE;
+}
+
+/* ---- commands ----------------------------------------------------------------------------- */
+
+/* A refusal waits for the end of the file: the command may turn out to be a piece of damage. */
+static void run_one(struct aof_replay *replay, struct node *node, const struct bytes *argv,
+                    uint32_t argc)
+{
+    replay->session->db = replay->reader->run.db;
+    enum replay_result result = engine_replay(node->engine, replay->session, argv, argc);
+    if (result == REPLAY_DONE) return;
+    struct buffer *refusal = &replay->refusal;
+    buffer_append_text(refusal, result == REPLAY_WRONG_ARITY ? "wrong number of arguments for "
+                                                             : "unknown command ");
+    size_t quote_at = refusal->size;
+    buffer_append_quoted(refusal, bytes_of(argv[0].data, MIN(argv[0].size, NAME_SHOWN_MAX)));
+    refusal->data[quote_at] = refusal->data[refusal->size - 1] = '\'';
+    buffer_append_text(refusal, ". Let the server that wrote the log rewrite it (BGREWRITEAOF).");
+}
+
+static void run_step(struct aof_replay *replay, struct node *node, enum aof_step step)
+{
+    const struct aof_reader *reader = replay->reader;
+    const struct request_run *run = &reader->run;
+    uint32_t databases = keyspace_database_count(node->keyspace);
+    if (replay->refusal.size > 0) return;
+    replay->refused_at = reader->step_at;
+    if ((uint32_t)run->db >= databases) {
+        buffer_printf(&replay->refusal,
+                      "a write to database %d, but there are only %u. Raise '%s'.", run->db,
+                      databases, node->cluster != NULL ? "cluster-databases" : "databases");
+    } else if (step == AOF_READ_COMMAND) {
+        run_one(replay, node, reader->record.argv, reader->record.argc);
+    } else if (!engine_replay_run(node->engine, replay->session, run)) {
+        const struct bytes *argv = run->argv;
+        for (uint32_t i = 0; i < run->count && replay->refusal.size == 0; argv += run->argc[i++]) {
+            replay->refused_at = reader->step_at + (i > 0 ? run->end[i - 1] : 0);
+            run_one(replay, node, argv, run->argc[i]);
+        }
+    }
+}
+
+static enum err read_commands(struct aof_replay *replay, struct node *node)
+{
+    struct aof_reader *reader = replay->reader;
+    uint64_t until = reader->at + intake_slice_size(node);
+    uint64_t until_ns = engine_counters(node->engine)->command_ns + SLICE_NS;
+    engine_begin(node->engine, node_engine_clock(node));
+    while (reader->at < until && engine_counters(node->engine)->command_ns < until_ns) {
+        enum aof_step step = aof_reader_next(reader);
+        replay->loaded = replay->size_before + reader->at;
+        switch (step) {
+        case AOF_READ_RUN:
+        case AOF_READ_COMMAND: run_step(replay, node, step); break;
+        case AOF_READ_MARK:
+        case AOF_READ_OTHER: break;
+        case AOF_READ_END: return end_part(replay, node);
+        case AOF_READ_DAMAGE: return meet_damage(replay, node);
+        case AOF_READ_ERROR: return cannot_read(replay, reader->err);
+        }
+    }
+    pace_loaded(node, replay->story.commands);
+    return ERR_NONE;
+}
+
+enum err aof_replay_slice(struct aof_replay *replay, struct node *node)
+{
+    ensure(!replay->is_done);
+    enum err err = replay->file == NULL ? begin_part(replay, node) : ERR_NONE;
+    if (err) return err;
+    if (replay->reader == NULL) return read_preamble(replay, node);
+    engine_propagation_switch(node->engine, false); /* for what scripts do */
+    err = read_commands(replay, node);
+    engine_propagation_switch(node->engine, true);
+    return err;
+}

@@ -1,0 +1,428 @@
+/* A new base for the append log.
+ *
+ *   prepare -> the data as of one moment go to a temporary file,  -> commit -> remove history
+ *              and records from that moment on to a new increment
+ *
+ * Until the commit the old base with all increments is the log, so a failure only removes the
+ * temporary file. A first base differs in that its increment belongs to no log before. */
+#include "base/log.h"
+#include "node/aof/jobs.h"
+#include "node/core/effects.h"
+#include "node/core/options.h"
+#include "node/core/state.h"
+#include "node/snapshot/snapshots.h"
+#include "persist/aof/directory.h"
+#include "persist/aof/guess.h"
+
+/* As Valkey: after three failures in a row 1, 2, 4 ... 60 minutes. */
+#define FAILURES_FREE   3
+#define MINUTE_MS       INT64_C(60000)
+#define BACK_OFF_MAX_MS (60 * MINUTE_MS)
+#define AGAIN_MS        1000
+#define ANSWER_MS       2000 /* BGREWRITEAOF waits no longer to learn whether there is room */
+
+#define STARTED_TEXT "Background append only file rewriting started"
+#define FAILED_TEXT                                                                                \
+    "ERR Can't execute an AOF background rewriting. Please check the server logs for more "        \
+    "information."
+
+static void move_to(struct aof_rewrite *rewrite, enum rewrite_state next)
+{
+    static const unsigned may_become[] = {
+        [REWRITE_IDLE] = 1u << REWRITE_PREPARING,
+        [REWRITE_PREPARING] = 1u << REWRITE_READY | 1u << REWRITE_TIDYING,
+        [REWRITE_READY] = 1u << REWRITE_WRITING | 1u << REWRITE_TIDYING,
+        [REWRITE_WRITING] = 1u << REWRITE_COMMITTING | 1u << REWRITE_TIDYING,
+        [REWRITE_COMMITTING] = 1u << REWRITE_TIDYING,
+        [REWRITE_TIDYING] = 1u << REWRITE_IDLE,
+    };
+    ensure(may_become[rewrite->state] & 1u << next);
+    rewrite->state = next;
+}
+
+bool aof_rewrite_is_running(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    if (aof->rewrite.state != REWRITE_IDLE) return !aof->rewrite.is_probe;
+    /* It begins at the end of this turn. */
+    return aof->state == AOF_NEEDS_BASE && aof->rewrite.next_ms <= node->clock.now_ms &&
+           snapshots_base_may_begin(node);
+}
+
+bool aof_rewrite_is_scheduled(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    return (aof->rewrite.is_asked_for || aof->state == AOF_NEEDS_BASE) &&
+           !aof_rewrite_is_running(node);
+}
+
+static void answer_client(struct node *node, bool has_started)
+{
+    struct aof_rewrite *rewrite = &node->aof->rewrite;
+    struct session *session =
+        rewrite->session_id != 0 ? engine_session_find(node->engine, rewrite->session_id) : NULL;
+    rewrite->session_id = 0;
+    if (session == NULL || session->blocked.reason != BLOCK_HOST) return;
+    session_unblock(node->engine, session);
+    if (has_started)
+        resp_simple(&session->writer, STARTED_TEXT);
+    else
+        resp_error(&session->writer, FAILED_TEXT);
+    session_has_output(node->engine, session);
+}
+
+/* ---- the end ------------------------------------------------------------------------------ */
+
+static void act_forget(struct aof_order *order)
+{
+    aof_writer_forget_history(order->writer, order->removes_history);
+    aof_writer_flush(order->writer, &order->flush);
+}
+
+static void then_forgotten(struct node *node, struct aof_order *order)
+{
+    (void)order;
+    move_to(&node->aof->rewrite, REWRITE_IDLE);
+    answer_client(node, false);
+    if (node->aof->state == AOF_OFF) (void)aof_order_close(node);
+}
+
+static void forget(struct node *node)
+{
+    struct aof_order *order = aof_order(node, false);
+    order->act = act_forget;
+    order->then = then_forgotten;
+    order->removes_history = !node->config->aof_disable_auto_gc;
+}
+
+/* Removing gigabytes takes seconds, for which no sync shall wait: so on a lane of its own. */
+struct removal {
+    struct node_job job;
+    const struct aof_writer *writer; /* only asked for names */
+    struct aof_manifest manifest;    /* owned */
+};
+
+static void removal_run(struct node_job *job)
+{
+    struct removal *removal = CONTAINER_OF(job, struct removal, job);
+    const struct aof_home *home = aof_writer_home(removal->writer);
+    aof_manifest_remove_history(&removal->manifest, home);
+    /* If it stays, the next rewrite or the next start takes it. */
+    enum err ignored = disk_remove(home->disk, aof_writer_base_path(removal->writer).text);
+    (void)ignored;
+}
+
+static void removal_done(struct node *node, struct node_job *job)
+{
+    (void)job;
+    forget(node);
+}
+
+static void removal_destroy(struct node_job *job)
+{
+    struct removal *removal = CONTAINER_OF(job, struct removal, job);
+    aof_manifest_fini(&removal->manifest);
+    memory_free(removal);
+}
+
+/* `manifest` names the history; NULL: there is none. */
+static void tidy(struct node *node, const struct aof_manifest *manifest)
+{
+    struct aof_rewrite *rewrite = &node->aof->rewrite;
+    bool has_files = rewrite->state >= REWRITE_WRITING;
+    move_to(rewrite, REWRITE_TIDYING);
+    if (!has_files) {
+        forget(node);
+        return;
+    }
+    rewrite->last_duration_ms = node->clock.now_ms - rewrite->started_ms;
+    struct removal *removal = memory_alloc_zero(sizeof(*removal));
+    removal->job = (struct node_job){
+        .lane = LANE_TIDY, .run = removal_run, .done = removal_done, .destroy = removal_destroy
+    };
+    removal->writer = node->aof->writer;
+    if (manifest != NULL && !node->config->aof_disable_auto_gc)
+        removal->manifest = aof_manifest_copy(manifest);
+    node_run_beside(node, &removal->job);
+}
+
+static time_ms back_off_ms(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    /* Writes are refused until one succeeds: no time to wait for minutes. */
+    if (aof->state == AOF_NEEDS_BASE && aof->is_relied_on)
+        return AGAIN_MS + 2 * (node->clock.now_ms - aof->rewrite.started_ms);
+    if (aof->rewrite.failures < FAILURES_FREE) return AGAIN_MS;
+    time_ms wait_ms = MINUTE_MS << MIN(aof->rewrite.failures - FAILURES_FREE, 6);
+    wait_ms = MIN(wait_ms, BACK_OFF_MAX_MS);
+    log_warning("Background AOF rewrite has repeatedly failed and triggered the limit, will retry "
+                "in %d minutes",
+                (int)(wait_ms / MINUTE_MS));
+    return wait_ms;
+}
+
+static void fail(struct node *node, enum err err, const char *why)
+{
+    struct aof *aof = node->aof;
+    node_trace(node, LOG_LEVEL_WARNING, "Background AOF rewrite terminated with error: %s", why);
+    aof->rewrite.last_err = err;
+    aof->rewrite.failures++;
+    aof->rewrite.next_ms = node->clock.now_ms + back_off_ms(node);
+    /* A guess that was too low would be made again. */
+    if (aof->rewrite.state >= REWRITE_WRITING) aof->rewrite.next_probe_ms = aof->rewrite.next_ms;
+    if (aof->state == AOF_NEEDS_BASE) aof_stop_recording(node);
+    tidy(node, NULL);
+}
+
+static void act_commit(struct aof_order *order)
+{
+    aof_folder_mark_unfinished(aof_writer_home(order->writer));
+    order->err = aof_writer_commit(order->writer, order->is_snapshot);
+    aof_writer_flush(order->writer, &order->flush);
+    order->manifest = aof_writer_copy_manifest(order->writer);
+    /* The new base has the node's data, whatever snapshot lies there. */
+    if (!order->err && !aof_writer_status(order->writer).err)
+        aof_note_snapshot(aof_writer_home(order->writer), order->dbfilename);
+}
+
+static void then_committed(struct node *node, struct aof_order *order)
+{
+    struct aof *aof = node->aof;
+    /* Only a running log tries the manifest again. */
+    enum err err = order->err || aof->state != AOF_OFF ? order->err : order->status.err;
+    if (err && !aof->rewrite.is_cancelled) {
+        fail(node, err, err_text(err));
+        return;
+    }
+    tidy(node, &order->manifest);
+    if (aof->rewrite.is_cancelled) return;
+    node_trace(node, LOG_LEVEL_NOTICE, "Background AOF rewrite finished successfully");
+    aof->rewrite.last_err = ERR_NONE;
+    aof->rewrite.failures = 0;
+    aof->rewrite.next_ms = 0;
+    aof->rewrite.size_after = order->status.size;
+    if (aof->state != AOF_NEEDS_BASE) return;
+    aof->state = AOF_ON;
+    aof->is_relied_on = true;
+}
+
+static void base_written(struct node *node, enum err err)
+{
+    struct aof_rewrite *rewrite = &node->aof->rewrite;
+    ensure(rewrite->state == REWRITE_WRITING);
+    if (rewrite->is_cancelled) {
+        tidy(node, NULL);
+    } else if (err) {
+        fail(node, err, err_text(err));
+    } else {
+        log_notice("Background AOF rewrite terminated with success");
+        move_to(rewrite, REWRITE_COMMITTING);
+        struct aof_order *order = aof_order(node, true);
+        bytes_to_text(bytes_text(node->config->dbfilename), order->dbfilename,
+                      sizeof(order->dbfilename));
+        order->act = act_commit;
+        order->then = then_committed;
+        order->is_snapshot = rewrite->is_snapshot;
+    }
+}
+
+/* ---- the beginning ------------------------------------------------------------------------ */
+
+/* Records from here on belong behind the new base. */
+static void split(struct node *node)
+{
+    struct aof *aof = node->aof;
+    /* A log that cannot be written is not continued, but replaced. */
+    if (aof->status.err) aof_stop_recording(node);
+    if (!node_is_replica(node)) backlog_forget_db(node->backlog);
+    if (aof->feed.batch != NULL)
+        (void)aof_order(node, false);
+    else
+        aof_feed_start(node);
+    aof_order(node, false)->batch->begins_file = true;
+    aof->feed.stamped_s = 0;
+}
+
+static void begin(struct node *node)
+{
+    struct aof *aof = node->aof;
+    struct aof_rewrite *rewrite = &aof->rewrite;
+    if (aof->state != AOF_OFF) split(node);
+    move_to(rewrite, REWRITE_WRITING);
+    rewrite->is_snapshot = node->config->aof_use_rdb_preamble;
+    rewrite->is_asked_for = false;
+    rewrite->count++;
+    node_trace(node, LOG_LEVEL_NOTICE, STARTED_TEXT);
+    answer_client(node, true);
+    snapshots_base_begin(node, aof_writer_base_path(aof->writer).text, rewrite->is_snapshot,
+                         base_written);
+}
+
+static void act_make_room(struct aof_order *order)
+{
+    aof_writer_make_room(order->writer, order->size);
+}
+
+static void then_room_made(struct node *node, struct aof_order *order)
+{
+    (void)order;
+    move_to(&node->aof->rewrite, REWRITE_READY);
+}
+
+static void act_open(struct aof_order *order)
+{
+    order->err = aof_writer_open(order->writer, NULL, order->why);
+    if (!order->err) order->size = aof_writer_room(order->writer);
+}
+
+/* Numbers as commands take up to about four times their memory. */
+static uint64_t guess_size(struct node *node, uint64_t room)
+{
+    if (room / 4 > memory_used() + 16 * MIB || !node_data_are_whole(node)) return 0;
+    const struct config *config = node->config;
+    return aof_guess_base_size(node->keyspace, config->aof_use_rdb_preamble,
+                               config->rdbcompression);
+}
+
+static void then_prepared(struct node *node, struct aof_order *order)
+{
+    struct aof *aof = node->aof;
+    if (order->err) {
+        fail(node, order->err, order->why);
+        return;
+    }
+    uint64_t size = guess_size(node, order->size);
+    if (aof->rewrite.is_probe && (size > order->size || size > aof->status.size / 2)) {
+        tidy(node, NULL);
+        return;
+    }
+    aof->rewrite.is_probe = false;
+    if (size > order->size) {
+        log_warning("A rewrite of the AOF needs about %llu bytes, and the disk has %llu",
+                    (unsigned long long)size, (unsigned long long)order->size);
+        fail(node, ERR_NO_SPACE, "it would not fit, and is not begun");
+        return;
+    }
+    struct aof_order *next = aof_order(node, false);
+    next->act = act_make_room;
+    next->then = then_room_made;
+    next->size = size;
+}
+
+static void prepare(struct node *node, bool is_probe)
+{
+    struct aof_rewrite *rewrite = &node->aof->rewrite;
+    move_to(rewrite, REWRITE_PREPARING);
+    rewrite->is_probe = is_probe;
+    rewrite->is_asked_for = rewrite->is_cancelled = false;
+    rewrite->started_ms = node->clock.now_ms;
+    rewrite->next_probe_ms = node->clock.now_ms + AGAIN_MS;
+    struct aof_order *order = aof_order(node, false);
+    order->act = act_open;
+    order->then = then_prepared;
+}
+
+static void then_switched_on(struct node *node, struct aof_order *order)
+{
+    if (order->err) log_warning("The AOF cannot be switched on: %s", order->why);
+    options_log_switched(node, !order->err);
+}
+
+void aof_rewrite_switch_on(struct node *node)
+{
+    node->aof->rewrite.last_err = ERR_NONE;
+    struct aof_order *order = aof_order(node, false);
+    order->act = act_open;
+    order->then = then_switched_on;
+}
+
+static bool has_grown(const struct node *node)
+{
+    const struct config *config = node->config;
+    uint64_t size = node->aof->status.size;
+    if (size <= (uint64_t)config->auto_aof_rewrite_min_size_bytes) return false;
+    int64_t growth = (int64_t)(size * 100 / MAX(node->aof->rewrite.size_after, 1)) - 100;
+    if (growth < config->auto_aof_rewrite_percentage) return false;
+    log_notice("Starting automatic rewriting of AOF on %lld%% growth", (long long)growth);
+    return true;
+}
+
+static bool may_begin(const struct node *node)
+{
+    return node_data_are_whole(node) && !node_is_loading(node) && snapshots_base_may_begin(node);
+}
+
+void aof_rewrite_turn(struct node *node)
+{
+    struct aof *aof = node->aof;
+    struct aof_rewrite *rewrite = &aof->rewrite;
+    time_ms now_ms = node->clock.now_ms;
+    bool is_needless = node->is_stopping && aof->state != AOF_NEEDS_BASE;
+    if (is_needless) aof_rewrite_cancel(node);
+    if (rewrite->state == REWRITE_WRITING && rewrite->is_cancelled) snapshots_base_cancel(node);
+    if (is_needless) return;
+    if (rewrite->state == REWRITE_READY && may_begin(node)) begin(node);
+    bool is_slow = rewrite->state == REWRITE_PREPARING && now_ms - rewrite->started_ms >= ANSWER_MS;
+    if (rewrite->state == REWRITE_READY || is_slow) answer_client(node, true);
+    if (rewrite->state != REWRITE_IDLE || (aof->state == AOF_OFF && !rewrite->is_asked_for)) return;
+    if (!may_begin(node) || aof->move != AOF_STAYS) {
+        answer_client(node, true);
+        return;
+    }
+    bool is_time = now_ms >= rewrite->next_ms;
+    if (rewrite->is_asked_for || (aof->state == AOF_NEEDS_BASE && is_time)) {
+        prepare(node, false);
+    } else if (aof->state == AOF_ON && node->config->auto_aof_rewrite_percentage > 0) {
+        bool is_full = aof->status.is_short || aof->status.err == ERR_NO_SPACE;
+        if (is_full ? now_ms >= rewrite->next_probe_ms
+                    : is_time && aof->trouble == NULL && has_grown(node))
+            prepare(node, is_full);
+    }
+}
+
+enum err aof_rewrite_now(struct node *node)
+{
+    struct aof *aof = node->aof;
+    bool is_snapshot = node->config->aof_use_rdb_preamble;
+    struct aof_flush flush = { .syncs = true, .wall_s = node->clock.wall_ms / 1000 };
+    struct aof_path path = aof_writer_base_path(aof->writer);
+    log_notice("Creating AOF base file on server start");
+    aof_feed_start(node);
+    struct aof_batch *first = aof_feed_take(node);
+    first->begins_file = true;
+    aof_writer_put(aof->writer, first);
+    enum err err = snapshots_base_now(node, path.text, is_snapshot);
+    if (!err) aof_writer_flush(aof->writer, &flush);
+    if (!err) aof_folder_mark_unfinished(aof_writer_home(aof->writer));
+    if (!err) err = aof_writer_commit(aof->writer, is_snapshot);
+    if (err) {
+        enum err ignored = disk_remove(node->options.disk, path.text);
+        (void)ignored;
+        aof_feed_stop(node);
+        aof_writer_stop(aof->writer);
+        return err;
+    }
+    aof_writer_flush(aof->writer, &flush);
+    aof->state = AOF_ON;
+    aof->status = aof_writer_status(aof->writer);
+    aof->rewrite.size_after = aof->status.size;
+    return ERR_NONE;
+}
+
+void aof_rewrite_command(struct call *call)
+{
+    struct node *node = node_of(call);
+    struct aof_rewrite *rewrite = &node->aof->rewrite;
+    if (aof_rewrite_is_running(node) || rewrite->session_id != 0) {
+        reply_error(call, "ERR Background append only file rewriting already in progress");
+        return;
+    }
+    rewrite->is_asked_for = true;
+    /* The answer waits for the lane, which knows whether there is room. */
+    bool is_muted = call->writer != &call->session->writer;
+    if (may_begin(node) && !is_muted && !node->is_stopping && rewrite->state == REWRITE_IDLE &&
+        call_block(call, BLOCK_HOST, TIME_NEVER, NULL))
+        rewrite->session_id = call->session->id;
+    else
+        reply_simple(call, "Background append only file rewriting scheduled");
+}

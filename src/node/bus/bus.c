@@ -1,0 +1,682 @@
+/* The cluster core in its shell: links and bytes on one side, events and effects on the other.
+ *
+ * Effects are performed in their order. CLUSTER_SAVE is done at once, synced, before the messages
+ * behind it are even encoded; when it fails, everything that would reveal the unsaved state is
+ * dropped. Only a save that nothing depends on is left to the background (nodes_conf.c). */
+#include "node/bus/bus.h"
+
+#include "base/log.h"
+#include "base/memory.h"
+#include "cluster/codec/eir_messages.h"
+#include "cluster/codec/wire.h"
+#include "cluster/view.h"
+#include "node/aof/aof.h"
+#include "node/bus/heartbeat_links.h"
+#include "node/bus/nodes_conf.h"
+#include "node/bus/secret.h"
+#include "node/core/data.h"
+#include "node/core/effects.h"
+#include "node/core/long_script.h"
+#include "node/core/options.h"
+#include "node/core/permit.h"
+#include "node/core/state.h"
+#include "node/core/switches.h"
+#include "node/migrate/migrate.h"
+#include "node/migrate/replica.h"
+#include "node/repl/feed.h"
+#include "node/repl/follow.h"
+#include "node/snapshot/snapshots.h"
+#include "node/stop.h"
+#include "repl/primary.h"
+#include "repl/replica.h"
+#include <stdio.h>
+
+#define CONF_SIZE_MAX (64 * MIB)
+
+static struct cluster_event bus_event(const struct node *node, enum cluster_event_type type)
+{
+    return (struct cluster_event){ .type = type,
+                                   .now_ms = node->clock.now_ms,
+                                   .wall_ms = node->clock.wall_ms };
+}
+
+static struct link *bus_link_find(const struct node *node, link_number number)
+{
+    return number_map_find(&node->bus->bus_links, number);
+}
+
+/* Our id is said to the primary that we follow; a hard RESET changes it. */
+static void bus_learn_id(struct node *node)
+{
+    /* Ends with the zero of node_create. */
+    memcpy(node->bus->node_id, cluster_peer_id(node->cluster, 0)->hex, NODE_ID_SIZE);
+}
+
+/* ---- effects ----------------------------------------------------------------------------- */
+
+static bool is_publication(const struct cluster_message *message)
+{
+    return message != NULL &&
+           (message->type == MESSAGE_PUBLISH || message->type == MESSAGE_PUBLISHSHARD);
+}
+
+static void bus_send(struct node *node, const struct cluster_effect *effect)
+{
+    struct link *link = bus_link_find(node, effect->link);
+    if (link == NULL) return;
+    struct buffer bytes = { 0 };
+    if (link->names.is_tls)
+        wire_encode_for_tls(effect->message, &bytes);
+    else
+        wire_encode(effect->message, &bytes);
+    if (is_publication(effect->message)) node->bus->pubsub_bytes_out += bytes.size;
+    if (secret_bars(node, link))
+        secret_keep(node, link, buffer_bytes(&bytes));
+    else
+        output_append(&link->output, buffer_bytes(&bytes));
+    buffer_fini(&bytes);
+    node_link_wants_send(node, link);
+}
+
+static void bus_connect(struct node *node, const struct cluster_effect *effect)
+{
+    struct link *link = node_link_create(node, CONNECTION_BUS);
+    link->bus_link = effect->link;
+    link->is_for_beats = effect->is_for_beats;
+    if (link->is_for_beats) node->links.bus_count--; /* tools expect two for each node */
+    number_map_put(&node->bus->bus_links, effect->link, link);
+    struct node_effect *connect = node_add_effect(node, NODE_CONNECT);
+    connect->connection = link->number;
+    connect->kind = CONNECTION_BUS;
+    connect->port = effect->address.bus_port;
+    snprintf(connect->host, sizeof(connect->host), "%s", effect->address.ip);
+}
+
+static void bus_close(struct node *node, const struct cluster_effect *effect)
+{
+    struct link *link = bus_link_find(node, effect->link);
+    if (link != NULL) node_link_close(node, link);
+}
+
+static void bus_seat(struct node *node, const struct cluster_effect *effect)
+{
+    struct link *link = bus_link_find(node, effect->link);
+    if (link != NULL) seats_hand_out(node, link, effect->seat);
+}
+
+static void bus_resolve(struct node *node, const struct cluster_effect *effect)
+{
+    if (effect->seed_index >= node->config->cluster_seeds.count) return;
+    struct node_effect *resolve = node_add_effect(node, NODE_RESOLVE);
+    resolve->token = (uint32_t)effect->seed_index;
+    snprintf(resolve->host, sizeof(resolve->host), "%s",
+             node->config->cluster_seeds.items[effect->seed_index].host);
+}
+
+static void bus_deliver(struct node *node, const struct cluster_message *message)
+{
+    engine_publish(node->engine, message->type == MESSAGE_PUBLISHSHARD, message->channel,
+                   message->payload);
+}
+
+static void bus_lead(struct node *node)
+{
+    long_script_undo(node, SCRIPT_ROLE_TEXT);
+    replica_promote(node->replica, node->clock.now_ms, node->repl_effects);
+    permit_await_lease(node);
+}
+
+/* Nothing is left of what was synced once: not the keys, and no history to go on with. */
+static void bus_flush(struct node *node)
+{
+    long_script_forget(node);
+    aof_data_replaced(node);
+    data_flush(node);
+    node->has_lineage = false;
+}
+
+/* Slots that moved key by key have none left, and the core's own save is soon enough. */
+static void bus_drop_later(struct node *node, const struct slot_set *slots)
+{
+    bool has_keys = !node_data_are_whole(node);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        if (!slot_set_has(slots, slot)) continue;
+        slot_follow_note_stray(node, slot);
+        for (uint32_t db = 0; db < keyspace_database_count(node->keyspace) && !has_keys; db++)
+            has_keys = keyspace_slot_count(node->keyspace, db, slot) > 0;
+    }
+    if (has_keys) nodes_conf_save_later(node);
+}
+
+static void bus_perform_one(struct node *node, const struct cluster_effect *effect)
+{
+    switch (effect->type) {
+    case CLUSTER_SAVE: break; /* done by the caller */
+    case CLUSTER_SEND: bus_send(node, effect); break;
+    case CLUSTER_CONNECT: bus_connect(node, effect); break;
+    case CLUSTER_CLOSE: bus_close(node, effect); break;
+    case CLUSTER_SEAT: bus_seat(node, effect); break;
+    case CLUSTER_RESOLVE: bus_resolve(node, effect); break;
+    case CLUSTER_FOLLOW:
+        node->withheld_are_lost = true;
+        if (!node_is_replica(node)) long_script_undo(node, SCRIPT_ROLE_TEXT);
+        follow_node(node, &effect->node, &effect->address);
+        break;
+    case CLUSTER_LEAD: bus_lead(node); break;
+    case CLUSTER_DRAIN: /* no election waits for a reader */
+        long_script_undo(node, SCRIPT_ROLE_TEXT);
+        replica_drain(node->replica, node->clock.now_ms, node->repl_effects);
+        break;
+    case CLUSTER_DROP_KEYS:
+        node->withheld_are_lost = true;
+        if (effect->may_wait)
+            bus_drop_later(node, effect->slots);
+        else if (node_data_are_whole(node))
+            data_drop_slots(node, effect->slots);
+        else
+            long_script_drop_later(node, effect->slots);
+        break;
+    case CLUSTER_FLUSH: bus_flush(node); break;
+    case CLUSTER_PAUSE_WRITES: permit_pause(node, effect->until_ms); break;
+    case CLUSTER_RESUME_WRITES: permit_pause(node, 0); break;
+    case CLUSTER_CHANGED:
+        bus_learn_id(node);
+        node->permit_is_stale = true;
+        break;
+    case CLUSTER_DELIVER: bus_deliver(node, effect->message); break;
+    case CLUSTER_HANDED_OVER: node->stop->hand_over_done = true; break;
+    case CLUSTER_TRACE: node_trace(node, effect->level, "%s", effect->text); break;
+    }
+}
+
+static void bus_perform(struct node *node, struct cluster_effects *effects)
+{
+    bool is_saved = true;
+    for (size_t i = 0; i < effects->count; i++) {
+        const struct cluster_effect *effect = &effects->items[i];
+        node->conf_writing->needs_marker |= effect->leaves_marker;
+        if (effect->type == CLUSTER_SAVE && effect->may_wait)
+            nodes_conf_save_later(node);
+        else if (effect->type == CLUSTER_SAVE)
+            is_saved = nodes_conf_save(node);
+        else if (is_saved || !effect->needs_save)
+            bus_perform_one(node, effect);
+    }
+    cluster_effects_fini(effects);
+    permit_refresh_cluster(node);
+}
+
+static void bus_step(struct node *node, const struct cluster_event *event)
+{
+    /* A list of its own for each step: performing one may cause another. */
+    struct cluster_effects effects;
+    cluster_effects_init(&effects);
+    cluster_step(node->cluster, event, &effects);
+    bus_perform(node, &effects);
+}
+
+/* ---- facts ------------------------------------------------------------------------------- */
+
+/* Not those that a failover or a restart has ended, whose keys are about to be dropped. */
+static bool imports_go_on(const struct node *node)
+{
+    LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
+    {
+        if (node_is_replica(node) || job->import != NULL) return true;
+        if (cluster_slot_is_in_transfer(node->cluster, job->ranges.items[0].first)) return true;
+    }
+    return false;
+}
+
+static void bus_collect_facts(const struct node *node, struct cluster_facts *facts)
+{
+    struct replica_view view;
+    replica_look(node->replica, &view);
+    const struct lineage *lineage = backlog_lineage(node->backlog);
+    memset(facts, 0, sizeof(*facts));
+    facts->offset = (uint64_t)lineage->offset;
+    facts->epoch = lineage->epoch;
+    bool is_at_fork = lineage->former_end == lineage->offset + 1;
+    memcpy(facts->history_id, is_at_fork ? lineage->former_id : lineage->id, REPL_ID_SIZE);
+    facts->fork_offset = (uint64_t)MAX(lineage->former_end - 1, 0);
+    facts->is_in_full_sync = view.state == REPLICA_TRANSFER;
+    facts->unchecked_connection = follow_unchecked_connection(node);
+    facts->imports_slots = imports_go_on(node);
+    uint64_t in_snapshot = MAX(node->snapshots->dirty_at_start, node->snapshots->dirty_saved);
+    if (!node->config->appendonly && keyspace_dirty(node->keyspace) > in_snapshot)
+        facts->unsaved_since = in_snapshot + 1;
+    facts->has_keys = node_has_keys(node);
+    facts->link_is_up = view.state == REPLICA_CONNECTED;
+    /* What was loaded from disk may lack writes that this node had confirmed. A handshake or the
+     * beginning of a full sync does not make that current. */
+    facts->link_active_ms = view.has_synced || node->follow->has_led ? view.last_io_ms : 0;
+    facts->has_synced = view.has_synced || node->has_lineage;
+    facts->has_diverged = backlog_has_diverged(node->backlog);
+    facts->is_drained = view.is_drained;
+    facts->has_data_files = node->has_data_files;
+    facts->is_stopping = node->is_stopping;
+    facts->disk_alarms = aof_alarms(node);
+    facts->replicas_online = primary_count_online(node->primary);
+    memcpy(facts->replication_id, lineage->id, sizeof(facts->replication_id));
+    facts->gives_slots = slot_jobs_in_state(&node->moves->jobs.exports, EXPORT_GRANTED) != NULL;
+    facts->wants_heir = node->long_script->hands_over;
+    facts->is_in_script = long_script_is_midway(node);
+    /* What half a script has deleted is not gone yet; and a stop hands over behind it. */
+    if (!node_data_are_whole(node)) facts->has_keys |= node->bus->facts.has_keys;
+    if (facts->is_in_script || quiesce_delays_stop(node))
+        facts->is_stopping &= node->bus->facts.is_stopping;
+    facts->has_unfinished_writes = quiesce_has_unfinished_writes(node);
+    if (!list_is_empty(&node->moves->flights.flying))
+        facts->disk_alarms = MIN(facts->disk_alarms, node->bus->facts.disk_alarms);
+}
+
+static void bus_tell(struct node *node, const struct cluster_facts *facts)
+{
+    node->bus->facts = *facts;
+    struct cluster_event event = bus_event(node, CLUSTER_FACTS);
+    event.facts = facts;
+    bus_step(node, &event);
+}
+
+void bus_tell_facts(struct node *node)
+{
+    if (node->cluster == NULL || node_is_loading(node)) return;
+    struct cluster_facts facts;
+    bus_collect_facts(node, &facts);
+    feed_find_successor(node, &facts);
+    if (memcmp(&facts, &node->bus->facts, sizeof(facts)) != 0) bus_tell(node, &facts);
+}
+
+/* At the end of a turn. A primary's offset moves with every write, and the core need not be
+ * stepped for that alone: it is told before the next step anyway. Who waits for an offset (a
+ * replica that takes over, a primary that hands over) hears of it at once. */
+void bus_tell_changes(struct node *node)
+{
+    if (node->cluster == NULL || node_is_loading(node)) return;
+    struct cluster_facts facts;
+    bus_collect_facts(node, &facts);
+    /* What replicas have acknowledged is told before each heartbeat. Only that one has caught up
+     * cannot wait: until the voters hear of it, a failover takes the node timeout. */
+    if (facts.replicas_online > 0 && cluster_lacks_successor(node->cluster)) {
+        feed_find_successor(node, &facts);
+    } else {
+        facts.has_successor = node->bus->facts.has_successor;
+        facts.successor_offset = node->bus->facts.successor_offset;
+    }
+    bool is_awaited = node->is_stopping || node_is_replica(node) ||
+                      engine_permit(node->engine)->pause != PAUSE_NONE;
+    if (!is_awaited && !cluster_failover_is_deferred(node->cluster)) {
+        facts.offset = node->bus->facts.offset;
+        facts.has_unfinished_writes = node->bus->facts.has_unfinished_writes;
+    }
+    if (memcmp(&facts, &node->bus->facts, sizeof(facts)) != 0) bus_tell_facts(node);
+}
+
+/* ---- links ------------------------------------------------------------------------------- */
+
+static void bus_link_up(struct node *node, struct link *link, bool is_inbound)
+{
+    struct cluster_event event = bus_event(node, CLUSTER_LINK_UP);
+    event.link = link->bus_link;
+    event.is_inbound = is_inbound;
+    event.remote_ip = link->names.remote_ip;
+    event.local_ip = link->names.local_ip;
+    bus_step(node, &event);
+}
+
+void bus_accept(struct node *node, struct link *link)
+{
+    link->bus_link = node->bus->next_inbound;
+    node->bus->next_inbound += 2;
+    number_map_put(&node->bus->bus_links, link->bus_link, link);
+    number_list_add(&node->bus->accepted, link->number);
+}
+
+/* Accepting happens between turns, where effects have nowhere to go: the core hears of it now. */
+void bus_take_accepted(struct node *node)
+{
+    for (size_t i = 0; i < node->bus->accepted.count; i++) {
+        struct link *link = node_link_find(node, node->bus->accepted.items[i]);
+        if (link != NULL) bus_link_up(node, link, true);
+    }
+    node->bus->accepted.count = 0;
+}
+
+void bus_connected(struct node *node, struct link *link, const struct endpoint_names *names)
+{
+    link->names = *names;
+    link->is_up = true;
+    (void)secret_tend(node, link); /* nothing is overdue yet */
+    bus_link_up(node, link, false);
+}
+
+static struct cluster_event bus_link_down(const struct node *node, const struct link *link,
+                                          bool was_up, enum close_cause cause)
+{
+    struct cluster_event event = bus_event(node, was_up ? CLUSTER_LINK_DOWN : CLUSTER_LINK_REFUSED);
+    event.link = link->bus_link;
+    event.cause = cause;
+    /* A caller that has said nothing may be a health check. */
+    bool is_node = link->speaks_eir || (link->bus_link & 1) != 0;
+    bool was_asked = link->secret != NULL && (!link->names.is_tls || link->is_secured);
+    event.is_unproved = is_node && was_asked && !link->secret->proof.is_proved;
+    return event;
+}
+
+void bus_closed(struct node *node, struct link *link, enum close_cause cause)
+{
+    bool was_up = link->is_up || (link->bus_link & 1) == 0;
+    struct cluster_event event = bus_link_down(node, link, was_up, cause);
+    node_link_release(node, link);
+    bus_step(node, &event);
+}
+
+/* DEBUG DROP-CLUSTER-PACKET-FILTER, a test's cut wire: what is dropped was never received. */
+static bool bus_drops(const struct node *node, const struct cluster_message *message)
+{
+    const struct debug_switches *debug = node->debug;
+    return debug->drops_messages &&
+           (debug->dropped_type == -2 || debug->dropped_type == (int64_t)message->type);
+}
+
+static void bus_cut(struct node *node, struct link *link)
+{
+    struct cluster_event event = bus_link_down(node, link, true, CLOSE_LOCAL);
+    node_link_close(node, link);
+    bus_step(node, &event);
+}
+
+void bus_kill(struct node *node, const struct node_id *id, bool to, bool from)
+{
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        struct node_id other;
+        if (link->number == 0 || link->kind != CONNECTION_BUS || link->is_closing) continue;
+        if (!cluster_link_peer(node->cluster, link->bus_link, &other)) continue;
+        bool is_outbound = (link->bus_link & 1) != 0;
+        if (memcmp(other.hex, id->hex, NODE_ID_SIZE) == 0 && (is_outbound ? to : from))
+            bus_cut(node, link);
+    }
+}
+
+/* One message; false when the link is gone. */
+static bool bus_message(struct node *node, connection_number number,
+                        struct cluster_message *message)
+{
+    struct link *link = node_link_find(node, number);
+    ensure(link != NULL);
+    if (bus_drops(node, message)) {
+        message_destroy(message);
+        if (node->debug->closes_on_drop) bus_cut(node, link);
+        return !node->debug->closes_on_drop;
+    }
+    if (!message->is_light && secret_is_other(link, &message->sender)) {
+        message_destroy(message);
+        bus_cut(node, link);
+        return false;
+    }
+    if (link->names.is_tls) wire_swap_ports(message);
+    bus_tell_facts(node); /* the answer shows our offset */
+    struct cluster_event event = bus_event(node, CLUSTER_RECEIVED);
+    event.link = link->bus_link;
+    event.message = message;
+    event.remote_ip = link->names.remote_ip;
+    event.local_ip = link->names.local_ip;
+    bus_step(node, &event);
+    message_destroy(message);
+    return node_link_find(node, number) != NULL;
+}
+
+/* Only members of the cluster may send something large. */
+static bool bus_claims_too_much(const struct node *node, connection_number number, size_t size)
+{
+    if (secret_bars(node, node_link_find(node, number))) return size > SECRET_EARLY_MAX;
+    if (size <= WIRE_MESSAGE_MAX) return false;
+    struct node_id id;
+    return !cluster_link_peer(node->cluster, node_link_find(node, number)->bus_link, &id);
+}
+
+/* Messages that came before the link had proved the secret; false when it is gone. */
+static bool bus_catch_up(struct node *node, struct link *link)
+{
+    connection_number number = link->number;
+    struct buffer early = secret_release(node, link);
+    bool is_there = true;
+    for (size_t at = 0, used = 0; is_there && at < early.size; at += used) {
+        struct cluster_message *message;
+        if (wire_decode(bytes_from(buffer_bytes(&early), at), &message, &used) == WIRE_MESSAGE)
+            is_there = bus_message(node, number, message);
+    }
+    buffer_fini(&early);
+    return is_there;
+}
+
+/* A whole message, and what the codec made of it, which may be NULL. False as above. */
+static bool bus_admit(struct node *node, struct link *link, struct bytes bytes,
+                      struct cluster_message *message)
+{
+    if (message != NULL && message->eir.is_present) link->speaks_eir = true;
+    if (message != NULL && !message->is_light) {
+        link->has_spoken = true;
+        link->takes_logins = message->eir.is_present && message->eir.capabilities & EIR_CAN_LOGIN;
+    }
+    if (!secret_bars(node, link) && !proof_is_message(bytes))
+        return message == NULL || bus_message(node, link->number, message);
+    if (message != NULL) message_destroy(message);
+    if (secret_receive(node, link, bytes)) return bus_catch_up(node, link);
+    bus_cut(node, link);
+    return false;
+}
+
+/* Here and not where a message is added: closing steps the core, whose effects are then running. */
+static void bus_cut_backlogs(struct node *node)
+{
+    uint64_t limit = (uint64_t)node->config->cluster_link_sendbuf_limit_bytes;
+    for (uint32_t place = 0; limit > 0 && place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        if (!node_link_is_open_bus(link) || link->output.size <= limit) continue;
+        log_warning("Cluster link with %s:%u closed: %zu bytes wait on it, more than "
+                    "cluster-link-sendbuf-limit",
+                    link->names.remote_ip, link->names.remote_port, (size_t)link->output.size);
+        node->traffic.bus_links_over_output++;
+        bus_cut(node, link);
+    }
+}
+
+void bus_cron(struct node *node)
+{
+    if (node->cluster == NULL) return;
+    bus_cut_backlogs(node);
+    seats_review(node);
+    if (node->secret->version == 0) return;
+    secret_watch(node);
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        if (link->number == 0 || link->kind != CONNECTION_BUS) continue;
+        if (secret_tend(node, link))
+            (void)bus_catch_up(node, link); /* it may no longer be required */
+        else
+            bus_cut(node, link);
+    }
+}
+
+/* Decodes what is whole; returns the bytes used, or SIZE_MAX when the link is gone. */
+static size_t bus_decode(struct node *node, connection_number number, struct bytes bytes)
+{
+    size_t used_all = 0;
+    for (;;) {
+        struct cluster_message *message = NULL;
+        size_t used = 0;
+        enum wire_result result = wire_decode(bytes_from(bytes, used_all), &message, &used);
+        if (result == WIRE_MORE && bus_claims_too_much(node, number, used)) result = WIRE_CLOSE;
+        if (result == WIRE_MORE) return used_all;
+        if (result == WIRE_CLOSE) {
+            struct link *link = node_link_find(node, number);
+            log_verbose("A bus message that makes no sense came from %s: link closed",
+                        link->names.remote_ip);
+            bus_cut(node, link);
+            return SIZE_MAX;
+        }
+        struct bytes whole = bytes_of(bytes.data + used_all, used);
+        used_all += used;
+        if (is_publication(message)) node->bus->pubsub_bytes_in += used;
+        if (!bus_admit(node, node_link_find(node, number), whole, message)) return SIZE_MAX;
+    }
+}
+
+void bus_received(struct node *node, struct link *link, struct bytes bytes)
+{
+    node->bus->bytes_in += bytes.size;
+    connection_number number = link->number;
+    struct bytes all = bytes;
+    if (link->input.size > 0) {
+        buffer_append(&link->input, bytes);
+        all = buffer_bytes(&link->input);
+    }
+    bool is_buffered = link->input.size > 0;
+    size_t used = bus_decode(node, number, all);
+    if (used == SIZE_MAX) return;
+    link = node_link_find(node, number);
+    if (is_buffered)
+        buffer_consume(&link->input, used);
+    else
+        buffer_append(&link->input, bytes_from(all, used));
+}
+
+void bus_resolved(struct node *node, const struct node_input *input)
+{
+    if (node->cluster == NULL) return;
+    struct cluster_event event = bus_event(node, CLUSTER_RESOLVED);
+    event.seed_index = input->token;
+    event.addresses = input->addresses;
+    event.address_count = input->count;
+    bus_step(node, &event);
+}
+
+void bus_gap(struct node *node, time_ms gap_ms)
+{
+    log_warning("Process paused for %.1f s: it was stopped, or the machine slept",
+                (double)gap_ms / 1000);
+    if (node->cluster == NULL) return;
+    struct cluster_event event = bus_event(node, CLUSTER_SUSPENDED);
+    event.gap_ms = gap_ms;
+    permit_await_lease(node);
+    bus_step(node, &event);
+}
+
+void bus_timer(struct node *node)
+{
+    if (node->cluster == NULL || node_is_loading(node)) return;
+    if (cluster_deadline(node->cluster) > node->clock.now_ms) return;
+    bus_tell_facts(node);
+    struct cluster_event event = bus_event(node, CLUSTER_TIMEOUT);
+    bus_step(node, &event);
+}
+
+void bus_resume_role(struct node *node)
+{
+    ptrdiff_t index = cluster_peer_primary(node->cluster, 0);
+    if (index < 0) return;
+    struct cluster_peer_view primary;
+    cluster_peer_view(node->cluster, (size_t)index, &primary);
+    if (primary.address.ip[0] != 0) follow_node(node, &primary.id, &primary.address);
+}
+
+void bus_order(struct node *node, const struct cluster_order *order, struct cluster_answer *answer)
+{
+    bus_tell_facts(node);
+    struct cluster_effects effects;
+    cluster_effects_init(&effects);
+    cluster_order(node->cluster, order, &effects, answer);
+    bus_perform(node, &effects);
+    permit_refresh(node);
+}
+
+void bus_publish(struct node *node, bool is_sharded, struct bytes channel, struct bytes payload)
+{
+    struct cluster_effects effects;
+    cluster_effects_init(&effects);
+    cluster_publish(node->cluster, is_sharded, channel, payload, &effects);
+    bus_perform(node, &effects);
+}
+
+/* ---- start and end ----------------------------------------------------------------------- */
+
+static enum err bus_lock(struct node *node, char *why)
+{
+    const char *name = node->config->cluster_config_file;
+    char lock_name[4096];
+    snprintf(lock_name, sizeof(lock_name), "%s.lock", name);
+    enum err err = disk_lock(node->options.disk, lock_name, &node->bus->conf_lock);
+    if (err == ERR_LOCKED)
+        snprintf(why, 256,
+                 "Sorry, the cluster configuration file %.60s is already used by a different "
+                 "Cluster node. Please make sure that different nodes use different cluster "
+                 "configuration files.",
+                 name);
+    else if (err)
+        snprintf(why, 256, "Can't open %.100s in order to acquire a lock: %s", lock_name,
+                 err_text(err));
+    return err;
+}
+
+/* A cluster that is born with a secret has no member to wait for. One that gets it node by node
+ * has, although its nodes still carry the words that formed it. */
+static enum err bus_take_secret(struct node *node, bool is_new, char *why)
+{
+    struct config *config = node->config;
+    const char *trouble = secret_configure(node);
+    if (trouble != NULL) snprintf(why, 256, "%s", trouble);
+    if (node->secret->prover.count > 0 && !config->names_secret_required)
+        config->cluster_secret_required =
+            is_new ? config->cluster_shards > 0 : cluster_required_secret(node->cluster);
+    return trouble != NULL ? ERR_INVALID : ERR_NONE;
+}
+
+enum err bus_create(struct node *node, char *why)
+{
+    enum err err = bus_lock(node, why);
+    if (err) return err;
+    bool was_saving = nodes_conf_tidy(node);
+    const char *name = node->config->cluster_config_file;
+    struct buffer text = { 0 };
+    err = disk_read_whole(node->options.disk, name, CONF_SIZE_MAX, &text);
+    if (err && err != ERR_NOT_FOUND) {
+        snprintf(why, 256, "Can't read %.100s: %s", name, err_text(err));
+        buffer_fini(&text);
+        return err;
+    }
+    struct cluster_options options;
+    size_t seed_count = node->config->cluster_seeds.count;
+    struct cluster_seed *seeds = memory_alloc_zero((seed_count + 1) * sizeof(*seeds));
+    options_cluster(node, &options, seeds);
+    options.has_interrupted_record = was_saving && !node->config->appendonly;
+    char reason[256] = "";
+    err = cluster_create(&options, buffer_bytes(&text), prng_next(&node->prng), node->clock.now_ms,
+                         node->clock.wall_ms, &node->cluster, reason);
+    if (err)
+        snprintf(why, 256, "Unrecoverable error: corrupted cluster config file %.60s: %.120s", name,
+                 reason);
+    bool is_new = text.size == 0;
+    nodes_conf_note_port(node, buffer_bytes(&text));
+    memory_free(seeds);
+    buffer_fini(&text);
+    if (!err) err = bus_take_secret(node, is_new, why);
+    if (err) return err;
+
+    bus_learn_id(node);
+    log_notice("%s, I'm %s",
+               is_new ? "No cluster configuration found" : "Node configuration loaded",
+               node->bus->node_id);
+    options_apply(node, CONFIG_AREA_REPLICATION | CONFIG_AREA_CLUSTER); /* they show the id */
+    return ERR_NONE;
+}
+
+void bus_destroy(struct node *node)
+{
+    if (node->cluster != NULL) cluster_destroy(node->cluster);
+    node->cluster = NULL;
+    number_map_fini(&node->bus->bus_links);
+    number_list_fini(&node->bus->accepted);
+    file_close(node->bus->conf_lock);
+}

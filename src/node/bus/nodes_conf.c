@@ -1,0 +1,161 @@
+/* nodes.conf: written at once where a packet or an answer waits for it, beside the loop where none
+ * does.
+ *
+ * A busy disk takes seconds to sync. So what the core may lose (CLUSTER_SAVE with `may_wait`) is
+ * written and synced by the shell, off the loop's thread, to a file of its own (LANE_CONF); once
+ * that is done the file takes the place of nodes.conf here, in the loop's thread. All renames
+ * happen in one thread, and a text that is older than what stands there is dropped: so a save that
+ * packets depend on is never undone by one that was asked for earlier. One text is on its way at a
+ * time; of those that wait for it only the newest is ever written. */
+#include "node/bus/nodes_conf.h"
+
+#include "base/log.h"
+#include "base/memory.h"
+#include "cluster/codec/conf.h"
+#include "node/bus/bus.h"
+#include "node/core/effects.h"
+#include "node/core/state.h"
+#include <stdio.h>
+
+static char *name_of_later(const struct node *node)
+{
+    struct buffer name = { 0 };
+    buffer_append_text(&name, node->config->cluster_config_file);
+    buffer_append(&name, bytes_of(".later", sizeof(".later"))); /* with its terminator */
+    return name.data;
+}
+
+static void complain(struct node *node, enum err err)
+{
+    log_warning("Can't save %s: %s", node->config->cluster_config_file, err_text(err));
+    if (node->config->cluster_config_save_behavior != CONFIG_SAVE_SYNC) return;
+    log_warning("Fatal: can't update cluster config file.");
+    node_add_effect(node, NODE_EXIT)->count = 1;
+}
+
+bool nodes_conf_save(struct node *node)
+{
+    struct conf_writing *writing = node->conf_writing;
+    writing->is_stale = writing->is_running;
+    writing->wants_more = writing->needs_marker = false;
+    struct buffer text = { 0 };
+    node_mark(node, "cluster, replication and timers");
+    cluster_conf_write(node->cluster, &text);
+    enum err err =
+        disk_replace(node->options.disk, node->config->cluster_config_file, buffer_bytes(&text));
+    buffer_fini(&text);
+    node_mark(node, "save of nodes.conf");
+    if (!err) return true;
+
+    cluster_save_failed(node->cluster);
+    complain(node, err);
+    return false;
+}
+
+struct conf_job {
+    struct node_job job;
+    struct disk *disk; /* borrowed */
+    char *name;        /* owned */
+    struct buffer content;
+    enum err err;
+};
+
+static void conf_job_run(struct node_job *job)
+{
+    struct conf_job *write = CONTAINER_OF(job, struct conf_job, job);
+    write->err = disk_write_synced(write->disk, write->name, buffer_bytes(&write->content));
+}
+
+static void conf_job_destroy(struct node_job *job)
+{
+    struct conf_job *write = CONTAINER_OF(job, struct conf_job, job);
+    memory_free(write->name);
+    buffer_fini(&write->content);
+    memory_free(write);
+}
+
+static void conf_job_done(struct node *node, struct node_job *job)
+{
+    enum err err = CONTAINER_OF(job, struct conf_job, job)->err;
+    bool is_done = err == ERR_NONE;
+    struct conf_writing *writing = node->conf_writing;
+    ensure(writing->is_running);
+    bool is_stale = writing->is_stale;
+    writing->is_running = writing->is_stale = false;
+
+    char *name = name_of_later(node);
+    if (is_stale)
+        err = is_done ? disk_remove(node->options.disk, name) : ERR_NONE;
+    else if (is_done)
+        err = disk_rename_unsynced(node->options.disk, name, node->config->cluster_config_file);
+    memory_free(name);
+    if (err && !is_stale) {
+        cluster_save_again(node->cluster);
+        complain(node, err);
+    } else if (writing->wants_more) {
+        nodes_conf_save_later(node);
+    }
+}
+
+/* The file that the job will write exists before this turn's replies leave. Nothing is synced: it
+ * has to outlast the process only. If it cannot be made, the job fails too and says so. */
+static void leave_marker(struct node *node)
+{
+    char *name = name_of_later(node);
+    struct file *file;
+    if (!disk_open(node->options.disk, name, DISK_APPEND, &file)) file_close(file);
+    memory_free(name);
+}
+
+void nodes_conf_save_later(struct node *node)
+{
+    struct conf_writing *writing = node->conf_writing;
+    if (writing->needs_marker) leave_marker(node);
+    writing->needs_marker &= writing->is_running;
+    writing->wants_more = writing->is_running;
+    if (writing->is_running) return;
+    writing->is_running = true;
+    struct conf_job *write = memory_alloc_zero(sizeof(*write));
+    write->job = (struct node_job){
+        .lane = LANE_CONF, .run = conf_job_run, .done = conf_job_done, .destroy = conf_job_destroy
+    };
+    write->disk = node->options.disk;
+    write->name = name_of_later(node);
+    cluster_conf_write(node->cluster, &write->content);
+    node_run_beside(node, &write->job);
+}
+
+void nodes_conf_finish(struct node *node, bool are_files_synced)
+{
+    if (node->cluster == NULL) return;
+    const struct conf_writing *writing = node->conf_writing;
+    bool is_behind = writing->wants_more || (writing->is_running && !writing->is_stale);
+    if (are_files_synced && cluster_note_clean_stop(node->cluster)) is_behind = true;
+    if (is_behind && !nodes_conf_save(node))
+        log_warning("What changed last in %s is lost", node->config->cluster_config_file);
+}
+
+bool nodes_conf_tidy(struct node *node)
+{
+    char *name = name_of_later(node);
+    enum err err = disk_remove(node->options.disk, name);
+    if (!err) log_verbose("%s of an earlier run is removed", name);
+    memory_free(name);
+    return !err;
+}
+
+void nodes_conf_note_port(struct node *node, struct bytes text)
+{
+    if (config_other_bus_port(node->config) == 0) return;
+    struct conf conf;
+    char why[CONF_WHY_SIZE];
+    conf_init(&conf);
+    if (!conf_parse(text, &conf, why))
+        node->bus->saved_port = conf.nodes[conf.myself].address.bus_port;
+    conf_fini(&conf);
+}
+
+uint16_t node_saved_bus_port(const struct node *node)
+{
+    return node->bus->saved_port;
+}

@@ -1,0 +1,61 @@
+/* The epoch of this node's data, kept up to date.
+ *
+ * A primary writes its epoch into the replication stream, so that replicas, snapshots and the AOF
+ * all learn it at the same offset. The shard id is not in the stream: a replica takes its own once
+ * it is attached to its primary. */
+#include "node/bus/position.h"
+
+#include "cluster/view.h"
+#include "node/core/state.h"
+#include "node/repl/follow.h"
+#include "repl/primary.h"
+#include "repl/replica.h"
+
+/* Data without a shard id come from Valkey or an earlier release. They are taken for this shard's,
+ * and remain that if the node changes its shard later. */
+void position_restore(struct node *node, const struct data_epoch *recorded)
+{
+    struct data_epoch epoch = *recorded;
+    if (node->cluster != NULL && epoch.shard_id[0] == 0) {
+        struct cluster_peer_view myself;
+        cluster_peer_view(node->cluster, 0, &myself);
+        memcpy(epoch.shard_id, myself.shard_id.hex, NODE_ID_SIZE);
+    }
+    backlog_set_epoch(node->backlog, &epoch);
+}
+
+static void update_replica(struct node *node, const struct data_epoch *epoch, size_t primary)
+{
+    struct replica_view view;
+    replica_look(node->replica, &view);
+    /* While nodes.conf cannot be saved, the stream may still be that of the former primary. */
+    bool is_followed =
+        node_id_equal(&node->follow->primary_id, cluster_peer_id(node->cluster, primary));
+    if (view.state == REPLICA_CONNECTED && is_followed) backlog_set_epoch(node->backlog, epoch);
+}
+
+/* Only a primary that may write begins a history. One that was replaced while it was away leaves
+ * its stream as it is, and can then continue from its successor without a full sync. */
+static void update_primary(struct node *node, const struct data_epoch *epoch)
+{
+    const struct permit *permit = engine_permit(node->engine);
+    if (node_is_replica(node) || !node_data_are_whole(node)) return;
+    if (permit->not_serving != NULL || permit->pause != PAUSE_NONE) return;
+    if (!permit_has_lease(permit, node->clock.now_ms)) return;
+    primary_write_epoch(node->primary, epoch);
+    node->has_lineage = node->follow->has_led = true;
+}
+
+void position_turn(struct node *node)
+{
+    if (node->cluster == NULL || !node->has_begun) return;
+    const struct data_epoch *present = &backlog_lineage(node->backlog)->epoch;
+    struct data_epoch wanted = *present;
+    if (!cluster_data_epoch(node->cluster, &wanted)) return;
+    if (data_epoch_equal(&wanted, present) && !primary_owes_epoch(node->primary)) return;
+    ptrdiff_t primary = cluster_peer_primary(node->cluster, 0);
+    if (primary >= 0)
+        update_replica(node, &wanted, (size_t)primary);
+    else
+        update_primary(node, &wanted);
+}

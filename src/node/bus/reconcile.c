@@ -1,0 +1,67 @@
+/* After loading: the slots of this node, and those of the keys in its snapshot, brought together.
+ *
+ * A snapshot may be older than nodes.conf: what moved away since belongs to others, who may have
+ * changed or deleted it. One that comes from a server without a cluster brings its slots along;
+ * but where a cluster forms by itself (cluster-seeds), it alone gives slots out. A replica obeys
+ * its primary in all of this. */
+#include "cluster/view.h"
+#include "node/bus/bus.h"
+#include "node/core/data.h"
+#include "node/core/effects.h"
+#include "node/core/state.h"
+#include "node/migrate/migrate.h"
+#include "node/snapshot/snapshots.h"
+
+static size_t keys_in_slot(const struct node *node, unsigned slot)
+{
+    size_t count = 0;
+    for (uint32_t db = 0; db < keyspace_database_count(node->keyspace); db++)
+        count += keyspace_slot_count(node->keyspace, db, slot);
+    return count;
+}
+
+static void take_slots(struct node *node, const struct slot_set *slots)
+{
+    struct cluster_order order = { .type = ORDER_ADD_SLOTS,
+                                   .now_ms = node->clock.now_ms,
+                                   .wall_ms = node->clock.wall_ms,
+                                   .slots = slots };
+    struct cluster_answer answer;
+    bus_order(node, &order, &answer);
+    if (answer.is_error)
+        node_trace(node, LOG_LEVEL_WARNING, "Can't take the slots of my keys: %s", answer.text);
+}
+
+void settle_slots(struct node *node)
+{
+    if (node->cluster == NULL || !node_has_keys(node)) return;
+    if (cluster_peer_primary(node->cluster, 0) >= 0) return;
+    struct slot_set foreign = { { 0 } };
+    struct slot_set free = { { 0 } };
+    unsigned foreign_count = 0;
+    unsigned free_count = 0;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        struct slot_view view;
+        cluster_slot_view(node->cluster, slot, &view);
+        if (view.owner == 0 || view.state == SLOT_IMPORTING) continue;
+        if (cluster_slot_is_in_transfer(node->cluster, slot)) continue;
+        if (keys_in_slot(node, slot) == 0) continue;
+        /* Half an import is no claim, even where nodes.conf was saved before it knew the source.
+         * The job drops these keys when it ends. */
+        if (view.owner < 0 && slot_jobs_with_slot(&node->moves->jobs.imports, slot) != NULL)
+            continue;
+        slot_set_add(view.owner < 0 ? &free : &foreign, slot);
+        *(view.owner < 0 ? &free_count : &foreign_count) += 1;
+    }
+    if (foreign_count > 0) {
+        node_trace(node, LOG_LEVEL_NOTICE,
+                   "I have keys for %u slots, but they are assigned to other nodes: the snapshot "
+                   "is older than that. Deleting keys in dirty slots",
+                   foreign_count);
+        data_drop_slots(node, &foreign);
+    }
+    if (free_count == 0 || node->config->cluster_seeds.count > 0) return;
+    node_trace(node, LOG_LEVEL_NOTICE,
+               "I have keys for %u unassigned slots. Taking responsibility for them.", free_count);
+    take_slots(node, &free);
+}

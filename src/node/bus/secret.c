@@ -1,0 +1,149 @@
+/* The values of the cluster's secret: from the option, or from a file that others keep current. */
+#include "node/bus/secret.h"
+
+#include "base/log.h"
+#include "base/memory.h"
+#include "base/text.h"
+#include "cluster/view.h"
+#include "node/core/state.h"
+
+#include <ctype.h>
+
+#define FILE_SIZE_MAX  (4 * KIB)
+#define READ_PERIOD_MS 2000
+
+/* Words between white space, so that line ends of any kind are no part of them. */
+static const char *parse(struct bytes text, struct prover *into)
+{
+    if (bytes_starts_with(text, TEXT_BOM)) text = bytes_from(text, TEXT_BOM.size);
+    for (size_t at = 0; at < text.size; at++) {
+        size_t start = at;
+        while (at < text.size && !isspace((unsigned char)text.data[at])) at++;
+        if (at == start) continue;
+        if (into->count == SECRETS_MAX) return "cluster-secret holds two values at most";
+        sha256(bytes_of(text.data + start, at - start), into->secrets[into->count++]);
+    }
+    return NULL;
+}
+
+static const char pipe_was_read[] = "cluster-secret-file is a pipe, and has been read already";
+
+static const char *read_file(struct disk *disk, const char *name, struct prover *into)
+{
+    struct buffer text = { 0 };
+    enum err err = disk_read_whole(disk, name, FILE_SIZE_MAX, &text);
+    if (err == ERR_CLOSED) return pipe_was_read;
+    const char *why = err ? "cluster-secret-file cannot be read, or has more than 4 KB"
+                          : parse(buffer_bytes(&text), into);
+    buffer_fini(&text);
+    /* A file that is being written is empty for a moment. */
+    return why == NULL && into->count == 0 ? "cluster-secret-file is empty" : why;
+}
+
+static void take(struct secret *secret, const struct prover *values)
+{
+    if (memcmp(secret->prover.secrets, values->secrets, sizeof(values->secrets)) == 0) return;
+    memcpy(secret->prover.secrets, values->secrets, sizeof(values->secrets));
+    secret->prover.count = values->count;
+    secret->version++;
+    log_notice("The cluster secret has changed: %zu of 2 values are set", values->count);
+}
+
+const char *secret_configure(struct node *node)
+{
+    const struct config *config = node->config;
+    struct prover values = { 0 };
+    const char *why = NULL;
+    for (size_t i = 0; why == NULL && i < config->cluster_secret.count; i++)
+        why = parse(bytes_text(config->cluster_secret.items[i]), &values);
+    if (config->cluster_secret_file[0] != 0)
+        why = values.count > 0
+                  ? "cluster-secret and cluster-secret-file exclude each other"
+                  : read_file(node->options.disk, config->cluster_secret_file, &values);
+    uint64_t file_name = crc64(0, bytes_text(config->cluster_secret_file));
+    if (why == pipe_was_read && file_name == node->secret->file_name) return NULL; /* they stay */
+    if (why != NULL) return why;
+    if (values.count == 0 && config->cluster_secret_required)
+        return "cluster-secret-required needs cluster-secret or cluster-secret-file";
+    node->secret->prover.nonces.seed = node->options.seed;
+    node->secret->file_name = file_name;
+    take(node->secret, &values);
+    return NULL;
+}
+
+struct prover *secret_password(struct node *node)
+{
+    struct prover *prover = &node->secret->password;
+    struct bytes password = config_secret_bytes(&node->config->requirepass);
+    /* Anybody can ask for a nonce, which is an HMAC of this seed under the password. With a seed
+     * that could be worked out, as the node's own can, it would serve to guess the password. */
+    if (prover->nonces.seed == 0)
+        prover->nonces.seed =
+            node->options.entropy != NULL ? node->options.entropy() : node->options.seed;
+    /* Not the plain digest: ACL LIST shows that one. */
+    struct buffer text = { 0 };
+    buffer_append_text(&text, "requirepass ");
+    buffer_append(&text, password);
+    sha256(buffer_bytes(&text), prover->secrets[0]);
+    buffer_fini(&text);
+    prover->count = password.size > 0;
+    prover->id = *cluster_peer_id(node->cluster, 0);
+    return prover;
+}
+
+struct reading {
+    struct node_job job;
+    struct disk *disk; /* borrowed */
+    char *name;        /* owned */
+    uint64_t version;
+    struct prover values;
+    const char *why;
+};
+
+static void reading_run(struct node_job *job)
+{
+    struct reading *reading = CONTAINER_OF(job, struct reading, job);
+    reading->why = read_file(reading->disk, reading->name, &reading->values);
+}
+
+static void reading_done(struct node *node, struct node_job *job)
+{
+    const struct reading *reading = CONTAINER_OF(job, struct reading, job);
+    struct secret *secret = node->secret;
+    secret->is_reading = false;
+    /* CONFIG SET may have come in between. */
+    if (reading->version != secret->version) return;
+    if (strcmp(reading->name, node->config->cluster_secret_file) != 0) return;
+    if (reading->why == NULL)
+        take(secret, &reading->values);
+    else if (reading->why != secret->trouble && reading->why != pipe_was_read)
+        log_warning("The cluster secret stays as it is: %s", reading->why);
+    secret->trouble = reading->why;
+}
+
+static void reading_destroy(struct node_job *job)
+{
+    struct reading *reading = CONTAINER_OF(job, struct reading, job);
+    memory_free(reading->name);
+    memory_free(reading);
+}
+
+void secret_watch(struct node *node)
+{
+    struct secret *secret = node->secret;
+    const char *name = node->config->cluster_secret_file;
+    if (name[0] == 0 || secret->is_reading || node->clock.now_ms < secret->read_ms) return;
+    secret->is_reading = true;
+    secret->read_ms = node->clock.now_ms + READ_PERIOD_MS;
+    struct reading *reading = memory_alloc(sizeof(*reading));
+    *reading = (struct reading){
+        .job = { .lane = LANE_CONF,
+                 .run = reading_run,
+                 .done = reading_done,
+                 .destroy = reading_destroy },
+        .disk = node->options.disk,
+        .name = memory_copy_text(name),
+        .version = secret->version,
+    };
+    node_run_beside(node, &reading->job);
+}

@@ -1,0 +1,14 @@
+/* What each slot costs: counted for the slots of this node, or of its primary. */
+#ifndef EIR_NODE_BUS_SLOT_STATS_H
+#define EIR_NODE_BUS_SLOT_STATS_H
+
+#include "base/units.h"
+
+struct cluster;
+struct node;
+
+/* Whose slots they are: the place of this node, or of its primary, among the peers. */
+ptrdiff_t slot_stats_owner(const struct cluster *cluster);
+void slot_stats_refresh(struct node *node); /* owners changed */
+
+#endif

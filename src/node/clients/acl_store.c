@@ -1,0 +1,250 @@
+/* Users between the engine and the files that keep them.
+ *
+ * The engine's users are the only ones that count. The configuration holds `user` lines just for
+ * the moments of starting and of rewriting, as words that it does not understand. */
+#include "node/clients/acl_store.h"
+
+#include "base/log.h"
+#include "base/memory.h"
+#include "base/text.h"
+#include "engine/acl/acl.h"
+#include "node/core/state.h"
+#include <stdio.h>
+
+#define ACL_FILE_MAX (256 * MIB)
+
+static struct bytes requirepass_of(const struct node *node)
+{
+    return config_secret_bytes(&node->config->requirepass);
+}
+
+/* The default user where nothing names it. Valkey forgets requirepass once there is an ACL file,
+ * and lets everybody in. */
+static struct acl_user *create_unnamed_default(const struct node *node)
+{
+    struct acl_terms terms = acl_terms_of(node->engine);
+    return acl_user_create_default(NULL, requirepass_of(node), &terms);
+}
+
+void users_check_exposure(struct node *node)
+{
+    struct users *users = node->users;
+    const struct acl_user *user = engine_acl(node->engine)->default_user;
+    bool was_open = users->is_open_to_all;
+    users->is_open_to_all = acl_user_is_open(user) && config_is_exposed(node->config);
+    if (users->is_open_to_all && !was_open)
+        log_warning("Everybody who reaches port %d can %s: there is no password and protected mode "
+                    "is off. Set requirepass, or keep the port to a network that you trust",
+                    (int)node->config->port,
+                    user->may_do_all ? "read and destroy the data" : "act as the default user");
+}
+
+void users_follow_config(struct node *node)
+{
+    if (node->users->requirepass_sets != node->config->requirepass_sets)
+        acl_require_password(node->engine, requirepass_of(node));
+    node->users->requirepass_sets = node->config->requirepass_sets;
+    users_check_exposure(node);
+}
+
+void users_certified(struct node *node, struct session *session, struct bytes names)
+{
+    if (session == NULL || session->kind != SESSION_CLIENT || names.size == 0) return;
+    engine_begin(node->engine, node_engine_clock(node)); /* a refusal is logged with its time */
+    acl_session_certified(node->engine, session, names);
+}
+
+/* Whoever declares users believes that a client must be one of them, and whoever sets requirepass
+ * that it counts. */
+static void warn_of_default(const struct node *node, bool has_declared)
+{
+    const struct acl_user *user = engine_acl(node->engine)->default_user;
+    struct bytes requirepass = requirepass_of(node);
+    if (acl_user_is_open(user) && has_declared)
+        log_warning("WARNING: the default user is open: it needs no password%s, and whoever "
+                    "connects has its rights. Give it one, or declare 'user default off'",
+                    requirepass.size > 0 ? " although requirepass is set" : "");
+    else if (requirepass.size > 0 && !acl_user_admits(user, requirepass))
+        log_warning(
+            "requirepass lets nobody in: the passwords of the line 'user default ...' count "
+            "instead, until CONFIG SET requirepass gives a new one");
+}
+
+static void put_in_force(struct node *node, struct acl_users *users)
+{
+    bool has_declared = acl_users_count(users) > 0 || node->config->aclfile[0] != '\0';
+    if (acl_users_find(users, ACL_DEFAULT_USER) == NULL)
+        acl_users_put(users, create_unnamed_default(node));
+    acl_adopt(node->engine, users);
+    warn_of_default(node, has_declared);
+    users_check_exposure(node);
+}
+
+/* --- the ACL file ------------------------------------------------------------------------ */
+
+bool users_load(struct node *node, struct buffer *errors)
+{
+    const char *path = node->config->aclfile;
+    struct acl_terms terms = acl_terms_of(node->engine);
+    struct acl_users users = { 0 };
+    struct buffer text = { 0 };
+    enum err err = disk_read_whole(node->options.disk, path, ACL_FILE_MAX, &text);
+    bool is_read = !err && acl_users_read(&users, &terms, path, buffer_bytes(&text), errors);
+    buffer_fini(&text);
+    if (is_read)
+        put_in_force(node, &users);
+    else if (err)
+        buffer_printf(errors, "Error loading ACLs, opening file '%s': %s", path,
+                      text_file_error(err));
+    else
+        buffer_append_text(errors, "WARNING: ACL errors detected, no change to the previously "
+                                   "active ACL rules was performed");
+    acl_users_fini(&users);
+    return is_read;
+}
+
+enum err users_save(struct node *node)
+{
+    struct buffer text = { 0 };
+    acl_users_print(&engine_acl(node->engine)->users, &text);
+    enum err err = ERR_TOO_LARGE; /* for the next start to read */
+    if (text.size <= ACL_FILE_MAX)
+        err = disk_rewrite(node->options.disk, node->config->aclfile, buffer_bytes(&text));
+    if (!err) acl_saved(node->engine);
+    buffer_fini(&text);
+    return err;
+}
+
+/* --- `user` lines ------------------------------------------------------------------------ */
+
+/* A default user that gets everything else, by ~* or %RW~*, has all channels unless its line takes
+ * them away: files of Redis 6 do not speak of channels and mean all. Nothing is given away, for
+ * such a user may run ACL SETUSER. NULL: another kind of line. */
+static struct acl_user *create_almighty_default(const struct config_user *line,
+                                                struct acl_terms terms)
+{
+    if (!bytes_equal(line->words[0], ACL_DEFAULT_USER)) return NULL;
+    struct bytes *words = memory_alloc(line->count * sizeof(*words));
+    for (size_t i = 0; i < line->count; i++)
+        words[i] = bytes_is_word(line->words[i], "%rw~*") ? BYTES("~*") : line->words[i];
+    terms.opens_channels = true;
+    struct acl_error error;
+    struct acl_rules rules = { words + 1, line->count - 1 };
+    struct acl_user *user = acl_user_create(ACL_DEFAULT_USER, NULL, rules, &terms, &error);
+    buffer_fini(&error.rule);
+    memory_free(words);
+    if (user != NULL && user->is_on && user->may_do_all && user->selector_count == 1) return user;
+    acl_user_destroy(user);
+    return NULL;
+}
+
+static struct acl_user *create_declared(const struct node *node, const struct config_user *line,
+                                        struct buffer *reason)
+{
+    struct bytes name = line->words[0];
+    if (!acl_is_one_word(name)) {
+        buffer_append_text(reason, "Spaces not allowed in ACL usernames");
+        return NULL;
+    }
+    struct acl_terms terms = acl_terms_of(node->engine);
+    struct acl_rules rules = { line->words + 1, line->count - 1 };
+    struct acl_error error;
+    struct acl_user *user = create_almighty_default(line, terms);
+    if (user == NULL) user = acl_user_create(name, NULL, rules, &terms, &error);
+    if (user != NULL) return user;
+
+    if (acl_error_may_be_quoted(&error))
+        buffer_printf(reason, "Error loading ACL rule '%.*s' for the user named",
+                      (int)MIN(error.rule.size, 128), error.rule.data);
+    else
+        buffer_append_text(reason, "Error in user declaration");
+    buffer_printf(reason, " '%.*s': %s", (int)MIN(name.size, 128), name.data,
+                  acl_fault_text(error.fault));
+    buffer_fini(&error.rule);
+    return NULL;
+}
+
+/* Valkey lets everybody in then, and who wrote requirepass believes otherwise. */
+static bool contradicts_requirepass(const struct node *node, const struct acl_user *user)
+{
+    return bytes_equal(bytes_text(user->name), ACL_DEFAULT_USER) && acl_user_is_open(user) &&
+           requirepass_of(node).size > 0;
+}
+
+static bool line_read(const struct node *node, const struct config_user *line,
+                      struct acl_users *users)
+{
+    struct config_error error = { .kind = CONFIG_ERROR_LINE, .line = line->line };
+    struct acl_user *user = create_declared(node, line, &error.reason);
+    if (user != NULL) {
+        acl_users_put(users, user);
+        if (!contradicts_requirepass(node, user)) return true;
+        buffer_append_text(&error.reason, "requirepass is set, and this line lets everybody in "
+                                          "without a password: remove one of them");
+    }
+    struct buffer report = { 0 };
+    config_user_print_redacted(line, &error.text);
+    config_error_print(&error, &report);
+    log_warning("%.*s", (int)report.size, report.data);
+    buffer_fini(&report);
+    config_error_fini(&error);
+    return false;
+}
+
+static bool lines_load(struct node *node)
+{
+    struct config_users *lines = &node->config->users;
+    struct acl_users users = { 0 };
+    bool is_read = true;
+    for (size_t i = 0; i < lines->count && is_read; i++)
+        is_read = line_read(node, &lines->items[i], &users);
+    if (is_read) put_in_force(node, &users);
+    acl_users_fini(&users);
+    config_users_clear(lines);
+    return is_read;
+}
+
+bool users_open(struct node *node, char *why)
+{
+    struct buffer errors = { 0 };
+    node->users->requirepass_sets = node->config->requirepass_sets;
+    bool is_read = node->config->aclfile[0] != '\0' ? users_load(node, &errors) : lines_load(node);
+    if (errors.size > 0)
+        log_warning("Aborting Valkey startup because of ACL errors: %.*s", (int)errors.size,
+                    errors.data);
+    if (!is_read) snprintf(why, 256, "Critical error while loading ACLs. Exiting.");
+    buffer_fini(&errors);
+    return is_read;
+}
+
+static void lines_of_users(const struct node *node, struct config *config)
+{
+    const struct acl *acl = engine_acl(node->engine);
+    struct acl_user *unnamed = create_unnamed_default(node);
+    bool is_plain = acl_user_fingerprint(unnamed) == acl_user_fingerprint(acl->default_user);
+    acl_user_destroy(unnamed);
+    /* The password was taken away by a rule: the next start would refuse a file that had both. */
+    if (contradicts_requirepass(node, acl->default_user)) config->requirepass.size = 0;
+
+    const struct acl_user **sorted = acl_users_sorted(&acl->users);
+    struct buffer text = { 0 };
+    for (size_t i = 0; sorted[i] != NULL; i++) {
+        buffer_clear(&text);
+        acl_user_print(sorted[i], &text);
+        struct config_user *line = config_users_add_line(&config->users, buffer_bytes(&text));
+        line->is_implied = is_plain && sorted[i] == acl->default_user;
+    }
+    buffer_fini(&text);
+    memory_free(sorted);
+}
+
+enum err users_rewrite_config(struct node *node, bool writes_all)
+{
+    bool has_users = node->config->aclfile[0] == '\0';
+    struct config *config = config_copy(node->config);
+    if (has_users) lines_of_users(node, config);
+    enum err err = config_rewrite(config, node->options.disk, writes_all);
+    if (!err && has_users) acl_saved(node->engine);
+    config_destroy(config);
+    return err;
+}

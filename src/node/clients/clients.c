@@ -1,0 +1,323 @@
+/* Sessions: bytes of clients into the engine, and out of it replies, writes to replicate, and
+ * messages to publish. */
+#include "node/clients/clients.h"
+
+#include "base/memory.h"
+#include "cluster/view.h"
+#include "engine/acl/acl.h"
+#include "engine/wait/uncommitted.h"
+#include "node/aof/aof.h"
+#include "node/bus/bus.h"
+#include "node/clients/client_memory.h"
+#include "node/clients/limits.h"
+#include "node/clients/stalled.h"
+#include "node/core/effects.h"
+#include "node/core/state.h"
+#include "node/core/stream.h"
+#include "node/migrate/migrate.h"
+#include "node/repl/feed.h"
+#include "node/repl/follow.h"
+#include "repl/primary.h"
+#include <stdio.h>
+
+static void refuse_client(struct node *node, struct link *link, const char *text)
+{
+    output_append(&link->session->output, bytes_text(text));
+    session_close(node->engine, link->session, SESSION_CLOSES_FLUSHED);
+    node->traffic.connections_rejected++;
+}
+
+static bool is_loopback(const char *ip)
+{
+    return strncmp(ip, "127.", 4) == 0 || strcmp(ip, "::1") == 0;
+}
+
+/* Protected mode keeps strangers out, and a replica is none. What shows that is an open link of the
+ * bus with a member at the same address: more than an address in the table, for somebody answers
+ * there. Others on that machine may replicate too, but their own node has these data already. */
+static bool member_speaks_from(const struct node *node, const char *ip)
+{
+    for (uint32_t place = 0; place < node->links.count && node->cluster != NULL; place++) {
+        const struct link *link = node->links.items[place];
+        struct node_id id;
+        if (link->number == 0 || link->kind != CONNECTION_BUS || link->is_closing) continue;
+        if (strcmp(link->names.remote_ip, ip) != 0) continue;
+        if (!cluster_link_peer(node->cluster, link->bus_link, &id)) continue;
+        size_t index = (size_t)cluster_peer_find(node->cluster, &id);
+        if (!(cluster_peer_flags(node->cluster, index) & NODE_HANDSHAKE)) return true;
+    }
+    return false;
+}
+
+static enum endpoint_kind endpoint_kind_of(const struct endpoint_names *names)
+{
+    if (strchr(names->remote_ip, ':') != NULL) return names->is_tls ? ENDPOINT_TLS6 : ENDPOINT_TCP6;
+    return names->is_tls ? ENDPOINT_TLS4 : ENDPOINT_TCP4;
+}
+
+/* Clients that time out during a long pause and connect again must not lock the others out: the
+ * one that left first gives up its place, and its requests. False: there is none. */
+static bool drop_oldest_ended(struct node *node)
+{
+    struct link *link = LIST_FIRST(&node->clients.ended, struct link, ended_link);
+    if (link == NULL) return false;
+    log_verbose("Client id=%llu addr=%s had closed; its requests are dropped for maxclients",
+                (unsigned long long)link->session->id, link->session->address);
+    list_remove(&link->ended_link);
+    session_close(node->engine, link->session, SESSION_CLOSES_NOW);
+    return true;
+}
+
+void clients_accept(struct node *node, struct link *link)
+{
+    char address[LINK_ADDRESS_SIZE];
+    char local[LINK_ADDRESS_SIZE];
+    const struct endpoint_names *names = &link->names;
+    node_link_print_remote(link, address);
+    node_link_print_local(link, local);
+    if (names->is_unix) {
+        /* As Valkey prints it, which takes path and port for an IPv6 address. */
+        snprintf(address, sizeof(address), "[%.55s:0]:0", node->config->unixsocket);
+        memcpy(local, address, sizeof(local));
+    }
+    struct session_options options = {
+        .kind = SESSION_CLIENT,
+        .connection = link->number,
+        .host = link,
+        .address = address,
+        .local_address = local,
+        .fd = names->fd,
+        .endpoint_kind = endpoint_kind_of(names),
+        .is_tls = names->is_tls,
+        .is_unix = names->is_unix,
+    };
+    link->session = session_create(node->engine, &options, node->clock.now_ms);
+    link->stalled_since_ms = node->clock.now_ms; /* never before it came */
+    node->traffic.connections_received++;
+    node->clients.count++;
+    list_link_init(&link->ended_link);
+    if ((int64_t)node->clients.count + node->links.bus_count > node->config->maxclients &&
+        !drop_oldest_ended(node)) {
+        refuse_client(node, link,
+                      node->cluster != NULL
+                          ? "-ERR max number of clients + cluster connections reached\r\n"
+                          : "-ERR max number of clients reached\r\n");
+        return;
+    }
+    bool is_protected =
+        node->config->protected_mode && engine_acl(node->engine)->default_user->takes_any_password;
+    if (!is_protected || names->is_unix || is_loopback(names->remote_ip)) return;
+    if (member_speaks_from(node, names->remote_ip))
+        link->session->flags |= SESSION_REPLICATES;
+    else
+        refuse_client(node, link, "-" SESSION_DENIED "\r\n");
+}
+
+void clients_received(struct node *node, struct link *link, struct bytes bytes)
+{
+    /* A replica that loads for long sends nothing but newlines, which are no command. */
+    if (link->follower != NULL)
+        primary_heard(node->primary, link->follower, node->clock.now_ms);
+    else
+        node->client_heard_ms = node->clock.now_ms;
+    struct clients *clients = &node->clients;
+    if (clients->batch_count == clients->batch_capacity) {
+        clients->batch_capacity = clients->batch_capacity ? clients->batch_capacity * 2 : 64;
+        clients->batch =
+            memory_realloc(clients->batch, clients->batch_capacity * sizeof(struct engine_input));
+    }
+    clients->batch[clients->batch_count++] =
+        (struct engine_input){ .session = link->session, .bytes = bytes };
+    node->traffic.net_in += bytes.size;
+    node->traffic.reads++;
+}
+
+/* Takes the connection apart; the shell has closed it, or is told to. */
+static void client_forget(struct node *node, struct link *link)
+{
+    if (link->follower != NULL) feed_closed(node, link);
+    client_memory_forget(node, link);
+    if (list_link_is_in(&link->ended_link)) list_remove(&link->ended_link);
+    struct session *session = link->session;
+    link->session = NULL; /* first: a crash report walks the links */
+    session_destroy(node->engine, session);
+    node->clients.count--;
+}
+
+/* False: none of its requests is left to be executed. */
+static bool stays_for_requests(struct node *node, struct link *link)
+{
+    if (!link->session->has_ended) {
+        session_end_input(node->engine, link->session);
+        list_append(&node->clients.ended, &link->ended_link);
+    }
+    return session_has_requests(link->session);
+}
+
+/* `echo SET a 1 | nc ...` closes its side at once, and waits for the reply. */
+static bool is_owed_replies(const struct link *link)
+{
+    const struct session *session = link->session;
+    return !link->is_gone && session->kind == SESSION_CLIENT && session->output.size > 0;
+}
+
+void clients_ended(struct node *node, struct link *link)
+{
+    ensure(link->kind == CONNECTION_CLIENT);
+    if (!stays_for_requests(node, link) && !is_owed_replies(link)) clients_close(node, link);
+}
+
+void clients_closed(struct node *node, struct link *link)
+{
+    link->is_gone = true;
+    if (stays_for_requests(node, link))
+        link->session->flags |= SESSION_REPLY_OFF;
+    else
+        clients_close(node, link);
+}
+
+/* Those whose last request has run, or waits in a command that blocks. */
+static void close_ended(struct node *node)
+{
+    LIST_EACH(&node->clients.ended, struct link, link, ended_link)
+    {
+        if (session_has_requests(link->session)) continue;
+        list_remove(&link->ended_link);
+        session_close(node->engine, link->session,
+                      is_owed_replies(link) ? SESSION_CLOSES_FLUSHED : SESSION_CLOSES_NOW);
+    }
+}
+
+void clients_close(struct node *node, struct link *link)
+{
+    client_forget(node, link);
+    node_link_close(node, link);
+}
+
+/* A client that sends faster than it may be served feels it as a full window. */
+static void clients_hold(struct node *node)
+{
+    struct session *session;
+    while ((session = engine_take_flow(node->engine)) != NULL) {
+        struct link *link = session->host;
+        if (link->is_held == session->is_full || link->is_gone) continue;
+        link->is_held = session->is_full;
+        node_add_effect(node, link->is_held ? NODE_HOLD : NODE_UNHOLD)->connection = link->number;
+    }
+}
+
+void clients_fini(struct node *node)
+{
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        if (link->number != 0 && link->session != NULL) client_forget(node, link);
+    }
+}
+
+void clients_turn(struct node *node)
+{
+    size_t count = node->clients.batch_count;
+    node->clients.batch_count = 0;
+    engine_turn(node->engine, node_engine_clock(node), node->clients.batch, count);
+    clients_hold(node);
+    if (client_memory_limit(node) == 0) return;
+    for (size_t i = 0; i < count; i++)
+        client_memory_measure(node, node->clients.batch[i].session->host);
+}
+
+/* The backlog of a replica is its primary's stream and nothing else: what clients wrote here would
+ * move its offset on, and a link that is taken up again would go on at a wrong place. */
+bool clients_are_heard(void *host, uint64_t *offset)
+{
+    const struct node *node = host;
+    *offset = (uint64_t)backlog_lineage(node->backlog)->offset;
+    if (node->aof->feed.batch != NULL) return true; /* the log hears a replica, too */
+    bool has_reader = backlog_is_started(node->backlog) || slot_jobs_run(&node->moves->jobs);
+    return has_reader && !node_is_replica(node);
+}
+
+void clients_propagate(struct node *node)
+{
+    propagate_writes(node);
+    size_t count = engine_publication_count(node->engine);
+    for (size_t i = 0; i < count; i++) {
+        struct publication publication = engine_publication_at(node->engine, i);
+        if (node->cluster != NULL)
+            bus_publish(node, publication.is_sharded, publication.channel, publication.payload);
+    }
+    engine_publications_clear(node->engine);
+}
+
+static void take_ready(struct node *node, bool is_bounded)
+{
+    struct session *session;
+    while ((session = engine_take_ready(node->engine)) != NULL) {
+        struct link *link = node_link_find(node, session->connection);
+        if (link == NULL) continue; /* a session without a connection */
+        if (is_bounded && link->kind == CONNECTION_CLIENT) client_memory_measure(node, link);
+        if (session->fault != FAULT_NONE) limits_tell_fault(node, session);
+        if (session->unsafe != NULL && session_first_unsafe(node->engine, session) != NULL)
+            node_link_hold_back(node, link, HOLD_DISK);
+        bool closes_now = session->close == SESSION_CLOSES_NOW ||
+                          (session->close == SESSION_CLOSES_FLUSHED && link->is_gone);
+        if (link->kind == CONNECTION_PRIMARY)
+            follow_cut(node, link);
+        else if (closes_now || limits_are_passed(node, link))
+            clients_close(node, link);
+        else if (session->close == SESSION_CLOSES_FLUSHED)
+            node_link_close_flushed(node, link);
+        else
+            node_link_wants_send(node, link);
+    }
+}
+
+void clients_take_ready(struct node *node)
+{
+    bool is_bounded = client_memory_limit(node) > 0;
+    waiting_check(node);
+    engine_settle(node->engine);
+    close_ended(node);
+    take_ready(node, is_bounded);
+    if (is_bounded && client_memory_evict(node)) take_ready(node, is_bounded);
+}
+
+/* ---- WAIT -------------------------------------------------------------------------------- */
+
+static unsigned wait_count(const struct node *node, const struct session *session)
+{
+    int64_t offset = (int64_t)session->blocked.offset;
+    bool is_durable = session->blocked.wanted_local >= 0; /* WAITAOF */
+    return is_durable ? primary_count_durable(node->primary, offset)
+                      : primary_count_acked(node->primary, offset);
+}
+
+void clients_answer_wait(struct node *node, struct session *session)
+{
+    unsigned count = wait_count(node, session);
+    if (session->blocked.wanted_local >= 0) {
+        resp_array(&session->writer, 2);
+        resp_integer(&session->writer, aof_is_safe(node, (int64_t)session->blocked.offset));
+    }
+    resp_integer(&session->writer, count);
+    session_has_output(node->engine, session);
+}
+
+void clients_check_wait(struct node *node)
+{
+    LIST_EACH(&node->clients.waiting, struct session, session, blocked.link)
+    {
+        bool needs_log = session->blocked.wanted_local > 0;
+        bool is_in_vain = needs_log && node->aof->state == AOF_OFF;
+        bool is_done = (int64_t)wait_count(node, session) >= session->blocked.wanted &&
+                       (!needs_log || aof_is_safe(node, (int64_t)session->blocked.offset));
+        if (!is_done && !is_in_vain) continue;
+        list_remove(&session->blocked.link);
+        if (is_in_vain) {
+            resp_error(&session->writer, WAITAOF_WITHOUT_LOG);
+            session_has_output(node->engine, session);
+        } else {
+            clients_answer_wait(node, session);
+        }
+        session_unblock(node->engine, session);
+    }
+}

@@ -1,0 +1,199 @@
+/* What a node decides about a long script in each turn: whether it goes on, what comes of KILL
+ * FORCE, how long a stop waits for it, and what is made up for behind it. */
+#include "base/log.h"
+#include "engine/slices.h"
+#include "node/aof/aof.h"
+#include "node/bus/bus.h"
+#include "node/core/data.h"
+#include "node/core/effects.h"
+#include "node/core/long_script.h"
+#include "node/core/state.h"
+#include "node/repl/failover.h"
+#include "node/stop.h"
+#include "repl/primary.h"
+#include "repl/replica.h"
+#include <stdio.h>
+
+/* A replica that needs longer to catch up is not in sync. */
+#define CATCH_UP_MS 1000
+/* KILL FORCE is answered by then, whatever the others say. */
+#define ANSWER_MS 5000
+
+static bool is_paused(const struct node *node)
+{
+    const struct permit *permit = engine_permit(node->engine);
+    return permit->pause != PAUSE_NONE && node->clock.now_ms < permit->pause_until_ms;
+}
+
+static bool has_lease(const struct node *node)
+{
+    return permit_has_lease(engine_permit(node->engine), node->clock.now_ms);
+}
+
+/* ---- KILL FORCE --------------------------------------------------------------------------- */
+
+static void answer_force(struct node *node, const char *outcome)
+{
+    struct slices *slices = engine_slices(node->engine);
+    struct session *forcer = engine_session_find(node->engine, slices->forcer_id);
+    const char *story = node->long_script->story;
+    node_trace(node, LOG_LEVEL_WARNING, "KILL FORCE by client id=%llu: %s: %s",
+               (unsigned long long)slices->forcer_id, outcome, story);
+    slices->forcer_id = 0;
+    node->long_script->hands_over = false;
+    if (forcer == NULL || forcer->blocked.reason != BLOCK_HOST) return;
+    bool is_muted = forcer->blocked.is_muted;
+    session_unblock(node->engine, forcer);
+    if (is_muted) return;
+    char text[SCRIPT_STORY_SIZE + 100];
+    (void)snprintf(text, sizeof(text), "OK %s: %s", outcome, story);
+    resp_simple(&forcer->writer, text);
+    session_has_output(node->engine, forcer);
+}
+
+static void force_here(struct node *node, const char *outcome)
+{
+    if (long_script_is_midway(node))
+        engine_slices(node->engine)->script->ending = long_script_forced_text(node);
+    answer_force(node, outcome);
+}
+
+/* False: there is nobody to ask. */
+static bool ask_for_heir(struct node *node)
+{
+    if (node_is_replica(node) || primary_count_online(node->primary) == 0) return false;
+    node->long_script->hands_over = true;
+    node->long_script->hand_over_by_ms = node->clock.now_ms + ANSWER_MS;
+    if (node->cluster == NULL) {
+        failover_begin_any(node, CATCH_UP_MS);
+        return true;
+    }
+    bus_tell_facts(node);
+    return is_paused(node); /* the core has found one */
+}
+
+static void begin_force(struct node *node)
+{
+    long_script_describe(node, node->long_script->story);
+    if (engine_slices(node->engine)->write_count == 0)
+        force_here(node, "killed, nothing to undo");
+    else if (!ask_for_heir(node))
+        force_here(node, "kept as one transaction, no replica can take over");
+}
+
+/* An heir may still win when the pause has ended; only a new lease proves that it has not. */
+static void follow_force(struct node *node)
+{
+    bool is_late = node->clock.now_ms >= node->long_script->hand_over_by_ms;
+    if (node->failover->state != FAILOVER_NONE) {
+        if (is_late) answer_force(node, "undecided, the replica that shall take over is silent");
+    } else if (node_is_replica(node)) {
+        answer_force(node, "undone, a replica has taken over");
+    } else if (!is_paused(node) && (has_lease(node) || is_late)) {
+        force_here(node, "kept as one transaction, no replica took over in time");
+    }
+}
+
+/* ---- a stop ------------------------------------------------------------------------------- */
+
+/* Half a script cannot be saved, so all since the last snapshot must be safe elsewhere. A replica
+ * counts only in a cluster: without one it would take the old snapshot of its restarted primary. */
+static bool may_stop_unsaved(const struct node *node)
+{
+    if (node->stop->kind == STOP_NOSAVE || node->stop->is_forced) return true;
+    if (node_is_replica(node)) return true;
+    if (!stop_wants_save(node) && node->aof->state == AOF_OFF) return true;
+    if (node->stop->kind == STOP_SAVE) return false;
+    if (node->aof->state == AOF_ON && node->aof->trouble == NULL) return true;
+    return node->cluster != NULL && primary_count_online(node->primary) > 0;
+}
+
+static void end_for_stop(struct node *node)
+{
+    static const char error[] = "ERR Script ended: the server is shutting down.";
+    const struct slices *slices = engine_slices(node->engine);
+    if (node->clock.now_ms < node->stop->script_by_ms) return;
+    if (slices->write_count == 0) {
+        slices_cancel(node->engine, error);
+    } else if (may_stop_unsaved(node)) {
+        long_script_undo(node, error);
+    } else if (node->long_script->told_stop != slices->long_count) {
+        node->long_script->told_stop = slices->long_count;
+        log_warning("The shutdown waits for a script that has written: half of it cannot be saved. "
+                    "%s KILL FORCE ends the script, SHUTDOWN NOSAVE exits without saving.",
+                    slices->script->is_function ? "FUNCTION" : "SCRIPT");
+    }
+}
+
+/* ---- the turn ----------------------------------------------------------------------------- */
+
+static void tell_slow(struct node *node, const struct slices *slices)
+{
+    if (node->clock.now_ms < busy_from_ms(node->engine)) return;
+    if (node->long_script->told_slow == slices->long_count) return;
+    node->long_script->told_slow = slices->long_count;
+    log_warning("Slow script detected: still in execution after %lld milliseconds. You can try "
+                "killing the script using the %s KILL command. Script name is: %.200s.",
+                (long long)(node->clock.now_ms - slices->started_ms),
+                slices->script->is_function ? "FUNCTION" : "SCRIPT", slices->script->name);
+}
+
+/* A script that has written outlives the lease until a successor is heard of (bus.c): if there is
+ * none, nothing could take its first half back. Its reply waits for a lease (core/commit.c). */
+static void end_without_right(struct node *node, const struct slices *slices)
+{
+    const struct permit *permit = engine_permit(node->engine);
+    const struct slot_set *lost = node->long_script->lost_slots;
+    int32_t slot = slices->script->inner->slot;
+    bool has_lapsed = slices->began_leased && !has_lease(node) &&
+                      node->clock.now_ms >= permit->lease_awaited_until_ms;
+    if (lost != NULL && slot >= 0 && slot_set_has(lost, (unsigned)slot))
+        slices_cancel(node->engine, "TRYAGAIN Script ended: its slot has another owner now.");
+    else if (has_lapsed && slices->write_count == 0)
+        slices_cancel(node->engine, "CLUSTERDOWN Script ended: this node has lost its lease.");
+}
+
+/* The hand-over or the stop was called off, or an operator has made this node lead. */
+static void keep_if_leading(struct node *node)
+{
+    if (node_is_replica(node) || node->is_stopping || is_paused(node)) return;
+    node_trace(node, LOG_LEVEL_WARNING,
+               "This node leads with the writes of an ended script: they stay, as one transaction");
+    slices_keep_undone(node->engine);
+    replica_set_diverged(node->replica, false);
+}
+
+void long_script_before_turn(struct node *node)
+{
+    struct slices *slices = engine_slices(node->engine);
+    if (slices->state == SLICES_UNDONE) keep_if_leading(node);
+    if (slices->state != SLICES_MIDWAY) return;
+    tell_slow(node, slices);
+    /* Whoever takes over was told a final offset: the script's end would move it. */
+    slices->is_held = node->long_script->hands_over || (is_paused(node) && !slices->began_paused);
+    if (!slices->is_held) end_without_right(node, slices);
+}
+
+/* A slot may have come back meanwhile, with the data of a new primary. */
+static void drop_lost_slots(struct node *node)
+{
+    struct slot_set *lost = node->long_script->lost_slots;
+    const struct permit *permit = engine_permit(node->engine);
+    node->long_script->lost_slots = NULL;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (permit->verdicts[slot] != SLOT_ELSEWHERE) slot_set_remove(lost, slot);
+    data_drop_slots(node, lost);
+    clients_propagate(node);
+    memory_free(lost);
+}
+
+void long_script_after_turn(struct node *node)
+{
+    if (node->long_script->hands_over)
+        follow_force(node);
+    else if (engine_slices(node->engine)->forcer_id != 0)
+        begin_force(node);
+    else if (node->is_stopping && long_script_is_midway(node))
+        end_for_stop(node);
+    if (node->long_script->lost_slots != NULL && node_data_are_whole(node)) drop_lost_slots(node);
+}

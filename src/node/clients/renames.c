@@ -1,0 +1,57 @@
+/* `rename-command` lines, carried out on the command table at start.
+ *
+ * People switch off what they fear: EVAL, MIGRATE, ACL. Such a line is true already where the
+ * command does not exist, so it is no reason not to start. A name that nobody knows is one all the
+ * same: whoever writes FLUSHAL believes that FLUSHALL is gone. */
+#include "node/clients/renames.h"
+
+#include "base/log.h"
+#include "node/core/state.h"
+#include <stdio.h>
+
+/* Commands of Valkey, and of Redis before it, that this server does not have. */
+static const char *const missing[] = { "module", "sentinel", "stralgo" };
+
+/* A dot is in the names of modules' commands only, and there are no modules. An earlier line may
+ * have given a missing command another name. */
+static bool is_missing(const struct config_renames *renames, size_t count, struct bytes name)
+{
+    if (bytes_index_of(name, '.') > 0) return true;
+    for (size_t i = 0; i < COUNT_OF(missing); i++)
+        if (bytes_is_word(name, missing[i])) return true;
+    for (size_t i = 0; i < count; i++)
+        if (bytes_equal_nocase(name, bytes_text(renames->items[i].to))) return true;
+    return false;
+}
+
+static void report(const struct config_rename *rename, enum err err, char *why)
+{
+    struct config_error error;
+    struct buffer text = { 0 };
+    config_error_init(&error);
+    config_error_rename(&error, rename,
+                        err == ERR_NOT_FOUND ? "No such command in rename-command"
+                                             : "Target command name already exists");
+    config_error_print(&error, &text);
+    snprintf(why, 256, "%.*s", (int)text.size, text.data);
+    buffer_fini(&text);
+    config_error_fini(&error);
+}
+
+bool renames_apply(struct node *node, char *why)
+{
+    const struct config_renames *renames = &node->config->renames;
+    for (size_t i = 0; i < renames->count; i++) {
+        const struct config_rename *rename = &renames->items[i];
+        struct bytes from = bytes_text(rename->from);
+        enum err err = engine_rename(node->engine, from, bytes_text(rename->to));
+        if (!err) continue;
+        if (err != ERR_NOT_FOUND || !is_missing(renames, i, from)) {
+            report(rename, err, why);
+            return false;
+        }
+        log_notice("rename-command %s: this server has no such command, it is switched off already",
+                   rename->from);
+    }
+    return true;
+}

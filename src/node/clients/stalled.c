@@ -1,0 +1,155 @@
+/* Memory that waits for others: what clients do not take, and what they sent by halves.
+ *
+ * No key makes room for it (base/memory.h), so it has a bound of its own while there is a
+ * maxmemory. Past that, clients go that have stood still for a while: whoever takes its replies may
+ * have as many as client-output-buffer-limit allows. Replicas have a limit of their own
+ * (repl/primary.h), and what they hold up is not counted here.
+ *
+ * Nobody is looked at in the usual turn, which compares two sums. Whether a client moves is seen by
+ * the cron, once a second for each, and once more before it goes. */
+#include "node/clients/stalled.h"
+
+#include "base/log.h"
+#include "base/memory.h"
+#include "node/clients/client_memory.h"
+#include "node/core/state.h"
+#include "repl/backlog.h"
+#include "script/scripts.h"
+
+#define BOUND_MIN      ((size_t)64 * MIB)
+#define BOUND_PART     10    /* of maxmemory */
+#define STALLED_MS     10000 /* as long as a hiccup of a network or a pause of a client may take */
+#define LOOK_PERIOD_MS 1000
+
+/* 0: as much as they like. */
+static size_t bound_of(const struct node *node)
+{
+    size_t memory_max = (size_t)node->config->maxmemory_bytes;
+    return memory_max == 0 ? 0 : MAX(memory_max / BOUND_PART, BOUND_MIN);
+}
+
+static size_t waiting_for_clients(void)
+{
+    return memory_waiting(MEMORY_REPLIES) + memory_waiting(MEMORY_QUERIES);
+}
+
+/* It is the client's turn: its replies wait, or the rest of its request does not come. */
+static bool waits_for_client(const struct session *session)
+{
+    if (session->output.size > 0) return true;
+    bool has_more_to_do =
+        session->blocked.reason != BLOCK_NONE || list_link_is_in(&session->work_link);
+    return !has_more_to_do && (session->input.size > 0 || session->queue_count > 0);
+}
+
+void waiting_look(struct node *node, struct link *link)
+{
+    const struct session *session = link->session;
+    uint64_t moved = session->bytes_out;
+    /* A client that sends on and takes nothing does not move. */
+    if (session->output.size == 0) moved += session->bytes_in;
+    if (moved == link->moved_bytes && waits_for_client(session)) return;
+    link->moved_bytes = moved;
+    link->stalled_since_ms = node->clock.now_ms;
+}
+
+static void dismiss(struct node *node, struct link *link, size_t all)
+{
+    struct session *session = link->session;
+    log_warning("Client id=%llu addr=%s name=%s closed: it took no byte for %lld s, with %zu bytes "
+                "waiting for it, and %zu for all clients, over their bound of %zu",
+                (unsigned long long)session->id, session->address, session->name,
+                (long long)(node->clock.now_ms - link->stalled_since_ms) / 1000,
+                link->memory_counted, all, bound_of(node));
+    node->traffic.clients_stalled++;
+    session_close(node->engine, session, SESSION_CLOSES_NOW);
+}
+
+void waiting_check(struct node *node)
+{
+    size_t bound = bound_of(node);
+    if (bound == 0 || waiting_for_clients() <= bound) return;
+    if (node->clock.now_ms < node->client_memory->waiting_due_ms) return;
+    node->client_memory->waiting_due_ms = node->clock.now_ms + LOOK_PERIOD_MS;
+
+    /* Largest first, by the power of two: client_memory.c has them in that order. Their memory is
+     * free when this turn ends. */
+    size_t all = waiting_for_clients();
+    struct list *buckets = node->client_memory->buckets;
+    for (size_t i = CLIENT_BUCKET_COUNT; i-- > 0;)
+        LIST_EACH(&buckets[i], struct link, link, memory_link)
+        {
+            if (all <= bound) return;
+            waiting_look(node, link);
+            if (node->clock.now_ms - link->stalled_since_ms < STALLED_MS) continue;
+            if (link->session->close == SESSION_CLOSES_NOW) continue;
+            dismiss(node, link, all);
+            all -= MIN(all, link->memory_counted);
+        }
+}
+
+static size_t bus_links_memory(const struct node *node)
+{
+    size_t size = 0;
+    for (uint32_t place = 0; node->cluster != NULL && place < node->links.count; place++) {
+        const struct link *link = node->links.items[place];
+        if (link->number == 0 || link->kind != CONNECTION_BUS) continue;
+        size += sizeof(*link) + link->output.memory + link->input.capacity;
+    }
+    return size;
+}
+
+void waiting_measure(const struct node *node, struct memory_shares *shares)
+{
+    size_t stream = memory_waiting(MEMORY_STREAM);
+    size_t replicas = node->client_memory->of[true];
+    size_t backlog = MIN(backlog_memory(node->backlog), backlog_size_max(node->backlog));
+    *shares = (struct memory_shares){
+        .uncounted = waiting_for_clients() + stream + memory_waiting(MEMORY_GARBAGE) +
+                     memory_waiting(MEMORY_SNAPSHOTS),
+        .backlog = backlog,
+        .replication = backlog + stream,
+        .replicas = replicas > 0 ? replicas + stream : 0,
+        .clients = node->client_memory->of[false],
+        .cluster_links = bus_links_memory(node),
+    };
+    struct scripts_view view = scripts_look(node->scripts);
+    size_t scripts =
+        view.eval_memory + view.functions_memory + view.texts_memory + view.libraries_memory;
+    shares->overhead = scripts + node->memory_at_start + keyspace_table_memory(node->keyspace) +
+                       backlog + shares->uncounted + node->clients.count * sizeof(struct session) +
+                       shares->cluster_links;
+}
+
+/* ---- At the start ------------------------------------------------------------------------- */
+
+/* Keys that are written before a snapshot has reached them wait in memory while its disk is slower
+ * than the writers; a fifth of the data leaves room for that, and for the allocator's holes. */
+#define COPIED_PART 5
+
+/* The largest maxmemory, in MiB, that leaves room for what waits and for copies; half of all where
+ * the least bound would take most of it. */
+static size_t largest_fitting_mib(size_t total)
+{
+    size_t by_part = total / (100 + 100 / BOUND_PART + 100 / COPIED_PART) * 100;
+    size_t by_bound = (total - MIN(total, BOUND_MIN)) / (COPIED_PART + 1) * COPIED_PART;
+    return MAX(MIN(by_part, by_bound), total / 2) / MIB;
+}
+
+void waiting_warn(const struct node *node, bool is_contained)
+{
+    size_t fitting = largest_fitting_mib(node->options.memory_total);
+    size_t memory_max = (size_t)node->config->maxmemory_bytes;
+    char all[NUMBER_TEXT_MAX], wanted[NUMBER_TEXT_MAX];
+    number_print_human(node->options.memory_total, all);
+    number_print_human(memory_max, wanted);
+    if (memory_max == 0 && is_contained)
+        log_warning("maxmemory is not set, and this container may have %s: the system ends the "
+                    "server when its data outgrow that. 'maxmemory %zumb' leaves room for buffers "
+                    "and for saving.",
+                    all, fitting);
+    else if (node->options.memory_total > 0 && memory_max / MIB > fitting)
+        log_warning("maxmemory is %s of the %s that there are, which leaves too little for buffers "
+                    "and for saving: the system may end the server. 'maxmemory %zumb' would fit.",
+                    wanted, all, fitting);
+}

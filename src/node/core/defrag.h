@@ -1,0 +1,37 @@
+/* Active defragmentation of the keyspace, and what the allocators hold without use. */
+#ifndef EIR_NODE_CORE_DEFRAG_H
+#define EIR_NODE_CORE_DEFRAG_H
+
+#include "base/memory.h"
+#include "keyspace/defrag.h"
+
+struct node;
+
+enum defrag_phase {
+    DEFRAG_PLANS, /* which memory is to be vacated */
+    DEFRAG_WALKS, /* over all keys */
+    DEFRAG_ENDS,
+};
+
+/* Active defragmentation. */
+struct defrag {
+    unsigned effort; /* percent of a processor that the pass under way may take; 0: none is */
+    enum defrag_phase phase;
+    bool walks_anyway; /* even when slabs stay as they are */
+    time_ms next_ms;   /* the next spell */
+    time_ms next_look_ms;
+    time_ms rests_until_ms; /* after a pass in vain, */
+    size_t unused_left;     /* unless more bytes than these lie idle by then */
+    struct defrag_walk walk;
+    struct defrag_counts counts;
+    uint64_t ns;          /* of all spells */
+    uint64_t started_ns;  /* of it before the last pass began */
+    size_t active_before; /* bytes in active pages when the pass began */
+};
+
+void defrag_turn(struct node *node);
+time_ms defrag_deadline(const struct node *node);
+/* As memory_stats_read, but holes in slabs are not allocated. */
+void defrag_measure(struct memory_stats *stats);
+
+#endif

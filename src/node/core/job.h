@@ -1,0 +1,47 @@
+/* Work beside the loop: whatever may wait for a disk, or burns time that clients would feel.
+ *
+ * The node hands a job out (NODE_RUN). The shell runs it on the thread of its lane, behind the jobs
+ * that were handed to that lane before, and gives it back (NODE_RAN) in that order too. Lanes know
+ * nothing of each other. A job is embedded in a struct that holds its arguments and results.
+ *
+ * The simulator runs jobs on its one thread, between turns: so `run` never waits for the loop or
+ * for another lane. */
+#ifndef EIR_NODE_CORE_JOB_H
+#define EIR_NODE_CORE_JOB_H
+
+#include "base/list.h"
+
+struct node;
+
+enum node_lane {
+    LANE_CONF,     /* nodes.conf */
+    LANE_LOG,      /* the append log and its manifest */
+    LANE_LOG_SYNC, /* its background syncs, while LANE_LOG goes on appending */
+    LANE_TIDY,     /* removing files, which takes long for large ones */
+    LANE_SNAPSHOT, /* snapshot files, and bases of the log */
+    LANE_STREAM,   /* snapshots for other nodes */
+    /* For jobs of the shell itself. */
+    LANE_CLIENT_HANDSHAKES,
+    LANE_PEER_HANDSHAKES,
+    LANE_CERTIFICATES,
+    LANE_COUNT
+};
+
+struct node_job {
+    enum node_lane lane;
+    /* On the lane's thread. It touches nothing that the loop's thread uses meanwhile. */
+    void (*run)(struct node_job *job);
+    /* In a later turn, before the clients' input. May be NULL. */
+    void (*done)(struct node *node, struct node_job *job);
+    /* Always, once, on the loop's thread and before node_destroy: behind `done`, or without it when
+     * the process ends. A server that ends runs all jobs first; one that is killed does not. */
+    void (*destroy)(struct node_job *job);
+
+    struct list_link link; /* the shell's */
+    void *shell;           /* the shell's */
+};
+
+/* In a turn. Adopts the job. */
+void node_run_beside(struct node *node, struct node_job *job);
+
+#endif

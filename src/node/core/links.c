@@ -1,0 +1,151 @@
+/* Connections and their numbers: a dense table whose places are used again under new numbers. */
+#include "node/core/links.h"
+
+#include "base/memory.h"
+#include "node/bus/bus.h"
+#include "node/bus/secret.h"
+#include "node/clients/client_memory.h"
+#include "node/clients/limits.h"
+#include "node/core/effects.h"
+#include "node/core/state.h"
+#include <stdio.h>
+
+#define PLACE_NONE UINT32_MAX
+
+static void forget_secret(struct link *link)
+{
+    if (link->secret == NULL) return;
+    buffer_fini(&link->secret->early);
+    buffer_fini(&link->secret->late);
+    memory_free(link->secret);
+    link->secret = NULL;
+}
+
+void node_links_init(struct node *node)
+{
+    node->links.first_free = PLACE_NONE;
+    client_memory_init(node);
+}
+
+void node_links_fini(struct node *node)
+{
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        if (link->number == 0) continue;
+        ensure(link->follower == NULL && link->session == NULL);
+        node_link_release(node, link);
+    }
+    for (uint32_t place = 0; place < node->links.count; place++)
+        memory_free(node->links.items[place]);
+    memory_free(node->links.items);
+    number_list_fini(&node->links.sends);
+    number_list_fini(&node->withheld);
+    number_list_fini(&node->limits->over_soft);
+}
+
+static void links_grow(struct node *node)
+{
+    uint32_t count = node->links.count ? node->links.count * 2 : 64;
+    ensure(count <= CONNECTION_PLACE_MASK + 1);
+    node->links.items = memory_realloc(node->links.items, count * sizeof(struct link *));
+    /* Each on its own: followers and cores hold on to the outputs, which therefore never move. */
+    for (uint32_t place = count; place-- > node->links.count;) {
+        node->links.items[place] = memory_alloc_zero(sizeof(struct link));
+        node->links.items[place]->next_free = node->links.first_free;
+        node->links.first_free = place;
+    }
+    node->links.count = count;
+}
+
+struct link *node_link_create(struct node *node, enum connection_kind kind)
+{
+    if (node->links.first_free == PLACE_NONE) links_grow(node);
+    uint32_t place = node->links.first_free;
+    struct link *link = node->links.items[place];
+    node->links.first_free = link->next_free;
+    uint32_t uses = link->uses + 1; /* from 1: number 0 means none */
+    *link = (struct link){ .kind = kind, .uses = uses, .created_wall_ms = node->clock.wall_ms };
+    link->number = (uint64_t)uses << CONNECTION_PLACE_BITS | place;
+    output_init(&link->output);
+    if (kind == CONNECTION_BUS) node->links.bus_count++;
+    return link;
+}
+
+struct link *node_link_find(const struct node *node, connection_number number)
+{
+    size_t place = number & CONNECTION_PLACE_MASK;
+    if (number == 0 || place >= node->links.count) return NULL;
+    struct link *link = node->links.items[place];
+    return link->number == number ? link : NULL;
+}
+
+void node_link_release(struct node *node, struct link *link)
+{
+    ensure(link->number != 0);
+    uint32_t place = (uint32_t)(link->number & CONNECTION_PLACE_MASK);
+    if (link->bus_link != 0) number_map_remove(&node->bus->bus_links, link->bus_link);
+    if (link->kind == CONNECTION_BUS && !link->is_for_beats) node->links.bus_count--;
+    output_fini(&link->output);
+    buffer_fini(&link->input);
+    forget_secret(link);
+    link->number = 0;
+    link->session = NULL;
+    link->follower = NULL;
+    link->next_free = node->links.first_free;
+    node->links.first_free = place;
+}
+
+void node_link_close(struct node *node, struct link *link)
+{
+    if (node->effects != NULL && !link->is_gone)
+        node_add_effect(node, NODE_CLOSE)->connection = link->number;
+    node_link_release(node, link);
+}
+
+void node_link_close_flushed(struct node *node, struct link *link)
+{
+    link->is_closing = true;
+    node_link_wants_send(node, link);
+}
+
+void node_link_wants_send(struct node *node, struct link *link)
+{
+    if (link->wants_send || link->is_gone) return;
+    link->wants_send = true;
+    number_list_add(&node->links.sends, link->number);
+}
+
+void node_link_hold_back(struct node *node, struct link *link, enum hold hold)
+{
+    if (link->holds == 0) number_list_add(&node->withheld, link->number);
+    link->holds |= 1u << hold;
+}
+
+void node_links_flush(struct node *node)
+{
+    for (size_t i = 0; i < node->links.sends.count; i++) {
+        struct link *link = node_link_find(node, node->links.sends.items[i]);
+        if (link == NULL) continue; /* closed later in the same turn */
+        link->wants_send = false;
+        enum node_effect_type type =
+            link->is_closing && link->holds == 0 ? NODE_CLOSE_FLUSHED : NODE_SEND;
+        node_add_effect(node, type)->connection = link->number;
+    }
+    node->links.sends.count = 0;
+}
+
+static void print_address(const char *ip, uint16_t port, char text[LINK_ADDRESS_SIZE])
+{
+    const char *format = strchr(ip, ':') != NULL ? "[%s]:%u" : "%s:%u";
+    snprintf(text, LINK_ADDRESS_SIZE, format, ip, port);
+}
+
+void node_link_print_remote(const struct link *link, char text[LINK_ADDRESS_SIZE])
+{
+    print_address(link->names.remote_ip, link->names.remote_port, text);
+}
+
+void node_link_print_local(const struct link *link, char text[LINK_ADDRESS_SIZE])
+{
+    print_address(link->names.local_ip, link->names.local_port, text);
+}

@@ -1,0 +1,118 @@
+/* Connections and their numbers, and what goes over them.
+ *
+ * `struct links` is a dense table whose places are used again. Whoever reports on a node may walk
+ * it: a link whose number is 0 is a free place. */
+#ifndef EIR_NODE_CORE_LINKS_H
+#define EIR_NODE_CORE_LINKS_H
+
+#include "base/list.h"
+#include "base/number_list.h"
+#include "base/output.h"
+#include "cluster/cluster.h"
+#include "node/node.h"
+
+struct session;
+struct follower;
+
+/* What output may wait for. Another condition is a name here and a judge in commit.c. */
+enum hold { HOLD_LEASE, HOLD_DISK, HOLD_SNAPSHOT, HOLD_COUNT };
+
+/* One connection. */
+struct link {
+    connection_number number; /* 0: the place is free */
+    uint32_t uses;            /* of the place */
+    enum connection_kind kind;
+    bool is_closing; /* NODE_CLOSE or NODE_CLOSE_FLUSHED was said */
+    bool wants_send; /* stands in links.sends */
+    bool is_held;
+    uint8_t holds; /* CLIENT: a bit for each enum hold that its output waits for (commit.h) */
+    time_ms created_wall_ms;
+    bool is_up;      /* BUS, PRIMARY: a connection that we made is established */
+    bool is_secured; /* NODE_SECURED has come */
+    struct endpoint_names names;
+
+    struct session *session;   /* CLIENT; owned by the engine */
+    struct follower *follower; /* CLIENT that spoke REPLCONF or PSYNC; owned by node->primary */
+
+    time_ms over_soft_since_ms; /* CLIENT: over the soft limit of its output; 0: not */
+
+    /* CLIENT that sends no more, while its last requests wait: see clients.c */
+    struct list_link ended_link;
+    bool is_gone; /* the shell has no such connection any more */
+
+    /* CLIENT: see client_memory.c */
+    struct list_link memory_link; /* in a bucket, unless it is protected */
+    size_t memory_counted;
+    uint8_t memory_bucket;
+    bool memory_is_replica;
+    time_ms peak_until_ms; /* until then session->output_peak stands */
+
+    /* CLIENT: see clients/stalled.c */
+    uint64_t moved_bytes; /* how many when it was looked at last */
+    time_ms stalled_since_ms;
+
+    struct output output; /* BUS, PRIMARY */
+    struct buffer input;  /* BUS: an unfinished message */
+    bool is_for_beats;    /* BUS: its other end is with a thread that only answers heartbeats */
+    link_number bus_link; /* BUS: the cluster core's number */
+    bool speaks_eir;      /* BUS: a message has shown that the peer is one of ours */
+    bool has_spoken;      /* BUS: a message has shown what the peer can do, */
+    bool takes_logins;    /* and EIR_CAN_LOGIN was among it */
+    struct link_secret *secret; /* BUS: owned; NULL while no secret concerns it */
+    uint64_t repl_link;         /* PRIMARY: the replica core's number */
+    uint32_t next_free;         /* while free */
+};
+
+struct links {
+    struct link **items; /* owned; by place */
+    uint32_t count;
+    uint32_t first_free;
+    uint32_t bus_count;       /* of them, to and from other nodes */
+    struct number_list sends; /* connections with something to send this turn */
+};
+
+/* Client connections and replication since the start, or since CONFIG RESETSTAT, which empties it
+ * as a whole. The bus counts for itself (bus.h). */
+struct traffic {
+    uint64_t net_in;
+    uint64_t net_out;
+    uint64_t net_repl_in;  /* from our primary */
+    uint64_t net_repl_out; /* of net_out, to replicas */
+    uint64_t net_slots_in; /* of slot migrations */
+    uint64_t net_slots_out;
+    uint64_t reads;         /* pieces that arrived, */
+    uint64_t writes;        /* and that went */
+    uint64_t stream_errors; /* see stream_errors.c */
+    uint64_t connections_received;
+    uint64_t connections_rejected;
+    uint64_t clients_over_output;   /* closed for it */
+    uint64_t bus_links_over_output; /* closed for cluster-link-sendbuf-limit */
+    uint64_t clients_stalled;       /* closed, see clients/stalled.c */
+};
+
+static inline bool node_link_is_open_bus(const struct link *link)
+{
+    if (link->number == 0 || link->kind != CONNECTION_BUS || link->is_closing) return false;
+    return link->is_up || (link->bus_link & 1) == 0; /* those that we accepted are even */
+}
+
+void node_links_init(struct node *node);
+void node_links_fini(struct node *node);
+struct link *node_link_create(struct node *node, enum connection_kind kind);
+struct link *node_link_find(const struct node *node, connection_number number);
+/* Frees the place; sessions and followers of it must be gone. */
+void node_link_release(struct node *node, struct link *link);
+/* Says NODE_CLOSE and forgets it, whatever it is; cores are not told. */
+void node_link_close(struct node *node, struct link *link);
+void node_link_close_flushed(struct node *node, struct link *link);
+/* Harmless when it waits for that already. */
+void node_link_hold_back(struct node *node, struct link *link, enum hold hold);
+/* There will be one NODE_SEND for it at the end of the turn. */
+void node_link_wants_send(struct node *node, struct link *link);
+/* "ip:port" of either end, as CLIENT LIST shows it. */
+#define LINK_ADDRESS_SIZE 64
+void node_link_print_remote(const struct link *link, char text[LINK_ADDRESS_SIZE]);
+void node_link_print_local(const struct link *link, char text[LINK_ADDRESS_SIZE]);
+void node_links_flush(struct node *node);
+
+#endif

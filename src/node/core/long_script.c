@@ -1,0 +1,70 @@
+/* A long script as the node's other parts meet it: they put their work off, or undo the script.
+ *
+ * There is no log of old values. A script is undone by taking the data of a node that has seen
+ * nothing of it; until they are here, ours are neither served nor saved. They are not dropped
+ * either: should that node die first, they are all that is left. */
+#include "node/core/long_script.h"
+
+#include "engine/slices.h"
+#include "node/core/effects.h"
+#include "node/core/state.h"
+#include "repl/replica.h"
+#include <stdio.h>
+
+bool long_script_is_midway(const struct node *node)
+{
+    return engine_slices(node->engine)->state == SLICES_MIDWAY;
+}
+
+void long_script_describe(const struct node *node, char story[SCRIPT_STORY_SIZE])
+{
+    const struct slices *slices = engine_slices(node->engine);
+    const struct session *caller = slices->caller;
+    (void)snprintf(story, SCRIPT_STORY_SIZE,
+                   "%llu write%s of %s %.80s, client id=%llu addr=%s name=%.64s user=%.64s",
+                   (unsigned long long)slices->write_count, slices->write_count == 1 ? "" : "s",
+                   slices->script->is_function ? "function" : "script", slices->script->name,
+                   (unsigned long long)caller->id, caller->address, caller->name,
+                   session_user_name(caller));
+}
+
+const char *long_script_forced_text(const struct node *node)
+{
+    return engine_slices(node->engine)->script->is_function
+               ? "ERR Script killed by user with FUNCTION KILL FORCE."
+               : "ERR Script killed by user with SCRIPT KILL FORCE.";
+}
+
+void long_script_undo(struct node *node, const char *error)
+{
+    if (!long_script_is_midway(node)) return;
+    if (node->long_script->hands_over) error = long_script_forced_text(node);
+    char story[SCRIPT_STORY_SIZE];
+    long_script_describe(node, story);
+    node_trace(node, LOG_LEVEL_WARNING, "%s Not passed on: %s", strchr(error, ' ') + 1, story);
+    slices_undo(node->engine, error);
+    if (node_data_are_whole(node)) return;
+    replica_set_diverged(node->replica, true);
+    node->has_lineage = false;
+}
+
+void long_script_forget(struct node *node)
+{
+    long_script_undo(node, "ERR Script ended: the data of this node are dropped.");
+    if (!node_data_are_whole(node)) slices_forget_undone(node->engine);
+}
+
+void long_script_drop_later(struct node *node, const struct slot_set *slots)
+{
+    struct long_script *script = node->long_script;
+    if (script->lost_slots == NULL) script->lost_slots = memory_alloc_zero(sizeof(*slots));
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (slot_set_has(slots, slot)) slot_set_add(script->lost_slots, slot);
+}
+
+/* What is on its stack can only be given back by the script itself. */
+void long_script_fini(struct node *node)
+{
+    if (long_script_is_midway(node)) slices_undo(node->engine, "ERR Script ended with the server.");
+    memory_free(node->long_script->lost_slots);
+}

@@ -1,0 +1,285 @@
+/* What the engine may run: roles, refusals and a verdict for each slot, read off the cluster view,
+ * the replication cores and the configuration.
+ *
+ * The slots are looked at again only when something changed, the state of the cluster and the lease
+ * after each step of the core, the count of good replicas, which changes by time alone, in every
+ * turn. */
+#include "node/core/permit.h"
+
+#include "base/memory.h"
+#include "cluster/view.h"
+#include "engine/builtin/slot_counts.h"
+#include "node/aof/aof.h"
+#include "node/bus/slot_stats.h"
+#include "node/core/effects.h"
+#include "node/core/state.h"
+#include "node/migrate/replica.h"
+#include "node/migrate/undecided.h"
+#include "node/repl/feed.h"
+#include "node/repl/follow.h"
+#include "node/snapshot/snapshots.h"
+#include "node/stop.h"
+#include "repl/primary.h"
+#include "repl/replica.h"
+#include <stdio.h>
+
+#define MISCONF_TEXT                                                                               \
+    "MISCONF Valkey is configured to save RDB snapshots, but it's currently unable to persist to " \
+    "disk. Commands that may modify the data set are disabled, because this instance is "          \
+    "configured to report errors during writes if RDB snapshotting fails "                         \
+    "(stop-writes-on-bgsave-error option). Please check the Valkey logs for details about the "    \
+    "RDB error."
+
+/* Clients know what to do by its first word. */
+#define UNSAVED_TEXT                                                                               \
+    "MISCONF Valkey is shutting down, but it's currently unable to persist to disk. Commands "     \
+    "that may modify the data set are disabled until the last RDB snapshot is saved or the "       \
+    "shutdown is aborted. Please check the Valkey logs for details about the RDB error."
+
+void permit_init(struct node *node)
+{
+    memset(engine_permit(node->engine), 0, sizeof(struct permit));
+    node->permit_is_stale = true;
+}
+
+static void endpoints_free(struct node *node)
+{
+    for (size_t i = 0; i < node->loans->endpoint_count; i++)
+        for (int kind = 0; kind < ENDPOINT_KIND_COUNT; kind++)
+            memory_free((char *)node->loans->endpoints[i].texts[kind]);
+    memory_free(node->loans->endpoints);
+    node->loans->endpoints = NULL;
+    node->loans->endpoint_count = 0;
+}
+
+void permit_fini(struct node *node)
+{
+    endpoints_free(node);
+    memory_free(node->loans->routes);
+    memory_free(node->loans->not_serving);
+}
+
+/* ---- endpoints --------------------------------------------------------------------------- */
+
+const char *permit_endpoint_host(const struct node *node, const struct cluster_peer_view *peer,
+                                 bool is_ip6)
+{
+    switch (node->config->cluster_preferred_endpoint_type) {
+    case CONFIG_ENDPOINT_HOSTNAME: return peer->hostname[0] ? peer->hostname : "?";
+    case CONFIG_ENDPOINT_UNKNOWN: return "";
+    case CONFIG_ENDPOINT_IP: break;
+    }
+    const char *announced = is_ip6 ? peer->client_ipv6 : peer->client_ipv4;
+    return announced[0] ? announced : peer->address.ip;
+}
+
+uint16_t permit_endpoint_port(const struct cluster_peer_view *peer, bool is_tls)
+{
+    uint16_t announced = is_tls ? peer->client_tls_port : peer->client_port;
+    if (announced != 0) return announced;
+    return is_tls ? peer->address.port_other : peer->address.port;
+}
+
+static void endpoints_refresh(struct node *node)
+{
+    endpoints_free(node);
+    size_t count = cluster_peer_count(node->cluster);
+    node->loans->endpoints = memory_alloc_zero(count * sizeof(struct endpoint));
+    node->loans->endpoint_count = count;
+    for (size_t i = 0; i < count; i++) {
+        struct cluster_peer_view peer;
+        cluster_peer_view(node->cluster, i, &peer);
+        for (int kind = 0; kind < ENDPOINT_KIND_COUNT; kind++) {
+            bool is_ip6 = kind == ENDPOINT_TCP6 || kind == ENDPOINT_TLS6;
+            bool is_tls = kind == ENDPOINT_TLS4 || kind == ENDPOINT_TLS6;
+            char text[320];
+            snprintf(text, sizeof(text), "%s:%u", permit_endpoint_host(node, &peer, is_ip6),
+                     permit_endpoint_port(&peer, is_tls));
+            node->loans->endpoints[i].texts[kind] = memory_copy_text(text);
+        }
+    }
+}
+
+/* ---- slots ------------------------------------------------------------------------------- */
+
+static uint8_t slot_verdict(const struct slot_view *view, ptrdiff_t my_primary)
+{
+    if (view->owner == 0) return view->state == SLOT_MIGRATING ? SLOT_MIGRATING_AWAY : SLOT_SERVED;
+    if (view->state == SLOT_IMPORTING) return SLOT_ARRIVING;
+    if (view->owner < 0) return SLOT_UNASSIGNED;
+    if (view->owner != my_primary) return SLOT_ELSEWHERE;
+    return view->state == SLOT_MIGRATING ? SLOT_SHARD_MIGRATING : SLOT_SHARD;
+}
+
+/* These slots are elsewhere now: which of them were our primary's? */
+static void note_strays(struct node *node, const struct permit *permit, unsigned first,
+                        unsigned end)
+{
+    /* There are hardly ever any, which memchr finds out much sooner. */
+    if (memchr(permit->verdicts + first, SLOT_SHARD, end - first) == NULL &&
+        memchr(permit->verdicts + first, SLOT_SHARD_MIGRATING, end - first) == NULL)
+        return;
+    for (unsigned slot = first; slot < end; slot++)
+        if (permit->verdicts[slot] == SLOT_SHARD || permit->verdicts[slot] == SLOT_SHARD_MIGRATING)
+            slot_follow_note_stray(node, slot);
+}
+
+static void slots_refresh(struct node *node, struct permit *permit)
+{
+    struct cluster_peer_view myself;
+    cluster_peer_view(node->cluster, 0, &myself);
+    ptrdiff_t my_primary = node_id_is_none(&myself.primary_id)
+                               ? -1
+                               : cluster_peer_find(node->cluster, &myself.primary_id);
+    struct slot_route *routes = node->loans->routes;
+    if (routes == NULL) routes = node->loans->routes = memory_alloc(SLOT_COUNT * sizeof(*routes));
+    permit->routes = routes;
+    /* Run by run: a reshard comes here several times for each slot, on every node. */
+    for (unsigned first = 0, end; first < SLOT_COUNT; first = end) {
+        end = cluster_slot_run_end(node->cluster, first);
+        struct slot_view view;
+        cluster_slot_view(node->cluster, first, &view);
+        uint8_t verdict = slot_verdict(&view, my_primary);
+        if (verdict == SLOT_ELSEWHERE) note_strays(node, permit, first, end);
+        memset(permit->verdicts + first, verdict, end - first);
+        ptrdiff_t partner =
+            view.state == SLOT_STABLE ? -1 : cluster_peer_find(node->cluster, &view.partner);
+        struct slot_route route = { (uint16_t)MAX(view.owner, 0), (uint16_t)MAX(partner, 0) };
+        for (unsigned slot = first; slot < end; slot++) routes[slot] = route;
+    }
+}
+
+static void set_not_serving(struct node *node, struct permit *permit, const char *why_not)
+{
+    const char *old = node->loans->not_serving;
+    if (old != NULL && why_not != NULL && strcmp(old + strlen("CLUSTERDOWN "), why_not) == 0)
+        return;
+    memory_free(node->loans->not_serving);
+    node->loans->not_serving = NULL;
+    if (why_not != NULL) {
+        char text[512];
+        snprintf(text, sizeof(text), "CLUSTERDOWN %s", why_not);
+        node->loans->not_serving = memory_copy_text(text);
+    }
+    permit->not_serving = node->loans->not_serving;
+}
+
+static void log_state_change(struct node *node, bool is_down, bool was_down)
+{
+    if (is_down != was_down)
+        node_trace(node, LOG_LEVEL_NOTICE, "Cluster state changed: %s", is_down ? "fail" : "ok");
+}
+
+static void cluster_refresh(struct node *node, struct permit *permit)
+{
+    endpoints_refresh(node);
+    permit->endpoints = node->loans->endpoints;
+    permit->endpoint_count = (uint32_t)node->loans->endpoint_count;
+    permit->reads_while_down = node->config->cluster_allow_reads_when_down;
+    permit->shard_pubsub_while_down = node->config->cluster_allow_pubsubshard_when_down;
+    slots_refresh(node, permit);
+    slot_doubt_apply(node, permit);
+    engine_slots_changed(node->engine);
+}
+
+void permit_refresh_cluster(struct node *node)
+{
+    struct permit *permit = engine_permit(node->engine);
+    struct cluster_status status;
+    cluster_status(node->cluster, &status);
+    log_state_change(node, !status.is_ok, permit->is_cluster_down);
+    permit->is_cluster_down = !status.is_ok;
+    /* A shard has got its first slot, or lost its last: other promises count from now on. */
+    if (status.size != node->loans->voters && permit_has_lease(permit, node->clock.now_ms))
+        permit_await_lease(node);
+    node->loans->voters = status.size;
+    /* Who has no keys to serve has nothing that a successor could also write. */
+    bool needs_lease = status.is_owner && status.lease_until_ms != TIME_NEVER;
+    if (needs_lease && !permit->needs_lease) permit_await_lease(node);
+    permit->needs_lease = needs_lease;
+    permit->reads_need_lease =
+        status.reads_need_lease && !node->config->cluster_allow_reads_when_down;
+    /* Who waits for a lease goes on when there is one. */
+    bool had_lease = lease_allows_writes(permit->writes_until_ms, node->clock.now_ms);
+    bool has_lease = lease_allows_writes(status.lease_until_ms, node->clock.now_ms);
+    if (has_lease && !had_lease) {
+        permit->generation++;
+        if (permit->needs_lease && permit->writes_until_ms != 0) node->loans->lapses++;
+    }
+    /* A short lease ends with every long command, and is back after a round trip. */
+    if (node->loans->was_leased && !has_lease && node->config->cluster_silence_timeout_ms > 0)
+        permit_await_lease(node);
+    node->loans->was_leased = has_lease;
+    permit->writes_until_ms = status.lease_until_ms;
+    set_not_serving(node, permit, status.serves ? NULL : status.why_not);
+}
+
+/* The voters answer within a round trip; a node that is cut off gets its error soon enough. */
+#define LEASE_AWAITED_MS 1000
+
+void permit_await_lease(struct node *node)
+{
+    struct permit *permit = engine_permit(node->engine);
+    time_ms patience_ms = MIN(node->config->cluster_node_timeout_ms / 5, LEASE_AWAITED_MS);
+    permit->lease_awaited_until_ms = node->clock.now_ms + patience_ms;
+}
+
+void permit_pause(struct node *node, time_ms until_ms)
+{
+    node->loans->paused_until_ms = until_ms;
+    permit_pause_refresh(node);
+}
+
+void permit_pause_refresh(struct node *node)
+{
+    struct permit *permit = engine_permit(node->engine);
+    time_ms until_ms = node->stop->holds_writes ? TIME_NEVER : node->loans->paused_until_ms;
+    permit->pause = until_ms ? PAUSE_WRITES : PAUSE_NONE;
+    permit->pause_until_ms = until_ms;
+    permit->handover_until_ms = node->loans->paused_until_ms;
+    permit->generation++;
+    feed_facts(node);
+}
+
+void permit_refresh_cheap(struct node *node)
+{
+    struct permit *permit = engine_permit(node->engine);
+    permit->lacks_replicas = !primary_may_write(node->primary, node->clock.now_ms);
+    if (node->config->cluster_slot_stats_enabled)
+        engine_count_slots_for(node->engine, primary_count_online(node->primary));
+}
+
+void permit_refresh(struct node *node)
+{
+    const struct config *config = node->config;
+    struct permit *permit = engine_permit(node->engine);
+    struct replica_view view;
+    replica_look(node->replica, &view);
+    node->permit_is_stale = false;
+    permit->generation++; /* whoever waits is looked at again */
+
+    permit->is_cluster = node->cluster != NULL;
+    permit->is_replica = view.state != REPLICA_IDLE;
+    permit->redirect[0] = '\0';
+    if (permit->is_replica && !permit->is_cluster)
+        snprintf(permit->redirect, sizeof(permit->redirect), "REDIRECT %s:%u", view.host,
+                 (unsigned)view.port);
+    permit->is_replica_read_only = config->replica_read_only;
+    permit->is_loading = node_is_loading(node);
+    permit->is_loading_beside = node->follow->incoming != NULL;
+    permit->is_stale =
+        permit->is_replica && view.state != REPLICA_CONNECTED && !config->replica_serve_stale_data;
+    bool is_unsaved = node->snapshots->last_failed && config->stop_writes_on_bgsave_error &&
+                      config->save.count > 0;
+    permit->misconf = node->stop->is_unsaved ? UNSAVED_TEXT : is_unsaved ? MISCONF_TEXT : NULL;
+    /* The disk that is too full for the log is so for snapshots too: deleting is the way out. */
+    permit->takes_deletions = node->aof->takes_deletions && !node->stop->is_unsaved;
+    if (node->aof->trouble != NULL) permit->misconf = node->aof->misconf;
+    if (node->cluster != NULL) {
+        cluster_refresh(node, permit);
+        permit_refresh_cluster(node);
+        slot_stats_refresh(node);
+    }
+    permit_refresh_cheap(node);
+    feed_facts(node);
+}

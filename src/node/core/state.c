@@ -1,0 +1,35 @@
+/* Small facts about the node that many of its files ask for. */
+#include "node/core/state.h"
+
+#include "engine/slices.h"
+#include "node/load.h"
+#include "repl/replica.h"
+
+struct engine_clock node_engine_clock(const struct node *node)
+{
+    return (struct engine_clock){ .now_ms = node->clock.now_ms,
+                                  .wall_ms = node->clock.wall_ms,
+                                  .rest_us = node->clock.rest_us };
+}
+
+bool node_is_replica(const struct node *node)
+{
+    struct replica_view view;
+    replica_look(node->replica, &view);
+    return view.state != REPLICA_IDLE;
+}
+
+bool node_is_loading(const struct node *node)
+{
+    return node->load->stage != LOAD_OVER;
+}
+
+bool node_has_keys(const struct node *node)
+{
+    return !keyspace_is_empty(node->keyspace);
+}
+
+bool node_data_are_whole(const struct node *node)
+{
+    return !slices_are_open(engine_slices(node->engine));
+}

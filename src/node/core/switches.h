@@ -1,0 +1,26 @@
+/* What DEBUG has switched, for tests. */
+#ifndef EIR_NODE_CORE_SWITCHES_H
+#define EIR_NODE_CORE_SWITCHES_H
+
+#include "base/units.h"
+
+/* All zero: nothing. */
+struct debug_switches {
+    bool skips_expire_cycle; /* SET-ACTIVE-EXPIRE 0 */
+    bool pauses_cron;
+    bool skips_checksums; /* of snapshots and of RESTORE */
+    bool counts_output_as_list;
+    bool scripts_may_debug;
+    bool skips_random_ping;
+    bool skips_reconnection;
+    bool drops_messages; /* of the bus: of this type, -2 being all */
+    bool closes_on_drop;
+    bool prevents_slot_pause; /* SLOTMIGRATION */
+    bool prevents_slot_failover;
+    bool slot_pictures_miss; /* a planted bug: only the simulator sets it */
+    int64_t dropped_type;
+    time_ms peak_kept_ms;  /* of the largest reply; 0: as usual */
+    size_t list_plain_min; /* value_rules; 0: none */
+};
+
+#endif

@@ -1,0 +1,55 @@
+/* Raising and lowering the ASK barrier: see ask_barrier.h. */
+#include "node/migrate/ask_barrier.h"
+
+#include "cluster/view.h"
+#include "node/core/state.h"
+#include "node/migrate/migrate.h"
+#include "repl/primary.h"
+
+void ask_barrier_raise(struct node *node)
+{
+    struct ask_barrier *barrier = &node->moves->ask_barrier;
+    unsigned replicas = primary_count_online(node->primary);
+    if (node->cluster == NULL || node_is_replica(node) || replicas == 0) return;
+    /* The patience does not begin again, or a replica that hangs would hold clients for as long as
+     * keys move. */
+    if (!barrier->is_up) barrier->raised_ms = node->clock.now_ms;
+    barrier->is_up = true;
+    barrier->has_offset = false;
+    barrier->replicas = replicas;
+    primary_ask_acks(node->primary);
+    holds_set_asks(&node->moves->holds, node->engine, true);
+}
+
+void ask_barrier_confirm(struct node *node, struct session *session, time_ms timeout_ms)
+{
+    struct blocked *blocked = &session->blocked;
+    blocked->wanted = timeout_ms > 0 ? node->clock.now_ms + MIN(timeout_ms, INT32_MAX) : TIME_NEVER;
+    list_append(&node->moves->confirming, &blocked->link);
+    primary_ask_acks(node->primary);
+}
+
+/* A silent replica is either broken, or on the other side of a cut and about to be elected. A lease
+ * that is renewed after the patience has ended rules out the second. */
+static bool may_give_up(struct node *node, struct ask_barrier *barrier)
+{
+    struct cluster_status status;
+    cluster_status(node->cluster, &status);
+    if (node->clock.now_ms - barrier->raised_ms < REPLICA_PATIENCE_MS) {
+        barrier->lease_until_ms = status.lease_until_ms;
+        return false;
+    }
+    return status.lease_until_ms == TIME_NEVER || status.lease_until_ms > barrier->lease_until_ms;
+}
+
+void ask_barrier_turn(struct node *node)
+{
+    struct ask_barrier *barrier = &node->moves->ask_barrier;
+    ensure(barrier->is_up);
+    if (!barrier->has_offset) barrier->offset = backlog_lineage(node->backlog)->offset;
+    barrier->has_offset = true;
+    bool is_known = primary_count_acked(node->primary, barrier->offset) >= barrier->replicas;
+    if (!is_known && !node_is_replica(node) && !may_give_up(node, barrier)) return;
+    *barrier = (struct ask_barrier){ 0 };
+    holds_set_asks(&node->moves->holds, node->engine, false);
+}

@@ -1,0 +1,55 @@
+/* Changes are read off the stream of the replicas, where scripts, chance and time have become plain
+ * commands already. Each is parsed again for its slot: so only a node that exports pays for that.
+ * MULTI and EXEC are left out, since nobody sees the target's keys before all are there. */
+#include "node/migrate/changes.h"
+
+#include "engine/import.h"
+#include "node/core/state.h"
+#include "node/migrate/migrate.h"
+#include "node/migrate/stream.h"
+
+static void fail_flushed(struct slot_job *job)
+{
+    if (job != NULL && job->state != IMPORT_ON_PRIMARY && job->state != EXPORT_GRANTED)
+        slot_job_decide(job, END_FLUSHED, "Data was flushed");
+}
+
+void slot_changes_flushed(struct node *node, unsigned slot)
+{
+    fail_flushed(slot_jobs_with_slot(&node->moves->jobs.exports, slot));
+    fail_flushed(slot_jobs_with_slot(&node->moves->jobs.imports, slot));
+}
+
+static bool is_flush(const struct node *node, const struct request *request)
+{
+    const char *name = request->argc <= 2 ? engine_name_written(node->engine, request) : "";
+    return strcmp(name, "flushall") == 0 || strcmp(name, "flushdb") == 0;
+}
+
+static void tell_element(struct node *node, const struct propagation *element)
+{
+    struct slot_jobs *jobs = &node->moves->jobs;
+    if (list_is_empty(&jobs->exports) && element->argc > 2) return; /* no flush */
+    struct request *request = &node->moves->request;
+    struct request_parser parser = { 0 };
+    const struct request_limits limits = { .bulk_size_max = (int64_t)element->command.size };
+    enum request_result result = request_parse(&parser, element->command, &limits, request);
+    ensure(result == REQUEST_READY);
+    request_parser_fini(&parser);
+
+    int32_t slot = engine_slot_written(node->engine, request);
+    struct slot_job *job = slot < 0 ? NULL : slot_jobs_with_slot(&jobs->exports, (unsigned)slot);
+    if (job != NULL && job->listener != NULL)
+        slot_stream_change(job->listener, element->db, element->command);
+    if (slot >= 0 || !is_flush(node, request)) return;
+    LIST_EACH(&jobs->exports, struct slot_job, export, running_link) fail_flushed(export);
+    LIST_EACH(&jobs->imports, struct slot_job, import, running_link) fail_flushed(import);
+}
+
+void slot_changes_tell(struct node *node)
+{
+    for (size_t i = 0; i < engine_propagation_count(node->engine); i++) {
+        struct propagation element = engine_propagation_at(node->engine, i);
+        tell_element(node, &element);
+    }
+}

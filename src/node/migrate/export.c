@@ -1,0 +1,431 @@
+/* An export, in Valkey's words (each behind CLUSTER SYNCSLOTS):
+ *
+ *   source                                    target
+ *   [AUTH]  ESTABLISH ...                ->
+ *                                        <-   +OK
+ *   ACK, the picture, SNAPSHOT-EOF       ->
+ *   the changes since                    <-   REQUEST-PAUSE
+ *   writers of the slots wait; PAUSED    ->
+ *                                        <-   REQUEST-FAILOVER
+ *   FAILOVER-GRANTED                     ->   claims the slots on the bus
+ *
+ * To an Eir target the source says CAPA eir. Its ACKs then tell how many bytes it has applied, so
+ * that the pause begins when nothing waits in any buffer on the way, and it says why it gives up.
+ * With REQUEST-FAILOVER 1 it says that it will ask the voters before it claims.
+ */
+#include "node/migrate/export.h"
+
+#include "base/memory.h"
+#include "cluster/view.h"
+#include "node/bus/nodes_conf.h"
+#include "node/core/state.h"
+#include "node/core/switches.h"
+#include "node/migrate/handover.h"
+#include "node/migrate/migrate.h"
+#include "node/migrate/outbound.h"
+#include "node/migrate/stream.h"
+#include "node/migrate/throttle.h"
+#include "node/repl/login.h"
+
+/* Of the picture in one turn, and what may wait at the connection: half a millisecond of work. */
+#define SLICE_BYTES (256 * KIB)
+/* Exports that read a picture at one time: each takes its slice of every turn. */
+#define COPYING_MAX 4
+/* Sent and not yet applied when the pause begins: a millisecond of the target's work. */
+#define UNAPPLIED_MAX (64 * KIB)
+/* A target that takes nothing for so long is held to the output limit of replicas. */
+#define STOPPED_MS 2000
+
+struct slot_export {
+    connection_number connection;
+    struct session *shown; /* owned; stands for the connection in CLIENT LIST and CLIENT KILL */
+    bool is_eir;           /* the target */
+    bool was_primary;      /* the target, when the job began */
+    bool is_asked;         /* for the failover */
+    uint64_t applied_size; /* of the stream, as far as is known */
+    struct login login;
+    struct slot_stream stream;
+    struct slot_pace pace;
+    enum slot_hold hold;
+    time_ms ack_due_ms;
+    time_us read_due_us; /* rdb-key-save-delay */
+};
+
+void slot_export_start(struct node *node, const struct node_id *target, struct slot_ranges *ranges)
+{
+    struct cluster_peer_view peer;
+    cluster_peer_view(node->cluster, (size_t)cluster_peer_find(node->cluster, target), &peer);
+    struct node_id name;
+    prng_hex(&node->prng, name.hex, NODE_ID_SIZE);
+    struct slot_job *job = slot_job_create(node, EXPORT_CONNECTING, &name, ranges);
+    job->source = *cluster_peer_id(node->cluster, 0);
+    job->target = *target;
+    struct slot_export *export = job->export = memory_alloc_zero(sizeof(*export));
+    export->is_eir = peer.is_eir;
+    export->was_primary = peer.flags & NODE_PRIMARY;
+    if (peer.address.ip[0] != '\0')
+        export->connection = target_connect(node, peer.address.ip,
+                                            address_port(&peer.address, node->config->tls_cluster));
+    slot_stream_init(&export->stream,
+                     peer.is_eir && node->config->repl_compression != CONFIG_COMPRESSION_NO);
+}
+
+static void say(struct slot_export *export, const char *word, int64_t number)
+{
+    struct buffer command = { 0 };
+    slot_job_write_word(&command, word, export->is_eir ? number : -1);
+    slot_stream_say(&export->stream, buffer_bytes(&command));
+    buffer_fini(&command);
+}
+
+static void hold(struct node *node, struct slot_job *job, enum slot_hold how)
+{
+    if (job->export->hold == how) return;
+    job->export->hold = how;
+    SLOT_RANGES_EACH(&job->ranges, slot)
+    {
+        holds_set_slot(&node->moves->holds, node->engine, slot, how);
+    }
+}
+
+/* ---- the handshake ---- */
+
+static void establish(struct node *node, struct slot_job *job, struct link *link)
+{
+    struct buffer command = { 0 };
+    slot_job_write_establish(&command, job);
+    output_append(&link->output, buffer_bytes(&command));
+    buffer_fini(&command);
+    node_link_wants_send(node, link);
+    slot_job_move(node, job, EXPORT_ESTABLISHING);
+}
+
+static void show(struct node *node, struct slot_export *export, const struct link *link)
+{
+    char address[LINK_ADDRESS_SIZE];
+    char local[LINK_ADDRESS_SIZE];
+    node_link_print_remote(link, address);
+    node_link_print_local(link, local);
+    struct session_options options = {
+        .kind = SESSION_CLIENT, .address = address, .local_address = local, .fd = link->names.fd
+    };
+    export->shown = session_create(node->engine, &options, node->clock.now_ms);
+    export->shown->flags |= SESSION_EXPORTS;
+}
+
+static void greet(struct node *node, struct slot_job *job, struct link *link)
+{
+    if (!login_prepare(node, &job->export->login, &job->target, LOGIN_EXPORTS)) return;
+    struct credentials credentials = login_credentials(node, &job->export->login);
+    show(node, job->export, link);
+    if (credentials.password.size == 0) {
+        establish(node, job, link);
+        return;
+    }
+    struct bytes argv[3] = { BYTES("AUTH") };
+    size_t argc = 1;
+    if (credentials.user[0] != '\0') argv[argc++] = bytes_text(credentials.user);
+    argv[argc++] = credentials.password;
+    resp_output_command(&link->output, argc, argv);
+    node_link_wants_send(node, link);
+    slot_job_move(node, job, EXPORT_AUTHENTICATING);
+}
+
+static void take_refusal(struct slot_job *job, struct bytes line)
+{
+    const char *when = job->state == EXPORT_AUTHENTICATING ? "Failed to AUTH to target node"
+                       : job->state == EXPORT_ESTABLISHING
+                           ? "Received error during handshake to target"
+                           : "The target gave up";
+    bool is_old = bytes_starts_with(line, BYTES("-ERR unknown subcommand"));
+    const char *advice = is_old ? " The target is too old: upgrade it, or use --cluster reshard."
+                         : bytes_starts_with(line, BYTES("-NOAUTH"))
+                             ? " Set primaryauth on the source to the target's password."
+                             : "";
+    slot_job_decide(job, END_REFUSED, "%s: %.*s%s", when, (int)line.size, line.data, advice);
+}
+
+static void take_line(struct node *node, struct slot_job *job, struct link *link, struct bytes line)
+{
+    /* A target that has dropped its password refuses the ticket, and needs none. */
+    bool is_ticket = job->state == EXPORT_AUTHENTICATING && job->export->login.has_ticket;
+    if (line.data[0] == '-' && !is_ticket) {
+        take_refusal(job, line);
+    } else if (job->state == EXPORT_AUTHENTICATING) {
+        establish(node, job, link);
+    } else if (job->state == EXPORT_ESTABLISHING) {
+        static const char capa[] =
+            "*4\r\n$7\r\nCLUSTER\r\n$9\r\nSYNCSLOTS\r\n$4\r\nCAPA\r\n$3\r\neir\r\n";
+        if (job->export->is_eir) slot_stream_say(&job->export->stream, bytes_text(capa));
+        slot_job_move(node, job, EXPORT_QUEUED);
+    }
+}
+
+/* ---- what the target says ---- */
+
+/* Once the target may own the slots, no trouble of the connection lets writers go on. */
+static void break_off(struct slot_job *job, enum slot_job_end end, const char *why)
+{
+    if (job->state != EXPORT_GRANTED) slot_job_decide(job, end, "%s", why);
+}
+
+static void take_word(struct node *node, struct slot_job *job, const struct request *request)
+{
+    struct slot_export *export = job->export;
+    bool is_word = slot_job_is_word(request->argv, request->argc);
+    struct bytes word = is_word ? request->argv[2] : BYTES_EMPTY;
+    int64_t size;
+    if (bytes_is_word(word, "ack")) {
+        if (request->argc > 3 && number_parse(request->argv[3], &size))
+            export->applied_size =
+                MIN(MAX((uint64_t)size, export->applied_size), export->stream.sent_size);
+    } else if (bytes_is_word(word, "request-pause") && job->state == EXPORT_STREAMING) {
+        slot_job_move(node, job, EXPORT_CATCHING_UP);
+    } else if (bytes_is_word(word, "request-failover") && job->state == EXPORT_PAUSED) {
+        export->is_asked = true;
+        job->is_voted = request->argc > 3 && bytes_is_word(request->argv[3], "1");
+    } else if (!bytes_is_word(word, "capa")) {
+        break_off(job, END_PROTOCOL, "Unexpected state machine transition");
+    }
+}
+
+/* Words are short: half a one is parsed again from its start. */
+static enum target_answer take_next(struct node *node, struct slot_job *job, struct link *link,
+                                    struct bytes *rest)
+{
+    if (rest->size == 0 || rest->data[0] != '*') {
+        struct bytes line;
+        enum target_answer answer = target_take_answer(rest, &line);
+        if (answer == ANSWER_LINE) take_line(node, job, link, line);
+        return answer;
+    }
+    struct request *request = &node->moves->request;
+    struct request_parser parser = { 0 };
+    struct request_limits limits = { .is_unauthenticated = true, .bulk_size_max = TARGET_LINE_MAX };
+    enum request_result result = request_parse(&parser, *rest, &limits, request);
+    request_parser_fini(&parser);
+    if (result != REQUEST_READY)
+        return result == REQUEST_MORE ? ANSWER_INCOMPLETE : ANSWER_NONSENSE;
+    take_word(node, job, request);
+    *rest = bytes_from(*rest, request->consumed);
+    return ANSWER_LINE;
+}
+
+bool slot_exports_received(struct node *node, struct link *link)
+{
+    LIST_EACH(&node->moves->jobs.exports, struct slot_job, job, running_link)
+    {
+        if (job->export->connection != link->number) continue;
+        slot_job_heard(node, job);
+        struct bytes rest = buffer_bytes(&link->input);
+        enum target_answer answer = ANSWER_LINE;
+        while (answer == ANSWER_LINE) answer = take_next(node, job, link, &rest);
+        buffer_consume(&link->input, link->input.size - rest.size);
+        if (answer == ANSWER_NONSENSE) {
+            break_off(job, END_PROTOCOL, "The target's answer makes no sense");
+            node_link_close(node, link);
+        }
+        return true;
+    }
+    return false;
+}
+
+/* ---- sending ---- */
+
+static void open_picture(struct node *node, struct slot_job *job)
+{
+    ensure(engine_propagation_count(node->engine) == 0); /* or it would come twice */
+    struct picture_options options = { .slots = job->slots->bits,
+                                       .misses_changes = node->debug->slot_pictures_miss };
+    slot_stream_open(&job->export->stream, node->keyspace, options);
+    job->listener = &job->export->stream;
+    slot_job_move(node, job, EXPORT_COPYING);
+}
+
+static void read_picture(struct node *node, struct slot_job *job)
+{
+    struct slot_export *export = job->export;
+    struct slot_stream *stream = &export->stream;
+    time_us delay_us = MAX(node->config->rdb_key_save_delay_us, 0);
+    time_us now_us = node->clock.now_ms * 1000;
+    export->read_due_us = delay_us > 0 ? MAX(export->read_due_us, now_us - 1000) : 0;
+    while (stream->picture != NULL && stream->front.size < SLICE_BYTES &&
+           export->read_due_us <= now_us) {
+        uint64_t keys = slot_stream_read(stream, delay_us > 0 ? 1 : SLICE_BYTES);
+        export->read_due_us += (time_us)keys * delay_us;
+        if (delay_us == 0) break;
+    }
+    if (stream->picture == NULL) slot_job_move(node, job, EXPORT_STREAMING);
+}
+
+static void send_slice(struct node *node, struct slot_job *job, struct link *link)
+{
+    size_t before = link->output.size;
+    if (before < SLICE_BYTES)
+        slot_stream_send(&job->export->stream, &link->output, 2 * SLICE_BYTES);
+    node->traffic.net_slots_out += link->output.size - before;
+    if (link->output.size > before) node_link_wants_send(node, link);
+    job->waiting_bytes = slot_stream_waiting(&job->export->stream) + link->output.size;
+}
+
+static bool may_pause(const struct node *node, const struct slot_job *job, uint64_t behind)
+{
+    int64_t allowed = node->config->slot_migration_max_failover_repl_bytes;
+    /* A key that MIGRATE takes elsewhere is still to be deleted. */
+    return (allowed < 0 || behind <= (uint64_t)allowed + UNAPPLIED_MAX) &&
+           node->moves->holds.keys.count == 0 && job->state == EXPORT_CATCHING_UP &&
+           !node->debug->prevents_slot_pause && slot_owner_may_give(node);
+}
+
+static void pace(struct node *node, struct slot_job *job, const struct link *link)
+{
+    struct slot_export *export = job->export;
+    const struct slot_stream *stream = &export->stream;
+    if (!export->is_eir) /* what has left is all that is known */
+        export->applied_size = stream->sent_size - MIN(link->output.size, stream->sent_size);
+    struct pace_facts facts = {
+        .written = stream->changes_size,
+        .taken = export->applied_size,
+        .behind = slot_stream_waiting(stream) + stream->sent_size - export->applied_size,
+        .is_ending = job->state == EXPORT_CATCHING_UP,
+    };
+    if (may_pause(node, job, facts.behind)) {
+        hold(node, job, HOLD_FIRMLY);
+        job->listener = NULL; /* keys may still expire here: the new owner sees to that itself */
+        say(export, "PAUSED", -1);
+        slot_job_move(node, job, EXPORT_PAUSED);
+        return;
+    }
+    bool waits = slot_pace_step(&export->pace, &facts, node->clock.now_ms);
+    hold(node, job, waits ? HOLD_LOOSELY : HOLD_NONE);
+    int64_t limit = node->config->client_output_buffer_limit.of[CONFIG_CLIENT_REPLICA].hard_bytes;
+    if (limit > 0 && stream->changes.size > (uint64_t)limit &&
+        node->clock.now_ms - export->pace.progress_ms > STOPPED_MS)
+        slot_job_decide(job, END_MEMORY,
+                        "The target takes nothing, and %zu bytes of changes wait for it: over the "
+                        "client-output-buffer-limit of replicas",
+                        stream->changes.size);
+}
+
+static void advance(struct node *node, struct slot_job *job, struct link *link, bool may_copy)
+{
+    struct slot_export *export = job->export;
+    if (job->state == EXPORT_CONNECTING && link->is_up) greet(node, job, link);
+    if (export->shown != NULL) export->shown->active_ms = node->clock.now_ms;
+    if (job->state < EXPORT_QUEUED) return;
+    if (node->clock.now_ms >= export->ack_due_ms && job->state != EXPORT_GRANTED) {
+        export->ack_due_ms = node->clock.now_ms + SLOT_JOB_ACK_MS;
+        say(export, "ACK", -1);
+    }
+    if (job->state == EXPORT_QUEUED && may_copy) open_picture(node, job);
+    if (job->state == EXPORT_COPYING) read_picture(node, job);
+    if (job->state < EXPORT_PAUSED) pace(node, job, link);
+    uint64_t epoch;
+    if (job->state == EXPORT_PAUSED && export->is_asked && slot_owner_give(node, job, &epoch))
+        say(export, "FAILOVER-GRANTED", (int64_t)epoch);
+    if (job->state == EXPORT_GRANTED && job->is_voted) hold(node, job, HOLD_NONE); /* undecided.c */
+    send_slice(node, job, link);
+}
+
+/* ---- the end ---- */
+
+static bool share_shard(const struct node *node, ptrdiff_t one, ptrdiff_t other)
+{
+    if (one < 0 || other < 0) return false;
+    struct cluster_peer_view first, second;
+    cluster_peer_view(node->cluster, (size_t)one, &first);
+    cluster_peer_view(node->cluster, (size_t)other, &second);
+    return node_id_equal(&first.shard_id, &second.shard_id);
+}
+
+static void watch(struct node *node, struct slot_job *job, const struct link *link)
+{
+    const struct config *config = node->config;
+    const struct session *shown = job->export->shown;
+    ptrdiff_t owner = slot_ranges_owner(node, &job->ranges);
+    ptrdiff_t target = cluster_peer_find(node->cluster, &job->target);
+    time_ms now_ms = node->clock.now_ms;
+    if (slot_owner_is_undecided(node, job)) return;
+    bool is_replaced = target > 0 && job->export->was_primary &&
+                       cluster_peer_is_replaced(node->cluster, (size_t)target);
+    bool is_taken_back = job->state == EXPORT_GRANTED && job->is_voted;
+    if (owner > 0 && job->state == EXPORT_GRANTED && share_shard(node, owner, target))
+        slot_job_decide(job, END_SUCCESS, "%s", "");
+    else if (owner != 0 || node_is_replica(node))
+        slot_job_decide(job, END_OWNER, "Slots are no longer owned by myself");
+    else if (target < 0)
+        slot_job_decide(job, END_OWNER, "The target node was forgotten");
+    else if (is_replaced && (job->state != EXPORT_GRANTED || is_taken_back))
+        slot_job_decide(job, END_OWNER, "A failover occurred at the target");
+    else if (is_taken_back)
+        slot_job_decide(job, END_TIMEOUT, "Unpaused before failover completed");
+    else if (link == NULL && job->state == EXPORT_CONNECTING)
+        break_off(job, END_CONNECTION, "Unable to connect to target node");
+    else if (link == NULL || (shown != NULL && shown->close != SESSION_STAYS))
+        break_off(job, END_CONNECTION,
+                  "Connection lost to target. Check CLUSTER GETSLOTMIGRATIONS on the target node "
+                  "for more information.");
+    else if (now_ms - job->heard_ms > config->repl_timeout_s * 1000)
+        break_off(job, END_TIMEOUT, "Timed out after too long with no interaction");
+    else if (job->state == EXPORT_PAUSED &&
+             now_ms - job->changed_ms >= 2 * config->cluster_manual_failover_timeout_ms)
+        break_off(job, END_TIMEOUT, "Timed out before streaming completed");
+}
+
+static void export_destroy(struct node *node, struct slot_job *job)
+{
+    hold(node, job, HOLD_NONE);
+    target_disconnect(node, job->export->connection);
+    if (job->export->shown != NULL) session_destroy(node->engine, job->export->shown);
+    slot_stream_fini(&job->export->stream);
+    memory_free(job->export);
+    job->export = NULL;
+    job->listener = NULL;
+}
+
+void slot_exports_turn(struct node *node)
+{
+    struct list *exports = &node->moves->jobs.exports;
+    unsigned copying = 0;
+    LIST_EACH(exports, struct slot_job, job, running_link) copying += job->state == EXPORT_COPYING;
+    LIST_EACH(exports, struct slot_job, job, running_link)
+    {
+        struct link *link = node_link_find(node, job->export->connection);
+        watch(node, job, link);
+        bool may_copy = job->state == EXPORT_QUEUED && copying++ < COPYING_MAX;
+        if (!slot_job_is_decided(job) && link != NULL) advance(node, job, link, may_copy);
+        if (!slot_job_is_decided(job)) continue;
+        /* Writers hear MOVED at once; the job is a success when its keys are gone. */
+        hold(node, job, HOLD_NONE);
+        if (job->end == END_SUCCESS && node->moves->has_strays && node->conf_writing->is_running)
+            continue;
+        export_destroy(node, job);
+        slot_job_end(node, job);
+    }
+}
+
+/* Time-outs are coarse: the turns of the node's cron see to them. */
+time_ms slot_exports_deadline(const struct node *node)
+{
+    time_ms now_ms = node->clock.now_ms;
+    time_ms due_ms = TIME_NEVER;
+    LIST_EACH(&node->moves->jobs.exports, struct slot_job, job, running_link)
+    {
+        const struct slot_export *export = job->export;
+        const struct link *link = node_link_find(node, export->connection);
+        if (link == NULL || job->state < EXPORT_QUEUED) continue;
+        bool has_more = job->state == EXPORT_COPYING ? export->read_due_us <= now_ms * 1000
+                                                     : slot_stream_waiting(&export->stream) > 0;
+        if (has_more && link->output.size < SLICE_BYTES) return now_ms;
+        due_ms = now_ms + 1; /* no turn comes of a connection that has become free */
+    }
+    return due_ms;
+}
+
+void slot_exports_fini(struct node *node)
+{
+    LIST_EACH(&node->moves->jobs.exports, struct slot_job, job, running_link)
+    {
+        export_destroy(node, job);
+    }
+}

@@ -1,0 +1,17 @@
+/* The source's side of an atomic slot migration. */
+#ifndef EIR_NODE_MIGRATE_EXPORT_H
+#define EIR_NODE_MIGRATE_EXPORT_H
+
+#include "node/migrate/jobs.h"
+
+struct link;
+
+/* The slots are this node's and in no other job; the target is known. Adopts the ranges. */
+void slot_export_start(struct node *node, const struct node_id *target, struct slot_ranges *ranges);
+/* Reads the link's input; false: it is no export's. */
+bool slot_exports_received(struct node *node, struct link *link);
+void slot_exports_turn(struct node *node);
+time_ms slot_exports_deadline(const struct node *node);
+void slot_exports_fini(struct node *node);
+
+#endif

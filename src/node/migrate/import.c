@@ -1,0 +1,458 @@
+/* An import; the conversation is drawn in export.c.
+ *
+ * What comes is applied in slices, to hidden slots, and goes on to replicas and the append log
+ * between an ESTABLISH and a FINISH. The source deletes its keys when it hears of the new owner,
+ * and so do its replicas. So the target asks for the slots only when every replica that could be
+ * elected in its place has the keys. */
+#include "node/migrate/import.h"
+
+#include "base/compress.h"
+#include "base/log.h"
+#include "base/memory.h"
+#include "cluster/view.h"
+#include "engine/import.h"
+#include "node/aof/aof.h"
+#include "node/core/data.h"
+#include "node/core/effects.h"
+#include "node/core/state.h"
+#include "node/core/switches.h"
+#include "node/migrate/handover.h"
+#include "node/migrate/migrate.h"
+#include "node/migrate/replica.h"
+#include "repl/primary.h"
+
+/* Applied in one turn: about a millisecond of small commands. */
+#define SLICE_BYTES (128 * KIB)
+/* The connection is not read while more than this waits. */
+#define RECEIVED_MAX (512 * KIB)
+/* Before the pause, replicas are waited for at least so long: a full sync may begin after 5 s. */
+#define REPLICAS_AWAITED_MIN_MS 10000
+
+#define COMMAND_FAILED "Failed to process command during slot migration"
+
+struct slot_import {
+    connection_number connection;
+    struct session *applier;   /* owned */
+    struct buffer received;    /* as it came */
+    struct unpacker *unpacker; /* owned */
+    struct buffer commands;    /* unpacked */
+    struct request_parser parser;
+    size_t memory_told;
+    bool has_more; /* whole commands may wait */
+    bool is_eir;   /* the source said CAPA eir */
+    uint64_t applied_size, told_size;
+    time_ms ack_due_ms;
+    int64_t offset; /* of our stream: what replicas must have before the job goes on */
+};
+
+void slot_import_start(struct node *node, struct session *session, const struct node_id *name,
+                       const struct node_id *source, struct slot_ranges *ranges)
+{
+    struct slot_job *job = slot_job_create(node, IMPORT_ESTABLISHED, name, ranges);
+    job->source = *source;
+    job->target = *cluster_peer_id(node->cluster, 0);
+    struct slot_import *import = job->import = memory_alloc_zero(sizeof(*import));
+    import->connection = session->connection;
+    import->unpacker = unpacker_create(PACKED_STREAM);
+    import->ack_due_ms = node->clock.now_ms + SLOT_JOB_ACK_MS;
+    struct session_options options = { .kind = SESSION_PRIMARY, .fd = -1 };
+    import->applier = session_create(node->engine, &options, node->clock.now_ms);
+    session->flags |= SESSION_IMPORTS;
+    slot_follow_hide(node, job, true);
+}
+
+static void regulate(struct node *node, struct slot_job *job, struct link *link)
+{
+    struct slot_import *import = job->import;
+    job->waiting_bytes = import->received.size + import->commands.size;
+    memory_waits_now(MEMORY_QUERIES, &import->memory_told,
+                     import->received.capacity + import->commands.capacity);
+    bool is_full = import->received.size > RECEIVED_MAX;
+    if (is_full == link->is_held) return;
+    link->is_held = is_full;
+    node_add_effect(node, is_full ? NODE_HOLD : NODE_UNHOLD)->connection = link->number;
+}
+
+void slot_import_received(struct node *node, struct link *link, struct bytes bytes)
+{
+    node->traffic.net_slots_in += bytes.size;
+    link->session->bytes_in += bytes.size;
+    LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
+    {
+        if (job->import == NULL || job->import->connection != link->number) continue;
+        buffer_append(&job->import->received, bytes);
+        slot_job_heard(node, job);
+        regulate(node, job, link);
+    }
+}
+
+static void say(struct node *node, struct link *link, const char *word, int64_t number)
+{
+    struct buffer command = { 0 };
+    slot_job_write_word(&command, word, number);
+    output_append(&link->session->output, buffer_bytes(&command));
+    session_has_output(node->engine, link->session);
+    buffer_fini(&command);
+}
+
+/* ---- replicas and the append log ---- */
+
+struct replica_search {
+    const struct node_id *id;
+    int64_t offset;
+    bool is_connected, has_acked;
+    unsigned unnamed_acks; /* by replicas that do not say who they are, as before Valkey 9 */
+};
+
+static void match_replica(void *context, const struct follower_view *view)
+{
+    struct replica_search *search = context;
+    bool has_acked = view->state == FOLLOWER_ONLINE && view->offset >= search->offset;
+    struct node_id id;
+    if (!node_id_parse(bytes_text(view->node_id), &id)) {
+        search->unnamed_acks += has_acked;
+    } else if (node_id_equal(&id, search->id)) {
+        search->is_connected = true;
+        search->has_acked |= has_acked;
+    }
+}
+
+/* A replica that could be elected without the stream up to this offset; NULL: none. The cluster's
+ * view says which there are, since one that is cut off has no connection. One in its first full
+ * sync counts too: it can be elected as soon as it has loaded a snapshot that may be older. */
+static const struct node_id *find_late_replica(const struct node *node, int64_t offset)
+{
+    unsigned unnamed = 0;
+    for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
+        if (cluster_peer_primary(node->cluster, i) != 0) continue;
+        struct cluster_peer_view replica;
+        cluster_peer_view(node->cluster, i, &replica);
+        if (replica.flags & (NODE_FAIL | NODE_NOFAILOVER)) continue;
+        struct replica_search search = { .id = &replica.id, .offset = offset };
+        primary_each(node->primary, node->clock.now_ms, match_replica, &search);
+        if (search.has_acked || (!search.is_connected && !replica.may_succeed)) continue;
+        if (!search.is_connected && !replica.is_eir && ++unnamed <= search.unnamed_acks) continue;
+        return cluster_peer_id(node->cluster, i);
+    }
+    return NULL;
+}
+
+static void ask_copies(struct node *node, struct slot_import *import)
+{
+    clients_propagate(node);
+    import->offset = backlog_lineage(node->backlog)->offset;
+    if (primary_count_online(node->primary) > 0) primary_ask_acks(node->primary);
+    if (node->aof->state == AOF_ON) aof_hurry(node);
+}
+
+/* Nobody feels the wait before the pause, so it lasts until a dead replica is marked as failed. */
+static time_ms replicas_awaited_ms(const struct node *node, const struct slot_job *job)
+{
+    if (job->state == IMPORT_COMPLETE) return node->config->cluster_manual_failover_timeout_ms;
+    return MAX(2 * node->config->cluster_node_timeout_ms, REPLICAS_AWAITED_MIN_MS);
+}
+
+static bool copies_are_ready(struct node *node, struct slot_job *job)
+{
+    struct slot_import *import = job->import;
+    /* nodes.conf will say at once that the slots are here: after a power cut the keys must be. */
+    bool syncs = node->aof->state == AOF_ON && node->aof->policy != CONFIG_FSYNC_NO;
+    if (syncs && !aof_is_safe(node, import->offset)) return false;
+    const struct node_id *late = find_late_replica(node, import->offset);
+    if (late != NULL && node->clock.now_ms - job->changed_ms >= replicas_awaited_ms(node, job))
+        slot_job_decide(job, END_REFUSED,
+                        "Replica %.40s of the target has not acknowledged the imported keys, and "
+                        "could be elected without them. Try again when it is in sync",
+                        late->hex);
+    return late == NULL;
+}
+
+/* ---- what the source says ---- */
+
+static void take_word(struct node *node, struct slot_job *job, const struct request *request)
+{
+    struct slot_import *import = job->import;
+    struct bytes word = request->argv[2];
+    if (bytes_is_word(word, "ack")) {
+        if (job->state == IMPORT_ESTABLISHED) slot_job_move(node, job, IMPORT_COPYING);
+    } else if (bytes_is_word(word, "capa")) {
+        for (uint32_t i = 3; i < request->argc; i++)
+            import->is_eir |= bytes_is_word(request->argv[i], "eir");
+    } else if (bytes_is_word(word, "snapshot-eof") && job->state == IMPORT_COPYING) {
+        ask_copies(node, import);
+        slot_job_move(node, job, IMPORT_COPIED);
+    } else if (bytes_is_word(word, "paused") && job->state == IMPORT_STREAMING) {
+        ask_copies(node, import);
+        slot_job_move(node, job, IMPORT_COMPLETE);
+    } else if (bytes_is_word(word, "failover-granted") && job->state == IMPORT_REQUESTED) {
+        int64_t epoch = 0;
+        bool is_told = request->argc > 3 && number_parse(request->argv[3], &epoch) && epoch > 0;
+        slot_owner_take(node, job, is_told ? (uint64_t)epoch : 0);
+    } else {
+        slot_job_decide(job, END_PROTOCOL, "Unexpected state machine transition");
+    }
+}
+
+static void take_command(struct node *node, struct slot_job *job, const struct request *request)
+{
+    struct buffer error = { 0 };
+    struct bytes name = bytes_of(request->argv[0].data, MIN(request->argv[0].size, 32));
+    switch (engine_import(node->engine, job->import->applier, request, job->slots->bits, &error)) {
+    case IMPORT_DONE: return;
+    case IMPORT_NO_ROOM:
+        slot_job_decide(job, END_MEMORY, "Ran out of memory (OOM) during slot import");
+        break;
+    case IMPORT_FOREIGN:
+        slot_job_decide(job, END_PROTOCOL, COMMAND_FAILED ". %.*s is no known write to its slots",
+                        (int)name.size, name.data);
+        break;
+    case IMPORT_FAILED:
+        slot_job_decide(job, END_PROTOCOL, COMMAND_FAILED ". %.*s: %.*s", (int)name.size, name.data,
+                        (int)bytes_trim(buffer_bytes(&error)).size, error.data);
+        break;
+    }
+    buffer_fini(&error);
+}
+
+/* False ends the job. */
+static bool has_rights(struct node *node, struct slot_job *job, struct session *source,
+                       const struct request *request)
+{
+    struct buffer lack = { 0 };
+    if (engine_import_is_allowed(node->engine, source, job->import->applier, request, &lack))
+        return true;
+    slot_job_decide(job, END_PROTOCOL, COMMAND_FAILED ". NOPERM %.*s", (int)lack.size, lack.data);
+    buffer_fini(&lack);
+    return false;
+}
+
+/* A slice at a time: a few bytes may stand for very many. */
+static void unpack_slice(struct slot_job *job)
+{
+    struct slot_import *import = job->import;
+    size_t until = import->commands.size + SLICE_BYTES;
+    size_t offered = MIN(import->received.size, SLICE_BYTES);
+    struct bytes rest = offered > 0 ? bytes_of(import->received.data, offered) : BYTES_EMPTY;
+    struct bytes piece;
+    do {
+        if (unpacker_next(import->unpacker, &rest, &piece) ||
+            unpacker_state(import->unpacker) == UNPACKER_ENDED) {
+            slot_job_decide(job, END_PROTOCOL, "The compressed stream of the source is damaged");
+            return;
+        }
+        buffer_append(&import->commands, piece);
+    } while (piece.size > 0 && import->commands.size < until);
+    buffer_consume(&import->received, offered - rest.size);
+    import->has_more = piece.size > 0 || import->received.size > 0;
+}
+
+static void apply_slice(struct node *node, struct slot_job *job, struct session *source)
+{
+    struct slot_import *import = job->import;
+    size_t before = import->commands.size;
+    unpack_slice(job);
+    /* Half a command counts, or a source would take a target for stopped behind a large value. */
+    import->applied_size += import->commands.size - before;
+
+    struct request request;
+    request_init(&request);
+    const struct request_limits limits = { .bulk_size_max = STRING_SIZE_MAX };
+    struct bytes rest = buffer_bytes(&import->commands);
+    engine_begin(node->engine, node_engine_clock(node));
+    while (rest.size > 0 && !slot_job_is_decided(job) && job->state != IMPORT_CLAIMING) {
+        enum request_result result = request_parse(&import->parser, rest, &limits, &request);
+        if (result == REQUEST_MORE) break;
+        if (result != REQUEST_READY && result != REQUEST_SKIP) {
+            slot_job_decide(job, END_PROTOCOL, "The source sent something that is no command");
+            break;
+        }
+        rest = bytes_from(rest, request.consumed);
+        if (result == REQUEST_SKIP || !has_rights(node, job, source, &request)) continue;
+        if (slot_job_is_word(request.argv, request.argc))
+            take_word(node, job, &request);
+        else
+            take_command(node, job, &request);
+    }
+    request_fini(&request);
+    if (rest.size > engine_settings(node->engine)->query_buffer_max)
+        slot_job_decide(job, END_MEMORY, "A command is larger than client-query-buffer-limit");
+    if (rest.size == 0)
+        buffer_trim(&import->commands, 4 * SLICE_BYTES);
+    else if (rest.size < import->commands.size)
+        buffer_consume(&import->commands, import->commands.size - rest.size);
+}
+
+/* Behind ESTABLISH. Keys that an earlier owner or import left would mix with those that come. */
+static void begin(struct node *node, struct slot_job *job, struct link *link)
+{
+    engine_take_input(node->engine, link->session, &job->import->commands);
+    data_drop_slots(node, job->slots);
+}
+
+static void advance(struct node *node, struct slot_job *job, struct link *link)
+{
+    if (link->session->blocked.reason != BLOCK_NONE) begin(node, job, link);
+    apply_slice(node, job, link->session);
+    if (slot_job_is_decided(job)) return;
+    if (job->state == IMPORT_COPIED && copies_are_ready(node, job)) {
+        say(node, link, "REQUEST-PAUSE", -1);
+        slot_job_move(node, job, IMPORT_STREAMING);
+    }
+    if (job->state == IMPORT_COMPLETE && !node->debug->prevents_slot_failover &&
+        copies_are_ready(node, job) && slot_owner_may_ask(node, job)) {
+        size_t source = (size_t)cluster_peer_find(node->cluster, &job->source);
+        job->is_voted = job->import->is_eir && cluster_can_transfer(node->cluster, source);
+        say(node, link, "REQUEST-FAILOVER", job->is_voted ? 1 : -1);
+        slot_job_move(node, job, IMPORT_REQUESTED);
+    }
+}
+
+static void acknowledge(struct node *node, struct slot_job *job, struct link *link)
+{
+    struct slot_import *import = job->import;
+    bool has_news = import->is_eir && import->applied_size != import->told_size;
+    link->session->active_ms = node->clock.now_ms;
+    /* The source may still be reading our +OK, and take what follows for a part of it. */
+    if (job->state == IMPORT_ESTABLISHED) return;
+    if (!has_news && node->clock.now_ms < import->ack_due_ms) return;
+    import->ack_due_ms = node->clock.now_ms + SLOT_JOB_ACK_MS;
+    import->told_size = import->applied_size;
+    say(node, link, "ACK", import->is_eir ? (int64_t)import->applied_size : -1);
+}
+
+/* ---- the end ---- */
+
+static void watch(struct node *node, struct slot_job *job, const struct link *link)
+{
+    ptrdiff_t source = cluster_peer_find(node->cluster, &job->source);
+    if (node_is_replica(node))
+        slot_job_decide(job, END_OWNER, "A failover occurred during slot import");
+    else if (source < 0 || slot_ranges_owner(node, &job->ranges) != source)
+        slot_job_decide(job, END_OWNER, "Slots are no longer owned by source node");
+    else if (link == NULL || link->session->close != SESSION_STAYS)
+        slot_job_decide(job, END_CONNECTION,
+                        "Connection lost to source. Check CLUSTER GETSLOTMIGRATIONS on the source "
+                        "node for more information.");
+    else if (node->clock.now_ms - job->heard_ms > node->config->repl_timeout_s * 1000)
+        slot_job_decide(job, END_TIMEOUT, "Timed out after too long with no interaction");
+}
+
+static void import_destroy(struct node *node, struct slot_job *job)
+{
+    struct slot_import *import = job->import;
+    session_destroy(node->engine, import->applier);
+    memory_waits_now(MEMORY_QUERIES, &import->memory_told, 0);
+    buffer_fini(&import->received);
+    buffer_fini(&import->commands);
+    unpacker_destroy(import->unpacker);
+    request_parser_fini(&import->parser);
+    memory_free(import);
+    job->import = NULL;
+}
+
+/* An Eir source closes the connection itself when it has read why. Closed from here with its
+ * commands unread, the connection would be reset, and the reason lost. */
+static void hang_up(struct node *node, struct slot_job *job, struct link *link)
+{
+    if (job->end == END_SUCCESS || job->end == END_TIMEOUT || !job->import->is_eir)
+        session_close(node->engine, link->session, SESSION_CLOSES_FLUSHED);
+    if (job->end == END_SUCCESS || !job->import->is_eir) return;
+    resp_error_format(&link->session->writer, "ERR %s", job->message);
+    session_has_output(node->engine, link->session);
+    buffer_clear(&job->import->received);
+    regulate(node, job, link);
+}
+
+static bool is_with_my_shard(const struct node *node, const struct slot_job *job)
+{
+    ptrdiff_t owner = slot_ranges_owner(node, &job->ranges);
+    return owner == 0 || (owner > 0 && owner == cluster_peer_primary(node->cluster, 0));
+}
+
+static void connected_turn(struct node *node, struct slot_job *job)
+{
+    struct link *link = node_link_find(node, job->import->connection);
+    if (job->state != IMPORT_CLAIMING) {
+        watch(node, job, link);
+        if (!slot_job_is_decided(job) && !engine_is_paused(node->engine)) advance(node, job, link);
+    }
+    if (job->state == IMPORT_CLAIMING) { /* the connection no longer matters */
+        if (slot_owner_is_undecided(node, job)) return;
+        if (is_with_my_shard(node, job)) slot_job_decide(job, END_SUCCESS, "%s", "");
+        slot_job_decide(job, END_OWNER, "No majority of the primaries confirmed the new owner");
+    }
+    if (!slot_job_is_decided(job)) {
+        acknowledge(node, job, link);
+        regulate(node, job, link);
+        return;
+    }
+    if (link != NULL) hang_up(node, job, link);
+    import_destroy(node, job);
+    slot_job_move(node, job, IMPORT_CLEANING);
+}
+
+/* An heir, or a node that has restarted, finds a job that nobody will finish. Its primary, or it
+ * itself, may have taken the slots as the last thing it did: what it owns, it keeps. */
+static void conclude(struct node *node, struct slot_job *job)
+{
+    if (slot_ranges_owner(node, &job->ranges) == 0) slot_job_decide(job, END_SUCCESS, "%s", "");
+    slot_job_decide(job, END_OWNER, "A failover occurred during slot import");
+    struct slot_set foreign = *job->slots;
+    SLOT_RANGES_EACH(&job->ranges, slot)
+    {
+        struct slot_view view;
+        cluster_slot_view(node->cluster, slot, &view);
+        if (view.owner == 0 || view.state == SLOT_IMPORTING) slot_set_remove(&foreign, slot);
+    }
+    data_drop_slots(node, &foreign);
+    struct bytes argv[] = {
+        BYTES("CLUSTER"),
+        BYTES("SYNCSLOTS"),
+        BYTES("FINISH"),
+        BYTES("STATE"),
+        job->end == END_SUCCESS ? BYTES("SUCCESS") : BYTES("FAILED"),
+        BYTES("NAME"),
+        bytes_of(job->name.hex, NODE_ID_SIZE),
+        BYTES("MESSAGE"),
+        bytes_text(job->message),
+    };
+    engine_propagate(node->engine, -1, COUNT_OF(argv), argv);
+    slot_follow_hide(node, job, false);
+    slot_job_end(node, job);
+}
+
+void slot_imports_turn(struct node *node)
+{
+    LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
+    {
+        if (job->import != NULL) connected_turn(node, job);
+        if (job->import != NULL || slot_owner_is_undecided(node, job)) continue;
+        if (!node_is_replica(node)) {
+            /* One that may lack data has no say yet: its offset is compared with its replicas'. */
+            if (!engine_is_paused(node->engine) && engine_permit(node->engine)->not_serving == NULL)
+                conclude(node, job);
+        } else if (job->state != IMPORT_ON_PRIMARY) { /* demoted: its heir clears up */
+            job->source = job->target = (struct node_id){ { 0 } };
+            slot_job_move(node, job, IMPORT_ON_PRIMARY);
+        }
+    }
+}
+
+time_ms slot_imports_deadline(const struct node *node)
+{
+    LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
+    {
+        if (job->state == IMPORT_CLAIMING) continue;
+        if (job->import != NULL && job->import->has_more && !engine_is_paused(node->engine))
+            return node->clock.now_ms;
+    }
+    return TIME_NEVER;
+}
+
+void slot_imports_fini(struct node *node)
+{
+    LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
+    {
+        if (job->import != NULL) import_destroy(node, job);
+    }
+}

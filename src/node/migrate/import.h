@@ -1,0 +1,20 @@
+/* The target's side of an atomic slot migration, and what its replicas and its log know of it. */
+#ifndef EIR_NODE_MIGRATE_IMPORT_H
+#define EIR_NODE_MIGRATE_IMPORT_H
+
+#include "node/migrate/jobs.h"
+
+struct link;
+struct session;
+
+/* ESTABLISH was accepted, and its session is blocked: all that follows on its connection is the
+ * job's. Adopts the ranges. */
+void slot_import_start(struct node *node, struct session *session, const struct node_id *name,
+                       const struct node_id *source, struct slot_ranges *ranges);
+/* Bytes for a session with SESSION_IMPORTS. */
+void slot_import_received(struct node *node, struct link *link, struct bytes bytes);
+void slot_imports_turn(struct node *node);
+time_ms slot_imports_deadline(const struct node *node);
+void slot_imports_fini(struct node *node);
+
+#endif

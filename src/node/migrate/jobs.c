@@ -1,0 +1,257 @@
+/* The records of slot migrations. Every end passes slot_job_end, and so reaches log and metrics. */
+#include "node/migrate/jobs.h"
+
+#include "base/log.h"
+#include "base/memory.h"
+#include "cluster/view.h"
+#include "node/core/effects.h"
+#include "node/core/state.h"
+#include "node/migrate/migrate.h"
+#include <stdarg.h>
+#include <stdio.h>
+
+#define RANGES_LOGGED 100 /* bytes */
+
+/* ---- ranges ---- */
+
+void slot_ranges_add(struct slot_ranges *ranges, unsigned first, unsigned last)
+{
+    ensure(first <= last && last < SLOT_COUNT);
+    size_t count = ranges->count++;
+    if ((count & (count - 1)) == 0) /* full at each power of two */
+        ranges->items = memory_realloc(ranges->items, MAX(2 * count, 1) * sizeof(*ranges->items));
+    ranges->items[count] = (struct slot_range){ (uint16_t)first, (uint16_t)last };
+}
+
+void slot_ranges_print(const struct slot_ranges *ranges, struct buffer *into)
+{
+    for (uint32_t i = 0; i < ranges->count; i++)
+        buffer_printf(into, "%s%u-%u", i > 0 ? " " : "", ranges->items[i].first,
+                      ranges->items[i].last);
+}
+
+ptrdiff_t slot_ranges_owner(const struct node *node, const struct slot_ranges *ranges)
+{
+    const int16_t *owners = cluster_slot_owners(node->cluster);
+    int16_t owner = owners[ranges->items[0].first];
+    SLOT_RANGES_EACH(ranges, slot)
+    {
+        if (owners[slot] != owner) return -1;
+    }
+    return owner;
+}
+
+/* ---- all jobs ---- */
+
+static void job_destroy(struct slot_job *job)
+{
+    list_remove(&job->link);
+    memory_free(job->ranges.items);
+    memory_free(job->slots);
+    memory_free(job->message);
+    memory_free(job);
+}
+
+void slot_jobs_init(struct slot_jobs *jobs)
+{
+    list_init(&jobs->all);
+    list_init(&jobs->exports);
+    list_init(&jobs->imports);
+}
+
+void slot_jobs_fini(struct slot_jobs *jobs)
+{
+    LIST_EACH(&jobs->all, struct slot_job, job, link) job_destroy(job);
+}
+
+struct slot_job *slot_jobs_with_slot(const struct list *running, unsigned slot)
+{
+    LIST_EACH(running, struct slot_job, job, running_link)
+    {
+        if (slot_set_has(job->slots, slot)) return job;
+    }
+    return NULL;
+}
+
+struct slot_job *slot_jobs_in_state(const struct list *running, enum slot_job_state state)
+{
+    LIST_EACH(running, struct slot_job, job, running_link)
+    {
+        if (job->state == state) return job;
+    }
+    return NULL;
+}
+
+size_t slot_jobs_waiting_bytes(const struct list *running)
+{
+    size_t bytes = 0;
+    LIST_EACH(running, struct slot_job, job, running_link) bytes += job->waiting_bytes;
+    return bytes;
+}
+
+void slot_jobs_trim(struct slot_jobs *jobs, size_t ended_max)
+{
+    for (struct list_link *link = jobs->all.head.previous; jobs->ended_count > ended_max;) {
+        struct slot_job *job = CONTAINER_OF(link, struct slot_job, link);
+        link = link->previous;
+        if (job->state != SLOT_JOB_ENDED) continue;
+        job_destroy(job);
+        jobs->ended_count--;
+    }
+}
+
+/* ---- one job ---- */
+
+static void tell(struct node *node, const struct slot_job *job, int level, const char *what)
+{
+    struct buffer ranges = { 0 };
+    slot_ranges_print(&job->ranges, &ranges);
+    const char *message = job->message != NULL ? job->message : "";
+    node_trace(node, level, "Slot migration %.40s, %s of %.*s%s: %s%s%s", job->name.hex,
+               job->is_export ? "export" : "import", (int)MIN(ranges.size, RANGES_LOGGED),
+               ranges.data, ranges.size > RANGES_LOGGED ? "..." : "", what, message[0] ? ": " : "",
+               message);
+    buffer_fini(&ranges);
+}
+
+struct slot_job *slot_job_create(struct node *node, enum slot_job_state state,
+                                 const struct node_id *name, struct slot_ranges *ranges)
+{
+    ensure(ranges->count > 0);
+    struct slot_jobs *jobs = &node->moves->jobs;
+    struct slot_job *job = memory_alloc_zero(sizeof(*job));
+    job->name = *name;
+    job->is_export = state < IMPORT_ESTABLISHED;
+    job->state = state;
+    job->ranges = *ranges;
+    *ranges = (struct slot_ranges){ 0 };
+    job->slots = memory_alloc_zero(sizeof(*job->slots));
+    SLOT_RANGES_EACH(&job->ranges, slot) slot_set_add(job->slots, slot);
+    job->created_wall_ms = job->changed_wall_ms = node->clock.wall_ms;
+    job->changed_ms = node->clock.now_ms;
+    slot_job_heard(node, job);
+    list_prepend(&jobs->all, &job->link);
+    list_append(job->is_export ? &jobs->exports : &jobs->imports, &job->running_link);
+    if (node->has_begun) tell(node, job, LOG_LEVEL_NOTICE, "begins");
+    return job;
+}
+
+void slot_job_move(const struct node *node, struct slot_job *job, enum slot_job_state next)
+{
+    ensure(next > job->state);
+    job->state = next;
+    job->changed_ms = node->clock.now_ms;
+    job->changed_wall_ms = node->clock.wall_ms;
+    log_verbose("Slot migration %.40s is in state %s", job->name.hex, slot_job_state_text(job));
+}
+
+void slot_job_heard(const struct node *node, struct slot_job *job)
+{
+    job->heard_ms = node->clock.now_ms;
+    job->heard_wall_ms = node->clock.wall_ms;
+}
+
+void slot_job_decide(struct slot_job *job, enum slot_job_end end, const char *format, ...)
+{
+    if (slot_job_is_decided(job)) return;
+    char text[400];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    /* It may quote the other node, and stands in one line of the log or of an error. */
+    for (char *at = text; *at != '\0'; at++)
+        if (*at < ' ' || *at > '~') *at = '?';
+    job->end = end;
+    job->message = memory_copy_text(text);
+}
+
+void slot_job_end(struct node *node, struct slot_job *job)
+{
+    ensure(slot_job_is_decided(job));
+    struct slot_jobs *jobs = &node->moves->jobs;
+    slot_job_move(node, job, SLOT_JOB_ENDED);
+    list_remove(&job->running_link);
+    memory_free(job->slots);
+    job->slots = NULL;
+    job->waiting_bytes = 0;
+    if (!node->has_begun) { /* of an append log: long past */
+        job_destroy(job);
+        return;
+    }
+    jobs->ended_count++;
+    jobs->ends[job->is_export][job->end]++;
+    tell(node, job, job->end > END_CANCELLED ? LOG_LEVEL_WARNING : LOG_LEVEL_NOTICE,
+         slot_job_state_text(job));
+}
+
+const char *slot_job_end_text(enum slot_job_end end)
+{
+    static const char *const texts[END_COUNT] = {
+        [END_SUCCESS] = "success",     [END_CANCELLED] = "cancelled",
+        [END_REFUSED] = "refused",     [END_CONNECTION] = "connection_lost",
+        [END_TIMEOUT] = "timeout",     [END_FLUSHED] = "flushed",
+        [END_OWNER] = "owner_changed", [END_MEMORY] = "memory",
+        [END_PROTOCOL] = "protocol",
+    };
+    return texts[end];
+}
+
+const char *slot_job_state_text(const struct slot_job *job)
+{
+    static const char *const texts[] = {
+        [EXPORT_CONNECTING] = "connecting",
+        [EXPORT_AUTHENTICATING] = "reading-auth-response",
+        [EXPORT_ESTABLISHING] = "reading-establish-response",
+        [EXPORT_QUEUED] = "waiting-to-snapshot",
+        [EXPORT_COPYING] = "snapshotting",
+        [EXPORT_STREAMING] = "replicating",
+        [EXPORT_CATCHING_UP] = "waiting-to-pause",
+        [EXPORT_PAUSED] = "failover-paused",
+        [EXPORT_GRANTED] = "failover-granted",
+        [IMPORT_ESTABLISHED] = "waiting-for-ack",
+        [IMPORT_COPYING] = "receiving-snapshot",
+        [IMPORT_COPIED] = "waiting-for-paused",
+        [IMPORT_STREAMING] = "waiting-for-paused",
+        [IMPORT_COMPLETE] = "failover-requested",
+        [IMPORT_REQUESTED] = "failover-requested",
+        [IMPORT_CLAIMING] = "failover-requested",
+        [IMPORT_CLEANING] = "cleaning-up",
+        [IMPORT_ON_PRIMARY] = "occurring-on-primary",
+    };
+    if (job->state != SLOT_JOB_ENDED) return texts[job->state];
+    return job->end > END_CANCELLED ? "failed" : slot_job_end_text(job->end);
+}
+
+/* ---- what the two nodes say to each other ---- */
+
+void slot_job_write_word(struct buffer *into, const char *word, int64_t number)
+{
+    char text[NUMBER_TEXT_MAX];
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("SYNCSLOTS"), bytes_text(word),
+                            bytes_of(text, number_print(number, text)) };
+    resp_write_command(into, number < 0 ? 3 : 4, argv);
+}
+
+static void write_slot(struct buffer *into, unsigned slot)
+{
+    char text[NUMBER_TEXT_MAX];
+    buffer_printf(into, "$%zu\r\n%u\r\n", number_print(slot, text), slot);
+}
+
+void slot_job_write_establish(struct buffer *into, const struct slot_job *job)
+{
+    buffer_printf(into,
+                  "*%u\r\n$7\r\nCLUSTER\r\n$9\r\nSYNCSLOTS\r\n$9\r\nESTABLISH\r\n$6\r\nSOURCE\r\n"
+                  "$40\r\n%.40s\r\n$4\r\nNAME\r\n$40\r\n%.40s\r\n$10\r\nSLOTSRANGE\r\n",
+                  8 + 2 * job->ranges.count, job->source.hex, job->name.hex);
+    for (uint32_t i = 0; i < job->ranges.count; i++) {
+        write_slot(into, job->ranges.items[i].first);
+        write_slot(into, job->ranges.items[i].last);
+    }
+}
+
+bool slot_job_is_word(const struct bytes *argv, uint32_t argc)
+{
+    return argc >= 3 && bytes_is_word(argv[0], "cluster") && bytes_is_word(argv[1], "syncslots");
+}

@@ -1,0 +1,134 @@
+/* Atomic slot migrations as an operator sees them: which there are, how far, and how they ended.
+ * The work is in export.c at the source and in import.c at the target. */
+#ifndef EIR_NODE_MIGRATE_JOBS_H
+#define EIR_NODE_MIGRATE_JOBS_H
+
+#include "base/buffer.h"
+#include "base/list.h"
+#include "cluster/codec/types.h"
+
+struct node;
+
+/* A job only moves down this list. */
+enum slot_job_state {
+    EXPORT_CONNECTING,
+    EXPORT_AUTHENTICATING,
+    EXPORT_ESTABLISHING,
+    EXPORT_QUEUED,
+    EXPORT_COPYING,
+    EXPORT_STREAMING,
+    EXPORT_CATCHING_UP,
+    EXPORT_PAUSED,
+    EXPORT_GRANTED,
+    IMPORT_ESTABLISHED,
+    IMPORT_COPYING,
+    IMPORT_COPIED, /* its replicas catch up */
+    IMPORT_STREAMING,
+    IMPORT_COMPLETE, /* its replicas catch up with the rest */
+    IMPORT_REQUESTED,
+    IMPORT_CLAIMING, /* the voters decide */
+    IMPORT_CLEANING,
+    IMPORT_ON_PRIMARY,
+    SLOT_JOB_ENDED,
+};
+
+enum slot_job_end {
+    END_SUCCESS,
+    END_CANCELLED,
+    END_REFUSED, /* by the other node */
+    END_CONNECTION,
+    END_TIMEOUT,
+    END_FLUSHED,
+    END_OWNER, /* of the slots, or the role of either node, has changed */
+    END_MEMORY,
+    END_PROTOCOL,
+    END_COUNT,
+};
+
+struct slot_range {
+    uint16_t first, last;
+};
+
+/* In the order in which they were named. All zero is empty. */
+struct slot_ranges {
+    struct slot_range *items; /* owned */
+    uint32_t count;
+};
+void slot_ranges_add(struct slot_ranges *ranges, unsigned first, unsigned last);
+void slot_ranges_print(const struct slot_ranges *ranges, struct buffer *into); /* "0-5 9-9" */
+#define SLOT_RANGES_EACH(ranges, slot)                                                             \
+    for (uint32_t range_ = 0; range_ < (ranges)->count; range_++)                                  \
+        for (unsigned slot = (ranges)->items[range_].first; slot <= (ranges)->items[range_].last;  \
+             slot++)
+
+struct slot_job {
+    struct list_link link;
+    struct list_link running_link;
+    struct node_id name;
+    struct node_id source, target; /* none where a replica only follows the job */
+    bool is_export;
+    bool is_voted; /* its owner changes by cluster/election/transfer.c, not by Valkey's rule */
+    struct slot_ranges ranges;
+    struct slot_set *slots; /* owned; the same, while it runs */
+    enum slot_job_state state;
+    enum slot_job_end end;
+    char *message; /* owned; NULL: nothing has decided its end yet */
+    time_ms created_wall_ms, changed_wall_ms, heard_wall_ms;
+    time_ms changed_ms, heard_ms;
+    size_t waiting_bytes;         /* to be sent, or applied */
+    struct slot_stream *listener; /* borrowed; is told the changes of the slots, unless NULL */
+    union {
+        struct slot_export *export; /* owned by export.c */
+        struct slot_import *import; /* owned by import.c; NULL: no connection */
+    };
+};
+
+struct slot_jobs {
+    struct list all;              /* newest first */
+    struct list exports, imports; /* that run */
+    size_t ended_count;           /* of those in `all` */
+    uint64_t ends[2][END_COUNT];  /* since the start, by is_export */
+};
+
+void slot_jobs_init(struct slot_jobs *jobs);
+void slot_jobs_fini(struct slot_jobs *jobs);
+static inline bool slot_jobs_run(const struct slot_jobs *jobs)
+{
+    return !list_is_empty(&jobs->exports) || !list_is_empty(&jobs->imports);
+}
+/* In `exports` or `imports`; NULL: none. */
+struct slot_job *slot_jobs_with_slot(const struct list *running, unsigned slot);
+struct slot_job *slot_jobs_in_state(const struct list *running, enum slot_job_state state);
+size_t slot_jobs_waiting_bytes(const struct list *running);
+/* Forgets the oldest that have ended, down to so many. */
+void slot_jobs_trim(struct slot_jobs *jobs, size_t ended_max);
+
+/* Adopts the ranges. */
+struct slot_job *slot_job_create(struct node *node, enum slot_job_state state,
+                                 const struct node_id *name, struct slot_ranges *ranges);
+void slot_job_move(const struct node *node, struct slot_job *job, enum slot_job_state next);
+void slot_job_heard(const struct node *node, struct slot_job *job);
+/* Says how it will end; the first reason stands. May be called from anywhere: the job's own turn
+ * clears up, and then calls slot_job_end. */
+void slot_job_decide(struct slot_job *job, enum slot_job_end end, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+static inline bool slot_job_is_decided(const struct slot_job *job)
+{
+    return job->message != NULL;
+}
+void slot_job_end(struct node *node, struct slot_job *job);
+/* The index of the node that owns all of these slots; -1: there is no one such. */
+ptrdiff_t slot_ranges_owner(const struct node *node, const struct slot_ranges *ranges);
+
+const char *slot_job_state_text(const struct slot_job *job); /* Valkey's words */
+const char *slot_job_end_text(enum slot_job_end end);
+
+/* ---- what the two nodes say to each other ---- */
+
+#define SLOT_JOB_ACK_MS 1000
+/* CLUSTER SYNCSLOTS word [number]; a number is for Eir nodes only, and none is negative. */
+void slot_job_write_word(struct buffer *into, const char *word, int64_t number);
+void slot_job_write_establish(struct buffer *into, const struct slot_job *job);
+bool slot_job_is_word(const struct bytes *argv, uint32_t argc);
+
+#endif

@@ -1,0 +1,166 @@
+/* The part of a turn that belongs to moving. */
+#include "node/migrate/migrate.h"
+
+#include "base/memory.h"
+#include "cluster/view.h"
+#include "engine/import.h"
+#include "engine/wait/deferred.h"
+#include "node/bus/nodes_conf.h"
+#include "node/core/data.h"
+#include "node/core/permit.h"
+#include "node/core/state.h"
+#include "node/migrate/aux_read.h"
+#include "node/migrate/export.h"
+#include "node/migrate/handover.h"
+#include "node/migrate/import.h"
+#include "repl/primary.h"
+
+void moves_create(struct node *node)
+{
+    node->moves = memory_alloc_zero(sizeof(*node->moves));
+    flights_init(&node->moves->flights);
+    slot_jobs_init(&node->moves->jobs);
+    list_init(&node->moves->grants);
+    request_init(&node->moves->request);
+    list_init(&node->moves->confirming);
+}
+
+void moves_destroy(struct node *node)
+{
+    flights_fini(&node->moves->flights);
+    slot_exports_fini(node);
+    slot_imports_fini(node);
+    slot_owner_fini(node);
+    slot_jobs_fini(&node->moves->jobs);
+    buffer_fini(&node->moves->import_notes);
+    buffer_fini(&node->moves->state_notes);
+    buffer_fini(&node->moves->synced_states);
+    request_fini(&node->moves->request);
+    engine_permit(node->engine)->holds = NULL;
+    holds_fini(&node->moves->holds);
+    memory_free(node->moves);
+}
+
+/* ---- connections ---- */
+
+void moves_connected(struct node *node, struct link *link)
+{
+    link->is_up = true;
+    node_link_wants_send(node, link);
+}
+
+void moves_received(struct node *node, struct link *link, struct bytes bytes)
+{
+    buffer_append(&link->input, bytes);
+    if (!slot_exports_received(node, link)) flights_received(node, link);
+}
+
+void moves_closed(struct node *node, struct link *link)
+{
+    flights_received(node, link); /* a last look at how much was sent */
+    if (link->number != 0) node_link_release(node, link);
+}
+
+/* ---- answers that come later ---- */
+
+void moves_confirm(struct call *call, time_ms timeout_ms)
+{
+    struct node *node = node_of(call);
+    ask_barrier_raise(node);
+    if (node_is_replica(node) || primary_count_online(node->primary) == 0 ||
+        !call_answer_later(call)) {
+        reply_ok(call);
+        return;
+    }
+    ask_barrier_confirm(node, call->session, timeout_ms);
+}
+
+/* The change is made and stands in the stream, so a replica that is late is no reason to fail. */
+static void confirm_turn(struct node *node)
+{
+    LIST_EACH(&node->moves->confirming, struct session, session, blocked.link)
+    {
+        bool is_everywhere = primary_count_acked(node->primary, (int64_t)session->write_offset) >=
+                             primary_count_online(node->primary);
+        if (is_everywhere || node->clock.now_ms >= session->blocked.wanted)
+            engine_answer_blocked(node->engine, session, "+OK");
+    }
+}
+
+/* ---- the turn ---- */
+
+static bool may_work(const struct node *node)
+{
+    return node->has_begun && node_data_are_whole(node);
+}
+
+static void drop_strays(struct node *node)
+{
+    struct moves *moves = node->moves;
+    const struct permit *permit = engine_permit(node->engine);
+    if (permit->is_replica || node->permit_is_stale || permit->not_serving != NULL) return;
+    if (engine_is_paused(node->engine) || node->conf_writing->is_running) return;
+    if (moves->strays_generation == permit->generation) return;
+    moves->has_strays = false;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        if (!slot_set_has(&moves->strays, slot)) continue;
+        /* Its new owner is failing over, or is not confirmed yet. */
+        if (permit->verdicts[slot] == SLOT_UNASSIGNED ||
+            cluster_slot_is_in_transfer(node->cluster, slot)) {
+            moves->has_strays = true;
+            moves->strays_generation = permit->generation;
+            continue;
+        }
+        slot_set_remove(&moves->strays, slot);
+        if (permit->verdicts[slot] == SLOT_ELSEWHERE &&
+            slot_jobs_with_slot(&moves->jobs.imports, slot) == NULL)
+            data_drop_slot(node, slot, true);
+    }
+}
+
+/* Exports come first: a picture opens where all that was written is in the stream. */
+static void jobs_turn(struct node *node)
+{
+    slot_exports_turn(node);
+    bool imports = !list_is_empty(&node->moves->jobs.imports) && !node_is_replica(node);
+    int64_t before = imports ? (int64_t)memory_lasting() : 0;
+    slot_imports_turn(node);
+    clients_propagate(node);
+    if (imports) engine_count_imported(node->engine, (int64_t)memory_lasting() - before);
+    request_trim(&node->moves->request);
+    node_mark(node, "slot migration");
+}
+
+static void end_doubt(struct node *node)
+{
+    struct transfer_view transfer;
+    if (cluster_transfer_view(node->cluster, &transfer)) return;
+    node->moves->has_doubt = false;
+    permit_refresh(node);
+}
+
+void moves_turn(struct node *node)
+{
+    confirm_turn(node);
+    quiesce_turn(node);
+    if (node->moves->has_synced_states) slot_states_take(node);
+    if (!may_work(node)) return;
+    flights_turn(node);
+    slot_owner_turn(node);
+    if (node->moves->has_strays) drop_strays(node);
+    clients_propagate(node);
+    if (list_is_empty(&node->moves->jobs.imports)) engine_end_imports(node->engine);
+    if (node->moves->ask_barrier.is_up) ask_barrier_turn(node);
+    if (slot_jobs_run(&node->moves->jobs)) jobs_turn(node);
+    if (node->moves->has_doubt) end_doubt(node);
+    slot_jobs_trim(&node->moves->jobs, (size_t)node->config->cluster_slot_migration_log_max_len);
+}
+
+time_ms moves_deadline(const struct node *node)
+{
+    if (!may_work(node)) return TIME_NEVER;
+    time_ms due_ms = flights_deadline(node);
+    if (!slot_jobs_run(&node->moves->jobs)) return due_ms;
+    due_ms = MIN(due_ms, slot_exports_deadline(node));
+    return MIN(due_ms, slot_imports_deadline(node));
+}

@@ -1,0 +1,48 @@
+/* A key that MIGRATE has sent is deleted when the target answers. If that deletion came behind the
+ * final offset, the successor would keep the key beside the target's copy. The pause of a failover
+ * keeps everything out of the stream, so it begins only afterwards; until then holds stop the
+ * clients, or a busy reshard would never leave a gap. */
+#include "node/migrate/quiesce.h"
+
+#include "cluster/view.h"
+#include "node/core/state.h"
+#include "node/migrate/migrate.h"
+#include "node/stop.h"
+
+/* Replies may wait for a disk that is the very reason for the failover. */
+#define REPLIES_AWAITED_MS 1000
+
+static time_ms waited_ms(const struct node *node)
+{
+    time_ms since_ms = node->moves->quiesce.since_ms;
+    return since_ms == 0 ? 0 : node->clock.now_ms - since_ms;
+}
+
+bool quiesce_has_unfinished_writes(const struct node *node)
+{
+    if (node_is_replica(node)) return false;
+    return !list_is_empty(&node->moves->flights.flying) ||
+           (node->withheld.count > 0 && waited_ms(node) < REPLIES_AWAITED_MS);
+}
+
+/* The other half of shutdown-timeout is for the replicas. */
+bool quiesce_delays_stop(const struct node *node)
+{
+    return node->is_stopping && !node->stop->holds_writes &&
+           node->clock.now_ms + waited_ms(node) < node->stop->by_ms &&
+           quiesce_has_unfinished_writes(node);
+}
+
+void quiesce_turn(struct node *node)
+{
+    struct moves *moves = node->moves;
+    bool is_wanted = (node->is_stopping && !node->stop->holds_writes && !node->stop->is_unsaved) ||
+                     (node->cluster != NULL && cluster_failover_is_deferred(node->cluster));
+    is_wanted &= !node_is_replica(node) && node_data_are_whole(node);
+    if (is_wanted != (moves->quiesce.since_ms != 0)) {
+        moves->quiesce.since_ms = is_wanted ? node->clock.now_ms : 0;
+        holds_set_all(&moves->holds, node->engine, is_wanted);
+    }
+    /* No turn comes of a reply that has left. */
+    if (is_wanted) node->next_cron_ms = MIN(node->next_cron_ms, node->clock.now_ms + 1);
+}

@@ -1,0 +1,157 @@
+/* Both queues are outputs: they grow without moving, and count as memory that waits for others, so
+ * that no key is evicted for a slow target. */
+#include "node/migrate/stream.h"
+
+#include "base/compress.h"
+#include "base/ensure.h"
+#include "node/migrate/jobs.h"
+#include "persist/aof/entry.h"
+#include "persist/dump.h"
+#include "resp/reply.h"
+#include "types/stream_groups.h"
+
+#define SCRATCH_KEPT (64 * KIB)
+
+static void select_db(struct slot_stream *stream, int64_t *selected, uint32_t db)
+{
+    if (*selected != db) aof_select_write(db, &stream->scratch);
+    *selected = db;
+}
+
+static size_t scratch_to(struct slot_stream *stream, struct output *queue)
+{
+    size_t size = stream->scratch.size;
+    if (size > 0) output_append(queue, buffer_bytes(&stream->scratch));
+    buffer_trim(&stream->scratch, SCRATCH_KEPT);
+    return size;
+}
+
+static bool has_groups(const struct entry *entry)
+{
+    return entry_type(entry) == VALUE_STREAM && stream_group_count(entry_value(entry)) > 0;
+}
+
+/* No command sets the idle time of a consumer, or makes a deleted entry pending. So the groups of a
+ * stream go first, by RESTORE. */
+static struct aof_entry_cursor *begin_key(struct slot_stream *stream, const struct entry *entry)
+{
+    struct aof_entry_cursor *cursor = aof_entry_cursor_create(entry, AOF_ITEMS_A_COMMAND);
+    if (!has_groups(entry)) return cursor;
+    aof_entry_cursor_omit_groups(cursor);
+    struct buffer payload = { 0 };
+    dump_write_stream_groups(entry, &payload);
+    struct bytes argv[] = { BYTES("RESTORE"), entry_key(entry), BYTES("0"),
+                            buffer_bytes(&payload) };
+    resp_write_command(&stream->scratch, COUNT_OF(argv), argv);
+    buffer_fini(&payload);
+    return cursor;
+}
+
+static size_t encode_key(struct picture_encoder *encoder, const struct picture_key *key)
+{
+    struct slot_stream *stream = CONTAINER_OF(encoder, struct slot_stream, encoder);
+    select_db(stream, &stream->front_db, key->db);
+    if (has_groups(key->entry)) {
+        struct aof_entry_cursor *cursor = begin_key(stream, key->entry);
+        while (aof_entry_next(cursor, &stream->scratch)) continue;
+        aof_entry_cursor_destroy(cursor);
+    } else {
+        aof_entry_write(key->entry, &stream->scratch);
+    }
+    return scratch_to(stream, &stream->front);
+}
+
+static bool encode_piece(struct picture_encoder *encoder, const struct picture_key *key,
+                         bool is_first)
+{
+    struct slot_stream *stream = CONTAINER_OF(encoder, struct slot_stream, encoder);
+    select_db(stream, &stream->front_db, key->db);
+    if (is_first) stream->cursor = begin_key(stream, key->entry);
+    bool has_more = true;
+    while (has_more && stream->scratch.size < PICTURE_PIECE_BYTES)
+        has_more = aof_entry_next(stream->cursor, &stream->scratch);
+    scratch_to(stream, &stream->front);
+    if (has_more) return false;
+    aof_entry_cursor_destroy(stream->cursor);
+    stream->cursor = NULL;
+    return true;
+}
+
+static enum err write_out(struct sink *sink, struct bytes bytes)
+{
+    output_append(CONTAINER_OF(sink, struct slot_stream, sink)->to, bytes);
+    return ERR_NONE;
+}
+
+void slot_stream_init(struct slot_stream *stream, bool is_packed)
+{
+    *stream = (struct slot_stream){ .encoder = { .key = encode_key, .piece = encode_piece },
+                                    .sink.write = write_out,
+                                    .front_db = -1,
+                                    .changes_db = -1 };
+    output_init(&stream->front);
+    output_init(&stream->changes);
+    if (is_packed) stream->packer = packer_create(PACKED_STREAM, &stream->sink);
+}
+
+void slot_stream_fini(struct slot_stream *stream)
+{
+    if (stream->cursor != NULL) aof_entry_cursor_destroy(stream->cursor);
+    picture_drop(stream->picture);
+    packer_destroy(stream->packer);
+    buffer_fini(&stream->scratch);
+    output_fini(&stream->front);
+    output_fini(&stream->changes);
+}
+
+void slot_stream_open(struct slot_stream *stream, struct keyspace *keyspace,
+                      struct picture_options options)
+{
+    ensure(stream->picture == NULL && stream->changes_size == 0);
+    options.encoder = &stream->encoder;
+    stream->picture = picture_open(keyspace, &options);
+}
+
+uint64_t slot_stream_read(struct slot_stream *stream, size_t bytes)
+{
+    uint64_t before = picture_progress(stream->picture).keys_done;
+    bool is_complete = picture_read(stream->picture, bytes);
+    uint64_t keys = picture_progress(stream->picture).keys_done - before;
+    if (!is_complete) return keys;
+    picture_drop(stream->picture);
+    stream->picture = NULL;
+    slot_job_write_word(&stream->scratch, "SNAPSHOT-EOF", -1);
+    scratch_to(stream, &stream->front);
+    return keys;
+}
+
+void slot_stream_change(struct slot_stream *stream, int32_t db, struct bytes command)
+{
+    if (db >= 0) select_db(stream, &stream->changes_db, (uint32_t)db);
+    stream->changes_size += scratch_to(stream, &stream->changes) + command.size;
+    output_append(&stream->changes, command);
+}
+
+void slot_stream_say(struct slot_stream *stream, struct bytes command)
+{
+    bool is_behind = stream->picture == NULL && stream->changes.size > 0;
+    output_append(is_behind ? &stream->changes : &stream->front, command);
+}
+
+void slot_stream_send(struct slot_stream *stream, struct output *to, size_t bytes)
+{
+    struct sink *sink = stream->packer != NULL ? stream->packer : &stream->sink;
+    stream->to = to;
+    while (bytes > 0) {
+        bool is_front = stream->front.size > 0 || stream->picture != NULL;
+        struct output *queue = is_front ? &stream->front : &stream->changes;
+        struct iovec slice;
+        if (queue->size == 0 || output_slices(queue, &slice, 1) == 0) return;
+        size_t size = MIN(slice.iov_len, bytes);
+        enum err err = sink->write(sink, bytes_of(slice.iov_base, size));
+        ensure(!err);
+        output_consume(queue, size);
+        stream->sent_size += size;
+        bytes -= size;
+    }
+}

@@ -1,0 +1,45 @@
+/* What the source of a slot migration sends: a picture of the slots as commands, SNAPSHOT-EOF, and
+ * then every change since the picture's moment. No change may overtake the picture, since a command
+ * may read keys that have not come yet. */
+#ifndef EIR_NODE_MIGRATE_STREAM_H
+#define EIR_NODE_MIGRATE_STREAM_H
+
+#include "base/output.h"
+#include "base/sink.h"
+#include "keyspace/snapshot_iterator.h"
+
+/* Must not move after its init. Sizes are those before compression. */
+struct slot_stream {
+    struct picture_encoder encoder;
+    struct picture *picture;         /* owned; NULL before its moment, and when it is complete */
+    struct aof_entry_cursor *cursor; /* owned; in a large value */
+    struct buffer scratch;
+    struct output front;          /* the picture, and words that may overtake the changes */
+    struct output changes;        /* they follow when the picture is complete */
+    int64_t front_db, changes_db; /* selected last; -1: none */
+    struct sink *packer;          /* owned; NULL: plain */
+    struct sink sink;             /* into `to` */
+    struct output *to;            /* borrowed for slot_stream_send */
+    uint64_t changes_size;        /* of all there were */
+    uint64_t sent_size;
+};
+
+void slot_stream_init(struct slot_stream *stream, bool is_packed);
+void slot_stream_fini(struct slot_stream *stream);
+/* The moment: from now on every change of these slots must be told. */
+void slot_stream_open(struct slot_stream *stream, struct keyspace *keyspace,
+                      struct picture_options options);
+/* About so many bytes more of the picture; returns how many keys that completed. */
+uint64_t slot_stream_read(struct slot_stream *stream, size_t bytes);
+void slot_stream_change(struct slot_stream *stream, int32_t db, struct bytes command);
+/* A whole command: behind all changes, unless those still wait for the picture. */
+void slot_stream_say(struct slot_stream *stream, struct bytes command);
+/* Moves up to so many bytes to the connection. */
+void slot_stream_send(struct slot_stream *stream, struct output *to, size_t bytes);
+
+static inline size_t slot_stream_waiting(const struct slot_stream *stream)
+{
+    return stream->front.size + stream->changes.size;
+}
+
+#endif

@@ -1,0 +1,29 @@
+/* When the writers of slots on the move must wait, so that the target catches up. Pure. */
+#ifndef EIR_NODE_MIGRATE_THROTTLE_H
+#define EIR_NODE_MIGRATE_THROTTLE_H
+
+#include "base/units.h"
+
+/* Bytes of one export; the first two count from its start. */
+struct pace_facts {
+    uint64_t written; /* by clients */
+    uint64_t taken;   /* by the target, of the picture too */
+    uint64_t behind;  /* the target has not got them yet */
+    bool is_ending;   /* the target is ready for the hand-over */
+};
+
+/* All zero at the start. */
+struct slot_pace {
+    struct pace_facts seen;
+    uint64_t debt;        /* bytes written beyond the writers' share */
+    time_ms progress_ms;  /* when the target last took something, or lacked nothing */
+    time_ms until_ms;     /* writers wait; 0: they do not */
+    unsigned doublings;   /* of the longest wait */
+    time_ms judged_ms;    /* when that was last looked at, */
+    uint64_t judged_debt; /* and the debt then */
+};
+
+/* Once a turn. True: writers wait in the next one, until `until_ms` at the most. */
+bool slot_pace_step(struct slot_pace *pace, const struct pace_facts *facts, time_ms now_ms);
+
+#endif

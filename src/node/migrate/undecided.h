@@ -1,0 +1,11 @@
+/* Slots whose change of owner is undecided (cluster/election/transfer.c): their clients wait. */
+#ifndef EIR_NODE_MIGRATE_UNDECIDED_H
+#define EIR_NODE_MIGRATE_UNDECIDED_H
+
+struct node;
+struct permit;
+
+/* Corrects the verdicts, whenever they have been read off the cluster view. */
+void slot_doubt_apply(struct node *node, struct permit *permit);
+
+#endif

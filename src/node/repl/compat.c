@@ -1,0 +1,70 @@
+/* Functions beside the first release, which has none.
+ *
+ * It refuses a snapshot that holds a library, and skips FUNCTION LOAD in a stream without a word.
+ * So as a replica it gets snapshots without libraries, and our log speaks for it. Once upgraded, it
+ * has the right offset and still no library: a node that starts without any says so in its first
+ * handshake, and a primary that has some gives it a full sync.
+ *
+ * Its handshake is that of a Valkey, which must get the libraries. Only the bus tells the two
+ * apart; without a cluster it gets them too, and says in its own log why it cannot sync. */
+#include "node/repl/compat.h"
+
+#include "base/log.h"
+#include "cluster/view.h"
+#include "node/core/state.h"
+#include "repl/primary.h"
+#include "repl/replica.h"
+#include "script/scripts.h"
+
+static bool has_libraries(const struct node *node)
+{
+    return scripts_look(node->scripts).library_count > 0;
+}
+
+static bool is_old(const struct node *node, const struct follower_view *view)
+{
+    struct node_id id;
+    if (node->cluster == NULL || view->knows_functions) return false;
+    if (!node_id_parse(bytes_text(view->node_id), &id)) return false;
+    ptrdiff_t index = cluster_peer_find(node->cluster, &id);
+    if (index < 0) return false;
+    struct cluster_peer_view peer;
+    cluster_peer_view(node->cluster, (size_t)index, &peer);
+    return peer.is_eir;
+}
+
+static void warn_if_old(void *node, const struct follower_view *view)
+{
+    if (!is_old(node, view)) return;
+    log_warning("Replica %s:%u runs a release without functions: it gets all keys and no library. "
+                "Upgrade it: if it takes over before that, the libraries are lost.",
+                view->ip, view->port);
+}
+
+void old_release_begin(struct node *node)
+{
+    node->has_had_libraries = has_libraries(node);
+    replica_doubt_libraries(node->replica, node->has_lineage && !node->has_had_libraries);
+}
+
+void old_release_turn(struct node *node)
+{
+    if (node->has_had_libraries || !node->has_begun || !has_libraries(node)) return;
+    node->has_had_libraries = true;
+    replica_doubt_libraries(node->replica, false);
+    log_warning(
+        "Functions are in use from now on. The first release of Eir (ad034d2) cannot load "
+        "files that hold them, and as a replica gets none: upgrade replicas first. To go "
+        "back, keep FUNCTION DUMP, then run FUNCTION FLUSH on each primary and SAVE on each "
+        "node.");
+    primary_each(node->primary, node->clock.now_ms, warn_if_old, node);
+}
+
+void old_release_meet(struct node *node, struct follower *follower)
+{
+    if (!has_libraries(node)) return;
+    struct follower_view view;
+    follower_look(follower, node->clock.now_ms, &view);
+    warn_if_old(node, &view);
+    follower_offer_libraries(follower, !is_old(node, &view));
+}

@@ -1,0 +1,374 @@
+/* The following half of replication in its shell: the connection to our primary, the commands of
+ * its stream, and the second keyspace into which a full sync is loaded. */
+#include "node/repl/follow.h"
+
+#include "base/log.h"
+#include "base/memory.h"
+#include "cluster/view.h"
+#include "node/aof/aof.h"
+#include "node/bus/position.h"
+#include "node/core/data.h"
+#include "node/core/effects.h"
+#include "node/core/long_script.h"
+#include "node/core/options.h"
+#include "node/core/state.h"
+#include "node/core/stream.h"
+#include "node/core/switches.h"
+#include "node/migrate/aux_write.h"
+#include "node/migrate/migrate.h"
+#include "node/snapshot/snapshots.h"
+#include "repl/primary.h"
+#include "repl/replica.h"
+#include "script/scripts.h"
+#include <stdio.h>
+
+/* Commands of the stream that one turn runs at most, unless a transaction is longer: a millisecond
+ * of work. Under load a turn brings more than that, and a replica that kept to it would fall behind
+ * for ever. So one that is behind takes longer turns, at the cost of its readers. */
+#define APPLY_A_TURN      4096
+#define APPLY_A_LONG_TURN 32768
+#define BEHIND_BYTES      MIB
+
+static struct replica_event follow_event(const struct node *node, enum replica_event_type type)
+{
+    return (struct replica_event){ .type = type, .now_ms = node->clock.now_ms };
+}
+
+static void follow_step(struct node *node, const struct replica_event *event)
+{
+    replica_step(node->replica, event, node->repl_effects);
+}
+
+void follow_take_lineage(struct node *node, const struct snapshot_lineage *lineage)
+{
+    if (lineage->offset < 0 || lineage->db < BACKLOG_DB_UNKNOWN) return;
+    if (lineage->db >= keyspace_database_count(node->keyspace)) return;
+    backlog_restart(node->backlog, lineage->id, lineage->offset, (int)lineage->db);
+    position_restore(node, &lineage->epoch);
+    /* A log names an id from its first moment. A replica that ended before its first sync was in
+     * the log must not pass for one that has its primary's data, and be elected. */
+    node->has_lineage = !node->config->appendonly || lineage->offset > 0 || node_has_keys(node);
+    bool follows = node->cluster != NULL ? cluster_peer_primary(node->cluster, 0) >= 0
+                                         : node->config->replicaof.host[0] != 0;
+    if (follows || node->options.plants_kept_id) return;
+    /* A primary may have sent more than its files hold. Under the old id it would write other bytes
+     * at those offsets, and a replica that has the lost ones would go on as if all were well. Those
+     * that hold exactly this much still continue. */
+    backlog_fork_id(node->backlog);
+    node->follow->has_own_id = lineage->db <= 0; /* a new id forgets any other database */
+}
+
+void follow_start(struct node *node, const char *host, uint16_t port)
+{
+    /* Deposed while it was away: its successor knows the old id alone. */
+    const struct primary_counts *counts = primary_counts(node->primary);
+    bool was_told = counts->sync_full + counts->sync_partial_ok > 0;
+    if (node->follow->has_own_id && !was_told) backlog_unfork_id(node->backlog);
+    node->follow->has_own_id = false;
+    bool has_data = node_has_keys(node) || node->has_lineage;
+    replica_follow(node->replica, host, port, has_data, node->clock.now_ms, node->repl_effects);
+}
+
+void follow_node(struct node *node, const struct node_id *id, const struct address *address)
+{
+    /* Keys that were just dropped must move the offset, or a partial sync would leave them out. */
+    if (!node_is_replica(node)) propagate_writes(node);
+    if (!node_id_equal(id, &node->follow->primary_id))
+        replica_leave_primary(node->replica, node->clock.now_ms, node->repl_effects);
+    node->follow->primary_id = *id;
+    follow_start(node, address->ip, address_port(address, node->config->tls_replication));
+}
+
+void follow_begin(struct node *node)
+{
+    const struct config_replicaof *replicaof = &node->config->replicaof;
+    follow_start(node, replicaof->host, (uint16_t)replicaof->port);
+}
+
+/* ---- the connection ---------------------------------------------------------------------- */
+
+void follow_connect(struct node *node, const struct repl_effect *effect)
+{
+    struct link *link = node_link_create(node, CONNECTION_PRIMARY);
+    link->repl_link = effect->link;
+    node->follow->primary_link = link->number;
+    node->follow->is_unchecked = false;
+    node->follow->login = (struct login){ 0 };
+    struct node_effect *connect = node_add_effect(node, NODE_CONNECT);
+    connect->connection = link->number;
+    connect->kind = CONNECTION_PRIMARY;
+    connect->port = effect->port;
+    snprintf(connect->host, sizeof(connect->host), "%s", effect->host);
+}
+
+/* The link of this number of the replica core, or NULL. */
+struct link *follow_link(const struct node *node, uint64_t repl_link)
+{
+    struct link *link = node_link_find(node, node->follow->primary_link);
+    return link != NULL && link->repl_link == repl_link ? link : NULL;
+}
+
+static void show_stream(struct node *node, const struct link *link)
+{
+    char address[LINK_ADDRESS_SIZE];
+    char local[LINK_ADDRESS_SIZE];
+    node_link_print_remote(link, address);
+    node_link_print_local(link, local);
+    struct session_options options = {
+        .connection = link->number, .address = address, .local_address = local, .fd = link->names.fd
+    };
+    session_attach(node->engine, node->follow->stream_session, &options, node->clock.now_ms);
+}
+
+static void begin_handshake(struct node *node, struct link *link)
+{
+    node->follow->is_unchecked = false;
+    show_stream(node, link);
+    struct replica_options options;
+    options_replica(node, &options);
+    replica_configure(node->replica, &options);
+    struct replica_event event = follow_event(node, REPLICA_LINK_UP);
+    event.link = link->repl_link;
+    event.output = &link->output;
+    follow_step(node, &event);
+}
+
+void follow_connected(struct node *node, struct link *link)
+{
+    link->is_up = true;
+    if (node->cluster != NULL)
+        node->follow->is_unchecked = true; /* cluster/election/primary_check.c */
+    else
+        begin_handshake(node, link);
+}
+
+uint64_t follow_unchecked_connection(const struct node *node)
+{
+    return node->follow->is_unchecked ? node->follow->primary_link : 0;
+}
+
+static void begin_handshake_if_checked(struct node *node)
+{
+    uint64_t connection = follow_unchecked_connection(node);
+    if (connection == 0 || !cluster_primary_is_checked(node->cluster, connection)) return;
+    if (!login_prepare(node, &node->follow->login, &node->follow->primary_id, LOGIN_REPLICATES))
+        return;
+    struct link *link = node_link_find(node, connection);
+    ensure(link != NULL);
+    begin_handshake(node, link);
+}
+
+void follow_received(struct node *node, struct link *link, struct bytes bytes)
+{
+    /* A server speaks first only to refuse, and the refusal is for the log. */
+    if (node->follow->is_unchecked) {
+        if (bytes.data[0] != '-') {
+            follow_cut(node, link);
+            return;
+        }
+        begin_handshake(node, link);
+    }
+    node->traffic.net_repl_in += bytes.size;
+    node->follow->stream_session->bytes_in += bytes.size;
+    node->follow->stream_session->active_ms = node->clock.now_ms;
+    struct replica_event event = follow_event(node, REPLICA_RECEIVED);
+    event.link = link->repl_link;
+    event.bytes = bytes;
+    follow_step(node, &event);
+}
+
+void follow_closed(struct node *node, struct link *link, enum close_cause cause)
+{
+    struct replica_event event =
+        follow_event(node, link->is_up ? REPLICA_LINK_DOWN : REPLICA_LINK_REFUSED);
+    event.text = cause == CLOSE_REFUSED ? "Connection refused" : "no connection";
+    event.link = link->repl_link;
+    /* The core lets go of the output before the link goes. */
+    node->follow->primary_link = 0;
+    session_detach(node->engine, node->follow->stream_session);
+    follow_step(node, &event);
+    node_link_release(node, link);
+}
+
+void follow_cut(struct node *node, struct link *link)
+{
+    node_add_effect(node, NODE_CLOSE)->connection = link->number;
+    follow_closed(node, link, CLOSE_LOCAL);
+}
+
+void follow_timer(struct node *node)
+{
+    begin_handshake_if_checked(node);
+    if (node->follow->incoming_waits) follow_load_end(node);
+    if (node->moves->has_synced_states) return; /* they are older than the stream */
+    if (replica_deadline(node->replica) > node->clock.now_ms) return;
+    struct replica_event event = follow_event(node, REPLICA_TIMEOUT);
+    follow_step(node, &event);
+}
+
+/* ---- the stream -------------------------------------------------------------------------- */
+
+/* Bytes of the stream that are not applied. */
+static int64_t unapplied(const struct node *node)
+{
+    struct replica_view view;
+    replica_look(node->replica, &view);
+    return view.offset_received - backlog_lineage(node->backlog)->offset;
+}
+
+/* What stands together outside of transactions, which is nearly everything: at most so many
+ * commands, and those of the last run. Returns how many. */
+static unsigned apply_runs(struct node *node, unsigned most)
+{
+    unsigned count = 0;
+    const struct request_run *run;
+    while (count < most && node->follow->stream_session->close == SESSION_STAYS &&
+           (run = replica_next_run(node->replica)) != NULL) {
+        engine_begin(node->engine, node_engine_clock(node));
+        size_t done = engine_execute_run(node->engine, node->follow->stream_session, run);
+        replica_ran(node->replica, done, node->clock.now_ms, node->repl_effects);
+        count += run->count;
+    }
+    return count;
+}
+
+/* CLIENT PAUSE promises that the data do not change. But what a failed primary has still sent must
+ * be in them before the election, or it is lost. */
+static bool is_paused(const struct node *node)
+{
+    if (engine_counters(node->engine)->client_pause_until_ms <= node->clock.now_ms) return false;
+    struct replica_view view;
+    replica_look(node->replica, &view);
+    return !view.is_draining;
+}
+
+void follow_apply(struct node *node)
+{
+    struct follow *follow = node->follow;
+    int64_t waiting = unapplied(node);
+    unsigned most = waiting >= (int64_t)BEHIND_BYTES ? APPLY_A_LONG_TURN : APPLY_A_TURN;
+    struct replica_command command;
+    follow->has_more_stream = false;
+    if (waiting == 0 && !follow->stream_in_transaction) return; /* every turn of a primary */
+    follow->has_more_stream = is_paused(node);
+    if (follow->has_more_stream) return;
+    /* What the stream brings is handed on as it came, not as our engine would say it. */
+    engine_propagation_switch(node->engine, false);
+    unsigned count = apply_runs(node, most);
+    for (; replica_next(node->replica, &command); count++) {
+        if (count >= most && !follow->stream_in_transaction) {
+            follow->has_more_stream = true;
+            break;
+        }
+        if (count == 0) engine_begin(node->engine, node_engine_clock(node));
+        follow->stream_session->db = command.db;
+        engine_execute(node->engine, follow->stream_session, command.argv, (uint32_t)command.argc);
+        follow->stream_in_transaction = command.is_continued;
+        if (!command.is_continued) engine_serve_waiting(node->engine);
+        replica_applied(node->replica, node->clock.now_ms, node->repl_effects);
+        if (!command.is_continued) count += apply_runs(node, most - MIN(count, most));
+    }
+    engine_serve_waiting(node->engine); /* the stream ended with a transaction */
+    engine_propagation_switch(node->engine, true);
+    if (follow->has_more_stream) node_mark(node, "commands of the primary");
+}
+
+bool follow_is_busy(const struct node *node)
+{
+    return node->follow->has_more_stream && !is_paused(node);
+}
+
+/* ---- a full sync ------------------------------------------------------------------------- */
+
+void follow_load_begin(struct node *node)
+{
+    node->follow->incoming = data_create_keyspace(node);
+    struct snapshot_reader_options options = {
+        .keyspace = node->follow->incoming,
+        .wall_ms = node->clock.wall_ms,
+        .keeps_expired = true,
+        .is_relaxed = node->config->rdb_version_check == CONFIG_VERSION_RELAXED,
+        .keeps_libraries = true,
+        .ignores_checksum = !node->config->rdbchecksum || node->debug->skips_checksums,
+    };
+    node->follow->incoming_reader = snapshot_reader_create(&options);
+    node->follow->incoming_failed = false;
+}
+
+static void destroy_keyspace(void *keyspace)
+{
+    keyspace_destroy(keyspace);
+}
+
+void follow_load_drop(struct node *node)
+{
+    node->follow->incoming_waits = false;
+    snapshot_reader_destroy(node->follow->incoming_reader);
+    node->follow->incoming_reader = NULL;
+    node_free_later(node, node->follow->incoming, destroy_keyspace);
+    node->follow->incoming = NULL;
+}
+
+/* About 50 microseconds. A turn brings a few milliseconds' worth, and the replica may share its
+ * machine with a primary, whose clients would wait that long. */
+#define LOAD_PIECE_BYTES (16 * KIB)
+
+void follow_load_bytes(struct node *node, struct bytes bytes)
+{
+    if (node->follow->incoming_failed) return;
+    while (bytes.size > 0 && !node->follow->incoming_failed) {
+        struct bytes piece = bytes_of(bytes.data, MIN(bytes.size, LOAD_PIECE_BYTES));
+        bytes = bytes_from(bytes, piece.size);
+        size_t consumed;
+        enum err err = snapshot_reader_feed(node->follow->incoming_reader, piece, &consumed);
+        node->follow->incoming_failed = err != ERR_NONE || consumed < piece.size;
+        if (node->options.give_way != NULL) node->options.give_way();
+    }
+    pace_received(node, snapshot_reader_result(node->follow->incoming_reader)->keys_loaded);
+}
+
+static void load_failed(struct node *node, const char *reason)
+{
+    node_trace(node, LOG_LEVEL_WARNING, "Failed to load the snapshot of the primary: %s", reason);
+    struct replica_event event = follow_event(node, REPLICA_LOAD_FAILED);
+    event.text = reason;
+    follow_load_drop(node);
+    replica_step(node->replica, &event, node->repl_effects);
+}
+
+void follow_load_end(struct node *node)
+{
+    node->follow->incoming_waits = long_script_is_midway(node) || is_paused(node);
+    if (node->follow->incoming_waits) return;
+    struct snapshot_reader *reader = node->follow->incoming_reader;
+    enum err err = node->follow->incoming_failed ? ERR_MALFORMED : snapshot_reader_end(reader);
+    char reason[SNAPSHOT_REASON_SIZE];
+    if (err) {
+        snprintf(reason, sizeof(reason), "%s", snapshot_reader_error(reader)->reason);
+        load_failed(node, reason);
+        return;
+    }
+    const struct snapshot_result *result = snapshot_reader_result(reader);
+    if (!scripts_load_libraries(node->scripts, result->libraries, result->library_count, reason,
+                                sizeof(reason))) {
+        load_failed(node, reason);
+        return;
+    }
+    struct replica_event event = follow_event(node, REPLICA_LOADED);
+    event.db = result->lineage.is_known ? (int)result->lineage.db : BACKLOG_DB_UNKNOWN;
+    event.epoch = result->lineage.epoch;
+    node_trace(node, LOG_LEVEL_NOTICE, "PRIMARY <-> REPLICA sync: Finished with success, %llu keys",
+               (unsigned long long)result->keys_loaded);
+    data_note_load(node, result);
+    data_tell_skipped(node, result);
+    long_script_forget(node);
+    aof_data_replaced(node);
+    data_adopt(node, node->follow->incoming);
+    node->follow->incoming = NULL;
+    node->has_lineage = true;
+    slot_notes_take_imports(node, buffer_bytes(&result->imports));
+    slot_notes_keep_states(node, buffer_bytes(&result->slot_states));
+    snapshot_reader_destroy(reader);
+    node->follow->incoming_reader = NULL;
+    replica_step(node->replica, &event, node->repl_effects);
+}

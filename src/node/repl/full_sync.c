@@ -1,0 +1,205 @@
+/* Full syncs: who shares a picture with whom, and those that go through the snapshot's file.
+ *
+ * Replicas that begin in one turn and want the same bytes share them. The picture opens at the end
+ * of a turn, when everything that was executed is in the backlog, so that the offset told to the
+ * replicas is exactly what the data hold. */
+#include "node/repl/full_sync.h"
+
+#include "node/core/state.h"
+#include "node/migrate/aux_write.h"
+#include "node/snapshot/snapshots.h"
+
+/* Each open picture costs writers a look, and holds some megabytes. More wait for a place. */
+#define STREAMS_MAX 16
+#define SHARERS_MAX 64
+#define FILE_SLICE  (256 * KIB)
+
+struct sync {
+    struct list_link link;
+    uint64_t job;
+    struct repl_snapshot wanted;
+    struct file *file; /* owned; stays readable when a later save takes its name */
+    uint64_t at;
+};
+
+static struct syncs *syncs_of(const struct node *node)
+{
+    return &node->snapshots->syncs;
+}
+
+static void sync_destroy(struct sync *sync)
+{
+    list_remove(&sync->link);
+    file_close(sync->file);
+    memory_free(sync);
+}
+
+static void tell(struct node *node, const struct sync *sync, enum primary_event_type type)
+{
+    sync_tell(node, (struct primary_event){ .type = type, .job = sync->job });
+}
+
+void syncs_init(struct node *node)
+{
+    struct syncs *syncs = syncs_of(node);
+    list_init(&syncs->waiting);
+    list_init(&syncs->saving);
+    list_init(&syncs->sending);
+    list_init(&syncs->streams);
+}
+
+/* Job 0: all. */
+static void syncs_forget(struct syncs *syncs, uint64_t job)
+{
+    struct list *lists[] = { &syncs->waiting, &syncs->saving, &syncs->sending };
+    for (size_t i = 0; i < COUNT_OF(lists); i++) {
+        LIST_EACH(lists[i], struct sync, sync, link)
+        {
+            if (job == 0 || sync->job == job) sync_destroy(sync);
+        }
+    }
+}
+
+void syncs_fini(struct node *node)
+{
+    syncs_forget(syncs_of(node), 0);
+}
+
+void syncs_start(struct node *node, uint64_t job, const struct repl_snapshot *wanted)
+{
+    struct sync *sync = memory_alloc(sizeof(*sync));
+    *sync = (struct sync){ .job = job, .wanted = *wanted };
+    list_append(&syncs_of(node)->waiting, &sync->link);
+}
+
+/* A save is worth finishing without replicas; a stream is not. */
+void syncs_stop(struct node *node, uint64_t job)
+{
+    syncs_forget(syncs_of(node), job);
+    sync_stream_stop(node, job);
+}
+
+/* ---- Through the file: for replicas that want a length first ---- */
+
+static void file_saved(struct node *node, const char *name)
+{
+    LIST_EACH(&syncs_of(node)->saving, struct sync, sync, link)
+    {
+        struct primary_event sized = { .type = PRIMARY_SNAPSHOT_SIZE, .job = sync->job };
+        if (name == NULL || disk_open(node->options.disk, name, DISK_READ, &sync->file) ||
+            file_size(sync->file, &sized.size)) {
+            tell(node, sync, PRIMARY_SNAPSHOT_FAILED);
+            sync_destroy(sync);
+            continue;
+        }
+        list_remove(&sync->link);
+        list_append(&syncs_of(node)->sending, &sync->link);
+        sync_tell(node, sized);
+    }
+    /* The replicas read it through their open descriptors. */
+    const struct config *config = node->config;
+    bool is_wanted = !config->rdb_del_sync_files || config->save.count > 0 || config->appendonly;
+    if (name == NULL || is_wanted) return;
+    enum err err = disk_remove(node->options.disk, name);
+    if (err) log_warning("Failed to remove %s after a full sync: %s", name, err_text(err));
+}
+
+static void file_begin(struct node *node)
+{
+    bool may_pack = true;
+    LIST_EACH(&syncs_of(node)->waiting, struct sync, sync, link)
+    {
+        if (!sync->wanted.is_sized) continue;
+        may_pack &= sync->wanted.is_packed;
+        list_remove(&sync->link);
+        list_append(&syncs_of(node)->saving, &sync->link);
+        tell(node, sync, PRIMARY_SNAPSHOT_STARTED);
+    }
+    snapshots_save_for_replicas(node, may_pack, file_saved);
+}
+
+static void file_send_slice(struct node *node, struct sync *sync)
+{
+    char *slice = memory_alloc(FILE_SLICE);
+    size_t got = 0;
+    enum err err = file_read(sync->file, sync->at, slice, FILE_SLICE, &got);
+    sync->at += got;
+    if (!err && got > 0) {
+        sync_tell(node, (struct primary_event){ .type = PRIMARY_SNAPSHOT_BYTES,
+                                                .job = sync->job,
+                                                .bytes = bytes_of(slice, got) });
+    } else {
+        tell(node, sync, err ? PRIMARY_SNAPSHOT_FAILED : PRIMARY_SNAPSHOT_DONE);
+        sync_destroy(sync);
+    }
+    memory_free(slice);
+}
+
+/* ---- As it is made ---- */
+
+static bool is_same(const struct repl_snapshot *a, const struct repl_snapshot *b)
+{
+    return a->rdb_version == b->rdb_version && a->is_sized == b->is_sized &&
+           a->has_keys == b->has_keys && a->has_functions == b->has_functions &&
+           a->skips_checksum == b->skips_checksum && a->is_packed == b->is_packed;
+}
+
+static void stream_begin(struct node *node, struct repl_snapshot wanted)
+{
+    uint64_t jobs[SHARERS_MAX];
+    size_t count = 0;
+    LIST_EACH(&syncs_of(node)->waiting, struct sync, sync, link)
+    {
+        if (count == SHARERS_MAX || !is_same(&sync->wanted, &wanted)) continue;
+        jobs[count++] = sync->job;
+        tell(node, sync, PRIMARY_SNAPSHOT_STARTED); /* +FULLRESYNC, with the offset of now */
+        sync_destroy(sync);
+    }
+    struct snapshot_options options;
+    snapshots_describe(node, &options);
+    options.slot_states = slot_notes_of_states(node);
+    options.version = wanted.rdb_version;
+    options.has_keys = wanted.has_keys;
+    options.is_packed = wanted.is_packed;
+    options.has_checksum = options.has_checksum && !wanted.skips_checksum;
+    if (!wanted.has_functions) options.library_count = 0;
+    sync_stream_begin(node, &options, jobs, count);
+}
+
+/* ---- The turn ---- */
+
+static const struct sync *next_to_begin(const struct node *node)
+{
+    const struct syncs *syncs = syncs_of(node);
+    LIST_EACH(&syncs->waiting, const struct sync, sync, link)
+    {
+        if (node_is_loading(node) || !node_data_are_whole(node)) break;
+        if (sync->wanted.is_sized ? node->snapshots->file == NULL
+                                  : syncs->stream_count < STREAMS_MAX)
+            return sync;
+    }
+    return NULL;
+}
+
+void syncs_turn(struct node *node)
+{
+    for (const struct sync *sync; (sync = next_to_begin(node)) != NULL;) {
+        if (sync->wanted.is_sized)
+            file_begin(node);
+        else
+            stream_begin(node, sync->wanted);
+    }
+    LIST_EACH(&syncs_of(node)->sending, struct sync, sync, link)
+    {
+        if (primary_wants_snapshot_bytes(node->primary, sync->job)) file_send_slice(node, sync);
+    }
+}
+
+bool syncs_are_busy(const struct node *node)
+{
+    LIST_EACH(&syncs_of(node)->sending, const struct sync, sync, link)
+    {
+        if (primary_wants_snapshot_bytes(node->primary, sync->job)) return true;
+    }
+    return false;
+}

@@ -1,0 +1,95 @@
+/* Logins between members: primaryauth if it is set, else a ticket from a proved link of the bus.
+ *
+ * cluster-secret is proved on every link anyway. requirepass is proved by the same rounds, but only
+ * when a ticket is needed and only to the node that it is for: a proof lets its receiver guess at
+ * the password offline, and passwords are often weak. Each end remembers which password a round
+ * was for, so CONFIG SET requirepass needs no message. */
+#include "node/repl/login.h"
+
+#include "cluster/view.h"
+#include "engine/acl/acl.h"
+#include "node/bus/secret.h"
+#include "node/core/state.h"
+
+/* After a start, the link of the bus comes up at about the same time as the connection that needs
+ * the ticket. One that takes longer than this is down, and the login is tried without a ticket. */
+#define LINK_PATIENCE_MS 2000
+
+/* Our own link to the peer, once the peer has said what it can do. */
+static struct link *link_to(const struct node *node, const struct node_id *peer)
+{
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        struct node_id other;
+        if (!node_link_is_open_bus(link) || (link->bus_link & 1) == 0) continue;
+        if (link->is_for_beats || !link->has_spoken) continue;
+        if (cluster_link_peer(node->cluster, link->bus_link, &other) && node_id_equal(&other, peer))
+            return link;
+    }
+    return NULL;
+}
+
+static bool make_ticket(struct login *login, struct proof *proof, const struct node_id *peer)
+{
+    if (proof == NULL || !node_id_equal(&proof->peer, peer)) return false;
+    proof_make_ticket(proof, login->ticket);
+    login->has_ticket = true;
+    return true;
+}
+
+/* False: a round is under way. */
+static bool try_link(struct node *node, struct login *login, struct link *link,
+                     const struct node_id *peer)
+{
+    if (secret_is_proving(node, link)) return false;
+    if (make_ticket(login, secret_proved(node, link, PROOF_OF_SECRET), peer)) return true;
+    if (node->config->requirepass.size == 0 || !link->takes_logins) return true;
+    if (make_ticket(login, secret_proved(node, link, PROOF_OF_PASSWORD), peer)) return true;
+    if (login->has_asked) return true; /* its password is another one */
+    login->has_asked = true;
+    secret_prove_password(node, link);
+    return false;
+}
+
+bool login_prepare(struct node *node, struct login *login, const struct node_id *peer,
+                   enum login_purpose purpose)
+{
+    ensure(!login->has_ticket);
+    if (node->config->primaryauth.size > 0) return true;
+    if (node->secret->prover.count == 0 && node->config->requirepass.size == 0) return true;
+    if (login->since_ms == 0) login->since_ms = node->clock.now_ms;
+    time_ms waited_ms = node->clock.now_ms - login->since_ms;
+    struct link *link = link_to(node, peer);
+    if (link == NULL) return waited_ms >= LINK_PATIENCE_MS;
+    /* The ticket of an earlier release lets a connection replicate, and bars it from importing. */
+    if (purpose == LOGIN_EXPORTS && !link->takes_logins) return true;
+    return try_link(node, login, link, peer) || waited_ms >= SECRET_ROUND_MS;
+}
+
+struct credentials login_credentials(const struct node *node, const struct login *login)
+{
+    const struct config *config = node->config;
+    if (login->has_ticket)
+        return (struct credentials){ ENGINE_MEMBER, bytes_of(login->ticket, PROOF_TICKET_SIZE) };
+    return (struct credentials){ config->primaryuser, config_secret_bytes(&config->primaryauth) };
+}
+
+static bool has_issued(struct node *node, enum proof_kind kind, struct bytes ticket)
+{
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        struct proof *proof = node_link_is_open_bus(link) ? secret_proved(node, link, kind) : NULL;
+        if (proof != NULL && proof_take_ticket(proof, ticket)) return true;
+    }
+    return false;
+}
+
+enum member_proof login_take_ticket(void *host, struct bytes ticket)
+{
+    struct node *node = host;
+    if (has_issued(node, PROOF_OF_SECRET, ticket)) return MEMBER_BY_SECRET;
+    /* A ticket opens nothing that AUTH with the password itself would not open. */
+    struct bytes password = config_secret_bytes(&node->config->requirepass);
+    if (!acl_user_admits(engine_acl(node->engine)->default_user, password)) return MEMBER_NOT;
+    return has_issued(node, PROOF_OF_PASSWORD, ticket) ? MEMBER_BY_PASSWORD : MEMBER_NOT;
+}

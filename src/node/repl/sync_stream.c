@@ -1,0 +1,278 @@
+/* A capture whose target is replicas: each reads the same spool, at its own pace.
+ *
+ * The picture is read as fast as the fastest of them takes it. What the others have not taken, and
+ * what writes bring forward while all are slow, is spilled. Only where that cannot be does the
+ * slowest set the pace. */
+#include "base/log.h"
+#include "node/core/state.h"
+#include "node/snapshot/snapshots.h"
+#include "persist/spool.h"
+
+#include <stdio.h>
+
+#define PORTION_BYTES (1 * MIB)  /* out of the spool, in a round */
+#define HANDED_BYTES  (16 * KIB) /* to a connection, in a slice */
+#define SPOOL_USUAL   (8 * MIB)
+#define SPOOL_MAX     (1 * GIB) /* twice the longest string that is allowed by default */
+/* Of changes: the default soft limit of replicas. Where more is allowed, it is still memory. */
+#define PILE_USUAL (64 * MIB)
+
+struct receiver {
+    uint64_t job; /* 0: done, or gone */
+    struct buffer ready;
+    size_t handed; /* of that */
+    bool has_next;
+    uint64_t lag; /* behind the spool's end when the last round came back */
+
+    /* Set before a round. The thread has `at`, and `next` if it is asked for. */
+    bool is_there, is_asking;
+    uint64_t at;
+    struct buffer next;
+};
+
+struct sync_stream {
+    struct capture capture;
+    struct list_link link;
+    struct spool spool; /* the thread's in a round */
+    uint64_t spilled;   /* of that, as last seen */
+    int64_t offset;     /* of the replication stream at the picture's moment */
+    bool is_cramped;
+    size_t memory_told;
+    size_t count;
+    struct receiver receivers[];
+};
+
+#define STREAM_OF(pointer) CONTAINER_OF(pointer, struct sync_stream, capture)
+
+void sync_tell(struct node *node, struct primary_event event)
+{
+    event.now_ms = node->clock.now_ms;
+    primary_step(node->primary, &event, node->repl_effects);
+}
+
+/* ---- On the thread ---- */
+
+static enum err stream_round(struct capture *capture)
+{
+    struct sync_stream *stream = STREAM_OF(capture);
+    uint64_t slowest = stream->spool.end;
+    for (size_t i = 0; i < stream->count; i++) {
+        struct receiver *receiver = &stream->receivers[i];
+        if (receiver->is_asking) {
+            enum err err = spool_read(&stream->spool, receiver->at, PORTION_BYTES, &receiver->next);
+            if (err) return err;
+            receiver->at += receiver->next.size;
+        }
+        if (receiver->is_there) slowest = MIN(slowest, receiver->at);
+    }
+    spool_release(&stream->spool, slowest);
+    return ERR_NONE;
+}
+
+static enum err stream_close(struct capture *capture, enum err err)
+{
+    spool_fini(&STREAM_OF(capture)->spool); /* a large file takes long to go */
+    return err;
+}
+
+/* ---- Between rounds ---- */
+
+static bool stream_prepare(struct capture *capture)
+{
+    struct sync_stream *stream = STREAM_OF(capture);
+    bool is_wanted = false;
+    for (size_t i = 0; i < stream->count; i++) {
+        struct receiver *receiver = &stream->receivers[i];
+        receiver->is_there = receiver->job != 0;
+        receiver->is_asking = receiver->is_there && !receiver->has_next;
+        is_wanted |= receiver->is_asking && receiver->lag > 0;
+    }
+    return is_wanted;
+}
+
+static void stream_returned(struct node *node, struct capture *capture)
+{
+    struct sync_stream *stream = STREAM_OF(capture);
+    const struct spool *spool = &stream->spool;
+    for (size_t i = 0; i < stream->count; i++) {
+        struct receiver *receiver = &stream->receivers[i];
+        receiver->has_next = receiver->next.size > 0;
+        receiver->lag = spool->end - receiver->at;
+    }
+    node->snapshots->captures.bytes_spilled += spool->spilled - stream->spilled;
+    stream->spilled = spool->spilled;
+    if (spool->refusal && !stream->is_cramped)
+        log_warning("A full sync goes on at the pace of its slowest replica: what that has not "
+                    "taken cannot go to the disk (%s)",
+                    spool->refusal == ERR_TOO_LARGE ? "repl-spill-limit"
+                                                    : err_text(spool->refusal));
+    stream->is_cramped = spool->refusal != ERR_NONE;
+}
+
+/* ---- In any turn ---- */
+
+/* The changes that wait for the end of a sync pile up while it lasts, and past the output limit of
+ * replicas it was all in vain. So it is urgent when a larger part of the room is used than of the
+ * keys is done. */
+static bool stream_is_urgent(const struct node *node, const struct capture *capture)
+{
+    const struct config_output_limit *limit =
+        &node->config->client_output_buffer_limit.of[CONFIG_CLIENT_REPLICA];
+    int64_t room = PILE_USUAL;
+    if (limit->soft_bytes > 0) room = MIN(room, limit->soft_bytes);
+    if (limit->hard_bytes > 0) room = MIN(room, limit->hard_bytes / 2);
+    int64_t piled = backlog_lineage(node->backlog)->offset - STREAM_OF(capture)->offset;
+    struct picture_progress progress = drafter_progress(capture->drafter);
+    return (double)piled * (double)progress.keys > (double)room * (double)progress.keys_done;
+}
+
+static bool stream_wants_bytes(const struct capture *capture)
+{
+    const struct sync_stream *stream = STREAM_OF(capture);
+    uint64_t least = UINT64_MAX, most = 0;
+    for (size_t i = 0; i < stream->count; i++) {
+        if (stream->receivers[i].job == 0) continue;
+        least = MIN(least, stream->receivers[i].lag);
+        most = MAX(most, stream->receivers[i].lag);
+    }
+    return (stream->is_cramped ? most : least) < PORTION_BYTES;
+}
+
+static bool receiver_has_bytes(const struct receiver *receiver)
+{
+    return receiver->handed < receiver->ready.size || receiver->has_next;
+}
+
+static bool receiver_can_go_on(const struct node *node, const struct capture *capture,
+                               const struct receiver *receiver)
+{
+    if (receiver->job == 0) return false;
+    if (!receiver_has_bytes(receiver)) return capture->is_written && receiver->lag == 0;
+    return primary_wants_snapshot_bytes(node->primary, receiver->job);
+}
+
+static bool stream_has_work(const struct node *node, const struct capture *capture)
+{
+    const struct sync_stream *stream = STREAM_OF(capture);
+    for (size_t i = 0; i < stream->count; i++)
+        if (receiver_can_go_on(node, capture, &stream->receivers[i])) return true;
+    return false;
+}
+
+static struct bytes receiver_take(struct receiver *receiver)
+{
+    if (receiver->handed == receiver->ready.size) {
+        struct buffer spent = receiver->ready;
+        buffer_clear(&spent);
+        receiver->ready = receiver->next;
+        receiver->next = spent;
+        receiver->has_next = false;
+        receiver->handed = 0;
+    }
+    struct bytes bytes = bytes_from(buffer_bytes(&receiver->ready), receiver->handed);
+    bytes.size = MIN(bytes.size, HANDED_BYTES);
+    receiver->handed += bytes.size;
+    return bytes;
+}
+
+static void stream_work(struct node *node, struct capture *capture)
+{
+    struct sync_stream *stream = STREAM_OF(capture);
+    for (size_t i = 0; i < stream->count; i++) {
+        struct receiver *receiver = &stream->receivers[i];
+        if (!receiver_can_go_on(node, capture, receiver)) continue;
+        struct primary_event event = { .type = PRIMARY_SNAPSHOT_BYTES, .job = receiver->job };
+        if (receiver_has_bytes(receiver)) {
+            event.bytes = receiver_take(receiver);
+        } else {
+            log_notice("Background RDB transfer terminated with success");
+            event.type = PRIMARY_SNAPSHOT_DONE;
+            sync_stream_stop(node, receiver->job);
+        }
+        sync_tell(node, event);
+    }
+}
+
+void sync_stream_stop(struct node *node, uint64_t job)
+{
+    LIST_EACH(&node->snapshots->syncs.streams, struct sync_stream, stream, link)
+    {
+        bool is_needed = false;
+        for (size_t i = 0; i < stream->count; i++) {
+            if (stream->receivers[i].job == job) stream->receivers[i].job = 0;
+            is_needed |= stream->receivers[i].job != 0;
+        }
+        if (!is_needed) capture_stop(node, &stream->capture);
+    }
+}
+
+/* ---- Beginning and end ---- */
+
+static void stream_ended(struct node *node, struct capture *capture, enum err err)
+{
+    struct sync_stream *stream = STREAM_OF(capture);
+    node->snapshots->syncs.stream_count--;
+    const char *why = capture->error.reason[0] != '\0' ? capture->error.reason : err_text(err);
+    if (err == ERR_TOO_LARGE) why = "more than 1 GB waits for replicas, and cannot go to the disk";
+    if (err != ERR_CLOSED) log_warning("Background transfer error: %s", why);
+    for (size_t i = 0; i < stream->count; i++) {
+        uint64_t job = stream->receivers[i].job;
+        if (job != 0)
+            sync_tell(node, (struct primary_event){ .type = PRIMARY_SNAPSHOT_FAILED, .job = job });
+    }
+}
+
+static void stream_destroy(struct capture *capture)
+{
+    struct sync_stream *stream = STREAM_OF(capture);
+    list_remove(&stream->link);
+    spool_fini(&stream->spool);
+    for (size_t i = 0; i < stream->count; i++) {
+        buffer_fini(&stream->receivers[i].ready);
+        buffer_fini(&stream->receivers[i].next);
+    }
+    memory_waits_now(MEMORY_SNAPSHOTS, &stream->memory_told, 0);
+    memory_free(stream);
+}
+
+static const struct capture_target stream_target = {
+    .lane = LANE_STREAM,
+    .shares = { .due_percent = 10, .spare_percent = 14 },
+    .is_urgent = stream_is_urgent,
+    .wants_bytes = stream_wants_bytes,
+    .has_work = stream_has_work,
+    .work = stream_work,
+    .prepare = stream_prepare,
+    .round = stream_round,
+    .returned = stream_returned,
+    .close = stream_close,
+    .ended = stream_ended,
+    .destroy = stream_destroy,
+};
+
+void sync_stream_begin(struct node *node, const struct snapshot_options *options,
+                       const uint64_t *jobs, size_t count)
+{
+    struct sync_stream *stream =
+        memory_alloc_zero(sizeof(*stream) + count * sizeof(struct receiver));
+    struct spool_options spool = { .disk = node->options.disk,
+                                   .memory_usual = SPOOL_USUAL,
+                                   .file_max = (uint64_t)node->config->repl_spill_limit_bytes,
+                                   .memory_max = SPOOL_MAX };
+    /* All streams share one thread, so the name is never in use twice. */
+    (void)snprintf(spool.name, sizeof(spool.name), "temp-%ld.spill", node->options.process_id);
+    spool_init(&stream->spool, &spool);
+    stream->count = count;
+    stream->offset = backlog_lineage(node->backlog)->offset;
+    for (size_t i = 0; i < count; i++) {
+        stream->receivers[i].job = jobs[i];
+        buffer_reserve(&stream->receivers[i].ready, PORTION_BYTES);
+        buffer_reserve(&stream->receivers[i].next, PORTION_BYTES);
+    }
+    memory_waits_now(MEMORY_SNAPSHOTS, &stream->memory_told, 2 * count * PORTION_BYTES);
+    list_append(&node->snapshots->syncs.streams, &stream->link);
+    node->snapshots->syncs.stream_count++;
+    log_notice("Background RDB transfer started by pid %ld to %zu replicas",
+               node->options.process_id, count);
+    capture_begin(node, &stream->capture, &stream_target, &stream->spool.sink, options);
+}

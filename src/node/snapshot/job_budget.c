@@ -1,0 +1,54 @@
+/* The shares of snapshots, as two balances that fill with time: see job_budget.h. */
+#include "node/snapshot/job_budget.h"
+
+#include "base/ensure.h"
+
+#define GAP_NS   10000   /* of a turn without commands: who comes meanwhile waits so long */
+#define ALONE_NS 2000000 /* without commands for so long, nobody is being served */
+/* Holds what a rest of a millisecond earns. A long turn, or a long wait, earns no more. */
+#define BALANCE_NS_MAX 1000000
+
+void capture_pace_init(struct capture_pace *pace, uint64_t now_ns)
+{
+    *pace = (struct capture_pace){ .since_ns = now_ns, .served_ns = now_ns };
+}
+
+static int64_t earned_ns(uint64_t others_ns, unsigned percent)
+{
+    ensure(percent < 100);
+    return (int64_t)MIN(others_ns * percent / (100 - percent), (uint64_t)BALANCE_NS_MAX);
+}
+
+int64_t capture_pace_begin(struct capture_pace *pace, struct capture_shares shares, uint64_t now_ns,
+                           bool has_commands)
+{
+    uint64_t others_ns = now_ns - pace->since_ns;
+    pace->since_ns = now_ns;
+    pace->has_commands = has_commands;
+    /* Savings of the due share are not carried over: they would come as a pause. */
+    pace->due_ns = MIN(pace->due_ns, 0) + earned_ns(others_ns, shares.due_percent);
+    pace->spare_ns += earned_ns(others_ns, shares.spare_percent);
+    pace->spare_ns = MIN(pace->spare_ns, BALANCE_NS_MAX);
+    if (has_commands) {
+        pace->served_ns = now_ns;
+        return pace->due_ns;
+    }
+    if (now_ns - pace->served_ns >= ALONE_NS) pace->spare_ns = BALANCE_NS_MAX;
+    return MIN(pace->spare_ns, GAP_NS);
+}
+
+/* Debts have a limit unless replies waited for the work: or a quiet minute would be paid for by
+ * standing still through the next busy ones. */
+void capture_pace_end(struct capture_pace *pace, uint64_t now_ns)
+{
+    int64_t spent_ns = (int64_t)(now_ns - pace->since_ns);
+    pace->since_ns = now_ns;
+    pace->spare_ns = MAX(pace->spare_ns - spent_ns, -BALANCE_NS_MAX);
+    pace->due_ns -= spent_ns;
+    if (!pace->has_commands) pace->due_ns = MAX(pace->due_ns, -BALANCE_NS_MAX);
+}
+
+bool capture_pace_rests(const struct capture_pace *pace)
+{
+    return pace->spare_ns < 0;
+}

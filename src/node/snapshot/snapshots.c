@@ -1,0 +1,369 @@
+/* Snapshot files and bases of the append log: written in the foreground, or by a capture.
+ *
+ * One file at a time, as in Valkey: two would only share the disk. Full syncs (repl/full_sync.c)
+ * neither wait for a file nor hold one up. */
+#include "node/snapshot/snapshots.h"
+
+#include "base/compatible.h"
+#include "base/log.h"
+#include "base/memory.h"
+#include "engine/builtin/latency.h"
+#include "node/core/commit.h"
+#include "node/core/data.h"
+#include "node/core/effects.h"
+#include "node/core/state.h"
+#include "node/core/switches.h"
+#include "node/migrate/aux_write.h"
+#include "node/repl/follow.h"
+#include "persist/dump.h"
+#include "repl/backlog.h"
+#include "script/scripts.h"
+#include <stdio.h>
+
+#define SAVE_RETRY_MS 5000
+
+static const char *file_name(const struct node *node)
+{
+    return node->config->dbfilename;
+}
+
+/* ---- what a snapshot says about itself ---------------------------------------------------- */
+
+void snapshots_describe(const struct node *node, struct snapshot_options *options)
+{
+    const struct config *config = node->config;
+    const struct lineage *lineage = backlog_lineage(node->backlog);
+    enum config_policy policy = config->maxmemory_policy;
+    *options = (struct snapshot_options){
+        .version = SNAPSHOT_VERSION,
+        .is_compressed = config->rdbcompression != CONFIG_COMPRESSION_NO,
+        .is_packed = config->rdbcompression == CONFIG_COMPRESSION_LZ4,
+        .has_checksum = config->rdbchecksum,
+        .has_keys = true,
+        .has_idle_times =
+            policy == CONFIG_POLICY_ALLKEYS_LRU || policy == CONFIG_POLICY_VOLATILE_LRU,
+        .has_frequencies =
+            policy == CONFIG_POLICY_ALLKEYS_LFU || policy == CONFIG_POLICY_VOLATILE_LFU,
+        .server_version = VALKEY_VERSION,
+        .wall_ms = node->clock.wall_ms,
+        .memory_used = memory_used(),
+        .lineage = { .is_known = backlog_is_started(node->backlog),
+                     .offset = lineage->offset,
+                     .db = MAX(lineage->db, 0),
+                     .epoch = lineage->epoch },
+    };
+    options->imports = slot_notes_of_imports(node);
+    options->libraries = scripts_libraries(node->scripts, &options->library_count);
+    memcpy(options->lineage.id, lineage->id, SNAPSHOT_ID_SIZE);
+}
+
+void snapshots_init(struct node *node)
+{
+    node->snapshots->last_duration_ms = -1;
+    node->snapshots->last_save_wall_ms = node->clock.wall_ms;
+}
+
+void snapshots_fini(struct node *node)
+{
+    snapshot_reader_destroy(node->follow->incoming_reader);
+    if (node->follow->incoming != NULL) keyspace_destroy(node->follow->incoming);
+}
+
+/* ---- saving ------------------------------------------------------------------------------- */
+
+static bool save_to_disk(struct node *node)
+{
+    struct snapshot_options options;
+    snapshots_describe(node, &options);
+    pace_saving(node, &options);
+    struct snapshot_error error = { .reason = "" };
+    enum err err = snapshot_save(node->options.disk, file_name(node), node->options.process_id,
+                                 node->keyspace, &options, &error);
+    if (err) log_warning("%s", error.reason);
+    return err == ERR_NONE;
+}
+
+static void saved(struct node *node, bool is_done, uint64_t dirty)
+{
+    struct snapshots *snapshots = node->snapshots;
+    snapshots->last_failed = !is_done;
+    if (is_done) {
+        snapshots->last_save_wall_ms = node->clock.wall_ms;
+        snapshots->saves++;
+        node->snapshots->dirty_saved = dirty;
+    }
+    node->permit_is_stale = true;
+}
+
+bool snapshots_save(struct node *node)
+{
+    bool is_done = save_to_disk(node);
+    if (!is_done) return false; /* its caller hears of that, and writers are not stopped */
+    log_notice("DB saved on disk");
+    saved(node, true, keyspace_dirty(node->keyspace));
+    return true;
+}
+
+static bool load_whole(struct node *node, struct keyspace *keyspace)
+{
+    struct snapshot_reader_options options = {
+        .keyspace = keyspace,
+        .wall_ms = node->clock.wall_ms,
+        /* Readers of the stream must see them go. */
+        .keeps_expired = node_is_replica(node) || backlog_is_started(node->backlog),
+        .is_relaxed = node->config->rdb_version_check == CONFIG_VERSION_RELAXED,
+        .keeps_libraries = true,
+        .ignores_checksum = !node->config->rdbchecksum || node->debug->skips_checksums,
+    };
+    struct snapshot_reader *reader = snapshot_reader_create(&options);
+    enum err err = snapshot_load(node->options.disk, file_name(node), reader);
+    const struct snapshot_result *result = snapshot_reader_result(reader);
+    struct snapshot_error error = *snapshot_reader_error(reader);
+    if (!err && !scripts_load_libraries(node->scripts, result->libraries, result->library_count,
+                                        error.reason, sizeof(error.reason)))
+        err = ERR_MALFORMED;
+    if (err) log_warning("Loading %s failed: %s", file_name(node), error.reason);
+    if (!err) data_note_load(node, result);
+    snapshot_reader_destroy(reader);
+    return err == ERR_NONE;
+}
+
+bool snapshots_reload(struct node *node)
+{
+    struct keyspace *loaded = data_create_keyspace(node);
+    bool is_done = load_whole(node, loaded);
+    if (is_done)
+        data_adopt(node, loaded);
+    else
+        keyspace_destroy(loaded);
+    return is_done;
+}
+
+/* False: the key is there, and stays. */
+static bool merge_one(struct node *node, const struct entry *entry, uint32_t db, bool replaces)
+{
+    struct access access = { .wall_ms = node->clock.wall_ms, .ignores_expiry = true };
+    struct key key = keyspace_key(node->keyspace, db, entry_key(entry));
+    if (!replaces && keyspace_peek(node->keyspace, &access, &key) != NULL) return false;
+    struct put put = { .expiry_ms = entry_expiry_ms(entry) };
+    struct buffer payload = { 0 };
+    enum err err = dump_write(entry, false, &payload);
+    if (!err) err = dump_restore(node->keyspace, &access, &key, buffer_bytes(&payload), &put);
+    buffer_fini(&payload);
+    return err == ERR_NONE;
+}
+
+bool snapshots_merge(struct node *node, bool replaces)
+{
+    struct keyspace *loaded = data_create_keyspace(node);
+    bool is_done = load_whole(node, loaded);
+    struct keyspace_walk walk;
+    keyspace_walk_init(&walk);
+    const struct entry *entry;
+    while (is_done && (entry = keyspace_walk_next(loaded, &walk)) != NULL)
+        is_done = merge_one(node, entry, walk.db, replaces);
+    keyspace_destroy(loaded);
+    engine_keys_replaced(node->engine);
+    return is_done;
+}
+
+/* ---- saving beside clients ---------------------------------------------------------------- */
+
+/* The lines of the log are Valkey's: its operators search for them. */
+static void save_ended(struct node *node, struct capture *capture, enum err err)
+{
+    struct snapshots *snapshots = node->snapshots;
+    bool is_cancelled = err && snapshots->is_cancelled;
+    if (is_cancelled) {
+        log_notice("Background saving cancelled");
+    } else if (err) {
+        log_warning("%s", capture->error.reason);
+        log_warning("Background saving error");
+    } else {
+        log_notice("DB saved on disk");
+        log_notice("Background saving terminated with success");
+    }
+    if (!is_cancelled) saved(node, !err, snapshots->dirty_at_start);
+    snapshots->file = NULL;
+    snapshots->last_duration_ms = node->clock.now_ms - capture->started_ms;
+    snapshots->last_memory = capture->memory_peak;
+    if (snapshots->for_replicas != NULL) {
+        bool is_there = !err && !snapshots->is_cancelled;
+        snapshots->for_replicas(node, is_there ? capture_file_name(capture) : NULL);
+    }
+    snapshots->for_replicas = NULL;
+}
+
+static void save_begin(struct node *node, bool may_pack)
+{
+    struct snapshots *snapshots = node->snapshots;
+    ensure(snapshots->file == NULL);
+    struct snapshot_options options;
+    struct snapshot_file file;
+    snapshots_describe(node, &options);
+    options.is_packed &= may_pack;
+    snapshot_file_init(&file, node->options.disk, file_name(node), node->options.process_id);
+    snapshots->file = capture_to_file(node, &file, &options, save_ended);
+    snapshots->wants_save = snapshots->is_cancelled = false;
+    snapshots->last_try_ms = node->clock.now_ms;
+    snapshots->dirty_at_start = keyspace_dirty(node->keyspace);
+    log_notice("Background saving started by pid %ld", node->options.process_id);
+}
+
+bool snapshots_is_saving(const struct node *node)
+{
+    return node->snapshots->file != NULL && node->snapshots->base_written == NULL;
+}
+
+enum snapshot_start snapshots_save_in_background(struct node *node, bool may_wait)
+{
+    struct snapshots *snapshots = node->snapshots;
+    if (snapshots->file != NULL) {
+        if (snapshots_is_saving(node) || !may_wait) return SNAPSHOT_BUSY;
+        snapshots->is_save_queued = true;
+        return SNAPSHOT_SCHEDULED;
+    }
+    snapshots->wants_save = true;
+    return SNAPSHOT_STARTED;
+}
+
+void snapshots_save_for_replicas(struct node *node, bool may_pack, snapshots_saved then)
+{
+    save_begin(node, may_pack);
+    node->snapshots->for_replicas = then;
+}
+
+void snapshots_cancel(struct node *node)
+{
+    if (node->snapshots->file == NULL) return;
+    node->snapshots->is_cancelled = true;
+    capture_stop(node, node->snapshots->file);
+}
+
+void snapshots_leave_directory(struct node *node)
+{
+    if (!snapshots_is_saving(node)) return;
+    node->snapshots->wants_save = !node->snapshots->is_cancelled;
+    snapshots_cancel(node);
+    snapshot_forget(node->options.disk, node->options.process_id);
+}
+
+static bool save_point_reached(const struct node *node)
+{
+    const struct config *config = node->config;
+    const struct snapshots *snapshots = node->snapshots;
+    uint64_t changes = keyspace_dirty(node->keyspace) - node->snapshots->dirty_saved;
+    time_ms age_ms = node->clock.wall_ms - snapshots->last_save_wall_ms;
+    if (snapshots->last_failed && node->clock.now_ms - snapshots->last_try_ms < SAVE_RETRY_MS)
+        return false;
+    for (size_t i = 0; i < config->save.count; i++) {
+        const struct config_save_point *point = &config->save.items[i];
+        if (changes < (uint64_t)point->changes || age_ms <= point->seconds * 1000) continue;
+        log_notice("%lld changes in %lld seconds. Saving...", (long long)point->changes,
+                   (long long)point->seconds);
+        return true;
+    }
+    return false;
+}
+
+static bool may_begin(const struct node *node)
+{
+    return node->snapshots->file == NULL && !node_is_loading(node) && node_data_are_whole(node);
+}
+
+void snapshots_cron(struct node *node)
+{
+    struct snapshots *snapshots = node->snapshots;
+    if (!may_begin(node) || node->is_stopping) return;
+    if (save_point_reached(node) || snapshots->is_save_queued) {
+        snapshots->is_save_queued = false;
+        snapshots->wants_save = true;
+    }
+}
+
+/* A save that began before a FLUSHALL would bring the keys back, and so would the file that is
+ * there. That is replaced when the cancelled save can no longer be renamed over it. */
+static void follow_flush_all(struct node *node)
+{
+    struct snapshots *snapshots = node->snapshots;
+    if (!node_data_are_whole(node)) return;
+    bool *has_flushed = &engine_counters(node->engine)->has_flushed_all;
+    if (*has_flushed) {
+        snapshots->is_flush_unsaved = node->config->save.count > 0;
+        if (snapshots_is_saving(node)) snapshots_cancel(node);
+        if (snapshots_is_saving(node) && snapshots->is_flush_unsaved)
+            clients_withhold_for_snapshot(node);
+        *has_flushed = false;
+    }
+    if (!snapshots->is_flush_unsaved || snapshots_is_saving(node)) return;
+    snapshots->is_flush_unsaved = false;
+    (void)snapshots_save(node);
+    node_mark(node, "save after FLUSHALL");
+}
+
+void snapshots_turn(struct node *node)
+{
+    follow_flush_all(node);
+    if (node->snapshots->wants_save && may_begin(node)) save_begin(node, true);
+}
+
+/* ---- bases of the append log -------------------------------------------------------------- */
+
+static void base_describe(const struct node *node, bool is_rdb, struct snapshot_options *options)
+{
+    snapshots_describe(node, options);
+    options->is_append_base = true;
+    options->is_commands = !is_rdb;
+    options->has_timestamp = node->config->aof_timestamp_enabled;
+}
+
+bool snapshots_use_disk(const struct node *node)
+{
+    return node->snapshots->file != NULL;
+}
+
+bool snapshots_base_may_begin(const struct node *node)
+{
+    return node->snapshots->file == NULL && !node->snapshots->wants_save;
+}
+
+static void base_ended(struct node *node, struct capture *capture, enum err err)
+{
+    snapshots_written written = node->snapshots->base_written;
+    node->snapshots->file = NULL;
+    node->snapshots->base_written = NULL;
+    node->snapshots->last_base_memory = capture->memory_peak;
+    written(node, err);
+}
+
+void snapshots_base_begin(struct node *node, const char *path, bool is_rdb,
+                          snapshots_written written)
+{
+    ensure(node->snapshots->file == NULL);
+    struct snapshot_options options;
+    struct snapshot_file file;
+    base_describe(node, is_rdb, &options);
+    snapshot_file_init_in_place(&file, node->options.disk, path);
+    file.syncs_at_end = !node->config->aof_rewrite_incremental_fsync;
+    node->snapshots->file = capture_to_file(node, &file, &options, base_ended);
+    node->snapshots->base_written = written;
+}
+
+void snapshots_base_cancel(struct node *node)
+{
+    if (node->snapshots->base_written != NULL) snapshots_cancel(node);
+}
+
+enum err snapshots_base_now(struct node *node, const char *path, bool is_rdb)
+{
+    struct snapshot_options options;
+    struct snapshot_file file;
+    struct snapshot_error error;
+    base_describe(node, is_rdb, &options);
+    pace_saving(node, &options);
+    snapshot_file_init_in_place(&file, node->options.disk, path);
+    enum err err = snapshot_write(&file.sink, node->keyspace, &options, &error);
+    err = snapshot_file_end(&file, err, &error);
+    snapshot_file_fini(&file);
+    return err;
+}

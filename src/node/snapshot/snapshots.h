@@ -1,0 +1,94 @@
+/* Snapshots of a node: saved in the foreground or beside clients, and as bases of the log. Who
+ * works for that beside snapshots.c stands here too. */
+#ifndef EIR_NODE_SNAPSHOT_SNAPSHOTS_H
+#define EIR_NODE_SNAPSHOT_SNAPSHOTS_H
+
+#include "node/node.h"
+#include "node/repl/full_sync.h"
+#include "node/snapshot/job.h"
+#include "persist/snapshot.h"
+#include "repl/effects.h"
+
+/* Work that test tools slow down. */
+struct pace {
+    uint64_t keys;
+    double owed_us; /* waits that were too short to be worth one */
+};
+
+/* A save has ended: the name of its file, NULL when there is none. */
+typedef void (*snapshots_saved)(struct node *node, const char *name);
+/* Nothing writes a base any more: it is complete and synced, or not. */
+typedef void (*snapshots_written)(struct node *node, enum err err);
+
+struct snapshots {
+    struct captures captures;
+    struct syncs syncs;
+
+    struct capture *file;           /* borrowed; NULL: no file is being written */
+    snapshots_written base_written; /* not NULL: it is a base */
+    snapshots_saved for_replicas;   /* not NULL: replicas wait for it */
+    bool is_cancelled;
+    bool is_save_queued;   /* BGSAVE SCHEDULE */
+    bool is_flush_unsaved; /* the file still has the keys that FLUSHALL removed */
+    bool wants_save;       /* from the end of this turn on */
+
+    time_ms last_save_wall_ms;
+    time_ms last_try_ms;      /* a failed background save is tried again after a while */
+    time_ms last_duration_ms; /* -1: never */
+    bool last_failed;
+    uint64_t dirty_at_start;
+    uint64_t dirty_saved; /* keyspace_dirty when the last snapshot was taken */
+    uint64_t saves;
+    size_t last_memory, last_base_memory; /* the most that waited to be written, of the last */
+    uint64_t loaded_keys;
+    uint64_t expired_keys;
+    struct pace loading_pace;
+    struct pace saving_pace;
+};
+
+void snapshots_init(struct node *node);
+void snapshots_fini(struct node *node);
+void snapshots_cron(struct node *node);
+/* In the foreground; false: failed (logged). */
+bool snapshots_save(struct node *node);
+/* Replaces the data by what the file holds; on false they are what they were. */
+bool snapshots_reload(struct node *node);
+/* The keys of the file come to those that are there; false: one is there already and may not be
+ * replaced, or the file cannot be read. */
+bool snapshots_merge(struct node *node, bool replaces);
+enum snapshot_start { SNAPSHOT_STARTED, SNAPSHOT_BUSY, SNAPSHOT_SCHEDULED };
+enum snapshot_start snapshots_save_in_background(struct node *node, bool may_wait);
+/* Begins now; no file is being written. */
+void snapshots_save_for_replicas(struct node *node, bool may_pack, snapshots_saved then);
+bool snapshots_is_saving(const struct node *node);
+/* Of the file that is being written; it ends in a later turn. */
+void snapshots_cancel(struct node *node);
+/* Before the working directory changes: a save begins anew in the other one. */
+void snapshots_leave_directory(struct node *node);
+/* At the end of a turn, where data and offset agree. */
+void snapshots_turn(struct node *node);
+/* What a snapshot says about where it stands in the stream. */
+void snapshots_describe(const struct node *node, struct snapshot_options *options);
+
+/* ---- bases of the append log ---- */
+/* A snapshot or a base is being written to a file. */
+bool snapshots_use_disk(const struct node *node);
+bool snapshots_base_may_begin(const struct node *node);
+/* The data as they are now go to this file, synced. `written` is called once, also if cancelled. */
+void snapshots_base_begin(struct node *node, const char *path, bool is_rdb,
+                          snapshots_written written);
+void snapshots_base_cancel(struct node *node);
+NODISCARD enum err snapshots_base_now(struct node *node, const char *path, bool is_rdb);
+
+/* ---- test_delays.c ---- */
+void pace_saving(struct node *node, struct snapshot_options *options);
+/* Bytes to load before pace_loaded is told how many keys there are. */
+size_t pace_load_slice(const struct node *node, size_t usual);
+void pace_loaded(struct node *node, uint64_t keys);
+void pace_received(struct node *node, uint64_t keys); /* of a full sync */
+
+/* ---- bus/reconcile.c ---- */
+/* After loading: keys of slots that others own go, and slots that nobody owns are taken. */
+void settle_slots(struct node *node);
+
+#endif

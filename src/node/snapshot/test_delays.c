@@ -1,0 +1,74 @@
+/* Long work on snapshots, and who watches it.
+ *
+ * Test tools slow loading and saving down by the key (key-load-delay, rdb-key-save-delay), so that
+ * they see what happens meanwhile. SAVE just waits, and a replica does for each piece of a
+ * full sync; loading at the start puts off its next slice, so that clients go on being answered.
+ *
+ * And whoever would end a process that seems to hang hears that it does not: a save in the
+ * foreground leaves the loop alone for as long as it takes. */
+#include "node/core/state.h"
+#include "node/load.h"
+#include "node/snapshot/snapshots.h"
+
+/* Shorter waits cost more than they last: they are put together. */
+#define WAIT_US_MIN 1000
+
+/* Microseconds a key; negative: so many keys a microsecond. */
+static int64_t save_delay(const struct node *node)
+{
+    return node->config->rdb_key_save_delay_us;
+}
+
+static int64_t load_delay(const struct node *node)
+{
+    return node->config->key_load_delay_us;
+}
+
+/* How long to wait now that so many keys are done; their count begins anew with each snapshot. */
+static time_us take_owed(struct pace *pace, int64_t delay_us, uint64_t keys)
+{
+    uint64_t more = keys >= pace->keys ? keys - pace->keys : keys;
+    double each_us = delay_us >= 0 ? (double)delay_us : -1.0 / (double)delay_us;
+    pace->keys = keys;
+    pace->owed_us += each_us * (double)more;
+    if (pace->owed_us < WAIT_US_MIN) return 0;
+    time_us due_us = (time_us)pace->owed_us;
+    pace->owed_us = 0;
+    return due_us;
+}
+
+static void saved_more(void *context, uint64_t bytes, uint64_t keys)
+{
+    struct node *node = context;
+    (void)bytes;
+    if (node->options.goes_on != NULL) node->options.goes_on(node->options.shell);
+    time_us due_us = take_owed(&node->snapshots->saving_pace, save_delay(node), keys);
+    if (due_us > 0 && node->options.wait_us != NULL) node->options.wait_us(due_us);
+}
+
+void pace_saving(struct node *node, struct snapshot_options *options)
+{
+    options->progress = saved_more;
+    options->progress_context = node;
+    options->tells_each_key = save_delay(node) != 0;
+}
+
+/* Of few keys, so that the waits are short. */
+#define SLOW_SLICE 256
+
+size_t pace_load_slice(const struct node *node, size_t usual)
+{
+    return load_delay(node) == 0 ? usual : SLOW_SLICE;
+}
+
+void pace_loaded(struct node *node, uint64_t keys)
+{
+    time_us due_us = take_owed(&node->snapshots->loading_pace, load_delay(node), keys);
+    if (due_us > 0) node->load->next_ms = node->clock.now_ms + due_us / 1000;
+}
+
+void pace_received(struct node *node, uint64_t keys)
+{
+    time_us due_us = take_owed(&node->snapshots->loading_pace, load_delay(node), keys);
+    if (due_us > 0 && node->options.wait_us != NULL) node->options.wait_us(due_us);
+}

@@ -1,0 +1,104 @@
+/* The age of a log against that of a snapshot. */
+#include "persist/aof/age.h"
+
+#include "base/hash.h"
+#include "persist/aof/entry.h"
+#include <stdlib.h>
+
+#define PROGRESS_KEYS 4096
+
+void aof_story_date(struct aof_story *story, int64_t wall_s)
+{
+    story->written_s = MAX(story->written_s, wall_s); /* clocks are set back, too */
+    story->is_dated = wall_s > 0;
+}
+
+void aof_story_change_id(struct aof_story *story, const char *id)
+{
+    if (memcmp(story->lineage.id, id, SNAPSHOT_ID_SIZE) == 0) return;
+    story->former = story->lineage;
+    memcpy(story->lineage.id, id, SNAPSHOT_ID_SIZE);
+}
+
+static bool is_one_stream(const struct snapshot_lineage *log,
+                          const struct snapshot_lineage *snapshot)
+{
+    return snapshot->is_known && memcmp(log->id, snapshot->id, SNAPSHOT_ID_SIZE) == 0;
+}
+
+enum aof_age aof_age_compare(const struct aof_story *log, int64_t created_s,
+                             const struct snapshot_lineage *lineage)
+{
+    bool has_same_id = is_one_stream(&log->lineage, lineage);
+    if (has_same_id && log->lineage.is_known && lineage->offset >= log->lineage.offset)
+        return lineage->offset > log->lineage.offset ? AOF_SNAPSHOT_DESCENDS : AOF_LOG_IS_YOUNGER;
+    if (created_s > 0 && created_s < log->written_s) return AOF_LOG_IS_YOUNGER;
+    /* Time before a lower offset: a clustered primary of the first release ignores the log, and
+     * continues the id of an old snapshot. */
+    if (log->is_dated && created_s > log->written_s) return AOF_AGE_UNKNOWN;
+
+    /* The same second, or records that nothing dates: the log of a process that was killed, beside
+     * a snapshot of its own. An offset that is not known exactly is off by a SELECT or by what
+     * another writer added, and too great in both cases. */
+    if (has_same_id && lineage->offset <= log->lineage.offset) return AOF_LOG_IS_YOUNGER;
+    if (is_one_stream(&log->former, lineage) && lineage->offset <= log->former.offset)
+        return AOF_LOG_IS_YOUNGER;
+    return AOF_AGE_UNKNOWN;
+}
+
+/* A sum over the commands that make the key, an element each; only a list has them numbered. */
+static uint64_t entry_digest(const struct entry *entry, uint32_t db, struct buffer *command)
+{
+    struct hash_key key = { { db, 0 } };
+    uint64_t sum = 0;
+    struct aof_entry_cursor *cursor = aof_entry_cursor_create(entry, 1);
+    aof_entry_cursor_omit_unlogged(cursor);
+    for (; aof_entry_next(cursor, command); buffer_clear(command)) {
+        sum += hash_bytes(&key, buffer_bytes(command));
+        key.words[1] += entry_type(entry) == VALUE_LIST;
+    }
+    aof_entry_cursor_destroy(cursor);
+    return sum;
+}
+
+static uint64_t keep_term(struct buffer *terms, uint64_t term)
+{
+    if (terms != NULL) buffer_append(terms, bytes_of((const char *)&term, sizeof(term)));
+    return term;
+}
+
+uint64_t aof_data_digest(const struct keyspace *keyspace, const struct snapshot_options *about,
+                         struct buffer *terms)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < about->library_count; i++)
+        sum += keep_term(terms, hash_bytes(&(struct hash_key){ { 0 } }, about->libraries[i]));
+    struct buffer command = { 0 };
+    struct keyspace_walk walk;
+    keyspace_walk_init(&walk);
+    const struct entry *entry;
+    for (uint64_t keys = 1; (entry = keyspace_walk_next(keyspace, &walk)) != NULL; keys++) {
+        sum += keep_term(terms, entry_digest(entry, walk.db, &command));
+        if (about->progress != NULL && keys % PROGRESS_KEYS == 0)
+            about->progress(about->progress_context, 0, keys);
+    }
+    buffer_fini(&command);
+    return sum;
+}
+
+static int compare_terms(const void *first, const void *second)
+{
+    return memcmp(first, second, sizeof(uint64_t));
+}
+
+bool aof_digests_contain(struct buffer *whole, struct buffer *part)
+{
+    const size_t step = sizeof(uint64_t);
+    if (part->size == 0 || part->size > whole->size) return part->size == 0;
+    qsort(whole->data, whole->size / step, step, compare_terms);
+    qsort(part->data, part->size / step, step, compare_terms);
+    size_t found = 0;
+    for (size_t at = 0; at < whole->size && found < part->size; at += step)
+        if (compare_terms(whole->data + at, part->data + found) == 0) found += step;
+    return found == part->size;
+}

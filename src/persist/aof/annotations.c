@@ -1,0 +1,174 @@
+/* Marks printed and parsed. A sync line is digits of base 64, the highest first:
+ *
+ *   | #S: | synced | checksum | offset | seconds | own place | check | CRLF |
+ *      3      7         6         9         6          3         3       2
+ *
+ * The last two let a line speak for itself when it is found behind damage: the lowest bits of
+ * where it begins, and of the CRC-32C of the line so far. */
+#include "persist/aof/annotations.h"
+
+#include "base/crc32c.h"
+#include "base/ensure.h"
+#include "base/number.h"
+#include <stdio.h>
+
+enum field { SYNCED, CHECKSUM, OFFSET, SECONDS, OWN_PLACE, CHECK, FIELD_COUNT };
+static const unsigned widths[FIELD_COUNT] = { 7, 6, 9, 6, 3, 3 };
+static const char digits[] = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz-_";
+
+#define SYNC_PREFIX  BYTES("#S:")
+#define CHECKED_SIZE (AOF_SYNC_LINE_SIZE - 3 - 2)
+#define THREE_DIGITS 0x3ffffU
+
+void aof_tail_add(struct aof_tail *tail, struct bytes bytes)
+{
+    tail->size += bytes.size;
+    tail->checksum = crc32c(tail->checksum, bytes);
+}
+
+struct bytes aof_mark_sync(char *line, struct aof_tail *tail, int64_t offset, int64_t wall_s)
+{
+    ensure(tail->synced <= tail->size);
+    uint64_t values[FIELD_COUNT] = { [SYNCED] = tail->synced,
+                                     [CHECKSUM] = tail->checksum,
+                                     [OFFSET] = (uint64_t)offset,
+                                     [SECONDS] = (uint64_t)wall_s,
+                                     [OWN_PLACE] = tail->size };
+    size_t size = SYNC_PREFIX.size;
+    memcpy(line, SYNC_PREFIX.data, size);
+    for (int field = 0; field < FIELD_COUNT; field++) {
+        if (field == CHECK) values[CHECK] = crc32c(0, bytes_of(line, CHECKED_SIZE));
+        for (unsigned i = widths[field]; i-- > 0;)
+            line[size++] = digits[values[field] >> 6 * i & 63];
+    }
+    line[size++] = '\r';
+    line[size++] = '\n';
+    ensure(size == AOF_SYNC_LINE_SIZE);
+    tail->size += size;
+    tail->checksum = 0;
+    return bytes_of(line, size);
+}
+
+struct bytes aof_mark_id(char *line, const char *id, int64_t offset, int db)
+{
+    snprintf(line, AOF_MARK_MAX, "#ID:%.*s %lld %d\r\n", AOF_ID_SIZE, id, (long long)offset, db);
+    return bytes_text(line);
+}
+
+struct bytes aof_mark_epoch(char *line, const struct data_epoch *epoch)
+{
+    char text[DATA_EPOCH_TEXT_MAX];
+    snprintf(line, AOF_MARK_MAX, "#E:%s\r\n", data_epoch_print(epoch, text).data);
+    return bytes_text(line);
+}
+
+struct bytes aof_mark_offset(char *line, int64_t offset)
+{
+    snprintf(line, AOF_MARK_MAX, "#O:%lld\r\n", (long long)offset);
+    return bytes_text(line);
+}
+
+struct bytes aof_mark_write_end(char *line, const struct aof_tail *tail, int64_t offset)
+{
+    snprintf(line, AOF_MARK_MAX, "#O:%lld %u\r\n", (long long)offset, (unsigned)tail->checksum);
+    return bytes_text(line);
+}
+
+struct bytes aof_mark_time(char *line, int64_t wall_s)
+{
+    snprintf(line, AOF_MARK_MAX, "#TS:%lld\r\n", (long long)wall_s);
+    return bytes_text(line);
+}
+
+static int digit_value(char digit)
+{
+    if (digit >= '0' && digit <= '9') return digit - '0';
+    if (digit >= 'A' && digit <= 'Z') return digit - 'A' + 10;
+    if (digit >= 'a' && digit <= 'z') return digit - 'a' + 36;
+    if (digit == '-') return 62;
+    return digit == '_' ? 63 : -1;
+}
+
+static bool parse_sync(struct bytes line, uint64_t at, struct aof_mark *mark)
+{
+    if (line.size != AOF_SYNC_LINE_SIZE) return false;
+    uint64_t values[FIELD_COUNT] = { 0 };
+    const char *next = line.data + SYNC_PREFIX.size;
+    for (int field = 0; field < FIELD_COUNT; field++) {
+        for (unsigned i = 0; i < widths[field]; i++) {
+            int value = digit_value(*next++);
+            if (value < 0) return false;
+            values[field] = values[field] << 6 | (unsigned)value;
+        }
+    }
+    mark->synced = values[SYNCED];
+    mark->checksum = (uint32_t)values[CHECKSUM];
+    mark->offset = (int64_t)values[OFFSET];
+    mark->wall_s = (int64_t)values[SECONDS];
+    mark->is_in_place = values[OWN_PLACE] == (at & THREE_DIGITS) && mark->synced <= at;
+    return next[0] == '\r' && next[1] == '\n' &&
+           values[CHECK] == (crc32c(0, bytes_of(line.data, CHECKED_SIZE)) & THREE_DIGITS);
+}
+
+/* Half of the range is left for counting on. */
+static bool parse_count(struct bytes text, int64_t *count)
+{
+    return number_parse(bytes_trim(text), count) && *count >= 0 && *count < INT64_MAX / 2;
+}
+
+static enum aof_mark_kind parse_offset(struct bytes text, struct aof_mark *mark)
+{
+    ptrdiff_t space = bytes_index_of(text, ' ');
+    if (space < 0) return parse_count(text, &mark->offset) ? AOF_MARK_OFFSET : AOF_MARK_BROKEN;
+    int64_t checksum;
+    if (!parse_count(bytes_of(text.data, (size_t)space), &mark->offset) ||
+        !parse_count(bytes_from(text, (size_t)space), &checksum))
+        return AOF_MARK_BROKEN;
+    mark->checksum = (uint32_t)checksum;
+    return AOF_MARK_WRITE_END;
+}
+
+static bool parse_id(struct bytes text, struct aof_mark *mark)
+{
+    if (text.size <= AOF_ID_SIZE || text.data[AOF_ID_SIZE] != ' ') return false;
+    for (size_t i = 0; i < AOF_ID_SIZE; i++)
+        if (digit_value(text.data[i]) < 0) return false;
+    memcpy(mark->id, text.data, AOF_ID_SIZE);
+    text = bytes_from(text, AOF_ID_SIZE + 1);
+    ptrdiff_t space = bytes_index_of(text, ' ');
+    int64_t db;
+    if (space < 0 || !parse_count(bytes_of(text.data, (size_t)space), &mark->offset)) return false;
+    if (!number_parse(bytes_trim(bytes_from(text, (size_t)space)), &db)) return false;
+    mark->db = (int)db;
+    return db >= -1 && db <= INT32_MAX;
+}
+
+/* Or was one, until a bit of its name changed: it would pass for anybody's comment. */
+static bool is_sync_line(struct bytes line)
+{
+    if (bytes_starts_with(line, SYNC_PREFIX)) return true;
+    if (line.size != AOF_SYNC_LINE_SIZE || (line.data[1] != 'S' && line.data[2] != ':'))
+        return false;
+    char mended[AOF_SYNC_LINE_SIZE];
+    memcpy(mended, line.data, line.size);
+    memcpy(mended, SYNC_PREFIX.data, SYNC_PREFIX.size);
+    return parse_sync(bytes_of(mended, line.size), 0, &(struct aof_mark){ 0 });
+}
+
+struct aof_mark aof_mark_parse(struct bytes line, uint64_t at)
+{
+    struct aof_mark mark = { .kind = AOF_MARK_COMMENT };
+    if (is_sync_line(line))
+        mark.kind = parse_sync(line, at, &mark) ? AOF_MARK_SYNC : AOF_MARK_BROKEN;
+    else if (bytes_starts_with(line, BYTES("#ID:")))
+        mark.kind = parse_id(bytes_from(line, 4), &mark) ? AOF_MARK_ID : AOF_MARK_BROKEN;
+    else if (bytes_starts_with(line, BYTES("#O:")))
+        mark.kind = parse_offset(bytes_from(line, 3), &mark);
+    else if (bytes_starts_with(line, BYTES("#E:")) &&
+             data_epoch_parse(bytes_trim(bytes_from(line, 3)), &mark.epoch))
+        mark.kind = AOF_MARK_EPOCH;
+    else if (bytes_starts_with(line, BYTES("#TS:")) &&
+             parse_count(bytes_from(line, 4), &mark.wall_s))
+        mark.kind = AOF_MARK_TIME;
+    return mark;
+}

@@ -1,0 +1,404 @@
+/* A key as commands, in the forms and the order that Valkey writes.
+ *
+ * A cursor goes through steps. Each puts the words of at most one command together and names the
+ * step that follows, which is itself as long as there are more elements. */
+#include "persist/aof/entry.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include "base/number.h"
+#include "persist/aof/annotations.h"
+#include "resp/reply.h"
+#include "types/hash.h"
+#include "types/quicklist.h"
+#include "types/set.h"
+#include "types/stream_groups.h"
+#include "types/zset.h"
+
+struct aof_entry_cursor {
+    void (*step)(struct aof_entry_cursor *cursor); /* NULL: done */
+    enum value_type type;
+    const void *value; /* borrowed; NULL for a string */
+    time_ms expiry_ms;
+    unsigned items_max;
+    bool omits_unlogged;
+    struct buffer words; /* of the command at hand, as bulk strings */
+    size_t word_count;
+    union {
+        struct quicklist_cursor list;
+        struct set_walk set;
+        struct zset_cursor zset;
+        struct hash_walk hash;
+        struct stream_walk stream;
+    } walk;
+    size_t group_index; /* the next one to write */
+    size_t consumer_index;
+    struct id_place pending_place;
+    const struct stream_id *pending_id; /* the next one to claim */
+    size_t key_size;
+    char key[];
+};
+
+/* ---- words -------------------------------------------------------------------------------- */
+
+static void put_head(struct buffer *into, char kind, size_t count)
+{
+    buffer_append_byte(into, kind);
+    buffer_append_int(into, (int64_t)count);
+    buffer_append(into, BYTES("\r\n"));
+}
+
+static void put(struct aof_entry_cursor *cursor, struct bytes word)
+{
+    put_head(&cursor->words, '$', word.size);
+    buffer_append(&cursor->words, word);
+    buffer_append(&cursor->words, BYTES("\r\n"));
+    cursor->word_count++;
+}
+
+/* A word, and the key behind it. */
+static void put_keyed(struct aof_entry_cursor *cursor, const char *word)
+{
+    put(cursor, bytes_text(word));
+    put(cursor, bytes_of(cursor->key, cursor->key_size));
+}
+
+static void put_option(struct aof_entry_cursor *cursor, const char *name, int64_t number)
+{
+    char text[NUMBER_TEXT_MAX];
+    put(cursor, bytes_text(name));
+    put(cursor, bytes_of(text, number_print(number, text)));
+}
+
+static void put_id(struct aof_entry_cursor *cursor, struct stream_id id)
+{
+    char text[2 * NUMBER_TEXT_MAX];
+    size_t size = number_print_unsigned(id.ms, text);
+    text[size++] = '-';
+    size += number_print_unsigned(id.seq, text + size);
+    put(cursor, bytes_of(text, size));
+}
+
+static void put_item(struct aof_entry_cursor *cursor, const struct listpack_item *item)
+{
+    struct scratch scratch;
+    put(cursor, listpack_text(item, &scratch));
+}
+
+/* ---- collections -------------------------------------------------------------------------- */
+
+static void step_expiry(struct aof_entry_cursor *cursor)
+{
+    cursor->step = NULL;
+    if (cursor->expiry_ms == EXPIRY_NONE) return;
+    char text[NUMBER_TEXT_MAX];
+    put_keyed(cursor, "PEXPIREAT");
+    put(cursor, bytes_of(text, number_print(cursor->expiry_ms, text)));
+}
+
+static bool put_list_element(struct aof_entry_cursor *cursor)
+{
+    struct listpack_item item;
+    if (!quicklist_next(&cursor->walk.list, &item)) return false;
+    put_item(cursor, &item);
+    return true;
+}
+
+static bool put_set_member(struct aof_entry_cursor *cursor)
+{
+    struct scratch scratch;
+    struct bytes member;
+    if (!set_walk_next(cursor->value, &cursor->walk.set, &scratch, &member)) return false;
+    put(cursor, member);
+    return true;
+}
+
+static bool put_zset_member(struct aof_entry_cursor *cursor)
+{
+    struct zset_item item;
+    char score[NUMBER_DOUBLE_MAX];
+    if (!zset_next(&cursor->walk.zset, &item)) return false;
+    put(cursor, bytes_of(score, number_print_double_short(item.score, score)));
+    put(cursor, item.member);
+    return true;
+}
+
+static bool next_field(struct aof_entry_cursor *cursor, bool expires, struct hash_item *item)
+{
+    while (hash_walk_next(cursor->value, &cursor->walk.hash, HASH_SEES_ALL, item))
+        if ((item->expiry_ms != HASH_EXPIRY_NONE) == expires) return true;
+    return false;
+}
+
+static bool put_lasting_field(struct aof_entry_cursor *cursor)
+{
+    struct hash_item item;
+    if (!next_field(cursor, false, &item)) return false;
+    put(cursor, item.field);
+    put(cursor, item.value);
+    return true;
+}
+
+static void step_elements(struct aof_entry_cursor *cursor)
+{
+    static const struct {
+        const char *command;
+        bool (*put_next)(struct aof_entry_cursor *cursor);
+    } forms[] = {
+        [VALUE_LIST] = { "RPUSH", put_list_element },
+        [VALUE_SET] = { "SADD", put_set_member },
+        [VALUE_ZSET] = { "ZADD", put_zset_member },
+        [VALUE_HASH] = { "HMSET", put_lasting_field },
+    };
+    unsigned count = 0;
+    enum value_type type = cursor->type;
+    ensure(type < COUNT_OF(forms) && forms[type].command != NULL && forms[type].put_next != NULL);
+    put_keyed(cursor, forms[type].command);
+    while (count < cursor->items_max && forms[type].put_next(cursor)) count++;
+    if (count < cursor->items_max) cursor->step = step_expiry;
+    if (count == 0) cursor->word_count = cursor->words.size = 0;
+}
+
+static void step_expiring_field(struct aof_entry_cursor *cursor)
+{
+    struct hash_item item;
+    if (hash_volatile_count(cursor->value) == 0 || !next_field(cursor, true, &item)) {
+        cursor->walk.hash = (struct hash_walk){ 0 };
+        cursor->step = step_elements;
+        return;
+    }
+    put_keyed(cursor, "HSETEX");
+    put_option(cursor, "PXAT", item.expiry_ms);
+    put_option(cursor, "FIELDS", 1);
+    put(cursor, item.field);
+    put(cursor, item.value);
+}
+
+/* ---- streams ------------------------------------------------------------------------------ */
+
+static void step_group(struct aof_entry_cursor *cursor);
+
+/* In place of the consumers: who has which entry. A base of commands cannot say that of an entry
+ * that was deleted. */
+static void step_owner(struct aof_entry_cursor *cursor)
+{
+    const struct stream_group *group = stream_group_at(cursor->value, cursor->group_index);
+    if (cursor->consumer_index == group->consumer_count) {
+        cursor->group_index++;
+        cursor->step = step_group;
+        return;
+    }
+    const struct stream_consumer *consumer = group->consumers[cursor->consumer_index];
+    const struct stream_id *id = cursor->pending_id == NULL
+                                     ? id_map_first(&consumer->pending, &cursor->pending_place)
+                                     : id_map_next(&consumer->pending, &cursor->pending_place);
+    cursor->pending_id = id;
+    if (id == NULL) {
+        cursor->consumer_index++;
+        return;
+    }
+    stream_walk_init(&cursor->walk.stream, cursor->value, *id, *id, false);
+    if (!stream_walk_next(&cursor->walk.stream)) return;
+    put_keyed(cursor, "XCLAIM");
+    put(cursor, group->name);
+    put(cursor, consumer->name);
+    put_id(cursor, *id);
+}
+
+/* A claim for each entry that is pending for the consumer; one without any is created. */
+static void step_consumer(struct aof_entry_cursor *cursor)
+{
+    const struct stream_group *group = stream_group_at(cursor->value, cursor->group_index);
+    if (cursor->consumer_index == group->consumer_count) {
+        cursor->group_index++;
+        cursor->step = step_group;
+        return;
+    }
+    const struct stream_consumer *consumer = group->consumers[cursor->consumer_index];
+    if (cursor->pending_id == NULL)
+        cursor->pending_id = id_map_first(&consumer->pending, &cursor->pending_place);
+    if (cursor->pending_id == NULL) put(cursor, BYTES("XGROUP"));
+    put_keyed(cursor, cursor->pending_id == NULL ? "CREATECONSUMER" : "XCLAIM");
+    put(cursor, group->name);
+    put(cursor, consumer->name);
+    if (cursor->pending_id != NULL) {
+        const struct stream_pending *pending = stream_pending_find(group, *cursor->pending_id);
+        put(cursor, BYTES("0"));
+        put_id(cursor, pending->id);
+        put_option(cursor, "TIME", pending->delivered_ms);
+        put_option(cursor, "RETRYCOUNT", (int64_t)pending->count);
+        put(cursor, BYTES("JUSTID"));
+        put(cursor, BYTES("FORCE"));
+        cursor->pending_id = id_map_next(&consumer->pending, &cursor->pending_place);
+    }
+    if (cursor->pending_id == NULL) cursor->consumer_index++;
+}
+
+static void step_group(struct aof_entry_cursor *cursor)
+{
+    if (cursor->group_index == stream_group_count(cursor->value)) {
+        cursor->step = step_expiry;
+        return;
+    }
+    const struct stream_group *group = stream_group_at(cursor->value, cursor->group_index);
+    put(cursor, BYTES("XGROUP"));
+    put_keyed(cursor, "CREATE");
+    put(cursor, group->name);
+    put_id(cursor, group->last_id);
+    if (!cursor->omits_unlogged) put_option(cursor, "ENTRIESREAD", group->entries_read);
+    cursor->consumer_index = 0;
+    cursor->step = cursor->omits_unlogged ? step_owner : step_consumer;
+}
+
+static void step_stream_figures(struct aof_entry_cursor *cursor)
+{
+    const struct stream_figures *figures = stream_figures(cursor->value);
+    put_keyed(cursor, "XSETID");
+    put_id(cursor, figures->last_id);
+    put_option(cursor, "ENTRIESADDED", (int64_t)figures->entries_added);
+    put(cursor, BYTES("MAXDELETEDID"));
+    put_id(cursor, figures->max_deleted_id);
+    cursor->step = step_group;
+}
+
+/* An entry that is trimmed at once. Not under the last id, which may be 0-0: XADD refuses that. */
+static void step_empty_stream(struct aof_entry_cursor *cursor)
+{
+    put_keyed(cursor, "XADD");
+    put_option(cursor, "MAXLEN", 0);
+    put(cursor, BYTES("0-1"));
+    put(cursor, BYTES("x"));
+    put(cursor, BYTES("y"));
+    cursor->step = step_stream_figures;
+}
+
+static void step_stream_entry(struct aof_entry_cursor *cursor)
+{
+    if (!stream_walk_next(&cursor->walk.stream)) {
+        cursor->step = step_stream_figures;
+        return;
+    }
+    struct stream_pairs pairs;
+    struct listpack_item name;
+    struct listpack_item value;
+    put_keyed(cursor, "XADD");
+    put_id(cursor, cursor->walk.stream.id);
+    stream_pairs_init(&pairs, &cursor->walk.stream);
+    while (stream_pairs_next(&pairs, &name, &value)) {
+        put_item(cursor, &name);
+        put_item(cursor, &value);
+    }
+}
+
+/* ---- keys --------------------------------------------------------------------------------- */
+
+struct aof_entry_cursor *aof_entry_cursor_create(const struct entry *entry, unsigned items_max)
+{
+    ensure(items_max > 0);
+    struct bytes key = entry_key(entry);
+    struct aof_entry_cursor *cursor = memory_alloc_zero(sizeof(*cursor) + key.size);
+    memcpy(cursor->key, key.data, key.size);
+    cursor->key_size = key.size;
+    cursor->type = entry_type(entry);
+    cursor->value = cursor->type == VALUE_STRING ? NULL : entry_value(entry);
+    cursor->expiry_ms = entry_expiry_ms(entry);
+    cursor->items_max = items_max;
+    cursor->step = step_elements;
+    struct scratch scratch;
+    switch (cursor->type) {
+    case VALUE_STRING:
+        put_keyed(cursor, "SET");
+        put(cursor, entry_string(entry, &scratch));
+        cursor->step = step_expiry;
+        break;
+    case VALUE_LIST: quicklist_cursor_init(&cursor->walk.list, cursor->value, 0, false); break;
+    case VALUE_SET: break;
+    case VALUE_ZSET: zset_seek_rank(cursor->value, 0, &cursor->walk.zset); break;
+    case VALUE_HASH: cursor->step = step_expiring_field; break;
+    case VALUE_STREAM:
+        stream_walk_init(&cursor->walk.stream, cursor->value, STREAM_ID_MIN, STREAM_ID_MAX, false);
+        cursor->step = stream_length(cursor->value) > 0 ? step_stream_entry : step_empty_stream;
+        break;
+    default: ensure_unreachable();
+    }
+    return cursor;
+}
+
+void aof_entry_cursor_omit_unlogged(struct aof_entry_cursor *cursor)
+{
+    cursor->omits_unlogged = true;
+}
+
+void aof_entry_cursor_destroy(struct aof_entry_cursor *cursor)
+{
+    if (cursor->type == VALUE_LIST) quicklist_cursor_fini(&cursor->walk.list);
+    buffer_fini(&cursor->words);
+    memory_free(cursor);
+}
+
+void aof_entry_cursor_omit_groups(struct aof_entry_cursor *cursor)
+{
+    ensure(cursor->type == VALUE_STREAM);
+    cursor->group_index = stream_group_count(cursor->value);
+}
+
+bool aof_entry_next(struct aof_entry_cursor *cursor, struct buffer *into)
+{
+    while (cursor->word_count == 0 && cursor->step != NULL) cursor->step(cursor);
+    if (cursor->word_count == 0) return false;
+    put_head(into, '*', cursor->word_count);
+    buffer_append(into, buffer_bytes(&cursor->words));
+    cursor->word_count = cursor->words.size = 0;
+    return true;
+}
+
+void aof_entry_write(const struct entry *entry, struct buffer *into)
+{
+    if (entry_type(entry) == VALUE_STRING && entry_expiry_ms(entry) == EXPIRY_NONE) {
+        struct scratch scratch; /* most keys: without a cursor */
+        struct bytes argv[] = { BYTES("SET"), entry_key(entry), entry_string(entry, &scratch) };
+        resp_write_command(into, COUNT_OF(argv), argv);
+        return;
+    }
+    struct aof_entry_cursor *cursor = aof_entry_cursor_create(entry, AOF_ITEMS_A_COMMAND);
+    while (aof_entry_next(cursor, into)) continue;
+    aof_entry_cursor_destroy(cursor);
+}
+
+void aof_string_write_before(const struct entry *entry, struct buffer *into)
+{
+    buffer_append_text(into, "*3\r\n$3\r\nSET\r\n");
+    put_head(into, '$', entry_key(entry).size);
+    buffer_append(into, entry_key(entry));
+    buffer_append_text(into, "\r\n");
+    put_head(into, '$', entry_string_size(entry));
+}
+
+void aof_string_write_after(const struct entry *entry, struct buffer *into)
+{
+    buffer_append_text(into, "\r\n");
+    if (entry_expiry_ms(entry) == EXPIRY_NONE) return;
+    char text[NUMBER_TEXT_MAX];
+    struct bytes time = bytes_of(text, number_print(entry_expiry_ms(entry), text));
+    struct bytes argv[] = { BYTES("PEXPIREAT"), entry_key(entry), time };
+    resp_write_command(into, COUNT_OF(argv), argv);
+}
+
+/* ---- a base ------------------------------------------------------------------------------- */
+
+void aof_head_write(const struct snapshot_options *options, bool has_timestamp, struct buffer *into)
+{
+    char line[AOF_MARK_MAX];
+    if (has_timestamp) buffer_append(into, aof_mark_time(line, options->wall_ms / 1000));
+    for (size_t i = 0; i < options->library_count; i++) {
+        struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LOAD"), options->libraries[i] };
+        resp_write_command(into, COUNT_OF(argv), argv);
+    }
+}
+
+void aof_select_write(uint32_t db, struct buffer *into)
+{
+    char text[NUMBER_TEXT_MAX];
+    struct bytes argv[] = { BYTES("SELECT"), bytes_of(text, number_print(db, text)) };
+    resp_write_command(into, COUNT_OF(argv), argv);
+}

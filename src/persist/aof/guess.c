@@ -1,0 +1,89 @@
+/* Memory says little about the size of a file: values compress to anything between all and a
+ * hundredth. So some keys are written for a trial. A guess that is too low costs a failed rewrite;
+ * one that is too high would forbid the rewrite that frees a full disk. */
+#include "persist/aof/guess.h"
+
+#include "persist/aof/entry.h"
+#include "persist/dump.h"
+#include "persist/internal.h"
+
+#define SAMPLES       64
+#define TRIAL_MAX     (16 * KIB) /* of one value */
+#define DUMP_FOOTER   10         /* version and checksum, which a snapshot has only once */
+#define HEAD_SIZE     256
+#define SOME_ELEMENTS 16
+
+struct counter {
+    struct sink sink;
+    uint64_t size;
+};
+
+static enum err count(struct sink *sink, struct bytes bytes)
+{
+    CONTAINER_OF(sink, struct counter, sink)->size += bytes.size;
+    return ERR_NONE;
+}
+
+/* By how its first bytes compress. A collection spends about half of its memory on structure. */
+static uint64_t guess_large(const struct entry *entry, uint64_t memory, bool is_compressed)
+{
+    struct buffer commands = { 0 };
+    struct scratch scratch;
+    struct bytes first;
+    uint64_t size = memory / 2;
+    if (entry_type(entry) == VALUE_STRING) {
+        first = entry_string(entry, &scratch);
+        size = first.size;
+    } else {
+        struct aof_entry_cursor *cursor = aof_entry_cursor_create(entry, SOME_ELEMENTS);
+        (void)aof_entry_next(cursor, &commands);
+        aof_entry_cursor_destroy(cursor);
+        first = buffer_bytes(&commands);
+    }
+    first.size = MIN(first.size, TRIAL_MAX);
+    struct counter counter = { .sink.write = count };
+    struct rdb_writer writer;
+    rdb_writer_init(&writer, &counter.sink, is_compressed, false);
+    rdb_put_string(&writer, first);
+    rdb_flush(&writer);
+    rdb_writer_fini(&writer);
+    buffer_fini(&commands);
+    return size * counter.size / MAX(first.size, 1);
+}
+
+static uint64_t guess_entry(const struct entry *entry, bool is_snapshot, bool is_compressed)
+{
+    uint64_t memory = entry_memory(entry, SOME_ELEMENTS);
+    if (memory > TRIAL_MAX) return guess_large(entry, memory, is_snapshot && is_compressed);
+    struct buffer trial = { 0 };
+    uint64_t size = 0;
+    if (!is_snapshot) {
+        aof_entry_write(entry, &trial);
+        size = trial.size;
+    } else if (!dump_write(entry, is_compressed, &trial)) {
+        size = trial.size - DUMP_FOOTER + 1 + entry_key(entry).size;
+    }
+    buffer_fini(&trial);
+    return size;
+}
+
+uint64_t aof_guess_base_size(struct keyspace *keyspace, bool is_snapshot, bool is_compressed)
+{
+    const struct access access = { .ignores_expiry = true, .keeps_clock = true };
+    uint32_t databases = keyspace_database_count(keyspace);
+    uint64_t all = 0;
+    for (uint32_t db = 0; db < databases; db++) all += keyspace_count(keyspace, db);
+    uint64_t size = HEAD_SIZE;
+    for (uint32_t db = 0; db < databases && all > 0; db++) {
+        uint64_t keys = keyspace_count(keyspace, db);
+        if (keys == 0) continue;
+        uint64_t samples = MAX(SAMPLES * keys / all, 1);
+        uint64_t sum = 0;
+        for (uint64_t i = 0; i < samples; i++) {
+            const struct entry *entry = keyspace_random(keyspace, &access, db);
+            if (entry != NULL) sum += guess_entry(entry, is_snapshot, is_compressed);
+        }
+        size += sum / samples * keys;
+    }
+    return size;
+}

@@ -1,0 +1,275 @@
+/* Reading a file of commands. What has the usual shape is parsed in runs, straight out of the
+ * window; everything else is a step of its own. The checksum catches up only at a sync line or
+ * before the window moves, so that it is taken over long stretches. */
+#include "persist/aof/reader.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include "base/number.h"
+
+#define SECTOR_SIZE 512
+
+struct aof_reader *aof_reader_create(struct file *file, uint64_t start, uint64_t end,
+                                     struct aof_story *story)
+{
+    ensure(start <= end);
+    struct aof_reader *reader = memory_alloc_zero(sizeof(*reader));
+    reader->window = (struct aof_window){ .file = file, .end = end };
+    reader->at = reader->checked_size = reader->tail.size = start;
+    reader->run_max = RUN_REQUESTS;
+    reader->story = story;
+    return reader;
+}
+
+void aof_reader_destroy(struct aof_reader *reader)
+{
+    if (reader == NULL) return;
+    buffer_fini(&reader->window.held);
+    aof_record_fini(&reader->record);
+    memory_free(reader);
+}
+
+enum err aof_has_preamble(struct file *file, const char *name, bool *has_preamble)
+{
+    char head[8];
+    size_t got = 0;
+    enum err err = file_read(file, 0, head, sizeof(head), &got);
+    /* By its name too: a snapshot that lost its first bytes must not pass for torn commands. */
+    const char *ending = strrchr(name, '.');
+    *has_preamble = bytes_starts_with(bytes_of(head, got), BYTES("REDIS")) ||
+                    bytes_starts_with(bytes_of(head, got), BYTES("VALKEY")) ||
+                    (ending != NULL && strcmp(ending, ".rdb") == 0 && (got == 0 || head[0] != '*'));
+    return err;
+}
+
+static void catch_up(struct aof_reader *reader)
+{
+    struct bytes held = aof_window_at(&reader->window, reader->tail.size);
+    ensure(reader->at - reader->tail.size <= held.size);
+    aof_tail_add(&reader->tail, bytes_of(held.data, (size_t)(reader->at - reader->tail.size)));
+}
+
+/* ---- damage ------------------------------------------------------------------------------- */
+
+/* Records of ours that no checksum follows are the beginning of a write that was cut off. A sector
+ * of zeros among them may be data, or one that never reached the disk. */
+static bool may_have_hole(struct aof_reader *reader)
+{
+    if (!reader->story->lineage.is_known || !reader->has_id) return false;
+    static const char zeros[SECTOR_SIZE] = { 0 };
+    uint64_t first = (reader->unchecked_at + SECTOR_SIZE - 1) / SECTOR_SIZE * SECTOR_SIZE;
+    for (uint64_t at = first; at + SECTOR_SIZE <= reader->at; at += SECTOR_SIZE) {
+        reader->err = aof_window_hold(&reader->window, at, SECTOR_SIZE);
+        if (reader->err) break;
+        if (memcmp(aof_window_at(&reader->window, at).data, zeros, SECTOR_SIZE) == 0) return true;
+    }
+    return false;
+}
+
+static enum aof_step ended(struct aof_reader *reader)
+{
+    /* Nothing shows that the power failed: the data are kept, but no replica builds on them. */
+    if (may_have_hole(reader)) reader->story->lineage.is_known = false;
+    return reader->err ? AOF_READ_ERROR : AOF_READ_END;
+}
+
+static enum aof_step damaged(struct aof_reader *reader, struct aof_damage damage)
+{
+    damage.checked_size = reader->checked_size;
+    damage.has_marks = reader->has_marks;
+    reader->damage = damage;
+    reader->err = aof_damage_judge(&reader->window, &reader->damage);
+    bool keeps_all = reader->damage.verdict == AOF_TORN && reader->damage.sound_size == reader->at;
+    if (!reader->err && keeps_all && may_have_hole(reader))
+        reader->damage.sound_size = reader->unchecked_at;
+    return reader->err ? AOF_READ_ERROR : AOF_READ_DAMAGE;
+}
+
+/* The record that was read last, at `at`. */
+static enum aof_step bad_record(struct aof_reader *reader, uint64_t at, enum aof_shape shape)
+{
+    enum aof_fault fault = shape == AOF_SHORT ? AOF_FAULT_SHORT : AOF_FAULT_FORMAT;
+    if (at == reader->window.end) fault = AOF_FAULT_TRANSACTION;
+    return damaged(reader, (struct aof_damage){ .fault = fault,
+                                                .at = at,
+                                                .end = at + reader->record.size,
+                                                .sound_size = reader->at });
+}
+
+/* The line at hand cannot say where the fault is. A power cut explains it if some of the stretch
+ * was not synced, and never moves a line. */
+static enum aof_step bad_checksum(struct aof_reader *reader)
+{
+    const struct aof_mark *mark = &reader->mark;
+    bool may_be_torn = mark->is_in_place && mark->synced < reader->at;
+    struct aof_damage damage = { .fault = AOF_FAULT_CHECKSUM,
+                                 .at = reader->checked_size,
+                                 .end = reader->at,
+                                 .sound_size = reader->checked_size };
+    if (may_be_torn) damage.sound_size = MAX(damage.sound_size, mark->synced);
+    enum aof_step step = damaged(reader, damage);
+    if (mark->kind == AOF_MARK_SYNC && !mark->is_in_place && reader->damage.verdict == AOF_TORN)
+        reader->damage.verdict = AOF_IN_MIDDLE;
+    return step;
+}
+
+/* ---- marks -------------------------------------------------------------------------------- */
+
+static void take_offset(struct aof_reader *reader)
+{
+    reader->has_marks = true;
+    reader->story->lineage.offset = reader->mark.offset;
+    reader->story->lineage.is_known = reader->has_id;
+}
+
+static enum aof_step take_comment(struct aof_reader *reader)
+{
+    size_t size = (size_t)reader->record.size;
+    if (reader->at < reader->transaction_end) { /* Valkey's #TS may stand there */
+        reader->at += size;
+        return AOF_READ_OTHER;
+    }
+    struct aof_mark *mark = &reader->mark;
+    *mark =
+        aof_mark_parse(bytes_of(aof_window_at(&reader->window, reader->at).data, size), reader->at);
+    switch (mark->kind) {
+    case AOF_MARK_COMMENT: break;
+    case AOF_MARK_BROKEN: return bad_record(reader, reader->at, AOF_BAD);
+    case AOF_MARK_TIME:
+        aof_story_date(reader->story, mark->wall_s);
+        reader->is_stamped = true;
+        break;
+    case AOF_MARK_ID:
+        aof_story_change_id(reader->story, mark->id);
+        reader->story->lineage.db = mark->db;
+        reader->has_id = true;
+        reader->unchecked_at = reader->at + size;
+        take_offset(reader);
+        break;
+    case AOF_MARK_EPOCH: reader->story->lineage.epoch = mark->epoch; break;
+    case AOF_MARK_OFFSET: take_offset(reader); break;
+    case AOF_MARK_WRITE_END:
+        if (mark->checksum != reader->tail.checksum) return bad_checksum(reader);
+        reader->checked_size = reader->unchecked_at = reader->at + size;
+        take_offset(reader);
+        break;
+    case AOF_MARK_SYNC:
+        if (mark->checksum != reader->tail.checksum || !mark->is_in_place)
+            return bad_checksum(reader);
+        reader->checked_size = reader->unchecked_at = reader->at + size;
+        reader->tail = (struct aof_tail){ .size = reader->checked_size, .synced = mark->synced };
+        aof_story_date(reader->story, mark->wall_s);
+        reader->is_stamped = false; /* the next writer may be one without timestamps */
+        take_offset(reader);
+        break;
+    }
+    reader->at += size;
+    return AOF_READ_MARK;
+}
+
+/* ---- records ------------------------------------------------------------------------------ */
+
+static void pass_records(struct aof_reader *reader, uint64_t size, uint32_t commands)
+{
+    struct aof_story *story = reader->story;
+    reader->at += size;
+    story->lineage.offset += (int64_t)size;
+    story->lineage.is_known = story->lineage.is_known && reader->has_id;
+    story->is_dated = reader->is_stamped;
+    story->commands += commands;
+}
+
+static bool record_is(const struct aof_record *record, const char *name)
+{
+    return record->argc > 0 && bytes_is_word(record->argv[0], name);
+}
+
+/* Into reader->record. Beyond its syntax, a SELECT has a number. */
+static enum aof_shape read_record(struct aof_reader *reader, uint64_t at, int64_t *db)
+{
+    const struct aof_record *record = &reader->record;
+    enum aof_shape shape;
+    reader->err = aof_record_read(&reader->window, reader->at, at, &reader->record, &shape);
+    if (reader->err || shape != AOF_COMMAND) return shape;
+    if (!record_is(record, "select")) return AOF_COMMAND;
+    bool is_sound =
+        record->argc == 2 && number_parse(record->argv[1], db) && *db >= 0 && *db <= INT32_MAX;
+    return is_sound ? AOF_COMMAND : AOF_BAD;
+}
+
+static enum aof_step take_multi(struct aof_reader *reader)
+{
+    uint64_t multi_size = reader->record.size;
+    uint64_t at = reader->at + multi_size;
+    do {
+        int64_t db;
+        enum aof_shape shape = read_record(reader, at, &db);
+        if (reader->err) return AOF_READ_ERROR;
+        if (shape == AOF_SHORT || shape == AOF_BAD || record_is(&reader->record, "multi"))
+            return bad_record(reader, at, shape);
+        at += reader->record.size;
+    } while (!record_is(&reader->record, "exec"));
+    reader->transaction_end = at;
+    pass_records(reader, multi_size, 0);
+    return AOF_READ_OTHER;
+}
+
+static enum aof_step take_one(struct aof_reader *reader)
+{
+    const struct aof_record *record = &reader->record;
+    int64_t db = -1;
+    enum aof_shape shape = read_record(reader, reader->at, &db);
+    if (reader->err) return AOF_READ_ERROR;
+    if (shape == AOF_COMMENT) return take_comment(reader);
+    if (shape != AOF_COMMAND) return bad_record(reader, reader->at, shape);
+    if (record_is(record, "multi")) return take_multi(reader);
+
+    bool is_own = db >= 0 || record_is(record, "exec");
+    pass_records(reader, record->size, is_own ? 0 : 1);
+    if (db >= 0) {
+        reader->story->lineage.db = reader->run.db = (int)db;
+        reader->story->lineage.is_known = false; /* see OFFSET in annotations.h */
+    }
+    if (is_own) return AOF_READ_OTHER;
+    if (record->argc > RUN_ARGV) return AOF_READ_COMMAND;
+    memcpy(reader->run.argv, record->argv, record->argc * sizeof(*record->argv));
+    reader->run.argc[0] = record->argc;
+    reader->run.end[0] = (size_t)record->size;
+    reader->run.count = 1;
+    return AOF_READ_RUN;
+}
+
+/* MULTI and EXEC have no arguments, and SELECT has one. */
+static inline bool may_be_own(const struct bytes *argv, uint32_t argc)
+{
+    return argc == 1 || (argv[0].size == 6 && bytes_is_word(argv[0], "select"));
+}
+
+static bool take_run(struct aof_reader *reader)
+{
+    struct request_run *run = &reader->run;
+    struct bytes held = aof_window_at(&reader->window, reader->at);
+    size_t taken = 0;
+    uint32_t words = 0;
+    uint32_t count = 0;
+    for (; count < reader->run_max && words + REQUEST_PLAIN_ARGC <= RUN_ARGV; count++) {
+        uint32_t argc;
+        size_t size = request_parse_plain(bytes_from(held, taken), run->argv + words, &argc);
+        if (size == 0 || may_be_own(run->argv + words, argc)) break;
+        taken += size;
+        words += argc;
+        run->argc[count] = argc;
+        run->end[count] = taken;
+    }
+    run->count = count;
+    if (count > 0) pass_records(reader, taken, count);
+    return count > 0;
+}
+
+enum aof_step aof_reader_next(struct aof_reader *reader)
+{
+    reader->step_at = reader->at;
+    if (take_run(reader)) return AOF_READ_RUN;
+    catch_up(reader);
+    return reader->at == reader->window.end ? ended(reader) : take_one(reader);
+}

@@ -1,0 +1,51 @@
+/* The reserve is spent piece by piece: whatever filled the disk would take all of it at once. */
+#include "persist/aof/reserve.h"
+
+#include "base/ensure.h"
+
+#define RESERVE_SIZE (16 * MIB)
+#define DISK_SHARE   4 /* but at most a quarter of a tiny disk */
+/* Spent beyond what is needed, and wanted free beyond the reserve before that counts as whole. */
+#define SLACK (128 * KIB)
+
+static enum err create_nameless(struct aof_reserve *reserve, const struct aof_home *home)
+{
+    ensure(reserve->size == 0);
+    struct aof_path path = aof_temporary_path(home, "reserve");
+    enum err err = disk_open(home->disk, path.text, DISK_CREATE, &reserve->file);
+    if (!err) err = disk_remove(home->disk, path.text);
+    if (err) aof_reserve_fini(reserve);
+    return err;
+}
+
+void aof_reserve_fill(struct aof_reserve *reserve, const struct aof_home *home)
+{
+    struct disk_room room = disk_room(home->disk, home->folder);
+    uint64_t whole = MIN(RESERVE_SIZE, room.total / DISK_SHARE);
+    reserve->is_short = reserve->size < whole && room.free < whole - reserve->size + SLACK;
+    if (reserve->size >= whole || reserve->is_short) return;
+
+    enum err err = reserve->file == NULL ? create_nameless(reserve, home) : ERR_NONE;
+    if (!err) err = file_allocate(reserve->file, whole);
+    if (!err) reserve->size = whole;
+    /* A quota does not show in the room, and a failed allocation may keep a part. */
+    if (err && reserve->file != NULL && file_truncate(reserve->file, reserve->size))
+        aof_reserve_fini(reserve);
+    reserve->is_short = err == ERR_NO_SPACE;
+}
+
+bool aof_reserve_spend(struct aof_reserve *reserve, uint64_t size)
+{
+    if (reserve->size == 0) return false;
+    ensure(reserve->file != NULL);
+    reserve->size -= MIN(reserve->size, size + SLACK);
+    if (file_truncate(reserve->file, reserve->size)) aof_reserve_fini(reserve);
+    reserve->is_short = true;
+    return true;
+}
+
+void aof_reserve_fini(struct aof_reserve *reserve)
+{
+    file_close(reserve->file);
+    *reserve = (struct aof_reserve){ .file = NULL };
+}

@@ -1,9 +1,0 @@
-/* The scenario "scripts". */
-#ifndef EIR_TOOLS_BENCHMARK_SCRIPTS_H
-#define EIR_TOOLS_BENCHMARK_SCRIPTS_H
-
-#include "tools/benchmark_compare.h"
-
-bool benchmark_scripts(struct comparison *comparison);
-
-#endif

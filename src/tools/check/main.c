@@ -1,0 +1,129 @@
+/* eir-check examines and mends snapshots and append logs. It stands in for valkey-check-rdb and
+ * valkey-check-aof, with their options and words; under those names it takes every file for one of
+ * that kind. */
+#include "base/number.h"
+#include "os/disk.h"
+#include "os/pipe_file.h"
+#include "tools/check/aof.h"
+#include "tools/check/rdb.h"
+#include "tools/check/repair.h"
+
+#include <stdio.h>
+
+enum file_kind { FILE_ANY, FILE_RDB, FILE_AOF };
+
+static int print_usage(FILE *stream, int code)
+{
+    fprintf(
+        stream,
+        "Usage: eir-check <rdb-file-name> [--format table|info|csv] [--stats] [--output <file>]\n"
+        "                 [--json|--fix]\n"
+        "       eir-check [--json|--fix|--truncate-to-timestamp <seconds>|--accept-edits]\n"
+        "                 <file.manifest|file.aof>\n"
+        "\n"
+        "  --stats          figures of each type in each database of a snapshot\n"
+        "  --format FORMAT  how they are printed: table (as it is without this), info or csv\n"
+        "  --output FILE    writes them there\n"
+        "  --json           one JSON object instead of lines; with --stats, figures in it\n"
+        "  --fix            ends the file before its damage; what goes is kept beside it\n"
+        "  --yes            does that without asking\n"
+        "  --truncate-to-timestamp SECONDS  cuts off what a log took later than this Unix\n"
+        "                   time; it must have been written with aof-timestamp-enabled\n"
+        "  --accept-edits   takes the checksums out of a log that was edited on purpose\n"
+        "  --rdb, --aof     what the file is; otherwise its name and first bytes tell\n"
+        "  -h, --help       this text\n"
+        "  -v, --version    the version\n"
+        "\n"
+        "A file name of - is a snapshot on standard input. Exit code 0: the file is sound,\n"
+        "or was mended.\n");
+    return code;
+}
+
+static bool format_parse(const char *word, enum check_format *format)
+{
+    static const char *const names[] = { "table", "info", "csv" };
+    for (size_t i = 0; i < COUNT_OF(names); i++) {
+        if (strcmp(word, names[i]) != 0) continue;
+        *format = (enum check_format)i;
+        return true;
+    }
+    return false;
+}
+
+static bool options_parse(struct check_options *options, enum file_kind *kind, int count,
+                          char *const *words)
+{
+    for (int i = 1; i < count; i++) {
+        const char *word = words[i];
+        bool has_next = i + 1 < count;
+        bool may_act = options->action == CHECK_EXAMINE;
+        if (strcmp(word, "--stats") == 0) {
+            options->has_stats = true;
+        } else if (strcmp(word, "--json") == 0) {
+            options->is_json = true;
+        } else if (strcmp(word, "--format") == 0 && has_next) {
+            if (!format_parse(words[++i], &options->format)) return false;
+        } else if (strcmp(word, "--output") == 0 && has_next) {
+            options->output = words[++i];
+        } else if (strcmp(word, "--yes") == 0) {
+            options->is_confirmed = true;
+        } else if (strcmp(word, "--rdb") == 0 || strcmp(word, "--aof") == 0) {
+            *kind = word[2] == 'r' ? FILE_RDB : FILE_AOF;
+        } else if (strcmp(word, "--fix") == 0 && may_act) {
+            options->action = CHECK_FIX;
+        } else if (strcmp(word, "--accept-edits") == 0 && may_act) {
+            options->action = CHECK_ACCEPT_EDITS;
+        } else if (strcmp(word, "--truncate-to-timestamp") == 0 && has_next && may_act) {
+            options->action = CHECK_TRUNCATE;
+            if (number_parse(bytes_text(words[++i]), &options->until_s)) continue;
+            printf("Invalid timestamp, aborting...\n");
+            return false;
+        } else if (options->file == NULL && (word[0] != '-' || strcmp(word, "-") == 0)) {
+            options->file = word;
+        } else {
+            return false;
+        }
+    }
+    return options->file != NULL && !(options->is_json && options->action != CHECK_EXAMINE);
+}
+
+static enum file_kind kind_of_program(const char *path)
+{
+    const char *name = strrchr(path, '/') != NULL ? strrchr(path, '/') : path;
+    if (strstr(name, "check-aof") != NULL) return FILE_AOF;
+    return strstr(name, "check-rdb") != NULL ? FILE_RDB : FILE_ANY;
+}
+
+static bool run(struct disk *disk, const struct check_options *options, enum file_kind kind)
+{
+    if (options->action == CHECK_TRUNCATE || options->action == CHECK_ACCEPT_EDITS) kind = FILE_AOF;
+    if (kind == FILE_ANY && !options->has_stats && check_is_aof(disk, options->file))
+        kind = FILE_AOF;
+    struct file *lock = NULL;
+    if (options->action != CHECK_EXAMINE && !mend_lock(disk, options->file, &lock)) return false;
+    bool is_good = kind == FILE_AOF ? check_aof(disk, options) : check_rdb(disk, options);
+    file_close(lock);
+    return is_good;
+}
+
+int main(int count, char **words)
+{
+    struct check_options options = { 0 };
+    enum file_kind kind = kind_of_program(words[0]);
+    if (count == 2 && (strcmp(words[1], "-h") == 0 || strcmp(words[1], "--help") == 0))
+        return print_usage(stdout, 0);
+    if (count == 2 && (strcmp(words[1], "-v") == 0 || strcmp(words[1], "--version") == 0)) {
+        printf("eir-check %s\n", EIR_VERSION);
+        return 0;
+    }
+    if (!options_parse(&options, &kind, count, words)) return print_usage(stderr, 1);
+    if (pipe_file_is_pipe(options.file)) {
+        fprintf(stderr, "'%s' is a pipe, which cannot be read twice: save it to a file first\n",
+                options.file);
+        return 1;
+    }
+    struct disk *disk = os_disk_create();
+    bool is_good = run(disk, &options, kind);
+    os_disk_destroy(disk);
+    return is_good && fflush(stdout) == 0 ? 0 : 1;
+}

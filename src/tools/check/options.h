@@ -1,0 +1,20 @@
+/* What eir-check was asked to do. */
+#ifndef EIR_TOOLS_CHECK_OPTIONS_H
+#define EIR_TOOLS_CHECK_OPTIONS_H
+
+#include "tools/check/stats.h"
+
+enum check_action { CHECK_EXAMINE, CHECK_FIX, CHECK_TRUNCATE, CHECK_ACCEPT_EDITS };
+
+struct check_options {
+    const char *file;
+    const char *output; /* NULL: standard output */
+    enum check_format format;
+    enum check_action action;
+    int64_t until_s; /* of CHECK_TRUNCATE */
+    bool has_stats;
+    bool is_json;
+    bool is_confirmed; /* --yes */
+};
+
+#endif

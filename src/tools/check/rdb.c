@@ -1,0 +1,162 @@
+/* Is this snapshot sound, what is in it, and would a node load it?
+ *
+ * The file is read by the same code as in a node, a slice at a time, and each value is dropped as
+ * soon as it was seen: memory is needed for the largest value, not for the file. */
+#include "tools/check/rdb.h"
+
+#include "os/clock.h"
+#include "os/terminal.h"
+#include "tools/check/repair.h"
+#include "tools/check/report.h"
+#include <stdio.h>
+
+#define SLICE_SIZE    ((size_t)1 * MIB)
+#define PROGRESS_STEP (64 * MIB) /* less is read before anybody asks */
+
+/* ---- reading ---- */
+
+/* Where the bytes come from: a file, or standard input, which has no places to read at. */
+struct source {
+    struct file *file; /* owned; NULL: standard input */
+    struct buffer slice;
+    uint64_t offset;
+    uint64_t size;     /* 0: not known */
+    bool has_progress; /* a person waits */
+};
+
+static enum err source_read(struct source *source)
+{
+    buffer_clear(&source->slice);
+    if (source->file == NULL) {
+        enum err err = terminal_read(&source->slice);
+        return err == ERR_CLOSED ? ERR_NONE : err;
+    }
+    size_t got;
+    char *room = buffer_reserve(&source->slice, SLICE_SIZE);
+    enum err err = file_read(source->file, source->offset, room, SLICE_SIZE, &got);
+    if (!err) source->slice.size = got;
+    return err;
+}
+
+static void source_show_progress(const struct source *source)
+{
+    if (!source->has_progress || source->offset % PROGRESS_STEP != 0) return;
+    fprintf(stderr, "\r%3d %%\r", (int)(source->offset * 100 / source->size));
+}
+
+static enum err read_all(struct source *source, struct snapshot_reader *reader)
+{
+    while (!snapshot_reader_is_complete(reader)) {
+        size_t consumed;
+        enum err err = source_read(source);
+        if (err) return err;
+        if (source->slice.size == 0) break;
+        err = snapshot_reader_feed(reader, buffer_bytes(&source->slice), &consumed);
+        if (err) return err;
+        source->offset += source->slice.size;
+        source_show_progress(source);
+    }
+    return snapshot_reader_end(reader);
+}
+
+/* ---- checking ---- */
+
+/* Limits as in a server without configuration: they decide which form a value takes here. */
+static struct keyspace *keyspace_new(void)
+{
+    return keyspace_create(
+        &(struct keyspace_options){ .database_count = 1, .values = value_rules_preset });
+}
+
+/* `name` NULL: no verdict is printed. */
+static struct check_outcome check(struct source *source, const char *name,
+                                  struct check_report *report)
+{
+    if (source->file != NULL && file_size(source->file, &source->size) == ERR_NONE)
+        source->has_progress = source->size > PROGRESS_STEP && terminal_is_attached(TERMINAL_ERROR);
+    struct keyspace *keyspace = keyspace_new();
+    struct snapshot_reader_options reading = { .keyspace = keyspace,
+                                               .visit = check_report_visit,
+                                               .visit_context = report,
+                                               .wall_ms = report->wall_ms,
+                                               .keeps_libraries = true,
+                                               .is_relaxed = true };
+    struct snapshot_reader *reader = snapshot_reader_create(&reading);
+    enum err err = read_all(source, reader);
+    if (name != NULL) check_report_end(report, name, reader, err);
+    const struct snapshot_result *result = snapshot_reader_result(reader);
+    struct check_outcome outcome = { .err = err,
+                                     .error = *snapshot_reader_error(reader),
+                                     .size = result->bytes,
+                                     .created_s = result->created_s,
+                                     .version = result->version };
+    snapshot_reader_destroy(reader);
+    keyspace_destroy(keyspace);
+    buffer_fini(&source->slice);
+    return outcome;
+}
+
+struct check_outcome check_rdb_preamble(struct file *file, const char *name, bool is_quiet)
+{
+    struct check_report report = { .is_json = is_quiet, .wall_ms = clock_wall_ms() };
+    if (!is_quiet) printf("[offset 0] Checking RDB file %s\n", name);
+    return check(&(struct source){ .file = file }, is_quiet ? NULL : name, &report);
+}
+
+/* Nothing in the format shows where the next key begins, so all behind the damage is given up. */
+static bool fix(struct disk *disk, const struct check_options *options,
+                const struct check_report *report, const struct check_outcome *outcome)
+{
+    if (report->sound_size == 0) {
+        printf("Nothing of %s can be saved\n", options->file);
+        return false;
+    }
+    printf("This will keep the %llu keys before offset %llu of %s, under a new checksum.\n%s\n",
+           (unsigned long long)report->whole_keys, (unsigned long long)report->sound_size,
+           options->file,
+           outcome->err == ERR_CHECKSUM ? "The old one says that some byte is wrong, and not which."
+                                        : "No checksum vouches for them.");
+    return mend_is_wanted(options) &&
+           mend_snapshot(disk, options->file, report->sound_size, outcome->version);
+}
+
+static bool print_stats(struct disk *disk, const struct check_options *options,
+                        const struct check_stats *stats)
+{
+    struct buffer text = { 0 };
+    enum err err = ERR_NONE;
+    check_stats_print(stats, options->format, &text);
+    if (options->output != NULL)
+        err = disk_write_synced(disk, options->output, buffer_bytes(&text));
+    else
+        fwrite(text.data, 1, text.size, stdout);
+    if (err)
+        fprintf(stderr, "Cannot write output file: '%s': %s\n", options->output, err_text(err));
+    buffer_fini(&text);
+    return !err;
+}
+
+bool check_rdb(struct disk *disk, const struct check_options *options)
+{
+    struct source source = { 0 };
+    struct check_report report = { .is_json = options->is_json, .wall_ms = clock_wall_ms() };
+    bool is_input = strcmp(options->file, "-") == 0 || strcmp(options->file, "/dev/stdin") == 0;
+    if (!options->is_json) printf("[offset 0] Checking RDB file %s\n", options->file);
+    enum err err = is_input ? ERR_NONE : disk_open(disk, options->file, DISK_READ, &source.file);
+    if (err) {
+        fprintf(stderr, "Cannot open '%s': %s\n", options->file, err_text(err));
+        if (!options->is_json)
+            printf("[offset 0] Check RDB returned error code 1 (0 means success)\n");
+        return false;
+    }
+    if (options->has_stats) report.stats = check_stats_create();
+    struct check_outcome outcome = check(&source, options->file, &report);
+    bool is_good = outcome.err == ERR_NONE;
+    if (!is_good && options->action == CHECK_FIX && !is_input)
+        is_good = fix(disk, options, &report, &outcome);
+    if (options->has_stats && !options->is_json)
+        is_good = print_stats(disk, options, report.stats) && is_good;
+    check_stats_destroy(report.stats);
+    file_close(source.file);
+    return is_good;
+}

@@ -1,0 +1,20 @@
+/* eir-check on a snapshot: a file of its own, or the beginning of an append log. */
+#ifndef EIR_TOOLS_CHECK_RDB_H
+#define EIR_TOOLS_CHECK_RDB_H
+
+#include "persist/snapshot.h"
+#include "tools/check/options.h"
+
+/* True: it is sound, or was made so. */
+bool check_rdb(struct disk *disk, const struct check_options *options);
+
+struct check_outcome {
+    enum err err;
+    struct snapshot_error error;
+    uint64_t size;
+    int64_t created_s;
+    int version;
+};
+struct check_outcome check_rdb_preamble(struct file *file, const char *name, bool is_quiet);
+
+#endif

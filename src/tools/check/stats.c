@@ -1,0 +1,345 @@
+/* Figures of databases and types, and the three forms in which valkey-check-rdb prints them.
+ *
+ * Its figures are kept as they are, odd ones too, so that whoever compares files over the years
+ * compares the same thing: an element of a hash is field and value; a small sorted set counts twice
+ * its members; a stream counts entries, but their sizes are those of its fields. The JSON form is
+ * ours, and counts members. */
+#include "tools/check/stats.h"
+
+#include "base/ensure.h"
+#include "base/histogram.h"
+#include "base/memory.h"
+#include "base/number.h"
+#include "types/hash.h"
+#include "types/quicklist.h"
+#include "types/set.h"
+#include "types/stream.h"
+#include "types/zset.h"
+#include <stdio.h>
+
+/* Higher numbers can stand in a file, but no server is configured so; each takes memory here. */
+#define DATABASES_MAX 16384
+
+enum column { STRING, LIST, SET, ZSET, HASH, MODULE, STREAM, COLUMN_COUNT };
+
+static const char *const column_names[COLUMN_COUNT] = { "string", "list",   "set",   "zset",
+                                                        "hash",   "module", "stream" };
+
+struct figures {
+    uint64_t keys;
+    uint64_t expiring;
+    uint64_t expired;
+    uint64_t key_bytes;
+    uint64_t value_bytes;
+    uint64_t elements;           /* as Valkey counts them */
+    uint64_t members;            /* as people do */
+    struct histogram *per_key;   /* owned; elements; NULL until there is a key */
+    struct histogram *per_piece; /* owned; bytes */
+};
+
+struct database {
+    struct figures columns[COLUMN_COUNT];
+};
+
+struct check_stats {
+    struct database **databases; /* owned; NULL: nothing in it */
+    size_t count;
+    size_t db;
+};
+
+struct check_stats *check_stats_create(void)
+{
+    return memory_alloc_zero(sizeof(struct check_stats));
+}
+
+void check_stats_destroy(struct check_stats *stats)
+{
+    if (stats == NULL) return;
+    for (size_t i = 0; i < stats->count; i++) {
+        for (size_t j = 0; stats->databases[i] != NULL && j < COLUMN_COUNT; j++) {
+            histogram_destroy(stats->databases[i]->columns[j].per_key);
+            histogram_destroy(stats->databases[i]->columns[j].per_piece);
+        }
+        memory_free(stats->databases[i]);
+    }
+    memory_free(stats->databases);
+    memory_free(stats);
+}
+
+void check_stats_select(struct check_stats *stats, uint64_t db)
+{
+    stats->db = (size_t)MIN(db, (uint64_t)DATABASES_MAX);
+    if (stats->db < stats->count || stats->db == DATABASES_MAX) return;
+    stats->databases =
+        memory_realloc(stats->databases, (stats->db + 1) * sizeof(struct database *));
+    while (stats->count <= stats->db) stats->databases[stats->count++] = NULL;
+}
+
+/* ---- values ---- */
+
+static void piece(struct figures *figures, size_t size)
+{
+    histogram_record(figures->per_piece, size);
+    figures->value_bytes += size;
+}
+
+static size_t item_size(const struct listpack_item *item)
+{
+    struct scratch scratch;
+    return listpack_text(item, &scratch).size;
+}
+
+static size_t list_read(struct figures *figures, const struct quicklist *list)
+{
+    struct quicklist_cursor cursor;
+    struct listpack_item item;
+    quicklist_cursor_init(&cursor, list, 0, false);
+    while (quicklist_next(&cursor, &item)) piece(figures, item_size(&item));
+    quicklist_cursor_fini(&cursor);
+    return quicklist_count(list);
+}
+
+static size_t set_read(struct figures *figures, const struct set *set)
+{
+    struct set_walk walk = { 0 };
+    struct scratch scratch;
+    struct bytes member;
+    while (set_walk_next(set, &walk, &scratch, &member)) piece(figures, member.size);
+    return set_count(set);
+}
+
+static size_t zset_read(struct figures *figures, const struct zset *zset)
+{
+    struct zset_cursor cursor;
+    struct zset_item item;
+    char text[NUMBER_DOUBLE_MAX];
+    zset_seek_rank(zset, 0, &cursor);
+    while (zset_next(&cursor, &item))
+        piece(figures, item.member.size + number_print_double_short(item.score, text));
+    return zset_count(zset);
+}
+
+/* Fields that have ended stand in the file, too. */
+static size_t hash_read(struct figures *figures, const struct hash *hash)
+{
+    struct hash_walk walk = { 0 };
+    struct hash_item item;
+    while (hash_walk_next(hash, &walk, INT64_MIN, &item))
+        piece(figures, item.field.size + item.value.size);
+    return hash_count(hash);
+}
+
+static size_t stream_read(struct figures *figures, const struct stream *stream)
+{
+    struct stream_walk walk;
+    struct stream_pairs pairs;
+    struct listpack_item name;
+    struct listpack_item value;
+    const struct stream_id last = { UINT64_MAX, UINT64_MAX };
+    stream_walk_init(&walk, stream, (struct stream_id){ 0, 0 }, last, false);
+    while (stream_walk_next(&walk)) {
+        stream_pairs_init(&pairs, &walk);
+        while (stream_pairs_next(&pairs, &name, &value))
+            piece(figures, item_size(&name) + item_size(&value));
+    }
+    return stream_length(stream);
+}
+
+static size_t value_read(struct figures *figures, const struct snapshot_record *record)
+{
+    if (record->type == VALUE_STRING) {
+        piece(figures, record->text.size);
+        return 1;
+    }
+    if (record->object == NULL) return 0;
+    switch (record->type) {
+    case VALUE_LIST: return list_read(figures, record->object);
+    case VALUE_SET: return set_read(figures, record->object);
+    case VALUE_ZSET: return zset_read(figures, record->object);
+    case VALUE_HASH: return hash_read(figures, record->object);
+    case VALUE_STREAM: return stream_read(figures, record->object);
+    default: ensure_unreachable();
+    }
+}
+
+static enum column column_of(const struct snapshot_record *record)
+{
+    static const enum column columns[VALUE_TYPE_COUNT] = {
+        [VALUE_STRING] = STRING, [VALUE_LIST] = LIST, [VALUE_SET] = SET,
+        [VALUE_ZSET] = ZSET,     [VALUE_HASH] = HASH, [VALUE_STREAM] = STREAM,
+    };
+    return record->is_module ? MODULE : columns[record->type];
+}
+
+void check_stats_record(struct check_stats *stats, const struct snapshot_record *record,
+                        bool is_expired)
+{
+    if (stats->db == DATABASES_MAX) return;
+    if (stats->count == 0) check_stats_select(stats, 0); /* old files may not say it */
+    struct database **database = &stats->databases[stats->db];
+    if (*database == NULL) *database = memory_alloc_zero(sizeof(struct database));
+    struct figures *figures = &(*database)->columns[column_of(record)];
+    if (figures->per_key == NULL) {
+        figures->per_key = histogram_create_fine();
+        figures->per_piece = histogram_create_fine();
+    }
+    figures->keys++;
+    figures->key_bytes += record->key.size;
+    if (record->expiry_ms != EXPIRY_NONE) figures->expiring++;
+    if (is_expired) figures->expired++;
+    if (record->is_module) return;
+
+    size_t members = value_read(figures, record);
+    bool counts_scores =
+        record->type == VALUE_ZSET && record->object != NULL && zset_is_small(record->object);
+    size_t elements = counts_scores ? 2 * members : members;
+    figures->members += members;
+    figures->elements += elements;
+    histogram_record(figures->per_key, elements);
+}
+
+/* ---- printing ---- */
+
+#define FIGURE_MAX 32
+
+static void print_count(uint64_t value, char *text)
+{
+    (void)snprintf(text, FIGURE_MAX, "%llu", (unsigned long long)value);
+}
+
+static void print_ratio(uint64_t sum, uint64_t count, char *text)
+{
+    (void)snprintf(text, FIGURE_MAX, "%.2f", count == 0 ? 0 : (double)sum / (double)count);
+}
+
+static void print_max(const struct histogram *histogram, char *text)
+{
+    print_count(histogram == NULL ? 0 : histogram_max(histogram), text);
+}
+
+/* The rank is rounded to the nearest, as Valkey does it. */
+static void print_percentile(const struct histogram *histogram, unsigned percent, char *text)
+{
+    uint64_t count = histogram == NULL ? 0 : histogram_count(histogram);
+    uint64_t rank = (count * percent + 50) / 100;
+    print_ratio(count == 0 ? 0 : histogram_bound_at(histogram, rank), 1, text);
+}
+
+enum row {
+    KEYS,
+    EXPIRING,
+    EXPIRED,
+    KEY_BYTES,
+    VALUE_BYTES,
+    ELEMENTS,
+    ELEMENT_BYTES,
+    NUM_MOST,
+    NUM_AVG,
+    NUM_P99,
+    NUM_P90,
+    NUM_P50,
+    SIZE_MOST,
+    SIZE_AVG,
+    SIZE_P99,
+    SIZE_P90,
+    SIZE_P50,
+    ROW_COUNT
+};
+
+static const char *const row_names[ROW_COUNT] = {
+    "keys.total",        "expire_keys.total", "already_expired.total", "keys.size",
+    "keys.value_size",   "elements.total",    "elements.size",         "elements.num.max",
+    "elements.num.avg",  "elements.num.p99",  "elements.num.p90",      "elements.num.p50",
+    "elements.size.max", "elements.size.avg", "elements.size.p99",     "elements.size.p90",
+    "elements.size.p50",
+};
+
+static void print_figure(const struct figures *figures, enum row row, char *text)
+{
+    switch (row) {
+    case KEYS: print_count(figures->keys, text); break;
+    case EXPIRING: print_count(figures->expiring, text); break;
+    case EXPIRED: print_count(figures->expired, text); break;
+    case KEY_BYTES: print_count(figures->key_bytes, text); break;
+    case VALUE_BYTES:
+    case ELEMENT_BYTES: print_count(figures->value_bytes, text); break;
+    case ELEMENTS: print_count(figures->elements, text); break;
+    case NUM_MOST: print_max(figures->per_key, text); break;
+    case NUM_AVG: print_ratio(figures->elements, figures->keys, text); break;
+    case NUM_P99: print_percentile(figures->per_key, 99, text); break;
+    case NUM_P90: print_percentile(figures->per_key, 90, text); break;
+    case NUM_P50: print_percentile(figures->per_key, 50, text); break;
+    case SIZE_MOST: print_max(figures->per_piece, text); break;
+    case SIZE_AVG: print_ratio(figures->value_bytes, figures->elements, text); break;
+    case SIZE_P99: print_percentile(figures->per_piece, 99, text); break;
+    case SIZE_P90: print_percentile(figures->per_piece, 90, text); break;
+    case SIZE_P50: print_percentile(figures->per_piece, 50, text); break;
+    case ROW_COUNT: ensure_unreachable();
+    }
+}
+
+static void append_name(size_t db, const char *name, enum check_format format, struct buffer *into)
+{
+    char text[64];
+    (void)snprintf(text, sizeof(text), "db.%zu.%s", db, name);
+    buffer_printf(into, format == CHECK_TABLE ? "%-30s" : "%s", text);
+}
+
+static void append_cell(const char *text, enum check_format format, struct buffer *into)
+{
+    buffer_printf(into, format == CHECK_TABLE ? "\t%-5s" : ",%s", text);
+}
+
+static void print_database(const struct database *database, size_t db, enum check_format format,
+                           struct buffer *into)
+{
+    char text[FIGURE_MAX];
+    if (format != CHECK_INFO) {
+        append_name(db, "type.name", format, into);
+        for (size_t i = 0; i < COLUMN_COUNT; i++) append_cell(column_names[i], format, into);
+        buffer_append_byte(into, '\n');
+    }
+    for (enum row row = 0; row < ROW_COUNT; row++) {
+        if (format != CHECK_INFO) append_name(db, row_names[row], format, into);
+        for (size_t i = 0; i < COLUMN_COUNT; i++) {
+            print_figure(&database->columns[i], row, text);
+            if (format == CHECK_INFO)
+                buffer_printf(into, "[info] db.%zu.type.%s.%s:%s\n", db, column_names[i],
+                              row_names[row], text);
+            else
+                append_cell(text, format, into);
+        }
+        if (format != CHECK_INFO) buffer_append_byte(into, '\n');
+    }
+}
+
+void check_stats_print(const struct check_stats *stats, enum check_format format,
+                       struct buffer *into)
+{
+    static const struct database nothing;
+    for (size_t i = 0; i < stats->count; i++)
+        print_database(stats->databases[i] == NULL ? &nothing : stats->databases[i], i, format,
+                       into);
+}
+
+void check_stats_json(const struct check_stats *stats, struct json *json)
+{
+    json_open(json, "types", '[');
+    for (size_t i = 0; i < stats->count; i++) {
+        for (size_t j = 0; stats->databases[i] != NULL && j < COLUMN_COUNT; j++) {
+            const struct figures *figures = &stats->databases[i]->columns[j];
+            if (figures->keys == 0) continue;
+            json_open(json, NULL, '{');
+            json_integer(json, "db", (int64_t)i);
+            json_text(json, "type", column_names[j]);
+            json_integer(json, "keys", (int64_t)figures->keys);
+            json_integer(json, "expiring", (int64_t)figures->expiring);
+            json_integer(json, "expired", (int64_t)figures->expired);
+            json_integer(json, "key_bytes", (int64_t)figures->key_bytes);
+            json_integer(json, "value_bytes", (int64_t)figures->value_bytes);
+            json_integer(json, "elements", (int64_t)figures->members);
+            json_close(json, '}');
+        }
+    }
+    json_close(json, ']');
+}

@@ -1,0 +1,189 @@
+/* Hints: the words that were typed are laid upon the syntax of the command, and what they do not
+ * cover is the hint.
+ *
+ * Optional arguments that stand side by side may come in any order; once something behind them is
+ * typed, they are over. The word at the cursor does not count before a space ends it. */
+#include "tools/cli/hint.h"
+
+#include "base/memory.h"
+#include "base/number.h"
+#include "resp/request.h"
+#include "tools/cli/syntax.h"
+
+/* Words that are still to be laid upon something. */
+struct words {
+    const struct bytes *at;
+    size_t count;
+};
+
+enum fit {
+    FIT_NONE,  /* the words say something else */
+    FIT_PART,  /* the words end inside; what is left of it was written down */
+    FIT_WHOLE, /* covered, and the words were taken */
+};
+
+static void append_word(struct buffer *into, struct bytes word)
+{
+    if (word.size == 0) return;
+    if (into->size > 0) buffer_append_byte(into, ' ');
+    buffer_append(into, word);
+}
+
+static bool is_optional(const struct resp_value *argument)
+{
+    return cli_syntax_has_flag(argument, "optional");
+}
+
+static enum fit fit_all(const struct resp_value *arguments, struct words *words,
+                        struct buffer *rest);
+
+/* One of several: the first that takes the word. */
+static enum fit fit_one_of(const struct resp_value *choices, struct words *words,
+                           struct buffer *rest);
+
+/* Numbers are told from everything else. */
+static bool suits(const char *type, struct bytes word)
+{
+    int64_t integer;
+    double number;
+    if (strcmp(type, "integer") == 0 || strcmp(type, "unix-time") == 0)
+        return number_parse(word, &integer);
+    return strcmp(type, "double") != 0 || number_parse_double(word, &number);
+}
+
+/* The argument once, without regard to its flags. */
+static enum fit fit_once(const struct resp_value *argument, struct words *words,
+                         struct buffer *rest)
+{
+    const char *token = cli_syntax_text(argument, "token");
+    const char *type = cli_syntax_text(argument, "type");
+    const struct resp_value *parts = resp_value_find(argument, "arguments");
+    if (*token != '\0') {
+        if (!bytes_is_word(words->at[0], token)) return FIT_NONE;
+        ++words->at;
+        --words->count;
+        if (strcmp(type, "pure-token") == 0) return FIT_WHOLE;
+    }
+    if (parts != NULL && strcmp(type, "oneof") == 0 && words->count > 0)
+        return fit_one_of(parts, words, rest);
+    if (parts != NULL) return fit_all(parts, words, rest);
+    if (words->count == 0) {
+        const char *shown = cli_syntax_text(argument, "display_text");
+        append_word(rest, bytes_text(*shown != '\0' ? shown : cli_syntax_text(argument, "name")));
+        return FIT_PART;
+    }
+    if (!suits(type, words->at[0])) return FIT_NONE;
+    ++words->at;
+    --words->count;
+    return FIT_WHOLE;
+}
+
+static enum fit fit_one_of(const struct resp_value *choices, struct words *words,
+                           struct buffer *rest)
+{
+    for (size_t i = 0; i < choices->count; ++i) {
+        struct words left = *words;
+        enum fit fit = fit_once(&choices->items[i], &left, rest);
+        if (fit == FIT_NONE) continue;
+        *words = left;
+        return fit;
+    }
+    return FIT_NONE;
+}
+
+/* The argument as often as it may come. */
+static enum fit fit_argument(const struct resp_value *argument, struct words *words,
+                             struct buffer *rest)
+{
+    struct words left = *words;
+    enum fit fit = fit_once(argument, &left, rest);
+    if (fit == FIT_NONE) return FIT_NONE;
+    *words = left;
+    if (!cli_syntax_has_flag(argument, "multiple")) return fit;
+    while (fit == FIT_WHOLE && words->count > 0) {
+        left = *words;
+        fit = fit_once(argument, &left, rest);
+        if (fit != FIT_NONE) *words = left;
+    }
+    if (words->count > 0) return FIT_WHOLE; /* something else follows */
+    if (rest->size > 0) buffer_append_byte(rest, ' ');
+    cli_syntax_append_repeat(argument, rest);
+    return FIT_PART;
+}
+
+/* Which argument the next word belongs to: an optional one from `next` on that was not given yet,
+ * or the first behind them that must be there. */
+static enum fit fit_next(const struct resp_value *arguments, size_t next, bool *is_given,
+                         struct words *words, struct buffer *rest, size_t *found)
+{
+    for (size_t i = next; i < arguments->count; ++i) {
+        const struct resp_value *argument = &arguments->items[i];
+        enum fit fit = is_given[i] ? FIT_NONE : fit_argument(argument, words, rest);
+        *found = i;
+        if (fit != FIT_NONE) return fit;
+        if (!is_optional(argument)) break;
+    }
+    return FIT_NONE;
+}
+
+static enum fit fit_all(const struct resp_value *arguments, struct words *words,
+                        struct buffer *rest)
+{
+    bool *is_given = memory_alloc_zero(arguments->count + 1);
+    size_t next = 0;
+    enum fit fit = FIT_WHOLE;
+    while (words->count > 0 && fit == FIT_WHOLE) {
+        size_t found = arguments->count;
+        fit = fit_next(arguments, next, is_given, words, rest, &found);
+        if (fit == FIT_NONE) break;
+        is_given[found] = true;
+        if (!is_optional(&arguments->items[found])) next = found + 1;
+    }
+    bool is_whole = true;
+    for (size_t i = next; fit != FIT_NONE && words->count == 0 && i < arguments->count; ++i) {
+        if (is_given[i]) continue;
+        struct buffer text = { 0 };
+        cli_syntax_append(&arguments->items[i], &text);
+        append_word(rest, buffer_bytes(&text));
+        buffer_fini(&text);
+        is_whole = false;
+    }
+    memory_free(is_given);
+    /* Words that are left belong to what comes behind this group, if it had any of its own. */
+    if (fit == FIT_NONE) return next > 0 && words->count > 0 ? FIT_WHOLE : FIT_NONE;
+    return is_whole ? fit : FIT_PART;
+}
+
+/* The command that the words start with, whose own words are taken; NULL: none. */
+static const struct resp_value *find_command(const struct resp_value *docs, struct words *words)
+{
+    for (size_t i = 0; i + 1 < docs->count && words->count > 0; i += 2) {
+        struct bytes name = docs->items[i].text;
+        ptrdiff_t bar = bytes_index_of(name, '|');
+        if (bar >= 0) name = bytes_from(name, (size_t)bar + 1);
+        if (!bytes_equal_nocase(name, words->at[0])) continue;
+        const struct resp_value *facts = &docs->items[i + 1];
+        const struct resp_value *children = resp_value_find(facts, "subcommands");
+        ++words->at;
+        --words->count;
+        return children != NULL ? find_command(children, words) : facts;
+    }
+    return NULL;
+}
+
+void cli_hint(const struct resp_value *docs, struct bytes line, struct buffer *into)
+{
+    struct request typed;
+    request_init(&typed);
+    bool is_whole = request_split_line(line, &typed);
+    struct words words = { .at = typed.argv, .count = typed.argc };
+    if (is_whole && words.count > 0 && line.data[line.size - 1] != ' ') --words.count;
+    const struct resp_value *facts = is_whole ? find_command(docs, &words) : NULL;
+    const struct resp_value *arguments = facts != NULL ? resp_value_find(facts, "arguments") : NULL;
+    if (arguments != NULL) {
+        size_t size = into->size;
+        fit_all(arguments, &words, into);
+        if (words.count > 0) into->size = size; /* more than it takes */
+    }
+    request_fini(&typed);
+}

@@ -1,0 +1,21 @@
+/* What eir-cli does besides running commands: a function a mode, which answers with the exit
+ * status of the program. Their files carry the same name. */
+#ifndef EIR_TOOLS_CLI_MODES_H
+#define EIR_TOOLS_CLI_MODES_H
+
+#include "tools/cli/link.h"
+
+int cli_scan(struct cli_link *link);    /* --scan */
+int cli_bigkeys(struct cli_link *link); /* --bigkeys, --memkeys */
+int cli_hotkeys(struct cli_link *link);
+int cli_stat(struct cli_link *link);
+int cli_latency(struct cli_link *link); /* --latency, --latency-history */
+int cli_latency_dist(struct cli_link *link);
+int cli_intrinsic_latency(const struct cli_options *options);
+int cli_lru_test(struct cli_link *link);
+int cli_rdb(struct cli_link *link); /* --rdb, --functions-rdb */
+int cli_replica(struct cli_link *link);
+int cli_eval(struct cli_link *link);
+int cli_print_hint(struct cli_link *link); /* --test_hint: what the prompt would show */
+
+#endif

@@ -1,0 +1,618 @@
+/* Reading the options: one row per option, one handler per kind of effect. */
+#include "tools/cli/options.h"
+
+#include "base/memory.h"
+#include "base/number.h"
+#include "os/terminal.h"
+#include "resp/request.h"
+#include "tools/common/uri.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+struct reading {
+    struct cli_options *options;
+    const char *name;  /* of the option at hand */
+    const char *value; /* its argument, if its row says that it takes one */
+};
+
+static bool refuse(const char *format, const char *text)
+{
+    fprintf(stderr, format, text);
+    fputc('\n', stderr);
+    return false;
+}
+
+static void replace_text(char **text, struct bytes with)
+{
+    memory_free(*text);
+    *text = bytes_copy_text(with);
+}
+
+/* --- Handlers --- */
+
+static bool set_host(struct reading *at)
+{
+    replace_text(&at->options->host, bytes_text(at->value));
+    return true;
+}
+
+static bool read_port(struct bytes text, uint16_t *port)
+{
+    int64_t number;
+    if (!number_parse(text, &number) || number < 0 || number > 65535)
+        return refuse("%s", "Invalid server port.");
+    *port = (uint16_t)number;
+    return true;
+}
+
+static bool set_port(struct reading *at)
+{
+    return read_port(bytes_text(at->value), &at->options->port);
+}
+
+static bool set_socket(struct reading *at)
+{
+    at->options->socket_path = at->value;
+    return true;
+}
+
+static bool set_user(struct reading *at)
+{
+    replace_text(&at->options->user, bytes_text(at->value));
+    return true;
+}
+
+static bool set_password(struct reading *at)
+{
+    replace_text(&at->options->password, bytes_text(at->value));
+    at->options->shows_password = true;
+    return true;
+}
+
+static bool set_no_warning(struct reading *at)
+{
+    at->options->is_quiet_of_password = true;
+    return true;
+}
+
+static bool set_asks_password(struct reading *at)
+{
+    at->options->asks_password = true;
+    return true;
+}
+
+static bool set_uri(struct reading *at)
+{
+    struct cli_options *options = at->options;
+    struct uri uri;
+    const char *fault = uri_read(&uri, bytes_text(at->value));
+    options->tls.is_wanted |= uri.is_tls;
+    options->shows_password |= uri.password != NULL;
+    uri_take(&uri.user, &options->user);
+    uri_take(&uri.password, &options->password);
+    uri_take(&uri.host, &options->host);
+    if (uri.port >= 0) options->port = (uint16_t)uri.port;
+    if (uri.database >= 0) options->database = (int)uri.database;
+    uri_fini(&uri);
+    return fault == NULL || refuse("%s", fault);
+}
+
+/* As shell scripts write numbers: "07" and "+7" are 7. What is no number must not count as 0. */
+static bool read_integer(struct reading *at, int64_t low, int64_t high, int64_t *number)
+{
+    char *end;
+    *number = strtoll(at->value, &end, 10);
+    if (end != at->value && bytes_trim(bytes_text(end)).size == 0 && *number >= low &&
+        *number <= high)
+        return true;
+    fprintf(stderr, "Invalid number for %s: '%s'\n", at->name, at->value);
+    return false;
+}
+
+static bool set_database(struct reading *at)
+{
+    int64_t database;
+    if (!read_integer(at, INT32_MIN, INT32_MAX, &database)) return false;
+    at->options->database = (int)database;
+    return true;
+}
+
+static bool set_protocol(struct reading *at)
+{
+    int protocol = at->name[1] - '0';
+    if (at->options->protocol != 0 && at->options->protocol != protocol)
+        return refuse("%s", "Options -2 and -3 are mutually exclusive.");
+    at->options->protocol = protocol;
+    return true;
+}
+
+static bool set_family(struct reading *at)
+{
+    at->options->family = at->name[1] == '4' ? CONNECT_IP4_FIRST : CONNECT_IP6_FIRST;
+    return true;
+}
+
+/* Seconds with decimals, as microseconds. */
+static bool read_seconds(const char *text, time_us *value)
+{
+    double seconds;
+    if (!number_parse_double(bytes_text(text), &seconds) || seconds < 0 || seconds > 1e9)
+        return false;
+    *value = (time_us)(seconds * 1e6);
+    return true;
+}
+
+static bool set_timeout(struct reading *at)
+{
+    time_us timeout;
+    if (!read_seconds(at->value, &timeout))
+        return refuse("%s", "Invalid connection timeout for -t.");
+    at->options->timeout_ms = timeout / 1000;
+    return true;
+}
+
+static bool set_repeat(struct reading *at)
+{
+    return read_integer(at, INT64_MIN, INT64_MAX, &at->options->repeat);
+}
+
+static bool set_interval(struct reading *at)
+{
+    return read_seconds(at->value, &at->options->interval_us) ||
+           refuse("%s", "Invalid interval for -i.");
+}
+
+static bool set_format(struct reading *at)
+{
+    static const struct {
+        const char *name;
+        enum cli_format format;
+    } formats[] = {
+        { "--raw", CLI_FORMAT_RAW },
+        { "--no-raw", CLI_FORMAT_TERMINAL },
+        { "--csv", CLI_FORMAT_CSV },
+        { "--json", CLI_FORMAT_JSON },
+        { "--quoted-json", CLI_FORMAT_QUOTED_JSON },
+    };
+    for (size_t i = 0; i < COUNT_OF(formats); ++i)
+        if (strcmp(formats[i].name, at->name) == 0) at->options->format = formats[i].format;
+    return true;
+}
+
+static bool set_item_delimiter(struct reading *at)
+{
+    at->options->item_delimiter = at->value;
+    return true;
+}
+
+static bool set_reply_delimiter(struct reading *at)
+{
+    at->options->reply_delimiter = at->value;
+    return true;
+}
+
+static bool set_redirects(struct reading *at)
+{
+    at->options->follows_redirects = true;
+    return true;
+}
+
+static bool set_fails(struct reading *at)
+{
+    at->options->fails_on_error = true;
+    return true;
+}
+
+static bool set_last_argument(struct reading *at)
+{
+    at->options->reads_last_argument = true;
+    return true;
+}
+
+static bool set_tag(struct reading *at)
+{
+    at->options->tag = at->value;
+    return true;
+}
+
+static bool set_quoted_input(struct reading *at)
+{
+    at->options->has_quoted_input = true;
+    return true;
+}
+
+static bool set_pushes(struct reading *at)
+{
+    char first = at->value[0];
+    if (strchr("yYnN", first) == NULL || first == '\0')
+        fprintf(stderr, "Unknown --show-pushes value '%s' (valid: '[y]es', '[n]o')\n", at->value);
+    else
+        at->options->shows_pushes = first == 'y' || first == 'Y';
+    return true;
+}
+
+static void choose_mode(struct reading *at, enum cli_mode mode)
+{
+    at->options->mode = MIN(at->options->mode, mode);
+}
+
+static bool set_mode(struct reading *at)
+{
+    static const struct {
+        const char *name;
+        enum cli_mode mode;
+    } modes[] = {
+        { "--pipe", CLI_MODE_PIPE },
+        { "--scan", CLI_MODE_SCAN },
+        { "--bigkeys", CLI_MODE_BIGKEYS },
+        { "--memkeys", CLI_MODE_MEMKEYS },
+        { "--hotkeys", CLI_MODE_HOTKEYS },
+        { "--stat", CLI_MODE_STAT },
+        { "--latency", CLI_MODE_LATENCY },
+        { "--latency-history", CLI_MODE_LATENCY_HISTORY },
+        { "--latency-dist", CLI_MODE_LATENCY_DIST },
+        { "--replica", CLI_MODE_REPLICA },
+        { "--help", CLI_MODE_HELP },
+        { "--version", CLI_MODE_VERSION },
+        { "-v", CLI_MODE_VERSION },
+    };
+    for (size_t i = 0; i < COUNT_OF(modes); ++i)
+        if (strcmp(modes[i].name, at->name) == 0) choose_mode(at, modes[i].mode);
+    return true;
+}
+
+static bool set_cluster(struct reading *at)
+{
+    choose_mode(at, CLI_MODE_CLUSTER);
+    at->options->cluster.verb = at->value;
+    return true;
+}
+
+static bool set_script(struct reading *at)
+{
+    choose_mode(at, CLI_MODE_EVAL);
+    at->options->script_path = at->value;
+    return true;
+}
+
+static bool set_pipe_timeout(struct reading *at)
+{
+    time_us timeout;
+    if (!read_seconds(at->value, &timeout)) return refuse("%s", "Invalid --pipe-timeout.");
+    at->options->pipe_timeout_ms = timeout == 0 ? TIME_NEVER : timeout / 1000;
+    return true;
+}
+
+static bool set_pattern(struct reading *at)
+{
+    buffer_clear(&at->options->pattern);
+    buffer_append_text(&at->options->pattern, at->value);
+    at->options->has_pattern = true;
+    return true;
+}
+
+static bool set_quoted_pattern(struct reading *at)
+{
+    buffer_clear(&at->options->pattern);
+    at->options->has_pattern = true;
+    return cli_options_unquote(at->value, &at->options->pattern) ||
+           refuse("%s", "Invalid quoted string specified for --quoted-pattern.");
+}
+
+static bool read_count(struct reading *at, int64_t low, int64_t *count)
+{
+    if (number_parse(bytes_text(at->value), count) && *count >= low) return true;
+    fprintf(stderr, "Invalid number for %s: '%s'\n", at->name, at->value);
+    return false;
+}
+
+static bool set_count(struct reading *at)
+{
+    int64_t count;
+    at->options->count = at->value;
+    return read_count(at, 1, &count);
+}
+
+static bool set_samples(struct reading *at)
+{
+    choose_mode(at, CLI_MODE_MEMKEYS);
+    return read_count(at, 0, &at->options->samples);
+}
+
+#define HOTKEYS_MAX 1000000
+
+static bool set_hotkeys_count(struct reading *at)
+{
+    int64_t count;
+    choose_mode(at, CLI_MODE_HOTKEYS);
+    if (!read_count(at, 1, &count)) return false;
+    at->options->hotkeys_count = (size_t)MIN(count, HOTKEYS_MAX);
+    return true;
+}
+
+static bool set_lru_test(struct reading *at)
+{
+    int64_t count;
+    choose_mode(at, CLI_MODE_LRU_TEST);
+    if (!read_count(at, 1, &count)) return false;
+    at->options->lru_keys = (uint64_t)count;
+    return true;
+}
+
+static bool set_intrinsic_latency(struct reading *at)
+{
+    choose_mode(at, CLI_MODE_INTRINSIC_LATENCY);
+    return read_seconds(at->value, &at->options->intrinsic_us) ||
+           refuse("%s", "Invalid time for --intrinsic-latency.");
+}
+
+static bool set_rdb(struct reading *at)
+{
+    bool is_whole = strcmp(at->name, "--rdb") == 0;
+    choose_mode(at, is_whole ? CLI_MODE_RDB : CLI_MODE_FUNCTIONS_RDB);
+    at->options->path = at->value;
+    return true;
+}
+
+static bool set_debugger(struct reading *at)
+{
+    at->options->debugs_script = true;
+    at->options->blocks_debugged = strcmp(at->name, "--ldb-sync-mode") == 0;
+    return true;
+}
+
+static bool set_hint(struct reading *at)
+{
+    choose_mode(at, CLI_MODE_HINT);
+    at->options->line = at->value;
+    return true;
+}
+
+static bool set_mptcp(struct reading *at)
+{
+    at->options->is_multipath = true;
+    return true;
+}
+
+/* What valkey-cli takes and what has no effect here: --verbose is about --cluster. */
+static bool ignore(struct reading *at)
+{
+    (void)at;
+    return true;
+}
+
+static bool set_tls(struct reading *at)
+{
+    struct channel_tls *tls = &at->options->tls;
+    if (strcmp(at->name, "--tls") == 0) tls->is_wanted = true;
+    if (strcmp(at->name, "--sni") == 0) tls->name = at->value;
+    if (strcmp(at->name, "--cacert") == 0) tls->options.ca_file = at->value;
+    if (strcmp(at->name, "--cacertdir") == 0) tls->options.ca_folder = at->value;
+    if (strcmp(at->name, "--insecure") == 0) tls->options.trusts_all = true;
+    if (strcmp(at->name, "--cert") == 0) tls->options.client.certificate_file = at->value;
+    if (strcmp(at->name, "--key") == 0) tls->options.client.key_file = at->value;
+    if (strcmp(at->name, "--tls-ciphers") == 0) tls->options.ciphers = at->value;
+    if (strcmp(at->name, "--tls-ciphersuites") == 0) tls->options.ciphersuites = at->value;
+    return true;
+}
+
+/* --- Rows --- */
+
+struct option_row {
+    const char *name;
+    bool (*apply)(struct reading *at);
+    const char *argument; /* what its value is; NULL: it takes none */
+    const char *help;     /* NULL: not shown */
+};
+
+/* clang-format off */
+static const struct option_row rows[] = {
+    { "-h", set_host, "<hostname>", "Server hostname (default: 127.0.0.1)." },
+    { "-p", set_port, "<port>", "Server port (default: 6379)." },
+    { "-t", set_timeout, "<seconds>",
+      "Time-out of connecting; decimals allowed (default: none)." },
+    { "-s", set_socket, "<path>", "Unix socket, instead of hostname and port." },
+    { "-a", set_password, "<password>",
+      "Password; safer in the environment: VALKEYCLI_AUTH." },
+    { "--user", set_user, "<name>", "User of AUTH." },
+    { "--pass", set_password, "<password>", "The same as -a." },
+    { "--askpass", set_asks_password, NULL, "Ask for the password." },
+    { "--no-auth-warning", set_no_warning, NULL,
+      "No warning about a password on the command line." },
+    { "-u", set_uri, "<uri>", "valkey://user:password@host:port/database" },
+    { "-n", set_database, "<number>", "Database number." },
+    { "-2", set_protocol, NULL, "Use RESP2." },
+    { "-3", set_protocol, NULL, "Use RESP3." },
+    { "-4", set_family, NULL, "Prefer IPv4." },
+    { "-6", set_family, NULL, "Prefer IPv6." },
+    { "-c", set_redirects, NULL, "Cluster: follow MOVED and ASK." },
+    { "-e", set_fails, NULL, "Exit with an error code when the command fails." },
+    { "-r", set_repeat, "<count>", "Run the command that often (-1: for ever)." },
+    { "-i", set_interval, "<seconds>", "Pause between repetitions; decimals allowed." },
+    { "-x", set_last_argument, NULL, "Read the last argument from standard input." },
+    { "-X", set_tag, "<tag>", "Read the argument <tag> from standard input." },
+    { "-d", set_item_delimiter, "<text>",
+      "Between items of a raw reply (default: line end)." },
+    { "-D", set_reply_delimiter, "<text>", "Behind a raw reply (default: line end)." },
+    { "--raw", set_format, NULL, "Plain replies (default when output is no terminal)." },
+    { "--no-raw", set_format, NULL, "Replies as on a terminal." },
+    { "--csv", set_format, NULL, "Replies as CSV." },
+    { "--json", set_format, NULL, "Replies as JSON (RESP3 unless -2 is given)." },
+    { "--quoted-json", set_format, NULL, "The same in ASCII only." },
+    { "--quoted-input", set_quoted_input, NULL, "Arguments are quoted strings." },
+    { "--show-pushes", set_pushes, "<yn>", "Print RESP3 pushes (default: on a terminal)." },
+    { "--pipe", set_mode, NULL, "Send requests from standard input, count the replies." },
+    { "--pipe-timeout", set_pipe_timeout, "<seconds>",
+      "Give up when no reply comes that long (default: 30)." },
+    { "--scan", set_mode, NULL, "List keys with SCAN." },
+    { "--bigkeys", set_mode, NULL, "Look for keys with many elements, type by type." },
+    { "--memkeys", set_mode, NULL, "Look for keys that take much memory." },
+    { "--memkeys-samples", set_samples, "<count>",
+      "The same; look at that many elements of a key (0: all)." },
+    { "--hotkeys", set_mode, NULL,
+      "Look for keys that are used often; needs an LFU maxmemory-policy." },
+    { "--hotkeys-count", set_hotkeys_count, "<count>", "The same; list that many (default: 16)." },
+    { "--pattern", set_pattern, "<glob>", "Which keys (--scan, --bigkeys, --memkeys, --hotkeys)." },
+    { "--quoted-pattern", set_quoted_pattern, "<glob>", "The same as a quoted string." },
+    { "--count", set_count, "<count>", "How many keys a step of SCAN (default: 10)." },
+    { "--stat", set_mode, NULL, "A line about the server every second (or as -i says)." },
+    { "--latency", set_mode, NULL, "How long a PING takes; on a terminal until Ctrl-C." },
+    { "--latency-history", set_mode, NULL, "The same, anew every 15 seconds (or as -i says)." },
+    { "--latency-dist", set_mode, NULL, "The same as a spectrum in 256 colours." },
+    { "--intrinsic-latency", set_intrinsic_latency, "<seconds>",
+      "How long this machine lets a program wait; needs no server." },
+    { "--lru-test", set_lru_test, "<keys>",
+      "Use the server as a cache, 80% of requests for 20% of the keys." },
+    { "--rdb", set_rdb, "<file>",
+      "Write a snapshot of the server to a file (-: standard output)." },
+    { "--functions-rdb", set_rdb, "<file>", "The same with functions only, without keys." },
+    { "--replica", set_mode, NULL, "Print the commands that a replica gets." },
+    { "--eval", set_script, "<file>",
+      "Run a script; arguments: keys, a comma, other arguments." },
+    { "--ldb", set_debugger, NULL, "Debug the script of --eval at a Valkey server." },
+    { "--ldb-sync-mode", set_debugger, NULL,
+      "The same; the server waits and keeps what the script wrote." },
+    { "--tls", set_tls, NULL, "Connect with TLS." },
+    { "--sni", set_tls, "<host>", "The name of the server that TLS asks for." },
+    { "--cacert", set_tls, "<file>", "Authorities to trust (default: the system's)." },
+    { "--cacertdir", set_tls, "<dir>", "A folder of them." },
+    { "--insecure", set_tls, NULL, "Do not check the server's certificate." },
+    { "--cert", set_tls, "<file>", "Certificate to show." },
+    { "--key", set_tls, "<file>", "Its private key." },
+    { "--tls-ciphers", set_tls, "<list>", "Ciphers up to TLS 1.2." },
+    { "--tls-ciphersuites", set_tls, "<list>", "Cipher suites of TLS 1.3." },
+    { "--mptcp", set_mptcp, NULL, "Connect by Multipath TCP." },
+    { "--verbose", ignore, NULL, "Say more (--cluster)." },
+    { "--cluster", set_cluster, "<verb>", "Manage a cluster; --cluster help lists the verbs." },
+    { "--help", set_mode, NULL, "This text." },
+    { "--version", set_mode, NULL, "The version." },
+    { "-v", set_mode, NULL, NULL },
+    { "--test_hint", set_hint, "<line>", NULL },
+};
+/* clang-format on */
+
+static const struct option_row *row_find(const char *name)
+{
+    for (size_t i = 0; i < COUNT_OF(rows); ++i)
+        if (strcmp(rows[i].name, name) == 0) return &rows[i];
+    return NULL;
+}
+
+void cli_options_print_help(void)
+{
+    printf("eir-cli %s\n\nUsage: eir-cli [OPTIONS] [command [argument ...]]\n", EIR_VERSION);
+    for (size_t i = 0; i < COUNT_OF(rows); ++i)
+        if (rows[i].help != NULL)
+            printf("  %-19s %-11s %s\n", rows[i].name,
+                   rows[i].argument != NULL ? rows[i].argument : "", rows[i].help);
+    printf("\nExamples:\n"
+           "  eir-cli -r 100 -i 1 INFO memory | grep used_memory_human:\n"
+           "  eir-cli -x SET greeting < greeting.txt\n"
+           "  eir-cli --scan --pattern 'user:*'\n"
+           "  eir-cli --eval script.lua key1 key2 , argument1\n"
+           "\nWithout a command eir-cli starts a prompt; 'help' there says what it knows.\n");
+}
+
+static void read_environment(struct cli_options *options)
+{
+    const char *password = getenv("VALKEYCLI_AUTH");
+    if (password == NULL) password = getenv("REDISCLI_AUTH");
+    if (password != NULL && *password != '\0')
+        replace_text(&options->password, bytes_text(password));
+}
+
+/* What each option alone cannot know. */
+static bool check_together(const struct cli_options *options)
+{
+    bool has_tag = false;
+    for (size_t i = 0; options->tag != NULL && i < options->argc; ++i)
+        has_tag = has_tag || strcmp(options->argv[i], options->tag) == 0;
+    if (options->debugs_script && options->script_path == NULL)
+        return refuse("%s", "Options --ldb and --ldb-sync-mode require --eval.");
+    if (options->debugs_script && cli_options_wants_json(options))
+        return refuse("%s", "The debugger of --ldb prints no JSON.");
+    if (options->tag != NULL && options->reads_last_argument)
+        return refuse("%s", "Options -x and -X are mutually exclusive.");
+    if (options->tag != NULL && !has_tag && options->argc > 0)
+        return refuse("%s", "Using -X option but stdin tag not match.");
+    return true;
+}
+
+bool cli_options_read(struct cli_options *options, int argc, char **argv)
+{
+    bool is_terminal = terminal_is_attached(TERMINAL_OUT);
+    *options = (struct cli_options){ .mode = CLI_MODE_COMMAND,
+                                     .host = memory_copy_text("127.0.0.1"),
+                                     .port = 6379,
+                                     .repeat = 1,
+                                     .item_delimiter = "\n",
+                                     .reply_delimiter = "\n",
+                                     .shows_pushes = is_terminal,
+                                     .samples = -1,
+                                     .hotkeys_count = 16,
+                                     .pipe_timeout_ms = 30000 };
+    cluster_options_init(&options->cluster);
+    read_environment(options);
+    int index = 1;
+    for (; index < argc && argv[index][0] == '-'; ++index) {
+        struct reading at = { .options = options, .name = argv[index] };
+        const struct option_row *row = row_find(at.name);
+        int taken = 0; /* words of an option of --cluster */
+        if (row == NULL)
+            taken = cluster_options_take(&options->cluster, (size_t)(argc - index), argv + index);
+        if (taken < 0) return false;
+        bool is_complete =
+            taken > 0 || (row != NULL && (row->argument == NULL || index + 1 < argc));
+        if (strcmp(at.name, "-h") == 0 && !is_complete) {
+            options->mode = CLI_MODE_HELP;
+            return true;
+        }
+        if (!is_complete)
+            return refuse("Unrecognized option or bad number of args for: '%s'", at.name);
+        if (taken > 0) index += taken - 1;
+        if (row != NULL && row->argument != NULL) at.value = argv[++index];
+        if (row != NULL && !row->apply(&at)) return false;
+        index += (int)cluster_options_take_words(&options->cluster, (size_t)(argc - index - 1),
+                                                 argv + index + 1);
+    }
+    options->argc = (size_t)(argc - index);
+    options->argv = argv + index;
+    if (!check_together(options)) return false;
+    /* Without AUTH the commands would run as the default user. A nopass user takes any password. */
+    if (options->user != NULL && options->password == NULL)
+        options->password = memory_copy_text("");
+    if (options->format == CLI_FORMAT_AUTO)
+        options->format = is_terminal ? CLI_FORMAT_TERMINAL : CLI_FORMAT_RAW;
+    if (cli_options_wants_json(options) && options->protocol == 0) options->protocol = 3;
+    char why[256];
+    return channel_tls_prepare(&options->tls, why, sizeof(why)) || refuse("%s", why);
+}
+
+void cli_options_fini(struct cli_options *options)
+{
+    tls_setup_destroy(options->tls.setup);
+    memory_free(options->host);
+    memory_free(options->user);
+    memory_free(options->password);
+    buffer_fini(&options->pattern);
+}
+
+bool cli_options_wants_json(const struct cli_options *options)
+{
+    return options->format == CLI_FORMAT_JSON || options->format == CLI_FORMAT_QUOTED_JSON;
+}
+
+FILE *cli_options_notes(const struct cli_options *options)
+{
+    return cli_options_wants_json(options) ? stderr : stdout;
+}
+
+bool cli_options_unquote(const char *text, struct buffer *into)
+{
+    struct request words;
+    request_init(&words);
+    bool is_right = request_split_line(bytes_text(text), &words) && words.argc == 1;
+    if (is_right) buffer_append(into, words.argv[0]);
+    request_fini(&words);
+    return is_right;
+}

@@ -1,0 +1,79 @@
+/* --rdb and --functions-rdb: a snapshot over the network, as replicas get theirs. */
+#include "tools/cli/modes.h"
+
+#include "base/number.h"
+#include "os/disk.h"
+#include "os/terminal.h"
+#include "tools/cli/sync_file.h"
+#include "tools/cli/transfer.h"
+#include <stdio.h>
+
+static void say_start(const char *path, const struct sync_file *state)
+{
+    if (state->size == 0)
+        fprintf(stderr,
+                "SYNC sent to primary, writing bytes of bulk transfer until EOF marker to '%s'\n",
+                path);
+    else
+        fprintf(stderr, "SYNC sent to primary, writing %llu bytes to '%s'\n",
+                (unsigned long long)state->size, path);
+}
+
+/* One line that is written over and over. */
+static void show_progress(const struct sync_file *state)
+{
+    char received[NUMBER_TEXT_MAX];
+    char size[NUMBER_TEXT_MAX];
+    number_print_human(state->received, received);
+    number_print_human(state->size, size);
+    if (state->size == 0)
+        fprintf(stderr, "\r\x1b[K%s", received);
+    else
+        fprintf(stderr, "\r\x1b[K%s of %s", received, size);
+}
+
+static void on_progress(const char *path, const struct sync_file *state)
+{
+    bool is_terminal = terminal_is_attached(TERMINAL_ERROR);
+    if (!state->is_over) {
+        if (state->received == 0) say_start(path, state);
+        if (state->received > 0 && is_terminal) show_progress(state);
+        return;
+    }
+    if (is_terminal) fprintf(stderr, "\r\x1b[K");
+    if (state->size > 0)
+        fprintf(stderr, "Transfer finished with success.\n");
+    else
+        fprintf(stderr, "Transfer finished with success after %llu bytes\n",
+                (unsigned long long)state->received);
+}
+
+/* Older servers refuse what they do not know, and send the whole stream: its end is found. */
+static enum err wish_for_all(struct cli_link *link)
+{
+    enum err err = cli_transfer_tell(link, "capa", "eof");
+    if (!err || err == ERR_UNSUPPORTED) err = cli_transfer_tell(link, "rdb-only", "1");
+    return err == ERR_UNSUPPORTED ? ERR_NONE : err;
+}
+
+/* Here a refusal matters: the file would hold the keys too. */
+static enum err wish_for_functions(struct cli_link *link)
+{
+    enum err err = wish_for_all(link);
+    if (!err) err = cli_transfer_tell(link, "rdb-filter-only", "functions");
+    if (err == ERR_UNSUPPORTED)
+        fprintf(stderr, "Failed requesting functions only RDB from server, aborting\n");
+    return err;
+}
+
+int cli_rdb(struct cli_link *link)
+{
+    const struct cli_options *options = link->options;
+    if (cli_link_open(link)) return 1;
+    struct disk *disk = os_disk_create();
+    bool is_whole = options->mode == CLI_MODE_RDB;
+    enum err err = sync_file_fetch_as(link, disk, options->path,
+                                      is_whole ? wish_for_all : wish_for_functions, on_progress);
+    os_disk_destroy(disk);
+    return err ? 1 : 0;
+}

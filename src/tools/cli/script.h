@@ -1,0 +1,19 @@
+/* The script of --eval as an EVAL command. */
+#ifndef EIR_TOOLS_CLI_SCRIPT_H
+#define EIR_TOOLS_CLI_SCRIPT_H
+
+#include "tools/cli/options.h"
+
+/* EVAL script numkeys key ... argument ... */
+struct cli_script {
+    struct buffer text;
+    struct buffer key_count;
+    struct bytes *argv; /* owned */
+    size_t argc;
+};
+
+/* Reads the file anew each time; false when that failed, which was said. */
+bool cli_script_read(struct cli_script *script, const struct cli_options *options);
+void cli_script_fini(struct cli_script *script);
+
+#endif

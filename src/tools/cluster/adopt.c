@@ -1,0 +1,138 @@
+/* Making a mess tidy: a slot that nobody serves, that several claim, or whose keys lie about.
+ *
+ * The owner's claim gets a new epoch, so it wins over everything that is still told. Who holds keys
+ * without owning the slot is set to import it: only then may it serve MIGRATE for them. */
+#include "tools/cluster/adopt.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include "base/number.h"
+#include <stdio.h>
+
+int64_t *adopt_count_keys(struct view *view, size_t slot)
+{
+    int64_t *keys = memory_alloc_zero(view->count * sizeof(*keys));
+    for (size_t i = 0; i < view->count; ++i) {
+        if (view->servers[i]->self.is_replica) continue;
+        keys[i] = server_count_keys(view->servers[i], slot);
+        if (keys[i] >= 0) continue;
+        memory_free(keys);
+        return NULL;
+    }
+    return keys;
+}
+
+struct server *adopt_choose(struct view *view, const int64_t *keys, size_t slot, bool only_owners)
+{
+    struct server *best = NULL;
+    int64_t most = 0;
+    for (size_t i = 0; i < view->count; ++i) {
+        struct server *server = view->servers[i];
+        if (server->self.is_replica || (only_owners && !slot_set_has(&server->self.slots, slot)))
+            continue;
+        bool is_better = best == NULL || keys[i] > most ||
+                         (keys[i] == most && server->self.slots.count < best->self.slots.count);
+        if (!is_better) continue;
+        best = server;
+        most = keys[i];
+    }
+    ensure(best != NULL);
+    return best;
+}
+
+/* CLUSTER DELSLOTS or ADDSLOTS. That there is nothing to delete is no error here. */
+static bool change_claim(struct server *server, const char *order, size_t slot, bool may_fail)
+{
+    char number[NUMBER_TEXT_MAX];
+    snprintf(number, sizeof(number), "%zu", slot);
+    struct bytes argv[] = { BYTES("CLUSTER"), bytes_text(order), bytes_text(number) };
+    struct resp_value *value = server_try(server, 3, argv);
+    bool is_good = value != NULL && (may_fail || value->type != RESP_ERROR);
+    if (value != NULL && !is_good) server_say_error(server, value);
+    resp_value_destroy(value);
+    return is_good;
+}
+
+static bool claim(struct server *owner, size_t slot)
+{
+    if (slot_set_has(&owner->self.slots, slot))
+        return server_order(owner, "CLUSTER", "BUMPEPOCH", NULL);
+    /* It may think that somebody else owns the slot: one who is gone, or gave it up. */
+    if (!change_claim(owner, "DELSLOTS", slot, true) ||
+        !change_claim(owner, "ADDSLOTS", slot, false))
+        return false;
+    slot_set_add(&owner->self.slots, slot);
+    return server_order(owner, "CLUSTER", "BUMPEPOCH", NULL);
+}
+
+static bool bring_keys(struct mover *mover, struct server *from, struct server *owner, size_t slot)
+{
+    voice_say(mover->view->voice, VOICE_PLAIN, "Moving slot %zu from %s to %s", slot, from->address,
+              owner->address);
+    /* It may not have heard yet who owns the slot, and serves nothing of a slot without an owner.
+     */
+    bool is_good = server_set_slot(from, slot, "NODE", owner->self.id) &&
+                   server_set_slot(from, slot, "IMPORTING", owner->self.id) &&
+                   mover_move_keys(mover, from, owner, slot);
+    voice_say(mover->view->voice, VOICE_PLAIN, "\n");
+    return is_good;
+}
+
+static bool is_open(const struct server *server, size_t slot)
+{
+    for (size_t i = 0; i < server->self.open_count; ++i)
+        if (server->self.open[i].slot == slot) return true;
+    return false;
+}
+
+/* Nothing is changed where somebody cannot give his keys away. */
+static bool can_gather(struct mover *mover, const struct server *owner, size_t slot,
+                       const int64_t *keys)
+{
+    struct slot_set one = { 0 };
+    slot_set_add(&one, slot);
+    for (size_t i = 0; i < mover->view->count; ++i)
+        if (mover->view->servers[i] != owner && keys[i] > 0 &&
+            !mover_can(mover, mover->view->servers[i], &one))
+            return false;
+    return true;
+}
+
+bool adopt_claim(struct mover *mover, struct server *owner, size_t slot, const int64_t *keys)
+{
+    struct view *view = mover->view;
+    if (!can_gather(mover, owner, slot, keys)) return false;
+    if (is_open(owner, slot) && !server_set_slot(owner, slot, "STABLE", NULL)) return false;
+    bool is_contested = !slot_set_has(&owner->self.slots, slot);
+    for (size_t i = 0; i < view->count; ++i)
+        if (view->servers[i] != owner)
+            is_contested |= slot_set_has(&view->servers[i]->self.slots, slot);
+    if (is_contested && !claim(owner, slot)) return false;
+    for (size_t i = 0; i < view->count; ++i) {
+        struct server *server = view->servers[i];
+        if (server == owner || !slot_set_has(&server->self.slots, slot)) continue;
+        if (!change_claim(server, "DELSLOTS", slot, true)) return false;
+        slot_set_remove(&server->self.slots, slot);
+    }
+    return true;
+}
+
+bool adopt_gather(struct mover *mover, struct server *owner, size_t slot, const int64_t *keys)
+{
+    struct view *view = mover->view;
+    for (size_t i = 0; i < view->count; ++i) {
+        struct server *server = view->servers[i];
+        if (server == owner || server->self.is_replica) continue;
+        if (keys[i] > 0 && !bring_keys(mover, server, owner, slot)) return false;
+        if (keys[i] == 0 && !is_open(server, slot)) continue;
+        voice_say(view->voice, VOICE_TITLE, ">>> Setting %zu as STABLE in %s\n", slot,
+                  server->address);
+        if (!server_set_slot(server, slot, "STABLE", NULL)) return false;
+    }
+    return true;
+}
+
+bool adopt_slot(struct mover *mover, struct server *owner, size_t slot, const int64_t *keys)
+{
+    return adopt_claim(mover, owner, slot, keys) && adopt_gather(mover, owner, slot, keys);
+}

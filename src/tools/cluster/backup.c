@@ -1,0 +1,152 @@
+/* The verb backup: a snapshot of every primary, and nodes.json, which says who had which slots. */
+#include "tools/cli/sync_file.h"
+#include "tools/cluster/check.h"
+#include "tools/cluster/json.h"
+#include "tools/cluster/run.h"
+
+#include "base/number.h"
+#include "os/disk.h"
+#include "os/terminal.h"
+#include <stdio.h>
+
+/* While a primary prepares its snapshot it sends a line end every second, unless it is forking. */
+#define SNAPSHOT_SILENCE_MS 10000
+
+static void say_start(const char *path, const struct sync_file *state)
+{
+    if (state->size > 0)
+        voice_complain("SYNC sent to primary, writing %llu bytes to '%s'\n",
+                       (unsigned long long)state->size, path);
+    else
+        voice_complain("SYNC sent to primary, writing to '%s'\n", path);
+}
+
+static void say_progress(const char *path, const struct sync_file *state)
+{
+    char received[NUMBER_TEXT_MAX];
+    char size[NUMBER_TEXT_MAX];
+    if (state->received == 0 && !state->is_over) say_start(path, state);
+    if (state->received == 0 || !terminal_is_attached(TERMINAL_ERROR)) return;
+    number_print_human(state->received, received);
+    number_print_human(state->size, size);
+    if (state->is_over)
+        fprintf(stderr, "\r\x1b[K");
+    else
+        fprintf(stderr, "\r\x1b[K%s%s%s", received, state->size > 0 ? " of " : "",
+                state->size > 0 ? size : "");
+}
+
+static void write_open(struct json *json, const char *name, const struct member *self,
+                       bool is_importing)
+{
+    bool has_begun = false;
+    for (size_t i = 0; i < self->open_count; ++i) {
+        char slot[16];
+        if (self->open[i].is_importing != is_importing) continue;
+        if (!has_begun) json_open(json, name, '{');
+        has_begun = true;
+        snprintf(slot, sizeof(slot), "%u", self->open[i].slot);
+        json_text(json, slot, self->open[i].other_id);
+    }
+    if (has_begun) json_close(json, '}');
+}
+
+/* The names are those of valkey-cli's file. */
+static void write_node(struct json *json, const struct server *server, size_t error_count)
+{
+    const struct member *self = &server->self;
+    json_open(json, NULL, '{');
+    json_text(json, "name", self->id);
+    json_text(json, "host", server->link.host);
+    json_integer(json, "port", server->link.port);
+    if (self->is_replica)
+        json_text(json, "replicate", self->primary_id);
+    else
+        json_null(json, "replicate");
+    json_slots(json, "slots", &self->slots);
+    json_integer(json, "slots_count", (int64_t)self->slots.count);
+    json_text(json, "flags", self->is_replica ? "slave" : "master");
+    json_integer(json, "current_epoch", self->epoch);
+    if (error_count > 0) json_integer(json, "cluster_errors", (int64_t)error_count);
+    write_open(json, "migrating", self, false);
+    write_open(json, "importing", self, true);
+    json_close(json, '}');
+}
+
+static bool save_nodes(struct view *view, struct disk *disk, const char *folder, size_t error_count)
+{
+    struct json json = { 0 };
+    struct buffer path = { 0 };
+    buffer_printf(&path, "%s/nodes.json", folder);
+    buffer_append_byte(&path, '\0');
+    json_open(&json, NULL, '[');
+    for (size_t i = 0; i < view->count; ++i) write_node(&json, view->servers[i], error_count);
+    json_close(&json, ']');
+    voice_say(view->voice, VOICE_PLAIN, "Saving cluster configuration to: %s\n", path.data);
+    enum err err = disk_write_synced(disk, path.data, buffer_bytes(&json.text));
+    if (err) voice_say(view->voice, VOICE_BAD, "[ERR] %s: %s\n", path.data, err_text(err));
+    json_fini(&json);
+    buffer_fini(&path);
+    return !err;
+}
+
+static bool save_snapshot(struct server *server, struct disk *disk, const char *folder)
+{
+    struct buffer path = { 0 };
+    buffer_printf(&path, "%s/valkey-node-%s-%u-%s.rdb", folder, server->link.host,
+                  server->link.port, server->self.id);
+    buffer_append_byte(&path, '\0');
+    voice_say(server->voice, VOICE_TITLE, ">>> Node %s -> Saving RDB...\n", server->address);
+    server_allow(server, SNAPSHOT_SILENCE_MS);
+    enum err err = sync_file_fetch(&server->link, disk, path.data, say_progress);
+    if (!err) voice_complain("Transfer finished with success.\n");
+    buffer_fini(&path);
+    return !err;
+}
+
+static void ignore_name(void *context, const char *name)
+{
+    (void)context;
+    (void)name;
+}
+
+static bool save_all(struct view *view, struct disk *disk, const char *folder, size_t error_count)
+{
+    if (disk_list(disk, folder, ignore_name, NULL)) {
+        voice_say(view->voice, VOICE_BAD, "[ERR] %s is not a valid directory\n", folder);
+        return false;
+    }
+    for (size_t i = 0; i < view->count; ++i)
+        if (!view->servers[i]->self.is_replica && !save_snapshot(view->servers[i], disk, folder))
+            return false;
+    return save_nodes(view, disk, folder, error_count);
+}
+
+int verb_backup(struct cluster_run *run)
+{
+    struct view *view = &run->view;
+    const char *folder = run->options->words[1];
+    struct findings findings;
+    if (!view_load(view, run->host, run->port)) return 1;
+    bool is_whole = cluster_is_whole(view, true, &findings);
+    struct disk *disk = os_disk_create();
+    bool is_good = save_all(view, disk, folder, findings.error_count);
+    os_disk_destroy(disk);
+    /* A failed primary whose slots have gone to its replica is not among them. */
+    if (is_good && view->unreachable_primaries > 0) {
+        voice_say(view->voice, VOICE_BAD, "[ERR] %zu primaries with slots cannot be reached.\n",
+                  view->unreachable_primaries);
+        is_good = false;
+    }
+    if (!is_good) {
+        voice_say(view->voice, VOICE_BAD, "[ERR] The backup in %s is not complete.\n", folder);
+        return 1;
+    }
+    if (!is_whole)
+        voice_say(
+            view->voice, VOICE_WARNING,
+            "*** Cluster seems to have some problems, please be aware of it if you're going to "
+            "restore this backup.\n");
+    voice_say(view->voice, VOICE_GOOD, "[OK] Backup created into: %s\n", folder);
+    return 0;
+}

@@ -1,0 +1,126 @@
+/* The verbs that say the same to every node: call and set-timeout. */
+#include "tools/cli/format.h"
+#include "tools/cluster/run.h"
+
+#include "base/memory.h"
+#include "base/number.h"
+#include <stdio.h>
+
+#define TIMEOUT_MIN_MS 100
+
+static bool is_asked(const struct cluster_options *options, const struct member *member)
+{
+    if (options->only_primaries) return !member->is_replica;
+    return !options->only_replicas || member->is_replica;
+}
+
+static void print_reply(struct view *view, const struct server *server,
+                        const struct resp_value *value, bool is_first)
+{
+    struct buffer text = { 0 };
+    struct cli_options options = view->options;
+    if (view->voice->is_for_programs) {
+        buffer_append_byte(&text, is_first ? '{' : ',');
+        cli_format_json_text(&options, bytes_text(server->address), &text);
+        buffer_append_byte(&text, ':');
+        cli_format_reply(&options, value, &text);
+        fwrite(text.data, 1, bytes_trim(buffer_bytes(&text)).size, stdout);
+    } else {
+        options.format = CLI_FORMAT_RAW;
+        options.reply_delimiter = "\n";
+        cli_format_reply(&options, value, &text);
+        printf("%s: ", server->address);
+        fwrite(text.data, 1, text.size, stdout);
+    }
+    buffer_fini(&text);
+}
+
+/* At every node or at none: the command must not run in another database than that of -n. */
+static bool select_database(struct cluster_run *run)
+{
+    struct view *view = &run->view;
+    char number[NUMBER_TEXT_MAX];
+    snprintf(number, sizeof(number), "%d", view->database);
+    for (size_t i = 0; view->database != 0 && i < view->count; ++i)
+        if (is_asked(run->options, &view->servers[i]->self) &&
+            !server_order(view->servers[i], "SELECT", number, NULL))
+            return false;
+    return true;
+}
+
+int verb_call(struct cluster_run *run)
+{
+    struct view *view = &run->view;
+    if (!view_load(view, run->host, run->port) || !select_database(run)) return 1;
+    size_t argc = run->options->word_count - 1;
+    struct bytes *argv = memory_alloc(argc * sizeof(*argv));
+    voice_say(view->voice, VOICE_TITLE, ">>> Calling");
+    for (size_t i = 0; i < argc; ++i) {
+        argv[i] = bytes_text(run->options->words[i + 1]);
+        voice_say(view->voice, VOICE_TITLE, " %s", run->options->words[i + 1]);
+    }
+    voice_say(view->voice, VOICE_TITLE, "\n");
+    bool is_first = true;
+    bool has_failed = false;
+    for (size_t i = 0; i < view->absent.count; ++i)
+        has_failed |= is_asked(run->options, &view->absent.items[i]);
+    for (size_t i = 0; i < view->count; ++i) {
+        struct server *server = view->servers[i];
+        if (!is_asked(run->options, &server->self)) continue;
+        struct resp_value *value = server_try_long(server, argc, argv, run->options->timeout_ms);
+        has_failed |=
+            value != NULL ? value->type == RESP_ERROR : !bytes_is_word(argv[0], "shutdown");
+        if (value == NULL) continue;
+        print_reply(view, server, value, is_first);
+        is_first = false;
+        resp_value_destroy(value);
+    }
+    if (view->voice->is_for_programs) printf("%s}\n", is_first ? "{" : "");
+    memory_free(argv);
+    return has_failed && view->options.fails_on_error ? 1 : 0;
+}
+
+/* Now and after a restart. `has_failed` stays as it is for a node that has the timeout, and no
+ * configuration file to keep it in. */
+static bool set_timeout(struct server *server, const char *timeout, bool *has_failed)
+{
+    struct bytes requests[][4] = {
+        { BYTES("CONFIG"), BYTES("SET"), BYTES("cluster-node-timeout"), bytes_text(timeout) },
+        { BYTES("CONFIG"), BYTES("REWRITE") },
+    };
+    for (size_t i = 0; i < COUNT_OF(requests); ++i) {
+        struct resp_value *value = server_try(server, i == 0 ? 4 : 2, requests[i]);
+        bool is_good = value != NULL && value->type != RESP_ERROR;
+        if (value != NULL && !is_good)
+            voice_say(server->voice, VOICE_BAD, "ERR setting node-timeout for %s: %s\n",
+                      server->address, value->text.data);
+        if (!is_good && (value == NULL || strstr(value->text.data, "without a config") == NULL))
+            *has_failed = true;
+        resp_value_destroy(value);
+        if (!is_good) return false;
+    }
+    voice_say(server->voice, VOICE_PLAIN, "*** New timeout set for %s\n", server->address);
+    return true;
+}
+
+int verb_set_timeout(struct cluster_run *run)
+{
+    struct view *view = &run->view;
+    const char *timeout = run->options->words[1];
+    int64_t timeout_ms;
+    if (!number_parse(bytes_text(timeout), &timeout_ms) || timeout_ms < TIMEOUT_MIN_MS) {
+        voice_complain("Setting a node timeout of less than %d milliseconds is a bad idea.\n",
+                       TIMEOUT_MIN_MS);
+        return 1;
+    }
+    if (!view_load(view, run->host, run->port)) return 1;
+    voice_say(view->voice, VOICE_TITLE,
+              ">>> Reconfiguring node timeout in every cluster node...\n");
+    size_t good_count = 0;
+    bool has_failed = view->absent.count > 0;
+    for (size_t i = 0; i < view->count; ++i)
+        good_count += set_timeout(view->servers[i], timeout, &has_failed);
+    voice_say(view->voice, VOICE_TITLE, ">>> New node timeout set. %zu OK, %zu ERR.\n", good_count,
+              view->count - good_count + view->absent.count);
+    return has_failed ? 1 : 0;
+}

@@ -1,0 +1,292 @@
+/* The verb fix: the checks in their order, and behind each the repair of what it found. */
+#include "tools/cluster/adopt.h"
+#include "tools/cluster/check.h"
+#include "tools/cluster/run.h"
+
+#include "base/memory.h"
+
+/* --- Open slots --- */
+
+/* A slot on its way: its only owner, or NULL, and who says what about it. */
+struct journey {
+    size_t slot;
+    struct server *owner;
+    size_t owner_count;
+    struct server *target; /* the importing one with most keys */
+    size_t importing_count;
+    bool owner_migrates;
+};
+
+static const struct open_slot *open_state(const struct server *server, size_t slot)
+{
+    for (size_t i = 0; i < server->self.open_count; ++i)
+        if (server->self.open[i].slot == slot) return &server->self.open[i];
+    return NULL;
+}
+
+static void say_states(struct view *view, size_t slot, bool is_importing)
+{
+    struct buffer list = { 0 };
+    for (size_t i = 0; i < view->count; ++i) {
+        const struct open_slot *open = open_state(view->servers[i], slot);
+        if (view->servers[i]->self.is_replica || open == NULL || open->is_importing != is_importing)
+            continue;
+        if (list.size > 0) buffer_append_byte(&list, ',');
+        buffer_append_text(&list, view->servers[i]->address);
+    }
+    buffer_append_byte(&list, '\0');
+    if (list.size > 1)
+        voice_say(view->voice, VOICE_PLAIN, "Set as %s in: %s\n",
+                  is_importing ? "importing" : "migrating", list.data);
+    buffer_fini(&list);
+}
+
+static void understand(struct view *view, const int64_t *keys, struct journey *journey)
+{
+    size_t slot = journey->slot;
+    int64_t most = -1;
+    for (size_t i = 0; i < view->count; ++i) {
+        struct server *server = view->servers[i];
+        const struct open_slot *open = open_state(server, slot);
+        if (server->self.is_replica) continue;
+        if (slot_set_has(&server->self.slots, slot)) {
+            journey->owner = server;
+            ++journey->owner_count;
+            journey->owner_migrates = open != NULL && !open->is_importing;
+        } else if (open != NULL && open->is_importing) {
+            ++journey->importing_count;
+            if (keys[i] > most) {
+                most = keys[i];
+                journey->target = server;
+            }
+        } else if (keys[i] > 0) {
+            voice_say(view->voice, VOICE_WARNING,
+                      "*** Found keys about slot %zu in non-owner node %s!\n", slot,
+                      server->address);
+        }
+    }
+}
+
+/* The owner sends, somebody receives: the journey goes on to its end. Where keys cannot travel and
+ * none has, the slot stays. */
+static struct server *choose_end(struct mover *mover, const struct journey *journey,
+                                 const int64_t *keys)
+{
+    struct view *view = mover->view;
+    size_t slot = journey->slot;
+    bool has_left = false;
+    for (size_t i = 0; i < view->count; ++i)
+        has_left |= view->servers[i] != journey->owner && keys[i] > 0;
+    if (!has_left && !server_knows(journey->owner, "MIGRATE")) {
+        voice_say(view->voice, VOICE_TITLE, ">>> Closing slot %zu, no key of which has left %s\n",
+                  slot, journey->owner->address);
+        return journey->owner;
+    }
+    if (journey->importing_count == 1)
+        voice_say(view->voice, VOICE_TITLE, ">>> Case 1: Moving slot %zu from %s to %s\n", slot,
+                  journey->owner->address, journey->target->address);
+    else
+        voice_say(view->voice, VOICE_TITLE,
+                  ">>> Case 3: Moving slot %zu from %s to %s and closing it on all the other "
+                  "importing nodes.\n",
+                  slot, journey->owner->address, journey->target->address);
+    return journey->target;
+}
+
+static struct server *choose_owner(struct mover *mover, struct journey *journey,
+                                   const int64_t *keys)
+{
+    struct view *view = mover->view;
+    size_t slot = journey->slot;
+    if (journey->owner_count != 1) {
+        voice_say(view->voice, VOICE_TITLE,
+                  ">>> No single clear owner for the slot, selecting an owner by # of keys...\n");
+        struct server *owner = adopt_choose(view, keys, slot, journey->owner_count > 0);
+        voice_say(view->voice, VOICE_WARNING, "*** Configuring %s as the slot owner\n",
+                  owner->address);
+        return owner;
+    }
+    if (journey->owner_migrates && journey->importing_count > 0)
+        return choose_end(mover, journey, keys);
+    if (journey->importing_count > 0)
+        voice_say(view->voice, VOICE_TITLE,
+                  ">>> Case 2: Moving all the %zu slot keys to its owner %s\n", slot,
+                  journey->owner->address);
+    else
+        voice_say(view->voice, VOICE_TITLE, ">>> Case 4: Closing slot %zu on %s\n", slot,
+                  journey->owner->address);
+    return journey->owner;
+}
+
+static bool fix_open_slot(struct mover *mover, size_t slot)
+{
+    struct view *view = mover->view;
+    voice_say(view->voice, VOICE_TITLE, ">>> Fixing open slot %zu\n", slot);
+    int64_t *keys = adopt_count_keys(view, slot);
+    if (keys == NULL) return false;
+    struct journey journey = { .slot = slot };
+    say_states(view, slot, false);
+    say_states(view, slot, true);
+    understand(view, keys, &journey);
+    struct server *owner = choose_owner(mover, &journey, keys);
+    bool is_good = true;
+    if (journey.owner_count == 1 && owner != journey.owner) {
+        struct slot_set one = { 0 };
+        slot_set_add(&one, slot);
+        voice_say(view->voice, VOICE_PLAIN, "Moving slot %zu from %s to %s", slot,
+                  journey.owner->address, owner->address);
+        is_good = mover_can(mover, journey.owner, &one) &&
+                  mover_move_slot(mover, journey.owner, owner, slot);
+        voice_say(view->voice, VOICE_PLAIN, "\n");
+        for (size_t i = 0; i < view->count; ++i)
+            if (view->servers[i] == journey.owner || view->servers[i] == owner) keys[i] = 0;
+        is_good = is_good && server_look(owner, NULL) && server_look(journey.owner, NULL);
+    }
+    is_good = is_good && adopt_slot(mover, owner, slot, keys);
+    memory_free(keys);
+    return is_good;
+}
+
+/* --- Uncovered slots --- */
+
+enum holders { HELD_BY_NOBODY, HELD_BY_ONE, HELD_BY_SEVERAL, HOLDERS_COUNT };
+
+/* Each slot gets its owner before any key moves: a cluster serves nothing while slots are
+ * uncovered, MIGRATE neither. */
+static bool cover(struct mover *mover, const struct slot_set *slots)
+{
+    struct server **owners = memory_alloc_zero(SLOT_COUNT * sizeof(struct server *));
+    bool is_good = true;
+    for (int is_owned = 0; is_owned <= 1; ++is_owned) {
+        for (size_t slot = 0; slot < SLOT_COUNT && is_good; ++slot) {
+            if (!slot_set_has(slots, slot)) continue;
+            int64_t *keys = adopt_count_keys(mover->view, slot);
+            if (keys == NULL) {
+                is_good = false;
+            } else if (is_owned) {
+                is_good = adopt_gather(mover, owners[slot], slot, keys);
+            } else {
+                owners[slot] = adopt_choose(mover->view, keys, slot, false);
+                voice_say(mover->view->voice, VOICE_TITLE, ">>> Covering slot %zu with %s\n", slot,
+                          owners[slot]->address);
+                is_good = adopt_claim(mover, owners[slot], slot, keys);
+            }
+            memory_free(keys);
+        }
+    }
+    memory_free(owners);
+    return is_good;
+}
+
+static bool sort_by_holders(struct view *view, const struct slot_set *uncovered,
+                            struct slot_set groups[HOLDERS_COUNT])
+{
+    for (size_t slot = 0; slot < SLOT_COUNT; ++slot) {
+        if (!slot_set_has(uncovered, slot)) continue;
+        int64_t *keys = adopt_count_keys(view, slot);
+        if (keys == NULL) return false;
+        size_t holders = 0;
+        for (size_t i = 0; i < view->count; ++i) holders += keys[i] > 0;
+        slot_set_add(&groups[MIN(holders, HELD_BY_SEVERAL)], slot);
+        memory_free(keys);
+    }
+    return true;
+}
+
+static bool fix_coverage(struct mover *mover, const struct slot_set *uncovered)
+{
+    static const char *const texts[][2] = {
+        [HELD_BY_NOBODY] = { "The following uncovered slots have no keys across the cluster:",
+                             "Fix these slots by covering with a random node?" },
+        [HELD_BY_ONE] = { "The following uncovered slots have keys in just one node:",
+                          "Fix these slots by covering with those nodes?" },
+        [HELD_BY_SEVERAL] = { "The following uncovered slots have keys in multiple nodes:",
+                              "Fix these slots by moving keys into a single node?" },
+    };
+    struct view *view = mover->view;
+    if (view->unreachable_primaries > 0 && !mover->options->fixes_with_unreachable) {
+        voice_say(
+            view->voice, VOICE_BAD,
+            "*** %zu primaries with slots cannot be reached. Giving their slots to others can "
+            "lose the data that they hold, so this is not done without "
+            "--cluster-fix-with-unreachable-primaries.\n",
+            view->unreachable_primaries);
+        return false;
+    }
+    voice_say(view->voice, VOICE_TITLE, ">>> Fixing slots coverage...\n");
+    struct slot_set groups[HOLDERS_COUNT] = { 0 };
+    if (!sort_by_holders(view, uncovered, groups)) return false;
+    bool is_good = true;
+    for (size_t i = 0; i < HOLDERS_COUNT; ++i) {
+        if (groups[i].count == 0) continue;
+        struct buffer list = { 0 };
+        slot_set_print(&groups[i], &list);
+        buffer_append_byte(&list, '\0');
+        voice_say(view->voice, VOICE_PLAIN, "%s\n%s\n", texts[i][0], list.data);
+        buffer_fini(&list);
+        if (!voice_confirm(view->voice, texts[i][1], true))
+            is_good = false; /* the next question may get another answer */
+        else if (!cover(mover, &groups[i]))
+            return false;
+    }
+    return is_good;
+}
+
+/* --- Slots of several owners --- */
+
+static bool fix_contested(struct mover *mover, size_t slot)
+{
+    struct view *view = mover->view;
+    voice_say(view->voice, VOICE_TITLE, ">>> Fixing multiple owners for slot %zu...\n", slot);
+    int64_t *keys = adopt_count_keys(view, slot);
+    if (keys == NULL) return false;
+    struct server *owner = adopt_choose(view, keys, slot, true);
+    voice_say(view->voice, VOICE_TITLE, ">>> Setting slot %zu owner: %s\n", slot, owner->address);
+    bool is_good = adopt_slot(mover, owner, slot, keys);
+    memory_free(keys);
+    return is_good;
+}
+
+static bool fix_each(struct mover *mover, const struct slot_set *slots,
+                     bool (*fix)(struct mover *mover, size_t slot))
+{
+    bool is_good = true;
+    for (size_t slot = 0; slot < SLOT_COUNT; ++slot)
+        if (slot_set_has(slots, slot) && !fix(mover, slot)) is_good = false;
+    return is_good;
+}
+
+/* Repairs need somebody who can own slots. */
+static bool has_primary(const struct view *view)
+{
+    for (size_t i = 0; i < view->count; ++i)
+        if (!view->servers[i]->self.is_replica) return true;
+    voice_say(
+        view->voice, VOICE_BAD,
+        "[ERR] No primary can be reached, and replicas cannot own slots: have one of them take "
+        "over first, with CLUSTER FAILOVER TAKEOVER.\n");
+    return false;
+}
+
+int verb_fix(struct cluster_run *run)
+{
+    struct view *view = &run->view;
+    if (!view_load(view, run->host, run->port) || !verb_report(view) || !has_primary(view))
+        return 1;
+    struct mover mover = { .view = view, .options = run->options };
+    struct findings findings = { 0 };
+    bool is_good = true;
+    check_start(view, true);
+    check_agreement(view, &findings);
+    if (!check_open_slots(view, &findings))
+        is_good = fix_each(&mover, &findings.open, fix_open_slot);
+    if (!check_coverage(view, &findings) && !fix_coverage(&mover, &findings.uncovered))
+        is_good = false;
+    /* Stray keys may be outdated ones, so they are moved only on request. */
+    if (!run->options->searches_owners)
+        is_good = check_stray_keys(view, &findings) && is_good;
+    else if (!check_owners(view, &findings))
+        is_good = findings.contested.count > 0 &&
+                  fix_each(&mover, &findings.contested, fix_contested) && is_good;
+    return view_settle(view) && is_good ? 0 : 1;
+}

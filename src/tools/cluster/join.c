@@ -1,0 +1,131 @@
+/* Meeting takes a few rounds of gossip. Nobody says when it is over: we ask until all know all. */
+#include "tools/cluster/join.h"
+
+#include "base/number.h"
+#include "os/clock.h"
+#include "os/connect.h"
+#include "os/terminal.h"
+#include <stdio.h>
+
+#define JOIN_HINT_MS  15000
+#define JOIN_PAUSE_US 100000
+#define IP_TEXT_MAX   64
+#define REPLICATE_MS  10000
+
+bool join_is_fresh(struct server *server)
+{
+    int64_t keys = server_count(server, "DBSIZE", NULL);
+    if (keys < 0) return false;
+    if (keys == 0 && server->known_count == 1 && server->self.slots.count == 0) return true;
+    voice_say(server->voice, VOICE_BAD,
+              "[ERR] Node %s is not empty. Either the node already knows other nodes (check with "
+              "CLUSTER NODES) or contains some key in database 0.\n",
+              server->address);
+    return false;
+}
+
+/* MEET takes numbers only, and a bus port where it is not the usual one. */
+bool join_meet(struct server *member, struct server *newcomer)
+{
+    char ip[IP_TEXT_MAX];
+    char port[NUMBER_TEXT_MAX];
+    char bus_port[NUMBER_TEXT_MAX];
+    enum err err = connect_resolve(newcomer->link.host, ip, sizeof(ip));
+    if (err) {
+        voice_say(member->voice, VOICE_BAD, "[ERR] No address for %s: %s\n", newcomer->link.host,
+                  err_text(err));
+        return false;
+    }
+    snprintf(port, sizeof(port), "%u", newcomer->link.port);
+    snprintf(bus_port, sizeof(bus_port), "%u", newcomer->self.bus_port);
+    return server_order(member, "CLUSTER", "MEET", ip, port,
+                        newcomer->self.bus_port > 0 ? bus_port : NULL, NULL);
+}
+
+static bool disagrees(const struct view *view, const struct server *server)
+{
+    return memcmp(server->digest, view->servers[0]->digest, SHA1_SIZE) != 0;
+}
+
+/* Nodes that somebody has yet to meet, and nodes that have yet to agree. */
+static size_t steps_left(const struct view *view, size_t count)
+{
+    size_t left = 0;
+    for (size_t i = 0; i < view->count; ++i)
+        left +=
+            count - MIN(view->servers[i]->known_count, count) + disagrees(view, view->servers[i]);
+    return left;
+}
+
+static void say_stuck(const struct view *view, size_t count, time_ms patience_ms)
+{
+    voice_say(view->voice, VOICE_BAD,
+              "\n[ERR] No progress for %lld ms (--cluster-timeout). Is the cluster bus port of "
+              "every node open?\n",
+              (long long)patience_ms);
+    for (size_t i = 0; i < view->count; ++i) {
+        const struct server *server = view->servers[i];
+        if (server->known_count < count)
+            voice_say(view->voice, VOICE_BAD, "[ERR] %s (bus port %u) knows %zu of %zu nodes.\n",
+                      server->address, server->self.bus_port, server->known_count, count);
+        else if (disagrees(view, server))
+            voice_say(view->voice, VOICE_BAD,
+                      "[ERR] %s (bus port %u) does not agree with %s about the slots.\n",
+                      server->address, server->self.bus_port, view->servers[0]->address);
+    }
+}
+
+bool join_wait(struct view *view, size_t count, time_ms patience_ms, bool is_quiet)
+{
+    time_ms start = clock_now_ms();
+    /* A large cluster takes long, so the limit is on standing still. Only a new least counts. */
+    time_ms progressed = 0;
+    size_t least_left = SIZE_MAX;
+    time_ms dots = 0;
+    bool has_hint = false;
+    if (!is_quiet) voice_say(view->voice, VOICE_PLAIN, "Waiting for the cluster to join\n");
+    while (view_refresh(view)) {
+        time_ms waited = clock_now_ms() - start;
+        size_t left = steps_left(view, count);
+        if (left == 0) {
+            if (!is_quiet) voice_say(view->voice, VOICE_PLAIN, "\n");
+            return true;
+        }
+        if (left < least_left) progressed = waited;
+        least_left = MIN(least_left, left);
+        if (waited - progressed > patience_ms) {
+            say_stuck(view, count, patience_ms);
+            break;
+        }
+        if (waited > JOIN_HINT_MS && !has_hint) {
+            voice_say(
+                view->voice, VOICE_WARNING,
+                "\n[WARNING] Some nodes do not hear each other yet. They talk by ports of "
+                "their own (client port + 10000, or cluster-port): these must be open, too.\n");
+            has_hint = true;
+        }
+        for (; dots < waited / 1000 && !is_quiet; ++dots) voice_say(view->voice, VOICE_PLAIN, ".");
+        terminal_pause(JOIN_PAUSE_US);
+    }
+    voice_say(view->voice, VOICE_BAD,
+              "\n[ERR] The nodes did not all join. Look at them with '--cluster check %s'.\n",
+              view->servers[0]->address);
+    return false;
+}
+
+bool join_replicate(struct server *replica, const char *primary_id)
+{
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("REPLICATE"), bytes_text(primary_id) };
+    time_ms deadline = clock_now_ms() + REPLICATE_MS;
+    for (;;) {
+        struct resp_value *value = server_try(replica, 3, argv);
+        if (value == NULL) return false;
+        bool is_good = value->type != RESP_ERROR;
+        bool is_early = !is_good && strstr(value->text.data, "Unknown node") != NULL &&
+                        clock_now_ms() < deadline;
+        if (!is_good && !is_early) server_say_error(replica, value);
+        resp_value_destroy(value);
+        if (!is_early) return is_good;
+        terminal_pause(JOIN_PAUSE_US);
+    }
+}

@@ -1,0 +1,15 @@
+/* Slots in JSON: ranges, as they are in the nodes.json of a backup. */
+#include "tools/cluster/json.h"
+
+void json_slots(struct json *json, const char *name, const struct slot_set *slots)
+{
+    json_open(json, name, '[');
+    struct slot_range range;
+    for (size_t from = 0; slot_set_find_range(slots, from, &range); from = range.last + 1) {
+        json_open(json, NULL, '[');
+        json_integer(json, NULL, (int64_t)range.first);
+        json_integer(json, NULL, (int64_t)range.last);
+        json_close(json, ']');
+    }
+    json_close(json, ']');
+}

@@ -1,0 +1,11 @@
+/* A cluster as a document for programs. */
+#ifndef EIR_TOOLS_CLUSTER_JSON_H
+#define EIR_TOOLS_CLUSTER_JSON_H
+
+#include "tools/cluster/slots.h"
+#include "tools/common/json.h"
+
+/* [[first, last], ...] */
+void json_slots(struct json *json, const char *name, const struct slot_set *slots);
+
+#endif

@@ -1,0 +1,171 @@
+/* Spreading nodes over hosts.
+ *
+ * Nodes are taken from the hosts in turns, so the primaries, which are the first, stand on as many
+ * hosts as there are. Replicas are handed out as valkey-cli does it: the first node left that is on
+ * another host. Where that gets stuck, layout_improve exchanges pairs; valkey-cli does so by
+ * chance, here the same nodes always give the same cluster. */
+#include "tools/cluster/layout.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include <math.h>
+
+/* Indexes of the nodes, one of each host in turns, hosts in the order in which they were named. */
+static size_t *interleave(const struct layout *layout)
+{
+    size_t *order = memory_alloc(layout->count * sizeof(*order));
+    size_t *rank = memory_alloc_zero(layout->count * sizeof(*rank)); /* among those of its host */
+    size_t taken = 0;
+    for (size_t i = 0; i < layout->count; ++i)
+        for (size_t j = 0; j < i; ++j)
+            rank[i] += strcmp(layout->nodes[i].host, layout->nodes[j].host) == 0;
+    for (size_t turn = 0; taken < layout->count; ++turn)
+        for (size_t i = 0; i < layout->count; ++i)
+            if (rank[i] == turn) order[taken++] = i;
+    memory_free(rank);
+    return order;
+}
+
+static void spread_slots(struct layout *layout)
+{
+    double share = (double)SLOT_COUNT / (double)layout->primary_count;
+    size_t first = 0;
+    for (size_t i = 0; i < layout->primary_count; ++i) {
+        struct layout_node *node = &layout->nodes[layout->primaries[i]];
+        node->first = first;
+        node->last = i + 1 == layout->primary_count ? SLOT_COUNT - 1
+                                                    : (size_t)lround(share * (double)(i + 1) - 1);
+        first = node->last + 1;
+    }
+}
+
+static bool shares_host(const struct layout *layout, size_t a, size_t b)
+{
+    return strcmp(layout->nodes[a].host, layout->nodes[b].host) == 0;
+}
+
+/* The first of the free nodes on another host than the primary, or just the first. */
+static void assign(struct layout *layout, size_t primary, size_t *free_nodes, size_t *free_count)
+{
+    size_t choice = 0;
+    while (choice < *free_count && shares_host(layout, free_nodes[choice], primary)) ++choice;
+    if (choice == *free_count) choice = 0;
+    size_t node = free_nodes[choice];
+    for (size_t i = choice; i + 1 < *free_count; ++i) free_nodes[i] = free_nodes[i + 1];
+    --*free_count;
+    layout->nodes[node].primary = primary;
+    layout->replicas[layout->replica_count++] = node;
+}
+
+void layout_init(struct layout *layout, const char *const *hosts, size_t count,
+                 size_t replicas_per_primary)
+{
+    size_t primary_count = count / (replicas_per_primary + 1);
+    ensure(primary_count > 0);
+    *layout = (struct layout){ .count = count,
+                               .primary_count = primary_count,
+                               .replicas_each = replicas_per_primary };
+    layout->nodes = memory_alloc_zero(count * sizeof(*layout->nodes));
+    for (size_t i = 0; i < count; ++i)
+        layout->nodes[i] = (struct layout_node){ .host = hosts[i], .primary = LAYOUT_NONE };
+    layout->primaries = interleave(layout);
+    layout->replicas = memory_alloc(count * sizeof(size_t));
+    spread_slots(layout);
+
+    size_t free_count = count - layout->primary_count;
+    size_t *free_nodes = memory_alloc((free_count + 1) * sizeof(*free_nodes));
+    /* Turned by one: with as many hosts as primaries the next node stands beside the first. */
+    for (size_t i = 0; i < free_count; ++i)
+        free_nodes[i] = layout->primaries[layout->primary_count + (i + 1) % free_count];
+    for (size_t i = 0; i < layout->primary_count; ++i)
+        for (size_t j = 0; j < replicas_per_primary; ++j)
+            assign(layout, layout->primaries[i], free_nodes, &free_count);
+    layout->extra_count = free_count;
+    for (size_t i = 0; free_count > 0; i = (i + 1) % primary_count)
+        assign(layout, layout->primaries[i], free_nodes, &free_count);
+    memory_free(free_nodes);
+}
+
+void layout_fini(struct layout *layout)
+{
+    memory_free(layout->nodes);
+    memory_free(layout->primaries);
+    memory_free(layout->replicas);
+    *layout = (struct layout){ 0 };
+}
+
+size_t layout_shared_primaries(const struct layout *layout)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < layout->replica_count; ++i)
+        count +=
+            shares_host(layout, layout->replicas[i], layout->nodes[layout->replicas[i]].primary);
+    return count;
+}
+
+/* Places in `replicas` belong to a primary, whoever stands there: so many for each, and the extra
+ * ones in turns. */
+static size_t primary_of_place(const struct layout *layout, size_t place)
+{
+    size_t regular = layout->primary_count * layout->replicas_each;
+    return place < regular ? place / layout->replicas_each
+                           : (place - regular) % layout->primary_count;
+}
+
+/* What one replica adds: itself beside its primary, and every sibling on its host. */
+static size_t cost_of(const struct layout *layout, size_t place)
+{
+    size_t node = layout->replicas[place];
+    size_t index = primary_of_place(layout, place);
+    size_t first = index * layout->replicas_each;
+    size_t cost =
+        shares_host(layout, node, layout->primaries[index]) ? 2 * layout->count * layout->count : 0;
+    for (size_t i = first; i < first + layout->replicas_each; ++i)
+        cost += i != place && shares_host(layout, node, layout->replicas[i]);
+    for (size_t i = layout->primary_count * layout->replicas_each + index;
+         i < layout->replica_count; i += layout->primary_count)
+        cost += i != place && shares_host(layout, node, layout->replicas[i]);
+    return cost;
+}
+
+size_t layout_cost(const struct layout *layout)
+{
+    size_t cost = 0;
+    for (size_t i = 0; i < layout->replica_count; ++i) cost += cost_of(layout, i);
+    return cost;
+}
+
+static void exchange(struct layout *layout, size_t a, size_t b)
+{
+    size_t node = layout->replicas[a];
+    layout->replicas[a] = layout->replicas[b];
+    layout->replicas[b] = node;
+    layout->nodes[layout->replicas[a]].primary = layout->primaries[primary_of_place(layout, a)];
+    layout->nodes[node].primary = layout->primaries[primary_of_place(layout, b)];
+}
+
+/* An exchange that makes it better for the two makes the whole sum fall, since what siblings cost
+ * each other is counted at both ends: so this ends. */
+static bool improve_place(struct layout *layout, size_t a)
+{
+    size_t cost = cost_of(layout, a);
+    for (size_t b = 0; b < layout->replica_count && cost > 0; ++b) {
+        if (primary_of_place(layout, a) == primary_of_place(layout, b)) continue;
+        size_t before = cost + cost_of(layout, b);
+        exchange(layout, a, b);
+        if (cost_of(layout, a) + cost_of(layout, b) < before) return true;
+        exchange(layout, a, b);
+    }
+    return false;
+}
+
+void layout_improve(struct layout *layout)
+{
+    bool has_hosts = false;
+    for (size_t i = 1; i < layout->count && !has_hosts; ++i) has_hosts = !shares_host(layout, 0, i);
+    for (bool goes_on = has_hosts; goes_on;) {
+        goes_on = false;
+        for (size_t i = 0; i < layout->replica_count; ++i)
+            if (improve_place(layout, i)) goes_on = true;
+    }
+}

@@ -1,0 +1,129 @@
+/* Reading the options of --cluster: one row each. The older names with "master" are accepted, as
+ * scripts have them. */
+#include "tools/cluster/options.h"
+
+#include "base/number.h"
+#include <stdio.h>
+
+enum option_kind {
+    OPTION_FLAG,
+    OPTION_TEXT,
+    OPTION_INTEGER,
+    OPTION_NUMBER,
+    OPTION_WEIGHTS, /* all words up to the next option */
+};
+
+struct option_row {
+    const char *name;
+    enum option_kind kind;
+    size_t offset;       /* of the field */
+    int64_t least, most; /* OPTION_INTEGER */
+};
+
+#define FIELD(name) offsetof(struct cluster_options, name)
+
+/* clang-format off */
+static const struct option_row rows[] = {
+    { "--cluster-replicas", OPTION_INTEGER, FIELD(replicas), 0, 1000 },
+    { "--cluster-from", OPTION_TEXT, FIELD(from), 0, 0 },
+    { "--cluster-from-user", OPTION_TEXT, FIELD(from_user), 0, 0 },
+    { "--cluster-from-pass", OPTION_TEXT, FIELD(from_password), 0, 0 },
+    { "--cluster-from-askpass", OPTION_FLAG, FIELD(asks_from_password), 0, 0 },
+    { "--cluster-to", OPTION_TEXT, FIELD(to), 0, 0 },
+    { "--cluster-slots", OPTION_INTEGER, FIELD(slots), 0, INT32_MAX },
+    { "--cluster-yes", OPTION_FLAG, FIELD(says_yes), 0, 0 },
+    { "--cluster-timeout", OPTION_INTEGER, FIELD(timeout_ms), 1, INT32_MAX },
+    { "--cluster-pipeline", OPTION_INTEGER, FIELD(pipeline), 1, 100000 },
+    { "--cluster-threshold", OPTION_NUMBER, FIELD(threshold), 0, 0 },
+    { "--cluster-weight", OPTION_WEIGHTS, 0, 0, 0 },
+    { "--cluster-replace", OPTION_FLAG, FIELD(replaces), 0, 0 },
+    { "--cluster-copy", OPTION_FLAG, FIELD(copies), 0, 0 },
+    { "--cluster-simulate", OPTION_FLAG, FIELD(simulates), 0, 0 },
+    { "--cluster-replica", OPTION_FLAG, FIELD(is_replica), 0, 0 },
+    { "--cluster-slave", OPTION_FLAG, FIELD(is_replica), 0, 0 },
+    { "--cluster-primary-id", OPTION_TEXT, FIELD(primary_id), 0, 0 },
+    { "--cluster-primaries-id", OPTION_TEXT, FIELD(primary_id), 0, 0 }, /* as valkey-cli's help */
+    { "--cluster-master-id", OPTION_TEXT, FIELD(primary_id), 0, 0 },
+    { "--cluster-use-empty-primaries", OPTION_FLAG, FIELD(uses_empty_primaries), 0, 0 },
+    { "--cluster-use-empty-masters", OPTION_FLAG, FIELD(uses_empty_primaries), 0, 0 },
+    { "--cluster-search-multiple-owners", OPTION_FLAG, FIELD(searches_owners), 0, 0 },
+    { "--cluster-fix-with-unreachable-primaries", OPTION_FLAG, FIELD(fixes_with_unreachable),
+      0, 0 },
+    { "--cluster-fix-with-unreachable-masters", OPTION_FLAG, FIELD(fixes_with_unreachable), 0, 0 },
+    { "--cluster-only-primaries", OPTION_FLAG, FIELD(only_primaries), 0, 0 },
+    { "--cluster-only-masters", OPTION_FLAG, FIELD(only_primaries), 0, 0 },
+    { "--cluster-only-replicas", OPTION_FLAG, FIELD(only_replicas), 0, 0 },
+};
+/* clang-format on */
+
+void cluster_options_init(struct cluster_options *options)
+{
+    *options = (struct cluster_options){ .timeout_ms = 60000, .threshold = 2 };
+}
+
+static size_t words_before_option(size_t argc, char **argv)
+{
+    size_t count = 0;
+    while (count < argc && argv[count][0] != '-') ++count;
+    return count;
+}
+
+size_t cluster_options_take_words(struct cluster_options *options, size_t argc, char **argv)
+{
+    if (options->verb == NULL || options->word_count > 0) return 0;
+    options->words = argv;
+    options->word_count = words_before_option(argc, argv);
+    return options->word_count;
+}
+
+static int refuse(const char *name, const char *value)
+{
+    fprintf(stderr, "Invalid value for %s: '%s'\n", name, value);
+    return -1;
+}
+
+static int take_integer(const struct option_row *row, const char *text, void *field)
+{
+    int64_t number;
+    if (!number_parse(bytes_text(text), &number) || number < row->least || number > row->most)
+        return refuse(row->name, text);
+    *(int64_t *)field = number;
+    return 2;
+}
+
+static int take_number(const struct option_row *row, const char *text, void *field)
+{
+    double number;
+    if (!number_parse_double(bytes_text(text), &number) || number < 0 || number > 1e9)
+        return refuse(row->name, text);
+    *(double *)field = number;
+    return 2;
+}
+
+static int take_weights(struct cluster_options *options, size_t argc, char **argv)
+{
+    options->weights = argv + 1;
+    options->weight_count = words_before_option(argc - 1, argv + 1);
+    return options->weight_count > 0 ? (int)options->weight_count + 1 : 0;
+}
+
+int cluster_options_take(struct cluster_options *options, size_t argc, char **argv)
+{
+    for (size_t i = 0; i < COUNT_OF(rows); ++i) {
+        const struct option_row *row = &rows[i];
+        if (strcmp(row->name, argv[0]) != 0) continue;
+        void *field = (char *)options + row->offset;
+        if (row->kind == OPTION_FLAG) {
+            *(bool *)field = true;
+            return 1;
+        }
+        if (argc < 2) return 0;
+        switch (row->kind) {
+        case OPTION_INTEGER: return take_integer(row, argv[1], field);
+        case OPTION_NUMBER: return take_number(row, argv[1], field);
+        case OPTION_WEIGHTS: return take_weights(options, argc, argv);
+        default: *(const char **)field = argv[1]; return 2;
+        }
+    }
+    return 0;
+}

@@ -1,0 +1,199 @@
+/* The verb rebalance: to every primary its part of the slots, by weight. */
+#include "tools/cluster/balance.h"
+#include "tools/cluster/check.h"
+#include "tools/cluster/json.h"
+#include "tools/cluster/move.h"
+#include "tools/cluster/run.h"
+
+#include "base/memory.h"
+#include "base/number.h"
+
+struct balance {
+    struct server **servers; /* owned: the primaries that take part */
+    struct share *shares;    /* owned: one for each */
+    size_t count;
+    double total_weight;
+    struct transfers transfers; /* owned */
+    struct slot_set *slots;     /* owned: one for each transfer */
+};
+
+static void balance_fini(struct balance *balance)
+{
+    memory_free(balance->servers);
+    memory_free(balance->shares);
+    memory_free(balance->slots);
+    transfers_fini(&balance->transfers);
+}
+
+/* --- Weights --- */
+
+/* The primary whose id starts like this; NULL when there is none or more than one. */
+static struct server *find_primary(const struct view *view, struct bytes beginning)
+{
+    struct server *found = NULL;
+    for (size_t i = 0; i < view->count; ++i) {
+        struct server *server = view->servers[i];
+        if (server->self.is_replica || !bytes_starts_with(bytes_text(server->self.id), beginning))
+            continue;
+        if (found != NULL) return NULL;
+        found = server;
+    }
+    return found;
+}
+
+/* One node=weight. */
+static bool read_weight(const struct cluster_run *run, const char *text, struct server **server,
+                        double *weight)
+{
+    struct bytes name = bytes_text(text);
+    ptrdiff_t equals = bytes_index_of(name, '=');
+    if (equals < 1 || !number_parse_double(bytes_from(name, (size_t)equals + 1), weight) ||
+        *weight < 0 || *weight > 1e9) {
+        voice_say(run->view.voice, VOICE_BAD,
+                  "*** Invalid weight '%s': it has the form node=number\n", text);
+        return false;
+    }
+    name.size = (size_t)equals;
+    *server = find_primary(&run->view, name);
+    if (*server == NULL)
+        voice_say(run->view.voice, VOICE_BAD, "*** No such primary node %.*s\n", (int)name.size,
+                  name.data);
+    return *server != NULL;
+}
+
+static bool add_participants(struct cluster_run *run, struct balance *balance)
+{
+    const struct view *view = &run->view;
+    balance->servers = memory_alloc(view->count * sizeof(struct server *));
+    balance->shares = memory_alloc(view->count * sizeof(struct share));
+    for (size_t i = 0; i < view->count; ++i) {
+        struct server *server = view->servers[i];
+        if (server->self.is_replica ||
+            (server->self.slots.count == 0 && !run->options->uses_empty_primaries))
+            continue;
+        balance->servers[balance->count] = server;
+        balance->shares[balance->count++] =
+            (struct share){ .slot_count = server->self.slots.count, .weight = 1 };
+    }
+    for (size_t i = 0; i < run->options->weight_count; ++i) {
+        struct server *server;
+        double weight;
+        if (!read_weight(run, run->options->weights[i], &server, &weight)) return false;
+        for (size_t j = 0; j < balance->count; ++j)
+            if (balance->servers[j] == server) balance->shares[j].weight = weight;
+    }
+    for (size_t i = 0; i < balance->count; ++i) balance->total_weight += balance->shares[i].weight;
+    if (balance->total_weight > 0) return true;
+    voice_say(view->voice, VOICE_BAD,
+              "*** No primary has a weight above 0: nobody could take the "
+              "slots\n");
+    return false;
+}
+
+static bool is_needed(const struct balance *balance, double threshold)
+{
+    for (size_t i = 0; i < balance->count; ++i)
+        if (balance_error(&balance->shares[i], balance->total_weight) > threshold) return true;
+    return false;
+}
+
+/* --- Moves --- */
+
+/* The slots of each transfer, the lowest first, none of them twice. */
+static void choose_slots(struct balance *balance)
+{
+    balance->slots = memory_alloc_zero((balance->transfers.count + 1) * sizeof(struct slot_set));
+    struct slot_set chosen = { 0 };
+    for (size_t i = 0; i < balance->transfers.count; ++i) {
+        const struct transfer *transfer = &balance->transfers.items[i];
+        const struct slot_set *owned = &balance->servers[transfer->from]->self.slots;
+        for (size_t slot = 0; slot < SLOT_COUNT && balance->slots[i].count < transfer->slot_count;
+             ++slot) {
+            if (!slot_set_has(owned, slot) || slot_set_has(&chosen, slot)) continue;
+            slot_set_add(&balance->slots[i], slot);
+            slot_set_add(&chosen, slot);
+        }
+    }
+}
+
+static bool run_transfer(struct mover *mover, struct balance *balance, size_t index)
+{
+    const struct transfer *transfer = &balance->transfers.items[index];
+    struct server *from = balance->servers[transfer->from];
+    struct server *to = balance->servers[transfer->to];
+    struct voice *voice = mover->view->voice;
+    voice_say(voice, VOICE_PLAIN, "Moving %zu slots from %s to %s\n", transfer->slot_count,
+              from->address, to->address);
+    bool is_good = true;
+    for (size_t slot = 0; slot < SLOT_COUNT && is_good; ++slot) {
+        if (!slot_set_has(&balance->slots[index], slot)) continue;
+        if (!mover->options->simulates) is_good = mover_move_slot(mover, from, to, slot);
+        if (is_good) voice_say(voice, VOICE_PLAIN, "#");
+    }
+    voice_say(voice, VOICE_PLAIN, "\n");
+    return is_good;
+}
+
+static void write_plan(const struct balance *balance)
+{
+    struct json json = { 0 };
+    json_open(&json, NULL, '{');
+    json_number(&json, "total_weight", balance->total_weight);
+    json_open(&json, "moves", '[');
+    for (size_t i = 0; i < balance->transfers.count; ++i) {
+        const struct transfer *transfer = &balance->transfers.items[i];
+        json_open(&json, NULL, '{');
+        json_text(&json, "from", balance->servers[transfer->from]->self.id);
+        json_text(&json, "to", balance->servers[transfer->to]->self.id);
+        json_integer(&json, "slot_count", (int64_t)transfer->slot_count);
+        json_slots(&json, "slots", &balance->slots[i]);
+        json_close(&json, '}');
+    }
+    json_close(&json, ']');
+    json_close(&json, '}');
+    json_print(&json);
+    json_fini(&json);
+}
+
+static bool rebalance(struct mover *mover, struct balance *balance)
+{
+    struct voice *voice = mover->view->voice;
+    double threshold = mover->options->threshold;
+    if (is_needed(balance, threshold))
+        balance_plan(balance->shares, balance->count, balance->total_weight, &balance->transfers);
+    choose_slots(balance);
+    if (voice->is_for_programs && mover->options->simulates) write_plan(balance);
+    if (balance->transfers.count == 0) {
+        voice_say(voice, VOICE_PLAIN,
+                  "*** No rebalancing needed! All nodes are within the %.2f%% threshold.\n",
+                  threshold);
+        return true;
+    }
+    voice_say(voice, VOICE_TITLE, ">>> Rebalancing across %zu nodes. Total weight = %.2f\n",
+              balance->count, balance->total_weight);
+    for (size_t i = 0; i < balance->transfers.count && !mover->options->simulates; ++i)
+        if (!mover_can(mover, balance->servers[balance->transfers.items[i].from],
+                       &balance->slots[i]))
+            return false;
+    for (size_t i = 0; i < balance->transfers.count; ++i)
+        if (!run_transfer(mover, balance, i)) return false;
+    return mover->options->simulates || view_settle(mover->view);
+}
+
+int verb_rebalance(struct cluster_run *run)
+{
+    struct view *view = &run->view;
+    if (!view_load(view, run->host, run->port)) return 1;
+    struct balance balance = { 0 };
+    struct findings findings;
+    struct mover mover = { .view = view, .options = run->options, .is_brief = true };
+    bool is_good = add_participants(run, &balance);
+    if (is_good && !cluster_is_whole(view, false, &findings)) {
+        voice_say(view->voice, VOICE_BAD,
+                  "*** Please fix your cluster problems before rebalancing\n");
+        is_good = false;
+    }
+    is_good = is_good && rebalance(&mover, &balance);
+    balance_fini(&balance);
+    return is_good ? 0 : 1;
+}

@@ -1,0 +1,140 @@
+/* Whether each replica gets its primary's data, from what ROLE and INFO say on any kind of node.
+ *
+ * A replica that is refused looks, at any one moment, like one that is between two attempts after
+ * a failover. So replicas without a link are watched for longer than a few attempts take. */
+#include "tools/cluster/replicas.h"
+
+#include "base/memory.h"
+#include "os/clock.h"
+#include "os/terminal.h"
+
+#define WATCH_MS 3000 /* replicas try again once a second */
+#define PAUSE_US 100000
+/* A handshake ends within a few round trips, unless the primary delays its answer to PSYNC. */
+#define HANDSHAKES_OF_WAITING 4
+
+enum link_state {
+    LINK_DOWN, /* the only state that is looked at again */
+    LINK_UP,
+    LINK_DIVERGED,
+    LINK_SYNC_WAITS,
+    LINK_SYNC_RUNS,
+    LINK_NO_PRIMARY,
+    LINK_UNKNOWN,
+};
+
+struct watched {
+    enum link_state state;
+    unsigned handshake_count; /* consecutive looks that found it in the handshake */
+};
+
+/* The value of an INFO field with a zero byte behind it; empty if there is none. */
+static void read_field(struct server *server, const char *section, const char *name,
+                       struct buffer *value)
+{
+    struct bytes argv[] = { BYTES("INFO"), bytes_text(section) };
+    struct resp_value *info = server_try(server, COUNT_OF(argv), argv);
+    struct bytes rest = info != NULL ? info->text : BYTES_EMPTY;
+    for (struct bytes line; bytes_next_part(&rest, '\n', &line);)
+        if (bytes_starts_with(line, bytes_text(name)))
+            buffer_append(value, bytes_trim(bytes_from(line, strlen(name))));
+    buffer_append_byte(value, '\0');
+    resp_value_destroy(info);
+}
+
+static bool has_flag(struct server *server, const char *section, const char *name)
+{
+    struct buffer value = { 0 };
+    read_field(server, section, name, &value);
+    bool is_set = value.data[0] == '1';
+    buffer_fini(&value);
+    return is_set;
+}
+
+static enum link_state judge(struct view *view, struct server *replica, struct bytes word,
+                             struct watched *watched)
+{
+    watched->handshake_count = bytes_is_word(word, "handshake") ? watched->handshake_count + 1 : 0;
+    if (bytes_is_word(word, "connected"))
+        return has_flag(replica, "replication", "eir_replica_diverged:") ? LINK_DIVERGED : LINK_UP;
+    if (bytes_is_word(word, "sync")) return LINK_SYNC_RUNS;
+    struct server *primary = view_find(view, replica->self.primary_id);
+    if (primary == NULL) return LINK_NO_PRIMARY;
+    bool waits = watched->handshake_count >= HANDSHAKES_OF_WAITING ||
+                 has_flag(replica, "persistence", "loading:") ||
+                 has_flag(primary, "persistence", "loading:");
+    return waits ? LINK_SYNC_WAITS : LINK_DOWN;
+}
+
+static void look(struct view *view, struct server *replica, struct watched *watched)
+{
+    struct bytes request = BYTES("ROLE");
+    struct resp_value *role = server_try(replica, 1, &request);
+    if (role == NULL || role->type != RESP_ARRAY)
+        watched->state = LINK_UNKNOWN;
+    else if (role->count < 5)
+        watched->state = LINK_UP; /* it has been promoted meanwhile */
+    else
+        watched->state = judge(view, replica, role->items[3].text, watched);
+    resp_value_destroy(role);
+}
+
+static void watch(struct view *view, struct watched *all)
+{
+    time_ms until_ms = clock_now_ms() + WATCH_MS;
+    for (;;) {
+        bool is_last = clock_now_ms() >= until_ms;
+        bool is_settled = true;
+        for (size_t i = 0; i < view->count; ++i) {
+            if (all[i].state == LINK_DOWN) look(view, view->servers[i], &all[i]);
+            is_settled = is_settled && all[i].state != LINK_DOWN;
+        }
+        if (is_settled || is_last) return;
+        terminal_pause(PAUSE_US);
+    }
+}
+
+static void say_refused(struct view *view, struct server *replica)
+{
+    struct buffer why = { 0 };
+    read_field(replica, "replication", "eir_sync_error:", &why);
+    voice_say(view->voice, VOICE_BAD, "[ERR] Replica %s cannot sync with its primary %s: %s\n",
+              replica->address, view_find(view, replica->self.primary_id)->address,
+              why.data[0] != '\0' ? why.data : "check its log, and its primaryauth");
+    buffer_fini(&why);
+}
+
+bool check_replicas(struct view *view, struct json *json)
+{
+    static const char *const warnings[] = {
+        [LINK_DIVERGED] = "could not apply a write of its primary and needs a full sync",
+        [LINK_SYNC_WAITS] = "is waiting for its sync to start",
+        [LINK_SYNC_RUNS] = "has a full sync in progress",
+        [LINK_NO_PRIMARY] = "has no link, and its primary does not answer",
+        [LINK_UNKNOWN] = "does not answer ROLE, so its link was not checked",
+    };
+    struct watched *all = memory_alloc_zero(view->count * sizeof(*all));
+    for (size_t i = 0; i < view->count; ++i)
+        all[i].state = view->servers[i]->self.is_replica ? LINK_DOWN : LINK_UP;
+    watch(view, all);
+
+    bool is_good = true;
+    json_open(json, "refused_replicas", '[');
+    for (size_t i = 0; i < view->count; ++i) {
+        if (all[i].state != LINK_DOWN) continue;
+        say_refused(view, view->servers[i]);
+        json_text(json, NULL, view->servers[i]->address);
+        is_good = false;
+    }
+    json_close(json, ']');
+    json_open(json, "unsynced_replicas", '[');
+    for (size_t i = 0; i < view->count; ++i) {
+        if (warnings[all[i].state] == NULL) continue;
+        voice_say(view->voice, VOICE_WARNING, "[WARNING] Replica %s %s.\n",
+                  view->servers[i]->address, warnings[all[i].state]);
+        json_text(json, NULL, view->servers[i]->address);
+    }
+    json_close(json, ']');
+    memory_free(all);
+    return is_good;
+}

@@ -1,0 +1,104 @@
+/* The verbs that only look: info and check. */
+#include "tools/cluster/check.h"
+#include "tools/cluster/json.h"
+#include "tools/cluster/replicas.h"
+#include "tools/cluster/run.h"
+
+struct totals {
+    int64_t keys;
+    size_t primaries;
+};
+
+static void write_server(const struct server *server, int64_t keys, struct json *json)
+{
+    const struct member *self = &server->self;
+    json_open(json, NULL, '{');
+    json_text(json, "id", self->id);
+    json_text(json, "address", server->address);
+    json_text(json, "role", self->is_replica ? "replica" : "primary");
+    if (self->is_replica) {
+        json_text(json, "primary_id", self->primary_id);
+    } else {
+        json_integer(json, "keys", keys);
+        json_integer(json, "replicas", (int64_t)server->replica_count);
+        json_integer(json, "slot_count", (int64_t)self->slots.count);
+        json_slots(json, "slots", &self->slots);
+    }
+    json_close(json, '}');
+}
+
+/* A line for each primary and the sums, and the same as a list of "nodes". */
+static bool report(struct view *view, struct json *json)
+{
+    struct totals totals = { 0 };
+    json_open(json, "nodes", '[');
+    for (size_t i = 0; i < view->count; ++i) {
+        struct server *server = view->servers[i];
+        int64_t keys = 0;
+        if (!server->self.is_replica) {
+            keys = server_count(server, "DBSIZE", NULL);
+            if (keys < 0) {
+                json_close(json, ']');
+                return false;
+            }
+            totals.keys += keys;
+            ++totals.primaries;
+            voice_say(view->voice, VOICE_PLAIN,
+                      "%s (%.8s...) -> %lld keys | %zu slots | %zu replicas.\n", server->address,
+                      server->self.id, (long long)keys, server->self.slots.count,
+                      server->replica_count);
+        }
+        write_server(server, keys, json);
+    }
+    json_close(json, ']');
+    json_integer(json, "keys", totals.keys);
+    json_integer(json, "unreachable_primaries", (int64_t)view->unreachable_primaries);
+    voice_say(view->voice, VOICE_GOOD, "[OK] %lld keys in %zu primaries.\n", (long long)totals.keys,
+              totals.primaries);
+    voice_say(view->voice, VOICE_PLAIN, "%.2f keys per slot on average.\n",
+              (double)totals.keys / SLOT_COUNT);
+    return true;
+}
+
+static void finish(const struct view *view, struct json *json)
+{
+    json_close(json, '}');
+    if (view->voice->is_for_programs) json_print(json);
+    json_fini(json);
+}
+
+bool verb_report(struct view *view)
+{
+    struct json json = { 0 };
+    bool is_good = report(view, &json);
+    json_fini(&json);
+    return is_good;
+}
+
+int verb_info(struct cluster_run *run)
+{
+    if (!view_load(&run->view, run->host, run->port)) return 1;
+    struct json json = { 0 };
+    json_open(&json, NULL, '{');
+    bool is_good = report(&run->view, &json);
+    finish(&run->view, &json);
+    return is_good ? 0 : 1;
+}
+
+int verb_check(struct cluster_run *run)
+{
+    struct view *view = &run->view;
+    if (!view_load(view, run->host, run->port)) return 1;
+    struct json json = { 0 };
+    struct findings findings;
+    json_open(&json, NULL, '{');
+    bool is_good = report(view, &json);
+    is_good = cluster_is_whole(view, true, &findings) && is_good;
+    if (!(run->options->searches_owners ? check_owners : check_stray_keys)(view, &findings))
+        is_good = false;
+    if (!check_replicas(view, &json)) is_good = false;
+    json_boolean(&json, "ok", is_good);
+    findings_write(&findings, &json);
+    finish(view, &json);
+    return is_good ? 0 : 1;
+}

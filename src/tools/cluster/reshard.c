@@ -1,0 +1,247 @@
+/* The verb reshard: so many slots, from some primaries to one. What the options do not say is
+ * asked. */
+#include "tools/cluster/balance.h"
+#include "tools/cluster/check.h"
+#include "tools/cluster/move.h"
+#include "tools/cluster/run.h"
+
+#include "base/memory.h"
+#include "base/number.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+struct plan {
+    struct server *target;
+    struct server **sources; /* owned; each is in the view */
+    struct slot_set *slots;  /* owned: what each gives */
+    size_t source_count;
+    size_t slot_count;
+};
+
+static void plan_init(struct plan *plan, const struct view *view)
+{
+    *plan = (struct plan){ .sources = memory_alloc(view->count * sizeof(struct server *)),
+                           .slots = memory_alloc_zero(view->count * sizeof(struct slot_set)) };
+}
+
+static void plan_fini(struct plan *plan)
+{
+    memory_free(plan->sources);
+    memory_free(plan->slots);
+}
+
+/* --- Questions --- */
+
+static struct server *find_primary(struct view *view, struct bytes id)
+{
+    for (size_t i = 0; i < view->count; ++i)
+        if (!view->servers[i]->self.is_replica &&
+            bytes_equal(bytes_text(view->servers[i]->self.id), id))
+            return view->servers[i];
+    voice_say(view->voice, VOICE_BAD,
+              "*** The specified node (%.*s) is not known or not a primary, please retry.\n",
+              (int)id.size, id.data);
+    return NULL;
+}
+
+static bool choose_count(struct cluster_run *run, struct plan *plan)
+{
+    struct buffer answer = { 0 };
+    int64_t count = run->options->slots;
+    bool has_answer = true;
+    while (has_answer && (count < 1 || count > SLOT_COUNT)) {
+        has_answer = voice_ask(run->view.voice,
+                               "How many slots do you want to move (from 1 to 16384)? ", &answer);
+        if (!number_parse(buffer_bytes(&answer), &count)) count = 0;
+    }
+    buffer_fini(&answer);
+    plan->slot_count = (size_t)count;
+    return has_answer;
+}
+
+static bool choose_target(struct cluster_run *run, struct plan *plan)
+{
+    struct buffer answer = { 0 };
+    if (run->options->to != NULL) {
+        plan->target = find_primary(&run->view, bytes_text(run->options->to));
+        return plan->target != NULL;
+    }
+    while (plan->target == NULL &&
+           voice_ask(run->view.voice, "What is the receiving node ID? ", &answer))
+        plan->target = find_primary(&run->view, buffer_bytes(&answer));
+    buffer_fini(&answer);
+    return plan->target != NULL;
+}
+
+static void add_source(struct view *view, struct plan *plan, struct server *server)
+{
+    if (server == plan->target) {
+        voice_say(view->voice, VOICE_BAD,
+                  "*** It is not possible to use the target node as source node.\n");
+        return;
+    }
+    for (size_t i = 0; i < plan->source_count; ++i)
+        if (plan->sources[i] == server) return;
+    plan->sources[plan->source_count++] = server;
+}
+
+static void add_all_sources(struct view *view, struct plan *plan)
+{
+    plan->source_count = 0;
+    for (size_t i = 0; i < view->count; ++i)
+        if (view->servers[i] != plan->target && !view->servers[i]->self.is_replica &&
+            view->servers[i]->self.slots.count > 0)
+            plan->sources[plan->source_count++] = view->servers[i];
+}
+
+static void ask_sources(struct view *view, struct plan *plan)
+{
+    struct buffer answer = { 0 };
+    char question[64];
+    voice_say(view->voice, VOICE_PLAIN,
+              "Please enter all the source node IDs.\n"
+              "  Type 'all' to use all the nodes as source nodes for the hash slots.\n"
+              "  Type 'done' once you entered all the source nodes IDs.\n");
+    for (;;) {
+        snprintf(question, sizeof(question), "Source node #%zu: ", plan->source_count + 1);
+        if (!voice_ask(view->voice, question, &answer)) plan->source_count = 0;
+        if (answer.size == 0 || bytes_equal(buffer_bytes(&answer), BYTES("done"))) break;
+        if (bytes_equal(buffer_bytes(&answer), BYTES("all"))) {
+            add_all_sources(view, plan);
+            break;
+        }
+        struct server *server = find_primary(view, buffer_bytes(&answer));
+        if (server != NULL) add_source(view, plan, server);
+    }
+    buffer_fini(&answer);
+}
+
+/* --cluster-from: ids with commas between them, or "all". False: one is unknown. */
+static bool read_sources(struct view *view, struct plan *plan, struct bytes ids)
+{
+    while (ids.size > 0) {
+        ptrdiff_t comma = bytes_index_of(ids, ',');
+        struct bytes id = comma < 0 ? ids : bytes_of(ids.data, (size_t)comma);
+        ids = comma < 0 ? BYTES_EMPTY : bytes_from(ids, (size_t)comma + 1);
+        if (bytes_equal(id, BYTES("all"))) {
+            add_all_sources(view, plan);
+            return true;
+        }
+        struct server *server = find_primary(view, id);
+        if (server == NULL) return false;
+        add_source(view, plan, server);
+    }
+    return true;
+}
+
+static bool choose_sources(struct cluster_run *run, struct plan *plan)
+{
+    const char *from = run->options->from;
+    if (from == NULL)
+        ask_sources(&run->view, plan);
+    else if (!read_sources(&run->view, plan, bytes_text(from)))
+        return false;
+    if (plan->source_count == 0) voice_complain("*** No source nodes given, operation aborted.\n");
+    return plan->source_count > 0;
+}
+
+/* --- The plan --- */
+
+static int has_more_slots(const void *a, const void *b)
+{
+    const struct server *left = *(struct server *const *)a;
+    const struct server *right = *(struct server *const *)b;
+    if (left->self.slots.count != right->self.slots.count)
+        return left->self.slots.count < right->self.slots.count ? 1 : -1;
+    return strcmp(left->self.id, right->self.id);
+}
+
+static void choose_slots(struct plan *plan)
+{
+    size_t *counts = memory_alloc_zero(plan->source_count * 2 * sizeof(*counts));
+    size_t *taken = counts + plan->source_count;
+    qsort(plan->sources, plan->source_count, sizeof(struct server *), has_more_slots);
+    for (size_t i = 0; i < plan->source_count; ++i) counts[i] = plan->sources[i]->self.slots.count;
+    balance_take(counts, plan->source_count, plan->slot_count, taken);
+    for (size_t i = 0; i < plan->source_count; ++i)
+        for (size_t slot = 0; slot < SLOT_COUNT && plan->slots[i].count < taken[i]; ++slot)
+            if (slot_set_has(&plan->sources[i]->self.slots, slot))
+                slot_set_add(&plan->slots[i], slot);
+    memory_free(counts);
+}
+
+static void say_nodes(struct view *view, const struct plan *plan)
+{
+    voice_say(view->voice, VOICE_PLAIN, "\nReady to move %zu slots.\n  Source nodes:\n",
+              plan->slot_count);
+    for (size_t i = 0; i < plan->source_count; ++i) view_say_server(view, plan->sources[i], 4);
+    voice_say(view->voice, VOICE_PLAIN, "  Destination node:\n");
+    view_say_server(view, plan->target, 4);
+}
+
+static void say_slots(struct view *view, const struct plan *plan)
+{
+    voice_say(view->voice, VOICE_PLAIN, "  Resharding plan:\n");
+    for (size_t i = 0; i < plan->source_count; ++i) {
+        struct buffer ranges = { 0 };
+        if (plan->slots[i].count == 0) continue;
+        slot_set_print_plan(&plan->slots[i], &ranges);
+        buffer_append_byte(&ranges, '\0');
+        voice_say(view->voice, VOICE_PLAIN, "    Moving slot range %s from %s\n", ranges.data,
+                  plan->sources[i]->self.id);
+        buffer_fini(&ranges);
+    }
+}
+
+static bool confirm(struct cluster_run *run)
+{
+    if (run->options->says_yes) return true;
+    struct buffer answer = { 0 };
+    bool is_yes =
+        voice_ask(run->view.voice,
+                  "Do you want to proceed with the proposed reshard plan (yes/no)? ", &answer) &&
+        bytes_equal(buffer_bytes(&answer), BYTES("yes"));
+    buffer_fini(&answer);
+    return is_yes;
+}
+
+static bool move(struct mover *mover, const struct plan *plan)
+{
+    for (size_t i = 0; i < plan->source_count; ++i)
+        if (!mover_can(mover, plan->sources[i], &plan->slots[i])) return false;
+    for (size_t i = 0; i < plan->source_count; ++i) {
+        for (size_t slot = 0; slot < SLOT_COUNT; ++slot) {
+            if (!slot_set_has(&plan->slots[i], slot)) continue;
+            voice_say(mover->view->voice, VOICE_PLAIN, "Moving slot %zu from %s to %s", slot,
+                      plan->sources[i]->address, plan->target->address);
+            bool is_moved = mover_move_slot(mover, plan->sources[i], plan->target, slot);
+            voice_say(mover->view->voice, VOICE_PLAIN, "\n");
+            if (!is_moved) return false;
+        }
+    }
+    return true;
+}
+
+int verb_reshard(struct cluster_run *run)
+{
+    struct view *view = &run->view;
+    struct findings findings;
+    if (!view_load(view, run->host, run->port)) return 1;
+    if (!cluster_is_whole(view, true, &findings)) {
+        voice_complain("*** Please fix your cluster problems before resharding\n");
+        return 1;
+    }
+    struct plan plan;
+    struct mover mover = { .view = view, .options = run->options };
+    plan_init(&plan, view);
+    bool is_good =
+        choose_count(run, &plan) && choose_target(run, &plan) && choose_sources(run, &plan);
+    if (is_good) {
+        say_nodes(view, &plan);
+        choose_slots(&plan); /* puts the sources into another order */
+        say_slots(view, &plan);
+        is_good = confirm(run) && move(&mover, &plan) && view_settle(view);
+    }
+    plan_fini(&plan);
+    return is_good ? 0 : 1;
+}

@@ -1,0 +1,335 @@
+/* Talking to one node, in RESP2 whatever the user chose for replies: here nobody sees them. */
+#include "tools/cluster/server.h"
+
+#include "base/memory.h"
+#include "base/number.h"
+#include "os/channel.h"
+#include "resp/reply.h"
+#include <stdarg.h>
+#include <stdio.h>
+
+#define WORDS_MAX   16
+#define LOOK_MAX_MS 10000 /* where no -t says otherwise */
+#define WORK_MS     3000  /* CLUSTER SETSLOT waits two seconds for replicas */
+/* Requests under way at once. Their replies fit into the buffers of the connection, so that
+ * neither side waits for the other to read. */
+#define BATCH_MAX 1024
+
+bool address_read(struct bytes text, char host[MEMBER_HOST_MAX], uint16_t *port)
+{
+    size_t colon = text.size;
+    while (colon > 0 && text.data[colon - 1] != ':') --colon;
+    int64_t number;
+    if (colon < 2 || !number_parse(bytes_from(text, colon), &number) || number < 1 ||
+        number > UINT16_MAX)
+        return false;
+    struct bytes name = bytes_of(text.data, colon - 1);
+    if (name.size > 2 && name.data[0] == '[' && name.data[name.size - 1] == ']')
+        name = bytes_of(name.data + 1, name.size - 2);
+    *port = (uint16_t)number;
+    return bytes_to_text(name, host, MEMBER_HOST_MAX);
+}
+
+/* Sends these bytes, and reads one reply with the patience that the link has. */
+static struct resp_value *exchange(struct server *server, struct bytes request)
+{
+    struct resp_value *value;
+    struct channel *channel = &server->link.channel;
+    enum err err = channel->fd < 0 ? ERR_CLOSED : channel_send(channel, request);
+    if (!err) err = cli_link_read_reply(&server->link, &value);
+    if (!err) return value;
+    if (err == ERR_UNREACHABLE)
+        voice_say(server->voice, VOICE_BAD, "[ERR] Node %s does not answer.\n", server->address);
+    else
+        voice_say(server->voice, VOICE_BAD, "[ERR] Lost the connection to node %s: %s\n",
+                  server->address, err_text(err));
+    cli_link_close(&server->link);
+    return NULL;
+}
+
+static bool log_in(struct server *server, const struct cli_options *options)
+{
+    if (options->password == NULL) return true;
+    struct buffer request = { 0 };
+    resp_write_words(&request, "AUTH", options->user != NULL ? options->user : options->password,
+                     options->user != NULL ? options->password : NULL, (char *)NULL);
+    struct resp_value *value = exchange(server, buffer_bytes(&request));
+    buffer_fini(&request);
+    bool is_in = value != NULL && !cli_context_is_refused(value);
+    if (value != NULL && !is_in) server_say_error(server, value);
+    server->has_no_password = is_in && cli_context_needs_no_password(value);
+    resp_value_destroy(value);
+    return is_in;
+}
+
+/* A node that says nothing for so long hangs, and shall not hold up the work on the others. */
+static time_ms patience_of(const struct server *server)
+{
+    return server->options.timeout_ms > 0 ? server->options.timeout_ms : LOOK_MAX_MS;
+}
+
+void server_allow(struct server *server, time_ms work_ms)
+{
+    server->link.channel.patience_ms = patience_of(server) + work_ms;
+}
+
+struct server *server_create(const struct cli_options *options, struct voice *voice,
+                             const char *host, uint16_t port)
+{
+    struct server *server = memory_alloc_zero(sizeof(*server));
+    server->voice = voice;
+    server->options = *options;
+    server->options.password = NULL; /* the link would have words of its own for a refusal */
+    cli_link_init(&server->link, &server->options);
+    server->link.timeout_ms = server->link.patience_ms = patience_of(server);
+    cli_link_move(&server->link, host, port);
+    snprintf(server->address, sizeof(server->address), "%s:%u", host, port);
+    if (cli_link_open(&server->link) || !log_in(server, options)) {
+        server_destroy(server);
+        return NULL;
+    }
+    /* A host that vanishes is noticed also during a request that may take long. */
+    connect_watch_host(server->link.channel.fd, MAX(patience_of(server), LOOK_MAX_MS));
+    return server;
+}
+
+void server_destroy(struct server *server)
+{
+    if (server == NULL) return;
+    cli_link_fini(&server->link);
+    member_fini(&server->self);
+    memory_free(server);
+}
+
+void server_say_error(struct server *server, const struct resp_value *error)
+{
+    voice_say(server->voice, VOICE_BAD, "Node %s replied with error:\n%s\n", server->address,
+              error->text.data);
+}
+
+struct resp_value *server_try_long(struct server *server, size_t argc, const struct bytes *argv,
+                                   time_ms work_ms)
+{
+    struct buffer request = { 0 };
+    resp_write_command(&request, argc, argv);
+    server_allow(server, work_ms);
+    struct resp_value *value = exchange(server, buffer_bytes(&request));
+    buffer_fini(&request);
+    return value;
+}
+
+struct resp_value *server_try(struct server *server, size_t argc, const struct bytes *argv)
+{
+    return server_try_long(server, argc, argv, WORK_MS);
+}
+
+static struct resp_value *ask(struct server *server, va_list words)
+{
+    struct bytes argv[WORDS_MAX];
+    size_t argc = 0;
+    const char *word;
+    while (argc < WORDS_MAX && (word = va_arg(words, const char *)) != NULL)
+        argv[argc++] = bytes_text(word);
+    struct resp_value *value = server_try(server, argc, argv);
+    if (value == NULL || value->type != RESP_ERROR) return value;
+    server_say_error(server, value);
+    resp_value_destroy(value);
+    return NULL;
+}
+
+struct resp_value *server_ask(struct server *server, ...)
+{
+    va_list words;
+    va_start(words, server);
+    struct resp_value *value = ask(server, words);
+    va_end(words);
+    return value;
+}
+
+bool server_order(struct server *server, ...)
+{
+    va_list words;
+    va_start(words, server);
+    struct resp_value *value = ask(server, words);
+    va_end(words);
+    resp_value_destroy(value);
+    return value != NULL;
+}
+
+int64_t server_count(struct server *server, ...)
+{
+    va_list words;
+    va_start(words, server);
+    struct resp_value *value = ask(server, words);
+    va_end(words);
+    int64_t count = value != NULL && value->type == RESP_INTEGER ? value->integer : -1;
+    resp_value_destroy(value);
+    return count;
+}
+
+bool server_look(struct server *server, struct members *others)
+{
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") };
+    struct resp_value *value = server_try_long(server, 2, argv, 0);
+    if (value == NULL) return false;
+    if (value->type == RESP_ERROR) {
+        if (strstr(value->text.data, "cluster support disabled") != NULL)
+            voice_say(server->voice, VOICE_BAD,
+                      "[ERR] Node %s is not configured as a cluster node.\n", server->address);
+        else
+            voice_say(server->voice, VOICE_BAD, "[ERR] Node %s %s\n", server->address,
+                      value->text.data);
+        resp_value_destroy(value);
+        return false;
+    }
+    struct members members;
+    bool is_read = members_read(&members, value->text);
+    resp_value_destroy(value);
+    struct member *myself = is_read ? members_find_myself(&members) : NULL;
+    if (myself == NULL) {
+        if (is_read) members_fini(&members);
+        voice_say(server->voice, VOICE_BAD, "[ERR] Node %s does not say who is in its cluster.\n",
+                  server->address);
+        return false;
+    }
+    member_fini(&server->self);
+    server->self = *myself;
+    myself->open = NULL; /* it moved */
+    myself->open_count = 0;
+    server->known_count = members.count;
+    members_digest(&members, server->digest);
+    if (others != NULL)
+        *others = members;
+    else
+        members_fini(&members);
+    return true;
+}
+
+struct place server_place(const struct server *server)
+{
+    if (server->self.host[0] != '\0' && server->self.port > 0)
+        return (struct place){ server->self.host, server->self.port };
+    return (struct place){ server->link.host, server->link.port }; /* it does not know itself */
+}
+
+bool server_set_slot(struct server *server, size_t slot, const char *state, const char *id)
+{
+    char number[NUMBER_TEXT_MAX];
+    snprintf(number, sizeof(number), "%zu", slot);
+    return server_order(server, "CLUSTER", "SETSLOT", number, state, id, NULL);
+}
+
+int64_t server_database_count(struct server *server)
+{
+    if (server->database_count > 0) return server->database_count;
+    struct bytes argv[] = { BYTES("CONFIG"), BYTES("GET"), BYTES("cluster-databases") };
+    struct resp_value *value = server_try(server, 3, argv);
+    int64_t count;
+    bool is_told = value != NULL && value->count == 2 && number_parse(value->items[1].text, &count);
+    server->database_count = is_told ? MAX(count, 1) : 1;
+    resp_value_destroy(value);
+    return server->database_count;
+}
+
+/* Pipelined requests; `counts` gets their integer replies, and 0 for others. False: one failed. */
+static bool ask_counts(struct server *server, struct bytes requests, int64_t *counts, size_t count)
+{
+    bool is_good = true;
+    server_allow(server, WORK_MS);
+    for (size_t i = 0; i < count; ++i) {
+        struct resp_value *value = exchange(server, i == 0 ? requests : BYTES_EMPTY);
+        if (value == NULL) return false;
+        if (value->type == RESP_ERROR && is_good) server_say_error(server, value);
+        is_good = is_good && value->type != RESP_ERROR;
+        counts[i] = value->type == RESP_INTEGER ? value->integer : 0;
+        resp_value_destroy(value);
+    }
+    return is_good;
+}
+
+static void write_count(struct buffer *requests, size_t slot)
+{
+    char number[NUMBER_TEXT_MAX];
+    snprintf(number, sizeof(number), "%zu", slot);
+    resp_write_words(requests, "CLUSTER", "COUNTKEYSINSLOT", number, (char *)NULL);
+}
+
+/* Goes on to the next database, and from the last one back to 0. With one there is no SELECT. */
+static size_t write_select_next(struct buffer *requests, int64_t database, int64_t count)
+{
+    if (count == 1) return 0;
+    char number[NUMBER_TEXT_MAX];
+    snprintf(number, sizeof(number), "%lld", (long long)((database + 1) % count));
+    resp_write_words(requests, "SELECT", number, (char *)NULL);
+    return 1;
+}
+
+int64_t server_count_keys(struct server *server, size_t slot)
+{
+    int64_t databases = server_database_count(server);
+    struct buffer requests = { 0 };
+    int64_t counts[BATCH_MAX];
+    int64_t sum = 0;
+    for (int64_t database = 0; sum >= 0 && database < databases;) {
+        size_t count = 0;
+        buffer_clear(&requests);
+        for (; database < databases && count + 2 <= BATCH_MAX; ++database) {
+            write_count(&requests, slot);
+            count += 1 + write_select_next(&requests, database, databases);
+        }
+        if (!ask_counts(server, buffer_bytes(&requests), counts, count)) sum = -1;
+        for (size_t i = 0; sum >= 0 && i < count; ++i) sum += counts[i];
+    }
+    buffer_fini(&requests);
+    return sum;
+}
+
+static bool find_keys_in_database(struct server *server, const struct slot_set *slots,
+                                  struct slot_set *found)
+{
+    struct buffer requests = { 0 };
+    size_t asked[BATCH_MAX];
+    int64_t counts[BATCH_MAX];
+    bool is_good = true;
+    for (size_t slot = 0; is_good && slot < SLOT_COUNT;) {
+        size_t count = 0;
+        buffer_clear(&requests);
+        for (; slot < SLOT_COUNT && count < BATCH_MAX; ++slot) {
+            if (!slot_set_has(slots, slot)) continue;
+            write_count(&requests, slot);
+            asked[count++] = slot;
+        }
+        is_good = ask_counts(server, buffer_bytes(&requests), counts, count);
+        for (size_t i = 0; is_good && i < count; ++i)
+            if (counts[i] > 0) slot_set_add(found, asked[i]);
+    }
+    buffer_fini(&requests);
+    return is_good;
+}
+
+bool server_find_keys(struct server *server, const struct slot_set *slots, struct slot_set *found)
+{
+    int64_t databases = server_database_count(server);
+    struct buffer request = { 0 };
+    bool is_good = true;
+    for (int64_t database = 0; is_good && database < databases; ++database) {
+        int64_t keys = server_count(server, "DBSIZE", NULL);
+        is_good = keys == 0 || (keys > 0 && find_keys_in_database(server, slots, found));
+        buffer_clear(&request);
+        size_t count = write_select_next(&request, is_good ? database : -1, databases);
+        is_good = ask_counts(server, buffer_bytes(&request), &keys, count) && is_good;
+    }
+    buffer_fini(&request);
+    return is_good;
+}
+
+/* COMMAND INFO gives a null for what it does not know. Who may not ask is left to find out. */
+bool server_knows(struct server *server, const char *command)
+{
+    struct bytes argv[] = { BYTES("COMMAND"), BYTES("INFO"), bytes_text(command) };
+    struct resp_value *value = server_try(server, 3, argv);
+    bool is_unknown = value == NULL || (value->type == RESP_ARRAY && value->count == 1 &&
+                                        !resp_value_is_aggregate(&value->items[0]));
+    resp_value_destroy(value);
+    return !is_unknown;
+}

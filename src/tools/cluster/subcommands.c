@@ -1,0 +1,133 @@
+/* The verbs of --cluster, one row each: how many words they take, and their line of the help. */
+#include "tools/cluster/subcommands.h"
+
+#include "tools/cluster/run.h"
+
+#include "base/number.h"
+#include <stdio.h>
+
+struct verb_row {
+    const char *name;
+    int (*run)(struct cluster_run *run); /* NULL: the help */
+    size_t least, most;                  /* words */
+    bool takes_port;                     /* as a word of its own, too: host port */
+    const char *words;                   /* for the help */
+    const char *options;                 /* a line each */
+};
+
+#define ANY  SIZE_MAX
+#define NODE "<host:port> or <host> <port>"
+
+/* clang-format off */
+static const struct verb_row rows[] = {
+    { "create", verb_create, 1, ANY, false, "host1:port1 ... hostN:portN",
+      "--cluster-replicas <number of each primary>\n"
+      "--cluster-timeout <milliseconds without progress in joining>\n" },
+    { "check", verb_check, 1, 2, true, NODE, "--cluster-search-multiple-owners\n" },
+    { "info", verb_info, 1, 2, true, NODE, "" },
+    { "fix", verb_fix, 1, 2, true, NODE,
+      "--cluster-search-multiple-owners\n"
+      "--cluster-fix-with-unreachable-primaries\n" },
+    { "reshard", verb_reshard, 1, 2, true, NODE,
+      "--cluster-from <ids with commas, or all>\n"
+      "--cluster-to <id>\n"
+      "--cluster-slots <number>\n"
+      "--cluster-yes\n"
+      "--cluster-timeout <milliseconds of a MIGRATE>\n"
+      "--cluster-pipeline <keys a MIGRATE>\n"
+      "--cluster-replace\n" },
+    { "rebalance", verb_rebalance, 1, 2, true, NODE,
+      "--cluster-weight <id=weight ...>\n"
+      "--cluster-use-empty-primaries\n"
+      "--cluster-timeout <milliseconds of a MIGRATE>\n"
+      "--cluster-simulate\n"
+      "--cluster-pipeline <keys a MIGRATE>\n"
+      "--cluster-threshold <percent>\n"
+      "--cluster-replace\n" },
+    { "add-node", verb_add_node, 2, 2, false, "new_host:new_port existing_host:existing_port",
+      "--cluster-replica\n"
+      "--cluster-primary-id <id>\n"
+      "--cluster-timeout <milliseconds without progress in joining>\n" },
+    { "del-node", verb_del_node, 2, 2, false, "host:port node_id", "" },
+    { "call", verb_call, 2, ANY, false, "host:port command argument ...",
+      "--cluster-only-primaries\n"
+      "--cluster-only-replicas\n"
+      "--cluster-timeout <milliseconds that the command may take>\n" },
+    { "set-timeout", verb_set_timeout, 2, 2, false, "host:port milliseconds", "" },
+    { "import", verb_import, 1, 2, true, NODE,
+      "--cluster-from <host:port of a lone server>\n"
+      "--cluster-from-user <name>\n"
+      "--cluster-from-pass <password>\n"
+      "--cluster-from-askpass\n"
+      "--cluster-copy\n"
+      "--cluster-replace\n" },
+    { "backup", verb_backup, 2, 2, false, "host:port directory", "" },
+    { "help", NULL, 0, ANY, false, "", "" },
+};
+/* clang-format on */
+
+static void print_help(void)
+{
+    printf("Verbs of --cluster:\n");
+    for (size_t i = 0; i < COUNT_OF(rows); ++i) {
+        printf("  %-14s %s\n", rows[i].name, rows[i].words);
+        for (struct bytes rest = bytes_text(rows[i].options); rest.size > 0;) {
+            size_t size = (size_t)bytes_index_of(rest, '\n') + 1;
+            printf("  %-14s %.*s", "", (int)size, rest.data);
+            rest = bytes_from(rest, size);
+        }
+    }
+    printf("\nWhere one host and port are named, any node of the cluster will do.\n"
+           "--cluster-yes answers the questions with yes. --json makes check, info, call and\n"
+           "rebalance --cluster-simulate print one document.\n");
+}
+
+static bool read_node(struct cluster_run *run, const struct verb_row *row)
+{
+    const struct cluster_options *options = run->options;
+    int64_t port;
+    if (row->run == verb_create) return true;
+    if (address_read(bytes_text(options->words[0]), run->host, &run->port) &&
+        (options->word_count == 1 || !row->takes_port))
+        return true;
+    if (row->takes_port && options->word_count == 2 &&
+        number_parse(bytes_text(options->words[1]), &port) && port > 0 && port <= UINT16_MAX &&
+        bytes_to_text(bytes_text(options->words[0]), run->host, sizeof(run->host))) {
+        run->port = (uint16_t)port;
+        return true;
+    }
+    voice_complain("[ERR] Invalid arguments: you need to pass either a valid address (ie. "
+                   "120.0.0.1:7000) or space separated IP and port (ie. 120.0.0.1 7000)\n");
+    return false;
+}
+
+static int run_row(const struct verb_row *row, const struct cli_options *options)
+{
+    struct voice voice;
+    struct cluster_run run = { .options = &options->cluster };
+    size_t count = options->cluster.word_count;
+    if (count < row->least || (count > row->most && !row->takes_port)) {
+        voice_complain("[ERR] Wrong number of arguments for specified --cluster sub command\n");
+        return 1;
+    }
+    if (!read_node(&run, row)) return 1;
+    bool is_json = options->format == CLI_FORMAT_JSON || options->format == CLI_FORMAT_QUOTED_JSON;
+    voice_init(&voice, is_json, options->cluster.says_yes);
+    view_init(&run.view, options, &voice);
+    int status = row->run(&run);
+    view_fini(&run.view);
+    voice_fini(&voice);
+    return status;
+}
+
+int cluster_run_verb(const struct cli_options *options)
+{
+    for (size_t i = 0; i < COUNT_OF(rows); ++i) {
+        if (strcmp(rows[i].name, options->cluster.verb) != 0) continue;
+        if (rows[i].run != NULL) return run_row(&rows[i], options);
+        print_help();
+        return 1; /* as valkey-cli */
+    }
+    voice_complain("Unknown --cluster subcommand\n");
+    return 1;
+}

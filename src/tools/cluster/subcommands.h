@@ -1,0 +1,10 @@
+/* eir-cli --cluster: from the words of the command line to a verb. */
+#ifndef EIR_TOOLS_CLUSTER_SUBCOMMANDS_H
+#define EIR_TOOLS_CLUSTER_SUBCOMMANDS_H
+
+#include "tools/cli/options.h"
+
+/* The exit status. */
+int cluster_run_verb(const struct cli_options *options);
+
+#endif

@@ -1,0 +1,150 @@
+/* Gathering a cluster: one node names the others, and each of them is asked for itself, since only
+ * a node knows which of its slots are on their way, and disagreement is what we look for. */
+#include "tools/cluster/view.h"
+
+#include "base/memory.h"
+#include "os/clock.h"
+#include "os/terminal.h"
+
+#define SETTLE_MS       15000 /* gossip needs about a second; a busy machine more */
+#define SETTLE_PAUSE_US 50000
+#define FAILED_MS       2000 /* enough for one lost SYN */
+
+void view_init(struct view *view, const struct cli_options *options, struct voice *voice)
+{
+    *view = (struct view){ .voice = voice, .options = *options, .database = options->database };
+    view->options.socket_path = NULL; /* leads to one node only */
+    view->options.database = 0;
+    view->options.protocol = 2;
+}
+
+void view_fini(struct view *view)
+{
+    for (size_t i = 0; i < view->count; ++i) server_destroy(view->servers[i]);
+    memory_free(view->servers);
+    members_fini(&view->absent);
+}
+
+struct server *view_add(struct view *view, const char *host, uint16_t port, struct members *others)
+{
+    struct server *server = server_create(&view->options, view->voice, host, port);
+    if (server == NULL) return NULL;
+    if (!server_look(server, others)) {
+        server_destroy(server);
+        return NULL;
+    }
+    view->servers = memory_realloc(view->servers, (view->count + 1) * sizeof(struct server *));
+    view->servers[view->count++] = server;
+    return server;
+}
+
+static void count_replicas(struct view *view)
+{
+    for (size_t i = 0; i < view->count; ++i) view->servers[i]->replica_count = 0;
+    for (size_t i = 0; i < view->count; ++i) {
+        const struct member *self = &view->servers[i]->self;
+        struct server *primary = self->is_replica ? view_find(view, self->primary_id) : NULL;
+        if (primary != NULL) ++primary->replica_count;
+    }
+}
+
+static void add_absent(struct view *view, struct member *member)
+{
+    struct members *absent = &view->absent;
+    if (!member->is_replica && member->slots.count > 0) ++view->unreachable_primaries;
+    absent->items = memory_realloc(absent->items, (absent->count + 1) * sizeof(*absent->items));
+    absent->items[absent->count++] = *member;
+    member->open = NULL; /* it moved */
+    member->open_count = 0;
+}
+
+/* One that the cluster has given up on gets a short try, for there may be a whole zone of them. */
+static bool add_member(struct view *view, const struct member *member)
+{
+    time_ms timeout_ms = view->options.timeout_ms;
+    if (member->is_failed && timeout_ms == 0) view->options.timeout_ms = FAILED_MS;
+    struct server *server = view_add(view, member->host, member->port, NULL);
+    view->options.timeout_ms = timeout_ms;
+    if (server != NULL) server->options.timeout_ms = timeout_ms;
+    return server != NULL;
+}
+
+bool view_load(struct view *view, const char *host, uint16_t port)
+{
+    struct members members;
+    if (view_add(view, host, port, &members) == NULL) return false;
+    for (size_t i = 0; i < members.count; ++i) {
+        struct member *member = &members.items[i];
+        if (member->is_myself) continue;
+        if (!member->is_reachable || !add_member(view, member)) add_absent(view, member);
+    }
+    members_fini(&members);
+    count_replicas(view);
+    return true;
+}
+
+bool view_refresh(struct view *view)
+{
+    bool is_whole = true;
+    for (size_t i = 0; i < view->count; ++i)
+        if (!server_look(view->servers[i], NULL)) is_whole = false;
+    count_replicas(view);
+    return is_whole;
+}
+
+struct server *view_find(const struct view *view, const char *id)
+{
+    for (size_t i = 0; i < view->count; ++i)
+        if (strcmp(view->servers[i]->self.id, id) == 0) return view->servers[i];
+    return NULL;
+}
+
+bool view_agrees(const struct view *view)
+{
+    for (size_t i = 1; i < view->count; ++i)
+        if (memcmp(view->servers[i]->digest, view->servers[0]->digest, SHA1_SIZE) != 0)
+            return false;
+    return true;
+}
+
+bool view_settle(struct view *view)
+{
+    time_ms deadline = clock_now_ms() + SETTLE_MS;
+    while (view_refresh(view)) {
+        if (view_agrees(view)) return true;
+        if (clock_now_ms() > deadline) break;
+        terminal_pause(SETTLE_PAUSE_US);
+    }
+    voice_say(view->voice, VOICE_WARNING,
+              "[WARNING] The nodes do not agree about the slots yet: look again with --cluster "
+              "check.\n");
+    return false;
+}
+
+void view_covered(const struct view *view, struct slot_set *covered)
+{
+    *covered = (struct slot_set){ 0 };
+    for (size_t i = 0; i < view->count; ++i) {
+        const struct slot_set *slots = &view->servers[i]->self.slots;
+        struct slot_range range;
+        for (size_t from = 0; slot_set_find_range(slots, from, &range); from = range.last + 1)
+            slot_set_add_range(covered, range.first, range.last);
+    }
+}
+
+void view_say_server(const struct view *view, const struct server *server, int indent)
+{
+    const struct member *self = &server->self;
+    struct buffer slots = { 0 };
+    slot_set_print(&self->slots, &slots);
+    buffer_append_byte(&slots, '\0');
+    voice_say(view->voice, VOICE_PLAIN, "%*s%c: %s %s\n%*s   slots:%s (%zu slots) %s\n", indent, "",
+              self->is_replica ? 'S' : 'M', self->id, server->address, indent, "", slots.data,
+              self->slots.count, self->is_replica ? "slave" : "master");
+    buffer_fini(&slots);
+    if (self->is_replica)
+        voice_say(view->voice, VOICE_PLAIN, "%*s   replicates %s\n", indent, "", self->primary_id);
+    else if (server->replica_count > 0)
+        voice_say(view->voice, VOICE_PLAIN, "%*s   %zu additional replica(s)\n", indent, "",
+                  server->replica_count);
+}

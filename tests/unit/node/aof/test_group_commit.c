@@ -1,0 +1,40 @@
+/* A sync waits for writers only where that pays. */
+#include "lib/suite.h"
+#include "node/aof/group_commit.h"
+
+#define MS UINT64_C(1000000)
+
+START_TEST(it_waits_until_those_who_were_answered_are_back_or_the_time_is_up)
+{
+    struct aof_gather gather = { 0 };
+    aof_gather_sync_begins(&gather, 0, 20);
+    aof_gather_sync_ended(&gather, MS, 50);
+    ck_assert(aof_gather_waits(&gather, MS + 1, 69));
+    ck_assert(!aof_gather_waits(&gather, MS + 1, 70));
+    ck_assert(!aof_gather_waits(&gather, 2 * MS, 50));
+    /* Nobody came: the next time they are not waited for. */
+    aof_gather_sync_begins(&gather, 2 * MS, 50);
+    aof_gather_sync_ended(&gather, 3 * MS, 60);
+    ck_assert(!aof_gather_waits(&gather, 3 * MS, 60));
+}
+END_TEST
+
+START_TEST(neither_a_lone_writer_nor_a_quick_disk_waits)
+{
+    struct aof_gather gather = { 0 };
+    aof_gather_sync_begins(&gather, 0, 1);
+    aof_gather_sync_ended(&gather, MS, 1);
+    ck_assert(!aof_gather_waits(&gather, MS, 2));
+    aof_gather_sync_begins(&gather, MS, 20);
+    aof_gather_sync_ended(&gather, MS + MS / 10, 50);
+    ck_assert(!aof_gather_waits(&gather, MS + MS / 10, 50));
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("gather");
+    tcase_add_test(tests, it_waits_until_those_who_were_answered_are_back_or_the_time_is_up);
+    tcase_add_test(tests, neither_a_lone_writer_nor_a_quick_disk_waits);
+    return suite_run("node/aof_gather", tests);
+}

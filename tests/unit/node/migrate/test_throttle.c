@@ -1,0 +1,73 @@
+/* The pace of writers against a link, a millisecond a turn. */
+#include "node/migrate/throttle.h"
+
+#include "lib/suite.h"
+
+#define PICTURE_BYTES (20 * MIB)
+
+struct outcome {
+    time_ms ended_ms; /* 0: never */
+    time_ms longest_wait_ms;
+    time_ms last_wait_ms; /* when writers waited last */
+};
+
+static struct outcome run(uint64_t written_a_ms, uint64_t taken_a_ms)
+{
+    struct slot_pace pace = { 0 };
+    struct pace_facts facts = { 0 };
+    struct outcome outcome = { 0 };
+    time_ms waited_ms = 0;
+    for (time_ms now_ms = 1; now_ms < 200000 && outcome.ended_ms == 0; now_ms++) {
+        if (waited_ms == 0) facts.written += written_a_ms;
+        facts.taken = MIN(facts.taken + taken_a_ms, PICTURE_BYTES + facts.written);
+        facts.behind = PICTURE_BYTES + facts.written - facts.taken;
+        facts.is_ending = facts.taken >= PICTURE_BYTES;
+        if (facts.behind == 0) outcome.ended_ms = now_ms;
+        waited_ms = slot_pace_step(&pace, &facts, now_ms) ? waited_ms + 1 : 0;
+        if (waited_ms > 0) outcome.last_wait_ms = now_ms;
+        outcome.longest_wait_ms = MAX(outcome.longest_wait_ms, waited_ms);
+    }
+    return outcome;
+}
+
+START_TEST(writers_within_their_share_never_wait)
+{
+    struct outcome outcome = run(40 * KIB, 100 * KIB);
+    ck_assert_int_gt(outcome.ended_ms, 0);
+    ck_assert_int_eq(outcome.longest_wait_ms, 0);
+}
+END_TEST
+
+START_TEST(writers_faster_than_the_target_wait_for_milliseconds)
+{
+    struct outcome outcome = run(200 * KIB, 100 * KIB);
+    ck_assert_int_gt(outcome.ended_ms, 0);
+    ck_assert_int_le(outcome.longest_wait_ms, 4);
+}
+END_TEST
+
+START_TEST(a_job_ends_over_a_link_a_hundred_times_slower_than_its_writers)
+{
+    struct outcome outcome = run(200 * KIB, 2 * KIB);
+    ck_assert_int_gt(outcome.ended_ms, 0);
+    ck_assert_int_le(outcome.ended_ms, 4 * PICTURE_BYTES / (2 * KIB));
+}
+END_TEST
+
+START_TEST(a_target_that_has_stopped_slows_nobody_for_long)
+{
+    struct outcome outcome = run(200 * KIB, 0);
+    ck_assert_int_le(outcome.last_wait_ms, 1000);
+    ck_assert_int_le(outcome.longest_wait_ms, 4);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("slot_pace");
+    tcase_add_test(tests, writers_within_their_share_never_wait);
+    tcase_add_test(tests, writers_faster_than_the_target_wait_for_milliseconds);
+    tcase_add_test(tests, a_job_ends_over_a_link_a_hundred_times_slower_than_its_writers);
+    tcase_add_test(tests, a_target_that_has_stopped_slows_nobody_for_long);
+    return suite_run("slot_pace", tests);
+}

@@ -1,0 +1,192 @@
+/* Snapshots that are drafted under random writes, as RDB and as commands: loaded again, they are
+ * the data of their moment.
+ *
+ *     unit_admin_drafts [SEEDS [FIRST]] */
+#include "admin/value_digest.h"
+#include "commands/commands.h"
+#include "persist/snapshot_steps.h"
+#include "types/hash.h"
+#include "unit/engine/runner.h"
+#include "unit/node/snapshot/random_writes.h"
+#include <stdlib.h>
+
+#define SNAPSHOTS_A_SEED 8
+
+static uint64_t seed_count = USUAL_SEEDS, seed_first = 1;
+static struct buffer written;
+static size_t set_aside;
+
+static enum err keep(struct sink *sink, struct bytes bytes)
+{
+    buffer_append(&written, bytes);
+    return ERR_NONE;
+}
+
+/* What value_digest leaves out: the times of fields and, unless commands made it, a stream's
+ * nodes and groups. */
+static void describe(const struct entry *entry, bool is_exact, struct buffer *text)
+{
+    if (entry_type(entry) == VALUE_STREAM && is_exact)
+        ensure(dump_write(entry, false, text) == ERR_NONE);
+    if (entry_type(entry) != VALUE_HASH) return;
+    struct hash_walk walk = { 0 };
+    struct hash_item item;
+    time_ms sum = 0;
+    while (hash_walk_next(entry_value(entry), &walk, HASH_SEES_ALL, &item)) sum += item.expiry_ms;
+    buffer_append_int(text, sum);
+}
+
+static uint64_t mark_of_all(const struct keyspace *keyspace, bool is_exact)
+{
+    struct keyspace_walk walk = { 0 };
+    uint64_t sum = 0;
+    for (const struct entry *entry; (entry = keyspace_walk_next(keyspace, &walk)) != NULL;) {
+        uint8_t digest[SHA1_SIZE];
+        struct buffer text = { 0 };
+        value_digest(entry, HASH_SEES_ALL, digest);
+        buffer_append(&text, bytes_of(digest, sizeof(digest)));
+        buffer_append(&text, entry_key(entry));
+        describe(entry, is_exact, &text);
+        struct hash_key beside = { { walk.db, (uint64_t)entry_expiry_ms(entry) } };
+        sum += hash_bytes(&beside, buffer_bytes(&text));
+        buffer_fini(&text);
+    }
+    return sum;
+}
+
+static uint64_t mark_of_written(bool is_commands)
+{
+    struct world *world = world_create();
+    world->clock.wall_ms = 1; /* before anything ends */
+    if (is_commands) {
+        commands_register(world->engine);
+        world_feed(world, world->me, buffer_bytes(&written));
+        while (engine_is_busy(world->engine)) engine_turn(world->engine, world->clock, NULL, 0);
+    } else {
+        struct snapshot_reader *reader = snapshot_reader_create(
+            &(struct snapshot_reader_options){ .keyspace = world->keyspace, .wall_ms = 1 });
+        size_t consumed;
+        enum err err = snapshot_reader_feed(reader, buffer_bytes(&written), &consumed);
+        if (!err) err = snapshot_reader_end(reader);
+        ck_assert_msg(!err, "%s", snapshot_reader_error(reader)->reason);
+        snapshot_reader_destroy(reader);
+    }
+    uint64_t mark = mark_of_all(world->keyspace, !is_commands);
+    world_destroy(world);
+    return mark;
+}
+
+/* False: it was given up on the way. The press lags, as a thread does. */
+static bool draft_under_writes(struct writes *writes, const struct snapshot_options *options)
+{
+    struct world *world = writes->world;
+    struct sink sink = { .write = keep };
+    struct drafter *drafter = drafter_create(world->keyspace, options, &world->clock.wall_ms);
+    struct press *press = press_create(&sink, options);
+    bool is_read = false;
+    while (!is_read && writes_draw(writes, drafter_aside(drafter) > 0 ? 50 : 2000) != 0) {
+        for (unsigned i = writes_draw(writes, 6); i > 0; i--) writes_step(writes);
+        set_aside += drafter_aside(drafter);
+        is_read = drafter_read(drafter, 1);
+        if (!is_read && writes_draw(writes, 20) != 0) continue;
+        struct draft part = { 0 };
+        draft_move(&part, drafter_draft(drafter), is_read ? SIZE_MAX : 1);
+        ensure(press_run(press, &part, writes_draw(writes, 4) == 0) == ERR_NONE);
+    }
+    if (is_read) ensure(press_end(press) == ERR_NONE);
+    press_destroy(press);
+    drafter_destroy(drafter);
+    return is_read;
+}
+
+START_TEST(a_snapshot_made_under_writes_loads_as_the_data_of_its_moment)
+{
+    struct writes writes = { 0 };
+    size_t compared = 0;
+    for (uint64_t seed = seed_first; seed < seed_first + seed_count; seed++) {
+        writes_begin(&writes, seed);
+        for (unsigned round = 0; round < SNAPSHOTS_A_SEED; round++) {
+            for (unsigned step = 0; step < 400; step++) writes_step(&writes);
+            struct snapshot_options options = { .version = SNAPSHOT_VERSION,
+                                                .server_version = "9.1.2",
+                                                .has_keys = true,
+                                                .has_checksum = true,
+                                                .is_compressed = round % 4 == 1,
+                                                .is_packed = round % 4 == 2,
+                                                .is_commands = round % 4 == 3 };
+            uint64_t wanted = mark_of_all(writes.world->keyspace, !options.is_commands);
+            buffer_clear(&written);
+            if (!draft_under_writes(&writes, &options)) continue;
+            ck_assert_msg(mark_of_written(options.is_commands) == wanted, "seed %ju, round %u",
+                          (uintmax_t)seed, round);
+            compared++;
+        }
+        world_destroy(writes.world);
+    }
+    buffer_fini(&written);
+    ck_assert_uint_gt(compared, seed_count);
+    ck_assert_uint_gt(set_aside, 0);
+    ck_assert_uint_eq(memory_waiting(MEMORY_SNAPSHOTS), 0);
+}
+END_TEST
+
+/* ---- A collection of two megabytes ---- */
+
+/* How many turns the last of the lines waits; no turn may encode more than a tenth of the set. */
+static unsigned turns_waited(const char *lines)
+{
+    struct world *world = world_create();
+    commands_register(world->engine);
+    for (int i = 0; i < 10000; i++) {
+        char line[256];
+        (void)snprintf(line, sizeof(line), "SADD large %0200d", i);
+        world_ask(world, line);
+    }
+    struct snapshot_options options = { .is_commands = true, .has_keys = true };
+    uint64_t wanted = mark_of_all(world->keyspace, false);
+    struct drafter *drafter = drafter_create(world->keyspace, &options, &world->clock.wall_ms);
+    struct draft *draft = drafter_draft(drafter);
+    struct session *other = world_session(world);
+    unsigned turns = 0;
+    world_feed(world, world->me, bytes_text(lines));
+    for (size_t before = 0;; turns++) {
+        ck_assert_uint_lt(draft->size - before, 250000);
+        if (world->me->blocked.reason == BLOCK_NONE) break;
+        before = draft->size;
+        ck_assert_str_eq(world_ask_as(world, other, "SET small 1"), "+OK\r\n");
+    }
+    ck_assert_ptr_null(strchr(world_heard(world, world->me), '-'));
+    garbage_destroy(keyspace_garbage_take(world->keyspace));
+
+    struct press *press = press_create(&(struct sink){ .write = keep }, &options);
+    ck_assert(drafter_read(drafter, SIZE_MAX));
+    ck_assert_int_eq(press_run(press, draft, false), ERR_NONE);
+    ck_assert_uint_eq(mark_of_written(true), wanted);
+    buffer_fini(&written);
+    press_destroy(press);
+    drafter_destroy(drafter);
+    world_destroy(world);
+    return turns;
+}
+
+START_TEST(who_edits_a_large_collection_waits_and_nobody_else)
+{
+    ck_assert_uint_gt(turns_waited("SADD large new\r\n"), 5);
+    ck_assert_uint_gt(turns_waited("MULTI\r\nSPOP large\r\nEXEC\r\n"), 5);
+    ck_assert_uint_gt(turns_waited("RENAME large other\r\nSPOP other\r\n"), 5);
+    ck_assert_uint_eq(turns_waited("SCARD large\r\nEXPIRE large 100\r\nDEL large\r\n"), 0);
+    ck_assert_uint_eq(turns_waited("SET large 1 XX\r\n"), 0);
+    ck_assert_uint_eq(turns_waited("MOVE large 1\r\nFLUSHALL SYNC\r\n"), 0);
+}
+END_TEST
+
+int main(int argc, char **argv)
+{
+    if (argc > 1) seed_count = strtoull(argv[1], NULL, 10);
+    if (argc > 2) seed_first = strtoull(argv[2], NULL, 10);
+    const TTest *tests[] = {
+        a_snapshot_made_under_writes_loads_as_the_data_of_its_moment,
+        who_edits_a_large_collection_waits_and_nobody_else,
+    };
+    return run_tests("drafts", tests, COUNT_OF(tests), NULL, NULL);
+}

@@ -1,0 +1,284 @@
+/* Pictures under random writes: what comes out is what was there at the moment, value by value.
+ *
+ *     unit_admin_pictures [SEEDS [FIRST]]
+ *
+ * Values are compared as DUMP prints them, so that a consumer's last visit counts as well. */
+#include "base/number_map.h"
+#include "commands/commands.h"
+#include "unit/engine/runner.h"
+#include "unit/node/snapshot/random_writes.h"
+#include <stdlib.h>
+#include <strings.h>
+
+#define STEPS        2500
+#define PICTURES_MAX 3
+
+static uint64_t seed_count = USUAL_SEEDS, seed_first = 1;
+
+/* ---- What a picture must say ---- */
+
+struct witness {
+    struct picture_encoder encoder;
+    struct picture *picture;  /* NULL: none is open */
+    struct number_map wanted; /* what has not come yet: mark of a value by the mark of its key */
+    unsigned pieces_left;
+    size_t mistakes;
+    size_t pieces;
+    uint64_t keys_early;
+};
+
+static uint64_t mark_of_key(const struct picture_key *key)
+{
+    return hash_bytes(&(struct hash_key){ { key->db, key->slot } }, entry_key(key->entry));
+}
+
+static void *mark_of_value(const struct entry *entry)
+{
+    struct buffer dump = { 0 };
+    ensure(dump_write(entry, false, &dump) == ERR_NONE);
+    struct hash_key expiry = { { (uint64_t)entry_expiry_ms(entry), 0 } };
+    uint64_t mark = hash_bytes(&expiry, bytes_from(buffer_bytes(&dump), dump.size - 8));
+    buffer_fini(&dump);
+    return (void *)(uintptr_t)(mark | 1);
+}
+
+static size_t see_key(struct picture_encoder *encoder, const struct picture_key *key)
+{
+    struct witness *witness = CONTAINER_OF(encoder, struct witness, encoder);
+    witness->mistakes +=
+        number_map_find(&witness->wanted, mark_of_key(key)) != mark_of_value(key->entry);
+    number_map_remove(&witness->wanted, mark_of_key(key));
+    return 20;
+}
+
+static bool see_piece(struct picture_encoder *encoder, const struct picture_key *key, bool is_first)
+{
+    struct witness *witness = CONTAINER_OF(encoder, struct witness, encoder);
+    witness->mistakes += is_first != (witness->pieces_left == 0);
+    if (is_first) witness->pieces_left = 1 + (unsigned)(mark_of_key(key) % 12);
+    witness->pieces++;
+    if (--witness->pieces_left > 0) return false;
+    see_key(encoder, key);
+    return true;
+}
+
+static void witness_open(struct witness *witness, struct writes *writes, bool misses_changes)
+{
+    struct keyspace *keyspace = writes->world->keyspace;
+    uint8_t slots[SLOT_COUNT / 8];
+    memset(slots, 0xff, sizeof(slots));
+    bool is_part = keyspace_is_clustered(keyspace) && writes_draw(writes, 2);
+    uint32_t without = writes_slot_of_tag(writes_draw(writes, WRITTEN_TAGS));
+    slots[without / 8] ^= (uint8_t)(1 << without % 8);
+
+    struct keyspace_walk walk = { 0 };
+    for (const struct entry *entry; (entry = keyspace_walk_next(keyspace, &walk)) != NULL;) {
+        struct picture_key key = { walk.db, walk.slot, entry };
+        if (is_part && walk.slot == without) continue;
+        number_map_put(&witness->wanted, mark_of_key(&key), mark_of_value(entry));
+    }
+    witness->encoder.key = see_key;
+    witness->encoder.piece = writes_draw(writes, 4) > 0 ? see_piece : NULL;
+    struct picture_options options = { &witness->encoder, is_part ? slots : NULL, misses_changes };
+    witness->picture = picture_open(keyspace, &options);
+    witness->mistakes += picture_progress(witness->picture).keys != witness->wanted.count;
+}
+
+static void witness_close(struct witness *witness)
+{
+    if (witness->picture == NULL) return;
+    witness->keys_early += picture_progress(witness->picture).keys_early;
+    picture_drop(witness->picture);
+    number_map_fini(&witness->wanted);
+    witness->wanted = (struct number_map){ 0 };
+    witness->picture = NULL;
+    witness->pieces_left = 0;
+}
+
+/* Mostly the smallest slice. Pictures are short-lived, since only the first write to a bucket can
+ * show that a command passes them by. */
+static void witness_step(struct witness *witness, struct writes *writes, bool misses_changes)
+{
+    unsigned lot = writes_draw(writes, 200);
+    if (witness->picture == NULL) {
+        if (lot < 40) witness_open(witness, writes, misses_changes);
+    } else if (lot == 0) {
+        witness_close(witness);
+    } else if (lot < 100 && picture_read(witness->picture, lot < 4 ? SIZE_MAX : 1)) {
+        witness->mistakes += witness->wanted.count;
+        witness_close(witness);
+    }
+}
+
+/* ---- Histories ---- */
+
+struct outcome {
+    size_t mistakes, pieces;
+    uint64_t keys_early;
+};
+
+static struct outcome history(struct writes *writes, uint64_t seed, bool misses_changes)
+{
+    struct witness witnesses[PICTURES_MAX] = { 0 };
+    struct outcome outcome = { 0 };
+    writes_begin(writes, seed);
+    for (unsigned step = 0; step < STEPS; step++) {
+        writes_step(writes);
+        for (size_t i = 0; i < PICTURES_MAX; i++)
+            witness_step(&witnesses[i], writes, misses_changes);
+    }
+    for (size_t i = 0; i < PICTURES_MAX; i++) {
+        witness_close(&witnesses[i]);
+        outcome.mistakes += witnesses[i].mistakes;
+        outcome.pieces += witnesses[i].pieces;
+        outcome.keys_early += witnesses[i].keys_early;
+    }
+    world_destroy(writes->world);
+    return outcome;
+}
+
+/* Of the command of this name: is there a form, and has one of the forms changed something? */
+static bool is_proved(const struct writes *writes, const char *name)
+{
+    size_t size = strlen(name);
+    for (size_t i = 0; i < COUNT_OF(sweeping_forms); i++)
+        if (strncasecmp(sweeping_forms[i], name, size) == 0) return true;
+    for (size_t i = 0; i < COUNT_OF(write_forms); i++)
+        if (writes->has_changed[i] && strncasecmp(write_forms[i], name, size) == 0 &&
+            write_forms[i][size] == ' ')
+            return true;
+    return false;
+}
+
+static void check_all_writers_are_proved(const struct writes *writes)
+{
+    struct world *world = world_create();
+    commands_register(world->engine);
+    world_ask(world, "COMMAND LIST FILTERBY ACLCAT write");
+    size_t count = 0;
+    char *rest = world->text.data;
+    for (char *name; (name = strsep(&rest, "\r\n")) != NULL;) {
+        if (*name < 'a' || strncmp(name, "function", 8) == 0) continue; /* has no keys */
+        char *bar = strchr(name, '|');
+        if (bar != NULL) *bar = ' ';
+        ck_assert_msg(is_proved(writes, name), "%s has changed nothing: see write_forms", name);
+        count++;
+    }
+    ck_assert_uint_gt(count, 100);
+    world_destroy(world);
+}
+
+START_TEST(a_picture_holds_what_was_there_whatever_is_written_meanwhile)
+{
+    struct writes writes = { 0 };
+    size_t pieces = 0;
+    for (uint64_t seed = seed_first; seed < seed_first + seed_count; seed++) {
+        struct outcome outcome = history(&writes, seed, false);
+        ck_assert_msg(outcome.mistakes == 0, "seed %ju", (uintmax_t)seed);
+        ck_assert_uint_gt(outcome.keys_early, 0);
+        pieces += outcome.pieces;
+    }
+    ck_assert_uint_gt(pieces, 0);
+}
+END_TEST
+
+/* Something for every command to change. */
+static void furnish(struct writes *writes)
+{
+    static const char *const forms[] = {
+        "SET %s %n EX 100",
+        "RPUSH %l 1 2 3 4 5 6 7 8 9",
+        "SADD %e 1 2 3 4 5 6 7 8 9",
+        "ZADD %z 1 1 2 2 3 3 4 4 5 5",
+        "HSETEX %h EX 100 FIELDS 5 1 1 2 2 3 3 4 4 5 5",
+        "PFADD %p 1",
+        "GEOADD %g 5 5 1 5 5 2 5 5 3 5 5 4 5 5 5",
+        "XADD {0}x0 1-* f v",
+        "XADD {0}x0 1-* f v",
+        "XGROUP CREATE {0}x0 g 0",
+        "XGROUP CREATE %x h 0",
+        "XREADGROUP GROUP g c%n COUNT 1 STREAMS {0}x0 >",
+    };
+    writes_run(writes, "FLUSHALL");
+    for (size_t i = 0; i < COUNT_OF(forms); i++) writes_run(writes, forms[i]);
+}
+
+START_TEST(no_command_passes_a_fresh_picture_by)
+{
+    struct writes writes = { 0 };
+    writes_begin(&writes, 1);
+    for (size_t form = 0; form < COUNT_OF(write_forms); form++) {
+        for (unsigned tries = 0, changes = 0; tries < 300 && changes < 8; tries++) {
+            struct witness witness = { 0 };
+            furnish(&writes);
+            witness_open(&witness, &writes, false);
+            writes.world->clock.wall_ms++;
+            changes += writes_run(&writes, write_forms[form]);
+            writes.has_changed[form] = changes > 0;
+            ensure(picture_read(witness.picture, SIZE_MAX));
+            ck_assert_msg(witness.mistakes + witness.wanted.count == 0, "%s", write_forms[form]);
+            witness_close(&witness);
+        }
+    }
+    world_destroy(writes.world);
+    check_all_writers_are_proved(&writes);
+}
+END_TEST
+
+/* Further than histories go: by ten levels and more, with a few keys unread throughout. */
+START_TEST(a_table_may_shrink_to_nothing_and_grow_again_under_a_picture)
+{
+    for (unsigned again = 0; again <= 60000; again += 60000) {
+        struct writes writes = { 0 };
+        struct witness witness = { 0 };
+        struct access access = { 0 };
+        writes_begin(&writes, 1);
+        struct keyspace *keyspace = writes.world->keyspace;
+        for (unsigned step = 0; step < 40000 + again; step++) {
+            unsigned name = step < 40000 ? step % 20000 : step;
+            struct key key = keyspace_key(keyspace, 0, bytes_of(&name, sizeof(name)));
+            if (step == 20000) witness_open(&witness, &writes, false);
+            if (step / 20000 != 1)
+                keyspace_put_integer(keyspace, &access, &key, step);
+            else if (name % 2000 != 0)
+                keyspace_delete(keyspace, &access, &key);
+        }
+        ck_assert(picture_read(witness.picture, SIZE_MAX));
+        ck_assert_uint_eq(witness.mistakes + witness.wanted.count, 0);
+        witness_close(&witness);
+        world_destroy(writes.world);
+    }
+}
+END_TEST
+
+START_TEST(a_picture_that_misses_changes_is_found_out)
+{
+    struct writes writes = { 0 };
+    ck_assert_uint_gt(history(&writes, 1, true).mistakes, 0);
+}
+END_TEST
+
+START_TEST(pictures_leave_nothing_behind)
+{
+    struct writes writes = { 0 };
+    history(&writes, 2, false); /* what is allocated once a process */
+    size_t before = memory_used();
+    history(&writes, 2, false);
+    ck_assert_uint_eq(memory_used(), before);
+    ck_assert_uint_eq(memory_waiting(MEMORY_GARBAGE), 0);
+}
+END_TEST
+
+int main(int argc, char **argv)
+{
+    if (argc > 1) seed_count = strtoull(argv[1], NULL, 10);
+    if (argc > 2) seed_first = strtoull(argv[2], NULL, 10);
+    const TTest *tests[] = {
+        a_picture_holds_what_was_there_whatever_is_written_meanwhile,
+        no_command_passes_a_fresh_picture_by,
+        a_table_may_shrink_to_nothing_and_grow_again_under_a_picture,
+        a_picture_that_misses_changes_is_found_out,
+        pictures_leave_nothing_behind,
+    };
+    return run_tests("pictures", tests, COUNT_OF(tests), NULL, NULL);
+}

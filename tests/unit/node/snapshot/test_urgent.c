@@ -1,0 +1,81 @@
+/* A snapshot steps back for clients, unless somebody waits for it: a whole node, on a clock that
+ * only requests and encoded keys move. */
+#include "lib/log_shell.h"
+#include "node/snapshot/snapshots.h"
+#include <stdio.h>
+
+enum { CLIENT, OPERATOR };
+
+#define KEY_NS     200
+#define REQUEST_NS 100000
+#define REQUESTS   300
+
+#define PSYNC "PSYNC ? -1\r\n"
+#define READ  "GET key:1\r\n"
+#define WRITE "SET key:1 0123456789012345678901234567890123456789012345678901234567890123456789\r\n"
+
+// clang-format off
+static const struct {
+    const char *options, *order, *request;
+    unsigned percent;
+} cases[] = {
+    { "",                                           "BGSAVE\r\n",       WRITE, 3 },
+    { "",                                           "BGREWRITEAOF\r\n", WRITE, 3 },
+    { "appendonly no",                              "CONFIG SET appendonly yes\r\n", READ, 25 },
+    { "repl-diskless-sync no",                      PSYNC, READ,  25 },
+    { "",                                           PSYNC, WRITE, 10 },
+    { "client-output-buffer-limit replica 0 1k 60", PSYNC, READ,  10 },
+    { "client-output-buffer-limit replica 0 1k 60", PSYNC, WRITE, 25 },
+    { "client-output-buffer-limit replica 64k 0 0", PSYNC, WRITE, 25 },
+};
+// clang-format on
+
+static struct shell shell;
+static uint64_t serving_ns;
+
+static uint64_t encoding_ns(void)
+{
+    return captures_look(shell.node).progress.keys_done * KEY_NS;
+}
+
+static uint64_t ticks(void)
+{
+    return serving_ns + encoding_ns();
+}
+
+START_TEST(of_a_loop_that_is_never_idle_it_takes_what_its_purpose_is_worth)
+{
+    struct memory_disk *disk = memory_disk_create();
+    char options[200];
+    snprintf(options, sizeof(options), "enable-debug-command yes\nrepl-diskless-sync-delay 0\n%s",
+             cases[_i].options);
+    shell_start(&shell, disk, options);
+    ck_assert_str_eq(shell_ask(&shell, OPERATOR, "DEBUG POPULATE 100000\r\n"), "+OK\r\n");
+    ck_assert_str_eq(shell_ask(&shell, OPERATOR, "REPLCONF capa eof\r\n"), "+OK\r\n");
+    shell_pass(&shell, 2000);
+    shell.node->options.ticks = ticks;
+    serving_ns = 0;
+    shell_say(&shell, OPERATOR, cases[_i].order);
+    while (encoding_ns() == 0 && shell_step(&shell)) continue;
+
+    for (int i = 0; i < REQUESTS; i++) {
+        /* A job comes back together with a request, so that no turn is without commands. */
+        struct node_input inputs[2] = { { .type = NODE_RECEIVED,
+                                          .connection = shell.clients[CLIENT],
+                                          .bytes = bytes_text(cases[_i].request) } };
+        serving_ns += REQUEST_NS;
+        shell_turn_of(&shell, inputs, jobs_run_next(&shell.jobs, &inputs[1]) ? 2 : 1);
+    }
+    ck_assert_double_eq_tol(100.0 * (double)encoding_ns() / (double)ticks(), cases[_i].percent, 1);
+    shell_kill(&shell);
+    memory_disk_destroy(disk);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("urgent");
+    tcase_add_loop_test(tests, of_a_loop_that_is_never_idle_it_takes_what_its_purpose_is_worth, 0,
+                        COUNT_OF(cases));
+    return suite_run("admin/urgent_snapshots", tests);
+}

@@ -1,0 +1,184 @@
+/* A file of commands, damaged at every byte; and the folder, with a power cut at every step. */
+#include "base/crc32c.h"
+#include "lib/memory_disk.h"
+#include "lib/suite.h"
+#include "persist/aof/directory.h"
+#include "persist/aof/reader.h"
+
+#define ID      "0123456789012345678901234567890123456789"
+#define INCR    "*2\r\n$4\r\nINCR\r\n$7\r\ncounter\r\n"
+#define BATCH   BYTES(INCR "*1\r\n$5\r\nMULTI\r\n" INCR INCR "*1\r\n$4\r\nEXEC\r\n")
+#define BATCHES 3
+
+static struct memory_disk *disk;
+static struct buffer text;
+static size_t last_batch_at;
+
+/* The last sync was begun, and no line says that it ended. */
+static void set_up(void)
+{
+    char line[AOF_MARK_MAX];
+    struct aof_tail tail = { 0 };
+    disk = memory_disk_create();
+    text = (struct buffer){ 0 };
+    buffer_append(&text, aof_mark_id(line, ID, 0, 0));
+    aof_tail_add(&tail, buffer_bytes(&text));
+    for (size_t i = 1; i <= BATCHES; i++) {
+        tail.synced = last_batch_at = text.size;
+        buffer_append(&text, BATCH);
+        aof_tail_add(&tail, BATCH);
+        buffer_append(&text, aof_mark_sync(line, &tail, (int64_t)(i * BATCH.size), 100));
+    }
+}
+
+static void tear_down(void)
+{
+    buffer_fini(&text);
+    memory_disk_destroy(disk);
+}
+
+struct reading {
+    enum aof_step step;
+    struct aof_damage damage;
+    struct aof_story story;
+};
+
+static struct reading read_text(size_t size)
+{
+    struct reading reading = { 0 };
+    struct file *file;
+    memory_disk_put(disk, "log", bytes_of(text.data, size));
+    ck_assert(!disk_open(memory_disk_disk(disk), "log", DISK_READ, &file));
+    struct aof_reader *reader = aof_reader_create(file, 0, size, &reading.story);
+    while ((reading.step = aof_reader_next(reader)) < AOF_READ_END) continue;
+    reading.damage = reader->damage;
+    aof_reader_destroy(reader);
+    file_close(file);
+    return reading;
+}
+
+START_TEST(the_checksum_is_crc32c_on_any_processor)
+{
+    ck_assert_uint_eq(crc32c(0, BYTES("123456789")), 0xe3069283);
+    ck_assert_uint_eq(crc32c(7, buffer_bytes(&text)), crc32c_portable(7, buffer_bytes(&text)));
+}
+END_TEST
+
+START_TEST(a_file_that_ends_anywhere_gives_whole_transactions_and_their_offset)
+{
+    for (size_t size = 0; size <= text.size; size++) {
+        struct reading reading = read_text(size);
+        uint64_t commands = reading.story.commands;
+        ck_assert(reading.step == AOF_READ_END || reading.damage.verdict == AOF_TORN);
+        ck_assert_uint_ne(commands % 3, 2);
+        ck_assert(commands == 0 || reading.story.lineage.is_known);
+        ck_assert_uint_eq(reading.story.lineage.offset,
+                          commands / 3 * BATCH.size + commands % 3 * strlen(INCR));
+    }
+}
+END_TEST
+
+START_TEST(any_flipped_bit_of_what_was_synced_is_refused)
+{
+    for (size_t bit = 0; bit < 8 * last_batch_at; bit++) {
+        ((uint8_t *)text.data)[bit / 8] ^= 1 << bit % 8;
+        struct reading reading = read_text(text.size);
+        ck_assert_msg(reading.step == AOF_READ_DAMAGE && reading.damage.verdict == AOF_WAS_SYNCED,
+                      "byte %zu, bit %zu", bit / 8, bit % 8);
+        ck_assert_uint_le(reading.damage.sound_size, bit / 8);
+        ((uint8_t *)text.data)[bit / 8] ^= 1 << bit % 8;
+    }
+}
+END_TEST
+
+START_TEST(any_hole_in_the_last_write_takes_that_write_and_no_more)
+{
+    for (size_t from = 0; from < BATCH.size; from++) {
+        for (size_t size = 1; from + size <= BATCH.size; size++) {
+            memset(text.data + last_batch_at + from, 0, size);
+            struct reading reading = read_text(text.size);
+            ck_assert(reading.step == AOF_READ_DAMAGE && reading.damage.verdict == AOF_TORN);
+            ck_assert_uint_eq(reading.damage.sound_size, last_batch_at);
+            memcpy(text.data + last_batch_at, BATCH.data, BATCH.size);
+        }
+    }
+}
+END_TEST
+
+START_TEST(a_hole_inside_a_value_is_seen_in_a_write_that_no_sync_followed)
+{
+    char line[AOF_MARK_MAX];
+    size_t start = text.size;
+    struct aof_tail tail = { .size = start };
+    buffer_printf(&text, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$2000\r\n%2000d\r\n", 1);
+    aof_tail_add(&tail, bytes_from(buffer_bytes(&text), start));
+    size_t record_end = text.size;
+    buffer_append(&text, aof_mark_write_end(line, &tail, 999));
+    ck_assert_int_eq(read_text(text.size).story.lineage.offset, 999);
+    memset(text.data + 1024, 0, 512);
+    ck_assert(!read_text(record_end).story.lineage.is_known);
+    for (size_t size = record_end + 1; size <= text.size; size++) {
+        struct reading reading = read_text(size);
+        ck_assert(reading.step == AOF_READ_DAMAGE && reading.damage.verdict == AOF_TORN);
+        ck_assert_uint_eq(reading.damage.sound_size, start);
+    }
+}
+END_TEST
+
+START_TEST(on_a_full_disk_what_is_cut_is_named_and_not_kept)
+{
+    struct aof_cut cut;
+    memory_disk_put(disk, "log", BYTES("ab123456789"));
+    memory_disk_set_capacity(disk, 15);
+    ck_assert(!aof_cut(memory_disk_disk(disk), "log", 2, &cut));
+    ck_assert(cut.size == 9 && cut.checksum == 0xe3069283 && cut.kept.text[0] == 0);
+    ck_assert(bytes_equal(memory_disk_content(disk, "log"), BYTES("ab")));
+    ck_assert(!memory_disk_exists(disk, "log.cut-2"));
+}
+END_TEST
+
+static enum err upgrade(void)
+{
+    struct aof_home home = { .disk = memory_disk_disk(disk), .folder = "dir", .stem = "log" };
+    struct aof_manifest manifest = { 0 };
+    char why[AOF_REASON_SIZE];
+    bool is_upgraded;
+    enum err err = disk_make_directory(home.disk, home.folder);
+    if (!err || err == ERR_EXISTS) err = aof_folder_open(&home, &manifest, &is_upgraded, why);
+    ck_assert(err || manifest.count == 1); /* never "there is no log" */
+    aof_manifest_fini(&manifest);
+    return err;
+}
+
+START_TEST(an_upgrade_that_fails_anywhere_is_finished_after_a_power_cut)
+{
+    struct prng prng;
+    prng_init(&prng, 1);
+    for (unsigned round = 0; round < 60; round++) {
+        memory_disk_wipe(disk);
+        memory_disk_put(disk, "log", BATCH);
+        memory_disk_fail(disk, _i, 1 + round % 6, ERR_IO);
+        (void)upgrade();
+        memory_disk_crash(disk, &prng);
+        memory_disk_fail(disk, _i, UINT32_MAX, ERR_IO);
+        ck_assert(!upgrade());
+        ck_assert(bytes_equal(memory_disk_content(disk, "dir/log"), BATCH));
+    }
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("aof_reader");
+    tcase_set_timeout(tests, 120);
+    tcase_add_checked_fixture(tests, set_up, tear_down);
+    tcase_add_test(tests, the_checksum_is_crc32c_on_any_processor);
+    tcase_add_test(tests, a_file_that_ends_anywhere_gives_whole_transactions_and_their_offset);
+    tcase_add_test(tests, any_flipped_bit_of_what_was_synced_is_refused);
+    tcase_add_test(tests, any_hole_in_the_last_write_takes_that_write_and_no_more);
+    tcase_add_test(tests, a_hole_inside_a_value_is_seen_in_a_write_that_no_sync_followed);
+    tcase_add_test(tests, on_a_full_disk_what_is_cut_is_named_and_not_kept);
+    tcase_add_loop_test(tests, an_upgrade_that_fails_anywhere_is_finished_after_a_power_cut, 0,
+                        MEMORY_DISK_OPERATION_COUNT);
+    return suite_run("aof_reader", tests);
+}

@@ -1,0 +1,84 @@
+/* The words behind --cluster. */
+#include "tools/cluster/options.h"
+
+#include "lib/suite.h"
+#include <stdarg.h>
+#include <stdio.h>
+
+static int take(struct cluster_options *options, size_t argc, ...)
+{
+    static char words[8][64]; /* some of them are borrowed by the options */
+    static char *argv[8];
+    va_list arguments;
+    va_start(arguments, argc);
+    for (size_t i = 0; i < argc; ++i) {
+        snprintf(words[i], sizeof(words[i]), "%s", va_arg(arguments, const char *));
+        argv[i] = words[i];
+    }
+    va_end(arguments);
+    return cluster_options_take(options, argc, argv);
+}
+
+START_TEST(options_take_their_values)
+{
+    struct cluster_options options;
+    cluster_options_init(&options);
+    ck_assert_int_eq(options.pipeline, 0);
+    ck_assert_int_eq(take(&options, 2, "--cluster-replicas", "2"), 2);
+    ck_assert_int_eq(options.replicas, 2);
+    ck_assert_int_eq(take(&options, 2, "--cluster-yes", "--cluster-simulate"), 1);
+    ck_assert(options.says_yes && !options.simulates);
+    ck_assert_int_eq(take(&options, 2, "--cluster-threshold", "1.5"), 2);
+    ck_assert_double_eq(options.threshold, 1.5);
+    ck_assert_int_eq(take(&options, 2, "--cluster-master-id", "abc"), 2); /* an older name */
+    ck_assert_str_eq(options.primary_id, "abc");
+}
+END_TEST
+
+START_TEST(weights_go_on_to_the_next_option)
+{
+    struct cluster_options options;
+    cluster_options_init(&options);
+    ck_assert_int_eq(take(&options, 4, "--cluster-weight", "a=1", "b=2", "--cluster-yes"), 3);
+    ck_assert_uint_eq(options.weight_count, 2);
+    ck_assert_str_eq(options.weights[1], "b=2");
+    ck_assert_int_eq(take(&options, 2, "--cluster-weight", "--cluster-yes"), 0);
+}
+END_TEST
+
+START_TEST(wrong_values_are_refused)
+{
+    struct cluster_options options;
+    cluster_options_init(&options);
+    ck_assert_int_eq(take(&options, 2, "--cluster-replicas", "many"), -1);
+    ck_assert_int_eq(take(&options, 2, "--cluster-replicas", "-1"), -1);
+    ck_assert_int_eq(take(&options, 2, "--cluster-pipeline", "0"), -1);
+    ck_assert_int_eq(take(&options, 2, "--cluster-slots", "99999999999999999999"), -1);
+    ck_assert_int_eq(take(&options, 2, "--cluster-threshold", "nan"), -1);
+    ck_assert_int_eq(take(&options, 1, "--cluster-replicas"), 0); /* it lacks its value */
+    ck_assert_int_eq(take(&options, 2, "--cluster-bogus", "1"), 0);
+}
+END_TEST
+
+START_TEST(a_verb_takes_words_once)
+{
+    struct cluster_options options;
+    char *argv[] = { "a:1", "b:2", "--cluster-yes", "c:3" };
+    cluster_options_init(&options);
+    ck_assert_uint_eq(cluster_options_take_words(&options, 4, argv), 0); /* there is no verb yet */
+    options.verb = "create";
+    ck_assert_uint_eq(cluster_options_take_words(&options, 4, argv), 2);
+    ck_assert_uint_eq(cluster_options_take_words(&options, 1, argv + 3), 0);
+    ck_assert_uint_eq(options.word_count, 2);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("cluster_options");
+    tcase_add_test(tests, options_take_their_values);
+    tcase_add_test(tests, weights_go_on_to_the_next_option);
+    tcase_add_test(tests, wrong_values_are_refused);
+    tcase_add_test(tests, a_verb_takes_words_once);
+    return suite_run("tools/cluster_options", tests);
+}

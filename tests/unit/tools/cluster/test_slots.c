@@ -1,0 +1,72 @@
+/* Sets of slots, and the three ways in which people read them. */
+#include "tools/cluster/slots.h"
+
+#include "lib/suite.h"
+
+static void expect_text(void (*print)(const struct slot_set *set, struct buffer *into),
+                        const struct slot_set *set, const char *expected)
+{
+    struct buffer text = { 0 };
+    print(set, &text);
+    buffer_append_byte(&text, '\0');
+    ck_assert_str_eq(text.data, expected);
+    buffer_fini(&text);
+}
+
+START_TEST(a_slot_counts_once)
+{
+    struct slot_set set = { 0 };
+    slot_set_add(&set, 5);
+    slot_set_add(&set, 5);
+    slot_set_add_range(&set, 4, 6);
+    ck_assert_uint_eq(set.count, 3);
+    slot_set_remove(&set, 5);
+    slot_set_remove(&set, 5);
+    ck_assert_uint_eq(set.count, 2);
+    ck_assert(slot_set_has(&set, 4) && !slot_set_has(&set, 5) && slot_set_has(&set, 6));
+}
+END_TEST
+
+START_TEST(ranges_are_found_one_after_another)
+{
+    struct slot_set set = { 0 };
+    struct slot_range range;
+    ck_assert(!slot_set_find_range(&set, 0, &range));
+    slot_set_add_range(&set, 0, 9);
+    slot_set_add_range(&set, SLOT_COUNT - 2, SLOT_COUNT - 1);
+
+    ck_assert(slot_set_find_range(&set, 3, &range));
+    ck_assert_uint_eq(range.first, 3); /* not before the slot that was asked for */
+    ck_assert_uint_eq(range.last, 9);
+    ck_assert(slot_set_find_range(&set, 10, &range));
+    ck_assert_uint_eq(range.first, SLOT_COUNT - 2);
+    ck_assert_uint_eq(range.last, SLOT_COUNT - 1);
+    ck_assert(!slot_set_find_range(&set, SLOT_COUNT, &range));
+}
+END_TEST
+
+START_TEST(slots_are_written_as_valkey_cli_does)
+{
+    struct slot_set set = { 0 };
+    expect_text(slot_set_print, &set, "");
+    expect_text(slot_set_print_list, &set, "");
+    slot_set_add_range(&set, 0, 2);
+    slot_set_add(&set, 7000);
+    expect_text(slot_set_print, &set, "[0-2],[7000]");
+    expect_text(slot_set_print_plan, &set, "0-2 7000-7000");
+    expect_text(slot_set_print_list, &set, "0,1,2,7000");
+
+    slot_set_remove(&set, 0); /* a first range that does not begin at 0 has no comma before it */
+    expect_text(slot_set_print, &set, "[1-2],[7000]");
+    expect_text(slot_set_print_plan, &set, "1-2 7000-7000");
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("cluster_slots");
+    tcase_add_test(tests, a_slot_counts_once);
+    tcase_add_test(tests, ranges_are_found_one_after_another);
+    tcase_add_test(tests, slots_are_written_as_valkey_cli_does);
+    return suite_run("tools/cluster_slots", tests);
+}

@@ -1,0 +1,53 @@
+/* URIs as applications keep them. */
+#include "tools/common/uri.h"
+
+#include "lib/suite.h"
+
+/* clang-format off */
+static const struct {
+    const char *text;
+    const char *user, *password, *host;
+    int64_t port, database;
+} rows[] = {
+    { "redis://", NULL, NULL, NULL, -1, -1 },
+    { "redis://:secret@cache:6380/2", NULL, "secret", "cache", 6380, 2 },
+    { "redis://secret@cache/", NULL, "secret", "cache", -1, -1 },
+    { "redis://:@cache:", NULL, NULL, "cache", -1, -1 },
+    { "valkey://me%20too:p%40s:s/@x@[::1]:7000/0", "me too", "p@s:s/@x", "::1", 7000, 0 },
+};
+/* clang-format on */
+
+START_TEST(every_part_is_found)
+{
+    struct uri uri;
+    ck_assert_ptr_null(uri_read(&uri, bytes_text(rows[_i].text)));
+    ck_assert_pstr_eq(uri.user, rows[_i].user);
+    ck_assert_pstr_eq(uri.password, rows[_i].password);
+    ck_assert_pstr_eq(uri.host, rows[_i].host);
+    ck_assert_int_eq(uri.port, rows[_i].port);
+    ck_assert_int_eq(uri.database, rows[_i].database);
+    uri_fini(&uri);
+}
+END_TEST
+
+START_TEST(what_would_lead_elsewhere_is_refused)
+{
+    static const char *const texts[] = {
+        "http://a",     "redis://a/4294967296", "redis://a/-1",      "redis://a/1?x",
+        "redis://[::1", "redis://a:65536",      "redis://[::1]7000",
+    };
+    for (size_t i = 0; i < COUNT_OF(texts); i++) {
+        struct uri uri;
+        ck_assert_msg(uri_read(&uri, bytes_text(texts[i])) != NULL, "%s", texts[i]);
+        uri_fini(&uri);
+    }
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("uri");
+    tcase_add_loop_test(tests, every_part_is_found, 0, COUNT_OF(rows));
+    tcase_add_test(tests, what_would_lead_elsewhere_is_refused);
+    return suite_run("tools/uri", tests);
+}
