@@ -185,8 +185,8 @@ static void run_resetstat(struct call *call)
     node->client_memory->evicted = 0;
     node->snapshots->saves = 0;
     node->aof->rewrite.count = node->aof->rewrite.failures = node->aof->waits = 0;
-    struct captures *captures = &node->snapshots->captures;
-    captures->begun = captures->keys_early = captures->bytes_spilled = 0;
+    struct snapshot_jobs *snapshot_jobs = &node->snapshots->snapshot_jobs;
+    snapshot_jobs->begun = snapshot_jobs->keys_early = snapshot_jobs->bytes_spilled = 0;
     reply_ok(call);
 }
 

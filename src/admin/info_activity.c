@@ -133,18 +133,18 @@ static void print_snapshots(struct node *node, struct info_sink *sink)
     info_add(sink, rows, COUNT_OF(rows));
 }
 
-static void print_pictures(struct node *node, struct info_sink *sink)
+static void print_snapshot_jobs(struct node *node, struct info_sink *sink)
 {
-    const struct captures *captures = &node->snapshots->captures;
-    uint64_t keys_early = captures->keys_early + captures_look(node).progress.keys_early;
+    const struct snapshot_jobs *snapshot_jobs = &node->snapshots->snapshot_jobs;
+    uint64_t keys_early = snapshot_jobs->keys_early + snapshot_jobs_look(node).progress.keys_early;
     const struct info_row rows[] = {
-        { "eir_pictures_open", INT(pictures_count(node->keyspace)),
+        { "eir_pictures_open", INT(snapshot_iterators_count(node->keyspace)),
           GAUGE("eir_pictures_open", "Snapshots and slot moves that still read keys") },
-        { "eir_snapshots_begun", INT(captures->begun),
+        { "eir_snapshots_begun", INT(snapshot_jobs->begun),
           COUNTER("eir_snapshots_begun_total", "Background saves, log rewrites and full syncs") },
         { "eir_snapshot_keys_early", INT(keys_early),
           COUNTER("eir_snapshot_keys_early_total", "Keys that a write brought forward in them") },
-        { "eir_snapshot_spilled_bytes", INT(captures->bytes_spilled),
+        { "eir_snapshot_spilled_bytes", INT(snapshot_jobs->bytes_spilled),
           COUNTER("eir_snapshot_spilled_bytes_total", "Bytes put on the disk for slow replicas") },
     };
     info_add(sink, rows, COUNT_OF(rows));
@@ -153,8 +153,8 @@ static void print_pictures(struct node *node, struct info_sink *sink)
 void info_persistence(struct node *node, struct info_sink *sink)
 {
     /* What a child would have copied is, here, what is encoded and waits to be written. */
-    struct captures_view view = captures_look(node);
-    struct picture_progress keys = view.progress;
+    struct snapshot_jobs_view view = snapshot_jobs_look(node);
+    struct snapshot_iterator_progress keys = view.progress;
     double percent = keys.keys == 0 ? 0 : 100.0 * (double)keys.keys_done / (double)keys.keys;
     const struct info_row rows[] = {
         { "loading", INT(node_is_loading(node)),
@@ -172,7 +172,7 @@ void info_persistence(struct node *node, struct info_sink *sink)
     print_snapshots(node, sink);
     info_append_log(node, sink);
     if (node_is_loading(node)) print_loading(node, sink);
-    print_pictures(node, sink);
+    print_snapshot_jobs(node, sink);
 }
 
 /* ---- Stats -------------------------------------------------------------------------------- */
@@ -273,7 +273,7 @@ static void print_upkeep(const struct node *node, struct info_sink *sink)
         { "latest_fork_usec", INT(0),
           GAUGE("latest_fork_seconds", "Time that the last fork took: none here"), MICROSECONDS },
         { "total_forks", INT(0) },
-        { "migrate_cached_sockets", INT(flights_connection_count(&node->moves->flights)),
+        { "migrate_cached_sockets", INT(key_migrations_link_count(&node->moves->keys)),
           GAUGE("migrate_cached_sockets_total", "Open connections of MIGRATE") },
         { "slave_expires_tracked_keys", INT(engine_counters(node->engine)->own_keys),
           GAUGE("slave_expires_tracked_keys", "Keys of a writable replica that it expires") },

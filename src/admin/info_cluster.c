@@ -77,8 +77,8 @@ static const struct message_names message_fields[MESSAGE_TYPE_COUNT] = {
     [MESSAGE_MODULE] = MESSAGE("module"),
     [MESSAGE_EIR] = MESSAGE("eir"),
     [MESSAGE_PUBLISHSHARD] = MESSAGE("publishshard"),
-    [MESSAGE_PLEDGE] = MESSAGE("pledge"),
-    [MESSAGE_BEAT] = MESSAGE("heartbeat"),
+    [MESSAGE_RENEWAL] = MESSAGE("pledge"),
+    [MESSAGE_HEARTBEAT] = MESSAGE("heartbeat"),
     [MESSAGE_AUTH_NACK] = MESSAGE("auth-nack"),
 };
 
@@ -96,8 +96,8 @@ static const struct message_names message_metrics[MESSAGE_TYPE_COUNT] = {
     [MESSAGE_MODULE] = MESSAGE("module"),
     [MESSAGE_EIR] = MESSAGE("eir"),
     [MESSAGE_PUBLISHSHARD] = MESSAGE("publishshard"),
-    [MESSAGE_PLEDGE] = MESSAGE("pledge"),
-    [MESSAGE_BEAT] = MESSAGE("heartbeat"),
+    [MESSAGE_RENEWAL] = MESSAGE("pledge"),
+    [MESSAGE_HEARTBEAT] = MESSAGE("heartbeat"),
     [MESSAGE_AUTH_NACK] = MESSAGE("auth_nack"),
 };
 

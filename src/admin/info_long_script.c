@@ -29,7 +29,7 @@ static void add_names(struct info_sink *sink, const struct slices *slices)
 void info_long_script(struct node *node, struct info_sink *sink)
 {
     const struct slices *slices = engine_slices(node->engine);
-    bool runs = slices->state == SLICES_MIDWAY;
+    bool runs = slices->state == SLICES_SUSPENDED;
     const struct info_row rows[] = {
         { "eir_long_scripts", INT(slices->long_count),
           COUNTER("eir_long_scripts_total", "Requests with scripts that took several slices") },

@@ -142,8 +142,8 @@ static void print_replicas(struct node *node, struct info_sink *sink)
 
 static void print_stream(struct node *node, struct info_sink *sink)
 {
-    struct exposure_view exposure;
-    exposure_look(node, &exposure);
+    struct replication_lag_view lag;
+    replication_lag_look(node, &lag);
     const struct backlog *backlog = node->backlog;
     const struct lineage *lineage = backlog_lineage(backlog);
     bool is_started = backlog_is_started(backlog);
@@ -167,9 +167,9 @@ static void print_stream(struct node *node, struct info_sink *sink)
           GAUGE("repl_backlog_first_byte_offset", "Offset at which the backlog begins") },
         { "repl_backlog_histlen", INT(backlog_held(backlog)),
           GAUGE("repl_backlog_history_bytes", "Bytes in the backlog") },
-        { "eir_unreplicated_bytes", INT(exposure.bytes),
+        { "eir_unreplicated_bytes", INT(lag.bytes),
           GAUGE("eir_unreplicated_bytes", "End of the stream that no replica has confirmed") },
-        { "eir_unreplicated_ms", INT(exposure.age_ms), MILLISECONDS,
+        { "eir_unreplicated_ms", INT(lag.age_ms), MILLISECONDS,
           GAUGE("eir_unreplicated_seconds", "Age of the oldest byte of it") },
     };
     info_add(sink, rows, COUNT_OF(rows));

@@ -111,7 +111,7 @@ void cluster_destroy(struct cluster *cluster)
 {
     ensure(cluster->magic == CLUSTER_MAGIC);
     ensure(cluster->effects == NULL);
-    cluster_revoke_seats(cluster);
+    cluster_revoke_grants(cluster);
     formation_fini(cluster);
     manual_fini(cluster);
     vote_fini(cluster);
@@ -124,7 +124,7 @@ void cluster_destroy(struct cluster *cluster)
     extensions_destroy(cluster->extensions);
     memory_free(cluster->moves);
     memory_free(cluster->banned);
-    memory_free(cluster->farewells.items);
+    memory_free(cluster->tombstones.items);
     memory_free(cluster->notices);
     memory_free(cluster->seeds);
     memory_free(cluster);
@@ -138,16 +138,16 @@ void cluster_configure(struct cluster *cluster, const struct cluster_options *op
     extensions_of_options(cluster);
     show_nofailover(cluster);
     formation_on_configure(cluster);
-    cluster->beats.round_ms = 0; /* it may be far off, by the old timeout */
+    cluster->heartbeats.round_ms = 0; /* it may be far off, by the old timeout */
     PEERS_EACH(cluster, peer) heartbeat_schedule(cluster, peer);
     cluster->state_is_due = true;
     cluster_deadline_set(cluster, DEADLINE_STATE, cluster->now_ms);
 }
 
-void cluster_revoke_seats(struct cluster *cluster)
+void cluster_revoke_grants(struct cluster *cluster)
 {
-    PEERS_EACH(cluster, peer) promise_close_seat(cluster, peer);
-    ensure(cluster->promises.seat_count == 0);
+    PEERS_EACH(cluster, peer) promise_close_grant(cluster, peer);
+    ensure(cluster->promises.grant_count == 0);
 }
 
 time_ms cluster_deadline(const struct cluster *cluster)
@@ -180,8 +180,8 @@ static void on_link_up(struct cluster *cluster, const struct cluster_event *even
     }
     link_ready(cluster, link, event);
     seeds_on_link_event(cluster, event);
-    if (link->is_for_beats)
-        beat_on_link_up(cluster, link);
+    if (link->is_for_heartbeats)
+        heartbeats_on_link_up(cluster, link);
     else
         heartbeat_on_link_up(cluster, link->peer);
 }
@@ -190,7 +190,7 @@ static void on_link_down(struct cluster *cluster, const struct cluster_event *ev
 {
     struct link *link = links_find(cluster, event->link);
     if (link == NULL) return;
-    struct peer *peer = link->is_for_beats ? NULL : link->peer;
+    struct peer *peer = link->is_for_heartbeats ? NULL : link->peer;
     time_ms lived_ms = cluster->now_ms - link->created_ms;
     bool is_inbound = link->is_inbound;
     seeds_on_link_event(cluster, event);
@@ -199,7 +199,7 @@ static void on_link_down(struct cluster *cluster, const struct cluster_event *ev
     ensure(peer != cluster->me);
     evidence_on_link_down(cluster, peer, event->cause);
     cluster_changed(cluster);
-    twin_on_link_lost(cluster, peer);
+    duplicate_id_on_link_lost(cluster, peer);
     if (!is_inbound) heartbeat_on_link_lost(cluster, peer, lived_ms);
     heartbeat_schedule(cluster, peer);
 }
@@ -210,10 +210,10 @@ static void on_link_refused(struct cluster *cluster, const struct cluster_event 
     if (link == NULL) return;
     struct peer *peer = link->peer;
     ensure(!link->is_inbound && (peer != NULL || link->is_port_check));
-    bool is_for_beats = link->is_for_beats;
+    bool is_for_heartbeats = link->is_for_heartbeats;
     seeds_on_link_event(cluster, event);
     link_forget(cluster, link);
-    if (is_for_beats || peer == NULL) return;
+    if (is_for_heartbeats || peer == NULL) return;
     evidence_on_refused(cluster, peer, event->cause);
     heartbeat_on_refused(cluster, peer);
 }
@@ -241,7 +241,7 @@ static void on_facts(struct cluster *cluster, const struct cluster_event *event)
     bool may_have_caught_up = cluster_lacks_successor(cluster) &&
                               before.successor_offset != cluster->facts.successor_offset;
     if (may_have_caught_up || before.has_successor != cluster->facts.has_successor)
-        beat_look_soon(cluster);
+        heartbeats_review_soon(cluster);
     if (before.offset == 0) cluster->me->offset_zero_ms = cluster->now_ms;
     show_nofailover(cluster);
     lineage_on_facts(cluster, &before);

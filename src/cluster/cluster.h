@@ -106,7 +106,7 @@ struct cluster_facts {
     unsigned disk_alarms;     /* 0: the log can be written; rises every 10 s while it cannot */
     bool is_in_script;        /* a script is half done: the offset is not final, even if paused */
     bool has_unfinished_writes; /* nor is it while MIGRATE runs, or replies are withheld */
-    bool wants_heir;          /* a replica shall take over at this offset, to undo that script */
+    bool wants_successor;       /* a replica shall take over at this offset, to undo that script */
     bool gives_slots;         /* another node was allowed to take some of mine, and may have */
     unsigned replicas_online; /* primary */
     bool has_successor;        /* primary: a replica that could take over acknowledges, */
@@ -161,7 +161,7 @@ void cluster_save_again(struct cluster *cluster);
 /* The process ends, and its data files are synced. True: nodes.conf must be saved once more. */
 bool cluster_note_clean_stop(struct cluster *cluster);
 /* Links that went to the desk are closed; their askers call again. */
-void cluster_revoke_seats(struct cluster *cluster);
+void cluster_revoke_grants(struct cluster *cluster);
 /* When it wants CLUSTER_TIMEOUT. */
 time_ms cluster_deadline(const struct cluster *cluster);
 /* What CLUSTER_SAVE must make durable: the whole text of nodes.conf. */

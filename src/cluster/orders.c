@@ -92,7 +92,7 @@ static void order_forget(struct cluster *cluster, const struct cluster_order *or
         trace(cluster, LOG_LEVEL_NOTICE, "Cluster forget " ID_FORMAT, ID_TEXT(peer->id));
         ban_add(cluster, &peer->id, cluster->options.blacklist_ttl_ms);
         peer_forget(cluster, peer);
-        farewell_say(cluster, &order->id);
+        tombstone_put(cluster, &order->id);
     }
 }
 
@@ -408,7 +408,7 @@ static void order_reset(struct cluster *cluster, const struct cluster_order *ord
     slots_unbind_all(cluster, cluster->me);
     moves_clear(cluster);
     while (cluster->peer_count > 1) peer_forget(cluster, cluster->peers[cluster->peer_count - 1]);
-    farewell_clear(cluster);
+    tombstones_clear(cluster);
     cluster->had_slots_at_start = false;
     cluster->is_in_minority = false;
     cluster->minority_ms = 0;

@@ -61,7 +61,7 @@ static const struct field {
     { "eir-transfer", transfer_write_record, transfer_read_record },
     { "eir-secret", write_secret, read_secret },
     { "eir-promise-ms", promises_write_record, promises_read_record },
-    { "eir-farewells", farewell_write, farewell_read },
+    { "eir-farewells", tombstone_write, tombstone_read },
 };
 
 void ours_write(const struct cluster *cluster, struct buffer *into)

@@ -181,7 +181,7 @@ static void on_meet_of_unknown(struct cluster *cluster, const struct arrival *ar
                                             : message->extensions != NULL;
     if (formation_stays_out(cluster, message, is_again)) return;
     if (is_again && ban_has(cluster, &message->sender)) return;
-    if (is_again && farewell_holds(cluster, &message->sender)) return;
+    if (is_again && tombstone_exists(cluster, &message->sender)) return;
     struct address address = address_of_message(arrival->link, message);
     if (address.ip[0] == 0 || address.bus_port == 0) return;
     handshake_start(cluster, &address, 0);
@@ -225,7 +225,7 @@ static void take_promise(struct cluster *cluster, struct peer *peer,
 {
     if (!message->eir.is_present) return;
     bool has_promise = (message->eir.flags & EIR_PROMISE) != 0;
-    pledge_take(cluster, peer, message->eir.echo, has_promise ? message->eir.sequence : 0);
+    renewal_take(cluster, peer, message->eir.echo, has_promise ? message->eir.sequence : 0);
 }
 
 /* A PONG on our own link: from the node that we pinged, or it proves that it is another. False
@@ -351,16 +351,16 @@ static void on_eir(struct cluster *cluster, struct arrival *arrival)
     case EIR_CASTS: vote_on_eir(cluster, arrival->sender, message); break;
     case EIR_HAND_OVER: manual_on_eir(cluster, arrival->sender, message); break;
     case EIR_LINEAGE: lineage_on_eir(cluster, arrival->sender, message); break;
-    case EIR_FAREWELL: farewell_on_eir(cluster, arrival->sender, message); break;
-    case EIR_TWIN: twin_on_eir(cluster, arrival->sender, message); break;
+    case EIR_TOMBSTONE: tombstone_on_eir(cluster, arrival->sender, message); break;
+    case EIR_DUPLICATE_ID: duplicate_id_on_eir(cluster, arrival->sender, message); break;
     default: break; /* of a later version */
     }
 }
 
-static void on_pledge(struct cluster *cluster, struct arrival *arrival)
+static void on_renewal(struct cluster *cluster, struct arrival *arrival)
 {
     ensure(arrival->sender != NULL);
-    pledge_on_message(cluster, arrival->link, arrival->sender, arrival->message);
+    renewal_on_message(cluster, arrival->link, arrival->sender, arrival->message);
 }
 
 /* A voter of Valkey 9.2 refuses and says why: handed on in the words of ours. Of its seven reasons
@@ -396,8 +396,8 @@ static void (*const handlers[MESSAGE_TYPE_COUNT])(struct cluster *, struct arriv
     [MESSAGE_PUBLISHSHARD] = on_publish,
     [MESSAGE_AUTH_NACK] = on_auth_nack,
     [MESSAGE_EIR] = on_eir,
-    [MESSAGE_PLEDGE] = on_pledge,
-    [MESSAGE_BEAT] = on_ignored,
+    [MESSAGE_RENEWAL] = on_renewal,
+    [MESSAGE_HEARTBEAT] = on_ignored,
 };
 
 /* --- the door --- */
@@ -504,13 +504,13 @@ void receive(struct cluster *cluster, const struct cluster_event *event)
                                .message = event->message };
     ensure(event->message != NULL);
     if (arrival.link == NULL || arrival.link->state != LINK_READY) return; /* closed meanwhile */
-    if (twin_is_out(cluster)) return;
+    if (duplicate_id_is_out(cluster)) return;
     ensure(event->message->type < MESSAGE_TYPE_COUNT);
     arrival.link->received_ms = cluster->now_ms;
     cluster->counters.received[event->message->type]++;
     if (!is_plausible(event->message)) return;
-    if (arrival.link->is_for_beats) {
-        beat_on_message(cluster, arrival.link, event->message);
+    if (arrival.link->is_for_heartbeats) {
+        heartbeats_on_message(cluster, arrival.link, event->message);
         return;
     }
     if (event->message->type == MESSAGE_EIR && event->message->eir_type == EIR_INTRODUCTION) {
@@ -519,15 +519,15 @@ void receive(struct cluster *cluster, const struct cluster_event *event)
     }
     if (event->message->is_light) handshake_bind_stranger(cluster, arrival.link);
     arrival.sender = find_sender(cluster, arrival.link, event->message);
-    if (event->message->type == MESSAGE_EIR && event->message->eir_type == EIR_BEATS) {
-        beat_on_hello(cluster, arrival.link, arrival.sender, event->message);
+    if (event->message->type == MESSAGE_EIR && event->message->eir_type == EIR_HEARTBEATS) {
+        heartbeats_on_hello(cluster, arrival.link, arrival.sender, event->message);
         return;
     }
     if (event->message->is_light) {
         receive_light(cluster, &arrival);
         return;
     }
-    if (twin_on_message(cluster, arrival.link, arrival.sender, event->message)) return;
+    if (duplicate_id_on_message(cluster, arrival.link, arrival.sender, event->message)) return;
     if (identity_is_foreign(cluster, arrival.sender, event->message)) {
         refuse_foreign(cluster, arrival.link, arrival.sender, event->message);
         return;

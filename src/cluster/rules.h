@@ -141,11 +141,11 @@ void gossip_broadcast_pong(struct cluster *cluster);
 
 /* --- liveness/renewal.c: promises renewed in a few bytes --- */
 
-void pledge_ask(struct cluster *cluster, struct peer *peer);
+void renewal_ask(struct cluster *cluster, struct peer *peer);
 /* The question `echo` was answered with this promise; 0: with none. */
-void pledge_take(struct cluster *cluster, struct peer *peer, uint32_t echo, time_ms promise_ms);
-void pledge_on_message(struct cluster *cluster, struct link *link, struct peer *sender,
-                       const struct cluster_message *message);
+void renewal_take(struct cluster *cluster, struct peer *peer, uint32_t echo, time_ms promise_ms);
+void renewal_on_message(struct cluster *cluster, struct link *link, struct peer *sender,
+                        const struct cluster_message *message);
 
 /* --- extensions.c: announced texts, shard ids, forgotten nodes --- */
 

@@ -85,8 +85,8 @@ static void on_peer_restarted(struct cluster *cluster, struct peer *peer)
     if (peer->is_removed) return;
     ensure(peer != cluster->me);
     position_report_remove(cluster, peer);
-    beat_forget(cluster, peer);
-    promise_close_seat(cluster, peer);
+    heartbeats_forget(cluster, peer);
+    promise_close_grant(cluster, peer);
     lease_on_new_incarnation(cluster, peer);
     election_on_new_incarnation(cluster, peer);
     formation_on_peer(cluster, peer);
@@ -99,8 +99,8 @@ static void on_peer_removed(struct cluster *cluster, struct peer *peer)
     vote_on_peer_removed(cluster, peer);
     manual_on_peer_removed(cluster, peer);
     position_report_remove(cluster, peer);
-    beat_forget(cluster, peer);
-    promise_close_seat(cluster, peer);
+    heartbeats_forget(cluster, peer);
+    promise_close_grant(cluster, peer);
     lease_on_peer_removed(cluster, peer);
     formation_on_peer_removed(cluster, peer);
     lineage_on_peer_removed(cluster, peer);
@@ -148,7 +148,7 @@ static void (*const deadline_handlers[DEADLINE_COUNT])(struct cluster *) = {
     [DEADLINE_MIGRATION] = migration_on_deadline,
     [DEADLINE_TRANSFER] = transfer_on_deadline,
     [DEADLINE_LEASE] = lease_on_deadline,
-    [DEADLINE_BEAT] = beat_on_deadline,
+    [DEADLINE_HEARTBEAT] = heartbeats_on_deadline,
     [DEADLINE_FORMATION] = formation_on_deadline,
     [DEADLINE_LINEAGE] = lineage_on_deadline,
 };
@@ -178,7 +178,7 @@ static void settle(struct cluster *cluster)
         hand_out_notices(cluster);
         if (cluster->state_is_due) {
             lease_on_voters_changed(cluster);
-            beat_look_soon(cluster);
+            heartbeats_review_soon(cluster);
             state_update(cluster);
         }
     } while (cluster->notice_count > 0 || serve_one_deadline(cluster) || cluster->state_is_due ||

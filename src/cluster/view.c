@@ -163,7 +163,7 @@ static void count_health(const struct peer *peer, struct cluster_status *status)
 static bool serves(const struct cluster *cluster, const char **why_not)
 {
     ensure(cluster->me != NULL);
-    if (!twin_serves(cluster, why_not)) return false;
+    if (!duplicate_id_serves(cluster, why_not)) return false;
     if (!formation_serves(cluster, why_not) || !lineage_serves(cluster, why_not)) return false;
     if (!cluster->save_failed) return true;
     *why_not = "nodes.conf cannot be saved";
@@ -297,7 +297,7 @@ void cluster_print_node(const struct cluster *cluster, size_t index, struct buff
 bool cluster_link_peer(const struct cluster *cluster, link_number number, struct node_id *id)
 {
     const struct link *link = links_find(cluster, number);
-    if (link == NULL || link->peer == NULL || link->is_for_beats) return false;
+    if (link == NULL || link->peer == NULL || link->is_for_heartbeats) return false;
     *id = link->peer->id;
     return true;
 }

@@ -26,7 +26,7 @@ static bool pattern_is_allowed(struct sort *sort, struct bytes pattern, const ch
 }
 
 /* Which keys a pattern makes is known only when it is too late to refuse. */
-static bool has_rights(struct sort *sort, const char *option)
+static bool has_permission(struct sort *sort, const char *option)
 {
     if (acl_call_reads_any_key(sort->call)) return true;
     reply_error_format(sort->call,
@@ -41,7 +41,7 @@ static bool parse_by(struct sort *sort, uint32_t at)
         sort->is_unordered = true;
         return true;
     }
-    return pattern_is_allowed(sort, sort->by, "BY") && has_rights(sort, "BY");
+    return pattern_is_allowed(sort, sort->by, "BY") && has_permission(sort, "BY");
 }
 
 static bool parse_get(struct sort *sort, uint32_t at)
@@ -50,7 +50,7 @@ static bool parse_get(struct sort *sort, uint32_t at)
     if (!bytes_equal(pattern, BYTES("#")) && !pattern_is_allowed(sort, pattern, "GET"))
         return false;
     sort->get_count++;
-    return sort->get_count > 1 || has_rights(sort, "GET");
+    return sort->get_count > 1 || has_permission(sort, "GET");
 }
 
 /* One option, of which *at is moved to the last word; false when an error was answered. */

@@ -165,7 +165,7 @@ bool call_group_for_claims(struct call *call, struct group_place *place)
 {
     if (!call_find_for_read(call, &place->key, VALUE_STREAM, &place->entry)) return false;
     if (place->entry == NULL) return true;
-    pictures_before_edit(call->keyspace, &place->key);
+    snapshot_iterators_before_edit(call->keyspace, &place->key);
     place->stream = entry_value(place->entry);
     place->group = stream_group_find(place->stream, call_arg(call, 2));
     return true;

@@ -20,7 +20,7 @@ struct engine *engine_create(const struct engine_options *options)
     ensure(options->ticks != NULL);
     struct engine *engine = memory_alloc_zero(sizeof(*engine));
     engine->magic = ENGINE_MAGIC;
-    engine->unsafe = unsafe_create();
+    engine->uncommitted = uncommitted_create();
     engine->host = options->host;
     engine->host_magic = options->host_magic;
     engine->is_heard = options->is_heard;
@@ -97,7 +97,7 @@ void engine_destroy(struct engine *engine)
     buffer_fini(&engine->notify_channel);
     commandlogs_fini(engine->commandlogs);
     latency_fini(engine);
-    unsafe_destroy(engine->unsafe);
+    uncommitted_destroy(engine->uncommitted);
     slot_counts_fini(&engine->slot_counts);
     heap_fini(&engine->deadlines);
     output_fini(&engine->nowhere);

@@ -113,7 +113,7 @@ static void answer_refusal(struct call *call, const struct refusal *refusal)
     if (is_exec) multi_discard(call->engine, call->session);
 }
 
-static void answer_lack_of_rights(struct call *call, struct acl_verdict verdict)
+static void answer_no_permission(struct call *call, struct acl_verdict verdict)
 {
     acl_refuse(call, verdict);
     note_refusal(call);
@@ -307,7 +307,8 @@ static enum executed check_call(struct engine *engine, struct call *call, struct
         bytes_to_text(bytes_text(busy_text(engine)), refusal->text, sizeof(refusal->text));
         refusal->slot = -1; /* no redirect: EXEC says that it is aborted */
     }
-    if (pictures_count(engine->keyspace) > 0 && refusal->text[0] == '\0' && edits_must_wait(call)) {
+    if (snapshot_iterators_count(engine->keyspace) > 0 && refusal->text[0] == '\0' &&
+        edits_must_wait(call)) {
         refusal->until_ms = engine->clock.now_ms;
         return wait_for_it(engine, session, refusal);
     }
@@ -344,9 +345,9 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
     bool is_sound =
         session->is_authenticated && item->entry != NULL && command_takes(call.command, call.argc);
     /* Rights come first: who lacks them waits for nothing, and no key is evicted for it. */
-    struct acl_verdict rights = { ACL_ALLOWED, 0 };
-    if (session->flags & SESSION_RESTRICTED && is_sound) rights = acl_check_call(&call);
-    if (is_sound && is_checked && !rights.reason &&
+    struct acl_verdict permissions = { ACL_ALLOWED, 0 };
+    if (session->flags & SESSION_RESTRICTED && is_sound) permissions = acl_check_call(&call);
+    if (is_sound && is_checked && !permissions.reason &&
         check_call(engine, &call, &refusal) == MUST_WAIT)
         return MUST_WAIT;
     session->active_ms = engine->clock.now_ms;
@@ -361,8 +362,8 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
 
     if (refuse_request(&call))
         note_refusal(&call);
-    else if (rights.reason)
-        answer_lack_of_rights(&call, rights);
+    else if (permissions.reason)
+        answer_no_permission(&call, permissions);
     else if (refusal.text[0] != '\0')
         answer_refusal(&call, &refusal);
     else
@@ -370,8 +371,9 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
 
     if (session->flags & SESSION_ASKING) end_asking(session, &call);
     if (session->flags & SESSION_CACHING) end_caching(session, item->entry);
-    if (session->unsafe_write != 0 && outer == NULL && !session->is_midway) /* else slices.c */
-        unsafe_note_reply(engine, session, reply_from);
+    if (session->uncommitted_write != 0 && outer == NULL &&
+        !session->is_suspended) /* else slices.c */
+        uncommitted_note_reply(engine, session, reply_from);
     finish_output(engine, session, outer);
     if (engine->stall_ns > 0 && outer == NULL) pass_time(engine);
     bool is_counted = engine->observers & OBSERVER_SLOTS && !refusal.is_crossing;

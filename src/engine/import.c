@@ -14,7 +14,7 @@ static int32_t slot_written(struct engine *engine, const struct command_entry *e
     return keys.is_crossing ? -1 : keys.slot;
 }
 
-static struct command_entry *find_sound(const struct engine *engine, const struct request *request)
+static struct command_entry *find_valid(const struct engine *engine, const struct request *request)
 {
     struct command_entry *entry = engine_find_streamed(engine, request->argv, request->argc);
     return entry != NULL && command_takes(entry->command, request->argc) ? entry : NULL;
@@ -22,13 +22,13 @@ static struct command_entry *find_sound(const struct engine *engine, const struc
 
 int32_t engine_slot_written(struct engine *engine, const struct request *request)
 {
-    const struct command_entry *entry = find_sound(engine, request);
+    const struct command_entry *entry = find_valid(engine, request);
     return entry == NULL ? -1 : slot_written(engine, entry, request);
 }
 
 const char *engine_name_written(const struct engine *engine, const struct request *request)
 {
-    const struct command_entry *entry = find_sound(engine, request);
+    const struct command_entry *entry = find_valid(engine, request);
     return entry == NULL ? "" : entry->command->name;
 }
 
@@ -67,7 +67,7 @@ enum import_result engine_import(struct engine *engine, struct session *session,
                                  struct buffer *error)
 {
     ensure(session->kind == SESSION_PRIMARY && engine->running == NULL);
-    struct command_entry *entry = find_sound(engine, request);
+    struct command_entry *entry = find_valid(engine, request);
     if (entry == NULL) return IMPORT_FOREIGN;
     int32_t slot = slot_written(engine, entry, request);
     if (slot < 0 ? strcmp(entry->command->name, "select") != 0 : !(slots[slot / 8] >> slot % 8 & 1))
@@ -98,7 +98,7 @@ bool engine_import_is_allowed(struct engine *engine, struct session *source,
                               struct buffer *lack)
 {
     if (!(source->flags & SESSION_RESTRICTED)) return true;
-    struct command_entry *entry = find_sound(engine, request);
+    struct command_entry *entry = find_valid(engine, request);
     if (entry == NULL) return true; /* nobody may: engine_import says so */
     struct acl_request asked = { entry, request->argv, request->argc, (uint32_t)applier->db };
     struct acl_verdict verdict = acl_check(engine, source->user, &asked);

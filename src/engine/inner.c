@@ -183,8 +183,8 @@ bool inner_knows(const struct engine *engine, const struct bytes *argv, uint32_t
     return engine_find_entry(engine, argv, argc) != NULL;
 }
 
-bool inner_has_rights(struct engine *engine, const struct inner *inner, const struct bytes *argv,
-                      uint32_t argc)
+bool inner_has_permission(struct engine *engine, const struct inner *inner,
+                          const struct bytes *argv, uint32_t argc)
 {
     struct call call;
     call_init(&call, engine, inner->session, engine_find_entry(engine, argv, argc), argv, argc);

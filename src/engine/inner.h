@@ -36,7 +36,7 @@ void inner_run(struct call *outer, struct inner *inner, const struct bytes *argv
 /* Is there a command, or subcommand, of this name? */
 bool inner_knows(const struct engine *engine, const struct bytes *argv, uint32_t argc);
 /* May the script's caller run this command, which is known? Nothing is logged. */
-bool inner_has_rights(struct engine *engine, const struct inner *inner, const struct bytes *argv,
-                      uint32_t argc);
+bool inner_has_permission(struct engine *engine, const struct inner *inner,
+                          const struct bytes *argv, uint32_t argc);
 
 #endif

@@ -39,7 +39,7 @@ struct error_count {
 enum observer {
     OBSERVER_MONITOR = 1 << 0,
     OBSERVER_SLOTS = 1 << 1,  /* slot_counts.c */
-    OBSERVER_UNSAFE = 1 << 2, /* wait/uncommitted.c */
+    OBSERVER_UNCOMMITTED = 1 << 2, /* wait/uncommitted.c */
 };
 
 struct propagation_record {
@@ -155,7 +155,7 @@ struct engine {
     struct acl acl;
     struct room room;
     struct slicer slicer;
-    struct unsafe *unsafe; /* owned */
+    struct uncommitted *uncommitted; /* owned */
     struct slot_counts slot_counts;
     struct notable notable;
     size_t request_bytes; /* of the request that runs; 0: it came from nowhere */

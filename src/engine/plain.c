@@ -31,7 +31,7 @@ static uint32_t stops_of(const struct engine *engine)
     if (engine->observers != 0) return STOPS_ALL;
     /* What is shared among many commands cannot tell which of them took a few microseconds. */
     if (engine->notable.ns < PLAIN_NOTABLE_NS) return STOPS_ALL;
-    return refusal_stops(engine) | (pictures_count(engine->keyspace) > 0 ? CMD_EDITS : 0);
+    return refusal_stops(engine) | (snapshot_iterators_count(engine->keyspace) > 0 ? CMD_EDITS : 0);
 }
 
 static void plain_look(struct engine *engine)
@@ -58,10 +58,10 @@ static inline bool is_plain(struct engine *engine, const struct session *session
 }
 
 /* Out of line, so that the usual session pays for the test of its flag and nothing else. */
-static __attribute__((noinline)) bool has_rights(struct engine *engine,
-                                                 const struct session *session,
-                                                 const struct batch_item *item,
-                                                 const struct bytes *argv)
+static __attribute__((noinline)) bool has_permission(struct engine *engine,
+                                                     const struct session *session,
+                                                     const struct batch_item *item,
+                                                     const struct bytes *argv)
 {
     struct acl_request request = { item->entry, argv, item->argc, (uint32_t)session->db };
     return acl_check(engine, session->user, &request).reason == ACL_ALLOWED;
@@ -157,7 +157,7 @@ bool engine_run_plain(struct engine *engine, struct session *session, struct bat
     if (engine->permit.is_cluster && engine->permit.verdicts[key->slot] != SLOT_SERVED)
         return false;
     bool is_restricted = __builtin_expect(session->flags & SESSION_RESTRICTED, 0);
-    if (is_restricted && !has_rights(engine, session, item, argv)) return false;
+    if (is_restricted && !has_permission(engine, session, item, argv)) return false;
     if (!has_room(engine, entry)) return false;
 
     struct call call;
@@ -178,9 +178,9 @@ bool engine_run_plain(struct engine *engine, struct session *session, struct bat
     }
     if (call.is_failed) entry->statistics.failed++;
     if (entry->flags & CMD_WRITE && engine->plain.is_heard) {
-        unsafe_note_write(engine, &call, session);
-        if (session->unsafe_write != 0)
-            unsafe_note_reply(engine, session, session_output_end(session) - replied);
+        uncommitted_note_write(engine, &call, session);
+        if (session->uncommitted_write != 0)
+            uncommitted_note_reply(engine, session, session_output_end(session) - replied);
     }
     session_finish_output(engine, session);
     item->ran_plain = true;

@@ -109,8 +109,8 @@ void propagation_of_changes(struct engine *engine)
         struct bytes argv[2] = { is_lazy ? BYTES("UNLINK") : BYTES("DEL"),
                                  changes_key(changes, change) };
         propagation_append(engine, NULL, (int32_t)change->db, 2, argv);
-        if (!is_expired && engine->observers & OBSERVER_UNSAFE)
-            unsafe_note_evicted(engine, argv[1]);
+        if (!is_expired && engine->observers & OBSERVER_UNCOMMITTED)
+            uncommitted_note_evicted(engine, argv[1]);
     }
     engine_changes_clear(engine);
 }

@@ -58,7 +58,7 @@ static void tell_observers(struct engine *engine, const struct call *call)
         tracking_of_changes(engine); /* what it found expired was stale before it looked */
         tracking_remember(engine, caller, call);
     }
-    if (engine->observers & OBSERVER_UNSAFE) unsafe_note_call(engine, call, caller);
+    if (engine->observers & OBSERVER_UNCOMMITTED) uncommitted_note_call(engine, call, caller);
     bool was_shown = engine->waiting.served != NULL;
     if (!was_shown && !(call->entry->flags & (CMD_ADMIN | CMD_SKIP_MONITOR)))
         monitor_tell(engine, call);
@@ -158,7 +158,7 @@ void engine_run_call(struct engine *engine, struct call *call)
     if (!session_waits(call->session))
         count_call(engine, call, taken, call->writer->output->size - output_before);
     struct session *caller = engine->running != NULL ? engine->running : call->session;
-    if (call->entry->flags & CMD_WRITE) unsafe_note_write(engine, call, caller);
+    if (call->entry->flags & CMD_WRITE) uncommitted_note_write(engine, call, caller);
     if (engine->observers != 0 || caller->flags & SESSION_TRACKING) tell_observers(engine, call);
     call_finish_changes(engine, call, dirty);
     if (call->entry->flags & CMD_FINDS_KEYS)

@@ -54,7 +54,7 @@ struct session *engine_take_ready(struct engine *engine)
 
 struct resp_writer *session_push_writer(struct engine *engine, struct session *session)
 {
-    if (session != engine->running && session->is_midway) {
+    if (session != engine->running && session->is_suspended) {
         engine->slicer.pushes.protocol = session->writer.protocol;
         return &engine->slicer.pushes;
     }

@@ -146,12 +146,12 @@ struct session {
     /* Output: replies and pushes. */
     struct output output;
     struct resp_writer writer;     /* into output; its protocol is the connection's */
-    struct unsafe_replies *unsafe; /* owned; NULL: none, see wait/uncommitted.h */
-    uint64_t unsafe_write;         /* the last write that the running request tells of */
+    struct uncommitted_replies *uncommitted; /* owned; NULL: none, see wait/uncommitted.h */
+    uint64_t uncommitted_write;         /* the last write that the running request tells of */
     /* Its script is between two slices, and holds marks in the output: nothing is sent, and what
      * was on its way is taken out afterwards. */
-    bool is_midway;
-    size_t sent_midway;
+    bool is_suspended;
+    size_t sent_suspended;
 
     struct queued_command *queue_first; /* owned; in order */
     struct queued_command *queue_last;

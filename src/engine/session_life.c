@@ -101,7 +101,7 @@ static void leave_to_script(struct engine *engine, struct session *session)
 void session_destroy(struct engine *engine, struct session *session)
 {
     ensure(session->magic == SESSION_MAGIC);
-    if (session->is_midway) {
+    if (session->is_suspended) {
         leave_to_script(engine, session);
         return;
     }
@@ -122,6 +122,6 @@ void session_destroy(struct engine *engine, struct session *session)
     memory_free(session->library_name);
     memory_free(session->library_version);
     session->magic = 0;
-    memory_free(session->unsafe);
+    memory_free(session->uncommitted);
     memory_free(session);
 }

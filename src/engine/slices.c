@@ -117,11 +117,11 @@ static void enter(struct engine *engine)
     slicer->slice_ticks = engine->ticks_last;
 }
 
-static void stop_midway(struct engine *engine, struct older older)
+static void stop_suspended(struct engine *engine, struct older older)
 {
     struct slices *slices = &engine->slicer.shown;
     ensure(slices->script != NULL);
-    slices->state = SLICES_MIDWAY;
+    slices->state = SLICES_SUSPENDED;
     hold_newer(engine, older);
     session_block(engine, slices->caller, BLOCK_SCRIPT, TIME_NEVER, NULL);
     engine->ticks_last = engine->ticks();
@@ -138,7 +138,7 @@ static void become_long(struct engine *engine)
     slices->began_paused =
         engine->permit.pause != PAUSE_NONE && engine->clock.now_ms < engine->permit.pause_until_ms;
     slices->began_leased = permit_has_lease(&engine->permit, engine->clock.now_ms);
-    slices->caller->is_midway = true;
+    slices->caller->is_suspended = true;
     slicer->other = (struct request_context){ .clock = engine->clock,
                                               .access = engine->access,
                                               .begin_ticks = engine->begin_ticks,
@@ -188,7 +188,7 @@ bool slices_start(struct engine *engine, struct session *session, const struct b
         return !slicer->must_wait;
     }
     become_long(engine);
-    stop_midway(engine, older);
+    stop_suspended(engine, older);
     return true;
 }
 
@@ -198,7 +198,7 @@ bool slices_start(struct engine *engine, struct session *session, const struct b
 static void answer_cancelled(struct engine *engine, struct session *caller)
 {
     struct slicer *slicer = &engine->slicer;
-    caller->unsafe_write = 0; /* the error waits for no disk */
+    caller->uncommitted_write = 0; /* the error waits for no disk */
     if (!(slicer->item.entry->flags & CMD_IS_EXEC)) return;
     if (caller->output.size == slicer->reply.size) return; /* CLIENT REPLY OFF */
     output_rewind(&caller->output, slicer->reply);
@@ -214,11 +214,11 @@ static void finish_long(struct engine *engine)
     else if (slicer->shown.write_count > 0)
         session_mark_write(engine, caller); /* it is this turn that acknowledges them */
     /* By the turn's clock: by the script's own, the disk's time might be up already. */
-    if (caller->unsafe_write != 0) unsafe_note_reply(engine, caller, slicer->reply_from);
-    caller->is_midway = false;
+    if (caller->uncommitted_write != 0) uncommitted_note_reply(engine, caller, slicer->reply_from);
+    caller->is_suspended = false;
     caller->active_ms = engine->clock.now_ms;
-    if (caller->sent_midway > 0) output_consume(&caller->output, caller->sent_midway);
-    caller->sent_midway = 0;
+    if (caller->sent_suspended > 0) output_consume(&caller->output, caller->sent_suspended);
+    caller->sent_suspended = 0;
     if (slicer->is_orphan) session_destroy(engine, caller);
     slicer->is_orphan = slicer->shown.is_held = false;
     slicer->cancelled = NULL;
@@ -242,7 +242,7 @@ static void run_slice(struct engine *engine)
     if (is_done)
         finish_long(engine);
     else
-        stop_midway(engine, older);
+        stop_suspended(engine, older);
 }
 
 /* Only a script that is declared to only read is of no use without its client. The rest of a
@@ -287,11 +287,11 @@ void slices_turn(struct engine *engine)
 {
     struct slicer *slicer = &engine->slicer;
     slicer->spent_ns = 0;
-    if (slicer->shown.state == SLICES_MIDWAY && !slicer->shown.is_held) {
+    if (slicer->shown.state == SLICES_SUSPENDED && !slicer->shown.is_held) {
         end_unwanted(engine);
         run_slice(engine);
     }
-    if (slicer->shown.state != SLICES_MIDWAY && !list_is_empty(&slicer->waiting))
+    if (slicer->shown.state != SLICES_SUSPENDED && !list_is_empty(&slicer->waiting))
         wake_waiting(engine);
 }
 
@@ -299,7 +299,7 @@ void slices_turn(struct engine *engine)
 
 void slices_cancel(struct engine *engine, const char *error)
 {
-    ensure(engine->slicer.shown.state == SLICES_MIDWAY);
+    ensure(engine->slicer.shown.state == SLICES_SUSPENDED);
     engine->slicer.cancelled = engine->slicer.shown.script->ending = error;
 }
 

@@ -1,6 +1,6 @@
 /* Requests that run scripts go in slices: EVAL, FCALL, and a transaction that holds one.
  *
- *   SLICES_NONE -> SLICES_INSIDE <-> SLICES_MIDWAY -> SLICES_UNDONE
+ *   SLICES_NONE -> SLICES_INSIDE <-> SLICES_SUSPENDED -> SLICES_UNDONE
  *        ^---------------'                                 |
  *        '-------------------------------------------------'
  *
@@ -16,9 +16,9 @@ struct scripts;
 
 enum slices_state {
     SLICES_NONE,
-    SLICES_INSIDE, /* a slice runs */
-    SLICES_MIDWAY, /* between two */
-    SLICES_UNDONE, /* ended; its writes are in the keyspace and nowhere else: see slices_undo */
+    SLICES_INSIDE,    /* a slice runs */
+    SLICES_SUSPENDED, /* between two */
+    SLICES_UNDONE,    /* ended; its writes are in the keyspace and nowhere else: see slices_undo */
 };
 
 /* The script at hand; it lives with whoever runs it. */
@@ -51,7 +51,7 @@ struct slices {
 /* The keyspace may hold a part of a script, and it is not the script that asks. */
 static inline bool slices_are_open(const struct slices *slices)
 {
-    return slices->state >= SLICES_MIDWAY;
+    return slices->state >= SLICES_SUSPENDED;
 }
 
 /* --- for the interpreter (slices_inside.c) ------------------------------------------------- */

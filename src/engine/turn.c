@@ -63,7 +63,7 @@ bool engine_is_busy(const struct engine *engine)
 {
     const struct slicer *slicer = &engine->slicer;
     if (!list_is_empty(&engine->work)) return true;
-    if (slicer->shown.state == SLICES_MIDWAY) return !slicer->shown.is_held;
+    if (slicer->shown.state == SLICES_SUSPENDED) return !slicer->shown.is_held;
     return !list_is_empty(&slicer->waiting);
 }
 
@@ -253,7 +253,7 @@ static void refuse_input(struct engine *engine, struct feed *feed, const struct 
     batch_run(engine);
     if (feed->is_halted) return;
     feed->is_halted = true;
-    if (session->is_midway) { /* it is read again behind the script */
+    if (session->is_suspended) { /* it is read again behind the script */
         request_parser_fini(&session->parser);
         request_parser_init(&session->parser);
         return;

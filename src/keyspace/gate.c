@@ -68,7 +68,8 @@ void gate_discard_value(struct keyspace *keyspace, struct entry *entry)
     if (entry_form(entry) != FORM_POINTER) return;
     enum value_type type = entry_type(entry);
     void *value = entry_value(entry);
-    if (keyspace->pictures != NULL && pictures_adopt_value(keyspace, type, value)) return;
+    if (keyspace->iterators != NULL && snapshot_iterators_adopt_value(keyspace, type, value))
+        return;
     if (value_free_effort(type, value) > FREE_AT_ONCE_MAX)
         garbage_add_value(&keyspace->garbage, type, value);
     else
@@ -78,7 +79,7 @@ void gate_discard_value(struct keyspace *keyspace, struct entry *entry)
 struct entry *gate_take(struct keyspace *keyspace, const struct key *key, struct table_cell *cell)
 {
     struct entry *entry = table_cell_entry(cell);
-    pictures_before_change(keyspace, key);
+    snapshot_iterators_before_change(keyspace, key);
     keyspace->moves++;
     database_remove(keyspace_database(keyspace, key->db), &keyspace->rules, key, cell);
     return entry;
@@ -107,7 +108,7 @@ static inline __attribute__((always_inline)) struct table_cell *live_cell(
 struct table_cell *gate_live_cell(struct keyspace *keyspace, const struct access *access,
                                   const struct key *key)
 {
-    pictures_before_change(keyspace, key);
+    snapshot_iterators_before_change(keyspace, key);
     return live_cell(keyspace, access, key, true);
 }
 
@@ -281,7 +282,7 @@ struct entry *keyspace_find_for_write(struct keyspace *keyspace, const struct ac
                                       const struct key *key)
 {
     struct entry *entry = keyspace_find_to_change(keyspace, access, key);
-    if (__builtin_expect(keyspace->pictures != NULL, 0) && entry != NULL)
-        pictures_before_edit(keyspace, key);
+    if (__builtin_expect(keyspace->iterators != NULL, 0) && entry != NULL)
+        snapshot_iterators_before_edit(keyspace, key);
     return entry;
 }

@@ -202,7 +202,7 @@ struct keyspace {
     const uint16_t *awaited; /* borrowed; their counts by hash */
     uint64_t dirty;
     uint64_t moves; /* changes whenever a cell may have another entry, or none */
-    struct picture *pictures; /* borrowed; those that are not complete, chained */
+    struct snapshot_iterator *iterators; /* borrowed; those that are not complete, chained */
     struct keyspace_stats stats;
     struct garbage *garbage;       /* owned */
     struct evict_pool *evict_pool; /* owned; NULL until something is evicted */

@@ -34,7 +34,7 @@ struct keyspace *keyspace_create(const struct keyspace_options *options)
 void keyspace_destroy(struct keyspace *keyspace)
 {
     if (keyspace == NULL) return;
-    ensure(keyspace->pictures == NULL);
+    ensure(keyspace->iterators == NULL);
     for (uint32_t db = 0; db < keyspace->database_count; db++)
         database_fini(&keyspace->databases[db]);
     memory_free(keyspace->databases);

@@ -46,7 +46,7 @@ size_t keyspace_flush(struct keyspace *keyspace, const struct access *access, ui
     };
     watches_touch_found(&keyspace->watches, db, find_in_reach, &reach);
     keyspace->moves++;
-    size_t count = pictures_drop_database(keyspace, db);
+    size_t count = snapshot_iterators_drop_database(keyspace, db);
     keyspace->dirty += count;
     tell_flushed(keyspace, access, db, -1);
     return count;
@@ -72,7 +72,7 @@ size_t keyspace_drop_slot(struct keyspace *keyspace, const struct access *access
     };
     watches_touch_found(&keyspace->watches, db, find_in_reach, &reach);
     keyspace->moves++;
-    size_t count = pictures_drop_slot(keyspace, db, slot);
+    size_t count = snapshot_iterators_drop_slot(keyspace, db, slot);
     keyspace->dirty += count;
     tell_flushed(keyspace, access, db, (int32_t)slot);
     return count;
@@ -94,7 +94,7 @@ void keyspace_swap(struct keyspace *keyspace, const struct access *access, uint3
     struct database database = *keyspace_database(keyspace, first);
     *keyspace_database(keyspace, first) = *keyspace_database(keyspace, second);
     *keyspace_database(keyspace, second) = database;
-    pictures_swap(keyspace, first, second);
+    snapshot_iterators_swap(keyspace, first, second);
     time_ms ends_ms = minima_at(&keyspace->ends, first);
     minima_set(&keyspace->ends, first, minima_at(&keyspace->ends, second));
     minima_set(&keyspace->ends, second, ends_ms);
@@ -117,7 +117,7 @@ void keyspace_adopt(struct keyspace *keyspace, const struct access *access, stru
                                .slot = -1,
                                .wall_ms = access->wall_ms };
         watches_touch_found(&keyspace->watches, db, find_in_reach, &reach);
-        pictures_drop_database(keyspace, db);
+        snapshot_iterators_drop_database(keyspace, db);
         *keyspace_database(keyspace, db) = *keyspace_database(other, db);
         *keyspace_database(other, db) = (struct database){ 0 };
         minima_set(&keyspace->ends, db, minima_at(&other->ends, db));

@@ -45,16 +45,16 @@ struct view {
     struct view *next;
 };
 
-struct picture {
-    struct keyspace *keyspace; /* borrowed */
-    struct picture *next;      /* of the keyspace's, while it is not complete */
-    struct picture_encoder *encoder;
+struct snapshot_iterator {
+    struct keyspace *keyspace;      /* borrowed */
+    struct snapshot_iterator *next; /* of the keyspace's, while it is not complete */
+    struct snapshot_iterator_encoder *encoder;
     struct view *views;      /* owned */
     struct view *walked;     /* all before it are read */
     struct view **views_now; /* owned; by today's numbers; NULL: nothing of the moment is there */
     struct kept kept;
-    struct picture_progress progress; /* without large collections */
-    size_t spent;                     /* of the slice */
+    struct snapshot_iterator_progress progress; /* without large collections */
+    size_t spent;                               /* of the slice */
     bool is_ended;
     bool misses_changes;
 };
@@ -88,42 +88,43 @@ static struct view *view_create(const struct keyspace *keyspace, uint32_t db)
 }
 
 /* NULL when the database has no key in these slots. */
-static struct view *view_open(struct picture *picture, uint32_t db, const uint8_t *slots)
+static struct view *view_open(struct snapshot_iterator *iterator, uint32_t db, const uint8_t *slots)
 {
-    const struct database *database = keyspace_database(picture->keyspace, db);
+    const struct database *database = keyspace_database(iterator->keyspace, db);
     struct view *view = NULL;
     for (uint32_t slot = 0; (slot = database_next_slot(database, slot)) < SLOT_COUNT; slot++) {
         if (slots != NULL && !(slots[slot / 8] >> slot % 8 & 1)) continue;
-        if (view == NULL) view = view_create(picture->keyspace, db);
+        if (view == NULL) view = view_create(iterator->keyspace, db);
         bit_flip(view->unread, slot);
         view->tables_left++;
-        picture->progress.keys += table_count(database_table(database, slot));
+        iterator->progress.keys += table_count(database_table(database, slot));
     }
     return view;
 }
 
-struct picture *picture_open(struct keyspace *keyspace, const struct picture_options *options)
+struct snapshot_iterator *snapshot_iterator_open(struct keyspace *keyspace,
+                                                 const struct snapshot_iterator_options *options)
 {
     ensure(options->slots == NULL || keyspace->is_clustered);
-    struct picture *picture = memory_alloc(sizeof(*picture));
-    *picture = (struct picture){
+    struct snapshot_iterator *iterator = memory_alloc(sizeof(*iterator));
+    *iterator = (struct snapshot_iterator){
         .keyspace = keyspace,
-        .next = keyspace->pictures,
+        .next = keyspace->iterators,
         .encoder = options->encoder,
         .views_now = memory_alloc_zero(keyspace->database_count * sizeof(struct view *)),
         .misses_changes = options->misses_changes,
     };
-    kept_init(&picture->kept, keyspace, options->encoder);
-    struct view **last = &picture->views;
+    kept_init(&iterator->kept, keyspace, options->encoder);
+    struct view **last = &iterator->views;
     for (uint32_t db = 0; db < keyspace->database_count; db++) {
-        struct view *view = view_open(picture, db, options->slots);
+        struct view *view = view_open(iterator, db, options->slots);
         if (view == NULL) continue;
-        *last = picture->views_now[db] = view;
+        *last = iterator->views_now[db] = view;
         last = &view->next;
     }
-    picture->walked = picture->views;
-    keyspace->pictures = picture;
-    return picture;
+    iterator->walked = iterator->views;
+    keyspace->iterators = iterator;
+    return iterator;
 }
 
 static size_t frame_size(const struct table *table)
@@ -150,49 +151,51 @@ static uint32_t view_next_slot(struct view *view)
 }
 
 /* Writes owe it nothing any more. */
-static void picture_end(struct picture *picture)
+static void snapshot_iterator_end(struct snapshot_iterator *iterator)
 {
-    struct picture **place = &picture->keyspace->pictures;
-    while (*place != picture) place = &(*place)->next;
-    *place = picture->next;
-    while (picture->views != NULL) {
-        struct view *view = picture->views;
-        picture->views = view->next;
+    struct snapshot_iterator **place = &iterator->keyspace->iterators;
+    while (*place != iterator) place = &(*place)->next;
+    *place = iterator->next;
+    while (iterator->views != NULL) {
+        struct view *view = iterator->views;
+        iterator->views = view->next;
         while (view->tables_left > 0) table_done(view, view_next_slot(view));
         memory_free(view->unread);
         memory_free(view->frames);
         memory_free(view);
     }
-    memory_free(picture->views_now);
-    kept_fini(&picture->kept);
-    picture->is_ended = true;
+    memory_free(iterator->views_now);
+    kept_fini(&iterator->kept);
+    iterator->is_ended = true;
 }
 
-void picture_drop(struct picture *picture)
+void snapshot_iterator_drop(struct snapshot_iterator *iterator)
 {
-    if (picture == NULL) return;
-    if (!picture->is_ended) picture_end(picture);
-    memory_free(picture);
+    if (iterator == NULL) return;
+    if (!iterator->is_ended) snapshot_iterator_end(iterator);
+    memory_free(iterator);
 }
 
-struct picture_progress picture_progress(const struct picture *picture)
+struct snapshot_iterator_progress snapshot_iterator_progress(
+    const struct snapshot_iterator *iterator)
 {
-    struct picture_progress progress = picture->progress;
-    progress.keys_done += picture->kept.large_done;
+    struct snapshot_iterator_progress progress = iterator->progress;
+    progress.keys_done += iterator->kept.large_done;
     return progress;
 }
 
-size_t pictures_count(const struct keyspace *keyspace)
+size_t snapshot_iterators_count(const struct keyspace *keyspace)
 {
     size_t count = 0;
-    for (const struct picture *at = keyspace->pictures; at != NULL; at = at->next) count++;
+    for (const struct snapshot_iterator *at = keyspace->iterators; at != NULL; at = at->next)
+        count++;
     return count;
 }
 
 /* ---- Encoding a range ---- */
 
 /* Of a table that is unread. */
-static struct frame *frame_of(struct picture *picture, struct view *view, uint32_t slot)
+static struct frame *frame_of(struct snapshot_iterator *iterator, struct view *view, uint32_t slot)
 {
     if (view->frames[slot] != NULL) return view->frames[slot];
     const struct table *table = database_table(view->database, slot);
@@ -202,12 +205,13 @@ static struct frame *frame_of(struct picture *picture, struct view *view, uint32
     frame->shape = (struct table){ .bucket_count = table->bucket_count, .level = table->level };
     frame->ranges_left = table->bucket_count;
     view->frames[slot] = frame;
-    if (picture->encoder->table == NULL) return frame;
-    struct picture_table told = { .db = view->db,
-                                  .slot = slot,
-                                  .key_count = table_count(table),
-                                  .volatile_count = database_volatile_in(view->database, slot) };
-    picture->encoder->table(picture->encoder, &told);
+    if (iterator->encoder->table == NULL) return frame;
+    struct snapshot_iterator_table told = { .db = view->db,
+                                            .slot = slot,
+                                            .key_count = table_count(table),
+                                            .volatile_count =
+                                                database_volatile_in(view->database, slot) };
+    iterator->encoder->table(iterator->encoder, &told);
     return frame;
 }
 
@@ -219,8 +223,8 @@ static const struct table *table_now(const struct view *view, uint32_t slot)
 }
 
 struct range_visit {
-    struct picture *picture;
-    struct picture_key key;
+    struct snapshot_iterator *iterator;
+    struct snapshot_iterator_key key;
     size_t range;
     unsigned depth; /* the hashes of the range agree with its number in so many low bits */
     uint16_t parts;
@@ -236,12 +240,12 @@ static uint16_t part_of(uint64_t hash, unsigned depth)
 static void encode_cell(void *context, const struct table_cell *cell)
 {
     struct range_visit *visit = context;
-    struct picture *picture = visit->picture;
+    struct snapshot_iterator *iterator = visit->iterator;
     visit->key.entry = table_cell_entry(cell);
-    if (entry_type(visit->key.entry) != VALUE_STRING && kept_list(&picture->kept, &visit->key))
+    if (entry_type(visit->key.entry) != VALUE_STRING && kept_list(&iterator->kept, &visit->key))
         return;
-    picture->spent += picture->encoder->key(picture->encoder, &visit->key);
-    picture->progress.keys_done++;
+    iterator->spent += iterator->encoder->key(iterator->encoder, &visit->key);
+    iterator->progress.keys_done++;
 }
 
 /* The cell tells enough of the hash, unless the table has shrunk to a hundredth. */
@@ -250,7 +254,7 @@ static void encode_cell_if_wanted(void *context, const struct table_cell *cell)
     const struct range_visit *visit = context;
     uint64_t hash = table_cell_hash(cell, visit->bucket, visit->bucket_depth);
     if (visit->bucket_depth + TABLE_HASH_BITS_BEYOND < visit->depth + PART_BITS)
-        hash = hash_bytes(&visit->picture->keyspace->rules.hash_key,
+        hash = hash_bytes(&visit->iterator->keyspace->rules.hash_key,
                           entry_key_inline(table_cell_entry(cell)));
     bool is_in_range = (hash & (((uint64_t)1 << visit->depth) - 1)) == visit->range;
     if (is_in_range && part_of(hash, visit->depth) & visit->parts) encode_cell(context, cell);
@@ -268,14 +272,14 @@ static void range_visit(const struct table *table, struct range_visit *visit)
 }
 
 /* Those of these parts that are unread. With the last range the frame is gone. */
-static void range_encode(struct picture *picture, struct view *view, uint32_t slot, size_t range,
-                         uint16_t parts)
+static void range_encode(struct snapshot_iterator *iterator, struct view *view, uint32_t slot,
+                         size_t range, uint16_t parts)
 {
     struct frame *frame = view->frames[slot];
     parts &= (uint16_t)~frame->read[range];
     if (parts == 0) return;
     const struct table *table = table_now(view, slot);
-    struct range_visit visit = { .picture = picture,
+    struct range_visit visit = { .iterator = iterator,
                                  .key = { .db = view->db, .slot = slot },
                                  .range = range,
                                  .depth = table_depth_at(&frame->shape, range),
@@ -300,38 +304,38 @@ static void range_prefetch(const struct table *table, size_t range)
 /* ---- The walk ---- */
 
 /* False behind the last range. */
-static bool walk_step(struct picture *picture)
+static bool walk_step(struct snapshot_iterator *iterator)
 {
-    while (picture->walked != NULL && picture->walked->tables_left == 0)
-        picture->walked = picture->walked->next;
-    struct view *view = picture->walked;
+    while (iterator->walked != NULL && iterator->walked->tables_left == 0)
+        iterator->walked = iterator->walked->next;
+    struct view *view = iterator->walked;
     if (view == NULL) return false;
     uint32_t slot = view_next_slot(view);
-    struct frame *frame = frame_of(picture, view, slot);
+    struct frame *frame = frame_of(iterator, view, slot);
     const struct table *table = table_now(view, slot);
     size_t range = frame->next++, ahead = range + RANGES_AHEAD;
     for (size_t first = 0; range == 0 && first < RANGES_AHEAD; first++)
         range_prefetch(table, first);
     table_prefetch_chain(table, ahead + RANGES_AHEAD);
     range_prefetch(table, ahead);
-    picture->spent += RANGE_COST;
-    range_encode(picture, view, slot, range, ALL_PARTS);
+    iterator->spent += RANGE_COST;
+    range_encode(iterator, view, slot, range, ALL_PARTS);
     return true;
 }
 
-bool picture_read(struct picture *picture, size_t bytes)
+bool snapshot_iterator_read(struct snapshot_iterator *iterator, size_t bytes)
 {
-    for (picture->spent = 0; !picture->is_ended && picture->spent < bytes;) {
-        if (kept_read(&picture->kept)) {
-            picture->spent += PICTURE_PIECE_BYTES;
-        } else if (!walk_step(picture)) {
+    for (iterator->spent = 0; !iterator->is_ended && iterator->spent < bytes;) {
+        if (kept_read(&iterator->kept)) {
+            iterator->spent += ITERATOR_PIECE_BYTES;
+        } else if (!walk_step(iterator)) {
             /* Rather no picture than one that has lost a key, or holds one twice. */
-            ensure(picture_progress(picture).keys_done == picture->progress.keys ||
-                   picture->misses_changes);
-            picture_end(picture);
+            ensure(snapshot_iterator_progress(iterator).keys_done == iterator->progress.keys ||
+                   iterator->misses_changes);
+            snapshot_iterator_end(iterator);
         }
     }
-    return picture->is_ended;
+    return iterator->is_ended;
 }
 
 /* ---- Writes ---- */
@@ -344,76 +348,82 @@ static const struct entry *entry_now(const struct keyspace *keyspace, const stru
 }
 
 /* The view for which the table that stands in this slot now is unread, or NULL. */
-static struct view *view_that_needs(const struct picture *picture, uint32_t db, uint32_t slot)
+static struct view *view_that_needs(const struct snapshot_iterator *iterator, uint32_t db,
+                                    uint32_t slot)
 {
-    struct view *view = picture->views_now[db];
+    struct view *view = iterator->views_now[db];
     if (view == NULL || !bit_at(view->unread, slot)) return NULL;
     const struct frame *frame = view->frames[slot];
     return frame != NULL && frame->dropped.count > 0 ? NULL : view;
 }
 
-void pictures_save_key(struct keyspace *keyspace, const struct key *key)
+void snapshot_iterators_save_key(struct keyspace *keyspace, const struct key *key)
 {
-    for (struct picture *picture = keyspace->pictures; picture != NULL; picture = picture->next) {
-        struct view *view = view_that_needs(picture, key->db, key->slot);
+    for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
+         iterator = iterator->next) {
+        struct view *view = view_that_needs(iterator, key->db, key->slot);
         if (view == NULL) continue;
-        const struct frame *frame = frame_of(picture, view, key->slot);
+        const struct frame *frame = frame_of(iterator, view, key->slot);
         size_t range = table_bucket_at(&frame->shape, key->hash);
-        if (picture->misses_changes) continue;
-        uint64_t done = picture->progress.keys_done;
+        if (iterator->misses_changes) continue;
+        uint64_t done = iterator->progress.keys_done;
         uint16_t part = part_of(key->hash, table_depth_at(&frame->shape, range));
-        range_encode(picture, view, key->slot, range, part);
-        picture->progress.keys_early += picture->progress.keys_done - done;
+        range_encode(iterator, view, key->slot, range, part);
+        iterator->progress.keys_early += iterator->progress.keys_done - done;
     }
 }
 
 /* Saves the key; returns its collection if some picture has yet to read that, else NULL. */
 static const void *value_needed(struct keyspace *keyspace, const struct key *key)
 {
-    pictures_save_key(keyspace, key);
-    for (struct picture *picture = keyspace->pictures; picture != NULL; picture = picture->next) {
-        if (list_is_empty(&picture->kept.large)) continue;
+    snapshot_iterators_save_key(keyspace, key);
+    for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
+         iterator = iterator->next) {
+        if (list_is_empty(&iterator->kept.large)) continue;
         const struct entry *entry = entry_now(keyspace, key);
         if (entry == NULL || entry_type(entry) == VALUE_STRING) return NULL;
-        if (kept_has(&picture->kept, entry_value(entry))) return entry_value(entry);
+        if (kept_has(&iterator->kept, entry_value(entry))) return entry_value(entry);
     }
     return NULL;
 }
 
-void pictures_before_edit(struct keyspace *keyspace, const struct key *key)
+void snapshot_iterators_before_edit(struct keyspace *keyspace, const struct key *key)
 {
     const void *value = value_needed(keyspace, key);
     if (value == NULL) return;
-    for (struct picture *picture = keyspace->pictures; picture != NULL; picture = picture->next)
-        if (kept_has(&picture->kept, value)) kept_finish(&picture->kept, value);
+    for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
+         iterator = iterator->next)
+        if (kept_has(&iterator->kept, value)) kept_finish(&iterator->kept, value);
 }
 
-bool pictures_make_way(struct keyspace *keyspace, const struct key *key, size_t *pieces)
+bool snapshot_iterators_make_way(struct keyspace *keyspace, const struct key *key, size_t *pieces)
 {
     const void *value = value_needed(keyspace, key);
     if (value == NULL) return true;
-    for (struct picture *picture = keyspace->pictures; picture != NULL; picture = picture->next) {
-        while (kept_has(&picture->kept, value)) {
+    for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
+         iterator = iterator->next) {
+        while (kept_has(&iterator->kept, value)) {
             if (*pieces == 0) return false;
             --*pieces;
-            kept_hurry(&picture->kept, value);
-            kept_read(&picture->kept);
+            kept_hurry(&iterator->kept, value);
+            kept_read(&iterator->kept);
         }
     }
     return true;
 }
 
-bool pictures_adopt_value(struct keyspace *keyspace, enum value_type type, void *value)
+bool snapshot_iterators_adopt_value(struct keyspace *keyspace, enum value_type type, void *value)
 {
     struct remains *remains = NULL;
-    for (struct picture *picture = keyspace->pictures; picture != NULL; picture = picture->next) {
-        if (!kept_has(&picture->kept, value)) continue;
+    for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
+         iterator = iterator->next) {
+        if (!kept_has(&iterator->kept, value)) continue;
         if (remains == NULL) {
             struct garbage *garbage = NULL;
             garbage_add_value(&garbage, type, value);
             remains = remains_create(garbage);
         }
-        kept_hold_value(&picture->kept, value, remains);
+        kept_hold_value(&iterator->kept, value, remains);
     }
     if (remains == NULL) return false;
     remains_release(remains, keyspace);
@@ -422,58 +432,62 @@ bool pictures_adopt_value(struct keyspace *keyspace, enum value_type type, void 
 
 /* ---- Whole tables: garbage stays as it is until it is freed, so a copy of its head does ---- */
 
-size_t pictures_drop_database(struct keyspace *keyspace, uint32_t db)
+size_t snapshot_iterators_drop_database(struct keyspace *keyspace, uint32_t db)
 {
     struct database *database = keyspace_database(keyspace, db);
     struct database before = *database;
     struct garbage *garbage = NULL;
     size_t count = database_drop_all(database, &garbage);
     struct remains *remains = garbage == NULL ? NULL : remains_create(garbage);
-    for (struct picture *picture = keyspace->pictures; picture != NULL; picture = picture->next) {
-        struct view *view = picture->views_now[db];
+    for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
+         iterator = iterator->next) {
+        struct view *view = iterator->views_now[db];
         if (remains != NULL)
-            kept_hold_tables(&picture->kept, remains, view != NULL && view->tables_left > 0);
+            kept_hold_tables(&iterator->kept, remains, view != NULL && view->tables_left > 0);
         if (view == NULL) continue;
         view->flushed = before;
         view->database = &view->flushed;
-        picture->views_now[db] = NULL;
+        iterator->views_now[db] = NULL;
     }
     remains_release(remains, keyspace);
     return count;
 }
 
-size_t pictures_drop_slot(struct keyspace *keyspace, uint32_t db, uint32_t slot)
+size_t snapshot_iterators_drop_slot(struct keyspace *keyspace, uint32_t db, uint32_t slot)
 {
     struct database *database = keyspace_database(keyspace, db);
     struct table before = database->slots->tables[slot];
     ensure(before.count > 0);
-    for (struct picture *picture = keyspace->pictures; picture != NULL; picture = picture->next) {
-        struct view *view = view_that_needs(picture, db, slot);
-        if (view != NULL) frame_of(picture, view, slot); /* while the table can be asked */
+    for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
+         iterator = iterator->next) {
+        struct view *view = view_that_needs(iterator, db, slot);
+        if (view != NULL) frame_of(iterator, view, slot); /* while the table can be asked */
     }
     struct garbage *garbage = NULL;
     size_t count = database_drop_slot(database, slot, &garbage);
     struct remains *remains = remains_create(garbage);
-    for (struct picture *picture = keyspace->pictures; picture != NULL; picture = picture->next) {
-        struct view *view = view_that_needs(picture, db, slot);
-        kept_hold_tables(&picture->kept, remains, view != NULL);
+    for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
+         iterator = iterator->next) {
+        struct view *view = view_that_needs(iterator, db, slot);
+        kept_hold_tables(&iterator->kept, remains, view != NULL);
         if (view != NULL) view->frames[slot]->dropped = before;
     }
     remains_release(remains, keyspace);
     return count;
 }
 
-static void view_renumber(struct picture *picture, struct view *view, uint32_t db)
+static void view_renumber(struct snapshot_iterator *iterator, struct view *view, uint32_t db)
 {
-    picture->views_now[db] = view;
-    if (view != NULL) view->database = keyspace_database(picture->keyspace, db);
+    iterator->views_now[db] = view;
+    if (view != NULL) view->database = keyspace_database(iterator->keyspace, db);
 }
 
-void pictures_swap(struct keyspace *keyspace, uint32_t first, uint32_t second)
+void snapshot_iterators_swap(struct keyspace *keyspace, uint32_t first, uint32_t second)
 {
-    for (struct picture *picture = keyspace->pictures; picture != NULL; picture = picture->next) {
-        struct view *view = picture->views_now[first];
-        view_renumber(picture, picture->views_now[second], first);
-        view_renumber(picture, view, second);
+    for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
+         iterator = iterator->next) {
+        struct view *view = iterator->views_now[first];
+        view_renumber(iterator, iterator->views_now[second], first);
+        view_renumber(iterator, view, second);
     }
 }

@@ -13,20 +13,20 @@
 
 #include "keyspace/keyspace.h"
 
-struct picture;
+struct snapshot_iterator;
 
 /* About what one piece of a large collection should hold; smaller collections come whole. */
-#define PICTURE_PIECE_BYTES (16 * KIB)
+#define ITERATOR_PIECE_BYTES (16 * KIB)
 
 /* A key where it stood at the moment. */
-struct picture_key {
+struct snapshot_iterator_key {
     uint32_t db;
     uint32_t slot;
     const struct entry *entry; /* borrowed for the call */
 };
 
 /* The keys of one slot of one database, or of a database without slots. */
-struct picture_table {
+struct snapshot_iterator_table {
     uint32_t db;
     uint32_t slot;
     size_t key_count;
@@ -34,50 +34,55 @@ struct picture_table {
 };
 
 /* Embedded in what its owner needs for encoding. */
-struct picture_encoder {
+struct snapshot_iterator_encoder {
     /* A whole key; returns about how many bytes that made. Strings of any size come here: a long
      * one is best kept by reference (entry_string_shared), and stays as it is then. */
-    size_t (*key)(struct picture_encoder *encoder, const struct picture_key *key);
+    size_t (*key)(struct snapshot_iterator_encoder *encoder,
+                  const struct snapshot_iterator_key *key);
     /* The next piece of a large collection; true when it was the last. One collection is under way
      * at a time, and it neither changes nor moves, so a walk over it may be kept between calls.
      * Whole keys may come between its pieces. NULL: large collections come whole, too. */
-    bool (*piece)(struct picture_encoder *encoder, const struct picture_key *key, bool is_first);
+    bool (*piece)(struct snapshot_iterator_encoder *encoder,
+                  const struct snapshot_iterator_key *key, bool is_first);
     /* Before the first key of a table. May be NULL. */
-    void (*table)(struct picture_encoder *encoder, const struct picture_table *table);
+    void (*table)(struct snapshot_iterator_encoder *encoder,
+                  const struct snapshot_iterator_table *table);
 };
 
-struct picture_options {
-    struct picture_encoder *encoder; /* borrowed until the picture is dropped */
-    const uint8_t *slots;            /* bit slot % 8 of byte slot / 8, copied; NULL: all keys */
-    bool misses_changes;             /* a planted bug, for tests of the simulator */
+struct snapshot_iterator_options {
+    struct snapshot_iterator_encoder *encoder; /* borrowed until the picture is dropped */
+    const uint8_t *slots; /* bit slot % 8 of byte slot / 8, copied; NULL: all keys */
+    bool misses_changes;  /* a planted bug, for tests of the simulator */
 };
 
 /* Of all databases. Does not call the encoder. */
-struct picture *picture_open(struct keyspace *keyspace, const struct picture_options *options);
+struct snapshot_iterator *snapshot_iterator_open(struct keyspace *keyspace,
+                                                 const struct snapshot_iterator_options *options);
 /* Has about so many bytes encoded (64 KiB take 50 to 100 microseconds). True when the picture is
  * complete: the encoder is not called any more. */
-bool picture_read(struct picture *picture, size_t bytes);
+bool snapshot_iterator_read(struct snapshot_iterator *iterator, size_t bytes);
 /* Complete or not, and before its keyspace is destroyed. What only the picture kept joins the
  * keyspace's garbage. Does not call the encoder. NULL is allowed. */
-void picture_drop(struct picture *picture);
+void snapshot_iterator_drop(struct snapshot_iterator *iterator);
 
-struct picture_progress {
+struct snapshot_iterator_progress {
     uint64_t keys;       /* in the picture */
     uint64_t keys_done;  /* encoded */
     uint64_t keys_early; /* of those: ahead of the reader, because of a write */
 };
-struct picture_progress picture_progress(const struct picture *picture);
+struct snapshot_iterator_progress snapshot_iterator_progress(
+    const struct snapshot_iterator *iterator);
 
 /* ---- For those who write ---- */
 
 /* Pictures that are open and not complete. */
-size_t pictures_count(const struct keyspace *keyspace);
+size_t snapshot_iterators_count(const struct keyspace *keyspace);
 /* Who edits a value that was not found by keyspace_find_for_write says so first. */
-void pictures_before_edit(struct keyspace *keyspace, const struct key *key);
+void snapshot_iterators_before_edit(struct keyspace *keyspace, const struct key *key);
 /* An edit of a large collection that a picture needs has all of it encoded first, in one go. Who
  * can wait asks here instead, once a turn, until the answer is true. A call encodes `*pieces` at
  * most, and counts them down. */
-#define PICTURE_PIECES_A_TURN 8 /* a few tenths of a millisecond */
-bool pictures_make_way(struct keyspace *keyspace, const struct key *key, size_t *pieces);
+#define ITERATOR_PIECES_PER_TURN 8 /* a few tenths of a millisecond */
+bool snapshot_iterators_make_way(struct keyspace *keyspace, const struct key *key, size_t *pieces);
 
 #endif

@@ -22,7 +22,7 @@ struct hold {
 
 struct large {
     struct list_link link;
-    struct picture_key key;
+    struct snapshot_iterator_key key;
     struct entry *shell;     /* owned, but not its object */
     struct remains *remains; /* counted; NULL while a key holds the object */
 };
@@ -66,7 +66,8 @@ void kept_hold_tables(struct kept *kept, struct remains *remains, bool is_unread
 
 /* ---- Large collections ---- */
 
-void kept_init(struct kept *kept, struct keyspace *keyspace, struct picture_encoder *encoder)
+void kept_init(struct kept *kept, struct keyspace *keyspace,
+               struct snapshot_iterator_encoder *encoder)
 {
     *kept = (struct kept){ .keyspace = keyspace, .encoder = encoder };
     list_init(&kept->large);
@@ -99,20 +100,21 @@ void kept_fini(struct kept *kept)
     holds_release(&kept->for_tables, kept->keyspace);
 }
 
-bool kept_list(struct kept *kept, const struct picture_key *key)
+bool kept_list(struct kept *kept, const struct snapshot_iterator_key *key)
 {
     const struct entry *entry = key->entry;
     if (kept->encoder->piece == NULL) return false;
     struct content content = entry_content(entry);
     ensure(content.type != VALUE_STRING);
     if (value_free_effort(content.type, content.pointer) <= 1) return false; /* has no parts */
-    if (value_memory(content.type, content.pointer, PARTS_SAMPLED) <= PICTURE_PIECE_BYTES)
+    if (value_memory(content.type, content.pointer, PARTS_SAMPLED) <= ITERATOR_PIECE_BYTES)
         return false;
 
     struct large *large = memory_alloc_zero(sizeof(*large));
     large->shell =
         entry_create(NULL, entry_key(entry), &content, entry_expiry_ms(entry), entry_clock(entry));
-    large->key = (struct picture_key){ .db = key->db, .slot = key->slot, .entry = large->shell };
+    large->key =
+        (struct snapshot_iterator_key){ .db = key->db, .slot = key->slot, .entry = large->shell };
     list_append(&kept->large, &large->link);
     number_map_put(&kept->large_by_value, (uintptr_t)content.pointer, large);
     return true;

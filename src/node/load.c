@@ -48,7 +48,7 @@ static enum err open_snapshot(struct node *node, char *why)
     }
     /* A clustered node does not know yet whether it will be a replica; keys past their time are
      * invisible until the primary that it then is removes them. A log must see them go, too. */
-    intake_init(&load->intake, node, may_follow(config) || load->stage == LOAD_LOG);
+    rdb_load_init(&load->rdb_load, node, may_follow(config) || load->stage == LOAD_LOG);
     begin_stage(node, LOAD_SNAPSHOT, size);
     node->has_data_files = true;
     return ERR_NONE;
@@ -75,7 +75,7 @@ void load_fini(struct node *node)
     if (load->log != NULL) aof_load_fini(load->log, node);
     memory_free(load->log);
     file_close(load->file);
-    intake_fini(&load->intake);
+    rdb_load_fini(&load->rdb_load);
     *load = (struct load){ .ended_ms = load->ended_ms };
 }
 
@@ -136,23 +136,23 @@ static enum err finish(struct node *node, const struct snapshot_lineage *lineage
 static enum err snapshot_slice(struct node *node)
 {
     struct load *load = node->load;
-    enum err err = intake_slice(&load->intake, node, load->file);
-    load->offset = load->intake.offset;
+    enum err err = rdb_load_slice(&load->rdb_load, node, load->file);
+    load->offset = load->rdb_load.offset;
     if (err == ERR_TRUNCATED)
         log_warning("Short read or OOM loading DB. Unrecoverable error, aborting now.");
     if (err)
         log_warning("Fatal error loading the DB, check server logs. Exiting. %s: %s",
-                    node->config->dbfilename, load->intake.reason);
+                    node->config->dbfilename, load->rdb_load.reason);
     bool has_rival = load->log != NULL && load->log->has_data;
     if (err && has_rival) log_warning("To start from the append log, move that file away.");
-    if (err || !load->intake.is_done) return err;
+    if (err || !load->rdb_load.is_done) return err;
     tell_loaded(node, "disk");
     if (has_rival) err = aof_load_choose(load->log, node);
     if (!err && has_rival && load->log->overrules_snapshot) {
         begin_stage(node, LOAD_LOG, load->log->replay.size);
         return ERR_NONE;
     }
-    if (!err) err = finish(node, &snapshot_reader_result(load->intake.reader)->lineage);
+    if (!err) err = finish(node, &snapshot_reader_result(load->rdb_load.reader)->lineage);
     if (!err && !has_rival && !may_follow(node->config)) data_expire_loaded(node);
     return err;
 }

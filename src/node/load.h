@@ -17,7 +17,7 @@ struct load {
     enum load_stage stage;
     struct aof_load *log; /* owned; NULL: appendonly is off */
     struct file *file;    /* owned: the snapshot */
-    struct intake intake;
+    struct rdb_load rdb_load;
     uint64_t offset; /* of the stage at hand */
     uint64_t size;
     time_ms started_ms;

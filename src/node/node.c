@@ -64,7 +64,7 @@ struct whole {
     struct data data;
     struct debug_switches debug;
     struct defrag defrag;
-    struct exposure exposure;
+    struct replication_lag lag;
     struct failover failover;
     struct follow follow;
     struct limits limits;
@@ -92,7 +92,7 @@ static struct node *create_whole(void)
     node->data = &whole->data;
     node->debug = &whole->debug;
     node->defrag = &whole->defrag;
-    node->exposure = &whole->exposure;
+    node->lag = &whole->lag;
     node->failover = &whole->failover;
     node->follow = &whole->follow;
     node->limits = &whole->limits;
@@ -186,7 +186,7 @@ enum err node_create(const struct node_options *options, struct node_clock clock
     list_init(&node->clients.ended);
     node_links_init(node);
     turns_init(node);
-    captures_init(node);
+    snapshot_jobs_init(node);
     syncs_init(node);
     moves_create(node);
     node->keyspace = data_create_keyspace(node);
@@ -228,7 +228,7 @@ void node_destroy(struct node *node)
     options_forget_change(node);
     snapshots_fini(node);
     syncs_fini(node);
-    captures_fini(node);
+    snapshot_jobs_fini(node);
     stop_fini(node);
     permit_fini(node);
     scripts_destroy(node->scripts);
@@ -350,7 +350,7 @@ static void node_cron(struct node *node)
 {
     turns_cron(node);
     bus_cron(node);
-    exposure_cron(node);
+    replication_lag_cron(node);
     snapshots_cron(node);
     limits_cron(node);
 }
@@ -410,7 +410,7 @@ void node_turn(struct node *node, struct node_clock clock, const struct node_inp
         if (!input_is_of_client(node, &inputs[i])) take_input(node, &inputs[i]);
     if (!node->has_begun && !node_is_loading(node)) begin(node);
     run_timers(node);
-    if (node_data_are_whole(node)) follow_apply(node);
+    if (node_keyspace_is_consistent(node)) follow_apply(node);
     repl_perform(node);
     if (node_is_loading(node)) load_more(node);
     aof_before_clients(node);
@@ -423,7 +423,7 @@ void node_turn(struct node *node, struct node_clock clock, const struct node_inp
     long_script_before_turn(node);
     clients_turn(node);
     turns_mark_commands(node);
-    if (node_data_are_whole(node)) work_on_data(node);
+    if (node_keyspace_is_consistent(node)) work_on_data(node);
     clients_propagate(node);
     while (engine_run_last(node->engine)) clients_propagate(node);
     moves_turn(node);
@@ -441,7 +441,7 @@ void node_turn(struct node *node, struct node_clock clock, const struct node_inp
     aof_turn(node);
     syncs_turn(node);
     snapshots_turn(node);
-    captures_turn(node);
+    snapshot_jobs_turn(node);
     repl_perform(node);
     if (node->withheld.count > 0) clients_settle_withheld(node);
     clients_take_ready(node);
@@ -478,7 +478,7 @@ time_ms node_deadline(const struct node *node)
     due_ms = MIN(due_ms, aof_deadline(node));
     due_ms = MIN(due_ms, data_deadline(node));
     due_ms = MIN(due_ms, defrag_deadline(node));
-    due_ms = MIN(due_ms, captures_deadline(node));
+    due_ms = MIN(due_ms, snapshot_jobs_deadline(node));
     due_ms = MIN(due_ms, moves_deadline(node));
     if (node->cluster != NULL) due_ms = MIN(due_ms, cluster_deadline(node->cluster));
     return due_ms;
@@ -486,12 +486,12 @@ time_ms node_deadline(const struct node *node)
 
 bool node_makes_snapshots(const struct node *node)
 {
-    return captures_are_moving(node) || syncs_are_busy(node);
+    return snapshot_jobs_are_moving(node) || syncs_are_busy(node);
 }
 
 bool node_is_busy(const struct node *node)
 {
-    if (captures_are_busy(node) || syncs_are_busy(node)) return true;
+    if (snapshot_jobs_are_busy(node) || syncs_are_busy(node)) return true;
     bool loads = node_is_loading(node) && node->load->next_ms <= node->clock.now_ms;
     return loads || engine_is_busy(node->engine) || follow_is_busy(node);
 }
@@ -500,7 +500,7 @@ const struct output *node_output(const struct node *node, connection_number conn
 {
     const struct link *link = node_link_find(node, connection);
     if (link == NULL || (link->holds != 0 && clients_sendable(node, link) == 0)) return NULL;
-    if (link->session != NULL && link->session->is_midway) return NULL;
+    if (link->session != NULL && link->session->is_suspended) return NULL;
     return link->session != NULL ? &link->session->output : &link->output;
 }
 
@@ -515,8 +515,8 @@ void node_sent(struct node *node, connection_number connection, size_t count)
     struct link *link = node_link_find(node, connection);
     if (link == NULL) return;
     if (link->session != NULL) link->session->bytes_out += count;
-    if (link->session != NULL && link->session->is_midway)
-        link->session->sent_midway += count;
+    if (link->session != NULL && link->session->is_suspended)
+        link->session->sent_suspended += count;
     else
         output_consume(link->session != NULL ? &link->session->output : &link->output, count);
     if (link->kind == CONNECTION_CLIENT && client_memory_limit(node) > 0)

@@ -17,7 +17,7 @@
 
 struct command;
 struct node;
-struct seat;
+struct lease_grant;
 
 /* Numbers of connections are given out by the node: the low CONNECTION_PLACE_BITS are a place in
  * dense tables on both sides, the rest says how often the place was used. 0 is none. */
@@ -84,8 +84,8 @@ enum node_effect_type {
     NODE_HOLD,          /* do not read from it until NODE_UNHOLD */
     NODE_UNHOLD,
     NODE_PREFER,  /* what it sends is heard first: others depend on it */
-    NODE_SEAT,    /* connection, seat, first: the node has forgotten it. Send `first` and serve it
-                     by bus/heartbeat_links.h, also during turns. Both are owned by who performs it */
+    NODE_RESPOND, /* connection, seat, first: the node has forgotten it. Send `first` and serve it
+                  by bus/heartbeat_links.h, also during turns. Both are owned by who performs it */
     NODE_RESOLVE, /* token, host: answer NODE_RESOLVED */
     NODE_FREE,    /* garbage: free off-thread */
     NODE_TOUCH,   /* region: slabs_touch() off-thread, at the lowest priority */
@@ -111,7 +111,7 @@ struct node_effect {
     void *garbage;
     void (*garbage_free)(void *garbage);
     void *region;
-    struct seat *seat;
+    struct lease_grant *grant;
     struct buffer first;
     struct node_job *work;
 };

@@ -66,7 +66,7 @@ static bool hears_all(const struct node *node, bool is_about_owners)
 }
 
 /* Somebody has the data that this primary lacks: that copy must not be stopped now. */
-static bool has_heir(const struct node *node)
+static bool has_possible_successor(const struct node *node)
 {
     for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
         if (cluster_peer_primary(node->cluster, i) != 0) continue;
@@ -82,7 +82,7 @@ static bool waits_for_others(const struct node *node, const struct cluster_statu
 {
     if (!has_looked_round(node) || status->needs_operator) return false;
     if (status->size == 0) return true;
-    return !hears_all(node, false) && (status->serves || !has_heir(node));
+    return !hears_all(node, false) && (status->serves || !has_possible_successor(node));
 }
 
 /* A replica that its primary refuses waits for an operator, not for data. */

@@ -222,7 +222,7 @@ static void save_failed(struct node *node, time_ms took_ms)
 
 static bool stop_save(struct node *node)
 {
-    if (!node_data_are_whole(node)) {
+    if (!node_keyspace_is_consistent(node)) {
         log_warning("No final RDB snapshot is saved: the data hold a part of a script.");
         return true;
     }
@@ -240,7 +240,7 @@ static bool stop_flush_log(struct node *node)
     const struct stop *stop = node->stop;
     if (!stop->is_forced && !aof_check_files(node)) return false;
     bool needs_base = node->aof->state == AOF_NEEDS_BASE;
-    if (needs_base && (stop->is_forced || !node_data_are_whole(node))) return true;
+    if (needs_base && (stop->is_forced || !node_keyspace_is_consistent(node))) return true;
     if (node_is_replica(node) && (!needs_base || node->clock.now_ms >= stop->by_ms)) return true;
     enum aof_flushing flushing = aof_flush(node);
     if (flushing != AOF_FLUSH_FAILED) return flushing == AOF_FLUSHED;
@@ -255,7 +255,7 @@ void stop_turn(struct node *node)
 {
     time_ms now_ms = node->clock.now_ms;
     /* long_script_turn.c and quiesce.c say for how long. */
-    if (long_script_is_midway(node) || quiesce_delays_stop(node)) {
+    if (long_script_is_suspended(node) || quiesce_delays_stop(node)) {
         if (!node->stop->holds_writes) node->stop->hand_over_by_ms = now_ms + HAND_OVER_MS;
         return;
     }

@@ -183,7 +183,7 @@ static enum err os_disk_open(struct disk *disk, const char *name, enum disk_mode
     return ERR_NONE;
 }
 
-static bool take_rights(int fd, const struct stat *model)
+static bool take_permissions(int fd, const struct stat *model)
 {
     struct stat own;
     if (fstat(fd, &own) < 0) return false;
@@ -205,7 +205,7 @@ static enum err os_disk_create_like(struct disk *disk, const char *name, const c
     (void)unlink(name); /* left by a crash */
     int fd = open(name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) return err_from_errno(errno);
-    if (has_model && !take_rights(fd, &about)) {
+    if (has_model && !take_permissions(fd, &about)) {
         close(fd);
         return ERR_PERMISSION;
     }
@@ -395,7 +395,7 @@ char *os_disk_name_to_replace(const char *name)
     return memory_copy_text(real);
 }
 
-enum err os_disk_copy_rights(const char *name, const char *model, bool *has_owner)
+enum err os_disk_copy_permissions(const char *name, const char *model, bool *has_owner)
 {
     struct stat about;
     struct stat own;

@@ -11,6 +11,6 @@ void os_disk_destroy(struct disk *disk);
 char *os_disk_name_to_replace(const char *name);
 /* Lets the same people read and write `name` as `model`, if there is one. `has_owner` is false
  * where the model's owner or group is not ours to give. */
-NODISCARD enum err os_disk_copy_rights(const char *name, const char *model, bool *has_owner);
+NODISCARD enum err os_disk_copy_permissions(const char *name, const char *model, bool *has_owner);
 
 #endif

@@ -48,11 +48,11 @@
 #define MESSAGES_A_CALL 64
 
 /* While requests come faster than they can be answered one by one, it pays to let some more come:
- * waking up costs a tenth of a GET. They must come fast, one in GATHER_EACH_US: 30,000 a second, of
- * clients that do not wait for each other, can be answered one by one, and each that was held back
- * for the next would take twice as long. */
+ * waking up costs a tenth of a GET. They must come fast, one in GROUP_COMMIT_EACH_US: 30,000 a
+ * second, of clients that do not wait for each other, can be answered one by one, and each that was
+ * held back for the next would take twice as long. */
 #define GATHER_US       100
-#define GATHER_EACH_US  10
+#define GROUP_COMMIT_EACH_US  10
 #define GATHER_MAX      32
 #define GATHER_PATIENCE 256
 
@@ -509,7 +509,7 @@ static void submit_and_wait(struct uring *uring, int timeout_ms, unsigned gather
         return;
     }
     if (gather > 1) {
-        long long us = MIN(gather * GATHER_EACH_US, GATHER_US);
+        long long us = MIN(gather * GROUP_COMMIT_EACH_US, GATHER_US);
         wait_for(uring, gather, &(struct __kernel_timespec){ .tv_nsec = us * 1000 });
         if (io_uring_cq_ready(&uring->ring) > 0) return;
     }

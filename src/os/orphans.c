@@ -47,26 +47,26 @@ void orphans_protect(int fd, const char *name)
 
 /* Older releases hold a shared lock, which only an exclusive one detects; and NFS grants that only
  * on a descriptor that is open for writing. */
-static bool is_being_written(int folder, const char *name)
+static bool is_being_written(int directory, const char *name)
 {
     int flags = O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
-    int fd = openat(folder, name, O_RDWR | flags);
+    int fd = openat(directory, name, O_RDWR | flags);
     int kind = fd >= 0 ? LOCK_EX : LOCK_SH;
-    if (fd < 0) fd = openat(folder, name, O_RDONLY | flags);
+    if (fd < 0) fd = openat(directory, name, O_RDONLY | flags);
     if (fd < 0) return false; /* what may not be read may still be removed */
     bool is_locked = flock(fd, kind | LOCK_NB) < 0 && (errno == EWOULDBLOCK || errno == EACCES);
     close(fd);
     return is_locked;
 }
 
-static bool remove_orphan(int folder, const char *name)
+static bool remove_orphan(int directory, const char *name)
 {
     pid_t pid = writer_of(name);
     struct stat about;
     if (pid == 0 || !is_gone(pid)) return false;
-    if (fstatat(folder, name, &about, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(about.st_mode))
+    if (fstatat(directory, name, &about, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(about.st_mode))
         return false;
-    if (is_being_written(folder, name) || unlinkat(folder, name, 0) < 0) return false;
+    if (is_being_written(directory, name) || unlinkat(directory, name, 0) < 0) return false;
     log_notice("Removed %s (%lld bytes): a save that was killed left it", name,
                (long long)about.st_size);
     return true;
@@ -74,11 +74,11 @@ static bool remove_orphan(int folder, const char *name)
 
 size_t orphans_remove(void)
 {
-    DIR *folder = opendir(".");
-    if (folder == NULL) return 0;
+    DIR *directory = opendir(".");
+    if (directory == NULL) return 0;
     size_t count = 0;
-    for (struct dirent *at; (at = readdir(folder)) != NULL;)
-        count += remove_orphan(dirfd(folder), at->d_name);
-    closedir(folder);
+    for (struct dirent *at; (at = readdir(directory)) != NULL;)
+        count += remove_orphan(dirfd(directory), at->d_name);
+    closedir(directory);
     return count;
 }

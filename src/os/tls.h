@@ -22,7 +22,7 @@ struct tls_options {
     struct tls_identity server; /* without one it only connects */
     struct tls_identity client; /* without one the server's is shown, or none */
     const char *ca_file;
-    const char *ca_folder;
+    const char *ca_directory;
     const char *dh_file;
     const char *protocols;
     const char *ciphers;

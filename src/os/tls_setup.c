@@ -137,17 +137,17 @@ static bool take_identity(SSL_CTX *context, const struct tls_identity *identity,
 /* ---- trust ---- */
 
 /* The files that OpenSSL would trust in such a folder: those that `openssl rehash` named. */
-static void each_authority(const char *folder, void (*visit)(void *context, const char *path),
+static void each_authority(const char *directory, void (*visit)(void *context, const char *path),
                            void *context)
 {
-    DIR *listing = is_given(folder) ? opendir(folder) : NULL;
+    DIR *listing = is_given(directory) ? opendir(directory) : NULL;
     if (listing == NULL) return; /* as in Valkey, it may be missing */
     for (const struct dirent *entry; (entry = readdir(listing)) != NULL;) {
         const char *name = entry->d_name;
         if (strspn(name, "0123456789abcdef") != 8 || name[8] != '.' || name[9] == 0) continue;
         if (name[9 + strspn(name + 9, "0123456789")] != 0) continue;
         char path[4096];
-        (void)snprintf(path, sizeof(path), "%s/%s", folder, name);
+        (void)snprintf(path, sizeof(path), "%s/%s", directory, name);
         visit(context, path);
     }
     closedir(listing);
@@ -164,8 +164,8 @@ static bool take_trust(X509_STORE *store, const struct tls_options *options, str
         !openssl.X509_STORE_load_file(store, pipe_file_lasting_name(options->ca_file)))
         return refuse(why, "Failed to configure CA certificate(s) file/directory",
                       options->ca_file);
-    each_authority(options->ca_folder, trust_file, store);
-    if (options->trusts_system && !is_given(options->ca_file) && !is_given(options->ca_folder))
+    each_authority(options->ca_directory, trust_file, store);
+    if (options->trusts_system && !is_given(options->ca_file) && !is_given(options->ca_directory))
         openssl.X509_STORE_set_default_paths(store);
     return true;
 }
@@ -341,6 +341,6 @@ uint64_t tls_files_digest(const struct tls_options *options)
                             options->dh_file };
     uint64_t sum = 0;
     for (size_t i = 0; i < COUNT_OF(files); i++) digest_file(&sum, files[i]);
-    each_authority(options->ca_folder, digest_file, &sum);
+    each_authority(options->ca_directory, digest_file, &sum);
     return sum;
 }

@@ -16,7 +16,7 @@
 #define ALLOWANCE_MAX_NS 50000000
 #define ALLOWANCE_PART   4 /* of the time that passes */
 
-void courtesy_give_way(void)
+void thread_yield(void)
 {
     static _Thread_local uint64_t full_at_ns; /* when the allowance is whole again */
     uint64_t start_ns = clock_ticks();

@@ -4,6 +4,6 @@
 
 /* From any thread, between short slices of such work. Returns at once on a core that nobody
  * else wants. */
-void courtesy_give_way(void);
+void thread_yield(void);
 
 #endif

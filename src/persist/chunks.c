@@ -6,11 +6,11 @@
 
 #include "base/ensure.h"
 
-#define SHEET_SIZE (32 * KIB)
+#define BLOCK_SIZE (32 * KIB)
 
 struct mark {
     size_t size;
-    uint32_t at; /* a part that would begin beyond SHEET_SIZE opens a sheet */
+    uint32_t at; /* a part that would begin beyond BLOCK_SIZE opens a sheet */
     uint8_t part;
     bool is_reference; /* what stands there is a struct reference */
 };
@@ -20,125 +20,125 @@ struct reference {
     struct bytes bytes;
 };
 
-struct draft_sheet {
-    struct draft_sheet *next;
+struct chunk_block {
+    struct chunk_block *next;
     size_t capacity;
-    size_t used;     /* of the last sheet: not before sheet_close */
+    size_t used;     /* of the last sheet: not before block_close */
     size_t referred; /* what references stand for, beyond their own size */
     size_t mark_count;
     char data[];
 };
 
-static struct mark *mark_at(struct draft_sheet *sheet, size_t index)
+static struct mark *mark_at(struct chunk_block *block, size_t index)
 {
-    return (struct mark *)(void *)(sheet->data + sheet->capacity) - 1 - index;
+    return (struct mark *)(void *)(block->data + block->capacity) - 1 - index;
 }
 
-static void sheet_close(struct draft *draft)
+static void block_close(struct chunks *chunks)
 {
-    if (draft->write != NULL) draft->last->used = (size_t)(draft->write - draft->last->data);
-    draft->write = draft->write_end = NULL;
+    if (chunks->write != NULL) chunks->last->used = (size_t)(chunks->write - chunks->last->data);
+    chunks->write = chunks->write_end = NULL;
 }
 
-static void sheet_chain(struct draft *draft, struct draft_sheet *sheet)
+static void block_chain(struct chunks *chunks, struct chunk_block *block)
 {
-    sheet_close(draft);
-    sheet->next = NULL;
-    *(draft->last == NULL ? &draft->first : &draft->last->next) = sheet;
-    draft->last = sheet;
+    block_close(chunks);
+    block->next = NULL;
+    *(chunks->last == NULL ? &chunks->first : &chunks->last->next) = block;
+    chunks->last = block;
 }
 
-void draft_grow(struct draft *draft, size_t size)
+void chunks_grow(struct chunks *chunks, size_t size)
 {
-    size_t capacity = MAX((size + 7) / 8 * 8, SHEET_SIZE - sizeof(struct draft_sheet));
-    struct draft_sheet *sheet = memory_alloc(sizeof(*sheet) + capacity);
-    *sheet = (struct draft_sheet){ .capacity = capacity };
+    size_t capacity = MAX((size + 7) / 8 * 8, BLOCK_SIZE - sizeof(struct chunk_block));
+    struct chunk_block *block = memory_alloc(sizeof(*block) + capacity);
+    *block = (struct chunk_block){ .capacity = capacity };
     memory_waits(MEMORY_SNAPSHOTS, (int64_t)capacity);
-    sheet_chain(draft, sheet);
-    draft->write = sheet->data;
-    draft->write_end = sheet->data + capacity;
+    block_chain(chunks, block);
+    chunks->write = block->data;
+    chunks->write_end = block->data + capacity;
 }
 
-static void append_marked(struct draft *draft, struct bytes bytes, struct mark mark)
+static void append_marked(struct chunks *chunks, struct bytes bytes, struct mark mark)
 {
     size_t size = bytes.size + sizeof(mark);
-    if ((size_t)(draft->write_end - draft->write) < size) draft_grow(draft, size);
-    struct draft_sheet *sheet = draft->last;
-    mark.at = (uint32_t)(draft->write - sheet->data);
+    if ((size_t)(chunks->write_end - chunks->write) < size) chunks_grow(chunks, size);
+    struct chunk_block *block = chunks->last;
+    mark.at = (uint32_t)(chunks->write - block->data);
     mark.size = bytes.size;
-    *mark_at(sheet, sheet->mark_count++) = mark;
-    draft->write_end -= sizeof(mark);
-    draft_append(draft, bytes);
+    *mark_at(block, block->mark_count++) = mark;
+    chunks->write_end -= sizeof(mark);
+    chunks_append(chunks, bytes);
 }
 
-void draft_append_string(struct draft *draft, struct bytes text)
+void chunks_append_string(struct chunks *chunks, struct bytes text)
 {
-    append_marked(draft, text, (struct mark){ .part = DRAFT_STRING });
+    append_marked(chunks, text, (struct mark){ .part = CHUNK_STRING });
 }
 
-void draft_append_shared(struct draft *draft, enum draft_part part, struct shared *shared,
-                         struct bytes bytes)
+void chunks_append_shared(struct chunks *chunks, enum chunk_kind part, struct shared *shared,
+                          struct bytes bytes)
 {
     struct reference reference = { shared, bytes };
     ensure(bytes.size >= sizeof(reference));
     shared_hold(shared);
-    append_marked(draft, bytes_of(&reference, sizeof(reference)),
+    append_marked(chunks, bytes_of(&reference, sizeof(reference)),
                   (struct mark){ .part = (uint8_t)part, .is_reference = true });
-    draft->last->referred += bytes.size - sizeof(reference);
-    draft->size += bytes.size - sizeof(reference);
+    chunks->last->referred += bytes.size - sizeof(reference);
+    chunks->size += bytes.size - sizeof(reference);
     /* Sheets move as wholes: none should stand for much more than it has room for. */
-    if (draft->last->referred >= 16 * SHEET_SIZE) sheet_close(draft);
+    if (chunks->last->referred >= 16 * BLOCK_SIZE) block_close(chunks);
 }
 
-static struct draft_sheet *sheet_take(struct draft *draft)
+static struct chunk_block *block_take(struct chunks *chunks)
 {
-    struct draft_sheet *sheet = draft->first;
-    if (sheet == draft->last) {
-        sheet_close(draft);
-        draft->last = NULL;
+    struct chunk_block *block = chunks->first;
+    if (block == chunks->last) {
+        block_close(chunks);
+        chunks->last = NULL;
     }
-    draft->first = sheet->next;
-    draft->size -= sheet->used + sheet->referred;
-    return sheet;
+    chunks->first = block->next;
+    chunks->size -= block->used + block->referred;
+    return block;
 }
 
-void draft_move(struct draft *to, struct draft *from, size_t size)
+void chunks_move(struct chunks *to, struct chunks *from, size_t size)
 {
     for (size_t before = to->size; from->first != NULL && to->size - before < size;) {
-        struct draft_sheet *sheet = sheet_take(from);
-        sheet_chain(to, sheet);
-        to->size += sheet->used + sheet->referred;
+        struct chunk_block *block = block_take(from);
+        block_chain(to, block);
+        to->size += block->used + block->referred;
     }
 }
 
-static void sheet_consume(struct draft_sheet *sheet, draft_visit visit, void *context)
+static void block_consume(struct chunk_block *block, chunks_visit visit, void *context)
 {
     size_t at = 0;
-    for (size_t i = 0; i < sheet->mark_count; i++) {
-        const struct mark *mark = mark_at(sheet, i);
-        struct reference part = { .bytes = bytes_of(sheet->data + mark->at, mark->size) };
-        if (mark->is_reference) memcpy(&part, sheet->data + mark->at, sizeof(part));
-        visit(context, DRAFT_BYTES, bytes_of(sheet->data + at, mark->at - at));
-        visit(context, (enum draft_part)mark->part, part.bytes);
+    for (size_t i = 0; i < block->mark_count; i++) {
+        const struct mark *mark = mark_at(block, i);
+        struct reference part = { .bytes = bytes_of(block->data + mark->at, mark->size) };
+        if (mark->is_reference) memcpy(&part, block->data + mark->at, sizeof(part));
+        visit(context, CHUNK_BYTES, bytes_of(block->data + at, mark->at - at));
+        visit(context, (enum chunk_kind)mark->part, part.bytes);
         if (part.shared != NULL) shared_drop(part.shared);
         at = mark->at + mark->size;
     }
-    visit(context, DRAFT_BYTES, bytes_of(sheet->data + at, sheet->used - at));
-    memory_waits(MEMORY_SNAPSHOTS, -(int64_t)sheet->capacity);
-    memory_free(sheet);
+    visit(context, CHUNK_BYTES, bytes_of(block->data + at, block->used - at));
+    memory_waits(MEMORY_SNAPSHOTS, -(int64_t)block->capacity);
+    memory_free(block);
 }
 
-void draft_consume(struct draft *draft, draft_visit visit, void *context)
+void chunks_consume(struct chunks *chunks, chunks_visit visit, void *context)
 {
-    while (draft->first != NULL) sheet_consume(sheet_take(draft), visit, context);
-    ensure(draft->size == 0);
+    while (chunks->first != NULL) block_consume(block_take(chunks), visit, context);
+    ensure(chunks->size == 0);
 }
 
-static void pass_over(void *context, enum draft_part part, struct bytes bytes)
+static void pass_over(void *context, enum chunk_kind part, struct bytes bytes)
 {
 }
 
-void draft_fini(struct draft *draft)
+void chunks_fini(struct chunks *chunks)
 {
-    draft_consume(draft, pass_over, NULL);
+    chunks_consume(chunks, pass_over, NULL);
 }

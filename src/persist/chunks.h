@@ -8,45 +8,45 @@
 
 #include "base/output.h"
 
-struct draft_sheet;
+struct chunk_block;
 
 /* All zero is an empty one. */
-struct draft {
-    struct draft_sheet *first; /* owned */
-    struct draft_sheet *last;
+struct chunks {
+    struct chunk_block *first; /* owned */
+    struct chunk_block *last;
     char *write; /* the room that is left in the last sheet */
     char *write_end;
     size_t size; /* of all bytes, those referred to as well */
 };
 
-enum draft_part {
-    DRAFT_BYTES,  /* final */
-    DRAFT_STRING, /* the text of an RDB string, without its length */
+enum chunk_kind {
+    CHUNK_BYTES,  /* final */
+    CHUNK_STRING, /* the text of an RDB string, without its length */
 };
 
-void draft_fini(struct draft *draft);
+void chunks_fini(struct chunks *chunks);
 
-/* Slow path of draft_append. */
-void draft_grow(struct draft *draft, size_t size);
+/* Slow path of chunks_append. */
+void chunks_grow(struct chunks *chunks, size_t size);
 
-static inline void draft_append(struct draft *draft, struct bytes bytes)
+static inline void chunks_append(struct chunks *chunks, struct bytes bytes)
 {
     if (bytes.size == 0) return;
-    if ((size_t)(draft->write_end - draft->write) < bytes.size) draft_grow(draft, bytes.size);
-    memcpy(draft->write, bytes.data, bytes.size);
-    draft->write += bytes.size;
-    draft->size += bytes.size;
+    if ((size_t)(chunks->write_end - chunks->write) < bytes.size) chunks_grow(chunks, bytes.size);
+    memcpy(chunks->write, bytes.data, bytes.size);
+    chunks->write += bytes.size;
+    chunks->size += bytes.size;
 }
 
-void draft_append_string(struct draft *draft, struct bytes text);
+void chunks_append_string(struct chunks *chunks, struct bytes text);
 /* Takes a reference. */
-void draft_append_shared(struct draft *draft, enum draft_part part, struct shared *shared,
-                         struct bytes bytes);
+void chunks_append_shared(struct chunks *chunks, enum chunk_kind part, struct shared *shared,
+                          struct bytes bytes);
 /* The front of `from`, at least `size` bytes if it has so many, goes to the end of `to`. */
-void draft_move(struct draft *to, struct draft *from, size_t size);
+void chunks_move(struct chunks *to, struct chunks *from, size_t size);
 
-typedef void (*draft_visit)(void *context, enum draft_part part, struct bytes bytes);
+typedef void (*chunks_visit)(void *context, enum chunk_kind part, struct bytes bytes);
 /* Shows all parts in their order, and frees them. */
-void draft_consume(struct draft *draft, draft_visit visit, void *context);
+void chunks_consume(struct chunks *chunks, chunks_visit visit, void *context);
 
 #endif

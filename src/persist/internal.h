@@ -45,7 +45,8 @@ bool rdb_version_is_readable(int version, bool is_relaxed);
 
 struct rdb_writer {
     struct sink *sink;   /* borrowed */
-    struct draft *draft; /* borrowed; not NULL: takes all instead, neither compressed nor summed */
+    struct chunks
+        *chunks; /* borrowed; not NULL: takes all instead, neither compressed nor summed */
     struct buffer block;
     struct buffer packed; /* room for compression */
     struct buffer framed; /* room for a listpack with its frame */
@@ -104,7 +105,7 @@ enum rdb_token rdb_skip_string(struct rdb_cursor *cursor, struct bytes *text);
 /* ---- snapshot_prefetch.c ---- */
 
 /* `input` begins at an opcode. Returns how many of its bytes need no scouting again. */
-size_t snapshot_scout(const struct keyspace *keyspace, uint32_t db, struct bytes input);
+size_t snapshot_prefetch(const struct keyspace *keyspace, uint32_t db, struct bytes input);
 
 /* ---- rdb_values.c: one row a value type ---- */
 
@@ -122,7 +123,7 @@ struct rdb_codec {
     /* Takes the next piece, an element of a collection, say; sets is_done behind the last. NULL:
      * this build has no such type yet. */
     enum rdb_token (*step)(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
-    bool is_one_string; /* and written today: worth stepping over for snapshot_scout */
+    bool is_one_string; /* and written today: worth stepping over for snapshot_prefetch */
 };
 
 struct rdb_decoder {
@@ -181,7 +182,7 @@ struct rdb_walk {
 
 static inline bool rdb_piece_is_full(const struct rdb_writer *writer, const struct rdb_walk *walk)
 {
-    return walk->until != 0 && writer->draft->size >= walk->until;
+    return walk->until != 0 && writer->chunks->size >= walk->until;
 }
 
 /* The next piece of the value; true when it was the last. */

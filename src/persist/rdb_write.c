@@ -60,8 +60,8 @@ static void block_append(struct rdb_writer *writer, struct bytes bytes)
 
 void rdb_put_bytes(struct rdb_writer *writer, struct bytes bytes)
 {
-    if (writer->draft != NULL)
-        draft_append(writer->draft, bytes);
+    if (writer->chunks != NULL)
+        chunks_append(writer->chunks, bytes);
     else
         block_append(writer, bytes);
 }
@@ -119,8 +119,8 @@ static bool put_compressed(struct rdb_writer *writer, struct bytes text)
 {
     if (!writer->is_compressed || text.size < COMPRESS_SIZE_MIN || text.size > UINT32_MAX)
         return false;
-    if (writer->draft != NULL) {
-        draft_append_string(writer->draft, text);
+    if (writer->chunks != NULL) {
+        chunks_append_string(writer->chunks, text);
         return true;
     }
     bool is_short = text.size <= FUTILE_SIZE_MAX;
@@ -150,13 +150,13 @@ void rdb_put_string(struct rdb_writer *writer, struct bytes text)
 
 void rdb_put_shared(struct rdb_writer *writer, struct bytes text, struct shared *shared)
 {
-    if (shared == NULL || writer->draft == NULL) {
+    if (shared == NULL || writer->chunks == NULL) {
         rdb_put_string(writer, text);
     } else if (writer->is_compressed) {
-        draft_append_shared(writer->draft, DRAFT_STRING, shared, text);
+        chunks_append_shared(writer->chunks, CHUNK_STRING, shared, text);
     } else {
         rdb_put_length(writer, text.size);
-        draft_append_shared(writer->draft, DRAFT_BYTES, shared, text);
+        chunks_append_shared(writer->chunks, CHUNK_BYTES, shared, text);
     }
 }
 

@@ -19,7 +19,7 @@
 
 /* A draft, and the database that is selected at its end. */
 struct track {
-    struct draft draft;
+    struct chunks chunks;
     int64_t db; /* -1: none */
 };
 
@@ -28,11 +28,11 @@ struct database_size {
     size_t volatile_keys;
 };
 
-struct drafter {
-    struct picture_encoder encoder;
-    struct picture *picture;         /* owned; NULL: no keys are wanted */
-    const struct keyspace *keyspace; /* borrowed */
-    const time_ms *wall_ms;          /* borrowed */
+struct snapshot_encoder {
+    struct snapshot_iterator_encoder encoder;
+    struct snapshot_iterator *iterator; /* owned; NULL: no keys are wanted */
+    const struct keyspace *keyspace;    /* borrowed */
+    const time_ms *wall_ms;             /* borrowed */
     int version;
     bool is_commands, has_idle_times, has_frequencies;
     struct database_size *sizes; /* owned; as at the moment */
@@ -109,150 +109,154 @@ static void put_header(struct rdb_writer *out, const struct snapshot_options *op
     if (!is_old) put_imports(out, options->imports);
 }
 
-static void put_database(struct drafter *drafter, uint32_t db)
+static void put_database(struct snapshot_encoder *encoder, uint32_t db)
 {
-    struct database_size *size = &drafter->sizes[db];
-    rdb_put_byte(&drafter->out, RDB_SELECT);
-    rdb_put_length(&drafter->out, db);
+    struct database_size *size = &encoder->sizes[db];
+    rdb_put_byte(&encoder->out, RDB_SELECT);
+    rdb_put_length(&encoder->out, db);
     if (size->keys == 0) return;
-    rdb_put_byte(&drafter->out, RDB_RESIZE);
-    rdb_put_length(&drafter->out, size->keys);
-    rdb_put_length(&drafter->out, size->volatile_keys);
+    rdb_put_byte(&encoder->out, RDB_RESIZE);
+    rdb_put_length(&encoder->out, size->keys);
+    rdb_put_length(&encoder->out, size->volatile_keys);
     size->keys = 0;
 }
 
-static void refuse(struct drafter *drafter, const struct entry *entry, enum err err)
+static void refuse(struct snapshot_encoder *encoder, const struct entry *entry, enum err err)
 {
     struct bytes key = entry_key(entry);
-    drafter->err = err;
-    (void)snprintf(drafter->error.reason, sizeof(drafter->error.reason),
+    encoder->err = err;
+    (void)snprintf(encoder->error.reason, sizeof(encoder->error.reason),
                    "key %.*s: its type %s has no form in version %d",
                    (int)MIN(key.size, (size_t)100), key.data, value_type_name(entry_type(entry)),
-                   drafter->version);
+                   encoder->version);
 }
 
 /* All that stands before the value. */
-static void put_key(struct drafter *drafter, const struct entry *entry)
+static void put_key(struct snapshot_encoder *encoder, const struct entry *entry)
 {
-    struct rdb_writer *out = &drafter->out;
+    struct rdb_writer *out = &encoder->out;
     time_ms expiry_ms = entry_expiry_ms(entry);
     uint8_t number = 0;
-    enum err err = rdb_entry_number(entry, drafter->version, &number);
-    if (err) refuse(drafter, entry, err);
+    enum err err = rdb_entry_number(entry, encoder->version, &number);
+    if (err) refuse(encoder, entry, err);
     if (expiry_ms != EXPIRY_NONE) {
         rdb_put_byte(out, RDB_EXPIRE_MS);
         rdb_put_little(out, (uint64_t)expiry_ms, 8);
     }
-    if (drafter->has_idle_times) {
+    if (encoder->has_idle_times) {
         rdb_put_byte(out, RDB_IDLE);
-        rdb_put_length(out, keyspace_idle_seconds(drafter->keyspace, entry, *drafter->wall_ms));
-    } else if (drafter->has_frequencies) {
+        rdb_put_length(out, keyspace_idle_seconds(encoder->keyspace, entry, *encoder->wall_ms));
+    } else if (encoder->has_frequencies) {
         rdb_put_byte(out, RDB_FREQUENCY);
-        rdb_put_byte(out, keyspace_frequency(drafter->keyspace, entry, *drafter->wall_ms));
+        rdb_put_byte(out, keyspace_frequency(encoder->keyspace, entry, *encoder->wall_ms));
     }
     rdb_put_byte(out, number);
     rdb_put_string(out, entry_key(entry));
 }
 
-static bool put_piece(struct drafter *drafter, const struct entry *entry, bool is_first)
+static bool put_piece(struct snapshot_encoder *encoder, const struct entry *entry, bool is_first)
 {
     if (is_first) {
-        put_key(drafter, entry);
-        drafter->walk = (struct rdb_walk){ 0 };
+        put_key(encoder, entry);
+        encoder->walk = (struct rdb_walk){ 0 };
     }
-    drafter->walk.until = drafter->out.draft->size + PICTURE_PIECE_BYTES;
-    return rdb_put_piece(&drafter->out, entry, &drafter->walk);
+    encoder->walk.until = encoder->out.chunks->size + ITERATOR_PIECE_BYTES;
+    return rdb_put_piece(&encoder->out, entry, &encoder->walk);
 }
 
 /* ---- As commands ---- */
 
-static void put_text(struct drafter *drafter)
+static void put_text(struct snapshot_encoder *encoder)
 {
-    draft_append(drafter->out.draft, buffer_bytes(&drafter->text));
-    buffer_trim(&drafter->text, 4 * PICTURE_PIECE_BYTES);
+    chunks_append(encoder->out.chunks, buffer_bytes(&encoder->text));
+    buffer_trim(&encoder->text, 4 * ITERATOR_PIECE_BYTES);
 }
 
-static void put_commands(struct drafter *drafter, const struct entry *entry)
+static void put_commands(struct snapshot_encoder *encoder, const struct entry *entry)
 {
     struct shared *shared = entry_string_shared(entry);
     if (shared == NULL) {
-        aof_entry_write(entry, &drafter->text);
+        aof_entry_write(entry, &encoder->text);
     } else {
         struct scratch scratch;
-        aof_string_write_before(entry, &drafter->text);
-        put_text(drafter);
-        draft_append_shared(drafter->out.draft, DRAFT_BYTES, shared, entry_string(entry, &scratch));
-        aof_string_write_after(entry, &drafter->text);
+        aof_string_write_before(entry, &encoder->text);
+        put_text(encoder);
+        chunks_append_shared(encoder->out.chunks, CHUNK_BYTES, shared,
+                             entry_string(entry, &scratch));
+        aof_string_write_after(entry, &encoder->text);
     }
-    put_text(drafter);
+    put_text(encoder);
 }
 
-static bool put_some_commands(struct drafter *drafter, const struct entry *entry, bool is_first)
+static bool put_some_commands(struct snapshot_encoder *encoder, const struct entry *entry,
+                              bool is_first)
 {
-    if (is_first) drafter->cursor = aof_entry_cursor_create(entry, AOF_ITEMS_A_COMMAND);
+    if (is_first) encoder->cursor = aof_entry_cursor_create(entry, AOF_ITEMS_A_COMMAND);
     bool has_more = true;
-    while (has_more && drafter->text.size < PICTURE_PIECE_BYTES)
-        has_more = aof_entry_next(drafter->cursor, &drafter->text);
-    put_text(drafter);
+    while (has_more && encoder->text.size < ITERATOR_PIECE_BYTES)
+        has_more = aof_entry_next(encoder->cursor, &encoder->text);
+    put_text(encoder);
     if (has_more) return false;
-    aof_entry_cursor_destroy(drafter->cursor);
-    drafter->cursor = NULL;
+    aof_entry_cursor_destroy(encoder->cursor);
+    encoder->cursor = NULL;
     return true;
 }
 
 /* ---- The picture's encoder ---- */
 
-static void turn_to(struct drafter *drafter, struct track *track, uint32_t db)
+static void turn_to(struct snapshot_encoder *encoder, struct track *track, uint32_t db)
 {
-    drafter->out.draft = &track->draft;
+    encoder->out.chunks = &track->chunks;
     if (track->db == db) return;
     track->db = db;
-    if (drafter->is_commands) {
-        aof_select_write(db, &drafter->text);
-        put_text(drafter);
+    if (encoder->is_commands) {
+        aof_select_write(db, &encoder->text);
+        put_text(encoder);
     } else {
-        put_database(drafter, db);
+        put_database(encoder, db);
     }
 }
 
-static void encode_slot(struct picture_encoder *encoder, const struct picture_table *table)
+static void encode_slot(struct snapshot_iterator_encoder *callbacks,
+                        const struct snapshot_iterator_table *table)
 {
-    struct drafter *drafter = CONTAINER_OF(encoder, struct drafter, encoder);
+    struct snapshot_encoder *encoder = CONTAINER_OF(callbacks, struct snapshot_encoder, encoder);
     char text[FIELD_TEXT_MAX];
-    turn_to(drafter, drafter->is_in_pieces ? &drafter->aside : &drafter->ready, table->db);
+    turn_to(encoder, encoder->is_in_pieces ? &encoder->aside : &encoder->ready, table->db);
     /* Hints for the size of tables. The last, of hashes with fields that end, is not worth it. */
     int size = snprintf(text, sizeof(text), "%" PRIu32 ",%zu,%zu,0", table->slot, table->key_count,
                         table->volatile_count);
-    put_field(&drafter->out, "slot-info", bytes_of(text, (size_t)size));
+    put_field(&encoder->out, "slot-info", bytes_of(text, (size_t)size));
 }
 
-static size_t encode_key(struct picture_encoder *encoder, const struct picture_key *key)
+static size_t encode_key(struct snapshot_iterator_encoder *callbacks,
+                         const struct snapshot_iterator_key *key)
 {
-    struct drafter *drafter = CONTAINER_OF(encoder, struct drafter, encoder);
-    turn_to(drafter, drafter->is_in_pieces ? &drafter->aside : &drafter->ready, key->db);
-    size_t before = drafter->out.draft->size;
-    if (drafter->is_commands) {
-        put_commands(drafter, key->entry);
+    struct snapshot_encoder *encoder = CONTAINER_OF(callbacks, struct snapshot_encoder, encoder);
+    turn_to(encoder, encoder->is_in_pieces ? &encoder->aside : &encoder->ready, key->db);
+    size_t before = encoder->out.chunks->size;
+    if (encoder->is_commands) {
+        put_commands(encoder, key->entry);
     } else {
-        put_key(drafter, key->entry);
-        rdb_put_value(&drafter->out, key->entry);
+        put_key(encoder, key->entry);
+        rdb_put_value(&encoder->out, key->entry);
     }
-    return drafter->out.draft->size - before;
+    return encoder->out.chunks->size - before;
 }
 
-static bool encode_piece(struct picture_encoder *encoder, const struct picture_key *key,
-                         bool is_first)
+static bool encode_piece(struct snapshot_iterator_encoder *callbacks,
+                         const struct snapshot_iterator_key *key, bool is_first)
 {
-    struct drafter *drafter = CONTAINER_OF(encoder, struct drafter, encoder);
-    ensure(is_first != drafter->is_in_pieces);
-    turn_to(drafter, &drafter->ready, key->db);
-    bool is_last = drafter->is_commands ? put_some_commands(drafter, key->entry, is_first)
-                                        : put_piece(drafter, key->entry, is_first);
-    drafter->is_in_pieces = !is_last;
-    if (is_last && drafter->aside.db >= 0) {
-        draft_move(&drafter->ready.draft, &drafter->aside.draft, SIZE_MAX);
-        drafter->ready.db = drafter->aside.db;
-        drafter->aside.db = -1;
+    struct snapshot_encoder *encoder = CONTAINER_OF(callbacks, struct snapshot_encoder, encoder);
+    ensure(is_first != encoder->is_in_pieces);
+    turn_to(encoder, &encoder->ready, key->db);
+    bool is_last = encoder->is_commands ? put_some_commands(encoder, key->entry, is_first)
+                                        : put_piece(encoder, key->entry, is_first);
+    encoder->is_in_pieces = !is_last;
+    if (is_last && encoder->aside.db >= 0) {
+        chunks_move(&encoder->ready.chunks, &encoder->aside.chunks, SIZE_MAX);
+        encoder->ready.db = encoder->aside.db;
+        encoder->aside.db = -1;
     }
     return is_last;
 }
@@ -271,12 +275,13 @@ static struct database_size *sizes_create(const struct keyspace *keyspace)
     return sizes;
 }
 
-struct drafter *drafter_create(struct keyspace *keyspace, const struct snapshot_options *options,
-                               const time_ms *wall_ms)
+struct snapshot_encoder *snapshot_encoder_create(struct keyspace *keyspace,
+                                                 const struct snapshot_options *options,
+                                                 const time_ms *wall_ms)
 {
     bool has_slots = keyspace_is_clustered(keyspace) && !options->is_commands;
-    struct drafter *drafter = memory_alloc(sizeof(*drafter));
-    *drafter = (struct drafter){
+    struct snapshot_encoder *encoder = memory_alloc(sizeof(*encoder));
+    *encoder = (struct snapshot_encoder){
         .encoder = { encode_key, encode_piece, has_slots ? encode_slot : NULL },
         .keyspace = keyspace,
         .wall_ms = wall_ms,
@@ -288,56 +293,57 @@ struct drafter *drafter_create(struct keyspace *keyspace, const struct snapshot_
         .ready = { .db = -1 },
         .aside = { .db = -1 },
     };
-    rdb_writer_init(&drafter->out, NULL, options->is_compressed && !options->is_packed, false);
-    drafter->out.draft = &drafter->ready.draft;
+    rdb_writer_init(&encoder->out, NULL, options->is_compressed && !options->is_packed, false);
+    encoder->out.chunks = &encoder->ready.chunks;
     if (options->is_commands) {
-        aof_head_write(options, options->has_timestamp, &drafter->text);
-        put_text(drafter);
+        aof_head_write(options, options->has_timestamp, &encoder->text);
+        put_text(encoder);
     } else {
-        put_header(&drafter->out, options);
+        put_header(&encoder->out, options);
     }
-    struct picture_options all = { .encoder = &drafter->encoder };
-    if (options->has_keys) drafter->picture = picture_open(keyspace, &all);
-    return drafter;
+    struct snapshot_iterator_options all = { .encoder = &encoder->encoder };
+    if (options->has_keys) encoder->iterator = snapshot_iterator_open(keyspace, &all);
+    return encoder;
 }
 
-void drafter_destroy(struct drafter *drafter)
+void snapshot_encoder_destroy(struct snapshot_encoder *encoder)
 {
-    if (drafter == NULL) return;
-    if (drafter->cursor != NULL) aof_entry_cursor_destroy(drafter->cursor);
-    rdb_walk_fini(&drafter->walk);
-    picture_drop(drafter->picture);
-    draft_fini(&drafter->ready.draft);
-    draft_fini(&drafter->aside.draft);
-    rdb_writer_fini(&drafter->out);
-    buffer_fini(&drafter->text);
-    memory_free(drafter->sizes);
-    memory_free(drafter);
+    if (encoder == NULL) return;
+    if (encoder->cursor != NULL) aof_entry_cursor_destroy(encoder->cursor);
+    rdb_walk_fini(&encoder->walk);
+    snapshot_iterator_drop(encoder->iterator);
+    chunks_fini(&encoder->ready.chunks);
+    chunks_fini(&encoder->aside.chunks);
+    rdb_writer_fini(&encoder->out);
+    buffer_fini(&encoder->text);
+    memory_free(encoder->sizes);
+    memory_free(encoder);
 }
 
-bool drafter_read(struct drafter *drafter, size_t bytes)
+bool snapshot_encoder_read(struct snapshot_encoder *encoder, size_t bytes)
 {
-    return drafter->picture == NULL || picture_read(drafter->picture, bytes);
+    return encoder->iterator == NULL || snapshot_iterator_read(encoder->iterator, bytes);
 }
 
-struct draft *drafter_draft(struct drafter *drafter)
+struct chunks *snapshot_encoder_encode(struct snapshot_encoder *encoder)
 {
-    return &drafter->ready.draft;
+    return &encoder->ready.chunks;
 }
 
-size_t drafter_aside(const struct drafter *drafter)
+size_t snapshot_encoder_aside(const struct snapshot_encoder *encoder)
 {
-    return drafter->aside.draft.size;
+    return encoder->aside.chunks.size;
 }
 
-enum err drafter_check(const struct drafter *drafter, struct snapshot_error *error)
+enum err snapshot_encoder_check(const struct snapshot_encoder *encoder,
+                                struct snapshot_error *error)
 {
-    if (drafter->err) *error = drafter->error;
-    return drafter->err;
+    if (encoder->err) *error = encoder->error;
+    return encoder->err;
 }
 
-struct picture_progress drafter_progress(const struct drafter *drafter)
+struct snapshot_iterator_progress snapshot_encoder_progress(const struct snapshot_encoder *encoder)
 {
-    if (drafter->picture == NULL) return (struct picture_progress){ 0 };
-    return picture_progress(drafter->picture);
+    if (encoder->iterator == NULL) return (struct snapshot_iterator_progress){ 0 };
+    return snapshot_iterator_progress(encoder->iterator);
 }

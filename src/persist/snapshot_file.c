@@ -63,7 +63,7 @@ static enum err open_once(struct snapshot_file *to)
  * wakes on this core waiting for 0.2 ms. Writing past the cache (O_DIRECT) was no better. */
 static void give_way(const struct snapshot_file *to)
 {
-    if (to->press != NULL) press_give_way(to->press);
+    if (to->writer != NULL) snapshot_writer_yield(to->writer);
 }
 
 static enum err file_write(struct sink *sink, struct bytes bytes)

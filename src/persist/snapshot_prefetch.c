@@ -25,7 +25,7 @@ static const struct rdb_codec *take_head(struct rdb_cursor *cursor)
     return NULL;
 }
 
-size_t snapshot_scout(const struct keyspace *keyspace, uint32_t db, struct bytes input)
+size_t snapshot_prefetch(const struct keyspace *keyspace, uint32_t db, struct bytes input)
 {
     struct rdb_cursor cursor = { .input = input };
     struct key keys[RECORDS_MAX];

@@ -660,8 +660,8 @@ static enum err reader_run(struct snapshot_reader *reader, struct bytes input, s
     while (reader->state != READER_COMPLETE) {
         enum reader_state before = reader->state;
         if (before == READER_OPCODE && *used >= scouted)
-            scouted = *used + snapshot_scout(reader->options.keyspace, reader->db,
-                                             bytes_from(input, *used));
+            scouted = *used + snapshot_prefetch(reader->options.keyspace, reader->db,
+                                                bytes_from(input, *used));
         cursor.at = *used;
         enum rdb_token token = reader_step(reader, &cursor);
         if (token != RDB_OK) reader->stopped_at = reader->offset + cursor.at;

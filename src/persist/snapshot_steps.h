@@ -12,49 +12,53 @@
 
 /* ---- snapshot_encode.c ---- */
 
-struct drafter;
+struct snapshot_encoder;
 
 /* Opens a picture of all keys, and needs the options no longer than this call. Readers go on
  * touching keys, so idle times are taken against `*wall_ms`, which is borrowed. */
-struct drafter *drafter_create(struct keyspace *keyspace, const struct snapshot_options *options,
-                               const time_ms *wall_ms);
-void drafter_destroy(struct drafter *drafter); /* NULL is allowed */
+struct snapshot_encoder *snapshot_encoder_create(struct keyspace *keyspace,
+                                                 const struct snapshot_options *options,
+                                                 const time_ms *wall_ms);
+void snapshot_encoder_destroy(struct snapshot_encoder *encoder); /* NULL is allowed */
 /* Adds about so many bytes to the draft; true when the last one is there. */
-bool drafter_read(struct drafter *drafter, size_t bytes);
+bool snapshot_encoder_read(struct snapshot_encoder *encoder, size_t bytes);
 /* What is ready, to be taken from its front. Writes to the keyspace add to it as well. */
-struct draft *drafter_draft(struct drafter *drafter);
+struct chunks *snapshot_encoder_encode(struct snapshot_encoder *encoder);
 /* Bytes that cannot join the draft before more is read: a large value is under way. */
-size_t drafter_aside(const struct drafter *drafter);
+size_t snapshot_encoder_aside(const struct snapshot_encoder *encoder);
 /* ERR_UNSUPPORTED once a value has come that the version has no form for. */
-NODISCARD enum err drafter_check(const struct drafter *drafter, struct snapshot_error *error);
-struct picture_progress drafter_progress(const struct drafter *drafter);
+NODISCARD enum err snapshot_encoder_check(const struct snapshot_encoder *encoder,
+                                          struct snapshot_error *error);
+struct snapshot_iterator_progress snapshot_encoder_progress(const struct snapshot_encoder *encoder);
 
 /* ---- snapshot_writer.c ---- */
 
-struct press;
+struct snapshot_writer;
 
 /* The sink is borrowed. */
-struct press *press_create(struct sink *sink, const struct snapshot_options *options);
-/* press_run shall call this every few kilobytes, unless it is hurried. */
-void press_set_give_way(struct press *press, void (*give_way)(void));
+struct snapshot_writer *snapshot_writer_create(struct sink *sink,
+                                               const struct snapshot_options *options);
+/* snapshot_writer_run shall call this every few kilobytes, unless it is hurried. */
+void snapshot_writer_set_yield(struct snapshot_writer *writer, void (*give_way)(void));
 /* For its sink, between the parts of a long write. */
-void press_give_way(struct press *press);
-void press_destroy(struct press *press); /* NULL is allowed */
+void snapshot_writer_yield(struct snapshot_writer *writer);
+void snapshot_writer_destroy(struct snapshot_writer *writer); /* NULL is allowed */
 /* Empties the draft into the sink. In a hurry, strings are left uncompressed. */
-NODISCARD enum err press_run(struct press *press, struct draft *draft, bool is_hurried);
+NODISCARD enum err snapshot_writer_run(struct snapshot_writer *writer, struct chunks *chunks,
+                                       bool is_hurried);
 /* Behind the last draft. */
-NODISCARD enum err press_end(struct press *press);
+NODISCARD enum err snapshot_writer_end(struct snapshot_writer *writer);
 
 /* ---- snapshot_file.c ---- */
 
 /* A sink; the first write creates the file. */
 struct snapshot_file {
     struct sink sink;
-    struct disk *disk;   /* borrowed */
-    char *name;          /* owned; while it is written */
-    char *final_name;    /* owned; NULL: it keeps its name */
-    struct file *file;   /* owned */
-    struct press *press; /* borrowed: who writes to it, and gives way; may be NULL */
+    struct disk *disk;              /* borrowed */
+    char *name;                     /* owned; while it is written */
+    char *final_name;               /* owned; NULL: it keeps its name */
+    struct file *file;              /* owned */
+    struct snapshot_writer *writer; /* borrowed: who writes to it, and gives way; may be NULL */
     uint64_t unsynced;
     bool syncs_at_end; /* only; else every few megabytes too */
 };

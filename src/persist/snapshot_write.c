@@ -8,24 +8,25 @@
 enum err snapshot_write(struct sink *sink, struct keyspace *keyspace,
                         const struct snapshot_options *options, struct snapshot_error *error)
 {
-    struct drafter *drafter = drafter_create(keyspace, options, &options->wall_ms);
-    struct press *press = press_create(sink, options);
+    struct snapshot_encoder *encoder =
+        snapshot_encoder_create(keyspace, options, &options->wall_ms);
+    struct snapshot_writer *writer = snapshot_writer_create(sink, options);
     enum err err = ERR_NONE;
     uint64_t bytes = 0;
     error->reason[0] = '\0';
     for (bool is_read = false; !err && !is_read;) {
-        is_read = drafter_read(drafter, options->tells_each_key ? 1 : SLICE_BYTES);
-        bytes += drafter_draft(drafter)->size;
-        err = drafter_check(drafter, error);
-        if (!err) err = press_run(press, drafter_draft(drafter), false);
-        uint64_t keys = drafter_progress(drafter).keys_done;
+        is_read = snapshot_encoder_read(encoder, options->tells_each_key ? 1 : SLICE_BYTES);
+        bytes += snapshot_encoder_encode(encoder)->size;
+        err = snapshot_encoder_check(encoder, error);
+        if (!err) err = snapshot_writer_run(writer, snapshot_encoder_encode(encoder), false);
+        uint64_t keys = snapshot_encoder_progress(encoder).keys_done;
         if (options->progress != NULL) options->progress(options->progress_context, bytes, keys);
     }
-    if (!err) err = press_end(press);
+    if (!err) err = snapshot_writer_end(writer);
     if (err && error->reason[0] == '\0')
         (void)snprintf(error->reason, sizeof(error->reason), "%s", err_text(err));
-    press_destroy(press);
-    drafter_destroy(drafter);
+    snapshot_writer_destroy(writer);
+    snapshot_encoder_destroy(encoder);
     return err;
 }
 

@@ -6,7 +6,7 @@
 
 #define PIECE_BYTES (4 * KIB) /* about 20 microseconds of compressing short strings */
 
-struct press {
+struct snapshot_writer {
     struct rdb_writer out;
     struct sink *packer; /* owned; NULL: the bytes go out as they are */
     bool is_rdb;
@@ -15,33 +15,34 @@ struct press {
     size_t piece_bytes;
 };
 
-struct press *press_create(struct sink *sink, const struct snapshot_options *options)
+struct snapshot_writer *snapshot_writer_create(struct sink *sink,
+                                               const struct snapshot_options *options)
 {
-    struct press *press = memory_alloc_zero(sizeof(*press));
-    press->is_rdb = !options->is_commands;
-    if (press->is_rdb && options->is_packed)
-        sink = press->packer = packer_create(PACKED_SNAPSHOT, sink);
-    rdb_writer_init(&press->out, sink, true, press->is_rdb && options->has_checksum);
-    return press;
+    struct snapshot_writer *writer = memory_alloc_zero(sizeof(*writer));
+    writer->is_rdb = !options->is_commands;
+    if (writer->is_rdb && options->is_packed)
+        sink = writer->packer = packer_create(PACKED_SNAPSHOT, sink);
+    rdb_writer_init(&writer->out, sink, true, writer->is_rdb && options->has_checksum);
+    return writer;
 }
 
-void press_set_give_way(struct press *press, void (*give_way)(void))
+void snapshot_writer_set_yield(struct snapshot_writer *writer, void (*give_way)(void))
 {
-    press->give_way = give_way;
+    writer->give_way = give_way;
 }
 
-void press_give_way(struct press *press)
+void snapshot_writer_yield(struct snapshot_writer *writer)
 {
-    press->piece_bytes = 0;
-    if (press->give_way != NULL && !press->is_hurried) press->give_way();
+    writer->piece_bytes = 0;
+    if (writer->give_way != NULL && !writer->is_hurried) writer->give_way();
 }
 
-void press_destroy(struct press *press)
+void snapshot_writer_destroy(struct snapshot_writer *writer)
 {
-    if (press == NULL) return;
-    rdb_writer_fini(&press->out);
-    packer_destroy(press->packer);
-    memory_free(press);
+    if (writer == NULL) return;
+    rdb_writer_fini(&writer->out);
+    packer_destroy(writer->packer);
+    memory_free(writer);
 }
 
 /* The room for compressing a long string must not have keys evicted on the loop's thread. */
@@ -54,35 +55,35 @@ static void put_string(struct rdb_writer *out, struct bytes text)
     memory_waits_now(MEMORY_SNAPSHOTS, &told, 0);
 }
 
-static void put_part(void *context, enum draft_part part, struct bytes bytes)
+static void put_part(void *context, enum chunk_kind part, struct bytes bytes)
 {
-    struct press *press = context;
-    struct rdb_writer *out = &press->out;
+    struct snapshot_writer *writer = context;
+    struct rdb_writer *out = &writer->out;
     if (out->err) return;
-    if (part == DRAFT_STRING)
+    if (part == CHUNK_STRING)
         put_string(out, bytes);
     else
         rdb_put_bytes(out, bytes);
-    press->piece_bytes += bytes.size;
-    if (press->piece_bytes >= PIECE_BYTES) press_give_way(press);
+    writer->piece_bytes += bytes.size;
+    if (writer->piece_bytes >= PIECE_BYTES) snapshot_writer_yield(writer);
 }
 
-enum err press_run(struct press *press, struct draft *draft, bool is_hurried)
+enum err snapshot_writer_run(struct snapshot_writer *writer, struct chunks *chunks, bool is_hurried)
 {
-    press->is_hurried = is_hurried;
-    press->out.is_compressed = !is_hurried; /* a draft marks no string that must stay as it is */
-    draft_consume(draft, put_part, press);
-    rdb_flush(&press->out);
-    return press->out.err;
+    writer->is_hurried = is_hurried;
+    writer->out.is_compressed = !is_hurried; /* a draft marks no string that must stay as it is */
+    chunks_consume(chunks, put_part, writer);
+    rdb_flush(&writer->out);
+    return writer->out.err;
 }
 
-enum err press_end(struct press *press)
+enum err snapshot_writer_end(struct snapshot_writer *writer)
 {
-    struct rdb_writer *out = &press->out;
-    if (!press->is_rdb) return out->err;
+    struct rdb_writer *out = &writer->out;
+    if (!writer->is_rdb) return out->err;
     rdb_put_byte(out, RDB_END);
     rdb_flush(out); /* what is summed ends here */
     rdb_put_little(out, out->crc, RDB_CHECKSUM_SIZE);
     rdb_flush(out);
-    return out->err || press->packer == NULL ? out->err : packer_end(press->packer);
+    return out->err || writer->packer == NULL ? out->err : packer_end(writer->packer);
 }

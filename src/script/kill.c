@@ -22,7 +22,7 @@ static void kill_running(struct call *call, const char *ending)
     if (is_forced && !acl_permit_also(call, "shutdown")) return;
     if (call->argc > 2 && !is_forced) {
         reply_wrong_arity(call);
-    } else if (slices->state != SLICES_MIDWAY) {
+    } else if (slices->state != SLICES_SUSPENDED) {
         reply_error(call, "NOTBUSY No scripts in execution right now.");
     } else if (is_forced) {
         force(call, slices);
@@ -49,7 +49,7 @@ void function_kill(struct call *call)
 void function_reply_running(struct call *call)
 {
     const struct slices *slices = engine_slices(call->engine);
-    if (slices->state != SLICES_MIDWAY) {
+    if (slices->state != SLICES_SUSPENDED) {
         reply_null(call);
         return;
     }

@@ -217,9 +217,9 @@ static int acl_check_cmd(lua_State *lua)
         return refuse(lua, "ERR Command arguments must be strings or integers", true);
     if (!inner_knows(scripts->engine, scripts->argv, (uint32_t)argc))
         return refuse(lua, "ERR Invalid command passed to server.acl_check_cmd()", true);
-    lua_pushboolean(lua,
-                    scripts->run != NULL && inner_has_rights(scripts->engine, &scripts->run->inner,
-                                                             scripts->argv, (uint32_t)argc));
+    lua_pushboolean(lua, scripts->run != NULL &&
+                             inner_has_permission(scripts->engine, &scripts->run->inner,
+                                                  scripts->argv, (uint32_t)argc));
     return 1;
 }
 

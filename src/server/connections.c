@@ -7,18 +7,18 @@
 #include "os/socket.h"
 #include "server/heartbeat_responder.h"
 
-/* What NODE_SEAT has brought, while a send is still on its way: the session tickets of TLS. */
-struct seating {
-    struct seat *seat; /* owned */
+/* What NODE_RESPOND has brought, while a send is still on its way: the session tickets of TLS. */
+struct handoff {
+    struct lease_grant *grant; /* owned */
     struct buffer first;
 };
 
-static void seating_destroy(struct seating *seating)
+static void handoff_destroy(struct handoff *handoff)
 {
-    if (seating == NULL) return;
-    seat_destroy(seating->seat);
-    buffer_fini(&seating->first);
-    memory_free(seating);
+    if (handoff == NULL) return;
+    lease_grant_destroy(handoff->grant);
+    buffer_fini(&handoff->first);
+    memory_free(handoff);
 }
 
 static void connection_forget(struct server *server, struct connection *connection)
@@ -28,7 +28,7 @@ static void connection_forget(struct server *server, struct connection *connecti
         loop_close(server->loop, connection->handle);
     }
     secure_destroy(connection->secure);
-    seating_destroy(connection->seating);
+    handoff_destroy(connection->handoff);
     dialing_destroy(connection->dialing);
     *connection = (struct connection){ .handle = LOOP_HANDLE_NONE };
 }
@@ -47,7 +47,7 @@ struct connection *connection_put(struct server *server, connection_number numbe
     }
     struct connection *connection = &server->connections[place];
     /* For the node its place was free already. Its peer calls again. */
-    if (connection->seating != NULL) connection_forget(server, connection);
+    if (connection->handoff != NULL) connection_forget(server, connection);
     *connection = (struct connection){ .number = number, .handle = handle };
     return connection;
 }
@@ -179,36 +179,36 @@ void connection_close_flushed(struct server *server, connection_number number)
     connection_send(server, number);
 }
 
-static void seat_if_at_rest(struct server *server, struct connection *connection)
+static void hand_over_if_idle(struct server *server, struct connection *connection)
 {
-    const struct seating *seating = connection->seating;
-    if (seating == NULL || connection->is_sending) return;
+    const struct handoff *handoff = connection->handoff;
+    if (handoff == NULL || connection->is_sending) return;
     int fd = connection->is_up ? loop_take_socket(server->loop, connection->handle) : -1;
     if (fd >= 0) {
         connection->handle = LOOP_HANDLE_NONE;
         struct tls_link *tls = connection->secure ? secure_take_link(connection->secure) : NULL;
-        if (server->answerer == NULL) server->answerer = answerer_create();
-        answerer_adopt(server->answerer, fd, tls, seat_share(seating->seat),
-                       buffer_bytes(&seating->first));
+        if (server->responder == NULL) server->responder = heartbeat_responder_create();
+        heartbeat_responder_adopt(server->responder, fd, tls, lease_grant_share(handoff->grant),
+                                  buffer_bytes(&handoff->first));
     }
     connection_forget(server, connection);
 }
 
-void connection_seat(struct server *server, const struct node_effect *effect)
+void connection_to_responder(struct server *server, const struct node_effect *effect)
 {
-    struct seating *seating = memory_alloc(sizeof(*seating));
-    *seating = (struct seating){ .seat = effect->seat, .first = effect->first };
+    struct handoff *handoff = memory_alloc(sizeof(*handoff));
+    *handoff = (struct handoff){ .grant = effect->grant, .first = effect->first };
     struct connection *connection = connection_find(server, effect->connection);
     if (connection == NULL) {
-        seating_destroy(seating);
+        handoff_destroy(handoff);
         return;
     }
-    connection->seating = seating;
+    connection->handoff = handoff;
     /* What is being sent plain was the node's, and is gone: the peer calls again. */
     if (connection->is_sending && connection->secure == NULL)
         connection_forget(server, connection);
     else
-        seat_if_at_rest(server, connection);
+        hand_over_if_idle(server, connection);
 }
 
 static struct endpoint_names *names_of(struct server *server, const struct loop_event *event)
@@ -346,7 +346,7 @@ void connection_event(struct server *server, const struct loop_event *event)
         else if (event->count > 0)
             node_sent(server->node, event->tag, event->count);
         connection_send(server, event->tag);
-        seat_if_at_rest(server, connection);
+        hand_over_if_idle(server, connection);
         break;
     case LOOP_ENDED: server_add_input(server, NODE_ENDED)->connection = event->tag; break;
     case LOOP_CLOSED: connection_lost(server, connection, event); break;

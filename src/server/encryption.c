@@ -8,13 +8,13 @@ void encryption_init(struct server *server)
 {
     list_init(&server->encryption.shaking);
     list_init(&server->encryption.spent);
-    server->encryption.lanes = lanes_create(server->loop);
+    server->encryption.queues = worker_queues_create(server->loop);
 }
 
 void encryption_fini(struct server *server)
 {
     struct encryption *encryption = &server->encryption;
-    lanes_destroy(encryption->lanes);
+    worker_queues_destroy(encryption->queues);
     keyring_fini(&encryption->keyring);
     buffer_fini(&encryption->plain);
     buffer_fini(&encryption->insisting);
@@ -32,8 +32,8 @@ bool encryption_configure(struct server *server)
 void encryption_before_turn(struct server *server)
 {
     struct encryption *encryption = &server->encryption;
-    for (struct node_job *job; (job = lanes_take(encryption->lanes)) != NULL;) {
-        if (job->lane == LANE_CERTIFICATES)
+    for (struct node_job *job; (job = worker_queues_take(encryption->queues)) != NULL;) {
+        if (job->queue == QUEUE_CERTIFICATES)
             keyring_looked(&encryption->keyring, job);
         else
             connection_send(server, secure_shaken(server, job));
@@ -48,7 +48,7 @@ void encryption_after_turn(struct server *server)
     if (server->clock.now_ms >= encryption->next_watch_ms) {
         encryption->next_watch_ms = server->clock.now_ms + WATCH_PERIOD_MS;
         keyring_watch(&encryption->keyring, node_config(server->node), server->clock,
-                      encryption->lanes);
+                      encryption->queues);
         secure_end_overdue(server);
         /* Without a setup, tls-cluster is a CONFIG SET that has failed and is being taken back. */
         if (encryption->keyring.setup != NULL) bus_gate_end_plain(server);

@@ -21,13 +21,13 @@ struct line {
     int fd;
     loop_handle handle;
     uint64_t tag;
-    struct tls_link *tls; /* owned; NULL: plain */
-    struct seat *seat;    /* owned, shared with the core */
-    struct buffer input;  /* an unfinished question */
+    struct tls_link *tls;      /* owned; NULL: plain */
+    struct lease_grant *grant; /* owned, shared with the core */
+    struct buffer input;       /* an unfinished question */
     struct buffer output;
 };
 
-struct answerer {
+struct heartbeat_responder {
     pthread_t thread;
     struct loop *loop; /* owned */
 
@@ -41,20 +41,20 @@ struct answerer {
     uint64_t last_tag;
 };
 
-static void line_close(struct answerer *answerer, struct line *line)
+static void line_close(struct heartbeat_responder *responder, struct line *line)
 {
-    loop_close(answerer->loop, line->handle);
+    loop_close(responder->loop, line->handle);
     list_remove(&line->in_list);
-    number_map_remove(&answerer->lines_by_tag, line->tag);
+    number_map_remove(&responder->lines_by_tag, line->tag);
     tls_destroy(line->tls);
-    seat_destroy(line->seat);
+    lease_grant_destroy(line->grant);
     buffer_fini(&line->input);
     buffer_fini(&line->output);
     memory_free(line);
 }
 
 /* False, here and below: the line is to be closed. */
-static bool line_write(struct answerer *answerer, struct line *line)
+static bool line_write(struct heartbeat_responder *responder, struct line *line)
 {
     struct buffer *wire = &line->output;
     if (line->tls != NULL) {
@@ -64,7 +64,7 @@ static bool line_write(struct answerer *answerer, struct line *line)
     }
     if (wire->size == 0) return true;
     struct iovec slice = { wire->data, wire->size };
-    bool is_gone = loop_send(answerer->loop, line->handle, &slice, 1) == wire->size;
+    bool is_gone = loop_send(responder->loop, line->handle, &slice, 1) == wire->size;
     buffer_clear(wire);
     return is_gone;
 }
@@ -75,95 +75,96 @@ static bool line_read(struct line *line, struct bytes bytes)
         buffer_append(&line->input, bytes);
     else if (tls_receive(line->tls, bytes, &line->input))
         return false;
-    return seat_serve(line->seat, &line->input, clock_now_ms(), &line->output);
+    return heartbeat_link_serve(line->grant, &line->input, clock_now_ms(), &line->output);
 }
 
 /* An asker has one line: the end of its older one may have been lost with the network. */
-static void line_open(struct answerer *answerer, struct line *line)
+static void line_open(struct heartbeat_responder *responder, struct line *line)
 {
-    LIST_EACH(&answerer->lines, struct line, older, in_list)
+    LIST_EACH(&responder->lines, struct line, older, in_list)
     {
-        if (older->seat == line->seat) line_close(answerer, older);
+        if (older->grant == line->grant) line_close(responder, older);
     }
-    line->tag = ++answerer->last_tag;
-    line->handle = loop_put_socket(answerer->loop, line->fd, line->tag);
-    list_append(&answerer->lines, &line->in_list);
-    number_map_put(&answerer->lines_by_tag, line->tag, line);
-    if (!line_write(answerer, line)) line_close(answerer, line);
+    line->tag = ++responder->last_tag;
+    line->handle = loop_put_socket(responder->loop, line->fd, line->tag);
+    list_append(&responder->lines, &line->in_list);
+    number_map_put(&responder->lines_by_tag, line->tag, line);
+    if (!line_write(responder, line)) line_close(responder, line);
 }
 
 /* False: the thread shall end. */
-static bool take_arrivals(struct answerer *answerer)
+static bool take_arrivals(struct heartbeat_responder *responder)
 {
     for (;;) {
-        pthread_mutex_lock(&answerer->mutex);
-        struct line *line = LIST_FIRST(&answerer->arrivals, struct line, in_list);
+        pthread_mutex_lock(&responder->mutex);
+        struct line *line = LIST_FIRST(&responder->arrivals, struct line, in_list);
         if (line != NULL) list_remove(&line->in_list);
-        bool is_ending = answerer->is_ending;
-        pthread_mutex_unlock(&answerer->mutex);
+        bool is_ending = responder->is_ending;
+        pthread_mutex_unlock(&responder->mutex);
         if (line == NULL) return !is_ending;
-        line_open(answerer, line);
+        line_open(responder, line);
     }
 }
 
-static void take_event(struct answerer *answerer, const struct loop_event *event)
+static void take_event(struct heartbeat_responder *responder, const struct loop_event *event)
 {
     if (event->type != LOOP_RECEIVED && event->type != LOOP_CLOSED) return;
-    struct line *line = number_map_find(&answerer->lines_by_tag, event->tag);
+    struct line *line = number_map_find(&responder->lines_by_tag, event->tag);
     if (line == NULL) return; /* closed earlier in this round */
-    if (event->type == LOOP_CLOSED || !line_read(line, event->bytes) || !line_write(answerer, line))
-        line_close(answerer, line);
+    if (event->type == LOOP_CLOSED || !line_read(line, event->bytes) ||
+        !line_write(responder, line))
+        line_close(responder, line);
 }
 
-static void *answerer_run(void *context)
+static void *heartbeat_responder_run(void *context)
 {
-    struct answerer *answerer = context;
+    struct heartbeat_responder *responder = context;
     struct loop_event events[EVENTS_MAX];
-    while (take_arrivals(answerer)) {
-        size_t count = loop_wait(answerer->loop, SWEEP_MS, events, EVENTS_MAX);
-        for (size_t i = 0; i < count; i++) take_event(answerer, &events[i]);
-        LIST_EACH(&answerer->lines, struct line, line, in_list)
+    while (take_arrivals(responder)) {
+        size_t count = loop_wait(responder->loop, SWEEP_MS, events, EVENTS_MAX);
+        for (size_t i = 0; i < count; i++) take_event(responder, &events[i]);
+        LIST_EACH(&responder->lines, struct line, line, in_list)
         {
-            if (seat_is_revoked(line->seat)) line_close(answerer, line);
+            if (lease_grant_is_revoked(line->grant)) line_close(responder, line);
         }
     }
-    LIST_EACH(&answerer->lines, struct line, line, in_list) line_close(answerer, line);
+    LIST_EACH(&responder->lines, struct line, line, in_list) line_close(responder, line);
     return NULL;
 }
 
-struct answerer *answerer_create(void)
+struct heartbeat_responder *heartbeat_responder_create(void)
 {
-    struct answerer *answerer = memory_alloc_zero(sizeof(*answerer));
-    answerer->loop = loop_create_small();
-    pthread_mutex_init(&answerer->mutex, NULL);
-    list_init(&answerer->arrivals);
-    list_init(&answerer->lines);
-    answerer->thread = worker_thread("eir-heartbeat", answerer_run, answerer);
-    return answerer;
+    struct heartbeat_responder *responder = memory_alloc_zero(sizeof(*responder));
+    responder->loop = loop_create_small();
+    pthread_mutex_init(&responder->mutex, NULL);
+    list_init(&responder->arrivals);
+    list_init(&responder->lines);
+    responder->thread = worker_thread("eir-heartbeat", heartbeat_responder_run, responder);
+    return responder;
 }
 
-void answerer_destroy(struct answerer *answerer)
+void heartbeat_responder_destroy(struct heartbeat_responder *responder)
 {
-    if (answerer == NULL) return;
-    pthread_mutex_lock(&answerer->mutex);
-    answerer->is_ending = true;
-    pthread_mutex_unlock(&answerer->mutex);
-    loop_wake(answerer->loop);
-    pthread_join(answerer->thread, NULL);
-    pthread_mutex_destroy(&answerer->mutex);
-    number_map_fini(&answerer->lines_by_tag);
-    loop_destroy(answerer->loop);
-    memory_free(answerer);
+    if (responder == NULL) return;
+    pthread_mutex_lock(&responder->mutex);
+    responder->is_ending = true;
+    pthread_mutex_unlock(&responder->mutex);
+    loop_wake(responder->loop);
+    pthread_join(responder->thread, NULL);
+    pthread_mutex_destroy(&responder->mutex);
+    number_map_fini(&responder->lines_by_tag);
+    loop_destroy(responder->loop);
+    memory_free(responder);
 }
 
-void answerer_adopt(struct answerer *answerer, int fd, struct tls_link *tls, struct seat *seat,
-                    struct bytes first)
+void heartbeat_responder_adopt(struct heartbeat_responder *responder, int fd, struct tls_link *tls,
+                               struct lease_grant *grant, struct bytes first)
 {
     struct line *line = memory_alloc(sizeof(*line));
-    *line = (struct line){ .fd = fd, .tls = tls, .seat = seat };
+    *line = (struct line){ .fd = fd, .tls = tls, .grant = grant };
     buffer_append(&line->output, first);
-    pthread_mutex_lock(&answerer->mutex);
-    list_append(&answerer->arrivals, &line->in_list);
-    pthread_mutex_unlock(&answerer->mutex);
-    loop_wake(answerer->loop);
+    pthread_mutex_lock(&responder->mutex);
+    list_append(&responder->arrivals, &line->in_list);
+    pthread_mutex_unlock(&responder->mutex);
+    loop_wake(responder->loop);
 }

@@ -4,14 +4,15 @@
 
 #include "base/bytes.h"
 
-struct answerer;
-struct seat;
+struct heartbeat_responder;
+struct lease_grant;
 struct tls_link;
 
-struct answerer *answerer_create(void);
-void answerer_destroy(struct answerer *answerer); /* closes its links; NULL is allowed */
+struct heartbeat_responder *heartbeat_responder_create(void);
+void heartbeat_responder_destroy(
+    struct heartbeat_responder *responder); /* closes its links; NULL is allowed */
 /* Adopts a socket, its TLS (NULL: plain) and its seat. `first` is sent at once. */
-void answerer_adopt(struct answerer *answerer, int fd, struct tls_link *tls, struct seat *seat,
-                    struct bytes first);
+void heartbeat_responder_adopt(struct heartbeat_responder *responder, int fd, struct tls_link *tls,
+                               struct lease_grant *grant, struct bytes first);
 
 #endif

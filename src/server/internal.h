@@ -35,7 +35,7 @@ struct connection {
     bool has_said_goodbye;   /* the peer, by TLS */
     uint32_t peer;           /* ours of the bus: bus_gate_peer */
     struct secure *secure;   /* owned; NULL: it is plain */
-    struct seating *seating; /* owned; NULL unless it is about to go to the heartbeat thread */
+    struct handoff *handoff; /* owned; NULL unless it is about to go to the heartbeat thread */
     struct dialing *dialing; /* owned; NULL unless a name is being tried */
 };
 
@@ -54,8 +54,8 @@ struct server {
     struct worker *freeing;    /* owned */
     struct worker *touching;   /* owned; memory, before it is needed */
     struct resolver *resolver; /* owned */
-    struct lanes *lanes;       /* owned */
-    struct answerer *answerer; /* owned; NULL until somebody sends heartbeats */
+    struct worker_queues *queues;       /* owned */
+    struct heartbeat_responder *responder; /* owned; NULL until somebody sends heartbeats */
 
     struct connection *connections; /* owned; by place of the number */
     size_t connection_capacity;
@@ -104,12 +104,12 @@ struct node_input *server_add_input(struct server *server, enum node_input_type 
 /* ---- worker_queues.c ---- */
 
 /* The loop is woken when a job has run. */
-struct lanes *lanes_create(struct loop *loop);
+struct worker_queues *worker_queues_create(struct loop *loop);
 /* Whatever was submitted is run before it returns. NULL is allowed. */
-void lanes_destroy(struct lanes *lanes);
-void lanes_submit(struct lanes *lanes, struct node_job *job);
+void worker_queues_destroy(struct worker_queues *queues);
+void worker_queues_submit(struct worker_queues *queues, struct node_job *job);
 /* The oldest one that has run, or NULL. */
-struct node_job *lanes_take(struct lanes *lanes);
+struct node_job *worker_queues_take(struct worker_queues *queues);
 
 /* ---- connections.c ---- */
 
@@ -135,8 +135,8 @@ void connection_end(struct server *server, connection_number number);
 /* TLS will decrypt nothing more of it. A client that has said goodbye still gets its replies. */
 void connection_end_secure(struct server *server, connection_number number);
 void connection_close_flushed(struct server *server, connection_number number);
-/* NODE_SEAT: it goes to the thread that answers heartbeats. */
-void connection_seat(struct server *server, const struct node_effect *effect);
+/* NODE_RESPOND: it goes to the thread that answers heartbeats. */
+void connection_to_responder(struct server *server, const struct node_effect *effect);
 /* Events of the loop become inputs of the coming turn. */
 void connection_accepted(struct server *server, const struct loop_event *event);
 void connection_event(struct server *server, const struct loop_event *event);

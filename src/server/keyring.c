@@ -24,7 +24,7 @@ static struct tls_options options_of(const struct config *config)
         .client = { config->tls_client_cert_file, config->tls_client_key_file,
                     config->tls_client_key_file_pass },
         .ca_file = config->tls_ca_cert_file,
-        .ca_folder = config->tls_ca_cert_dir,
+        .ca_directory = config->tls_ca_cert_dir,
         .dh_file = config->tls_dh_params_file,
         .protocols = config->tls_protocols,
         .ciphers = config->tls_ciphers,
@@ -129,7 +129,7 @@ static struct look *look_create(const struct keyring *keyring, const struct conf
 {
     struct look *look = memory_alloc(sizeof(*look));
     *look = (struct look){
-        .job = { .lane = LANE_CERTIFICATES, .run = look_run, .destroy = look_destroy },
+        .job = { .queue = QUEUE_CERTIFICATES, .run = look_run, .destroy = look_destroy },
         .config = config_copy(config),
         .generation = keyring->generation,
         .now_s = clock.wall_ms / 1000,
@@ -212,7 +212,7 @@ static void warn_of_end(struct keyring *keyring, enum certificate_use use, struc
 }
 
 void keyring_watch(struct keyring *keyring, const struct config *config, struct node_clock clock,
-                   struct lanes *lanes)
+                   struct worker_queues *queues)
 {
     if (keyring->setup == NULL) return;
     for (enum certificate_use use = 0; use < CERTIFICATE_USE_COUNT; use++)
@@ -224,7 +224,7 @@ void keyring_watch(struct keyring *keyring, const struct config *config, struct 
     keyring->looked_ms = clock.now_ms;
     struct look *look = look_create(keyring, config, clock);
     look->digest = keyring->digest;
-    lanes_submit(lanes, &look->job);
+    worker_queues_submit(queues, &look->job);
 }
 
 static void take_result(struct keyring *keyring, struct look *look)

@@ -5,7 +5,7 @@
 #include "node/node.h"
 #include "os/tls.h"
 
-struct lanes;
+struct worker_queues;
 
 /* All zero: TLS is off. */
 struct keyring {
@@ -21,9 +21,9 @@ struct keyring {
 /* At the start and for CONFIG SET. False: logged, and what was in force stays. */
 bool keyring_configure(struct keyring *keyring, const struct config *config,
                        struct node_clock clock);
-/* Now and then: has the files looked at on LANE_CERTIFICATES, and warns of what ends soon. */
+/* Now and then: has the files looked at on QUEUE_CERTIFICATES, and warns of what ends soon. */
 void keyring_watch(struct keyring *keyring, const struct config *config, struct node_clock clock,
-                   struct lanes *lanes);
+                   struct worker_queues *queues);
 /* Such a job is back; it is adopted. */
 void keyring_looked(struct keyring *keyring, struct node_job *job);
 void keyring_fini(struct keyring *keyring);

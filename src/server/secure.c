@@ -69,7 +69,7 @@ void secure_attach(struct server *server, struct connection *connection, struct 
     bool is_client = connection->kind == CONNECTION_CLIENT;
     struct handshake *handshake = memory_alloc(sizeof(*handshake));
     *handshake = (struct handshake){
-        .job = { .lane = is_client ? LANE_CLIENT_HANDSHAKES : LANE_PEER_HANDSHAKES,
+        .job = { .queue = is_client ? QUEUE_CLIENT_HANDSHAKES : QUEUE_PEER_HANDSHAKES,
                  .run = handshake_run,
                  .destroy = handshake_destroy },
         .link = link,
@@ -119,7 +119,7 @@ static void go_away(struct server *server, struct handshake *handshake)
     handshake->input = handshake->later;
     buffer_init(&handshake->later);
     handshake->is_away = true;
-    lanes_submit(server->encryption.lanes, &handshake->job);
+    worker_queues_submit(server->encryption.queues, &handshake->job);
 }
 
 void secure_begin(struct server *server, struct connection *connection,

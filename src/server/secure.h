@@ -12,14 +12,14 @@ struct secure;
 /* What all encrypted connections of a server share. */
 struct encryption {
     struct keyring keyring;
-    struct lanes *lanes;       /* owned; the shell's own jobs, which the node never sees */
-    bool is_used;              /* now or earlier; until then no turn spends anything on TLS */
-    struct list shaking;       /* handshakes, the oldest first */
-    struct list spent;         /* owned: finished ones, from which this turn's inputs borrow */
-    struct buffer plain;       /* all that was decrypted for this turn */
-    struct number_list ending; /* connections to close when the node has had their last bytes */
-    struct buffer insisting;   /* bus_gate.c: peers that have refused a plain link */
-    time_ms plain_ended_ms;    /* bus_gate.c: when plain links were last closed */
+    struct worker_queues *queues; /* owned; the shell's own jobs, which the node never sees */
+    bool is_used;                 /* now or earlier; until then no turn spends anything on TLS */
+    struct list shaking;          /* handshakes, the oldest first */
+    struct list spent;            /* owned: finished ones, from which this turn's inputs borrow */
+    struct buffer plain;          /* all that was decrypted for this turn */
+    struct number_list ending;    /* connections to close when the node has had their last bytes */
+    struct buffer insisting;      /* bus_gate.c: peers that have refused a plain link */
+    time_ms plain_ended_ms;       /* bus_gate.c: when plain links were last closed */
     time_ms next_watch_ms;
     time_ms failures_since_ms; /* failed handshakes are logged, but not a storm of them */
     unsigned failure_count;

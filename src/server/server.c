@@ -76,13 +76,13 @@ static void server_perform(struct server *server, const struct node_effect *effe
         if (connection != NULL && connection->is_up) loop_prefer(server->loop, connection->handle);
         break;
     }
-    case NODE_SEAT: connection_seat(server, effect); break;
+    case NODE_RESPOND: connection_to_responder(server, effect); break;
     case NODE_RESOLVE:
         resolver_ask(server->resolver, TOKEN_OF_NODE | effect->token, effect->host);
         break;
     case NODE_FREE: worker_submit(server->freeing, effect->garbage_free, effect->garbage); break;
     case NODE_TOUCH: worker_submit(server->touching, slabs_touch, effect->region); break;
-    case NODE_RUN: lanes_submit(server->lanes, effect->work); break;
+    case NODE_RUN: worker_queues_submit(server->queues, effect->work); break;
     case NODE_APPLY: server_apply(server, (uint32_t)effect->count); break;
     case NODE_STALL:
         process_stall(effect->count);
@@ -118,7 +118,7 @@ static void server_add_resolved(struct server *server)
 
 static void server_add_ran(struct server *server)
 {
-    for (struct node_job *job; (job = lanes_take(server->lanes)) != NULL;)
+    for (struct node_job *job; (job = worker_queues_take(server->queues)) != NULL;)
         server_add_input(server, NODE_RAN)->work = job;
 }
 
@@ -188,7 +188,7 @@ static void give_way_to_readers(const struct loop_event *events, size_t count)
 {
     size_t requests = 0;
     for (size_t i = 0; i < count; i++) requests += events[i].type == LOOP_RECEIVED;
-    if (requests != 1) courtesy_give_way();
+    if (requests != 1) thread_yield();
 }
 
 static void server_turn(struct server *server)
@@ -265,7 +265,7 @@ static bool server_create_node(struct server *server, struct config *config)
         .measure = server_measure,
         .raise_files = process_raise_file_limit,
         .wait_us = process_wait,
-        .give_way = courtesy_give_way,
+        .give_way = thread_yield,
         .goes_on = server_goes_on,
         .shell = server,
         .rows = admin_rows,
@@ -370,7 +370,7 @@ static bool server_open(struct server *server, struct config *config)
     server->freeing = worker_create("eir-free");
     server->touching = worker_create_nice("eir-touch");
     server->resolver = resolver_create(server_wake, server);
-    server->lanes = lanes_create(server->loop);
+    server->queues = worker_queues_create(server->loop);
     encryption_init(server);
     node_effects_init(&server->effects);
     orphans_remove();
@@ -392,13 +392,13 @@ static bool server_open(struct server *server, struct config *config)
 static void server_close(struct server *server)
 {
     pages_destroy(server->pages);
-    answerer_destroy(server->answerer);
+    heartbeat_responder_destroy(server->responder);
     /* Listeners last, the bus listener last of all (see listeners_close). */
     for (size_t i = 0; i < server->connection_capacity; i++)
         if (server->connections[i].number != 0)
             connection_close(server, server->connections[i].number);
     encryption_fini(server);
-    lanes_destroy(server->lanes); /* before the node: jobs borrow from it */
+    worker_queues_destroy(server->queues); /* before the node: jobs borrow from it */
     log_file_set_node(server->log_file, NULL);
     struct node *node = server->node;
     server->node = NULL; /* first: a crash from here on is reported without it */

@@ -3,84 +3,84 @@
 #include "base/memory.h"
 #include "server/internal.h"
 
-struct lanes {
-    struct loop *loop;                  /* borrowed */
-    struct worker *workers[LANE_COUNT]; /* owned */
+struct worker_queues {
+    struct loop *loop;                   /* borrowed */
+    struct worker *workers[QUEUE_COUNT]; /* owned */
     pthread_mutex_t mutex;
     struct list ran; /* owned: jobs on their way back; under the mutex */
     bool has_warned;
 };
 
-static const char *const thread_names[LANE_COUNT] = {
-    [LANE_CONF] = "eir-write",
-    [LANE_LOG] = "eir-log",
-    [LANE_LOG_SYNC] = "eir-log-sync",
-    [LANE_TIDY] = "eir-tidy",
-    [LANE_SNAPSHOT] = "eir-snapshot",
-    [LANE_STREAM] = "eir-stream",
-    [LANE_CLIENT_HANDSHAKES] = "eir-tls",
-    [LANE_PEER_HANDSHAKES] = "eir-tls-peers",
-    [LANE_CERTIFICATES] = "eir-tls-files",
+static const char *const thread_names[QUEUE_COUNT] = {
+    [QUEUE_CONF] = "eir-write",
+    [QUEUE_AOF] = "eir-log",
+    [QUEUE_AOF_SYNC] = "eir-log-sync",
+    [QUEUE_CLEANUP] = "eir-tidy",
+    [QUEUE_SNAPSHOT] = "eir-snapshot",
+    [QUEUE_STREAM] = "eir-stream",
+    [QUEUE_CLIENT_HANDSHAKES] = "eir-tls",
+    [QUEUE_PEER_HANDSHAKES] = "eir-tls-peers",
+    [QUEUE_CERTIFICATES] = "eir-tls-files",
 };
 
-struct lanes *lanes_create(struct loop *loop)
+struct worker_queues *worker_queues_create(struct loop *loop)
 {
-    struct lanes *lanes = memory_alloc_zero(sizeof(*lanes));
-    lanes->loop = loop;
-    list_init(&lanes->ran);
-    pthread_mutex_init(&lanes->mutex, NULL);
-    return lanes;
+    struct worker_queues *queues = memory_alloc_zero(sizeof(*queues));
+    queues->loop = loop;
+    list_init(&queues->ran);
+    pthread_mutex_init(&queues->mutex, NULL);
+    return queues;
 }
 
-void lanes_destroy(struct lanes *lanes)
+void worker_queues_destroy(struct worker_queues *queues)
 {
-    if (lanes == NULL) return;
-    for (size_t lane = 0; lane < LANE_COUNT; lane++)
-        if (lanes->workers[lane] != NULL) worker_destroy(lanes->workers[lane]);
-    for (struct node_job *job; (job = lanes_take(lanes)) != NULL;) job->destroy(job);
-    pthread_mutex_destroy(&lanes->mutex);
-    memory_free(lanes);
+    if (queues == NULL) return;
+    for (size_t queue = 0; queue < QUEUE_COUNT; queue++)
+        if (queues->workers[queue] != NULL) worker_destroy(queues->workers[queue]);
+    for (struct node_job *job; (job = worker_queues_take(queues)) != NULL;) job->destroy(job);
+    pthread_mutex_destroy(&queues->mutex);
+    memory_free(queues);
 }
 
 static void run_and_return(void *context)
 {
     struct node_job *job = context;
-    struct lanes *lanes = job->shell;
+    struct worker_queues *queues = job->shell;
     job->run(job);
-    pthread_mutex_lock(&lanes->mutex);
-    list_append(&lanes->ran, &job->link);
-    pthread_mutex_unlock(&lanes->mutex);
-    loop_wake(lanes->loop);
+    pthread_mutex_lock(&queues->mutex);
+    list_append(&queues->ran, &job->link);
+    pthread_mutex_unlock(&queues->mutex);
+    loop_wake(queues->loop);
 }
 
-static struct worker *lane_start(enum node_lane lane)
+static struct worker *queue_start(enum node_queue queue)
 {
-    struct worker *worker = worker_try_create(thread_names[lane]);
-    bool computes = lane == LANE_SNAPSHOT || lane == LANE_STREAM;
+    struct worker *worker = worker_try_create(thread_names[queue]);
+    bool computes = queue == QUEUE_SNAPSHOT || queue == QUEUE_STREAM;
     if (worker != NULL && computes) worker_submit(worker, worker_lower_priority, NULL);
     return worker;
 }
 
-void lanes_submit(struct lanes *lanes, struct node_job *job)
+void worker_queues_submit(struct worker_queues *queues, struct node_job *job)
 {
-    struct worker **worker = &lanes->workers[job->lane];
-    if (*worker == NULL) *worker = lane_start(job->lane);
-    job->shell = lanes;
+    struct worker **worker = &queues->workers[job->queue];
+    if (*worker == NULL) *worker = queue_start(job->queue);
+    job->shell = queues;
     if (*worker != NULL) {
         worker_submit(*worker, run_and_return, job);
         return;
     }
     /* A limit on processes must cost neither the data nor their saving. */
-    if (!lanes->has_warned) log_warning("No thread can be started: clients wait for the disk");
-    lanes->has_warned = true;
+    if (!queues->has_warned) log_warning("No thread can be started: clients wait for the disk");
+    queues->has_warned = true;
     run_and_return(job);
 }
 
-struct node_job *lanes_take(struct lanes *lanes)
+struct node_job *worker_queues_take(struct worker_queues *queues)
 {
-    pthread_mutex_lock(&lanes->mutex);
-    struct node_job *job = LIST_FIRST(&lanes->ran, struct node_job, link);
+    pthread_mutex_lock(&queues->mutex);
+    struct node_job *job = LIST_FIRST(&queues->ran, struct node_job, link);
     if (job != NULL) list_remove(&job->link);
-    pthread_mutex_unlock(&lanes->mutex);
+    pthread_mutex_unlock(&queues->mutex);
     return job;
 }

@@ -5,7 +5,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static uint64_t sound_size(struct file *file, uint64_t size)
+static uint64_t valid_size(struct file *file, uint64_t size)
 {
     struct aof_story story = { 0 };
     struct aof_reader *reader = aof_reader_create(file, 0, size, &story);
@@ -13,7 +13,7 @@ static uint64_t sound_size(struct file *file, uint64_t size)
     while ((step = aof_reader_next(reader)) < AOF_READ_END) ensure(reader->at > reader->step_at);
     ensure(step != AOF_READ_ERROR);
     ensure(reader->tail.size == reader->at);
-    uint64_t sound = step == AOF_READ_END ? reader->at : reader->damage.sound_size;
+    uint64_t sound = step == AOF_READ_END ? reader->at : reader->damage.valid_size;
     ensure(sound <= reader->at);
     ensure((step == AOF_READ_END) == (sound == size));
     aof_reader_destroy(reader);
@@ -27,7 +27,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     memory_disk_put(disk, "log", bytes_of(data, size));
     ensure(!disk_open(memory_disk_disk(disk), "log", DISK_READ, &file));
     /* A sync line of another file may name any place, so it can take more than one cut. */
-    for (uint64_t sound; (sound = sound_size(file, size)) < size;) size = sound;
+    for (uint64_t sound; (sound = valid_size(file, size)) < size;) size = sound;
     file_close(file);
     memory_disk_destroy(disk);
     return 0;

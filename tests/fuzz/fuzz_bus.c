@@ -26,7 +26,7 @@ static void check_written(const struct cluster_message *message)
 /* Answers how many heartbeats there were. */
 static size_t read_all(struct bytes input)
 {
-    size_t beats = 0;
+    size_t heartbeats = 0;
     while (input.size > 0) {
         struct cluster_message *message = NULL;
         size_t used;
@@ -36,27 +36,27 @@ static size_t read_all(struct bytes input)
         input = bytes_from(input, used);
         if (result == WIRE_IGNORED) continue;
         check_written(message);
-        beats += message->type == MESSAGE_BEAT;
+        heartbeats += message->type == MESSAGE_HEARTBEAT;
         message_destroy(message);
     }
-    return beats;
+    return heartbeats;
 }
 
 static size_t count_answers(struct bytes input, size_t piece_size)
 {
-    struct seat *seat = seat_create();
+    struct lease_grant *grant = lease_grant_create();
     struct buffer unread = { 0 }, said = { 0 };
-    seat_instruct(seat, 2000, NOW_MS);
+    lease_grant_instruct(grant, 2000, NOW_MS);
     for (size_t at = 0; at < input.size; at += piece_size) {
         buffer_append(&unread, bytes_of(input.data + at, MIN(piece_size, input.size - at)));
-        if (!seat_serve(seat, &unread, NOW_MS, &said)) break;
+        if (!heartbeat_link_serve(grant, &unread, NOW_MS, &said)) break;
         ensure(unread.size < WIRE_QUESTION_MAX);
     }
     size_t count = read_all(buffer_bytes(&said));
-    ensure(seat_promised_until_ms(seat) == (count > 0 ? NOW_MS + 2000 : 0));
+    ensure(lease_grant_promised_until_ms(grant) == (count > 0 ? NOW_MS + 2000 : 0));
     buffer_fini(&unread);
     buffer_fini(&said);
-    seat_destroy(seat);
+    lease_grant_destroy(grant);
     return count;
 }
 

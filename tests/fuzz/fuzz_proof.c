@@ -11,23 +11,23 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     for (int variant = 0; variant < 4; variant++) {
-        struct prover prover = { .count = 2, .secrets = { "one", "two" } };
-        struct proof proof = { .is_caller = variant & 1,
-                               .kind = variant & 2 ? PROOF_OF_PASSWORD : PROOF_OF_SECRET };
+        struct authenticator authenticator = { .count = 2, .secrets = { "one", "two" } };
+        struct auth proof = { .is_caller = variant & 1,
+                              .kind = variant & 2 ? AUTH_BY_PASSWORD : AUTH_BY_SECRET };
         struct buffer said = { 0 };
-        proof_begin(&proof, &prover, &said);
+        auth_begin(&proof, &authenticator, &said);
         for (size_t at = 0; at + BODY_SIZE <= size; at += BODY_SIZE) {
             char message[PROOF_SIZE];
             memcpy(message, said.data + said.size - PROOF_SIZE, PROOF_SIZE);
             if (data[at] & 8) memcpy(message + HEADER_SIZE, data + at, BODY_SIZE);
             message[HEADER_SIZE] = (char)((data[at] & 7) | (variant & 2 ? 16 : 0));
-            ensure(proof_receive(&proof, &prover, bytes_of(message, PROOF_SIZE), &said) !=
-                   PROOF_RIGHT);
+            ensure(auth_receive(&proof, &authenticator, bytes_of(message, PROOF_SIZE), &said) !=
+                   AUTH_ACCEPTED);
             ensure(!proof.is_proved);
         }
         buffer_fini(&said);
     }
-    struct proof proved = { .is_proved = true, .key = "unknown" };
-    ensure(!proof_take_ticket(&proved, bytes_of(data, MIN(size, PROOF_TICKET_SIZE))));
+    struct auth proved = { .is_proved = true, .key = "unknown" };
+    ensure(!auth_take_ticket(&proved, bytes_of(data, MIN(size, AUTH_TICKET_SIZE))));
     return 0;
 }

@@ -78,7 +78,7 @@ static inline bool shell_step(struct shell *shell)
     list_prepend_all(&shell->jobs, &shell->stalled);
     LIST_EACH(&shell->jobs, struct node_job, job, link)
     {
-        if (!shell->are_syncs_stalled || job->lane != LANE_LOG_SYNC) continue;
+        if (!shell->are_syncs_stalled || job->queue != QUEUE_AOF_SYNC) continue;
         list_remove(&job->link);
         list_append(&shell->stalled, &job->link);
     }

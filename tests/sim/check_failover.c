@@ -101,7 +101,7 @@ void check_link_reset(struct sim_node *dead)
 
 /* --- the preconditions --- */
 
-static bool is_heir(struct sim *sim, const struct sim_node *node, const struct sim_node *dead)
+static bool is_successor(struct sim *sim, const struct sim_node *node, const struct sim_node *dead)
 {
     if (!is_able(sim, node) || !sees_replica(node, node, &dead->id)) return false;
     const struct sim_data *data = &node->data;
@@ -145,7 +145,7 @@ static bool can_be_filled(struct sim *sim, const struct sim_node *dead, unsigned
         return is_able(sim, heir) && has_quorum(sim, heir, dead);
     }
     for (uint32_t i = 0; i < sim->member_count; i++)
-        if (is_heir(sim, &sim->nodes[i], dead) && has_quorum(sim, &sim->nodes[i], dead))
+        if (is_successor(sim, &sim->nodes[i], dead) && has_quorum(sim, &sim->nodes[i], dead))
             return true;
     return false;
 }

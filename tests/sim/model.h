@@ -43,7 +43,7 @@ struct link_end {
     bool is_known;      /* the core still knows the number */
     link_number number; /* as the core knows it */
     time_us arrives_us; /* the last packet toward this side: what follows is not earlier */
-    struct seat *seat;  /* owned; the thread for heartbeats has this side. NULL: the loop */
+    struct lease_grant *grant;  /* owned; the thread for heartbeats has this side. NULL: the loop */
     struct list held;   /* packets that a cut holds back */
 };
 

@@ -78,8 +78,8 @@ static void net_free(struct sim_link *link)
 {
     link->users++;
     for (unsigned side = 0; side < 2; side++) {
-        seat_destroy(link->ends[side].seat);
-        link->ends[side].seat = NULL;
+        lease_grant_destroy(link->ends[side].grant);
+        link->ends[side].grant = NULL;
         net_drop_held(&link->ends[side]);
         list_remove(&link->places[side].in_list);
     }
@@ -165,24 +165,25 @@ void net_close(struct sim *sim, struct sim_node *node, link_number number)
 
 /* --- links that the thread for heartbeats has --- */
 
-void net_seat(struct sim *sim, struct sim_node *node, link_number number, struct seat *seat)
+void net_seat(struct sim *sim, struct sim_node *node, link_number number, struct lease_grant *grant)
 {
     unsigned side;
     struct sim_link *link = net_link_of(sim, node, number, &side);
     ensure(link != NULL);
-    link->ends[side].seat = seat_share(seat);
-    net_send(sim, node, number, seat_welcome());
+    link->ends[side].grant = lease_grant_share(grant);
+    net_send(sim, node, number, lease_grant_welcome());
 }
 
 bool net_serve_seat(struct sim *sim, struct sim_node *node, const struct sim_input *input)
 {
-    struct seat *seat = input->link != NULL ? input->link->ends[input->side].seat : NULL;
-    if (seat == NULL) return false;
-    if (input->type != CLUSTER_RECEIVED || seat_is_revoked(seat)) {
+    struct lease_grant *grant = input->link != NULL ? input->link->ends[input->side].grant : NULL;
+    if (grant == NULL) return false;
+    if (input->type != CLUSTER_RECEIVED || lease_grant_is_revoked(grant)) {
         net_close(sim, node, input->number);
         return true;
     }
-    struct cluster_message *answer = seat_answer(seat, input->message, node_local_ms(sim, node));
+    struct cluster_message *answer =
+        lease_grant_answer(grant, input->message, node_local_ms(sim, node));
     if (answer != NULL) net_send(sim, node, input->number, answer);
     return true;
 }

@@ -246,7 +246,7 @@ static void node_do(struct sim *sim, struct sim_node *node, struct cluster_effec
     case CLUSTER_SEND: node_send(sim, node, effect); break;
     case CLUSTER_CONNECT: net_connect(sim, node, effect->link, &effect->address); break;
     case CLUSTER_CLOSE: net_close(sim, node, effect->link); break;
-    case CLUSTER_SEAT: net_seat(sim, node, effect->link, effect->seat); break;
+    case CLUSTER_RESPOND: net_seat(sim, node, effect->link, effect->grant); break;
     case CLUSTER_RESOLVE: node_resolve(sim, node, effect->seed_index); break;
     case CLUSTER_FOLLOW: data_follow(sim, node, &effect->node, &effect->address); break;
     case CLUSTER_LEAD: data_lead(sim, node); break;

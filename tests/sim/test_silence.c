@@ -260,7 +260,7 @@ START_TEST(a_late_word_of_the_former_primary_raises_no_epoch)
     LIST_EACH(&heir->links_list, struct link_place, place, in_list)
     {
         const struct link_end *ends = place->link->ends;
-        if (ends[0].node == 0 && ends[1].is_known && ends[1].seat == NULL)
+        if (ends[0].node == 0 && ends[1].is_known && ends[1].grant == NULL)
             input.number = ends[1].number;
     }
     ck_assert_uint_ne(input.number, 0);

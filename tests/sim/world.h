@@ -61,7 +61,8 @@ void net_connect(struct sim *sim, struct sim_node *node, link_number number,
 void net_send(struct sim *sim, struct sim_node *node, link_number number,
               struct cluster_message *message);
 void net_close(struct sim *sim, struct sim_node *node, link_number number);
-void net_seat(struct sim *sim, struct sim_node *node, link_number number, struct seat *seat);
+void net_seat(struct sim *sim, struct sim_node *node, link_number number,
+              struct lease_grant *grant);
 /* What the thread for heartbeats does; false when the input is none of its business. */
 bool net_serve_seat(struct sim *sim, struct sim_node *node, const struct sim_input *input);
 void net_on_connect(struct sim *sim, struct sim_link *link);

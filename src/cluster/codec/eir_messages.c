@@ -24,7 +24,7 @@
 #include "cluster/codec/eir_messages.h"
 
 #define CAST_SIZE     (2 * NODE_ID_SIZE + 8)
-#define FAREWELL_SIZE (NODE_ID_SIZE + 8)
+#define TOMBSTONE_SIZE (NODE_ID_SIZE + 8)
 #define HEARD_SIZE    (NODE_ID_SIZE + ADDRESS_IP_SIZE + 6)
 #define MEMBER_SIZE   (NODE_ID_SIZE + 1 + ADDRESS_IP_SIZE)
 
@@ -215,59 +215,61 @@ enum err eir_casts_read(struct bytes payload, struct eir_cast **casts, uint32_t 
     return err;
 }
 
-void eir_farewells_write(const struct eir_farewell *farewells, uint32_t count, struct buffer *into)
+void eir_tombstones_write(const struct eir_tombstone *tombstones, uint32_t count,
+                          struct buffer *into)
 {
-    ensure(count <= EIR_FAREWELLS_MAX);
+    ensure(count <= EIR_TOMBSTONES_MAX);
     put_number(into, count, 4);
     for (uint32_t i = 0; i < count; i++) {
-        put_id(into, &farewells[i].id);
-        put_number(into, farewells[i].count, 8);
+        put_id(into, &tombstones[i].id);
+        put_number(into, tombstones[i].count, 8);
     }
 }
 
-enum err eir_farewells_read(struct bytes payload, struct eir_farewell **farewells, uint32_t *count)
+enum err eir_tombstones_read(struct bytes payload, struct eir_tombstone **tombstones,
+                             uint32_t *count)
 {
     struct cursor cursor = { .left = payload };
-    *farewells = NULL;
-    *count = take_count(&cursor, EIR_FAREWELLS_MAX, FAREWELL_SIZE);
-    if (*count > 0) *farewells = memory_alloc_zero(*count * sizeof(**farewells));
+    *tombstones = NULL;
+    *count = take_count(&cursor, EIR_TOMBSTONES_MAX, TOMBSTONE_SIZE);
+    if (*count > 0) *tombstones = memory_alloc_zero(*count * sizeof(**tombstones));
     for (uint32_t i = 0; i < *count; i++) {
-        take_id(&cursor, &(*farewells)[i].id);
-        (*farewells)[i].count = take_number(&cursor, 8);
-        if ((*farewells)[i].count == 0) cursor.failed = true;
+        take_id(&cursor, &(*tombstones)[i].id);
+        (*tombstones)[i].count = take_number(&cursor, 8);
+        if ((*tombstones)[i].count == 0) cursor.failed = true;
     }
     enum err err = cursor_end(&cursor);
     if (!err) return ERR_NONE;
-    memory_free(*farewells);
-    *farewells = NULL;
+    memory_free(*tombstones);
+    *tombstones = NULL;
     *count = 0;
     return err;
 }
 
-void eir_twin_write(const struct eir_twin *twin, struct buffer *into)
+void eir_duplicate_id_write(const struct eir_duplicate_id *duplicate_id, struct buffer *into)
 {
-    ensure(twin->incarnation != 0);
-    put_number(into, twin->incarnation, 8);
-    buffer_append(into, bytes_of(twin->address.ip, ADDRESS_IP_SIZE));
-    put_number(into, twin->address.port, 2);
+    ensure(duplicate_id->incarnation != 0);
+    put_number(into, duplicate_id->incarnation, 8);
+    buffer_append(into, bytes_of(duplicate_id->address.ip, ADDRESS_IP_SIZE));
+    put_number(into, duplicate_id->address.port, 2);
 }
 
-enum err eir_twin_read(struct bytes payload, struct eir_twin *twin)
+enum err eir_duplicate_id_read(struct bytes payload, struct eir_duplicate_id *duplicate_id)
 {
     struct cursor cursor = { .left = payload };
-    *twin = (struct eir_twin){ 0 };
-    twin->incarnation = take_number(&cursor, 8);
-    take_ip(&cursor, twin->address.ip);
-    twin->address.port = (uint16_t)take_number(&cursor, 2);
+    *duplicate_id = (struct eir_duplicate_id){ 0 };
+    duplicate_id->incarnation = take_number(&cursor, 8);
+    take_ip(&cursor, duplicate_id->address.ip);
+    duplicate_id->address.port = (uint16_t)take_number(&cursor, 2);
     return cursor_end(&cursor);
 }
 
-void eir_beats_write(uint64_t incarnation, struct buffer *into)
+void eir_heartbeats_write(uint64_t incarnation, struct buffer *into)
 {
     put_number(into, incarnation, 8);
 }
 
-enum err eir_beats_read(struct bytes payload, uint64_t *incarnation)
+enum err eir_heartbeats_read(struct bytes payload, uint64_t *incarnation)
 {
     struct cursor cursor = { .left = payload };
     *incarnation = take_number(&cursor, 8);
@@ -318,21 +320,21 @@ enum err eir_verdict_read(struct bytes payload, struct eir_verdict *verdict)
     return cursor_end(&cursor);
 }
 
-void eir_pledge_write(const struct eir_pledge *pledge, struct buffer *into)
+void eir_renewal_write(const struct eir_renewal *renewal, struct buffer *into)
 {
-    ensure(pledge->sequence != 0);
-    put_number(into, pledge->is_answer, 1);
-    put_number(into, pledge->sequence, 4);
-    put_number(into, pledge->promise_ms, 4);
+    ensure(renewal->sequence != 0);
+    put_number(into, renewal->is_answer, 1);
+    put_number(into, renewal->sequence, 4);
+    put_number(into, renewal->promise_ms, 4);
 }
 
-enum err eir_pledge_read(struct bytes payload, struct eir_pledge *pledge)
+enum err eir_renewal_read(struct bytes payload, struct eir_renewal *renewal)
 {
     struct cursor cursor = { .left = payload };
-    pledge->is_answer = take_bool(&cursor);
-    pledge->sequence = (uint32_t)take_number(&cursor, 4);
-    pledge->promise_ms = (uint32_t)take_number(&cursor, 4);
-    if (pledge->sequence == 0) cursor.failed = true;
+    renewal->is_answer = take_bool(&cursor);
+    renewal->sequence = (uint32_t)take_number(&cursor, 4);
+    renewal->promise_ms = (uint32_t)take_number(&cursor, 4);
+    if (renewal->sequence == 0) cursor.failed = true;
     return cursor_end(&cursor);
 }
 

@@ -16,10 +16,10 @@ enum eir_type {
     EIR_LINEAGE = 5,   /* empty restart: asks the best replica to take over */
     EIR_HAND_OVER = 6, /* a stopping primary asks a caught-up replica to take over */
     EIR_CASTS = 7,     /* before a vote: votes of the voter that may still win elsewhere */
-    EIR_FAREWELL = 8,  /* who was forgotten for good, and who was asked back in */
-    EIR_TWIN = 9,      /* another process has the id of this message's receiver */
+    EIR_TOMBSTONE = 8,  /* who was forgotten for good, and who was asked back in */
+    EIR_DUPLICATE_ID = 9,      /* another process has the id of this message's receiver */
     EIR_POSITION = 10, /* how far the data of the sender are, to a node of its shard */
-    EIR_BEATS = 16,    /* the first message of a link for heartbeats */
+    EIR_HEARTBEATS = 16,    /* the first message of a link for heartbeats */
     EIR_BALLOT = 17,   /* slot transfer: a question to a voter, or to the other end */
     EIR_VERDICT = 18,  /* slot transfer: a voter's answer */
     EIR_INTRODUCTION = 21, /* in front of a PONG: cluster name, shape and state of the sender */
@@ -31,12 +31,12 @@ enum eir_capability {
     EIR_CAN_LEASE = 2,    /* gives promises with its PONGs and keeps them */
     EIR_CAN_ELECTION = 4, /* NACK, OFFSET, parked requests */
     EIR_CAN_FORMATION = 8,
-    EIR_CAN_PLEDGE = 32,   /* renews promises by light messages */
+    EIR_CAN_RENEWAL = 32,   /* renews promises by light messages */
     EIR_CAN_REMEMBER = 16, /* keeps farewells, and reads names of any letters */
     EIR_CAN_YIELD = 64,    /* a primary that hears of a forced election pauses, and shows that */
     EIR_CAN_POSITION = 128, /* writes epochs into its stream, and understands EIR_POSITION */
     EIR_CAN_SUCCESSOR = 256, /* its heartbeats say whether it has a successor: successor.c */
-    EIR_CAN_BEAT = 1024,   /* has a silence timeout, and a desk that answers heartbeats */
+    EIR_CAN_HEARTBEAT = 1024,   /* has a silence timeout, and a desk that answers heartbeats */
     EIR_CAN_TRANSFER = 512, /* votes on slot transfers and config epochs */
     EIR_CAN_INTRODUCTION = 2048,
     EIR_CAN_LOGIN = 4096,  /* proves requirepass (auth.h), and lets a ticket import slots */
@@ -108,28 +108,30 @@ void eir_casts_write(const struct eir_cast *casts, uint32_t count, struct buffer
 /* On success the list is the caller's; NULL when it is empty. */
 NODISCARD enum err eir_casts_read(struct bytes payload, struct eir_cast **casts, uint32_t *count);
 
-/* EIR_FAREWELL */
-#define EIR_FAREWELLS_MAX 256
-struct eir_farewell {
+/* EIR_TOMBSTONE */
+#define EIR_TOMBSTONES_MAX 256
+struct eir_tombstone {
     struct node_id id;
     uint64_t count; /* of words about it: odd, forgotten; even, wanted again */
 };
-void eir_farewells_write(const struct eir_farewell *farewells, uint32_t count, struct buffer *into);
+void eir_tombstones_write(const struct eir_tombstone *tombstones, uint32_t count,
+                          struct buffer *into);
 /* On success the list is the caller's; NULL when it is empty. */
-NODISCARD enum err eir_farewells_read(struct bytes payload, struct eir_farewell **farewells,
-                                      uint32_t *count);
+NODISCARD enum err eir_tombstones_read(struct bytes payload, struct eir_tombstone **tombstones,
+                                       uint32_t *count);
 
-/* EIR_TWIN: the process that is the node. */
-struct eir_twin {
+/* EIR_DUPLICATE_ID: the process that is the node. */
+struct eir_duplicate_id {
     uint64_t incarnation;
     struct address address; /* IP and client port */
 };
-void eir_twin_write(const struct eir_twin *twin, struct buffer *into);
-NODISCARD enum err eir_twin_read(struct bytes payload, struct eir_twin *twin);
+void eir_duplicate_id_write(const struct eir_duplicate_id *duplicate_id, struct buffer *into);
+NODISCARD enum err eir_duplicate_id_read(struct bytes payload,
+                                         struct eir_duplicate_id *duplicate_id);
 
-/* EIR_BEATS: the process that is called. */
-void eir_beats_write(uint64_t incarnation, struct buffer *into);
-NODISCARD enum err eir_beats_read(struct bytes payload, uint64_t *incarnation);
+/* EIR_HEARTBEATS: the process that is called. */
+void eir_heartbeats_write(uint64_t incarnation, struct buffer *into);
+NODISCARD enum err eir_heartbeats_read(struct bytes payload, uint64_t *incarnation);
 
 /* EIR_BALLOT */
 enum ballot_kind {
@@ -164,14 +166,14 @@ struct eir_verdict {
 void eir_verdict_write(const struct eir_verdict *verdict, struct buffer *into);
 NODISCARD enum err eir_verdict_read(struct bytes payload, struct eir_verdict *verdict);
 
-/* The body of a MESSAGE_PLEDGE. */
-struct eir_pledge {
+/* The body of a MESSAGE_RENEWAL. */
+struct eir_renewal {
     bool is_answer;
     uint32_t sequence;   /* of the question */
     uint32_t promise_ms; /* answer: binds so long; 0: no promise */
 };
-void eir_pledge_write(const struct eir_pledge *pledge, struct buffer *into);
-NODISCARD enum err eir_pledge_read(struct bytes payload, struct eir_pledge *pledge);
+void eir_renewal_write(const struct eir_renewal *renewal, struct buffer *into);
+NODISCARD enum err eir_renewal_read(struct bytes payload, struct eir_renewal *renewal);
 
 /* EIR_FORMATION. What a node says of itself, of the nodes that it has heard, and of one set. */
 #define FORMATION_MEMBERS_MAX 4096 /* of a set; also of nodes heard. 16384 slots / 4 */

@@ -53,11 +53,11 @@ struct cluster_message *message_clone(const struct cluster_message *message)
     return copy;
 }
 
-struct cluster_message *message_create_beat(struct beat beat)
+struct cluster_message *message_create_heartbeat(struct heartbeat heartbeat)
 {
-    struct cluster_message *message = message_create(MESSAGE_BEAT);
+    struct cluster_message *message = message_create(MESSAGE_HEARTBEAT);
     message->is_light = true;
-    message->beat = beat;
+    message->heartbeat = heartbeat;
     return message;
 }
 

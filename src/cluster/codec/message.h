@@ -21,8 +21,8 @@ enum message_type {
     /* Ours, sent only to proven Eir peers; the codec maps them to numbers far above. Their kinds
      * stand in eir_messages.h. */
     MESSAGE_EIR = 12,
-    MESSAGE_PLEDGE = 13, /* always light: liveness/renewal.c */
-    MESSAGE_BEAT = 14,   /* always light: liveness/heartbeat.c */
+    MESSAGE_RENEWAL = 13, /* always light: liveness/renewal.c */
+    MESSAGE_HEARTBEAT = 14,   /* always light: liveness/heartbeat.c */
     MESSAGE_TYPE_COUNT
 };
 
@@ -85,17 +85,18 @@ enum eir_flag {
     EIR_IMPORTS = 128, /* a primary without slots that is importing its first one */
 };
 
-#define BEAT_NO_SUCCESSOR UINT64_MAX
+#define HEARTBEAT_NO_SUCCESSOR UINT64_MAX
 
 /* A light heartbeat, or its answer. */
-struct beat {
+struct heartbeat {
     time_ms asked_ms;    /* by the asker's clock; the answer repeats it */
     uint32_t promise_ms; /* answer: binds so long; 0: no promise */
     uint16_t busy_ms;    /* answer: the loop is overdue by so much */
     bool is_answer;
     /* The longer form, between nodes with EIR_CAN_SUCCESSOR: */
     bool is_extended;
-    uint64_t successor_offset; /* question: a replica has acknowledged it; or BEAT_NO_SUCCESSOR */
+    uint64_t
+        successor_offset; /* question: a replica has acknowledged it; or HEARTBEAT_NO_SUCCESSOR */
     uint32_t long_ms;          /* answer: binds so long, until the asker names a successor */
 };
 
@@ -125,7 +126,7 @@ struct cluster_message {
     struct slot_set *subject_slots;  /* UPDATE; owned */
     struct bytes channel;            /* PUBLISH, PUBLISHSHARD; with payload in `body` */
     struct bytes payload;            /* also MODULE and EIR */
-    struct beat beat;                /* BEAT */
+    struct heartbeat heartbeat;                /* BEAT */
     uint64_t module_id;
     uint8_t module_type;
     uint8_t eir_type;                /* EIR: enum eir_type */
@@ -134,7 +135,7 @@ struct cluster_message {
 };
 
 struct cluster_message *message_create(enum message_type type);
-struct cluster_message *message_create_beat(struct beat beat);
+struct cluster_message *message_create_heartbeat(struct heartbeat heartbeat);
 /* Copies both into the message, which must have no body yet. */
 void message_set_body(struct cluster_message *message, struct bytes channel, struct bytes payload);
 struct cluster_message *message_clone(const struct cluster_message *message);

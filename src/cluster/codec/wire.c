@@ -29,10 +29,10 @@
 #define WIRE_VERSION     1
 #define WIRE_LIGHT_BIT   0x8000
 #define WIRE_TYPE_EIR    0x4569
-#define WIRE_TYPE_PLEDGE 0x456a /* light, and what eir_pledge_write makes */
+#define WIRE_TYPE_RENEWAL 0x456a /* light, and what eir_renewal_write makes */
 /* Light. A question is | asked 8 |, extended by | successor's offset 8 |. An answer is
  * | asked 8 | promise 4 | busy 2 |, extended by | long promise 4 |. */
-#define WIRE_TYPE_BEAT   0x4570
+#define WIRE_TYPE_HEARTBEAT   0x4570
 /* 0x4571 is taken: auth.c */
 #define WIRE_NACK_SIZE   16
 #define WIRE_GOSSIP_SIZE 104
@@ -154,10 +154,10 @@ static bool type_of_number(uint16_t number, enum message_type *type)
 {
     if (number == WIRE_TYPE_EIR)
         *type = MESSAGE_EIR;
-    else if (number == WIRE_TYPE_PLEDGE)
-        *type = MESSAGE_PLEDGE;
-    else if (number == WIRE_TYPE_BEAT)
-        *type = MESSAGE_BEAT;
+    else if (number == WIRE_TYPE_RENEWAL)
+        *type = MESSAGE_RENEWAL;
+    else if (number == WIRE_TYPE_HEARTBEAT)
+        *type = MESSAGE_HEARTBEAT;
     else if (number < MESSAGE_EIR)
         *type = (enum message_type)number;
     else
@@ -168,7 +168,7 @@ static bool type_of_number(uint16_t number, enum message_type *type)
 static bool type_may_be_light(enum message_type type)
 {
     return type == MESSAGE_PUBLISH || type == MESSAGE_PUBLISHSHARD || type == MESSAGE_MODULE ||
-           type == MESSAGE_PLEDGE || type == MESSAGE_BEAT;
+           type == MESSAGE_RENEWAL || type == MESSAGE_HEARTBEAT;
 }
 
 static void decode_eir(const char *at, struct eir_header *eir)
@@ -369,28 +369,29 @@ static bool decode_nack(struct bytes header, struct bytes data, struct cluster_m
     return true;
 }
 
-static bool decode_pledge(struct bytes header, struct bytes data, struct cluster_message *message)
+static bool decode_renewal(struct bytes header, struct bytes data, struct cluster_message *message)
 {
     (void)header;
     message_set_body(message, BYTES_EMPTY, data);
     return true;
 }
 
-static bool decode_beat(struct bytes header, struct bytes data, struct cluster_message *message)
+static bool decode_heartbeat(struct bytes header, struct bytes data,
+                             struct cluster_message *message)
 {
     (void)header;
-    struct beat *beat = &message->beat;
-    beat->is_answer = data.size == 14 || data.size == 18;
-    beat->is_extended = data.size == 16 || data.size == 18;
-    if (data.size != 8 && !beat->is_answer && !beat->is_extended) return false;
-    beat->asked_ms = (time_ms)load64(data.data);
-    if (!beat->is_answer) {
-        if (beat->is_extended) beat->successor_offset = load64(data.data + 8);
+    struct heartbeat *heartbeat = &message->heartbeat;
+    heartbeat->is_answer = data.size == 14 || data.size == 18;
+    heartbeat->is_extended = data.size == 16 || data.size == 18;
+    if (data.size != 8 && !heartbeat->is_answer && !heartbeat->is_extended) return false;
+    heartbeat->asked_ms = (time_ms)load64(data.data);
+    if (!heartbeat->is_answer) {
+        if (heartbeat->is_extended) heartbeat->successor_offset = load64(data.data + 8);
         return true;
     }
-    beat->promise_ms = load32(data.data + 8);
-    beat->busy_ms = load16(data.data + 12);
-    if (beat->is_extended) beat->long_ms = load32(data.data + 14);
+    heartbeat->promise_ms = load32(data.data + 8);
+    heartbeat->busy_ms = load16(data.data + 12);
+    if (heartbeat->is_extended) heartbeat->long_ms = load32(data.data + 14);
     return true;
 }
 
@@ -420,8 +421,8 @@ static const decode_function decoders[MESSAGE_TYPE_COUNT] = {
     [MESSAGE_PUBLISHSHARD] = decode_publish,
     [MESSAGE_AUTH_NACK] = decode_nack,
     [MESSAGE_EIR] = decode_own,
-    [MESSAGE_PLEDGE] = decode_pledge,
-    [MESSAGE_BEAT] = decode_beat,
+    [MESSAGE_RENEWAL] = decode_renewal,
+    [MESSAGE_HEARTBEAT] = decode_heartbeat,
 };
 
 /* Only for a whole message whose frame is right. NULL when its contents are not. */
@@ -509,8 +510,8 @@ static uint16_t type_number(const struct cluster_message *message)
 {
     uint16_t number = (uint16_t)message->type;
     if (message->type == MESSAGE_EIR) number = WIRE_TYPE_EIR;
-    if (message->type == MESSAGE_PLEDGE) number = WIRE_TYPE_PLEDGE;
-    if (message->type == MESSAGE_BEAT) number = WIRE_TYPE_BEAT;
+    if (message->type == MESSAGE_RENEWAL) number = WIRE_TYPE_RENEWAL;
+    if (message->type == MESSAGE_HEARTBEAT) number = WIRE_TYPE_HEARTBEAT;
     return message->is_light ? number | WIRE_LIGHT_BIT : number;
 }
 
@@ -671,22 +672,22 @@ static void encode_nack(const struct cluster_message *message, struct buffer *in
     at[8] = (char)message->reason;
 }
 
-static void encode_pledge(const struct cluster_message *message, struct buffer *into)
+static void encode_renewal(const struct cluster_message *message, struct buffer *into)
 {
     buffer_append(into, message->payload);
 }
 
-static void encode_beat(const struct cluster_message *message, struct buffer *into)
+static void encode_heartbeat(const struct cluster_message *message, struct buffer *into)
 {
-    const struct beat *beat = &message->beat;
-    store64(append_zero(into, 8), (uint64_t)beat->asked_ms);
-    if (!beat->is_answer) {
-        if (beat->is_extended) store64(append_zero(into, 8), beat->successor_offset);
+    const struct heartbeat *heartbeat = &message->heartbeat;
+    store64(append_zero(into, 8), (uint64_t)heartbeat->asked_ms);
+    if (!heartbeat->is_answer) {
+        if (heartbeat->is_extended) store64(append_zero(into, 8), heartbeat->successor_offset);
         return;
     }
-    store32(append_zero(into, 4), beat->promise_ms);
-    store16(append_zero(into, 2), beat->busy_ms);
-    if (beat->is_extended) store32(append_zero(into, 4), beat->long_ms);
+    store32(append_zero(into, 4), heartbeat->promise_ms);
+    store16(append_zero(into, 2), heartbeat->busy_ms);
+    if (heartbeat->is_extended) store32(append_zero(into, 4), heartbeat->long_ms);
 }
 
 static void encode_own(const struct cluster_message *message, struct buffer *into)
@@ -713,8 +714,8 @@ static const encode_function encoders[MESSAGE_TYPE_COUNT] = {
     [MESSAGE_PUBLISHSHARD] = encode_publish,
     [MESSAGE_AUTH_NACK] = encode_nack,
     [MESSAGE_EIR] = encode_own,
-    [MESSAGE_PLEDGE] = encode_pledge,
-    [MESSAGE_BEAT] = encode_beat,
+    [MESSAGE_RENEWAL] = encode_renewal,
+    [MESSAGE_HEARTBEAT] = encode_heartbeat,
 };
 
 void wire_encode(const struct cluster_message *message, struct buffer *into)

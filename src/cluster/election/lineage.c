@@ -184,8 +184,8 @@ static bool has_restarted(const struct cluster *cluster, const struct peer *repl
 }
 
 /* Who was asked in vain stands behind the others. */
-static bool is_better_heir(const struct cluster *cluster, const struct peer *peer,
-                           const struct peer *best)
+static bool is_better_successor(const struct cluster *cluster, const struct peer *peer,
+                                const struct peer *best)
 {
     const struct lineage *lineage = &cluster->lineage;
     /* A new epoch shows that the one who was asked is in an election, which may take several tries.
@@ -221,7 +221,7 @@ static struct heirs find_heirs(const struct cluster *cluster)
         if (!has_more(cluster, peer)) continue;
         if (!peer->is_eir)
             heirs.classic++;
-        else if (is_better_heir(cluster, peer, heirs.best))
+        else if (is_better_successor(cluster, peer, heirs.best))
             heirs.best = peer;
     }
     ensure(heirs.unheard <= heirs.known);

@@ -41,7 +41,7 @@ static void forget(struct cluster *cluster)
 {
     move_to(cluster, MANUAL_IDLE, 0);
     cluster->manual.is_handing_over = false;
-    cluster->manual.is_heir = false;
+    cluster->manual.is_successor = false;
     cluster->manual.target = 0;
     cluster->manual.partner = (struct node_id){ { 0 } };
     ensure(!manual_is_running(cluster));
@@ -66,7 +66,7 @@ static void stand_when_caught_up(struct cluster *cluster)
     time_ms until_ms = manual->until_ms;
     move_to(cluster, MANUAL_STANDS, until_ms);
     election_start_manual(cluster, ELECTION_PAUSED,
-                          manual->is_heir ? TAKEOVER_STOP : TAKEOVER_ORDER, until_ms);
+                          manual->is_successor ? TAKEOVER_STOP : TAKEOVER_ORDER, until_ms);
 }
 
 static void catch_up(struct cluster *cluster, uint64_t target)
@@ -168,7 +168,7 @@ static void on_hand_over(struct cluster *cluster, struct peer *sender,
     ensure(cluster->manual.state == MANUAL_IDLE);
     move_to(cluster, MANUAL_ASKED, cluster->now_ms + HAND_OVER_MS);
     cluster->manual.partner = sender->id;
-    cluster->manual.is_heir = true;
+    cluster->manual.is_successor = true;
     trace(cluster, LOG_LEVEL_NOTICE, "my primary stops and hands over at offset %llu",
           (unsigned long long)offer->offset);
     catch_up(cluster, offer->offset);
@@ -343,9 +343,9 @@ static void on_stop_cancelled(struct cluster *cluster)
 
 /* --- a long script --- */
 
-static void on_heir_wanted(struct cluster *cluster)
+static void on_successor_wanted(struct cluster *cluster)
 {
-    ensure(cluster->facts.wants_heir);
+    ensure(cluster->facts.wants_successor);
     if (!peer_is_owner(cluster->me) || manual_is_running(cluster)) return;
     struct peer *heir = find_heir(cluster);
     if (heir != NULL) hand_over(cluster, heir);
@@ -392,7 +392,7 @@ void manual_on_facts(struct cluster *cluster, const struct cluster_facts *before
     if (!before->is_stopping && cluster->facts.is_stopping) on_stopping(cluster);
     if (before->is_stopping && !cluster->facts.is_stopping) on_stop_cancelled(cluster);
     if (cluster->facts.disk_alarms > before->disk_alarms) on_disk_alarm(cluster);
-    if (!before->wants_heir && cluster->facts.wants_heir) on_heir_wanted(cluster);
+    if (!before->wants_successor && cluster->facts.wants_successor) on_successor_wanted(cluster);
     if (!offset_is_final(before) && offset_is_final(&cluster->facts)) on_offset_final(cluster);
 }
 

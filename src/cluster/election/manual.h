@@ -24,7 +24,7 @@ struct manual_failover {
     time_ms until_ms;       /* 0: none runs */
     uint64_t target;        /* CATCHES: the primary's final offset */
     struct node_id partner; /* the primary that I asked, or the replica that I am paused for */
-    bool is_heir;           /* the primary stops and hands over to me */
+    bool is_successor;           /* the primary stops and hands over to me */
     bool is_handing_over;   /* PAUSED because this node stops, or wants an heir */
     bool is_handed_over;    /* CLUSTER_HANDED_OVER was said */
     struct node_id asker;   /* its MFSTART waits for the end of a script, */

@@ -253,7 +253,7 @@ static struct vote_request request_facts(const struct cluster *cluster,
     facts.is_forced = has_force && (!speaks_eir || is_ordered || is_paused);
     /* Who forces an election knows what the candidate lacks. */
     facts.is_promised =
-        is_promised(cluster, primary, is_ordered ? BEAT_NO_SUCCESSOR - 1 : message->offset);
+        is_promised(cluster, primary, is_ordered ? HEARTBEAT_NO_SUCCESSOR - 1 : message->offset);
     facts.is_released = is_hard || is_paused || (is_ordered && !is_me && !can_yield(primary));
     return facts;
 }

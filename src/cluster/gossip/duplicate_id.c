@@ -41,10 +41,11 @@ static void refuse(struct cluster *cluster, const struct peer *peer, struct link
 {
     struct buffer payload;
     buffer_init(&payload);
-    eir_twin_write(&(struct eir_twin){ .incarnation = peer->incarnation, .address = peer->address },
-                   &payload);
+    eir_duplicate_id_write(
+        &(struct eir_duplicate_id){ .incarnation = peer->incarnation, .address = peer->address },
+        &payload);
     struct cluster_message *message = message_start(cluster, MESSAGE_EIR);
-    message->eir_type = EIR_TWIN;
+    message->eir_type = EIR_DUPLICATE_ID;
     message_set_body(message, BYTES_EMPTY, buffer_bytes(&payload));
     send_on_link(cluster, link, message);
     buffer_fini(&payload);
@@ -78,8 +79,8 @@ static void ask_first(struct cluster *cluster, struct peer *peer, struct link *f
     send_on_link(cluster, first, ping);
 }
 
-bool twin_on_message(struct cluster *cluster, struct link *link, struct peer *sender,
-                     const struct cluster_message *message)
+bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct peer *sender,
+                             const struct cluster_message *message)
 {
     if (cluster->options.is_classic || sender == NULL || !message->eir.is_present) return false;
     ensure(sender != cluster->me);
@@ -104,7 +105,7 @@ bool twin_on_message(struct cluster *cluster, struct link *link, struct peer *se
     return true;
 }
 
-void twin_on_link_lost(struct cluster *cluster, struct peer *peer)
+void duplicate_id_on_link_lost(struct cluster *cluster, struct peer *peer)
 {
     if (peer->contest == NULL || link_of_first(cluster, peer) != NULL) return;
     /* It greets again on a new link, and is heard then. */
@@ -115,14 +116,14 @@ void twin_on_link_lost(struct cluster *cluster, struct peer *peer)
 
 /* --- the other side: I may be the second one --- */
 
-static void give_way(struct cluster *cluster, const struct eir_twin *twin)
+static void give_way(struct cluster *cluster, const struct eir_duplicate_id *duplicate_id)
 {
-    cluster->is_twin = true;
+    cluster->is_duplicate_id = true;
     trace(cluster, LOG_LEVEL_WARNING,
           "another process with the id of this node, at %s:%u, is a member of the cluster: this "
           "one serves nobody. Was its data folder copied? Start it without nodes.conf, or after "
           "the other one has ended",
-          twin->address.ip, (unsigned)twin->address.port);
+          duplicate_id->address.ip, (unsigned)duplicate_id->address.port);
     PEERS_EACH(cluster, peer)
     {
         if (peer->outbound != NULL) link_close(cluster, peer->outbound);
@@ -133,12 +134,15 @@ static void give_way(struct cluster *cluster, const struct eir_twin *twin)
     cluster_changed(cluster);
 }
 
-void twin_on_eir(struct cluster *cluster, struct peer *sender,
-                 const struct cluster_message *message)
+void duplicate_id_on_eir(struct cluster *cluster, struct peer *sender,
+                         const struct cluster_message *message)
 {
-    struct eir_twin twin;
-    if (eir_twin_read(message->payload, &twin) != ERR_NONE || cluster->is_twin) return;
-    if (twin.incarnation == cluster->incarnation) return; /* it was my own greeting, overtaken */
+    struct eir_duplicate_id duplicate_id;
+    if (eir_duplicate_id_read(message->payload, &duplicate_id) != ERR_NONE ||
+        cluster->is_duplicate_id)
+        return;
+    if (duplicate_id.incarnation == cluster->incarnation)
+        return; /* it was my own greeting, overtaken */
     sender->refuses_me = true;
     unsigned refusing = 0, accepting = 0;
     PEERS_EACH(cluster, peer)
@@ -149,14 +153,15 @@ void twin_on_eir(struct cluster *cluster, struct peer *sender,
         else if (peer->answered_ms != 0)
             accepting++;
     }
-    bool is_later = cluster->incarnation > twin.incarnation;
-    if (refusing > accepting || (refusing == accepting && is_later)) give_way(cluster, &twin);
+    bool is_later = cluster->incarnation > duplicate_id.incarnation;
+    if (refusing > accepting || (refusing == accepting && is_later))
+        give_way(cluster, &duplicate_id);
 }
 
-bool twin_serves(const struct cluster *cluster, const char **why_not)
+bool duplicate_id_serves(const struct cluster *cluster, const char **why_not)
 {
     ensure(why_not != NULL);
-    if (cluster->is_twin)
+    if (cluster->is_duplicate_id)
         *why_not = "Another process with the id of this node is a member of the cluster";
-    return !cluster->is_twin;
+    return !cluster->is_duplicate_id;
 }

@@ -22,7 +22,7 @@ void first_slot_review(struct cluster *cluster)
     /* It needs a lease from now on, or none any more. */
     lease_on_voters_changed(cluster);
     lease_refresh(cluster);
-    beat_look_soon(cluster);
+    heartbeats_review_soon(cluster);
     cluster_changed(cluster);
 }
 

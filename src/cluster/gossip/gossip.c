@@ -169,7 +169,7 @@ void gossip_send_ping(struct cluster *cluster, struct peer *peer)
     if (message->eir.is_present && is_again) message->eir.flags |= EIR_AGAIN;
     ensure(message->eir.echo == 0);
     send_to_peer(cluster, peer, message);
-    farewell_tell(cluster, peer);
+    tombstones_send(cluster, peer);
     heartbeat_schedule(cluster, peer);
 }
 
@@ -251,9 +251,9 @@ void gossip_broadcast_pong(struct cluster *cluster)
 static bool is_away(struct cluster *cluster, const struct peer *sender, const struct node_id *id)
 {
     if (ban_has(cluster, id)) return true;
-    if (!farewell_holds(cluster, id)) return false;
+    if (!tombstone_exists(cluster, id)) return false;
     if (sender == NULL || (sender->eir_capabilities & EIR_CAN_REMEMBER)) return true;
-    farewell_take_back(cluster, id);
+    tombstone_remove(cluster, id);
     return false;
 }
 

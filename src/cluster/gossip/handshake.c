@@ -88,7 +88,7 @@ void handshake_note_stranger(struct link *link, const struct node_id *id)
 
 void handshake_bind_stranger(struct cluster *cluster, struct link *link)
 {
-    if (link->peer != NULL || link->stranger == NULL || link->is_for_beats) return;
+    if (link->peer != NULL || link->stranger == NULL || link->is_for_heartbeats) return;
     ensure(link->is_inbound);
     struct peer *peer = peers_find(cluster, link->stranger);
     if (peer == NULL || peer == cluster->me || (peer->flags & NODE_HANDSHAKE)) return;
@@ -133,12 +133,12 @@ bool handshake_finish(struct cluster *cluster, struct peer *placeholder,
         return false;
     }
     if (node_id_is_none(&message->sender)) return false;
-    if (placeholder->is_own_idea && farewell_holds(cluster, &message->sender)) {
+    if (placeholder->is_own_idea && tombstone_exists(cluster, &message->sender)) {
         peer_forget(cluster, placeholder);
         return false;
     }
     ban_remove(cluster, &message->sender);
-    farewell_take_back(cluster, &message->sender);
+    tombstone_remove(cluster, &message->sender);
     peers_rename(cluster, placeholder, &message->sender);
     placeholder->flags &= (uint16_t) ~(NODE_HANDSHAKE | NODE_MEET);
     peer_set_role(cluster, placeholder, NODE_PRIMARY); /* its header corrects that */

@@ -35,7 +35,7 @@ void heartbeat_on_due(struct cluster *cluster, struct peer *peer)
     if (heartbeat_is_due(cluster, peer, DUE_CONNECT)) link_connect(cluster, peer);
     if (heartbeat_is_due(cluster, peer, DUE_MEET)) meet_again(cluster, peer);
     if (peer->wants_inbound_ping) gossip_ping_inbound(cluster, peer);
-    if (peer->wants_pledge) pledge_ask(cluster, peer);
+    if (peer->wants_renewal) renewal_ask(cluster, peer);
     if (heartbeat_is_due(cluster, peer, DUE_PING)) gossip_send_ping(cluster, peer);
     heartbeat_schedule(cluster, peer);
 }
@@ -47,8 +47,8 @@ void heartbeat_on_second(struct cluster *cluster)
     ensure(cluster->peer_count > 0);
     time_ms interval_ms = cluster->options.ping_interval_ms;
     /* One PING in five less pays for the bytes of light heartbeats. */
-    bool has_beats = cluster->promises.silence_ms > 0 && cluster->size > 1;
-    if (interval_ms == 0) interval_ms = has_beats ? 1250 : 1000;
+    bool has_heartbeats = cluster->promises.silence_ms > 0 && cluster->size > 1;
+    if (interval_ms == 0) interval_ms = has_heartbeats ? 1250 : 1000;
     cluster_deadline_set(cluster, DEADLINE_SECOND,
                          cluster->now_ms + MIN(MAX(interval_ms, TICK_MS), INT32_MAX));
     if (cluster->options.skips_random_ping) return;

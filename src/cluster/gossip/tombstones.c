@@ -13,54 +13,54 @@
 
 #include "base/number.h"
 
-static bool is_away(const struct eir_farewell *farewell)
+static bool is_away(const struct eir_tombstone *tombstone)
 {
-    return farewell->count % 2 == 1;
+    return tombstone->count % 2 == 1;
 }
 
-static struct eir_farewell *find(const struct cluster *cluster, const struct node_id *id)
+static struct eir_tombstone *find(const struct cluster *cluster, const struct node_id *id)
 {
-    const struct farewells *farewells = &cluster->farewells;
-    ensure(farewells->count <= EIR_FAREWELLS_MAX);
-    for (uint32_t i = 0; i < farewells->count; i++)
-        if (node_id_equal(&farewells->items[i].id, id)) return &farewells->items[i];
+    const struct tombstones *tombstones = &cluster->tombstones;
+    ensure(tombstones->count <= EIR_TOMBSTONES_MAX);
+    for (uint32_t i = 0; i < tombstones->count; i++)
+        if (node_id_equal(&tombstones->items[i].id, id)) return &tombstones->items[i];
     return NULL;
 }
 
-bool farewell_holds(const struct cluster *cluster, const struct node_id *id)
+bool tombstone_exists(const struct cluster *cluster, const struct node_id *id)
 {
-    const struct eir_farewell *farewell = find(cluster, id);
-    return farewell != NULL && is_away(farewell);
+    const struct eir_tombstone *tombstone = find(cluster, id);
+    return tombstone != NULL && is_away(tombstone);
 }
 
-static void take_out(struct farewells *farewells, uint32_t at)
+static void take_out(struct tombstones *tombstones, uint32_t at)
 {
-    ensure(at < farewells->count);
-    memmove(&farewells->items[at], &farewells->items[at + 1],
-            (farewells->count - at - 1) * sizeof(*farewells->items));
-    farewells->count--;
+    ensure(at < tombstones->count);
+    memmove(&tombstones->items[at], &tombstones->items[at + 1],
+            (tombstones->count - at - 1) * sizeof(*tombstones->items));
+    tombstones->count--;
 }
 
 /* The oldest FORGET goes first: that node is hardly still knocking. A MEET that is lost while some
  * member still holds the FORGET before it would cost a living node its place. */
-static void make_room(struct farewells *farewells)
+static void make_room(struct tombstones *tombstones)
 {
-    if (farewells->count < EIR_FAREWELLS_MAX) return;
+    if (tombstones->count < EIR_TOMBSTONES_MAX) return;
     uint32_t at = 0;
-    while (at < farewells->count && !is_away(&farewells->items[at])) at++;
-    take_out(farewells, at < farewells->count ? at : 0);
+    while (at < tombstones->count && !is_away(&tombstones->items[at])) at++;
+    take_out(tombstones, at < tombstones->count ? at : 0);
 }
 
-static void put(struct cluster *cluster, const struct eir_farewell *farewell)
+static void put(struct cluster *cluster, const struct eir_tombstone *tombstone)
 {
-    struct farewells *farewells = &cluster->farewells;
-    struct eir_farewell *old = find(cluster, &farewell->id);
-    ensure(old == NULL || old->count < farewell->count);
-    if (old != NULL) take_out(farewells, (uint32_t)(old - farewells->items));
-    make_room(farewells);
-    if (farewells->items == NULL)
-        farewells->items = memory_alloc(EIR_FAREWELLS_MAX * sizeof(*farewells->items));
-    farewells->items[farewells->count++] = *farewell;
+    struct tombstones *tombstones = &cluster->tombstones;
+    struct eir_tombstone *old = find(cluster, &tombstone->id);
+    ensure(old == NULL || old->count < tombstone->count);
+    if (old != NULL) take_out(tombstones, (uint32_t)(old - tombstones->items));
+    make_room(tombstones);
+    if (tombstones->items == NULL)
+        tombstones->items = memory_alloc(EIR_TOMBSTONES_MAX * sizeof(*tombstones->items));
+    tombstones->items[tombstones->count++] = *tombstone;
 }
 
 /* --- among Eir peers --- */
@@ -70,14 +70,14 @@ static bool remembers(const struct peer *peer)
     return peer->is_eir && (peer->eir_capabilities & EIR_CAN_REMEMBER);
 }
 
-void farewell_tell(struct cluster *cluster, struct peer *peer)
+void tombstones_send(struct cluster *cluster, struct peer *peer)
 {
-    const struct farewells *farewells = &cluster->farewells;
-    if (peer->knows_farewells || farewells->count == 0 || !remembers(peer)) return;
+    const struct tombstones *tombstones = &cluster->tombstones;
+    if (peer->knows_tombstones || tombstones->count == 0 || !remembers(peer)) return;
     struct buffer payload;
     buffer_init(&payload);
-    eir_farewells_write(farewells->items, farewells->count, &payload);
-    peer->knows_farewells = send_eir(cluster, peer, EIR_FAREWELL, buffer_bytes(&payload));
+    eir_tombstones_write(tombstones->items, tombstones->count, &payload);
+    peer->knows_tombstones = send_eir(cluster, peer, EIR_TOMBSTONE, buffer_bytes(&payload));
     buffer_fini(&payload);
 }
 
@@ -87,8 +87,8 @@ static void spread(struct cluster *cluster, const struct peer *teller)
     PEERS_EACH(cluster, peer)
     {
         if (peer == cluster->me || peer == teller) continue;
-        peer->knows_farewells = false;
-        if (peer_is_placed(peer)) farewell_tell(cluster, peer);
+        peer->knows_tombstones = false;
+        if (peer_is_placed(peer)) tombstones_send(cluster, peer);
     }
     cluster_save_later(cluster);
 }
@@ -96,31 +96,31 @@ static void spread(struct cluster *cluster, const struct peer *teller)
 static void say(struct cluster *cluster, const struct node_id *id, uint64_t count)
 {
     ensure(count > 0);
-    put(cluster, &(struct eir_farewell){ .id = *id, .count = count });
+    put(cluster, &(struct eir_tombstone){ .id = *id, .count = count });
     spread(cluster, NULL);
 }
 
-void farewell_say(struct cluster *cluster, const struct node_id *id)
+void tombstone_put(struct cluster *cluster, const struct node_id *id)
 {
     if (cluster->options.is_classic) return;
-    const struct eir_farewell *last = find(cluster, id);
+    const struct eir_tombstone *last = find(cluster, id);
     if (last == NULL || !is_away(last)) say(cluster, id, last == NULL ? 1 : last->count + 1);
 }
 
-void farewell_take_back(struct cluster *cluster, const struct node_id *id)
+void tombstone_remove(struct cluster *cluster, const struct node_id *id)
 {
-    const struct eir_farewell *last = find(cluster, id);
+    const struct eir_tombstone *last = find(cluster, id);
     if (last == NULL || !is_away(last)) return;
     trace(cluster, LOG_LEVEL_NOTICE, "node " ID_FORMAT " was forgotten, and is asked back",
           ID_TEXT(*id));
     say(cluster, id, last->count + 1);
 }
 
-static void obey(struct cluster *cluster, const struct eir_farewell *farewell)
+static void obey(struct cluster *cluster, const struct eir_tombstone *tombstone)
 {
-    struct peer *peer = peers_find(cluster, &farewell->id);
-    if (!is_away(farewell)) {
-        ban_remove(cluster, &farewell->id);
+    struct peer *peer = peers_find(cluster, &tombstone->id);
+    if (!is_away(tombstone)) {
+        ban_remove(cluster, &tombstone->id);
         return;
     }
     if (peer == NULL || peer == cluster->me->primary) return;
@@ -130,15 +130,15 @@ static void obey(struct cluster *cluster, const struct eir_farewell *farewell)
     peer_forget(cluster, peer);
 }
 
-void farewell_on_eir(struct cluster *cluster, struct peer *sender,
-                     const struct cluster_message *message)
+void tombstone_on_eir(struct cluster *cluster, struct peer *sender,
+                      const struct cluster_message *message)
 {
-    struct eir_farewell *heard;
+    struct eir_tombstone *heard;
     uint32_t count;
-    if (eir_farewells_read(message->payload, &heard, &count) != ERR_NONE) return;
+    if (eir_tombstones_read(message->payload, &heard, &count) != ERR_NONE) return;
     bool has_news = false;
     for (uint32_t i = 0; i < count; i++) {
-        const struct eir_farewell *known = find(cluster, &heard[i].id);
+        const struct eir_tombstone *known = find(cluster, &heard[i].id);
         if (known != NULL && known->count >= heard[i].count) continue;
         /* Who says it of a friend of mine has not heard that I live: a MEET will tell. */
         if (node_id_equal(&heard[i].id, &cluster->me->id)) continue;
@@ -151,39 +151,39 @@ void farewell_on_eir(struct cluster *cluster, struct peer *sender,
     if (has_news) spread(cluster, sender);
 }
 
-void farewell_clear(struct cluster *cluster)
+void tombstones_clear(struct cluster *cluster)
 {
-    memory_free(cluster->farewells.items);
-    cluster->farewells = (struct farewells){ 0 };
-    PEERS_EACH(cluster, peer) peer->knows_farewells = false;
+    memory_free(cluster->tombstones.items);
+    cluster->tombstones = (struct tombstones){ 0 };
+    PEERS_EACH(cluster, peer) peer->knows_tombstones = false;
 }
 
 /* --- nodes.conf --- */
 
-void farewell_write(const struct cluster *cluster, struct buffer *into)
+void tombstone_write(const struct cluster *cluster, struct buffer *into)
 {
-    const struct farewells *farewells = &cluster->farewells;
-    ensure(farewells->count <= EIR_FAREWELLS_MAX);
-    for (uint32_t i = 0; i < farewells->count; i++)
+    const struct tombstones *tombstones = &cluster->tombstones;
+    ensure(tombstones->count <= EIR_TOMBSTONES_MAX);
+    for (uint32_t i = 0; i < tombstones->count; i++)
         buffer_printf(into, "%s" ID_FORMAT ":%llu", i > 0 ? "," : "",
-                      ID_TEXT(farewells->items[i].id),
-                      (unsigned long long)farewells->items[i].count);
+                      ID_TEXT(tombstones->items[i].id),
+                      (unsigned long long)tombstones->items[i].count);
 }
 
-bool farewell_read(struct cluster *cluster, struct bytes text)
+bool tombstone_read(struct cluster *cluster, struct bytes text)
 {
-    ensure(cluster->farewells.count == 0);
+    ensure(cluster->tombstones.count == 0);
     while (text.size > 0) {
         ptrdiff_t comma = bytes_index_of(text, ',');
         struct bytes part = comma < 0 ? text : bytes_of(text.data, (size_t)comma);
         text = comma < 0 ? BYTES_EMPTY : bytes_from(text, (size_t)comma + 1);
-        struct eir_farewell farewell;
+        struct eir_tombstone tombstone;
         if (part.size <= NODE_ID_SIZE + 1 || part.data[NODE_ID_SIZE] != ':') return false;
-        if (!node_id_parse(bytes_of(part.data, NODE_ID_SIZE), &farewell.id)) return false;
-        if (!number_parse_unsigned(bytes_from(part, NODE_ID_SIZE + 1), &farewell.count))
+        if (!node_id_parse(bytes_of(part.data, NODE_ID_SIZE), &tombstone.id)) return false;
+        if (!number_parse_unsigned(bytes_from(part, NODE_ID_SIZE + 1), &tombstone.count))
             return false;
-        if (farewell.count == 0 || find(cluster, &farewell.id) != NULL) return false;
-        put(cluster, &farewell);
+        if (tombstone.count == 0 || find(cluster, &tombstone.id) != NULL) return false;
+        put(cluster, &tombstone);
     }
     return true;
 }

@@ -15,26 +15,26 @@ struct banned {
 };
 
 /* The last words about some nodes, the newest at the end. */
-struct farewells {
-    struct eir_farewell *items; /* owned */
+struct tombstones {
+    struct eir_tombstone *items; /* owned */
     uint32_t count;
 };
 
 /* An operator says FORGET here. */
-void farewell_say(struct cluster *cluster, const struct node_id *id);
+void tombstone_put(struct cluster *cluster, const struct node_id *id);
 /* Somebody wants it back: a MEET, or nodes that cannot remember a farewell. */
-void farewell_take_back(struct cluster *cluster, const struct node_id *id);
+void tombstone_remove(struct cluster *cluster, const struct node_id *id);
 /* True while it shall stay away. */
-bool farewell_holds(const struct cluster *cluster, const struct node_id *id);
+bool tombstone_exists(const struct cluster *cluster, const struct node_id *id);
 /* Tells a node what it was not told yet. */
-void farewell_tell(struct cluster *cluster, struct peer *peer);
-void farewell_on_eir(struct cluster *cluster, struct peer *sender,
-                     const struct cluster_message *message);
+void tombstones_send(struct cluster *cluster, struct peer *peer);
+void tombstone_on_eir(struct cluster *cluster, struct peer *sender,
+                      const struct cluster_message *message);
 /* I leave this cluster, and what it decided. */
-void farewell_clear(struct cluster *cluster);
+void tombstones_clear(struct cluster *cluster);
 
 /* nodes.conf: "id:count" for each, with commas between; nothing when there is none. */
-void farewell_write(const struct cluster *cluster, struct buffer *into);
-NODISCARD bool farewell_read(struct cluster *cluster, struct bytes text);
+void tombstone_write(const struct cluster *cluster, struct buffer *into);
+NODISCARD bool tombstone_read(struct cluster *cluster, struct bytes text);
 
 #endif

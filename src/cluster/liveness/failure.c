@@ -50,7 +50,7 @@ static void look_soon(struct cluster *cluster, struct peer *peer)
     heap_set(&cluster->deadlines, &peer->deadline.node, cluster->now_ms);
 }
 
-static void count_anew(struct cluster *cluster)
+static void recount(struct cluster *cluster)
 {
     unsigned heard = peer_is_voter(cluster->me) ? 1 : 0;
     ensure(cluster->deaf_ms > 0);
@@ -242,8 +242,8 @@ static time_ms clearing_ms(const struct cluster *cluster, const struct peer *pee
 bool failure_is_answered(const struct peer *peer)
 {
     ensure(peer_is_failed(peer));
-    bool is_prompt =
-        peer->ping_sent_ms == 0 || (peer->beat.link != NULL && peer->beat.waiting_ms == 0);
+    bool is_prompt = peer->ping_sent_ms == 0 ||
+                     (peer->heartbeat.link != NULL && peer->heartbeat.waiting_ms == 0);
     return peer->answered_ms > 0 && peer->answered_ms >= peer->failed_ms && is_prompt;
 }
 
@@ -325,7 +325,7 @@ uint16_t failure_flags_told(const struct cluster *cluster, const struct peer *pe
 /* Any message ends a suspicion that rests on hard evidence: the process runs. */
 void failure_on_life(struct cluster *cluster, struct peer *peer)
 {
-    if (cluster->deaf_ms != 0) count_anew(cluster);
+    if (cluster->deaf_ms != 0) recount(cluster);
     if (!peer->evidence.is_hard) return;
     peer->evidence.is_hard = false;
     withdraw(cluster, peer);

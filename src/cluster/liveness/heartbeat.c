@@ -22,7 +22,8 @@ static bool is_asked(const struct cluster *cluster, const struct peer *peer)
     const struct peer *me = cluster->me;
     if (peer == me || !peer_is_owner(me) || !peer_is_owner(peer)) return false;
     if (!peer_is_voter(me) && !(peer_is_voter(peer) && position_is_spoken_by(peer))) return false;
-    return promise_is_short(cluster, peer) && !twin_is_out(cluster) && !lineage_is_mute(cluster);
+    return promise_is_short(cluster, peer) && !duplicate_id_is_out(cluster) &&
+           !lineage_is_mute(cluster);
 }
 
 /* Beyond this an answer is late, and so is a loop. */
@@ -33,7 +34,7 @@ static time_ms late_ms(const struct cluster *cluster)
 
 static time_ms waited_ms(const struct cluster *cluster, const struct peer *peer)
 {
-    return peer->beat.waiting_ms == 0 ? 0 : cluster->now_ms - peer->beat.waiting_ms;
+    return peer->heartbeat.waiting_ms == 0 ? 0 : cluster->now_ms - peer->heartbeat.waiting_ms;
 }
 
 /* An answer on the ordinary link is as good. */
@@ -44,12 +45,13 @@ static time_ms unheard_ms(const struct cluster *cluster, const struct peer *peer
 
 static void note_wait(struct cluster *cluster, const struct peer *peer, time_ms wait_ms)
 {
-    struct beats *beats = &cluster->beats;
+    struct heartbeats *heartbeats = &cluster->heartbeats;
     ensure(wait_ms >= 0);
-    beats->longest_wait_ms = MAX(beats->longest_wait_ms, wait_ms);
+    heartbeats->longest_wait_ms = MAX(heartbeats->longest_wait_ms, wait_ms);
     if (wait_ms <= late_ms(cluster)) return;
-    if (beats->warned_ms != 0 && cluster->now_ms < beats->warned_ms + WARN_PERIOD_MS) return;
-    beats->warned_ms = cluster->now_ms;
+    if (heartbeats->warned_ms != 0 && cluster->now_ms < heartbeats->warned_ms + WARN_PERIOD_MS)
+        return;
+    heartbeats->warned_ms = cluster->now_ms;
     trace(cluster, LOG_LEVEL_WARNING,
           "Waited %lld ms for a heartbeat answer from " ID_FORMAT
           ": more than a quarter of cluster-silence-timeout (%lld ms)",
@@ -58,11 +60,11 @@ static void note_wait(struct cluster *cluster, const struct peer *peer, time_ms 
 
 /* --- links --- */
 
-void beat_forget(struct cluster *cluster, struct peer *peer)
+void heartbeats_forget(struct cluster *cluster, struct peer *peer)
 {
-    if (peer->beat.link != NULL) link_close(cluster, peer->beat.link);
-    if (peer->beat.trial != NULL) link_close(cluster, peer->beat.trial);
-    peer->beat = (struct beat_peer){ 0 };
+    if (peer->heartbeat.link != NULL) link_close(cluster, peer->heartbeat.link);
+    if (peer->heartbeat.trial != NULL) link_close(cluster, peer->heartbeat.trial);
+    peer->heartbeat = (struct heartbeat_peer){ 0 };
 }
 
 /* The ordinary link has hung with the other, and would be given a node timeout: too long, if the
@@ -91,24 +93,24 @@ static void restart_pending_connect(struct cluster *cluster, struct peer *peer)
  * new ones are tried beside it. The old one stays, because a busy node accepts no other. */
 static void dial(struct cluster *cluster, struct peer *peer)
 {
-    struct beat_peer *beat = &peer->beat;
+    struct heartbeat_peer *heartbeat = &peer->heartbeat;
     if (!peer_is_placed(peer) || cluster->options.skips_reconnection) return;
     time_ms patience_ms = MIN(MAX(DIAL_MIN_MS, 2 * peer->lease.round_trip_ms), DIAL_MAX_MS);
-    if (beat->trial != NULL && beat->trial->state == LINK_READY)
+    if (heartbeat->trial != NULL && heartbeat->trial->state == LINK_READY)
         patience_ms = MAX(cluster->promises.silence_ms, DIAL_MAX_MS);
-    if (beat->dialed_ms != 0 && cluster->now_ms < beat->dialed_ms + patience_ms) return;
-    if (beat->trial != NULL) link_close(cluster, beat->trial);
-    beat->dialed_ms = cluster->now_ms;
-    link_connect_for_beats(cluster, peer);
+    if (heartbeat->dialed_ms != 0 && cluster->now_ms < heartbeat->dialed_ms + patience_ms) return;
+    if (heartbeat->trial != NULL) link_close(cluster, heartbeat->trial);
+    heartbeat->dialed_ms = cluster->now_ms;
+    link_connect_for_heartbeats(cluster, peer);
 }
 
-void beat_on_link_up(struct cluster *cluster, struct link *link)
+void heartbeats_on_link_up(struct cluster *cluster, struct link *link)
 {
-    ensure(link == link->peer->beat.trial);
+    ensure(link == link->peer->heartbeat.trial);
     struct cluster_message *hello = message_start(cluster, MESSAGE_EIR);
-    hello->eir_type = EIR_BEATS;
+    hello->eir_type = EIR_HEARTBEATS;
     struct buffer payload = { 0 };
-    eir_beats_write(link->peer->incarnation, &payload);
+    eir_heartbeats_write(link->peer->incarnation, &payload);
     message_set_body(hello, BYTES_EMPTY, buffer_bytes(&payload));
     buffer_fini(&payload);
     send_on_link(cluster, link, hello);
@@ -116,85 +118,86 @@ void beat_on_link_up(struct cluster *cluster, struct link *link)
 
 /* Both must know the other's process from the ordinary links, where twins and strangers are found
  * out. */
-void beat_on_hello(struct cluster *cluster, struct link *link, struct peer *sender,
-                   const struct cluster_message *message)
+void heartbeats_on_hello(struct cluster *cluster, struct link *link, struct peer *sender,
+                         const struct cluster_message *message)
 {
     if (!link->is_inbound || link->peer != NULL) return;
     uint64_t called;
-    bool is_for_me = !eir_beats_read(message->payload, &called) && called == cluster->incarnation;
+    bool is_for_me =
+        !eir_heartbeats_read(message->payload, &called) && called == cluster->incarnation;
     if (!is_for_me || sender == NULL || !promise_is_short(cluster, sender) ||
         sender->incarnation != message->eir.incarnation) {
         link_close(cluster, link);
         return;
     }
-    struct cluster_effect *effect = effects_add(cluster, CLUSTER_SEAT);
+    struct cluster_effect *effect = effects_add(cluster, CLUSTER_RESPOND);
     effect->needs_save = false;
     effect->link = link->number;
-    effect->seat = seat_share(promise_open_seat(cluster, sender));
+    effect->grant = lease_grant_share(promise_open_grant(cluster, sender));
     link_forget(cluster, link);
 }
 
 /* --- questions and answers --- */
 
-static void ask_desk(struct cluster *cluster, struct peer *peer)
+static void ask_responder(struct cluster *cluster, struct peer *peer)
 {
-    struct beat question = { .asked_ms = cluster->now_ms,
-                             .is_extended = promise_can_be_long(peer),
-                             .successor_offset = cluster->successor.offset };
-    if (question.successor_offset != BEAT_NO_SUCCESSOR) lease_release_long(cluster);
-    send_on_link(cluster, peer->beat.link, message_create_beat(question));
+    struct heartbeat question = { .asked_ms = cluster->now_ms,
+                                  .is_extended = promise_can_be_long(peer),
+                                  .successor_offset = cluster->successor.offset };
+    if (question.successor_offset != HEARTBEAT_NO_SUCCESSOR) lease_release_long(cluster);
+    send_on_link(cluster, peer->heartbeat.link, message_create_heartbeat(question));
 }
 
 /* Who hears no answers stops asking. Else a primary that is heard but deaf would keep the voters
  * bound by promises that never reach it. */
 static void ask(struct cluster *cluster, struct peer *peer)
 {
-    struct beat_peer *beat = &peer->beat;
-    bool is_well = beat->link != NULL && beat->waiting_ms == 0;
+    struct heartbeat_peer *heartbeat = &peer->heartbeat;
+    bool is_well = heartbeat->link != NULL && heartbeat->waiting_ms == 0;
     if (!is_well || !lease_is_renewable(cluster, peer)) lease_ask(cluster, peer);
-    if (beat->link != NULL && waited_ms(cluster, peer) < 2 * late_ms(cluster))
-        ask_desk(cluster, peer);
-    if (beat->waiting_ms == 0) beat->waiting_ms = cluster->now_ms;
+    if (heartbeat->link != NULL && waited_ms(cluster, peer) < 2 * late_ms(cluster))
+        ask_responder(cluster, peer);
+    if (heartbeat->waiting_ms == 0) heartbeat->waiting_ms = cluster->now_ms;
 }
 
 static void on_welcome(struct cluster *cluster, struct peer *peer)
 {
-    struct beat_peer *beat = &peer->beat;
-    if (beat->link != NULL) link_close(cluster, beat->link);
-    beat->link = beat->trial;
-    beat->trial = NULL;
+    struct heartbeat_peer *heartbeat = &peer->heartbeat;
+    if (heartbeat->link != NULL) link_close(cluster, heartbeat->link);
+    heartbeat->link = heartbeat->trial;
+    heartbeat->trial = NULL;
     renew_ordinary_link(cluster, peer);
-    ask_desk(cluster, peer);
+    ask_responder(cluster, peer);
 }
 
-static void on_answer(struct cluster *cluster, struct peer *peer, const struct beat *answer)
+static void on_answer(struct cluster *cluster, struct peer *peer, const struct heartbeat *answer)
 {
     /* An answer that lay unread while my own loop was held says nothing about the network. */
-    bool was_awake = answer->asked_ms >= cluster->beats.awake_ms &&
-                     cluster->now_ms <= cluster->beats.due_ms + late_ms(cluster) / 4;
+    bool was_awake = answer->asked_ms >= cluster->heartbeats.awake_ms &&
+                     cluster->now_ms <= cluster->heartbeats.due_ms + late_ms(cluster) / 4;
     if (was_awake) note_wait(cluster, peer, cluster->now_ms - answer->asked_ms);
 
     bool is_busy = answer->busy_ms > late_ms(cluster);
-    if (is_busy && !peer->beat.is_busy)
+    if (is_busy && !peer->heartbeat.is_busy)
         trace(cluster, LOG_LEVEL_VERBOSE, "primary " ID_FORMAT " is busy", ID_TEXT(peer->id));
-    peer->beat.is_busy = is_busy;
+    peer->heartbeat.is_busy = is_busy;
     if (waited_ms(cluster, peer) > late_ms(cluster)) restart_pending_connect(cluster, peer);
-    peer->beat.waiting_ms = 0;
+    peer->heartbeat.waiting_ms = 0;
     peer->data_received_ms = cluster->now_ms;
-    lease_on_beat(cluster, peer, answer);
+    lease_on_heartbeat(cluster, peer, answer);
     failure_on_life(cluster, peer);
     /* To be busy delays a failure, but takes none back. */
     if (!is_busy || !peer_is_failed(peer)) failure_on_answer(cluster, peer);
     heartbeat_schedule(cluster, peer);
 }
 
-void beat_on_message(struct cluster *cluster, struct link *link,
-                     const struct cluster_message *message)
+void heartbeats_on_message(struct cluster *cluster, struct link *link,
+                           const struct cluster_message *message)
 {
-    ensure(link->is_for_beats);
-    const struct beat *answer = &message->beat;
-    bool is_answer = message->type == MESSAGE_BEAT && answer->is_answer;
-    if (is_answer && link == link->peer->beat.trial)
+    ensure(link->is_for_heartbeats);
+    const struct heartbeat *answer = &message->heartbeat;
+    bool is_answer = message->type == MESSAGE_HEARTBEAT && answer->is_answer;
+    if (is_answer && link == link->peer->heartbeat.trial)
         on_welcome(cluster, link->peer);
     else if (is_answer && answer->asked_ms >= link->created_ms &&
              answer->asked_ms <= cluster->now_ms)
@@ -208,13 +211,14 @@ void beat_on_message(struct cluster *cluster, struct link *link,
 /* Time in which I did not listen is nobody's silence. */
 static void excuse_my_absence(struct cluster *cluster)
 {
-    time_ms absent_ms = cluster->now_ms - cluster->beats.due_ms;
+    time_ms absent_ms = cluster->now_ms - cluster->heartbeats.due_ms;
     if (absent_ms <= late_ms(cluster) / 4) return;
-    cluster->beats.awake_ms = cluster->now_ms;
+    cluster->heartbeats.awake_ms = cluster->now_ms;
     PEERS_EACH(cluster, peer)
     {
-        if (peer->beat.waiting_ms != 0)
-            peer->beat.waiting_ms = MIN(peer->beat.waiting_ms + absent_ms, cluster->now_ms);
+        if (peer->heartbeat.waiting_ms != 0)
+            peer->heartbeat.waiting_ms =
+                MIN(peer->heartbeat.waiting_ms + absent_ms, cluster->now_ms);
         if (cluster->options.plant == PLANT_BUSY_RENEWS_LEASE && peer->lease.answered_ping_ms > 0)
             peer->lease.answered_ping_ms = cluster->now_ms;
     }
@@ -233,7 +237,7 @@ static bool hears_majority(const struct cluster *cluster)
 
 static void judge(struct cluster *cluster, struct peer *peer)
 {
-    if (peer->beat.waiting_ms == 0 || !peer_is_healthy(peer)) return;
+    if (peer->heartbeat.waiting_ms == 0 || !peer_is_healthy(peer)) return;
     /* Its own questions show that it lives: then only the links to it are cut, its replica's too,
      * and a failover would lose its last writes. No vote could be given before they end anyway. */
     time_ms granted_ms = MIN(promise_granted_ms(peer), cluster->now_ms);
@@ -241,11 +245,11 @@ static void judge(struct cluster *cluster, struct peer *peer)
         peer->data_received_ms = granted_ms;
         heartbeat_schedule(cluster, peer);
     }
-    if (peer->beat.link != NULL) note_wait(cluster, peer, unheard_ms(cluster, peer));
+    if (peer->heartbeat.link != NULL) note_wait(cluster, peer, unheard_ms(cluster, peer));
     time_ms silence_ms = cluster->promises.silence_ms;
     /* From its last answer; but from no more than a round before I asked again. */
-    time_ms since_ms = MAX(peer->answered_ms, peer->beat.waiting_ms - silence_ms / ROUNDS);
-    since_ms = MAX(since_ms, MAX(granted_ms, cluster->beats.deaf_ms));
+    time_ms since_ms = MAX(peer->answered_ms, peer->heartbeat.waiting_ms - silence_ms / ROUNDS);
+    since_ms = MAX(since_ms, MAX(granted_ms, cluster->heartbeats.deaf_ms));
     /* Asked before the timeout has passed, so that the replica's answer is here by then. */
     bool has_successor =
         cluster->now_ms > since_ms + silence_ms / 2 && successor_is_ready(cluster, peer);
@@ -269,46 +273,47 @@ static time_ms next_round_ms(const struct cluster *cluster)
 /* When it wants to be looked at again. */
 static time_ms look_at(struct cluster *cluster, struct peer *peer, bool is_round)
 {
-    bool is_missed = peer->beat.link == NULL || peer->beat.waiting_ms != 0;
+    bool is_missed = peer->heartbeat.link == NULL || peer->heartbeat.waiting_ms != 0;
     if (peer_is_voter(cluster->me)) judge(cluster, peer);
-    if (peer->beat.link == NULL || waited_ms(cluster, peer) > late_ms(cluster)) dial(cluster, peer);
+    if (peer->heartbeat.link == NULL || waited_ms(cluster, peer) > late_ms(cluster))
+        dial(cluster, peer);
     if (is_round) ask(cluster, peer);
-    if (!is_missed || peer_is_failed(peer)) return cluster->beats.round_ms;
+    if (!is_missed || peer_is_failed(peer)) return cluster->heartbeats.round_ms;
     time_ms soon_ms = cluster->now_ms + MAX(cluster->promises.silence_ms / LOOKS, LOOK_MIN_MS);
-    return MIN(soon_ms, cluster->beats.round_ms);
+    return MIN(soon_ms, cluster->heartbeats.round_ms);
 }
 
-void beat_on_deadline(struct cluster *cluster)
+void heartbeats_on_deadline(struct cluster *cluster)
 {
-    struct beats *beats = &cluster->beats;
+    struct heartbeats *heartbeats = &cluster->heartbeats;
     promises_review(cluster);
     excuse_my_absence(cluster);
-    if (!hears_majority(cluster)) beats->deaf_ms = cluster->now_ms;
+    if (!hears_majority(cluster)) heartbeats->deaf_ms = cluster->now_ms;
     /* Voters hear at once that there is a successor now, or none any more. */
-    bool is_round = successor_review(cluster) || cluster->now_ms >= beats->round_ms;
+    bool is_round = successor_review(cluster) || cluster->now_ms >= heartbeats->round_ms;
     if (is_round) {
-        beats->round_ms = next_round_ms(cluster);
+        heartbeats->round_ms = next_round_ms(cluster);
         lease_on_voters_changed(cluster);
     }
-    beats->due_ms = cluster->now_ms + LOOK_MAX_MS;
+    heartbeats->due_ms = cluster->now_ms + LOOK_MAX_MS;
     PEERS_EACH(cluster, peer)
     {
-        if (!promise_is_short(cluster, peer)) promise_close_seat(cluster, peer);
+        if (!promise_is_short(cluster, peer)) promise_close_grant(cluster, peer);
         if (is_asked(cluster, peer)) {
             time_ms due_ms = look_at(cluster, peer, is_round);
-            beats->due_ms = MIN(beats->due_ms, due_ms);
+            heartbeats->due_ms = MIN(heartbeats->due_ms, due_ms);
         } else {
-            if (peer->beat.dialed_ms != 0) renew_ordinary_link(cluster, peer);
-            beat_forget(cluster, peer);
+            if (peer->heartbeat.dialed_ms != 0) renew_ordinary_link(cluster, peer);
+            heartbeats_forget(cluster, peer);
         }
     }
-    ensure(beats->due_ms > cluster->now_ms);
+    ensure(heartbeats->due_ms > cluster->now_ms);
     if (cluster->options.silence_timeout_ms > 0)
-        cluster_deadline_set(cluster, DEADLINE_BEAT, beats->due_ms);
+        cluster_deadline_set(cluster, DEADLINE_HEARTBEAT, heartbeats->due_ms);
 }
 
-void beat_look_soon(struct cluster *cluster)
+void heartbeats_review_soon(struct cluster *cluster)
 {
     if (cluster->options.silence_timeout_ms > 0 || cluster->promises.silence_ms > 0)
-        cluster_deadline_set(cluster, DEADLINE_BEAT, cluster->now_ms);
+        cluster_deadline_set(cluster, DEADLINE_HEARTBEAT, cluster->now_ms);
 }

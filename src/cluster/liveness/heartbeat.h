@@ -8,7 +8,7 @@ struct cluster;
 struct link;
 struct peer;
 
-struct beats {
+struct heartbeats {
     time_ms due_ms;   /* of the next look; a loop that comes later was held up */
     time_ms round_ms; /* of the next questions */
     time_ms awake_ms; /* when my own loop last came back from being held up */
@@ -17,7 +17,7 @@ struct beats {
     time_ms warned_ms;
 };
 
-struct beat_peer {
+struct heartbeat_peer {
     struct link *link;  /* owned by cluster->links: its desk answers there; NULL: none */
     struct link *trial; /* the same: is being made, to take the place of that one */
     time_ms dialed_ms;
@@ -26,16 +26,16 @@ struct beat_peer {
 };
 
 /* Options, roles or health have changed. */
-void beat_look_soon(struct cluster *cluster);
-void beat_on_deadline(struct cluster *cluster);
-void beat_on_link_up(struct cluster *cluster, struct link *link);
+void heartbeats_review_soon(struct cluster *cluster);
+void heartbeats_on_deadline(struct cluster *cluster);
+void heartbeats_on_link_up(struct cluster *cluster, struct link *link);
 /* Whatever arrives on a link that was made for heartbeats. */
-void beat_on_message(struct cluster *cluster, struct link *link,
-                     const struct cluster_message *message);
-/* EIR_BEATS: the link goes to the desk, or is closed. `sender` is NULL when it is unknown. */
-void beat_on_hello(struct cluster *cluster, struct link *link, struct peer *sender,
-                   const struct cluster_message *message);
+void heartbeats_on_message(struct cluster *cluster, struct link *link,
+                           const struct cluster_message *message);
+/* EIR_HEARTBEATS: the link goes to the desk, or is closed. `sender` is NULL when it is unknown. */
+void heartbeats_on_hello(struct cluster *cluster, struct link *link, struct peer *sender,
+                         const struct cluster_message *message);
 /* It is asked no more, or from the beginning. */
-void beat_forget(struct cluster *cluster, struct peer *peer);
+void heartbeats_forget(struct cluster *cluster, struct peer *peer);
 
 #endif

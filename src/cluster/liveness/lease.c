@@ -219,7 +219,7 @@ static void schedule(struct cluster *cluster)
 /* By a light message where that will do: renewal.c. */
 static bool may_be_light(const struct cluster *cluster, const struct peer *peer)
 {
-    if (!(peer->eir_capabilities & EIR_CAN_PLEDGE) || !peer->is_eir) return false;
+    if (!(peer->eir_capabilities & EIR_CAN_RENEWAL) || !peer->is_eir) return false;
     if (peer->lease.promise_ms == 0 || !holds(cluster)) return false;
     return peer_is_connected(peer) && peer->outbound->received_ms != 0;
 }
@@ -230,7 +230,7 @@ static void ask_soon(struct cluster *cluster, struct peer *peer)
         peer_ping_soon(cluster, peer);
         return;
     }
-    peer->wants_pledge = true;
+    peer->wants_renewal = true;
     heap_set(&cluster->deadlines, &peer->deadline.node, cluster->now_ms);
 }
 
@@ -243,7 +243,7 @@ static void ask_inbound(struct cluster *cluster, struct peer *peer)
     if (peer->ping_sent_ms == 0 || cluster->now_ms - peer->ping_sent_ms < late_ms) return;
     if (peer->inbound == NULL || peer->inbound->asked.sequence != 0 || !promises(peer)) return;
     /* Its desk answers, so only its loop is busy. */
-    if (peer->beat.link != NULL && peer->beat.waiting_ms == 0) return;
+    if (peer->heartbeat.link != NULL && peer->heartbeat.waiting_ms == 0) return;
     peer->wants_inbound_ping = true;
     heap_set(&cluster->deadlines, &peer->deadline.node, cluster->now_ms);
 }
@@ -351,7 +351,7 @@ bool lease_is_renewable(const struct cluster *cluster, const struct peer *peer)
     return peer->lease.confirmed_ms >= cluster->lease.resumed_ms;
 }
 
-void lease_on_beat(struct cluster *cluster, struct peer *peer, const struct beat *answer)
+void lease_on_heartbeat(struct cluster *cluster, struct peer *peer, const struct heartbeat *answer)
 {
     if (!lease_is_renewable(cluster, peer) || answer->asked_ms < peer->lease.confirmed_ms) return;
     take_answer(cluster, peer, answer->asked_ms, answer->promise_ms);
@@ -455,17 +455,17 @@ time_ms lease_until_ms(const struct cluster *cluster)
 void cluster_lease_view(const struct cluster *cluster, struct lease_view *view)
 {
     *view = (struct lease_view){ .silence_ms = cluster->promises.silence_ms,
-                                 .longest_wait_ms = cluster->beats.longest_wait_ms };
+                                 .longest_wait_ms = cluster->heartbeats.longest_wait_ms };
     if (!peer_is_owner(cluster->me)) return;
     view->needed = promises_needed(cluster, cluster->lease.voters);
     VOTERS_EACH(cluster, peer)
     {
         if (peer == cluster->me || bound_ms(cluster, peer) <= cluster->now_ms) continue;
-        if (peer->beat.link != NULL)
+        if (peer->heartbeat.link != NULL)
             view->by_heartbeat++;
         else
             view->by_ping++;
-        view->busy += peer->beat.is_busy;
+        view->busy += peer->heartbeat.is_busy;
     }
 }
 

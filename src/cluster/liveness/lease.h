@@ -29,13 +29,13 @@ struct lease_peer {
     time_ms usual_ms;          /* the same of the last answer that did bind it */
     time_ms confirmed_ms;      /* when I last asked its loop, and got a promise */
     time_ms round_trip_ms;     /* of its last answer */
-    struct seat *seat;         /* owned, shared: where my desk answers it; NULL: nowhere */
+    struct lease_grant *grant;         /* owned, shared: where my desk answers it; NULL: nowhere */
     time_ms promised_until_ms; /* until when I shall not vote against it */
     time_ms withheld_until_ms; /* it gets no new promise before that */
     time_ms long_asked_ms;     /* when I last asked and got a long promise (promise.c); 0: none */
     time_ms long_ms;           /* how long that binds it */
     time_ms granted_ms;        /* what seats of it that are closed by now have recorded, */
-    uint64_t successor_offset; /* see seat_granted_ms */
+    uint64_t successor_offset; /* see lease_grant_granted_ms */
     bool is_paused;  /* shows itself paused for a hand-over */
     bool is_opposed; /* I voted against it, or later than it won: that election may still win */
 };
@@ -57,7 +57,7 @@ void lease_init(struct cluster *cluster);
 void lease_on_pong(struct cluster *cluster, struct peer *peer, time_ms ping_sent_ms,
                    time_ms promise_ms);
 /* The same for an answer of its desk. */
-void lease_on_beat(struct cluster *cluster, struct peer *peer, const struct beat *answer);
+void lease_on_heartbeat(struct cluster *cluster, struct peer *peer, const struct heartbeat *answer);
 /* A heartbeat that names a successor is about to leave. */
 void lease_release_long(struct cluster *cluster);
 /* Promises of its desk count. */

@@ -26,14 +26,14 @@ static time_ms long_ms(const struct cluster *cluster)
     return MIN(cluster->options.node_timeout_ms, (time_ms)UINT32_MAX); /* as the wire holds it */
 }
 
-static bool can_beat(const struct peer *peer)
+static bool can_heartbeat(const struct peer *peer)
 {
-    return peer->is_eir && (peer->eir_capabilities & EIR_CAN_BEAT);
+    return peer->is_eir && (peer->eir_capabilities & EIR_CAN_HEARTBEAT);
 }
 
 bool promise_is_short(const struct cluster *cluster, const struct peer *peer)
 {
-    return cluster->promises.silence_ms > 0 && can_beat(peer);
+    return cluster->promises.silence_ms > 0 && can_heartbeat(peer);
 }
 
 static time_ms length_for_ms(const struct cluster *cluster, const struct peer *peer)
@@ -50,7 +50,7 @@ static time_ms silence_wanted_ms(const struct cluster *cluster)
     VOTERS_EACH(cluster, peer)
     {
         bool has_spoken = peer->is_eir || peer->answered_ms > 0;
-        if (peer != cluster->me && has_spoken && !can_beat(peer)) slow++;
+        if (peer != cluster->me && has_spoken && !can_heartbeat(peer)) slow++;
     }
     ensure(slow <= cluster->size);
     if (slow > 0 && cluster->size - slow <= cluster_quorum(cluster)) return 0;
@@ -171,8 +171,9 @@ void promise_withhold(struct cluster *cluster, struct peer *peer)
 
 time_ms promise_end_ms(const struct peer *peer)
 {
-    time_ms at_desk_ms = peer->lease.seat != NULL ? seat_promised_until_ms(peer->lease.seat) : 0;
-    return MAX(peer->lease.promised_until_ms, at_desk_ms);
+    time_ms at_responder_ms =
+        peer->lease.grant != NULL ? lease_grant_promised_until_ms(peer->lease.grant) : 0;
+    return MAX(peer->lease.promised_until_ms, at_responder_ms);
 }
 
 bool promise_binds(const struct cluster *cluster, const struct peer *peer)
@@ -183,20 +184,20 @@ bool promise_binds(const struct cluster *cluster, const struct peer *peer)
     if (cluster->options.plant == PLANT_PROMISE_TOO_SHORT)
         now_ms += length_for_ms(cluster, peer) / 2;
     if (now_ms < promise_end_ms(peer)) return true;
-    return peer->lease.seat != NULL && now_ms < seat_stop_promising(peer->lease.seat);
+    return peer->lease.grant != NULL && now_ms < lease_grant_stop_promising(peer->lease.grant);
 }
 
 /* --- long promises --- */
 
 bool promise_can_be_long(const struct peer *peer)
 {
-    return can_beat(peer) && (peer->eir_capabilities & EIR_CAN_SUCCESSOR);
+    return can_heartbeat(peer) && (peer->eir_capabilities & EIR_CAN_SUCCESSOR);
 }
 
 static time_ms last_grant(const struct peer *peer, uint64_t *successor_offset)
 {
-    const struct seat *seat = peer->lease.seat;
-    time_ms granted_ms = seat != NULL ? seat_granted_ms(seat, successor_offset) : 0;
+    const struct lease_grant *grant = peer->lease.grant;
+    time_ms granted_ms = grant != NULL ? lease_grant_granted_ms(grant, successor_offset) : 0;
     if (granted_ms != 0) return granted_ms;
     *successor_offset = peer->lease.successor_offset;
     return peer->lease.granted_ms;
@@ -211,7 +212,7 @@ time_ms promise_granted_ms(const struct peer *peer)
 uint64_t promise_successor_offset(const struct peer *peer)
 {
     uint64_t offset;
-    return last_grant(peer, &offset) != 0 ? offset : BEAT_NO_SUCCESSOR;
+    return last_grant(peer, &offset) != 0 ? offset : HEARTBEAT_NO_SUCCESSOR;
 }
 
 bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, uint64_t offset)
@@ -224,7 +225,7 @@ bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, 
     time_ms granted_ms = last_grant(peer, &needed);
     /* What it said before my promotion, it said to another voter than the one that I am now. */
     bool is_told = granted_ms != 0 && granted_ms >= promises->past_ms;
-    if (is_told && needed != BEAT_NO_SUCCESSOR && offset >= needed) return false;
+    if (is_told && needed != HEARTBEAT_NO_SUCCESSOR && offset >= needed) return false;
     if (granted_ms != 0 && cluster->now_ms < granted_ms + promises->long_ms) return true;
     if (cluster->options.silence_timeout_ms == 0 || promises->past_ms == 0) return false;
     return cluster->now_ms < promises->past_ms + long_ms(cluster);
@@ -232,27 +233,27 @@ bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, 
 
 /* --- the desk --- */
 
-struct seat *promise_open_seat(struct cluster *cluster, struct peer *peer)
+struct lease_grant *promise_open_grant(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);
-    if (peer->lease.seat != NULL) return peer->lease.seat;
-    cluster->promises.seat_count++;
-    peer->lease.seat = seat_create();
-    return peer->lease.seat;
+    if (peer->lease.grant != NULL) return peer->lease.grant;
+    cluster->promises.grant_count++;
+    peer->lease.grant = lease_grant_create();
+    return peer->lease.grant;
 }
 
-void promise_close_seat(struct cluster *cluster, struct peer *peer)
+void promise_close_grant(struct cluster *cluster, struct peer *peer)
 {
-    struct seat *seat = peer->lease.seat;
-    if (seat == NULL) return;
-    time_ms until_ms = seat_stop_promising(seat);
+    struct lease_grant *grant = peer->lease.grant;
+    if (grant == NULL) return;
+    time_ms until_ms = lease_grant_stop_promising(grant);
     peer->lease.promised_until_ms = MAX(peer->lease.promised_until_ms, until_ms);
     peer->lease.granted_ms = last_grant(peer, &peer->lease.successor_offset);
-    seat_revoke(seat);
-    seat_destroy(seat);
-    peer->lease.seat = NULL;
-    ensure(cluster->promises.seat_count > 0);
-    cluster->promises.seat_count--;
+    lease_grant_revoke(grant);
+    lease_grant_destroy(grant);
+    peer->lease.grant = NULL;
+    ensure(cluster->promises.grant_count > 0);
+    cluster->promises.grant_count--;
 }
 
 /* The desk's answers do not stand behind a save, as the core's own do: it learns of a longer record
@@ -265,23 +266,23 @@ void promises_on_step_begin(struct cluster *cluster)
 void promises_on_step_end(struct cluster *cluster)
 {
     struct promises *promises = &cluster->promises;
-    if (promises->seat_count == 0) return;
+    if (promises->grant_count == 0) return;
     /* After the node timeout was lowered, the longer promises that are under way still bind. */
     if (long_ms(cluster) >= promises->long_ms || cluster->now_ms >= promises->lowered_until_ms) {
         promises->long_ms = long_ms(cluster);
         promises->lowered_until_ms = cluster->now_ms + promises->long_ms + promises->silence_ms;
     }
     /* A node that says nothing on the bus wants to be replaced. */
-    bool is_mute = cluster->save_failed || cluster->is_twin || lineage_is_mute(cluster);
+    bool is_mute = cluster->save_failed || cluster->is_duplicate_id || lineage_is_mute(cluster);
     time_ms length_ms = MIN(promises->silence_ms, promises->durable_ms);
     PEERS_EACH(cluster, peer)
     {
-        if (peer->lease.seat == NULL) continue;
+        if (peer->lease.grant == NULL) continue;
         /* What releases me from a promise is ended by a message to the loop, not to the desk. */
         bool is_released = peer->lease.is_paused || peer->evidence.is_hard;
         bool is_open = may_promise(cluster, peer) && !is_released;
-        seat_set_long_promise(peer->lease.seat, long_ms(cluster));
-        seat_instruct(peer->lease.seat, is_open ? length_ms : 0,
-                      is_mute ? 0 : cluster->beats.due_ms);
+        lease_grant_set_long_promise(peer->lease.grant, long_ms(cluster));
+        lease_grant_instruct(peer->lease.grant, is_open ? length_ms : 0,
+                             is_mute ? 0 : cluster->heartbeats.due_ms);
     }
 }

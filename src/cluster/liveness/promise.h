@@ -18,7 +18,7 @@ struct promises {
     time_ms lowered_until_ms; /* and until when, if it is more than the node timeout */
     time_ms recorded_ms;      /* for nodes.conf: none of mine is longer; 0: the node timeout */
     time_ms durable_ms;       /* that, as far as it is known to be on disk */
-    uint32_t seat_count;
+    uint32_t grant_count;
 };
 
 void promises_init(struct cluster *cluster); /* after nodes.conf was read */
@@ -42,7 +42,7 @@ time_ms promise_end_ms(const struct peer *peer);
 bool promise_can_be_long(const struct peer *peer);
 /* When my desk last promised it anything; 0: never. */
 time_ms promise_granted_ms(const struct peer *peer);
-/* What its last heartbeat said; BEAT_NO_SUCCESSOR also if there was none. */
+/* What its last heartbeat said; HEARTBEAT_NO_SUCCESSOR also if there was none. */
 uint64_t promise_successor_offset(const struct peer *peer);
 /* A long promise keeps me from voting for a replica of it that has this offset. Ask behind
  * promise_binds. */
@@ -50,8 +50,8 @@ bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, 
 /* I must not vote against it. If I may, the desk promises it nothing for the rest of the step. */
 bool promise_binds(const struct cluster *cluster, const struct peer *peer);
 
-struct seat *promise_open_seat(struct cluster *cluster, struct peer *peer); /* borrowed */
-void promise_close_seat(struct cluster *cluster, struct peer *peer);        /* if it has one */
+struct lease_grant *promise_open_grant(struct cluster *cluster, struct peer *peer); /* borrowed */
+void promise_close_grant(struct cluster *cluster, struct peer *peer); /* if it has one */
 
 /* The longest promise that I know to be in use among voters: told with a vote. */
 time_ms promises_longest_ms(const struct cluster *cluster);

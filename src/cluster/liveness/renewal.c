@@ -11,31 +11,33 @@
  * same. */
 #include "cluster/rules.h"
 
-static void send_light(struct cluster *cluster, struct link *link, const struct eir_pledge *pledge)
+static void send_light(struct cluster *cluster, struct link *link,
+                       const struct eir_renewal *renewal)
 {
-    struct cluster_message *message = message_create(MESSAGE_PLEDGE);
+    struct cluster_message *message = message_create(MESSAGE_RENEWAL);
     message->is_light = true;
     struct buffer payload;
     buffer_init(&payload);
-    eir_pledge_write(pledge, &payload);
+    eir_renewal_write(renewal, &payload);
     message_set_body(message, BYTES_EMPTY, buffer_bytes(&payload));
     buffer_fini(&payload);
     send_on_link(cluster, link, message);
 }
 
-void pledge_ask(struct cluster *cluster, struct peer *peer)
+void renewal_ask(struct cluster *cluster, struct peer *peer)
 {
-    peer->wants_pledge = false;
+    peer->wants_renewal = false;
     if (!peer_is_connected(peer) || lineage_is_mute(cluster)) return;
     if (++cluster->ping_sequence == 0) cluster->ping_sequence = 1;
     peer->pings[1] = peer->pings[0];
     peer->pings[0] =
         (struct ping_record){ .sequence = cluster->ping_sequence, .sent_ms = cluster->now_ms };
     if (peer->ping_sent_ms == 0) peer->ping_sent_ms = cluster->now_ms;
-    send_light(cluster, peer->outbound, &(struct eir_pledge){ .sequence = cluster->ping_sequence });
+    send_light(cluster, peer->outbound,
+               &(struct eir_renewal){ .sequence = cluster->ping_sequence });
 }
 
-void pledge_take(struct cluster *cluster, struct peer *peer, uint32_t echo, time_ms promise_ms)
+void renewal_take(struct cluster *cluster, struct peer *peer, uint32_t echo, time_ms promise_ms)
 {
     ensure(peer != cluster->me);
     for (size_t i = 0; i < COUNT_OF(peer->pings); i++) {
@@ -45,22 +47,22 @@ void pledge_take(struct cluster *cluster, struct peer *peer, uint32_t echo, time
     }
 }
 
-void pledge_on_message(struct cluster *cluster, struct link *link, struct peer *sender,
-                       const struct cluster_message *message)
+void renewal_on_message(struct cluster *cluster, struct link *link, struct peer *sender,
+                        const struct cluster_message *message)
 {
-    struct eir_pledge pledge;
+    struct eir_renewal renewal;
     if (cluster->options.is_classic) return;
-    if (eir_pledge_read(message->payload, &pledge) != ERR_NONE) return;
-    if (!pledge.is_answer) {
+    if (eir_renewal_read(message->payload, &renewal) != ERR_NONE) return;
+    if (!renewal.is_answer) {
         if (lineage_is_mute(cluster)) return;
-        pledge.is_answer = true;
-        pledge.promise_ms = (uint32_t)promise_give(cluster, sender);
-        send_light(cluster, link, &pledge);
+        renewal.is_answer = true;
+        renewal.promise_ms = (uint32_t)promise_give(cluster, sender);
+        send_light(cluster, link, &renewal);
         return;
     }
     if (link->is_inbound) return; /* answers come where the question went */
     sender->ping_sent_ms = 0;
-    pledge_take(cluster, sender, pledge.sequence, pledge.promise_ms);
+    renewal_take(cluster, sender, renewal.sequence, renewal.promise_ms);
     failure_on_answer(cluster, sender);
     heartbeat_schedule(cluster, sender);
 }

@@ -9,7 +9,7 @@
 #include "base/memory.h"
 #include <stdatomic.h>
 
-struct seat {
+struct lease_grant {
     atomic_uint owners;
     /* Written by the core. */
     _Atomic time_ms promise_ms;
@@ -24,100 +24,100 @@ struct seat {
     _Atomic uint64_t successor_offset;
 };
 
-struct seat *seat_create(void)
+struct lease_grant *lease_grant_create(void)
 {
-    return seat_share(memory_alloc_zero(sizeof(struct seat)));
+    return lease_grant_share(memory_alloc_zero(sizeof(struct lease_grant)));
 }
 
-struct seat *seat_share(struct seat *seat)
+struct lease_grant *lease_grant_share(struct lease_grant *grant)
 {
-    atomic_fetch_add(&seat->owners, 1);
-    return seat;
+    atomic_fetch_add(&grant->owners, 1);
+    return grant;
 }
 
-void seat_destroy(struct seat *seat)
+void lease_grant_destroy(struct lease_grant *grant)
 {
-    if (seat != NULL && atomic_fetch_sub(&seat->owners, 1) == 1) memory_free(seat);
+    if (grant != NULL && atomic_fetch_sub(&grant->owners, 1) == 1) memory_free(grant);
 }
 
-void seat_instruct(struct seat *seat, time_ms promise_ms, time_ms due_ms)
+void lease_grant_instruct(struct lease_grant *grant, time_ms promise_ms, time_ms due_ms)
 {
     ensure(promise_ms >= 0 && promise_ms <= UINT32_MAX);
-    if (atomic_load(&seat->promise_ms) != promise_ms) atomic_store(&seat->promise_ms, promise_ms);
-    if (atomic_load(&seat->due_ms) != due_ms) atomic_store(&seat->due_ms, due_ms);
+    if (atomic_load(&grant->promise_ms) != promise_ms) atomic_store(&grant->promise_ms, promise_ms);
+    if (atomic_load(&grant->due_ms) != due_ms) atomic_store(&grant->due_ms, due_ms);
 }
 
-time_ms seat_promised_until_ms(const struct seat *seat)
+time_ms lease_grant_promised_until_ms(const struct lease_grant *grant)
 {
-    return atomic_load(&seat->promised_until_ms);
+    return atomic_load(&grant->promised_until_ms);
 }
 
-void seat_set_long_promise(struct seat *seat, time_ms long_ms)
+void lease_grant_set_long_promise(struct lease_grant *grant, time_ms long_ms)
 {
     ensure(long_ms >= 0 && long_ms <= UINT32_MAX);
-    if (atomic_load(&seat->long_ms) != long_ms) atomic_store(&seat->long_ms, long_ms);
+    if (atomic_load(&grant->long_ms) != long_ms) atomic_store(&grant->long_ms, long_ms);
 }
 
-time_ms seat_granted_ms(const struct seat *seat, uint64_t *successor_offset)
+time_ms lease_grant_granted_ms(const struct lease_grant *grant, uint64_t *successor_offset)
 {
-    time_ms granted_ms = atomic_load(&seat->granted_ms);
-    *successor_offset = atomic_load(&seat->successor_offset);
+    time_ms granted_ms = atomic_load(&grant->granted_ms);
+    *successor_offset = atomic_load(&grant->successor_offset);
     return granted_ms;
 }
 
-time_ms seat_stop_promising(struct seat *seat)
+time_ms lease_grant_stop_promising(struct lease_grant *grant)
 {
-    atomic_store(&seat->promise_ms, 0);
-    return seat_promised_until_ms(seat);
+    atomic_store(&grant->promise_ms, 0);
+    return lease_grant_promised_until_ms(grant);
 }
 
-void seat_revoke(struct seat *seat)
+void lease_grant_revoke(struct lease_grant *grant)
 {
-    ensure(atomic_load(&seat->promise_ms) == 0);
-    atomic_store(&seat->is_revoked, true);
+    ensure(atomic_load(&grant->promise_ms) == 0);
+    atomic_store(&grant->is_revoked, true);
 }
 
-bool seat_is_revoked(const struct seat *seat)
+bool lease_grant_is_revoked(const struct lease_grant *grant)
 {
-    return atomic_load(&seat->is_revoked);
+    return atomic_load(&grant->is_revoked);
 }
 
-static time_ms promise(struct seat *seat, time_ms now_ms)
+static time_ms promise(struct lease_grant *grant, time_ms now_ms)
 {
-    time_ms promise_ms = atomic_load(&seat->promise_ms);
+    time_ms promise_ms = atomic_load(&grant->promise_ms);
     if (promise_ms == 0) return 0;
-    if (now_ms + promise_ms > seat_promised_until_ms(seat))
-        atomic_store(&seat->promised_until_ms, now_ms + promise_ms);
-    atomic_store(&seat->granted_ms, now_ms);
-    time_ms allowed_ms = atomic_load(&seat->promise_ms);
+    if (now_ms + promise_ms > lease_grant_promised_until_ms(grant))
+        atomic_store(&grant->promised_until_ms, now_ms + promise_ms);
+    atomic_store(&grant->granted_ms, now_ms);
+    time_ms allowed_ms = atomic_load(&grant->promise_ms);
     return MIN(promise_ms, allowed_ms);
 }
 
-struct cluster_message *seat_welcome(void)
+struct cluster_message *lease_grant_welcome(void)
 {
-    return message_create_beat((struct beat){ .is_answer = true });
+    return message_create_heartbeat((struct heartbeat){ .is_answer = true });
 }
 
-struct cluster_message *seat_answer(struct seat *seat, const struct cluster_message *question,
-                                    time_ms now_ms)
+struct cluster_message *lease_grant_answer(struct lease_grant *grant,
+                                           const struct cluster_message *question, time_ms now_ms)
 {
-    ensure(question->type == MESSAGE_BEAT);
-    time_ms due_ms = atomic_load(&seat->due_ms);
+    ensure(question->type == MESSAGE_HEARTBEAT);
+    time_ms due_ms = atomic_load(&grant->due_ms);
     if (due_ms == 0 || now_ms - due_ms > BUSY_MAX_MS) return NULL;
-    const struct beat *asked = &question->beat;
-    struct beat answer = { .is_answer = true,
-                           .is_extended = asked->is_extended,
-                           .asked_ms = asked->asked_ms,
-                           .busy_ms = (uint16_t)MAX(now_ms - due_ms, 0) };
+    const struct heartbeat *asked = &question->heartbeat;
+    struct heartbeat answer = { .is_answer = true,
+                                .is_extended = asked->is_extended,
+                                .asked_ms = asked->asked_ms,
+                                .busy_ms = (uint16_t)MAX(now_ms - due_ms, 0) };
     /* Questions come over two links while one replaces the other. An older one must not undo what a
      * newer one said. */
-    bool is_newest = asked->asked_ms >= atomic_load(&seat->asked_ms);
+    bool is_newest = asked->asked_ms >= atomic_load(&grant->asked_ms);
     if (is_newest && asked->is_extended) {
-        atomic_store(&seat->asked_ms, asked->asked_ms);
-        atomic_store(&seat->successor_offset, asked->successor_offset);
+        atomic_store(&grant->asked_ms, asked->asked_ms);
+        atomic_store(&grant->successor_offset, asked->successor_offset);
     }
-    answer.promise_ms = (uint32_t)promise(seat, now_ms);
+    answer.promise_ms = (uint32_t)promise(grant, now_ms);
     if (is_newest && asked->is_extended && answer.promise_ms > 0)
-        answer.long_ms = (uint32_t)atomic_load(&seat->long_ms);
-    return message_create_beat(answer);
+        answer.long_ms = (uint32_t)atomic_load(&grant->long_ms);
+    return message_create_heartbeat(answer);
 }

@@ -27,13 +27,13 @@ static time_ms ping_due_ms(const struct cluster *cluster, const struct peer *pee
     if (!peer_is_connected(peer)) return TIME_NEVER;
     /* Playing dead, see lineage.c: looked at again until that is over. */
     if (lineage_is_mute(cluster)) return cluster->now_ms + TICK_MS;
-    if (peer->wants_ping || peer->wants_pledge) return cluster->now_ms;
+    if (peer->wants_ping || peer->wants_renewal) return cluster->now_ms;
     const struct link *link = peer->outbound;
     if (link->greet_after_ms != 0) return link->created_ms + link->greet_after_ms;
     if (peer->ping_sent_ms != 0) return TIME_NEVER;
     ensure(peer != cluster->me);
     /* Where heartbeats show that it lives, a PING is only for news. */
-    time_ms pause_ms = half_timeout_ms(cluster) * (peer->beat.link != NULL ? 2 : 1);
+    time_ms pause_ms = half_timeout_ms(cluster) * (peer->heartbeat.link != NULL ? 2 : 1);
     return peer->pong_received_ms + pause_ms - peer->ping_early_ms;
 }
 
@@ -93,7 +93,7 @@ static time_ms connect_due_ms(const struct cluster *cluster, const struct peer *
 {
     ensure(peer != cluster->me);
     if (peer->outbound != NULL || (peer->flags & NODE_NOADDR)) return TIME_NEVER;
-    if (cluster->options.skips_reconnection || twin_is_out(cluster)) return TIME_NEVER;
+    if (cluster->options.skips_reconnection || duplicate_id_is_out(cluster)) return TIME_NEVER;
     return peer->reconnect_ms;
 }
 

@@ -13,7 +13,7 @@
 
 void successor_init(struct cluster *cluster)
 {
-    cluster->successor = (struct successor){ .offset = BEAT_NO_SUCCESSOR };
+    cluster->successor = (struct successor){ .offset = HEARTBEAT_NO_SUCCESSOR };
 }
 
 /* Keeps the newest sample that is old enough, and all younger ones. */
@@ -39,18 +39,18 @@ bool successor_review(struct cluster *cluster)
     if (!peer_is_owner(cluster->me)) return false;
     take_sample(cluster);
     uint64_t offset = MIN(successor->samples[0].offset, facts->offset);
-    bool had_one = successor->offset != BEAT_NO_SUCCESSOR;
+    bool had_one = successor->offset != HEARTBEAT_NO_SUCCESSOR;
     bool has_one = facts->has_successor && facts->successor_offset >= offset;
     /* Voters that do not hear of it cannot use it, and to say it ends my long lease. */
-    if (!had_one && cluster->beats.deaf_ms == cluster->now_ms) has_one = false;
-    successor->offset = has_one ? offset : BEAT_NO_SUCCESSOR;
-    ensure(has_one == (successor->offset != BEAT_NO_SUCCESSOR));
+    if (!had_one && cluster->heartbeats.deaf_ms == cluster->now_ms) has_one = false;
+    successor->offset = has_one ? offset : HEARTBEAT_NO_SUCCESSOR;
+    ensure(has_one == (successor->offset != HEARTBEAT_NO_SUCCESSOR));
     return has_one != had_one;
 }
 
 bool cluster_lacks_successor(const struct cluster *cluster)
 {
-    return peer_is_owner(cluster->me) && cluster->successor.offset == BEAT_NO_SUCCESSOR;
+    return peer_is_owner(cluster->me) && cluster->successor.offset == HEARTBEAT_NO_SUCCESSOR;
 }
 
 bool successor_is_ready(struct cluster *cluster, const struct peer *primary)
@@ -58,7 +58,7 @@ bool successor_is_ready(struct cluster *cluster, const struct peer *primary)
     ensure(primary != cluster->me);
     /* An earlier release names no offset: any replica that could take over counts. */
     uint64_t offset = promise_can_be_long(primary) ? promise_successor_offset(primary) : 0;
-    if (offset == BEAT_NO_SUCCESSOR || primary->replica_count == 0) return false;
+    if (offset == HEARTBEAT_NO_SUCCESSOR || primary->replica_count == 0) return false;
     /* The replica may be on the machine that has failed: only a fresh answer counts. */
     time_ms fresh_ms = cluster->promises.silence_ms / 2;
     bool is_ready = false;

@@ -16,7 +16,7 @@ struct successor {
         time_ms at_ms;
     } samples[OFFSET_SAMPLES];
     unsigned sample_count;
-    uint64_t offset; /* what my heartbeats say now: struct beat */
+    uint64_t offset; /* what my heartbeats say now: struct heartbeat */
 };
 
 void successor_init(struct cluster *cluster); /* also when my role has changed */

@@ -625,7 +625,7 @@ static void meet_heard(struct cluster *cluster, const struct formation_message *
     for (uint32_t i = 0; i < message->heard_count; i++) {
         const struct formation_heard *heard = &message->heard[i];
         if (peers_find(cluster, &heard->id) != NULL || ban_has(cluster, &heard->id)) continue;
-        if (farewell_holds(cluster, &heard->id)) continue;
+        if (tombstone_exists(cluster, &heard->id)) continue;
         if (heard->address.ip[0] == 0 || heard->address.bus_port == 0) continue;
         seeds_probe(cluster, &heard->address);
     }

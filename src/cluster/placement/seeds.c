@@ -283,7 +283,7 @@ void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *ev
 {
     struct seeds *seeds = &cluster->formation.seeds;
     const struct link *link = formation_is_open(cluster) ? links_find(cluster, event->link) : NULL;
-    if (link == NULL || link->is_for_beats) return;
+    if (link == NULL || link->is_for_heartbeats) return;
     if (link->is_port_check) {
         on_check_result(cluster, event);
         return;

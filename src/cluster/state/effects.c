@@ -21,7 +21,7 @@ void cluster_effects_clear(struct cluster_effects *effects)
     ensure(effects->count <= effects->capacity);
     for (size_t i = 0; i < effects->count; i++) {
         message_destroy(effects->items[i].message);
-        seat_destroy(effects->items[i].seat);
+        lease_grant_destroy(effects->items[i].grant);
         memory_free(effects->items[i].slots);
         memory_free(effects->items[i].text);
     }
@@ -112,10 +112,10 @@ static void fill_eir_header(const struct cluster *cluster, struct eir_header *ei
     ensure(cluster->incarnation != 0);
     eir->is_present = true;
     eir->capabilities = EIR_CAN_EVIDENCE | EIR_CAN_LEASE | EIR_CAN_ELECTION | EIR_CAN_FORMATION |
-                        EIR_CAN_REMEMBER | EIR_CAN_PLEDGE | EIR_CAN_YIELD;
+                        EIR_CAN_REMEMBER | EIR_CAN_RENEWAL | EIR_CAN_YIELD;
     eir->capabilities |= EIR_CAN_TRANSFER | EIR_CAN_POSITION | EIR_CAN_SUCCESSOR;
     eir->capabilities |= EIR_CAN_INTRODUCTION;
-    if (cluster->options.silence_timeout_ms > 0) eir->capabilities |= EIR_CAN_BEAT;
+    if (cluster->options.silence_timeout_ms > 0) eir->capabilities |= EIR_CAN_HEARTBEAT;
     eir->capabilities |= EIR_CAN_LOGIN;
     eir->incarnation = cluster->incarnation;
     eir->cluster_id = cluster->cluster_id;

@@ -14,8 +14,8 @@ enum cluster_effect_type {
     CLUSTER_SEND,      /* link, message */
     CLUSTER_CONNECT,   /* link, address: answer LINK_UP or LINK_REFUSED */
     CLUSTER_CLOSE,     /* link; no LINK_DOWN follows */
-    CLUSTER_SEAT,      /* link, seat: the desk has it from now on (liveness/responder.h); no event
-                          follows */
+    CLUSTER_RESPOND,   /* link, seat: the desk has it from now on (liveness/responder.h); no event
+                       follows */
     CLUSTER_RESOLVE,   /* seed_index */
     CLUSTER_FOLLOW,    /* be a replica of `node` at `address` */
     CLUSTER_LEAD,      /* be a primary: stop replicating; the lineage goes on (replid2) */
@@ -39,8 +39,8 @@ struct cluster_effect {
                         no SAVE; the shell makes one beside the loop, and drops behind that */
     bool leaves_marker; /* SAVE that may wait: the next start must know if it was interrupted */
     uint64_t link;
-    bool is_for_beats; /* CONNECT: the other end will go to a desk */
-    struct seat *seat; /* owned by the list */
+    bool is_for_heartbeats; /* CONNECT: the other end will go to a desk */
+    struct lease_grant *grant; /* owned by the list */
     struct cluster_message *message; /* owned by the list */
     struct node_id node;
     struct address address;

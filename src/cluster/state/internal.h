@@ -106,7 +106,7 @@ struct cluster {
     struct banned *banned; /* owned */
     uint32_t banned_count;
     uint32_t banned_capacity;
-    struct farewells farewells;
+    struct tombstones tombstones;
 
     uint64_t current_epoch;   /* the highest epoch seen; never falls */
     uint64_t last_vote_epoch; /* the last epoch in which this node voted; never falls */
@@ -131,7 +131,7 @@ struct cluster {
     uint32_t suspect_capacity;
     uint32_t suspect_next; /* which one a packet names first, when they are too many for one */
 
-    bool is_twin;         /* another process with my id is the node: I am out */
+    bool is_duplicate_id;         /* another process with my id is the node: I am out */
     bool is_id_saved;     /* this node's id stands in nodes.conf */
     bool is_role_told;    /* the data side knows whom to follow after the start */
     bool save_is_wanted;  /* a SAVE that reveals nothing: at the end of the step */
@@ -156,7 +156,7 @@ struct cluster {
     struct manual_failover manual;
     struct lease lease;
     struct promises promises;
-    struct beats beats;
+    struct heartbeats heartbeats;
     struct successor successor;
     struct formation formation;
     struct lineage lineage;
@@ -271,7 +271,7 @@ void role_promote(struct cluster *cluster, uint64_t config_epoch);
 
 struct link *links_find(const struct cluster *cluster, link_number number);
 void link_connect(struct cluster *cluster, struct peer *peer);
-void link_connect_for_beats(struct cluster *cluster, struct peer *peer); /* its beat.trial */
+void link_connect_for_heartbeats(struct cluster *cluster, struct peer *peer); /* its beat.trial */
 void link_accept(struct cluster *cluster, const struct cluster_event *event);
 void link_ready(struct cluster *cluster, struct link *link, const struct cluster_event *event);
 void link_close(struct cluster *cluster, struct link *link);

@@ -29,28 +29,28 @@ static struct link *link_add(struct cluster *cluster, link_number number, bool i
 
 /* `peer` is NULL for a port check. */
 static struct link *link_dial_address(struct cluster *cluster, const struct address *address,
-                                      struct peer *peer, bool is_for_beats)
+                                      struct peer *peer, bool is_for_heartbeats)
 {
     struct link *link = link_add(cluster, cluster->link_next, false, "", "");
     cluster->link_next += 2;
     link->state = LINK_CONNECTING;
     link->peer = peer;
-    link->is_for_beats = is_for_beats;
+    link->is_for_heartbeats = is_for_heartbeats;
 
     struct cluster_effect *effect = effects_add(cluster, CLUSTER_CONNECT);
     effect->needs_save = false; /* an address, nothing of our state */
     effect->link = link->number;
     if (peer != NULL) effect->node = peer->id;
     effect->address = *address;
-    effect->is_for_beats = is_for_beats;
+    effect->is_for_heartbeats = is_for_heartbeats;
     return link;
 }
 
-static struct link *link_dial(struct cluster *cluster, struct peer *peer, bool is_for_beats)
+static struct link *link_dial(struct cluster *cluster, struct peer *peer, bool is_for_heartbeats)
 {
     ensure(peer != cluster->me);
     ensure(!(peer->flags & NODE_NOADDR));
-    return link_dial_address(cluster, &peer->address, peer, is_for_beats);
+    return link_dial_address(cluster, &peer->address, peer, is_for_heartbeats);
 }
 
 link_number link_check_client_port(struct cluster *cluster, const struct address *address)
@@ -70,10 +70,10 @@ void link_connect(struct cluster *cluster, struct peer *peer)
     if (peer->ping_sent_ms == 0) peer->ping_sent_ms = cluster->now_ms;
 }
 
-void link_connect_for_beats(struct cluster *cluster, struct peer *peer)
+void link_connect_for_heartbeats(struct cluster *cluster, struct peer *peer)
 {
-    ensure(peer->beat.trial == NULL);
-    peer->beat.trial = link_dial(cluster, peer, true);
+    ensure(peer->heartbeat.trial == NULL);
+    peer->heartbeat.trial = link_dial(cluster, peer, true);
 }
 
 void link_accept(struct cluster *cluster, const struct cluster_event *event)
@@ -107,14 +107,14 @@ void link_forget(struct cluster *cluster, struct link *link)
     struct peer *peer = link->peer;
     if (peer != NULL && peer->outbound == link) {
         peer->outbound = NULL;
-        peer->knows_farewells = false; /* they may have been on their way */
+        peer->knows_tombstones = false; /* they may have been on their way */
     }
     if (peer != NULL && peer->inbound == link) {
         peer->inbound = NULL;
         peer->inbound_lost_ms = cluster->now_ms;
     }
-    if (peer != NULL && peer->beat.link == link) peer->beat.link = NULL;
-    if (peer != NULL && peer->beat.trial == link) peer->beat.trial = NULL;
+    if (peer != NULL && peer->heartbeat.link == link) peer->heartbeat.link = NULL;
+    if (peer != NULL && peer->heartbeat.trial == link) peer->heartbeat.trial = NULL;
     ensure(links_find(cluster, link->number) == link);
     number_map_remove(&cluster->links, link->number);
     link_free(link);

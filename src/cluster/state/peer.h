@@ -24,7 +24,7 @@ enum deadline_kind {
     DEADLINE_MIGRATION,
     DEADLINE_TRANSFER,
     DEADLINE_LEASE,
-    DEADLINE_BEAT,
+    DEADLINE_HEARTBEAT,
     DEADLINE_FORMATION,
     DEADLINE_LINEAGE,
     DEADLINE_COUNT
@@ -49,7 +49,7 @@ struct link {
     struct peer *peer; /* borrowed; NULL: accepted, and nobody known spoke on it yet */
     enum link_state state;
     bool is_inbound;
-    bool is_for_beats; /* one of peer->beat: no evidence, and none of the peer's two links */
+    bool is_for_heartbeats; /* one of peer->beat: no evidence, and none of the peer's two links */
     bool is_port_check; /* to a seed's client port: it has no peer, and is closed once it is up */
     uint32_t greet_after_ms; /* outbound: its first PING is due so long after created_ms; 0: sent */
     bool has_extensions; /* a message with MESSAGE_HAS_EXTENSIONS arrived on it */
@@ -124,9 +124,9 @@ struct peer {
     bool was_primary;   /* by its own last word, in the process that runs now */
     bool wants_ping;    /* a PING is due at once (peer_ping_soon) */
     bool wants_inbound_ping; /* the same, on the link that it has opened (lease_ask) */
-    bool wants_pledge;  /* its promise is due for renewal: liveness/renewal.c */
+    bool wants_renewal;  /* its promise is due for renewal: liveness/renewal.c */
     bool leaves_telling; /* of its failure, to others; I do if nobody did (failure.c) */
-    bool knows_farewells; /* was told all that I have: gossip/tombstones.c */
+    bool knows_tombstones; /* was told all that I have: gossip/tombstones.c */
     bool is_own_idea;   /* a placeholder of a seed, which no operator asked for */
     bool refuses_me;    /* it knows another process under my id: gossip/duplicate_id.c */
     bool may_wait;      /* nodes.conf names it, and it was not connected to yet: gossip/ping.c */
@@ -162,7 +162,7 @@ struct peer {
     struct formation_peer formation;
     struct election_peer election;
     struct lease_peer lease;
-    struct beat_peer beat;
+    struct heartbeat_peer heartbeat;
     struct transfer_peer transfer;
 };
 

@@ -68,8 +68,8 @@ bool shard_is_importing(const struct cluster *cluster)
     return cluster->facts.imports_slots;
 }
 
-bool twin_is_out(const struct cluster *cluster)
+bool duplicate_id_is_out(const struct cluster *cluster)
 {
-    ensure(!cluster->is_twin || !cluster->options.is_classic);
-    return cluster->is_twin;
+    ensure(!cluster->is_duplicate_id || !cluster->options.is_classic);
+    return cluster->is_duplicate_id;
 }

@@ -235,8 +235,8 @@ static bool rules_apply(struct acl_user *user, struct acl_rules rules,
 
 /* --- a user ------------------------------------------------------------------------------ */
 
-static struct acl_user *draft_create(struct bytes name, const struct acl_user *before,
-                                     const struct acl_terms *terms)
+static struct acl_user *chunks_create(struct bytes name, const struct acl_user *before,
+                                      const struct acl_terms *terms)
 {
     ensure(acl_is_one_word(name));
     struct acl_user *user = memory_alloc_zero(sizeof(*user) + name.size + 1);
@@ -270,7 +270,7 @@ struct acl_user *acl_user_create(struct bytes name, const struct acl_user *befor
                                  struct acl_error *error)
 {
     *error = (struct acl_error){ .fault = ACL_FAULT_NONE };
-    struct acl_user *user = draft_create(name, before, terms);
+    struct acl_user *user = chunks_create(name, before, terms);
     if (rules_are_whole(user, rules, error) && rules_apply(user, rules, terms, error))
         return user_compile(user, terms);
     acl_user_destroy(user);
@@ -281,7 +281,7 @@ struct acl_user *acl_user_create_default(const struct acl_user *before, struct b
                                          const struct acl_terms *terms)
 {
     static const char *const everything[] = { "on", "~*", "&*", "+@all" };
-    struct acl_user *user = draft_create(ACL_DEFAULT_USER, before, terms);
+    struct acl_user *user = chunks_create(ACL_DEFAULT_USER, before, terms);
     for (size_t i = 0; i < COUNT_OF(everything) && before == NULL; i++)
         rule_apply(user, terms, bytes_text(everything[i]));
     passwords_reset(user, true);

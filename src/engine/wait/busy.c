@@ -48,7 +48,7 @@ static bool passes(const struct call *call, bool is_function, bool is_late)
 }
 
 /* Of the rows that save or load, REPLICAOF and its like are the way out, and are CMD_STALE. */
-static bool needs_whole_data(const struct call *call)
+static bool needs_consistent_keyspace(const struct call *call)
 {
     uint32_t flags = call->entry->flags;
     if (flags & CMD_IS_EXEC) return true;
@@ -59,7 +59,7 @@ static bool needs_whole_data(const struct call *call)
 enum busy_verdict busy_judge(const struct engine *engine, const struct call *call)
 {
     if (engine->slicer.shown.state == SLICES_UNDONE)
-        return needs_whole_data(call) ? BUSY_REFUSES : BUSY_PASSES;
+        return needs_consistent_keyspace(call) ? BUSY_REFUSES : BUSY_PASSES;
     const struct sliced_script *script = engine->slicer.shown.script;
     /* Whoever was told that the script is killed must not hear BUSY next. */
     bool is_late = engine->clock.now_ms >= busy_from_ms(engine) && script->ending == NULL;
@@ -70,7 +70,7 @@ enum busy_verdict busy_judge(const struct engine *engine, const struct call *cal
 void busy_wait(struct engine *engine, struct session *session)
 {
     time_ms until_ms = TIME_NEVER;
-    if (engine->slicer.shown.state == SLICES_MIDWAY)
+    if (engine->slicer.shown.state == SLICES_SUSPENDED)
         until_ms = MAX(busy_from_ms(engine), engine->clock.now_ms + 1);
     session_block(engine, session, BLOCK_SCRIPT, until_ms, NULL);
     list_append(&engine->slicer.waiting, &session->blocked.link);

@@ -5,7 +5,7 @@
 #include "engine/internal.h"
 #include "engine/multi.h"
 
-bool call_answer_later(struct call *call)
+bool call_defer_reply(struct call *call)
 {
     struct session *session = call->session;
     if (session->kind != SESSION_CLIENT) return false;

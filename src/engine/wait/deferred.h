@@ -6,7 +6,7 @@
 
 /* Leaves the answer to engine_answer_blocked. False where something must run behind the call at
  * once: in a script, and in a transaction that goes on. */
-bool call_answer_later(struct call *call);
+bool call_defer_reply(struct call *call);
 /* Keys have arrived elsewhere: deletes them as DEL would, on behalf of the session (or NULL).
  * `argv` is that command. False while writes are paused: nothing was done. */
 bool engine_delete_moved(struct engine *engine, struct session *session, uint32_t db, uint32_t argc,

@@ -18,7 +18,8 @@ static bool request_must_wait(struct engine *engine, uint32_t db, const struct c
         const struct key_place *place = &engine->places.items[i];
         if (place->flags & (KEY_RO | KEY_OW)) continue;
         struct key key = keyspace_key(engine->keyspace, db, argv[place->index]);
-        if (!pictures_make_way(engine->keyspace, &key, &engine->edits.pieces)) return true;
+        if (!snapshot_iterators_make_way(engine->keyspace, &key, &engine->edits.pieces))
+            return true;
     }
     return false;
 }
@@ -31,7 +32,7 @@ bool edits_must_wait(const struct call *call)
     /* Who is served after BLPOP and the like must get its element before anybody else does. */
     if (engine->waiting.served != NULL) return false;
     if (engine->edits.turn != engine->turn)
-        engine->edits = (struct edits){ .turn = engine->turn, .pieces = PICTURE_PIECES_A_TURN };
+        engine->edits = (struct edits){ .turn = engine->turn, .pieces = ITERATOR_PIECES_PER_TURN };
     if (!(call->entry->flags & CMD_IS_EXEC))
         return !(session->flags & SESSION_MULTI) &&
                request_must_wait(engine, session->db, call->entry, call->argv, call->argc);

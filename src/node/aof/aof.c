@@ -37,7 +37,7 @@ void aof_init(struct node *node)
 {
     struct aof *aof = node->aof;
     struct aof_home home = { .disk = node->options.disk,
-                             .folder = node->config->appenddirname,
+                             .directory = node->config->appenddirname,
                              .stem = node->config->appendfilename };
     aof->writer = aof_writer_create(&home, node->options.process_id);
     aof->status = aof_writer_status(aof->writer);
@@ -153,13 +153,13 @@ static bool must_writers_wait(const struct node *node)
 }
 
 /* The readers of a replica do not suffer from its disk: the primary has what they read. */
-static enum unsafe_tracking replies_to_hold(const struct node *node)
+static enum uncommitted_tracking replies_to_hold(const struct node *node)
 {
     const struct aof *aof = node->aof;
-    if (!aof->is_relied_on) return UNSAFE_NOTHING;
+    if (!aof->is_relied_on) return UNCOMMITTED_NOTHING;
     if (node_is_replica(node) && (aof->state != AOF_ON || aof->trouble != NULL))
-        return UNSAFE_NOTHING;
-    return aof->policy == CONFIG_FSYNC_ALWAYS ? UNSAFE_READS_AND_WRITES : UNSAFE_WRITES;
+        return UNCOMMITTED_NOTHING;
+    return aof->policy == CONFIG_FSYNC_ALWAYS ? UNCOMMITTED_READS_AND_WRITES : UNCOMMITTED_WRITES;
 }
 
 void aof_before_clients(struct node *node)
@@ -169,7 +169,7 @@ void aof_before_clients(struct node *node)
     bool is_suspended = node->config->no_appendfsync_on_rewrite && snapshots_use_disk(node);
     aof->policy = is_suspended ? CONFIG_FSYNC_NO : node->config->appendfsync;
     aof_look_for_trouble(node);
-    engine_track_unsafe(node->engine, replies_to_hold(node));
+    engine_track_uncommitted(node->engine, replies_to_hold(node));
     /* Those who wait were promised the disk, whatever has changed since. */
     if (aof->policy != CONFIG_FSYNC_ALWAYS && engine_safe_write(node->engine) < aof->sync_writes)
         aof->wants_sync = true;
@@ -200,7 +200,7 @@ static time_ms sync_due_ms(const struct node *node)
 static time_ms line_due_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;
-    if (!aof->status.is_untold || aof->is_syncing) return TIME_NEVER;
+    if (!aof->status.is_sync_record_pending || aof->is_syncing) return TIME_NEVER;
     if (aof->policy == CONFIG_FSYNC_NO) return aof->sync_began_ms + SYNC_PERIOD_MS;
     return aof->status.is_unsynced ? TIME_NEVER : aof->handed_ms + IDLE_PERIOD_MS;
 }
@@ -211,7 +211,7 @@ time_ms aof_deadline(const struct node *node)
     if (aof->feed.batch == NULL || aof->jobs > 0) return TIME_NEVER;
     if (aof->status.err) return aof->moved_ms + RETRY_PERIOD_MS;
     if (aof->policy == CONFIG_FSYNC_ALWAYS && aof->feed.batch->size > 0 &&
-        aof_gather_waits(&aof->gather, node->options.ticks(), aof->fed_writes))
+        group_commit_waits(&aof->gather, node->options.ticks(), aof->fed_writes))
         return node->clock.now_ms + 1;
     if (aof->policy != CONFIG_FSYNC_ALWAYS && aof->feed.batch->size > 0 &&
         aof->fed_writes > MAX(engine_safe_write(node->engine), aof->status.written_writes))
@@ -297,7 +297,7 @@ void aof_turn(struct node *node)
         return;
     }
     aof->fed_writes =
-        MAX(aof->fed_writes, engine_last_write(node->engine, !node_data_are_whole(node)));
+        MAX(aof->fed_writes, engine_last_write(node->engine, !node_keyspace_is_consistent(node)));
     if (aof->move != AOF_STAYS) aof_move_turn(node);
     if (aof->move == AOF_STAYS && node->config->appendonly != (aof->state != AOF_OFF))
         follow_option(node);

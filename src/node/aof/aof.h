@@ -1,6 +1,6 @@
 /* The running append log, as the loop sees it.
  *
- *     backlog -> feed.c: a batch -> jobs.c: a job -> persist/aof/writer.c, on LANE_LOG
+ *     backlog -> feed.c: a batch -> jobs.c: a job -> persist/aof/writer.c, on QUEUE_AOF
  *                                       aof.c: when; what is safe; who waits  <- its status
  *                                       rewrite.c: a new base */
 #ifndef EIR_NODE_AOF_AOF_H
@@ -12,7 +12,7 @@
 #include "node/aof/move.h"
 #include "persist/aof/writer.h"
 
-struct unsafe_reply;
+struct uncommitted_reply;
 
 /* How long anybody waits for the disk. */
 #define AOF_PATIENCE_MS 10000
@@ -57,7 +57,7 @@ struct aof {
     bool is_relied_on;         /* it was AOF_ON, or was to be from the start */
     struct aof_writer *writer; /* owned; the lane's while a job is out */
     struct aof_feed feed;
-    struct aof_gather gather;
+    struct group_commit gather;
     struct aof_rewrite rewrite;
     uint64_t
         fed_writes; /* engine/wait/uncommitted.h: the stream or the batch has all up to this one */
@@ -118,7 +118,7 @@ uint64_t aof_queued(const struct node *node);
 uint64_t aof_unwritten(const struct node *node);
 time_ms aof_oldest_age_ms(const struct node *node);
 /* It waits no longer. */
-bool aof_is_overdue(const struct node *node, const struct unsafe_reply *reply);
+bool aof_is_overdue(const struct node *node, const struct uncommitted_reply *reply);
 /* How often AOF_PATIENCE_MS has passed since writes are refused. */
 unsigned aof_alarms(const struct node *node);
 

@@ -7,7 +7,7 @@
 #define WAIT_MAX_NS 2000000
 #define SKIPS       8
 
-void aof_gather_sync_begins(struct aof_gather *gather, uint64_t now_ns, uint64_t writes)
+void group_commit_sync_begins(struct group_commit *gather, uint64_t now_ns, uint64_t writes)
 {
     bool was_in_vain = writes + gather->answered / 2 < gather->goal;
     if (was_in_vain) gather->skips = SKIPS;
@@ -17,7 +17,7 @@ void aof_gather_sync_begins(struct aof_gather *gather, uint64_t now_ns, uint64_t
     gather->covered = writes;
 }
 
-void aof_gather_sync_ended(struct aof_gather *gather, uint64_t now_ns, uint64_t writes)
+void group_commit_sync_ended(struct group_commit *gather, uint64_t now_ns, uint64_t writes)
 {
     uint64_t took_ns = now_ns - gather->began_ns;
     if (gather->skips > 0) {
@@ -28,7 +28,7 @@ void aof_gather_sync_ended(struct aof_gather *gather, uint64_t now_ns, uint64_t 
     }
 }
 
-bool aof_gather_waits(const struct aof_gather *gather, uint64_t now_ns, uint64_t writes)
+bool group_commit_waits(const struct group_commit *gather, uint64_t now_ns, uint64_t writes)
 {
     return writes < gather->goal && now_ns < gather->until_ns;
 }

@@ -13,7 +13,7 @@
 #include "base/units.h"
 
 /* Counts are numbers of writes (engine/wait/uncommitted.h). All zero: no wait. */
-struct aof_gather {
+struct group_commit {
     uint64_t began_ns; /* the last sync */
     uint64_t covered;  /* by it, and by those before */
     uint64_t answered; /* by it alone */
@@ -22,8 +22,8 @@ struct aof_gather {
     unsigned skips; /* so many syncs are not waited behind */
 };
 
-void aof_gather_sync_begins(struct aof_gather *gather, uint64_t now_ns, uint64_t writes);
-void aof_gather_sync_ended(struct aof_gather *gather, uint64_t now_ns, uint64_t writes);
-bool aof_gather_waits(const struct aof_gather *gather, uint64_t now_ns, uint64_t writes);
+void group_commit_sync_begins(struct group_commit *gather, uint64_t now_ns, uint64_t writes);
+void group_commit_sync_ended(struct group_commit *gather, uint64_t now_ns, uint64_t writes);
+bool group_commit_waits(const struct group_commit *gather, uint64_t now_ns, uint64_t writes);
 
 #endif

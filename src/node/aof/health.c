@@ -114,7 +114,7 @@ unsigned aof_alarms(const struct node *node)
     return (unsigned)((node->clock.now_ms - node->aof->trouble_since_ms) / AOF_PATIENCE_MS);
 }
 
-bool aof_is_overdue(const struct node *node, const struct unsafe_reply *reply)
+bool aof_is_overdue(const struct node *node, const struct uncommitted_reply *reply)
 {
     const struct aof *aof = node->aof;
     if (reply->write <= aof->void_writes) return true;

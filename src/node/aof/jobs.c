@@ -30,7 +30,7 @@ static void order_done(struct node *node, struct node_job *job)
     ensure(aof->jobs > 0);
     if (order->flush.syncs) {
         aof->sync_jobs--;
-        aof_gather_sync_ended(&aof->gather, node->options.ticks(), aof->fed_writes);
+        group_commit_sync_ended(&aof->gather, node->options.ticks(), aof->fed_writes);
         aof->sync_took_ms = node->clock.now_ms - aof->sync_began_ms;
     }
     aof->moved_ms = node->clock.now_ms;
@@ -59,7 +59,7 @@ static struct aof_order *order_create(struct node *node, bool syncs, bool tells_
     struct aof *aof = node->aof;
     struct aof_order *order = memory_alloc_zero(sizeof(*order));
     order->job = (struct node_job){
-        .lane = LANE_LOG, .run = order_run, .done = order_done, .destroy = order_destroy
+        .queue = QUEUE_AOF, .run = order_run, .done = order_done, .destroy = order_destroy
     };
     order->writer = aof->writer;
     order->run = aof->run;
@@ -70,7 +70,7 @@ static struct aof_order *order_create(struct node *node, bool syncs, bool tells_
     if (aof->jobs++ == 0) aof->moved_ms = node->clock.now_ms;
     if (syncs) {
         aof->sync_jobs++;
-        aof_gather_sync_begins(&aof->gather, node->options.ticks(), aof->fed_writes);
+        group_commit_sync_begins(&aof->gather, node->options.ticks(), aof->fed_writes);
         if (!aof->is_syncing) aof->sync_began_ms = node->clock.now_ms;
     }
     return order;
@@ -99,7 +99,7 @@ struct aof_order *aof_order(struct node *node, bool syncs)
     if (aof->is_syncing)
         list_append(&aof->deferred, &order->job.link);
     else
-        node_run_beside(node, &order->job);
+        node_submit_job(node, &order->job);
     return order;
 }
 
@@ -109,7 +109,7 @@ void aof_orders_release(struct node *node)
     LIST_EACH(&node->aof->deferred, struct node_job, job, link)
     {
         list_remove(&job->link);
-        node_run_beside(node, job);
+        node_submit_job(node, job);
     }
 }
 
@@ -140,7 +140,7 @@ static void sync_done(struct node *node, struct node_job *job)
     order->run = sync->run;
     order->ends_sync = true;
     order->sync_err = sync->err;
-    node_run_beside(node, &order->job);
+    node_submit_job(node, &order->job);
     aof_orders_release(node);
 }
 
@@ -157,14 +157,14 @@ static void then_sync_begun(struct node *node, struct aof_order *order)
     }
     struct sync_job *sync = memory_alloc(sizeof(*sync));
     *sync = (struct sync_job){
-        .job = { .lane = LANE_LOG_SYNC,
+        .job = { .queue = QUEUE_AOF_SYNC,
                  .run = sync_run,
                  .done = sync_done,
                  .destroy = sync_destroy },
         .sync = order->sync,
         .run = order->run,
     };
-    node_run_beside(node, &sync->job);
+    node_submit_job(node, &sync->job);
 }
 
 struct aof_order *aof_order_append(struct node *node, bool begins_sync)
@@ -179,7 +179,7 @@ struct aof_order *aof_order_append(struct node *node, bool begins_sync)
         order->then = then_sync_begun;
         aof->sync_began_ms = node->clock.now_ms;
     }
-    node_run_beside(node, &order->job);
+    node_submit_job(node, &order->job);
     return order;
 }
 

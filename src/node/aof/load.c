@@ -29,7 +29,7 @@
 void aof_load_pass_over(const struct node *node)
 {
     struct aof_home home = aof_home_of(node);
-    struct aof_path found = aof_folder_find(&home);
+    struct aof_path found = aof_directory_find(&home);
     if (found.text[0] == 0) return;
     log_warning("The append log %s is not loaded and left alone, because appendonly is no",
                 found.text);
@@ -46,31 +46,31 @@ static enum err take_lock(struct aof_load *load, const struct node *node, char *
             break;
         if (waited_ms == 0)
             log_warning("The append log in %s is in use by %s: waiting up to %d seconds",
-                        home.folder, holder, LOCK_PATIENCE_MS / 1000);
+                        home.directory, holder, LOCK_PATIENCE_MS / 1000);
         node->options.wait_us((time_us)LOCK_RETRY_MS * 1000);
     }
     if (err == ERR_LOCKED)
         snprintf(why, AOF_REASON_SIZE,
                  "Fatal error: the append log in %.60s is locked by %s. Stop that server, or give "
                  "this one a 'dir' or 'appenddirname' of its own.",
-                 home.folder, holder);
+                 home.directory, holder);
     else if (err)
         snprintf(why, AOF_REASON_SIZE, "Can't open or create append-only dir %.100s: %s",
-                 home.folder, err_text(err));
+                 home.directory, err_text(err));
     return err;
 }
 
 static enum err check_unlisted(const struct aof_load *load, const struct node *node, char *why)
 {
     struct aof_home home = aof_home_of(node);
-    struct aof_path unlisted = aof_folder_find_unlisted(&home, &load->manifest);
+    struct aof_path unlisted = aof_directory_find_unlisted(&home, &load->manifest);
     if (unlisted.text[0] == 0) return ERR_NONE;
     if (load->manifest.count == 0) {
         log_warning(
             "Found %s, but not the manifest %s. Nothing was changed. Put the manifest back; "
             "or, to start without the data of the AOF, run in %s: mv '%s' '%s.unused'",
-            unlisted.text, aof_manifest_path(&home).text, node->config->dir, home.folder,
-            home.folder);
+            unlisted.text, aof_manifest_path(&home).text, node->config->dir, home.directory,
+            home.directory);
         snprintf(why, AOF_REASON_SIZE, "Fatal error: the AOF has lost its manifest. Exiting.");
         return ERR_INVALID;
     }
@@ -90,7 +90,7 @@ enum err aof_load_open(struct aof_load *load, struct node *node, char *why)
     enum err err = take_lock(load, node, why);
     if (err) return err;
     bool is_upgraded;
-    err = aof_folder_open(&home, &load->manifest, &is_upgraded, why);
+    err = aof_directory_open(&home, &load->manifest, &is_upgraded, why);
     if (err) {
         log_warning("*** FATAL AOF MANIFEST FILE ERROR *** %s", aof_manifest_path(&home).text);
         return err;
@@ -99,7 +99,7 @@ enum err aof_load_open(struct aof_load *load, struct node *node, char *why)
     if (err) return err;
     if (is_upgraded)
         log_notice("Successfully migrated an old-style AOF into the AOF directory (%s).",
-                   home.folder);
+                   home.directory);
     err = aof_replay_init(&load->replay, node, &load->manifest);
     if (err) snprintf(why, AOF_REASON_SIZE, "Fatal error loading the append log. Exiting.");
     load->has_data = !load->replay.is_done;
@@ -176,7 +176,7 @@ bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
         return false;
     int64_t created_s;
     struct snapshot_lineage lineage;
-    enum err err = intake_peek(node, snapshot, &created_s, &lineage);
+    enum err err = rdb_load_peek(node, snapshot, &created_s, &lineage);
     if (err == ERR_NOT_FOUND) return false;
     if (err == ERR_MALFORMED || err == ERR_TRUNCATED) {
         log_warning("%s is no snapshot (%s): going on with the append log", snapshot,
@@ -224,7 +224,7 @@ static void compare_data(struct aof_load *load, struct node *node)
 enum err aof_load_choose(struct aof_load *load, struct node *node)
 {
     const char *snapshot = node->config->dbfilename;
-    const char *folder = load->replay.home.folder;
+    const char *directory = load->replay.home.directory;
     compare_data(load, node);
     if (load->has_data) log_notice("%s and the append log hold the same data", snapshot);
     if (load->has_data || load->age == AOF_SNAPSHOT_DESCENDS) return ERR_NONE;
@@ -236,7 +236,7 @@ enum err aof_load_choose(struct aof_load *load, struct node *node)
                 node->config->dir, snapshot, snapshot);
     log_warning("To start from the snapshot, which is right if the data were last changed with "
                 "'appendonly no', run in %s: mv '%s' '%s.unused'",
-                node->config->dir, folder, folder);
+                node->config->dir, directory, directory);
     return ERR_INVALID;
 }
 
@@ -317,15 +317,16 @@ static enum err begin_log(struct aof_load *load, struct node *node)
 {
     const struct aof_home *home = &load->replay.home;
     struct aof_path aside;
-    enum err err = aof_folder_set_aside(home, &load->manifest, node->clock.wall_ms / 1000, &aside);
+    enum err err =
+        aof_directory_set_aside(home, &load->manifest, node->clock.wall_ms / 1000, &aside);
     if (err) {
-        log_warning("Can't move the old append log from %s to %s: %s", home->folder, aside.text,
+        log_warning("Can't move the old append log from %s to %s: %s", home->directory, aside.text,
                     err_text(err));
         return err;
     }
     if (aside.text[0] != 0)
         log_warning("The append log in %s %s: it was renamed to %s, and a new one begins",
-                    home->folder,
+                    home->directory,
                     load->manifest.count > 0 ? "is older than the snapshot" : "has no manifest",
                     aside.text);
     struct file *lock = load->lock;
@@ -336,8 +337,8 @@ static enum err begin_log(struct aof_load *load, struct node *node)
 
 enum err aof_load_finish(struct aof_load *load, struct node *node)
 {
-    size_t removed = aof_folder_tidy(&load->replay.home);
+    size_t removed = aof_directory_clean(&load->replay.home);
     if (removed > 0)
-        log_notice("Removed %zu temporary files from %s", removed, load->replay.home.folder);
+        log_notice("Removed %zu temporary files from %s", removed, load->replay.home.directory);
     return load->has_data ? resume_log(load, node) : begin_log(load, node);
 }

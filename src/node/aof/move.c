@@ -22,7 +22,7 @@ static void close_log(struct node *node)
 {
     struct aof *aof = node->aof;
     aof_rewrite_cancel(node);
-    if (aof->rewrite.state != REWRITE_IDLE || !node_data_are_whole(node)) return;
+    if (aof->rewrite.state != REWRITE_IDLE || !node_keyspace_is_consistent(node)) return;
     aof_stop_recording(node);
     (void)aof_order_close(node);
     /* The old disk's trouble may be the very reason for the move. */

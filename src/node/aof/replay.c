@@ -14,7 +14,7 @@
 struct aof_home aof_home_of(const struct node *node)
 {
     return (struct aof_home){ .disk = node->options.disk,
-                              .folder = node->config->appenddirname,
+                              .directory = node->config->appenddirname,
                               .stem = node->config->appendfilename };
 }
 
@@ -35,7 +35,7 @@ static enum err open_part(struct aof_replay *replay, const struct aof_part *part
 
 static void close_part(struct aof_replay *replay)
 {
-    intake_fini(&replay->intake);
+    rdb_load_fini(&replay->rdb_load);
     aof_reader_destroy(replay->reader);
     file_close(replay->file);
     buffer_fini(&replay->refusal);
@@ -86,7 +86,7 @@ static enum err cannot_read(const struct aof_replay *replay, enum err err)
 static void begin_commands(struct aof_replay *replay, const struct node *node, uint64_t start)
 {
     uint64_t end =
-        replay->is_torn && is_in_last_part(replay) ? replay->damage.sound_size : replay->file_size;
+        replay->is_torn && is_in_last_part(replay) ? replay->damage.valid_size : replay->file_size;
     replay->reader = aof_reader_create(replay->file, start, MAX(start, end), &replay->story);
     if (node->config->key_load_delay_us != 0) replay->reader->run_max = 1;
 }
@@ -107,7 +107,7 @@ static enum err begin_part(struct aof_replay *replay, struct node *node)
     }
     log_notice("Reading RDB base file on AOF loading...");
     /* Commands that follow may give a key whose time has passed a new one. */
-    intake_init(&replay->intake, node, true);
+    rdb_load_init(&replay->rdb_load, node, true);
     return ERR_NONE;
 }
 
@@ -122,18 +122,18 @@ static void tell_conversion(const struct aof_replay *replay)
 
 static enum err read_preamble(struct aof_replay *replay, struct node *node)
 {
-    struct intake *intake = &replay->intake;
-    enum err err = intake_slice(intake, node, replay->file);
-    replay->loaded = replay->size_before + intake->offset;
+    struct rdb_load *rdb_load = &replay->rdb_load;
+    enum err err = rdb_load_slice(rdb_load, node, replay->file);
+    replay->loaded = replay->size_before + rdb_load->offset;
     if (err) tell_conversion(replay);
     if (err)
         log_warning("Error reading the RDB base file %s, AOF loading aborted: %s. Restore it from "
                     "a backup or a replica, or see what 'eir-check --fix %s' can save.",
-                    replay->part->name, intake->reason, aof_manifest_path(&replay->home).text);
-    if (err || !intake->is_done) return err;
-    aof_story_date(&replay->story, snapshot_reader_result(intake->reader)->created_s);
-    begin_commands(replay, node, intake->offset);
-    intake_fini(intake);
+                    replay->part->name, rdb_load->reason, aof_manifest_path(&replay->home).text);
+    if (err || !rdb_load->is_done) return err;
+    aof_story_date(&replay->story, snapshot_reader_result(rdb_load->reader)->created_s);
+    begin_commands(replay, node, rdb_load->offset);
+    rdb_load_fini(rdb_load);
     return ERR_NONE;
 }
 
@@ -181,7 +181,7 @@ static enum err refuse_damage(const struct aof_replay *replay, const struct aof_
     log_warning("Nothing was changed. Restore the log from a backup or a replica, or run "
                 "'eir-check --fix %s' (also named valkey-check-aof), which cuts it off at offset "
                 "%llu and keeps the rest beside it.%s",
-                aof_manifest_path(&replay->home).text, (unsigned long long)damage->sound_size,
+                aof_manifest_path(&replay->home).text, (unsigned long long)damage->valid_size,
                 other);
     return ERR_MALFORMED;
 }
@@ -193,7 +193,7 @@ static enum err meet_damage(struct aof_replay *replay, struct node *node)
     if (!may_cut || damage->verdict != AOF_TORN) return refuse_damage(replay, damage);
     replay->is_torn = true;
     replay->damage = *damage;
-    if (damage->sound_size == replay->reader->at) return end_part(replay, node);
+    if (damage->valid_size == replay->reader->at) return end_part(replay, node);
 
     log_notice("The last write to %s is torn, and part of it was applied: loading again without it",
                replay->part->name);
@@ -248,7 +248,7 @@ static void run_step(struct aof_replay *replay, struct node *node, enum aof_step
 static enum err read_commands(struct aof_replay *replay, struct node *node)
 {
     struct aof_reader *reader = replay->reader;
-    uint64_t until = reader->at + intake_slice_size(node);
+    uint64_t until = reader->at + rdb_load_slice_size(node);
     uint64_t until_ns = engine_counters(node->engine)->command_ns + SLICE_NS;
     engine_begin(node->engine, node_engine_clock(node));
     while (reader->at < until && engine_counters(node->engine)->command_ns < until_ns) {

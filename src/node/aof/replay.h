@@ -24,7 +24,7 @@ struct aof_replay {
     uint64_t file_size;
     uint64_t size_before; /* of the files that are done */
     time_ms file_began_ms;
-    struct intake intake;
+    struct rdb_load rdb_load;
     struct aof_reader *reader; /* owned */
     struct buffer refusal;     /* of the first command that cannot be run; none is run behind it */
     uint64_t refused_at;

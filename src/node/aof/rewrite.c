@@ -138,12 +138,12 @@ static void tidy(struct node *node, const struct aof_manifest *manifest)
     rewrite->last_duration_ms = node->clock.now_ms - rewrite->started_ms;
     struct removal *removal = memory_alloc_zero(sizeof(*removal));
     removal->job = (struct node_job){
-        .lane = LANE_TIDY, .run = removal_run, .done = removal_done, .destroy = removal_destroy
+        .queue = QUEUE_CLEANUP, .run = removal_run, .done = removal_done, .destroy = removal_destroy
     };
     removal->writer = node->aof->writer;
     if (manifest != NULL && !node->config->aof_disable_auto_gc)
         removal->manifest = aof_manifest_copy(manifest);
-    node_run_beside(node, &removal->job);
+    node_submit_job(node, &removal->job);
 }
 
 static time_ms back_off_ms(const struct node *node)
@@ -176,7 +176,7 @@ static void fail(struct node *node, enum err err, const char *why)
 
 static void act_commit(struct aof_order *order)
 {
-    aof_folder_mark_unfinished(aof_writer_home(order->writer));
+    aof_directory_mark_unfinished(aof_writer_home(order->writer));
     order->err = aof_writer_commit(order->writer, order->is_snapshot);
     aof_writer_flush(order->writer, &order->flush);
     order->manifest = aof_writer_copy_manifest(order->writer);
@@ -278,7 +278,7 @@ static void act_open(struct aof_order *order)
 /* Numbers as commands take up to about four times their memory. */
 static uint64_t guess_size(struct node *node, uint64_t room)
 {
-    if (room / 4 > memory_used() + 16 * MIB || !node_data_are_whole(node)) return 0;
+    if (room / 4 > memory_used() + 16 * MIB || !node_keyspace_is_consistent(node)) return 0;
     const struct config *config = node->config;
     return aof_guess_base_size(node->keyspace, config->aof_use_rdb_preamble,
                                config->rdbcompression);
@@ -349,7 +349,8 @@ static bool has_grown(const struct node *node)
 
 static bool may_begin(const struct node *node)
 {
-    return node_data_are_whole(node) && !node_is_loading(node) && snapshots_base_may_begin(node);
+    return node_keyspace_is_consistent(node) && !node_is_loading(node) &&
+           snapshots_base_may_begin(node);
 }
 
 void aof_rewrite_turn(struct node *node)
@@ -393,7 +394,7 @@ enum err aof_rewrite_now(struct node *node)
     aof_writer_put(aof->writer, first);
     enum err err = snapshots_base_now(node, path.text, is_snapshot);
     if (!err) aof_writer_flush(aof->writer, &flush);
-    if (!err) aof_folder_mark_unfinished(aof_writer_home(aof->writer));
+    if (!err) aof_directory_mark_unfinished(aof_writer_home(aof->writer));
     if (!err) err = aof_writer_commit(aof->writer, is_snapshot);
     if (err) {
         enum err ignored = disk_remove(node->options.disk, path.text);

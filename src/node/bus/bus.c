@@ -82,8 +82,8 @@ static void bus_connect(struct node *node, const struct cluster_effect *effect)
 {
     struct link *link = node_link_create(node, CONNECTION_BUS);
     link->bus_link = effect->link;
-    link->is_for_beats = effect->is_for_beats;
-    if (link->is_for_beats) node->links.bus_count--; /* tools expect two for each node */
+    link->is_for_heartbeats = effect->is_for_heartbeats;
+    if (link->is_for_heartbeats) node->links.bus_count--; /* tools expect two for each node */
     number_map_put(&node->bus->bus_links, effect->link, link);
     struct node_effect *connect = node_add_effect(node, NODE_CONNECT);
     connect->connection = link->number;
@@ -98,10 +98,10 @@ static void bus_close(struct node *node, const struct cluster_effect *effect)
     if (link != NULL) node_link_close(node, link);
 }
 
-static void bus_seat(struct node *node, const struct cluster_effect *effect)
+static void bus_hand_to_responder(struct node *node, const struct cluster_effect *effect)
 {
     struct link *link = bus_link_find(node, effect->link);
-    if (link != NULL) seats_hand_out(node, link, effect->seat);
+    if (link != NULL) heartbeat_links_hand_out(node, link, effect->grant);
 }
 
 static void bus_resolve(struct node *node, const struct cluster_effect *effect)
@@ -138,10 +138,10 @@ static void bus_flush(struct node *node)
 /* Slots that moved key by key have none left, and the core's own save is soon enough. */
 static void bus_drop_later(struct node *node, const struct slot_set *slots)
 {
-    bool has_keys = !node_data_are_whole(node);
+    bool has_keys = !node_keyspace_is_consistent(node);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(slots, slot)) continue;
-        slot_follow_note_stray(node, slot);
+        slot_follow_note_orphans(node, slot);
         for (uint32_t db = 0; db < keyspace_database_count(node->keyspace) && !has_keys; db++)
             has_keys = keyspace_slot_count(node->keyspace, db, slot) > 0;
     }
@@ -155,7 +155,7 @@ static void bus_perform_one(struct node *node, const struct cluster_effect *effe
     case CLUSTER_SEND: bus_send(node, effect); break;
     case CLUSTER_CONNECT: bus_connect(node, effect); break;
     case CLUSTER_CLOSE: bus_close(node, effect); break;
-    case CLUSTER_SEAT: bus_seat(node, effect); break;
+    case CLUSTER_RESPOND: bus_hand_to_responder(node, effect); break;
     case CLUSTER_RESOLVE: bus_resolve(node, effect); break;
     case CLUSTER_FOLLOW:
         node->withheld_are_lost = true;
@@ -171,7 +171,7 @@ static void bus_perform_one(struct node *node, const struct cluster_effect *effe
         node->withheld_are_lost = true;
         if (effect->may_wait)
             bus_drop_later(node, effect->slots);
-        else if (node_data_are_whole(node))
+        else if (node_keyspace_is_consistent(node))
             data_drop_slots(node, effect->slots);
         else
             long_script_drop_later(node, effect->slots);
@@ -259,14 +259,14 @@ static void bus_collect_facts(const struct node *node, struct cluster_facts *fac
     facts->replicas_online = primary_count_online(node->primary);
     memcpy(facts->replication_id, lineage->id, sizeof(facts->replication_id));
     facts->gives_slots = slot_jobs_in_state(&node->moves->jobs.exports, EXPORT_GRANTED) != NULL;
-    facts->wants_heir = node->long_script->hands_over;
-    facts->is_in_script = long_script_is_midway(node);
+    facts->wants_successor = node->long_script->hands_over;
+    facts->is_in_script = long_script_is_suspended(node);
     /* What half a script has deleted is not gone yet; and a stop hands over behind it. */
-    if (!node_data_are_whole(node)) facts->has_keys |= node->bus->facts.has_keys;
+    if (!node_keyspace_is_consistent(node)) facts->has_keys |= node->bus->facts.has_keys;
     if (facts->is_in_script || quiesce_delays_stop(node))
         facts->is_stopping &= node->bus->facts.is_stopping;
     facts->has_unfinished_writes = quiesce_has_unfinished_writes(node);
-    if (!list_is_empty(&node->moves->flights.flying))
+    if (!list_is_empty(&node->moves->keys.flying))
         facts->disk_alarms = MIN(facts->disk_alarms, node->bus->facts.disk_alarms);
 }
 
@@ -460,7 +460,7 @@ static bool bus_admit(struct node *node, struct link *link, struct bytes bytes,
         link->has_spoken = true;
         link->takes_logins = message->eir.is_present && message->eir.capabilities & EIR_CAN_LOGIN;
     }
-    if (!secret_bars(node, link) && !proof_is_message(bytes))
+    if (!secret_bars(node, link) && !auth_is_message(bytes))
         return message == NULL || bus_message(node, link->number, message);
     if (message != NULL) message_destroy(message);
     if (secret_receive(node, link, bytes)) return bus_catch_up(node, link);
@@ -487,7 +487,7 @@ void bus_cron(struct node *node)
 {
     if (node->cluster == NULL) return;
     bus_cut_backlogs(node);
-    seats_review(node);
+    promise_review_grants(node);
     if (node->secret->version == 0) return;
     secret_watch(node);
     for (uint32_t place = 0; place < node->links.count; place++) {
@@ -627,7 +627,7 @@ static enum err bus_take_secret(struct node *node, bool is_new, char *why)
     struct config *config = node->config;
     const char *trouble = secret_configure(node);
     if (trouble != NULL) snprintf(why, 256, "%s", trouble);
-    if (node->secret->prover.count > 0 && !config->names_secret_required)
+    if (node->secret->authenticator.count > 0 && !config->names_secret_required)
         config->cluster_secret_required =
             is_new ? config->cluster_shards > 0 : cluster_required_secret(node->cluster);
     return trouble != NULL ? ERR_INVALID : ERR_NONE;

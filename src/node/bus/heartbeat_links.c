@@ -14,33 +14,34 @@ static void write_and_destroy(struct cluster_message *message, struct buffer *ou
     message_destroy(message);
 }
 
-void seats_hand_out(struct node *node, struct link *link, struct seat *seat)
+void heartbeat_links_hand_out(struct node *node, struct link *link, struct lease_grant *grant)
 {
     ensure(!secret_bars(node, link));
-    struct node_effect *effect = node_add_effect(node, NODE_SEAT);
+    struct node_effect *effect = node_add_effect(node, NODE_RESPOND);
     effect->connection = link->number;
-    effect->seat = seat_share(seat);
+    effect->grant = lease_grant_share(grant);
     buffer_init(&effect->first);
     output_copy(&link->output, &effect->first); /* the last word of a proof, maybe */
-    write_and_destroy(seat_welcome(), &effect->first);
+    write_and_destroy(lease_grant_welcome(), &effect->first);
     node_link_release(node, link);
 }
 
 /* The desk checks nobody. When the terms change on which links were let in, they come in anew. */
-void seats_review(struct node *node)
+void promise_review_grants(struct node *node)
 {
     const struct config *config = node->config;
     uint64_t terms = node->secret->version;
     terms = terms << 1 | config->cluster_secret_required;
     terms = terms << 1 | config->tls_cluster;
     terms = terms << 1 | (node->debug->drops_messages && node->debug->dropped_type == -2);
-    if (terms != node->bus->seat_terms) cluster_revoke_seats(node->cluster);
-    node->bus->seat_terms = terms;
+    if (terms != node->bus->lease_grant_terms) cluster_revoke_grants(node->cluster);
+    node->bus->lease_grant_terms = terms;
 }
 
-bool seat_serve(struct seat *seat, struct buffer *input, time_ms now_ms, struct buffer *output)
+bool heartbeat_link_serve(struct lease_grant *grant, struct buffer *input, time_ms now_ms,
+                          struct buffer *output)
 {
-    if (seat_is_revoked(seat)) return false;
+    if (lease_grant_is_revoked(grant)) return false;
     size_t at = 0;
     for (size_t used; input->size - at >= WIRE_QUESTION_SIZE; at += used) {
         struct cluster_message *message = NULL;
@@ -48,8 +49,8 @@ bool seat_serve(struct seat *seat, struct buffer *input, time_ms now_ms, struct 
         enum wire_result result = wire_decode(frame, &message, &used);
         if (result == WIRE_MORE && used <= WIRE_QUESTION_MAX) break;
         if (result != WIRE_MESSAGE) return false;
-        bool is_question = message->type == MESSAGE_BEAT;
-        if (is_question) write_and_destroy(seat_answer(seat, message, now_ms), output);
+        bool is_question = message->type == MESSAGE_HEARTBEAT;
+        if (is_question) write_and_destroy(lease_grant_answer(grant, message, now_ms), output);
         message_destroy(message);
         if (!is_question) return false;
     }

@@ -1,4 +1,4 @@
-/* Links on which heartbeats are answered: the shell serves them beside the node (NODE_SEAT). */
+/* Links on which heartbeats are answered: the shell serves them beside the node (NODE_RESPOND). */
 #ifndef EIR_NODE_BUS_HEARTBEAT_LINKS_H
 #define EIR_NODE_BUS_HEARTBEAT_LINKS_H
 
@@ -9,11 +9,12 @@ struct link;
 struct node;
 
 /* The node forgets the link. */
-void seats_hand_out(struct node *node, struct link *link, struct seat *seat);
-void seats_review(struct node *node);
+void heartbeat_links_hand_out(struct node *node, struct link *link, struct lease_grant *grant);
+void promise_review_grants(struct node *node);
 
 /* For the shell's thread: takes whole questions out of `input`, and appends their answers. False:
  * close the link. */
-bool seat_serve(struct seat *seat, struct buffer *input, time_ms now_ms, struct buffer *output);
+bool heartbeat_link_serve(struct lease_grant *grant, struct buffer *input, time_ms now_ms,
+                          struct buffer *output);
 
 #endif

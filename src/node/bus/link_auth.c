@@ -27,12 +27,12 @@ bool secret_is_other(const struct link *link, const struct node_id *sender)
 
 static struct link_secret *secret_of(struct node *node, struct link *link)
 {
-    node->secret->prover.id = *cluster_peer_id(node->cluster, 0);
+    node->secret->authenticator.id = *cluster_peer_id(node->cluster, 0);
     if (link->secret != NULL) return link->secret;
     link->secret = memory_alloc_zero(sizeof(*link->secret));
     link->secret->proof.is_caller = (link->bus_link & 1) != 0;
     link->secret->password.is_caller = link->secret->proof.is_caller;
-    link->secret->password.kind = PROOF_OF_PASSWORD;
+    link->secret->password.kind = AUTH_BY_PASSWORD;
     return link->secret;
 }
 
@@ -48,7 +48,7 @@ static void hand_out(struct node *node, struct link *link, struct buffer *out)
 static bool goes_on_unproved(struct node *node, const struct link *link, const char *why)
 {
     bool stays = !node->config->cluster_secret_required;
-    if (node->secret->prover.count == 0 || node->clock.now_ms < node->secret->warned_ms)
+    if (node->secret->authenticator.count == 0 || node->clock.now_ms < node->secret->warned_ms)
         return stays;
     node->secret->warned_ms = node->clock.now_ms + WARN_PERIOD_MS;
     log_warning("The cluster secret is not proved with %s:%u: %s%s", link->names.remote_ip,
@@ -65,7 +65,7 @@ bool secret_tend(struct node *node, struct link *link)
     bool may_begin = link->speaks_eir || (is_barred && secret->proof.is_caller);
     if (may_begin && secret->version != node->secret->version) {
         struct buffer out = { 0 };
-        proof_begin(&secret->proof, &node->secret->prover, &out);
+        auth_begin(&secret->proof, &node->secret->authenticator, &out);
         hand_out(node, link, &out);
         secret->version = node->secret->version;
         secret->due_ms = node->clock.now_ms + SECRET_ROUND_MS;
@@ -79,13 +79,13 @@ bool secret_tend(struct node *node, struct link *link)
 }
 
 /* What was proved with an earlier password does not count for this one. */
-static struct prover *password_for(struct node *node, struct link_secret *secret)
+static struct authenticator *password_for(struct node *node, struct link_secret *secret)
 {
-    struct prover *prover = secret_password(node);
-    if (!digest_equal(secret->password_used, prover->secrets[0], SHA256_SIZE))
+    struct authenticator *authenticator = secret_password(node);
+    if (!digest_equal(secret->password_used, authenticator->secrets[0], SHA256_SIZE))
         secret->password.is_proved = false;
-    memcpy(secret->password_used, prover->secrets[0], SHA256_SIZE);
-    return prover;
+    memcpy(secret->password_used, authenticator->secrets[0], SHA256_SIZE);
+    return authenticator;
 }
 
 /* However it ends, the link stays: the password decides about logins, not about the bus. */
@@ -93,10 +93,10 @@ static bool receive_for_password(struct node *node, struct link *link, struct by
 {
     struct link_secret *secret = link->secret;
     /* We prove it when we need a ticket, never because a peer asks. */
-    if (secret->password.is_caller && secret->password.phase == PROOF_AT_REST) return true;
+    if (secret->password.is_caller && secret->password.phase == AUTH_IDLE) return true;
     if (secret_bars(node, link)) return false;
     struct buffer out = { 0 };
-    (void)proof_receive(&secret->password, password_for(node, secret), message, &out);
+    (void)auth_receive(&secret->password, password_for(node, secret), message, &out);
     hand_out(node, link, &out);
     return true;
 }
@@ -107,21 +107,21 @@ bool secret_receive(struct node *node, struct link *link, struct bytes message)
     if (secret_bars(node, link) &&
         secret->early.size + message.size + link->output.size > SECRET_EARLY_MAX)
         return false;
-    if (!proof_is_message(message)) {
+    if (!auth_is_message(message)) {
         if (!link->speaks_eir) return goes_on_unproved(node, link, "it is no node of Eir");
         buffer_append(&secret->early, message);
         return secret_tend(node, link);
     }
-    if (proof_kind_of(message) == PROOF_OF_PASSWORD)
-        return receive_for_password(node, link, message);
+    if (auth_kind_of(message) == AUTH_BY_PASSWORD) return receive_for_password(node, link, message);
     link->speaks_eir = true;
     if (secret->version == 0) secret->version = node->secret->version; /* it has begun for us */
     struct buffer out = { 0 };
-    enum proof_result result = proof_receive(&secret->proof, &node->secret->prover, message, &out);
+    enum auth_result result =
+        auth_receive(&secret->proof, &node->secret->authenticator, message, &out);
     hand_out(node, link, &out);
-    if (result != PROOF_GOES_ON) secret->due_ms = 0;
-    if (result == PROOF_WRONG) return goes_on_unproved(node, link, "its proof is wrong");
-    if (result == PROOF_REFUSED) return goes_on_unproved(node, link, "it has none, or another one");
+    if (result != AUTH_CONTINUES) secret->due_ms = 0;
+    if (result == AUTH_WRONG) return goes_on_unproved(node, link, "its proof is wrong");
+    if (result == AUTH_REFUSED) return goes_on_unproved(node, link, "it has none, or another one");
     return true;
 }
 
@@ -144,7 +144,7 @@ size_t secret_count_unproved(const struct node *node)
     size_t count = 0;
     for (uint32_t place = 0; place < node->links.count; place++) {
         const struct link *link = node->links.items[place];
-        if (!node_link_is_open_bus(link) || link->is_for_beats) continue;
+        if (!node_link_is_open_bus(link) || link->is_for_heartbeats) continue;
         /* One that is being proved anew counts: an operator waits for 0 between two steps. */
         count += !is_proved(link) || link->secret->due_ms != 0 ||
                  link->secret->version != node->secret->version;
@@ -152,22 +152,22 @@ size_t secret_count_unproved(const struct node *node)
     return count;
 }
 
-struct proof *secret_proved(struct node *node, struct link *link, enum proof_kind kind)
+struct auth *secret_proved(struct node *node, struct link *link, enum auth_kind kind)
 {
     struct link_secret *secret = link->secret;
-    if (kind == PROOF_OF_SECRET)
-        return node->secret->prover.count > 0 && is_proved(link) ? &secret->proof : NULL;
+    if (kind == AUTH_BY_SECRET)
+        return node->secret->authenticator.count > 0 && is_proved(link) ? &secret->proof : NULL;
     if (secret == NULL || !secret->password.is_proved) return NULL;
-    const struct prover *prover = secret_password(node);
-    bool is_current = digest_equal(secret->password_used, prover->secrets[0], SHA256_SIZE);
+    const struct authenticator *authenticator = secret_password(node);
+    bool is_current = digest_equal(secret->password_used, authenticator->secrets[0], SHA256_SIZE);
     return is_current ? &secret->password : NULL;
 }
 
 bool secret_is_proving(const struct node *node, const struct link *link)
 {
     const struct link_secret *secret = link->secret;
-    if (secret != NULL && secret->password.phase != PROOF_AT_REST) return true;
-    if (node->secret->prover.count == 0 || !link->takes_logins) return false;
+    if (secret != NULL && secret->password.phase != AUTH_IDLE) return true;
+    if (node->secret->authenticator.count == 0 || !link->takes_logins) return false;
     return secret == NULL || secret->version != node->secret->version || secret->due_ms != 0;
 }
 
@@ -177,6 +177,6 @@ void secret_prove_password(struct node *node, struct link *link)
     struct link_secret *secret = secret_of(node, link);
     ensure(secret->password.is_caller);
     struct buffer out = { 0 };
-    proof_begin(&secret->password, password_for(node, secret), &out);
+    auth_begin(&secret->password, password_for(node, secret), &out);
     hand_out(node, link, &out);
 }

@@ -2,7 +2,7 @@
  * does.
  *
  * A busy disk takes seconds to sync. So what the core may lose (CLUSTER_SAVE with `may_wait`) is
- * written and synced by the shell, off the loop's thread, to a file of its own (LANE_CONF); once
+ * written and synced by the shell, off the loop's thread, to a file of its own (QUEUE_CONF); once
  * that is done the file takes the place of nodes.conf here, in the loop's thread. All renames
  * happen in one thread, and a text that is older than what stands there is dropped: so a save that
  * packets depend on is never undone by one that was asked for earlier. One text is on its way at a
@@ -117,12 +117,12 @@ void nodes_conf_save_later(struct node *node)
     writing->is_running = true;
     struct conf_job *write = memory_alloc_zero(sizeof(*write));
     write->job = (struct node_job){
-        .lane = LANE_CONF, .run = conf_job_run, .done = conf_job_done, .destroy = conf_job_destroy
+        .queue = QUEUE_CONF, .run = conf_job_run, .done = conf_job_done, .destroy = conf_job_destroy
     };
     write->disk = node->options.disk;
     write->name = name_of_later(node);
     cluster_conf_write(node->cluster, &write->content);
-    node_run_beside(node, &write->job);
+    node_submit_job(node, &write->job);
 }
 
 void nodes_conf_finish(struct node *node, bool are_files_synced)

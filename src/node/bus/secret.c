@@ -13,7 +13,7 @@
 #define READ_PERIOD_MS 2000
 
 /* Words between white space, so that line ends of any kind are no part of them. */
-static const char *parse(struct bytes text, struct prover *into)
+static const char *parse(struct bytes text, struct authenticator *into)
 {
     if (bytes_starts_with(text, TEXT_BOM)) text = bytes_from(text, TEXT_BOM.size);
     for (size_t at = 0; at < text.size; at++) {
@@ -28,7 +28,7 @@ static const char *parse(struct bytes text, struct prover *into)
 
 static const char pipe_was_read[] = "cluster-secret-file is a pipe, and has been read already";
 
-static const char *read_file(struct disk *disk, const char *name, struct prover *into)
+static const char *read_file(struct disk *disk, const char *name, struct authenticator *into)
 {
     struct buffer text = { 0 };
     enum err err = disk_read_whole(disk, name, FILE_SIZE_MAX, &text);
@@ -40,11 +40,12 @@ static const char *read_file(struct disk *disk, const char *name, struct prover 
     return why == NULL && into->count == 0 ? "cluster-secret-file is empty" : why;
 }
 
-static void take(struct secret *secret, const struct prover *values)
+static void take(struct secret *secret, const struct authenticator *values)
 {
-    if (memcmp(secret->prover.secrets, values->secrets, sizeof(values->secrets)) == 0) return;
-    memcpy(secret->prover.secrets, values->secrets, sizeof(values->secrets));
-    secret->prover.count = values->count;
+    if (memcmp(secret->authenticator.secrets, values->secrets, sizeof(values->secrets)) == 0)
+        return;
+    memcpy(secret->authenticator.secrets, values->secrets, sizeof(values->secrets));
+    secret->authenticator.count = values->count;
     secret->version++;
     log_notice("The cluster secret has changed: %zu of 2 values are set", values->count);
 }
@@ -52,7 +53,7 @@ static void take(struct secret *secret, const struct prover *values)
 const char *secret_configure(struct node *node)
 {
     const struct config *config = node->config;
-    struct prover values = { 0 };
+    struct authenticator values = { 0 };
     const char *why = NULL;
     for (size_t i = 0; why == NULL && i < config->cluster_secret.count; i++)
         why = parse(bytes_text(config->cluster_secret.items[i]), &values);
@@ -65,30 +66,30 @@ const char *secret_configure(struct node *node)
     if (why != NULL) return why;
     if (values.count == 0 && config->cluster_secret_required)
         return "cluster-secret-required needs cluster-secret or cluster-secret-file";
-    node->secret->prover.nonces.seed = node->options.seed;
+    node->secret->authenticator.nonces.seed = node->options.seed;
     node->secret->file_name = file_name;
     take(node->secret, &values);
     return NULL;
 }
 
-struct prover *secret_password(struct node *node)
+struct authenticator *secret_password(struct node *node)
 {
-    struct prover *prover = &node->secret->password;
+    struct authenticator *authenticator = &node->secret->password;
     struct bytes password = config_secret_bytes(&node->config->requirepass);
     /* Anybody can ask for a nonce, which is an HMAC of this seed under the password. With a seed
      * that could be worked out, as the node's own can, it would serve to guess the password. */
-    if (prover->nonces.seed == 0)
-        prover->nonces.seed =
+    if (authenticator->nonces.seed == 0)
+        authenticator->nonces.seed =
             node->options.entropy != NULL ? node->options.entropy() : node->options.seed;
     /* Not the plain digest: ACL LIST shows that one. */
     struct buffer text = { 0 };
     buffer_append_text(&text, "requirepass ");
     buffer_append(&text, password);
-    sha256(buffer_bytes(&text), prover->secrets[0]);
+    sha256(buffer_bytes(&text), authenticator->secrets[0]);
     buffer_fini(&text);
-    prover->count = password.size > 0;
-    prover->id = *cluster_peer_id(node->cluster, 0);
-    return prover;
+    authenticator->count = password.size > 0;
+    authenticator->id = *cluster_peer_id(node->cluster, 0);
+    return authenticator;
 }
 
 struct reading {
@@ -96,7 +97,7 @@ struct reading {
     struct disk *disk; /* borrowed */
     char *name;        /* owned */
     uint64_t version;
-    struct prover values;
+    struct authenticator values;
     const char *why;
 };
 
@@ -137,7 +138,7 @@ void secret_watch(struct node *node)
     secret->read_ms = node->clock.now_ms + READ_PERIOD_MS;
     struct reading *reading = memory_alloc(sizeof(*reading));
     *reading = (struct reading){
-        .job = { .lane = LANE_CONF,
+        .job = { .queue = QUEUE_CONF,
                  .run = reading_run,
                  .done = reading_done,
                  .destroy = reading_destroy },
@@ -145,5 +146,5 @@ void secret_watch(struct node *node)
         .name = memory_copy_text(name),
         .version = secret->version,
     };
-    node_run_beside(node, &reading->job);
+    node_submit_job(node, &reading->job);
 }

@@ -12,24 +12,24 @@
 #define SECRET_ROUND_MS 10000 /* a round that takes longer has failed */
 
 struct secret {
-    struct prover prover;
-    struct prover password; /* requirepass, as secret_password last saw it */
-    uint64_t version;       /* counts changes of the values */
-    bool is_reading;        /* the file, beside the loop */
-    time_ms read_ms;        /* not again before */
-    const char *trouble;    /* with the file, as last logged; static */
-    uint64_t file_name;     /* a checksum of the name that the values came from */
+    struct authenticator authenticator;
+    struct authenticator password; /* requirepass, as secret_password last saw it */
+    uint64_t version;              /* counts changes of the values */
+    bool is_reading;               /* the file, beside the loop */
+    time_ms read_ms;               /* not again before */
+    const char *trouble;           /* with the file, as last logged; static */
+    uint64_t file_name;            /* a checksum of the name that the values came from */
     time_ms warned_ms;
 };
 
 /* Of a link of the bus, from when the secret first matters to it. */
 struct link_secret {
-    struct proof proof;
+    struct auth proof;
     uint64_t version;    /* of the values that the last round was begun for */
     time_ms due_ms;      /* unproved, unless a round has ended well by then; 0: none is awaited */
     struct buffer early; /* messages that wait for that: from it, */
     struct buffer late;  /* and for it */
-    struct proof password;
+    struct auth password;
     uint8_t password_used[SHA256_SIZE]; /* by the last round of that */
 };
 
@@ -41,7 +41,7 @@ const char *secret_configure(struct node *node);
 /* Looks at cluster-secret-file now and then. */
 void secret_watch(struct node *node);
 /* The prover of the requirepass that is set now; it holds no value if there is none. */
-struct prover *secret_password(struct node *node);
+struct authenticator *secret_password(struct node *node);
 
 /* ---- link_auth.c ---- */
 
@@ -61,7 +61,7 @@ bool secret_is_other(const struct link *link, const struct node_id *sender);
 size_t secret_count_unproved(const struct node *node);
 
 /* The link's proof of this kind if it holds for the present values, else NULL. */
-struct proof *secret_proved(struct node *node, struct link *link, enum proof_kind kind);
+struct auth *secret_proved(struct node *node, struct link *link, enum auth_kind kind);
 /* Whether a round of either kind is under way or due on a link that we opened. The first
  * release never answers one, so only peers with EIR_CAN_LOGIN count. */
 bool secret_is_proving(const struct node *node, const struct link *link);

@@ -256,7 +256,8 @@ static void take_ready(struct node *node, bool is_bounded)
         if (link == NULL) continue; /* a session without a connection */
         if (is_bounded && link->kind == CONNECTION_CLIENT) client_memory_measure(node, link);
         if (session->fault != FAULT_NONE) limits_tell_fault(node, session);
-        if (session->unsafe != NULL && session_first_unsafe(node->engine, session) != NULL)
+        if (session->uncommitted != NULL &&
+            session_first_uncommitted(node->engine, session) != NULL)
             node_link_hold_back(node, link, HOLD_DISK);
         bool closes_now = session->close == SESSION_CLOSES_NOW ||
                           (session->close == SESSION_CLOSES_FLUSHED && link->is_gone);

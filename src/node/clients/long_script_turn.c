@@ -53,13 +53,13 @@ static void answer_force(struct node *node, const char *outcome)
 
 static void force_here(struct node *node, const char *outcome)
 {
-    if (long_script_is_midway(node))
+    if (long_script_is_suspended(node))
         engine_slices(node->engine)->script->ending = long_script_forced_text(node);
     answer_force(node, outcome);
 }
 
 /* False: there is nobody to ask. */
-static bool ask_for_heir(struct node *node)
+static bool ask_for_successor(struct node *node)
 {
     if (node_is_replica(node) || primary_count_online(node->primary) == 0) return false;
     node->long_script->hands_over = true;
@@ -77,7 +77,7 @@ static void begin_force(struct node *node)
     long_script_describe(node, node->long_script->story);
     if (engine_slices(node->engine)->write_count == 0)
         force_here(node, "killed, nothing to undo");
-    else if (!ask_for_heir(node))
+    else if (!ask_for_successor(node))
         force_here(node, "kept as one transaction, no replica can take over");
 }
 
@@ -167,7 +167,7 @@ void long_script_before_turn(struct node *node)
 {
     struct slices *slices = engine_slices(node->engine);
     if (slices->state == SLICES_UNDONE) keep_if_leading(node);
-    if (slices->state != SLICES_MIDWAY) return;
+    if (slices->state != SLICES_SUSPENDED) return;
     tell_slow(node, slices);
     /* Whoever takes over was told a final offset: the script's end would move it. */
     slices->is_held = node->long_script->hands_over || (is_paused(node) && !slices->began_paused);
@@ -193,7 +193,8 @@ void long_script_after_turn(struct node *node)
         follow_force(node);
     else if (engine_slices(node->engine)->forcer_id != 0)
         begin_force(node);
-    else if (node->is_stopping && long_script_is_midway(node))
+    else if (node->is_stopping && long_script_is_suspended(node))
         end_for_stop(node);
-    if (node->long_script->lost_slots != NULL && node_data_are_whole(node)) drop_lost_slots(node);
+    if (node->long_script->lost_slots != NULL && node_keyspace_is_consistent(node))
+        drop_lost_slots(node);
 }

@@ -23,7 +23,7 @@
 #include "node/snapshot/snapshots.h"
 
 /* Not MISCONF or TRYAGAIN: clients send a command again after those, and this one has run. */
-#define UNSAFE_TEXT                                                                                \
+#define UNCOMMITTED_TEXT                                                                           \
     "IOERR The command was executed, but the write may not be on disk: the append only file "      \
     "could not be synced in time"
 
@@ -40,12 +40,12 @@ static enum verdict judge_lease(struct node *node, struct link *link)
 static enum verdict judge_disk(struct node *node, struct link *link)
 {
     struct session *session = link->session;
-    const struct unsafe_reply *reply = session_first_unsafe(node->engine, session);
+    const struct uncommitted_reply *reply = session_first_uncommitted(node->engine, session);
     if (reply == NULL) return HOLD_ENDS;
     /* The output can be changed only while neither the system nor a script has a hand on it. */
-    bool is_at_rest = reply->from == session->bytes_out && !session->is_midway;
+    bool is_at_rest = reply->from == session->bytes_out && !session->is_suspended;
     if (!is_at_rest || !aof_is_overdue(node, reply)) return HOLD_STAYS;
-    session_fail_unsafe(node->engine, session, UNSAFE_TEXT);
+    session_fail_uncommitted(node->engine, session, UNCOMMITTED_TEXT);
     return HOLD_ENDS;
 }
 
@@ -64,7 +64,7 @@ static enum verdict (*const judges[HOLD_COUNT])(struct node *node, struct link *
 size_t clients_sendable(const struct node *node, const struct link *link)
 {
     if (link->holds & (1u << HOLD_LEASE | 1u << HOLD_SNAPSHOT)) return 0;
-    const struct unsafe_reply *reply = session_first_unsafe(node->engine, link->session);
+    const struct uncommitted_reply *reply = session_first_uncommitted(node->engine, link->session);
     if (reply == NULL) return link->session->output.size;
     ensure(reply->from >= link->session->bytes_out);
     return reply->from - link->session->bytes_out;

@@ -45,9 +45,9 @@ struct node_effect *node_add_effect(struct node *node, enum node_effect_type typ
     return effect;
 }
 
-void node_run_beside(struct node *node, struct node_job *job)
+void node_submit_job(struct node *node, struct node_job *job)
 {
-    ensure(job->lane < LANE_COUNT);
+    ensure(job->queue < QUEUE_COUNT);
     node_add_effect(node, NODE_RUN)->work = job;
 }
 

@@ -19,7 +19,7 @@ struct trace {
 };
 
 struct node_effect *node_add_effect(struct node *node, enum node_effect_type type);
-/* A job of node_run_beside is back. */
+/* A job of node_submit_job is back. */
 void node_job_ran(struct node *node, struct node_job *job);
 /* A line for the event ring and the log. */
 void node_trace(struct node *node, int level, const char *format, ...)

@@ -13,22 +13,22 @@
 
 struct node;
 
-enum node_lane {
-    LANE_CONF,     /* nodes.conf */
-    LANE_LOG,      /* the append log and its manifest */
-    LANE_LOG_SYNC, /* its background syncs, while LANE_LOG goes on appending */
-    LANE_TIDY,     /* removing files, which takes long for large ones */
-    LANE_SNAPSHOT, /* snapshot files, and bases of the log */
-    LANE_STREAM,   /* snapshots for other nodes */
+enum node_queue {
+    QUEUE_CONF,     /* nodes.conf */
+    QUEUE_AOF,      /* the append log and its manifest */
+    QUEUE_AOF_SYNC, /* its background syncs, while QUEUE_AOF goes on appending */
+    QUEUE_CLEANUP,  /* removing files, which takes long for large ones */
+    QUEUE_SNAPSHOT, /* snapshot files, and bases of the log */
+    QUEUE_STREAM,   /* snapshots for other nodes */
     /* For jobs of the shell itself. */
-    LANE_CLIENT_HANDSHAKES,
-    LANE_PEER_HANDSHAKES,
-    LANE_CERTIFICATES,
-    LANE_COUNT
+    QUEUE_CLIENT_HANDSHAKES,
+    QUEUE_PEER_HANDSHAKES,
+    QUEUE_CERTIFICATES,
+    QUEUE_COUNT
 };
 
 struct node_job {
-    enum node_lane lane;
+    enum node_queue queue;
     /* On the lane's thread. It touches nothing that the loop's thread uses meanwhile. */
     void (*run)(struct node_job *job);
     /* In a later turn, before the clients' input. May be NULL. */
@@ -42,6 +42,6 @@ struct node_job {
 };
 
 /* In a turn. Adopts the job. */
-void node_run_beside(struct node *node, struct node_job *job);
+void node_submit_job(struct node *node, struct node_job *job);
 
 #endif

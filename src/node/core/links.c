@@ -84,7 +84,7 @@ void node_link_release(struct node *node, struct link *link)
     ensure(link->number != 0);
     uint32_t place = (uint32_t)(link->number & CONNECTION_PLACE_MASK);
     if (link->bus_link != 0) number_map_remove(&node->bus->bus_links, link->bus_link);
-    if (link->kind == CONNECTION_BUS && !link->is_for_beats) node->links.bus_count--;
+    if (link->kind == CONNECTION_BUS && !link->is_for_heartbeats) node->links.bus_count--;
     output_fini(&link->output);
     buffer_fini(&link->input);
     forget_secret(link);

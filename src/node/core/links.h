@@ -51,13 +51,13 @@ struct link {
     uint64_t moved_bytes; /* how many when it was looked at last */
     time_ms stalled_since_ms;
 
-    struct output output; /* BUS, PRIMARY */
-    struct buffer input;  /* BUS: an unfinished message */
-    bool is_for_beats;    /* BUS: its other end is with a thread that only answers heartbeats */
-    link_number bus_link; /* BUS: the cluster core's number */
-    bool speaks_eir;      /* BUS: a message has shown that the peer is one of ours */
-    bool has_spoken;      /* BUS: a message has shown what the peer can do, */
-    bool takes_logins;    /* and EIR_CAN_LOGIN was among it */
+    struct output output;   /* BUS, PRIMARY */
+    struct buffer input;    /* BUS: an unfinished message */
+    bool is_for_heartbeats; /* BUS: its other end is with a thread that only answers heartbeats */
+    link_number bus_link;   /* BUS: the cluster core's number */
+    bool speaks_eir;        /* BUS: a message has shown that the peer is one of ours */
+    bool has_spoken;        /* BUS: a message has shown what the peer can do, */
+    bool takes_logins;      /* and EIR_CAN_LOGIN was among it */
     struct link_secret *secret; /* BUS: owned; NULL while no secret concerns it */
     uint64_t repl_link;         /* PRIMARY: the replica core's number */
     uint32_t next_free;         /* while free */

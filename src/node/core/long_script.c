@@ -11,9 +11,9 @@
 #include "repl/replica.h"
 #include <stdio.h>
 
-bool long_script_is_midway(const struct node *node)
+bool long_script_is_suspended(const struct node *node)
 {
-    return engine_slices(node->engine)->state == SLICES_MIDWAY;
+    return engine_slices(node->engine)->state == SLICES_SUSPENDED;
 }
 
 void long_script_describe(const struct node *node, char story[SCRIPT_STORY_SIZE])
@@ -37,13 +37,13 @@ const char *long_script_forced_text(const struct node *node)
 
 void long_script_undo(struct node *node, const char *error)
 {
-    if (!long_script_is_midway(node)) return;
+    if (!long_script_is_suspended(node)) return;
     if (node->long_script->hands_over) error = long_script_forced_text(node);
     char story[SCRIPT_STORY_SIZE];
     long_script_describe(node, story);
     node_trace(node, LOG_LEVEL_WARNING, "%s Not passed on: %s", strchr(error, ' ') + 1, story);
     slices_undo(node->engine, error);
-    if (node_data_are_whole(node)) return;
+    if (node_keyspace_is_consistent(node)) return;
     replica_set_diverged(node->replica, true);
     node->has_lineage = false;
 }
@@ -51,7 +51,7 @@ void long_script_undo(struct node *node, const char *error)
 void long_script_forget(struct node *node)
 {
     long_script_undo(node, "ERR Script ended: the data of this node are dropped.");
-    if (!node_data_are_whole(node)) slices_forget_undone(node->engine);
+    if (!node_keyspace_is_consistent(node)) slices_forget_undone(node->engine);
 }
 
 void long_script_drop_later(struct node *node, const struct slot_set *slots)
@@ -65,6 +65,7 @@ void long_script_drop_later(struct node *node, const struct slot_set *slots)
 /* What is on its stack can only be given back by the script itself. */
 void long_script_fini(struct node *node)
 {
-    if (long_script_is_midway(node)) slices_undo(node->engine, "ERR Script ended with the server.");
+    if (long_script_is_suspended(node))
+        slices_undo(node->engine, "ERR Script ended with the server.");
     memory_free(node->long_script->lost_slots);
 }

@@ -24,7 +24,7 @@ struct long_script {
 
 /* long_script.c: for those who meet a script in the middle of their own work. */
 
-bool long_script_is_midway(const struct node *node);
+bool long_script_is_suspended(const struct node *node);
 /* "2 writes of script DIGEST, client id=7 addr=... name=... user=...". */
 void long_script_describe(const struct node *node, char story[SCRIPT_STORY_SIZE]);
 /* The error of its client after KILL FORCE. */

@@ -112,8 +112,8 @@ static uint8_t slot_verdict(const struct slot_view *view, ptrdiff_t my_primary)
 }
 
 /* These slots are elsewhere now: which of them were our primary's? */
-static void note_strays(struct node *node, const struct permit *permit, unsigned first,
-                        unsigned end)
+static void note_orphans(struct node *node, const struct permit *permit, unsigned first,
+                         unsigned end)
 {
     /* There are hardly ever any, which memchr finds out much sooner. */
     if (memchr(permit->verdicts + first, SLOT_SHARD, end - first) == NULL &&
@@ -121,7 +121,7 @@ static void note_strays(struct node *node, const struct permit *permit, unsigned
         return;
     for (unsigned slot = first; slot < end; slot++)
         if (permit->verdicts[slot] == SLOT_SHARD || permit->verdicts[slot] == SLOT_SHARD_MIGRATING)
-            slot_follow_note_stray(node, slot);
+            slot_follow_note_orphans(node, slot);
 }
 
 static void slots_refresh(struct node *node, struct permit *permit)
@@ -140,7 +140,7 @@ static void slots_refresh(struct node *node, struct permit *permit)
         struct slot_view view;
         cluster_slot_view(node->cluster, first, &view);
         uint8_t verdict = slot_verdict(&view, my_primary);
-        if (verdict == SLOT_ELSEWHERE) note_strays(node, permit, first, end);
+        if (verdict == SLOT_ELSEWHERE) note_orphans(node, permit, first, end);
         memset(permit->verdicts + first, verdict, end - first);
         ptrdiff_t partner =
             view.state == SLOT_STABLE ? -1 : cluster_peer_find(node->cluster, &view.partner);

@@ -29,7 +29,7 @@ bool node_has_keys(const struct node *node)
     return !keyspace_is_empty(node->keyspace);
 }
 
-bool node_data_are_whole(const struct node *node)
+bool node_keyspace_is_consistent(const struct node *node)
 {
     return !slices_are_open(engine_slices(node->engine));
 }

@@ -55,7 +55,7 @@ struct node {
     struct data *data;
     struct debug_switches *debug; /* switches.h */
     struct defrag *defrag;
-    struct exposure *exposure;
+    struct replication_lag *lag;
     struct failover *failover;
     struct follow *follow;
     struct limits *limits;
@@ -102,6 +102,6 @@ bool node_is_loading(const struct node *node);
 bool node_has_keys(const struct node *node);
 /* False while the data may hold a part of a script: between its slices, and from its undoing until
  * the full sync. Then nothing reads, changes, saves or hands over keys. */
-bool node_data_are_whole(const struct node *node);
+bool node_keyspace_is_consistent(const struct node *node);
 
 #endif

@@ -17,7 +17,7 @@ struct debug_switches {
     bool closes_on_drop;
     bool prevents_slot_pause; /* SLOTMIGRATION */
     bool prevents_slot_failover;
-    bool slot_pictures_miss; /* a planted bug: only the simulator sets it */
+    bool slot_iterators_miss; /* a planted bug: only the simulator sets it */
     int64_t dropped_type;
     time_ms peak_kept_ms;  /* of the largest reply; 0: as usual */
     size_t list_plain_min; /* value_rules; 0: none */

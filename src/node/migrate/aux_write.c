@@ -7,9 +7,9 @@
 #include "node/migrate/replica.h"
 #include "persist/snapshot.h"
 
-struct bytes slot_notes_of_imports(const struct node *node)
+struct bytes slot_aux_of_imports(const struct node *node)
 {
-    struct buffer *notes = &node->moves->import_notes;
+    struct buffer *notes = &node->moves->import_aux;
     buffer_clear(notes);
     LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
     {
@@ -23,9 +23,9 @@ struct bytes slot_notes_of_imports(const struct node *node)
     return buffer_bytes(notes);
 }
 
-struct bytes slot_notes_of_states(const struct node *node)
+struct bytes slot_aux_of_states(const struct node *node)
 {
-    struct buffer *notes = &node->moves->state_notes;
+    struct buffer *notes = &node->moves->state_aux;
     buffer_clear(notes);
     for (unsigned slot = 0; slot < SLOT_COUNT && node->cluster != NULL; slot++) {
         struct slot_view view;
@@ -37,7 +37,7 @@ struct bytes slot_notes_of_states(const struct node *node)
     return buffer_bytes(notes);
 }
 
-void slot_notes_take_imports(struct node *node, struct bytes imports)
+void slot_aux_take_imports(struct node *node, struct bytes imports)
 {
     if (node->cluster == NULL) return;
     LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
@@ -55,7 +55,7 @@ void slot_notes_take_imports(struct node *node, struct bytes imports)
     }
 }
 
-void slot_notes_keep_states(struct node *node, struct bytes states)
+void slot_aux_keep_states(struct node *node, struct bytes states)
 {
     buffer_clear(&node->moves->synced_states);
     if (states.size > 0) buffer_append(&node->moves->synced_states, states);

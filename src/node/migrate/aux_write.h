@@ -8,12 +8,12 @@
 struct node;
 
 /* For snapshot_options; borrowed until the next call. */
-struct bytes slot_notes_of_imports(const struct node *node);
-struct bytes slot_notes_of_states(const struct node *node);
+struct bytes slot_aux_of_imports(const struct node *node);
+struct bytes slot_aux_of_states(const struct node *node);
 
 /* Of a snapshot_result, whose keys are now the node's. */
-void slot_notes_take_imports(struct node *node, struct bytes imports);
+void slot_aux_take_imports(struct node *node, struct bytes imports);
 /* For slot_states_take, at the end of the turn: the cluster core cannot be stepped from here. */
-void slot_notes_keep_states(struct node *node, struct bytes states);
+void slot_aux_keep_states(struct node *node, struct bytes states);
 
 #endif

@@ -232,30 +232,31 @@ bool slot_exports_received(struct node *node, struct link *link)
 
 /* ---- sending ---- */
 
-static void open_picture(struct node *node, struct slot_job *job)
+static void open_iterator(struct node *node, struct slot_job *job)
 {
     ensure(engine_propagation_count(node->engine) == 0); /* or it would come twice */
-    struct picture_options options = { .slots = job->slots->bits,
-                                       .misses_changes = node->debug->slot_pictures_miss };
+    struct snapshot_iterator_options options = { .slots = job->slots->bits,
+                                                 .misses_changes =
+                                                     node->debug->slot_iterators_miss };
     slot_stream_open(&job->export->stream, node->keyspace, options);
     job->listener = &job->export->stream;
     slot_job_move(node, job, EXPORT_COPYING);
 }
 
-static void read_picture(struct node *node, struct slot_job *job)
+static void read_iterator(struct node *node, struct slot_job *job)
 {
     struct slot_export *export = job->export;
     struct slot_stream *stream = &export->stream;
     time_us delay_us = MAX(node->config->rdb_key_save_delay_us, 0);
     time_us now_us = node->clock.now_ms * 1000;
     export->read_due_us = delay_us > 0 ? MAX(export->read_due_us, now_us - 1000) : 0;
-    while (stream->picture != NULL && stream->front.size < SLICE_BYTES &&
+    while (stream->iterator != NULL && stream->front.size < SLICE_BYTES &&
            export->read_due_us <= now_us) {
         uint64_t keys = slot_stream_read(stream, delay_us > 0 ? 1 : SLICE_BYTES);
         export->read_due_us += (time_us)keys * delay_us;
         if (delay_us == 0) break;
     }
-    if (stream->picture == NULL) slot_job_move(node, job, EXPORT_STREAMING);
+    if (stream->iterator == NULL) slot_job_move(node, job, EXPORT_STREAMING);
 }
 
 static void send_slice(struct node *node, struct slot_job *job, struct link *link)
@@ -317,8 +318,8 @@ static void advance(struct node *node, struct slot_job *job, struct link *link, 
         export->ack_due_ms = node->clock.now_ms + SLOT_JOB_ACK_MS;
         say(export, "ACK", -1);
     }
-    if (job->state == EXPORT_QUEUED && may_copy) open_picture(node, job);
-    if (job->state == EXPORT_COPYING) read_picture(node, job);
+    if (job->state == EXPORT_QUEUED && may_copy) open_iterator(node, job);
+    if (job->state == EXPORT_COPYING) read_iterator(node, job);
     if (job->state < EXPORT_PAUSED) pace(node, job, link);
     uint64_t epoch;
     if (job->state == EXPORT_PAUSED && export->is_asked && slot_owner_give(node, job, &epoch))
@@ -397,7 +398,7 @@ void slot_exports_turn(struct node *node)
         if (!slot_job_is_decided(job)) continue;
         /* Writers hear MOVED at once; the job is a success when its keys are gone. */
         hold(node, job, HOLD_NONE);
-        if (job->end == END_SUCCESS && node->moves->has_strays && node->conf_writing->is_running)
+        if (job->end == END_SUCCESS && node->moves->has_orphans && node->conf_writing->is_running)
             continue;
         export_destroy(node, job);
         slot_job_end(node, job);

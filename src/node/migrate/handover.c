@@ -161,7 +161,7 @@ bool slot_owner_give(struct node *node, struct slot_job *job, uint64_t *epoch)
     return true;
 }
 
-static bool has_heir(const struct node *node, const struct grant *grant)
+static bool has_possible_successor(const struct node *node, const struct grant *grant)
 {
     for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
         struct cluster_peer_view peer;
@@ -194,7 +194,7 @@ static bool settle(struct node *node, const struct grant *grant, struct slot_job
     bool is_over = node->clock.now_ms >= grant->until_ms;
     if (is_over && job != NULL)
         slot_job_decide(job, END_TIMEOUT, "Unpaused before failover completed");
-    bool is_replaced = target.slot_count == 0 && has_heir(node, grant);
+    bool is_replaced = target.slot_count == 0 && has_possible_successor(node, grant);
     if (!is_replaced && !(is_over && target.flags & NODE_FAIL))
         return is_over && target.pong_received_wall_ms > grant->until_wall_ms;
     if (!is_in_office(node) || gives_to_others(node, grant)) return false;

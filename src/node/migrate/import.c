@@ -215,8 +215,8 @@ static void take_command(struct node *node, struct slot_job *job, const struct r
 }
 
 /* False ends the job. */
-static bool has_rights(struct node *node, struct slot_job *job, struct session *source,
-                       const struct request *request)
+static bool has_permission(struct node *node, struct slot_job *job, struct session *source,
+                           const struct request *request)
 {
     struct buffer lack = { 0 };
     if (engine_import_is_allowed(node->engine, source, job->import->applier, request, &lack))
@@ -267,7 +267,7 @@ static void apply_slice(struct node *node, struct slot_job *job, struct session 
             break;
         }
         rest = bytes_from(rest, request.consumed);
-        if (result == REQUEST_SKIP || !has_rights(node, job, source, &request)) continue;
+        if (result == REQUEST_SKIP || !has_permission(node, job, source, &request)) continue;
         if (slot_job_is_word(request.argv, request.argc))
             take_word(node, job, &request);
         else

@@ -32,14 +32,14 @@
 
 struct route {
     struct list_link link;
-    char host[FLIGHT_HOST_SIZE];
+    char host[KEY_MIGRATION_HOST_SIZE];
     uint16_t port;
     connection_number connection;
     int64_t db; /* that is selected over there */
     time_ms used_ms;
 };
 
-struct flight {
+struct key_migration {
     struct list_link link;
     struct route *route; /* owned */
     uint64_t session_id;
@@ -76,15 +76,16 @@ static void route_connect(struct node *node, struct route *route)
     route->connection = target_connect(node, route->host, route->port);
 }
 
-static struct route *route_take(struct node *node, const struct flight_plan *plan, bool *is_kept)
+static struct route *route_take(struct node *node, const struct key_migration_plan *plan,
+                                bool *is_kept)
 {
-    struct flights *flights = &node->moves->flights;
-    LIST_EACH(&flights->routes, struct route, kept, link)
+    struct key_migrations *key_migrations = &node->moves->keys;
+    LIST_EACH(&key_migrations->routes, struct route, kept, link)
     {
         if (kept->port != plan->port || strcmp(kept->host, plan->host) != 0) continue;
         if (node_link_find(node, kept->connection) == NULL) continue;
         list_remove(&kept->link);
-        flights->route_count--;
+        key_migrations->route_count--;
         *is_kept = true;
         return kept;
     }
@@ -98,37 +99,37 @@ static struct route *route_take(struct node *node, const struct flight_plan *pla
 
 static void routes_tidy(struct node *node)
 {
-    struct flights *flights = &node->moves->flights;
-    LIST_EACH(&flights->routes, struct route, route, link)
+    struct key_migrations *key_migrations = &node->moves->keys;
+    LIST_EACH(&key_migrations->routes, struct route, route, link)
     {
         /* What a target says unasked would be taken for the answer to the next key. */
         const struct link *link = node_link_find(node, route->connection);
         bool is_sound = link != NULL && link->input.size == 0 && link->output.size == 0;
         bool is_fresh = node->clock.now_ms - route->used_ms < ROUTE_KEPT_MS;
-        if (is_sound && is_fresh && flights->route_count <= ROUTES_MAX) continue;
+        if (is_sound && is_fresh && key_migrations->route_count <= ROUTES_MAX) continue;
         target_disconnect(node, route->connection);
         list_remove(&route->link);
-        flights->route_count--;
+        key_migrations->route_count--;
         memory_free(route);
     }
 }
 
 /* ---- taking off ---- */
 
-static void flight_destroy(struct flight *flight)
+static void key_migration_destroy(struct key_migration *migration)
 {
-    output_fini(&flight->restores);
-    buffer_fini(&flight->login);
-    buffer_fini(&flight->sent);
-    buffer_fini(&flight->names);
-    memory_free(flight->keys);
-    memory_free(flight->removal);
-    memory_free(flight->route);
-    memory_free(flight);
+    output_fini(&migration->restores);
+    buffer_fini(&migration->login);
+    buffer_fini(&migration->sent);
+    buffer_fini(&migration->names);
+    memory_free(migration->keys);
+    memory_free(migration->removal);
+    memory_free(migration->route);
+    memory_free(migration);
 }
 
-static enum err pack_key(struct call *call, const struct flight_plan *plan, struct flight *flight,
-                         const struct entry *entry)
+static enum err pack_key(struct call *call, const struct key_migration_plan *plan,
+                         struct key_migration *migration, const struct entry *entry)
 {
     struct buffer payload = { 0 };
     enum err err = dump_write(entry, !engine_settings(call->engine)->dump_is_plain, &payload);
@@ -143,28 +144,29 @@ static enum err pack_key(struct call *call, const struct flight_plan *plan, stru
         buffer_bytes(&payload),
         BYTES("REPLACE"),
     };
-    resp_output_command(&flight->restores, plan->replaces ? 5 : 4, argv);
+    resp_output_command(&migration->restores, plan->replaces ? 5 : 4, argv);
     buffer_fini(&payload);
-    flight->keys[flight->key_count++] =
-        bytes_of(flight->names.data + flight->names.size, name.size);
-    buffer_append(&flight->names, name);
+    migration->keys[migration->key_count++] =
+        bytes_of(migration->names.data + migration->names.size, name.size);
+    buffer_append(&migration->names, name);
     return err;
 }
 
-static enum err pack_keys(struct call *call, const struct flight_plan *plan, struct flight *flight)
+static enum err pack_keys(struct call *call, const struct key_migration_plan *plan,
+                          struct key_migration *migration)
 {
     size_t size = 1;
     for (uint32_t i = 0; i < plan->key_count; i++) size += call_arg(call, plan->key_first + i).size;
-    buffer_reserve(&flight->names, size); /* so that they never move */
-    flight->keys = memory_alloc((plan->key_count + 1) * sizeof(struct bytes));
-    flight->removal = memory_alloc((plan->key_count + 1) * sizeof(struct bytes));
-    flight->removal[flight->removal_count++] = BYTES("DEL");
+    buffer_reserve(&migration->names, size); /* so that they never move */
+    migration->keys = memory_alloc((plan->key_count + 1) * sizeof(struct bytes));
+    migration->removal = memory_alloc((plan->key_count + 1) * sizeof(struct bytes));
+    migration->removal[migration->removal_count++] = BYTES("DEL");
     enum err err = ERR_NONE;
     for (uint32_t i = 0; i < plan->key_count && !err; i++) {
         struct key key =
-            keyspace_key(call->keyspace, flight->db, call_arg(call, plan->key_first + i));
+            keyspace_key(call->keyspace, migration->db, call_arg(call, plan->key_first + i));
         const struct entry *entry = keyspace_find_for_read(call->keyspace, call->access, &key);
-        if (entry != NULL) err = pack_key(call, plan, flight, entry);
+        if (entry != NULL) err = pack_key(call, plan, migration, entry);
     }
     return err;
 }
@@ -196,43 +198,44 @@ static unsigned replica_count(const struct node *node, ptrdiff_t target)
     return candidates > 0 ? candidates + others : 0;
 }
 
-static void pack_wait(const struct node *node, struct flight *flight, struct output *into)
+static void pack_wait(const struct node *node, struct key_migration *migration, struct output *into)
 {
-    ptrdiff_t target = flight->copies ? -1 : target_of(node, flight->keys[0]);
+    ptrdiff_t target = migration->copies ? -1 : target_of(node, migration->keys[0]);
     unsigned replicas = replica_count(node, target);
     if (replicas == 0) return;
-    flight->target = *cluster_peer_id(node->cluster, (size_t)target);
-    flight->replicas = replicas;
+    migration->target = *cluster_peer_id(node->cluster, (size_t)target);
+    migration->replicas = replicas;
     /* It must end well before this flight takes the silence for a time-out. 0 would be for ever. */
-    time_ms patience_ms = MAX(MIN(flight->timeout_ms / 2, REPLICA_PATIENCE_MS), 1);
+    time_ms patience_ms = MAX(MIN(migration->timeout_ms / 2, REPLICA_PATIENCE_MS), 1);
     char count[NUMBER_TEXT_MAX], timeout[NUMBER_TEXT_MAX];
     struct bytes argv[] = { BYTES("WAIT"), bytes_of(count, number_print(replicas, count)),
                             bytes_of(timeout, number_print(patience_ms, timeout)) };
     resp_output_command(into, COUNT_OF(argv), argv);
-    flight->waited_ms += patience_ms;
-    flight->wait_is_due = true;
+    migration->waited_ms += patience_ms;
+    migration->wait_is_due = true;
 }
 
-static void hold_keys(struct node *node, const struct flight *flight, bool is_held)
+static void hold_keys(struct node *node, const struct key_migration *migration, bool is_held)
 {
-    if (flight->copies) return; /* a later write is simply later than the copy */
-    for (uint32_t i = 0; i < flight->key_count; i++)
-        holds_set_key(&node->moves->holds, node->engine, flight->keys[i], is_held);
+    if (migration->copies) return; /* a later write is simply later than the copy */
+    for (uint32_t i = 0; i < migration->key_count; i++)
+        holds_set_key(&node->moves->holds, node->engine, migration->keys[i], is_held);
 }
 
-static void send_keys(struct node *node, struct flight *flight, struct link *link)
+static void send_keys(struct node *node, struct key_migration *migration, struct link *link)
 {
-    flight->route->db = flight->target_db;
-    if (flight->may_retry) output_copy(&flight->restores, &flight->sent);
+    migration->route->db = migration->target_db;
+    if (migration->may_retry) output_copy(&migration->restores, &migration->sent);
     struct iovec slice;
-    while (flight->restores.size > 0 && output_slices(&flight->restores, &slice, 1) > 0) {
+    while (migration->restores.size > 0 && output_slices(&migration->restores, &slice, 1) > 0) {
         output_append(&link->output, bytes_of(slice.iov_base, slice.iov_len));
-        output_consume(&flight->restores, slice.iov_len);
+        output_consume(&migration->restores, slice.iov_len);
     }
     node_link_wants_send(node, link);
 }
 
-static void pack_login(const struct call *call, const struct flight_plan *plan, struct buffer *into)
+static void pack_login(const struct call *call, const struct key_migration_plan *plan,
+                       struct buffer *into)
 {
     if (plan->auth_count == 0) return;
     struct bytes argv[3] = { BYTES("AUTH") };
@@ -240,90 +243,92 @@ static void pack_login(const struct call *call, const struct flight_plan *plan, 
     resp_write_command(into, 1 + plan->auth_count, argv);
 }
 
-static void greet(struct node *node, struct flight *flight)
+static void greet(struct node *node, struct key_migration *migration)
 {
-    struct link *link = node_link_find(node, flight->route->connection);
-    flight->greetings_due = 0;
-    if (flight->login.size > 0) {
-        output_append(&link->output, buffer_bytes(&flight->login));
-        flight->greetings_due++;
+    struct link *link = node_link_find(node, migration->route->connection);
+    migration->greetings_due = 0;
+    if (migration->login.size > 0) {
+        output_append(&link->output, buffer_bytes(&migration->login));
+        migration->greetings_due++;
     }
-    if (flight->route->db == DB_UNKNOWN || flight->route->db != flight->target_db) {
+    if (migration->route->db == DB_UNKNOWN || migration->route->db != migration->target_db) {
         char number[NUMBER_TEXT_MAX];
         struct bytes argv[] = { BYTES("SELECT"),
-                                bytes_of(number, number_print(flight->target_db, number)) };
+                                bytes_of(number, number_print(migration->target_db, number)) };
         resp_output_command(&link->output, COUNT_OF(argv), argv);
-        flight->route->db = DB_UNKNOWN;
-        flight->greetings_due++;
+        migration->route->db = DB_UNKNOWN;
+        migration->greetings_due++;
     }
-    if (flight->greetings_due == 0) send_keys(node, flight, link);
+    if (migration->greetings_due == 0) send_keys(node, migration, link);
     node_link_wants_send(node, link);
 }
 
-void flights_start(struct call *call, const struct flight_plan *plan)
+void key_migrations_start(struct call *call, const struct key_migration_plan *plan)
 {
     struct node *node = node_of(call);
-    struct flight *flight = memory_alloc_zero(sizeof(*flight));
-    flight->session_id = call->session->id;
-    flight->db = (uint32_t)call->session->db;
-    flight->target_db = plan->db;
-    flight->copies = plan->copies;
-    flight->timeout_ms = plan->timeout_ms;
-    output_init(&flight->restores);
-    if (pack_keys(call, plan, flight)) {
+    struct key_migration *migration = memory_alloc_zero(sizeof(*migration));
+    migration->session_id = call->session->id;
+    migration->db = (uint32_t)call->session->db;
+    migration->target_db = plan->db;
+    migration->copies = plan->copies;
+    migration->timeout_ms = plan->timeout_ms;
+    output_init(&migration->restores);
+    if (pack_keys(call, plan, migration)) {
         reply_error(call, "ERR This value cannot be dumped");
-    } else if (flight->key_count == 0) {
+    } else if (migration->key_count == 0) {
         reply_simple(call, "NOKEY");
     } else if (plan->port == 0) {
         reply_error(call, "IOERR error or timeout connecting to the client");
-    } else if (!call_answer_later(call)) {
+    } else if (!call_defer_reply(call)) {
         reply_error(call, "ERR MIGRATE waits for another server: it cannot be called by a script, "
                           "and in a transaction only as the last command");
     } else {
-        flight->route = route_take(node, plan, &flight->may_retry);
-        pack_login(call, plan, &flight->login);
-        pack_wait(node, flight, &flight->restores);
-        hold_keys(node, flight, true);
-        greet(node, flight);
-        list_append(&node->moves->flights.flying, &flight->link);
+        migration->route = route_take(node, plan, &migration->may_retry);
+        pack_login(call, plan, &migration->login);
+        pack_wait(node, migration, &migration->restores);
+        hold_keys(node, migration, true);
+        greet(node, migration);
+        list_append(&node->moves->keys.flying, &migration->link);
         return;
     }
-    flight_destroy(flight);
+    key_migration_destroy(migration);
 }
 
-static void forgo_retry(struct flight *flight)
+static void forgo_retry(struct key_migration *migration)
 {
-    flight->may_retry = false;
-    buffer_fini(&flight->sent);
-    flight->sent = (struct buffer){ 0 };
+    migration->may_retry = false;
+    buffer_fini(&migration->sent);
+    migration->sent = (struct buffer){ 0 };
 }
 
-static void retry(struct node *node, struct flight *flight)
+static void retry(struct node *node, struct key_migration *migration)
 {
-    ensure(flight->answer_count == 0 && (flight->sent.size == 0) != (flight->restores.size == 0));
-    if (flight->sent.size > 0) output_append(&flight->restores, buffer_bytes(&flight->sent));
-    forgo_retry(flight);
-    route_connect(node, flight->route);
-    greet(node, flight);
-    flight->moved_ms = node->clock.now_ms;
+    ensure(migration->answer_count == 0 &&
+           (migration->sent.size == 0) != (migration->restores.size == 0));
+    if (migration->sent.size > 0)
+        output_append(&migration->restores, buffer_bytes(&migration->sent));
+    forgo_retry(migration);
+    route_connect(node, migration->route);
+    greet(node, migration);
+    migration->moved_ms = node->clock.now_ms;
 }
 
 /* ---- answers ---- */
 
-static void break_off(struct node *node, struct flight *flight)
+static void break_off(struct node *node, struct key_migration *migration)
 {
-    const struct link *link = node_link_find(node, flight->route->connection);
-    bool is_sent = link != NULL ? link->output.size == 0 : flight->unsent == 0;
-    if (flight->error[0] == '\0')
-        snprintf(flight->error, sizeof(flight->error),
+    const struct link *link = node_link_find(node, migration->route->connection);
+    bool is_sent = link != NULL ? link->output.size == 0 : migration->unsent == 0;
+    if (migration->error[0] == '\0')
+        snprintf(migration->error, sizeof(migration->error),
                  "-IOERR error or timeout %s to target instance", is_sent ? "reading" : "writing");
-    target_disconnect(node, flight->route->connection);
-    if (flight->wait_is_due) flight->removal_count = 1; /* all keys stay */
-    flight->is_over = true;
+    target_disconnect(node, migration->route->connection);
+    if (migration->wait_is_due) migration->removal_count = 1; /* all keys stay */
+    migration->is_over = true;
 }
 
 /* Tools that move slots often swallow the error, and this one an operator has to mend. */
-static void log_lack_of_rights(struct bytes line)
+static void log_no_permission(struct bytes line)
 {
     if (!bytes_starts_with(line, BYTES("-NOPERM")) && !bytes_starts_with(line, BYTES("-NOAUTH")) &&
         !bytes_starts_with(line, BYTES("-WRONGPASS")))
@@ -334,52 +339,52 @@ static void log_lack_of_rights(struct bytes line)
     buffer_fini(&quoted);
 }
 
-static void take_answer(struct node *node, struct flight *flight, struct link *link,
+static void take_answer(struct node *node, struct key_migration *migration, struct link *link,
                         struct bytes line)
 {
     bool is_error = line.data[0] == '-';
-    if (is_error && flight->error[0] == '\0') log_lack_of_rights(line);
-    if (is_error && flight->error[0] == '\0')
-        snprintf(flight->error, sizeof(flight->error),
+    if (is_error && migration->error[0] == '\0') log_no_permission(line);
+    if (is_error && migration->error[0] == '\0')
+        snprintf(migration->error, sizeof(migration->error),
                  "-ERR Target instance replied with error: %.*s", (int)line.size - 1,
                  line.data + 1);
-    if (flight->greetings_due > 0) {
-        if (--flight->greetings_due > 0) return;
-        flight->is_over = flight->error[0] != '\0';
-        if (!flight->is_over) send_keys(node, flight, link);
+    if (migration->greetings_due > 0) {
+        if (--migration->greetings_due > 0) return;
+        migration->is_over = migration->error[0] != '\0';
+        if (!migration->is_over) send_keys(node, migration, link);
         return;
     }
-    struct bytes key = flight->keys[flight->answer_count++];
-    if (!is_error && !flight->copies) flight->removal[flight->removal_count++] = key;
-    flight->is_over = flight->answer_count == flight->key_count && !flight->wait_is_due;
+    struct bytes key = migration->keys[migration->answer_count++];
+    if (!is_error && !migration->copies) migration->removal[migration->removal_count++] = key;
+    migration->is_over = migration->answer_count == migration->key_count && !migration->wait_is_due;
 }
 
-static bool target_may_be_replaced(const struct node *node, const struct flight *flight)
+static bool target_may_be_replaced(const struct node *node, const struct key_migration *migration)
 {
-    ptrdiff_t target = target_of(node, flight->keys[0]);
+    ptrdiff_t target = target_of(node, migration->keys[0]);
     if (target < 0) return true;
     uint16_t flags = cluster_peer_flags(node->cluster, (size_t)target);
-    return !node_id_equal(cluster_peer_id(node->cluster, (size_t)target), &flight->target) ||
+    return !node_id_equal(cluster_peer_id(node->cluster, (size_t)target), &migration->target) ||
            !(flags & NODE_PRIMARY) || flags & (NODE_PFAIL | NODE_FAIL);
 }
 
 /* WAIT is repeated, not given one long time-out: a replica may be marked as failed meanwhile. */
-static void wait_again(struct node *node, struct flight *flight, struct link *link)
+static void wait_again(struct node *node, struct key_migration *migration, struct link *link)
 {
-    if (flight->waited_ms < flight->timeout_ms) {
-        pack_wait(node, flight, &link->output);
+    if (migration->waited_ms < migration->timeout_ms) {
+        pack_wait(node, migration, &link->output);
         node_link_wants_send(node, link);
         return;
     }
-    if (flight->error[0] == '\0')
-        snprintf(flight->error, sizeof(flight->error),
+    if (migration->error[0] == '\0')
+        snprintf(migration->error, sizeof(migration->error),
                  "-IOERR Not every replica of the target has acknowledged the keys in time");
-    flight->removal_count = 1; /* all keys stay */
+    migration->removal_count = 1; /* all keys stay */
 }
 
 /* A user who may not WAIT is no reason to fail, unless a replica may have taken over without the
  * keys. UNBLOCKED says that one has. */
-static enum target_answer take_wait_answer(struct node *node, struct flight *flight,
+static enum target_answer take_wait_answer(struct node *node, struct key_migration *migration,
                                            struct link *link, struct bytes *rest)
 {
     struct resp_head head;
@@ -388,41 +393,41 @@ static enum target_answer take_wait_answer(struct node *node, struct flight *fli
     if (result != RESP_READY || (head.type != RESP_INTEGER && head.type != RESP_ERROR) ||
         bytes_starts_with(head.text, BYTES("UNBLOCKED")))
         return ANSWER_NONSENSE;
-    bool is_confirmed = head.type == RESP_INTEGER && head.number >= flight->replicas;
-    if (!is_confirmed && target_may_be_replaced(node, flight)) return ANSWER_NONSENSE;
+    bool is_confirmed = head.type == RESP_INTEGER && head.number >= migration->replicas;
+    if (!is_confirmed && target_may_be_replaced(node, migration)) return ANSWER_NONSENSE;
     *rest = bytes_from(*rest, head.consumed);
-    flight->wait_is_due = false;
+    migration->wait_is_due = false;
     if (!is_confirmed && head.type == RESP_INTEGER &&
-        head.number < replica_count(node, target_of(node, flight->keys[0])))
-        wait_again(node, flight, link);
-    flight->is_over = !flight->wait_is_due;
+        head.number < replica_count(node, target_of(node, migration->keys[0])))
+        wait_again(node, migration, link);
+    migration->is_over = !migration->wait_is_due;
     return ANSWER_LINE;
 }
 
-static void take_answers(struct node *node, struct flight *flight, struct link *link)
+static void take_answers(struct node *node, struct key_migration *migration, struct link *link)
 {
     struct bytes rest = buffer_bytes(&link->input);
     struct bytes line;
     enum target_answer answer = ANSWER_LINE;
-    while (!flight->is_over && answer == ANSWER_LINE) {
-        if (flight->answer_count == flight->key_count)
-            answer = take_wait_answer(node, flight, link, &rest);
+    while (!migration->is_over && answer == ANSWER_LINE) {
+        if (migration->answer_count == migration->key_count)
+            answer = take_wait_answer(node, migration, link, &rest);
         else if ((answer = target_take_answer(&rest, &line)) == ANSWER_LINE)
-            take_answer(node, flight, link, line);
+            take_answer(node, migration, link, line);
     }
     buffer_consume(&link->input, link->input.size - rest.size);
-    flight->moved_ms = node->clock.now_ms;
-    if (answer == ANSWER_NONSENSE) break_off(node, flight);
+    migration->moved_ms = node->clock.now_ms;
+    if (answer == ANSWER_NONSENSE) break_off(node, migration);
 }
 
-void flights_received(struct node *node, struct link *link)
+void key_migrations_received(struct node *node, struct link *link)
 {
-    LIST_EACH(&node->moves->flights.flying, struct flight, flight, link)
+    LIST_EACH(&node->moves->keys.flying, struct key_migration, migration, link)
     {
-        if (flight->route->connection != link->number || flight->is_over) continue;
-        flight->unsent = link->output.size;
-        if (link->input.size > 0) forgo_retry(flight);
-        take_answers(node, flight, link);
+        if (migration->route->connection != link->number || migration->is_over) continue;
+        migration->unsent = link->output.size;
+        if (link->input.size > 0) forgo_retry(migration);
+        take_answers(node, migration, link);
         return;
     }
     if (link->input.size > 0) target_disconnect(node, link->number); /* nobody has asked */
@@ -430,86 +435,87 @@ void flights_received(struct node *node, struct link *link)
 
 /* ---- landing ---- */
 
-static void watch(struct node *node, struct flight *flight)
+static void watch(struct node *node, struct key_migration *migration)
 {
-    if (flight->may_retry && node_link_find(node, flight->route->connection) == NULL)
-        retry(node, flight);
-    const struct link *link = node_link_find(node, flight->route->connection);
-    if (link != NULL && link->output.size != flight->unsent) {
-        flight->unsent = link->output.size;
-        flight->moved_ms = node->clock.now_ms;
+    if (migration->may_retry && node_link_find(node, migration->route->connection) == NULL)
+        retry(node, migration);
+    const struct link *link = node_link_find(node, migration->route->connection);
+    if (link != NULL && link->output.size != migration->unsent) {
+        migration->unsent = link->output.size;
+        migration->moved_ms = node->clock.now_ms;
     }
-    if (link == NULL || node->clock.now_ms - flight->moved_ms >= flight->timeout_ms)
-        break_off(node, flight);
+    if (link == NULL || node->clock.now_ms - migration->moved_ms >= migration->timeout_ms)
+        break_off(node, migration);
 }
 
-static void land(struct node *node, struct flight *flight)
+static void land(struct node *node, struct key_migration *migration)
 {
-    struct flights *flights = &node->moves->flights;
-    struct session *session = engine_session_find(node->engine, flight->session_id);
-    const char *answer = flight->error[0] != '\0' ? flight->error : "+OK";
-    if (flight->removal_count > 1) {
+    struct key_migrations *key_migrations = &node->moves->keys;
+    struct session *session = engine_session_find(node->engine, migration->session_id);
+    const char *answer = migration->error[0] != '\0' ? migration->error : "+OK";
+    if (migration->removal_count > 1) {
         /* The keys of one that was demoted meanwhile are its new primary's. */
         if (node_is_replica(node) && node->config->replica_read_only)
             answer = "-READONLY You can't write against a read only replica.";
-        else if (!engine_delete_moved(node->engine, session, flight->db, flight->removal_count,
-                                      flight->removal))
+        else if (!engine_delete_moved(node->engine, session, migration->db,
+                                      migration->removal_count, migration->removal))
             return;
         ask_barrier_raise(node);
     }
-    hold_keys(node, flight, false);
+    hold_keys(node, migration, false);
     /* The next MIGRATE would raise the barrier again before any client had passed it. */
     if (session != NULL && answer[0] == '+' && node->moves->ask_barrier.is_up)
         ask_barrier_confirm(node, session, REPLICA_PATIENCE_MS);
     else if (session != NULL)
         engine_answer_blocked(node->engine, session, answer);
-    flight->route->used_ms = node->clock.now_ms;
-    list_append(&flights->routes, &flight->route->link);
-    flights->route_count++;
-    flight->route = NULL;
-    list_remove(&flight->link);
-    flight_destroy(flight);
+    migration->route->used_ms = node->clock.now_ms;
+    list_append(&key_migrations->routes, &migration->route->link);
+    key_migrations->route_count++;
+    migration->route = NULL;
+    list_remove(&migration->link);
+    key_migration_destroy(migration);
 }
 
-void flights_turn(struct node *node)
+void key_migrations_turn(struct node *node)
 {
-    LIST_EACH(&node->moves->flights.flying, struct flight, flight, link)
+    LIST_EACH(&node->moves->keys.flying, struct key_migration, migration, link)
     {
-        if (!flight->is_over) watch(node, flight);
-        if (flight->is_over) land(node, flight);
+        if (!migration->is_over) watch(node, migration);
+        if (migration->is_over) land(node, migration);
     }
     routes_tidy(node);
 }
 
-time_ms flights_deadline(const struct node *node)
+time_ms key_migrations_deadline(const struct node *node)
 {
     time_ms due_ms = TIME_NEVER;
-    LIST_EACH(&node->moves->flights.flying, struct flight, flight, link)
+    LIST_EACH(&node->moves->keys.flying, struct key_migration, migration, link)
     {
-        if (flight->is_over) continue;
+        if (migration->is_over) continue;
         /* Silence is counted from when the last byte went, and a turn must come to see that. */
-        const struct link *link = node_link_find(node, flight->route->connection);
-        if (link != NULL && link->output.size != flight->unsent) return node->clock.now_ms + 1;
-        due_ms = MIN(due_ms, flight->moved_ms + flight->timeout_ms);
+        const struct link *link = node_link_find(node, migration->route->connection);
+        if (link != NULL && link->output.size != migration->unsent) return node->clock.now_ms + 1;
+        due_ms = MIN(due_ms, migration->moved_ms + migration->timeout_ms);
     }
     return due_ms;
 }
 
-size_t flights_connection_count(const struct flights *flights)
+size_t key_migrations_link_count(const struct key_migrations *key_migrations)
 {
-    size_t count = flights->route_count;
-    LIST_EACH(&flights->flying, struct flight, flight, link) count++;
+    size_t count = key_migrations->route_count;
+    LIST_EACH(&key_migrations->flying, struct key_migration, migration, link) count++;
     return count;
 }
 
-void flights_init(struct flights *flights)
+void key_migrations_init(struct key_migrations *key_migrations)
 {
-    list_init(&flights->flying);
-    list_init(&flights->routes);
+    list_init(&key_migrations->flying);
+    list_init(&key_migrations->routes);
 }
 
-void flights_fini(struct flights *flights)
+void key_migrations_fini(struct key_migrations *key_migrations)
 {
-    LIST_EACH(&flights->flying, struct flight, flight, link) flight_destroy(flight);
-    LIST_EACH(&flights->routes, struct route, route, link) memory_free(route);
+    LIST_EACH(&key_migrations->flying, struct key_migration, migration, link)
+    key_migration_destroy(migration);
+    LIST_EACH(&key_migrations->routes, struct route, route, link) memory_free(route);
 }

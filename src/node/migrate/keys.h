@@ -10,11 +10,11 @@
 struct link;
 struct node;
 
-#define FLIGHT_HOST_SIZE 256
+#define KEY_MIGRATION_HOST_SIZE 256
 
 /* What MIGRATE was told; borrowed from its call. */
-struct flight_plan {
-    char host[FLIGHT_HOST_SIZE];
+struct key_migration_plan {
+    char host[KEY_MIGRATION_HOST_SIZE];
     uint16_t port;
     int64_t db;
     time_ms timeout_ms; /* of silence, not of the whole */
@@ -24,20 +24,20 @@ struct flight_plan {
     uint32_t key_first, key_count;
 };
 
-struct flights {
+struct key_migrations {
     struct list flying;
     struct list routes; /* connections that are kept for the next flight, oldest first */
     size_t route_count;
 };
 
-void flights_init(struct flights *flights);
-void flights_fini(struct flights *flights);
+void key_migrations_init(struct key_migrations *key_migrations);
+void key_migrations_fini(struct key_migrations *key_migrations);
 /* Answers the call, or blocks its session until the target has. */
-void flights_start(struct call *call, const struct flight_plan *plan);
-void flights_received(struct node *node, struct link *link);
+void key_migrations_start(struct call *call, const struct key_migration_plan *plan);
+void key_migrations_received(struct node *node, struct link *link);
 /* Ends those that are done or overdue, and closes connections that nobody needs. */
-void flights_turn(struct node *node);
-time_ms flights_deadline(const struct node *node);
-size_t flights_connection_count(const struct flights *flights);
+void key_migrations_turn(struct node *node);
+time_ms key_migrations_deadline(const struct node *node);
+size_t key_migrations_link_count(const struct key_migrations *key_migrations);
 
 #endif

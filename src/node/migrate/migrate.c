@@ -18,7 +18,7 @@
 void moves_create(struct node *node)
 {
     node->moves = memory_alloc_zero(sizeof(*node->moves));
-    flights_init(&node->moves->flights);
+    key_migrations_init(&node->moves->keys);
     slot_jobs_init(&node->moves->jobs);
     list_init(&node->moves->grants);
     request_init(&node->moves->request);
@@ -27,13 +27,13 @@ void moves_create(struct node *node)
 
 void moves_destroy(struct node *node)
 {
-    flights_fini(&node->moves->flights);
+    key_migrations_fini(&node->moves->keys);
     slot_exports_fini(node);
     slot_imports_fini(node);
     slot_owner_fini(node);
     slot_jobs_fini(&node->moves->jobs);
-    buffer_fini(&node->moves->import_notes);
-    buffer_fini(&node->moves->state_notes);
+    buffer_fini(&node->moves->import_aux);
+    buffer_fini(&node->moves->state_aux);
     buffer_fini(&node->moves->synced_states);
     request_fini(&node->moves->request);
     engine_permit(node->engine)->holds = NULL;
@@ -52,12 +52,12 @@ void moves_connected(struct node *node, struct link *link)
 void moves_received(struct node *node, struct link *link, struct bytes bytes)
 {
     buffer_append(&link->input, bytes);
-    if (!slot_exports_received(node, link)) flights_received(node, link);
+    if (!slot_exports_received(node, link)) key_migrations_received(node, link);
 }
 
 void moves_closed(struct node *node, struct link *link)
 {
-    flights_received(node, link); /* a last look at how much was sent */
+    key_migrations_received(node, link); /* a last look at how much was sent */
     if (link->number != 0) node_link_release(node, link);
 }
 
@@ -68,7 +68,7 @@ void moves_confirm(struct call *call, time_ms timeout_ms)
     struct node *node = node_of(call);
     ask_barrier_raise(node);
     if (node_is_replica(node) || primary_count_online(node->primary) == 0 ||
-        !call_answer_later(call)) {
+        !call_defer_reply(call)) {
         reply_ok(call);
         return;
     }
@@ -91,27 +91,27 @@ static void confirm_turn(struct node *node)
 
 static bool may_work(const struct node *node)
 {
-    return node->has_begun && node_data_are_whole(node);
+    return node->has_begun && node_keyspace_is_consistent(node);
 }
 
-static void drop_strays(struct node *node)
+static void drop_orphans(struct node *node)
 {
     struct moves *moves = node->moves;
     const struct permit *permit = engine_permit(node->engine);
     if (permit->is_replica || node->permit_is_stale || permit->not_serving != NULL) return;
     if (engine_is_paused(node->engine) || node->conf_writing->is_running) return;
-    if (moves->strays_generation == permit->generation) return;
-    moves->has_strays = false;
+    if (moves->orphans_generation == permit->generation) return;
+    moves->has_orphans = false;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
-        if (!slot_set_has(&moves->strays, slot)) continue;
+        if (!slot_set_has(&moves->orphans, slot)) continue;
         /* Its new owner is failing over, or is not confirmed yet. */
         if (permit->verdicts[slot] == SLOT_UNASSIGNED ||
             cluster_slot_is_in_transfer(node->cluster, slot)) {
-            moves->has_strays = true;
-            moves->strays_generation = permit->generation;
+            moves->has_orphans = true;
+            moves->orphans_generation = permit->generation;
             continue;
         }
-        slot_set_remove(&moves->strays, slot);
+        slot_set_remove(&moves->orphans, slot);
         if (permit->verdicts[slot] == SLOT_ELSEWHERE &&
             slot_jobs_with_slot(&moves->jobs.imports, slot) == NULL)
             data_drop_slot(node, slot, true);
@@ -145,9 +145,9 @@ void moves_turn(struct node *node)
     quiesce_turn(node);
     if (node->moves->has_synced_states) slot_states_take(node);
     if (!may_work(node)) return;
-    flights_turn(node);
+    key_migrations_turn(node);
     slot_owner_turn(node);
-    if (node->moves->has_strays) drop_strays(node);
+    if (node->moves->has_orphans) drop_orphans(node);
     clients_propagate(node);
     if (list_is_empty(&node->moves->jobs.imports)) engine_end_imports(node->engine);
     if (node->moves->ask_barrier.is_up) ask_barrier_turn(node);
@@ -159,7 +159,7 @@ void moves_turn(struct node *node)
 time_ms moves_deadline(const struct node *node)
 {
     if (!may_work(node)) return TIME_NEVER;
-    time_ms due_ms = flights_deadline(node);
+    time_ms due_ms = key_migrations_deadline(node);
     if (!slot_jobs_run(&node->moves->jobs)) return due_ms;
     due_ms = MIN(due_ms, slot_exports_deadline(node));
     return MIN(due_ms, slot_imports_deadline(node));

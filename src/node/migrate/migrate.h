@@ -12,21 +12,21 @@
 
 struct moves {
     struct holds holds;
-    struct flights flights;
+    struct key_migrations keys;
     struct ask_barrier ask_barrier;
     struct slot_jobs jobs;
     struct quiesce quiesce;
-    struct list grants;                      /* of handover.c */
-    struct buffer import_notes, state_notes; /* of aux_write.c */
-    struct buffer synced_states;             /* of a full sync, for aux_read.c */
+    struct list grants;                  /* of handover.c */
+    struct buffer import_aux, state_aux; /* of aux_write.c */
+    struct buffer synced_states;         /* of a full sync, for aux_read.c */
     bool has_synced_states;
     struct slot_set slots_in_doubt; /* of undecided.c */
     bool has_doubt;
-    struct slot_set strays; /* of replica.c */
-    bool has_strays;
-    uint32_t strays_generation; /* of the permit, by which those that are left have no owner */
-    struct request request;     /* for whoever parses one, and is done with it at once */
-    struct list confirming;     /* sessions whose SETSLOT or MIGRATE the replicas have not yet */
+    struct slot_set orphans; /* of replica.c */
+    bool has_orphans;
+    uint32_t orphans_generation; /* of the permit, by which those that are left have no owner */
+    struct request request;      /* for whoever parses one, and is done with it at once */
+    struct list confirming;      /* sessions whose SETSLOT or MIGRATE the replicas have not yet */
 };
 
 void moves_create(struct node *node);

@@ -21,7 +21,7 @@ static time_ms waited_ms(const struct node *node)
 bool quiesce_has_unfinished_writes(const struct node *node)
 {
     if (node_is_replica(node)) return false;
-    return !list_is_empty(&node->moves->flights.flying) ||
+    return !list_is_empty(&node->moves->keys.flying) ||
            (node->withheld.count > 0 && waited_ms(node) < REPLIES_AWAITED_MS);
 }
 
@@ -38,7 +38,7 @@ void quiesce_turn(struct node *node)
     struct moves *moves = node->moves;
     bool is_wanted = (node->is_stopping && !node->stop->holds_writes && !node->stop->is_unsaved) ||
                      (node->cluster != NULL && cluster_failover_is_deferred(node->cluster));
-    is_wanted &= !node_is_replica(node) && node_data_are_whole(node);
+    is_wanted &= !node_is_replica(node) && node_keyspace_is_consistent(node);
     if (is_wanted != (moves->quiesce.since_ms != 0)) {
         moves->quiesce.since_ms = is_wanted ? node->clock.now_ms : 0;
         holds_set_all(&moves->holds, node->engine, is_wanted);

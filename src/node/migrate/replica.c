@@ -19,7 +19,7 @@ static void finish(struct node *node, struct slot_job *job, enum slot_job_end en
     slot_job_decide(job, end, "%.*s", (int)MIN(message.size, MESSAGE_MAX), message.data);
     slot_follow_hide(node, job, false);
     /* Its claim may never be heard. */
-    SLOT_RANGES_EACH(&job->ranges, slot) slot_follow_note_stray(node, slot);
+    SLOT_RANGES_EACH(&job->ranges, slot) slot_follow_note_orphans(node, slot);
     slot_job_end(node, job);
 }
 
@@ -47,8 +47,8 @@ bool slot_follow_finish(struct node *node, const struct node_id *name, enum slot
     return false;
 }
 
-void slot_follow_note_stray(struct node *node, unsigned slot)
+void slot_follow_note_orphans(struct node *node, unsigned slot)
 {
-    slot_set_add(&node->moves->strays, slot);
-    node->moves->has_strays = true;
+    slot_set_add(&node->moves->orphans, slot);
+    node->moves->has_orphans = true;
 }

@@ -15,6 +15,6 @@ void slot_follow_hide(struct node *node, const struct slot_job *job, bool is_hid
 
 /* There may be keys of a slot that is not this shard's. A primary drops them when nodes.conf is
  * written; a replica when it comes to lead, in case its primary has died before it could. */
-void slot_follow_note_stray(struct node *node, unsigned slot);
+void slot_follow_note_orphans(struct node *node, unsigned slot);
 
 #endif

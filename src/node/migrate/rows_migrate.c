@@ -13,10 +13,10 @@ static const char syntax_error[] = "ERR syntax error";
 /* NULL, or the error. A password may be "keys", so the words are read in order. `call` is told of
  * secrets, unless it is NULL. */
 static const char *read_options(const struct bytes *argv, uint32_t argc, struct call *call,
-                                struct flight_plan *plan)
+                                struct key_migration_plan *plan)
 {
     const char *error = NULL;
-    *plan = (struct flight_plan){ .key_first = KEY_ARGUMENT, .key_count = 1 };
+    *plan = (struct key_migration_plan){ .key_first = KEY_ARGUMENT, .key_count = 1 };
     for (uint32_t at = OPTIONS_FIRST; at < argc; at++) {
         if (bytes_is_word(argv[at], "copy")) {
             plan->copies = true;
@@ -44,7 +44,7 @@ static const char *read_options(const struct bytes *argv, uint32_t argc, struct 
 
 static bool migrate_keys(const struct bytes *argv, uint32_t argc, struct key_places *places)
 {
-    struct flight_plan plan;
+    struct key_migration_plan plan;
     const char *error = read_options(argv, argc, NULL, &plan);
     if (error != NULL && error != syntax_error) return false;
     for (uint32_t i = 0; i < plan.key_count; i++)
@@ -54,7 +54,7 @@ static bool migrate_keys(const struct bytes *argv, uint32_t argc, struct key_pla
 
 static void migrate(struct call *call)
 {
-    struct flight_plan plan;
+    struct key_migration_plan plan;
     call_propagate_nothing(call); /* a DEL follows, of the keys that arrive */
     const char *error = read_options(call->argv, call->argc, call, &plan);
     if (error != NULL) {
@@ -71,7 +71,7 @@ static void migrate(struct call *call)
                    strlen(plan.host) == host.size && text_is_plain(plan.host);
     if (is_host && number_parse(call_arg(call, 2), &port) && port > 0 && port <= UINT16_MAX)
         plan.port = (uint16_t)port;
-    flights_start(call, &plan);
+    key_migrations_start(call, &plan);
 }
 
 /* clang-format off */

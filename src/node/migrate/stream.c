@@ -47,7 +47,8 @@ static struct aof_entry_cursor *begin_key(struct slot_stream *stream, const stru
     return cursor;
 }
 
-static size_t encode_key(struct picture_encoder *encoder, const struct picture_key *key)
+static size_t encode_key(struct snapshot_iterator_encoder *encoder,
+                         const struct snapshot_iterator_key *key)
 {
     struct slot_stream *stream = CONTAINER_OF(encoder, struct slot_stream, encoder);
     select_db(stream, &stream->front_db, key->db);
@@ -61,14 +62,14 @@ static size_t encode_key(struct picture_encoder *encoder, const struct picture_k
     return scratch_to(stream, &stream->front);
 }
 
-static bool encode_piece(struct picture_encoder *encoder, const struct picture_key *key,
-                         bool is_first)
+static bool encode_piece(struct snapshot_iterator_encoder *encoder,
+                         const struct snapshot_iterator_key *key, bool is_first)
 {
     struct slot_stream *stream = CONTAINER_OF(encoder, struct slot_stream, encoder);
     select_db(stream, &stream->front_db, key->db);
     if (is_first) stream->cursor = begin_key(stream, key->entry);
     bool has_more = true;
-    while (has_more && stream->scratch.size < PICTURE_PIECE_BYTES)
+    while (has_more && stream->scratch.size < ITERATOR_PIECE_BYTES)
         has_more = aof_entry_next(stream->cursor, &stream->scratch);
     scratch_to(stream, &stream->front);
     if (has_more) return false;
@@ -97,7 +98,7 @@ void slot_stream_init(struct slot_stream *stream, bool is_packed)
 void slot_stream_fini(struct slot_stream *stream)
 {
     if (stream->cursor != NULL) aof_entry_cursor_destroy(stream->cursor);
-    picture_drop(stream->picture);
+    snapshot_iterator_drop(stream->iterator);
     packer_destroy(stream->packer);
     buffer_fini(&stream->scratch);
     output_fini(&stream->front);
@@ -105,21 +106,21 @@ void slot_stream_fini(struct slot_stream *stream)
 }
 
 void slot_stream_open(struct slot_stream *stream, struct keyspace *keyspace,
-                      struct picture_options options)
+                      struct snapshot_iterator_options options)
 {
-    ensure(stream->picture == NULL && stream->changes_size == 0);
+    ensure(stream->iterator == NULL && stream->changes_size == 0);
     options.encoder = &stream->encoder;
-    stream->picture = picture_open(keyspace, &options);
+    stream->iterator = snapshot_iterator_open(keyspace, &options);
 }
 
 uint64_t slot_stream_read(struct slot_stream *stream, size_t bytes)
 {
-    uint64_t before = picture_progress(stream->picture).keys_done;
-    bool is_complete = picture_read(stream->picture, bytes);
-    uint64_t keys = picture_progress(stream->picture).keys_done - before;
+    uint64_t before = snapshot_iterator_progress(stream->iterator).keys_done;
+    bool is_complete = snapshot_iterator_read(stream->iterator, bytes);
+    uint64_t keys = snapshot_iterator_progress(stream->iterator).keys_done - before;
     if (!is_complete) return keys;
-    picture_drop(stream->picture);
-    stream->picture = NULL;
+    snapshot_iterator_drop(stream->iterator);
+    stream->iterator = NULL;
     slot_job_write_word(&stream->scratch, "SNAPSHOT-EOF", -1);
     scratch_to(stream, &stream->front);
     return keys;
@@ -134,7 +135,7 @@ void slot_stream_change(struct slot_stream *stream, int32_t db, struct bytes com
 
 void slot_stream_say(struct slot_stream *stream, struct bytes command)
 {
-    bool is_behind = stream->picture == NULL && stream->changes.size > 0;
+    bool is_behind = stream->iterator == NULL && stream->changes.size > 0;
     output_append(is_behind ? &stream->changes : &stream->front, command);
 }
 
@@ -143,7 +144,7 @@ void slot_stream_send(struct slot_stream *stream, struct output *to, size_t byte
     struct sink *sink = stream->packer != NULL ? stream->packer : &stream->sink;
     stream->to = to;
     while (bytes > 0) {
-        bool is_front = stream->front.size > 0 || stream->picture != NULL;
+        bool is_front = stream->front.size > 0 || stream->iterator != NULL;
         struct output *queue = is_front ? &stream->front : &stream->changes;
         struct iovec slice;
         if (queue->size == 0 || output_slices(queue, &slice, 1) == 0) return;

@@ -10,9 +10,9 @@
 
 /* Must not move after its init. Sizes are those before compression. */
 struct slot_stream {
-    struct picture_encoder encoder;
-    struct picture *picture;         /* owned; NULL before its moment, and when it is complete */
-    struct aof_entry_cursor *cursor; /* owned; in a large value */
+    struct snapshot_iterator_encoder encoder;
+    struct snapshot_iterator *iterator; /* owned; NULL before its moment, and when it is complete */
+    struct aof_entry_cursor *cursor;    /* owned; in a large value */
     struct buffer scratch;
     struct output front;          /* the picture, and words that may overtake the changes */
     struct output changes;        /* they follow when the picture is complete */
@@ -28,7 +28,7 @@ void slot_stream_init(struct slot_stream *stream, bool is_packed);
 void slot_stream_fini(struct slot_stream *stream);
 /* The moment: from now on every change of these slots must be told. */
 void slot_stream_open(struct slot_stream *stream, struct keyspace *keyspace,
-                      struct picture_options options);
+                      struct snapshot_iterator_options options);
 /* About so many bytes more of the picture; returns how many keys that completed. */
 uint64_t slot_stream_read(struct slot_stream *stream, size_t bytes);
 void slot_stream_change(struct slot_stream *stream, int32_t db, struct bytes command);

@@ -149,7 +149,7 @@ static void hold_writes(struct node *node)
 
 void failover_turn(struct node *node)
 {
-    if (long_script_is_midway(node) && !node->long_script->hands_over) return;
+    if (long_script_is_suspended(node) && !node->long_script->hands_over) return;
     if (node->failover->state == FAILOVER_BEGINNING) hold_writes(node);
     if (node->failover->state == FAILOVER_WAITING) wait_for_sync(node);
     if (node->failover->state != FAILOVER_ASKING) return;

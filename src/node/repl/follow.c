@@ -338,7 +338,7 @@ static void load_failed(struct node *node, const char *reason)
 
 void follow_load_end(struct node *node)
 {
-    node->follow->incoming_waits = long_script_is_midway(node) || is_paused(node);
+    node->follow->incoming_waits = long_script_is_suspended(node) || is_paused(node);
     if (node->follow->incoming_waits) return;
     struct snapshot_reader *reader = node->follow->incoming_reader;
     enum err err = node->follow->incoming_failed ? ERR_MALFORMED : snapshot_reader_end(reader);
@@ -366,8 +366,8 @@ void follow_load_end(struct node *node)
     data_adopt(node, node->follow->incoming);
     node->follow->incoming = NULL;
     node->has_lineage = true;
-    slot_notes_take_imports(node, buffer_bytes(&result->imports));
-    slot_notes_keep_states(node, buffer_bytes(&result->slot_states));
+    slot_aux_take_imports(node, buffer_bytes(&result->imports));
+    slot_aux_keep_states(node, buffer_bytes(&result->slot_states));
     snapshot_reader_destroy(reader);
     node->follow->incoming_reader = NULL;
     replica_step(node->replica, &event, node->repl_effects);

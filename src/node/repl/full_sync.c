@@ -157,7 +157,7 @@ static void stream_begin(struct node *node, struct repl_snapshot wanted)
     }
     struct snapshot_options options;
     snapshots_describe(node, &options);
-    options.slot_states = slot_notes_of_states(node);
+    options.slot_states = slot_aux_of_states(node);
     options.version = wanted.rdb_version;
     options.has_keys = wanted.has_keys;
     options.is_packed = wanted.is_packed;
@@ -173,7 +173,7 @@ static const struct sync *next_to_begin(const struct node *node)
     const struct syncs *syncs = syncs_of(node);
     LIST_EACH(&syncs->waiting, const struct sync, sync, link)
     {
-        if (node_is_loading(node) || !node_data_are_whole(node)) break;
+        if (node_is_loading(node) || !node_keyspace_is_consistent(node)) break;
         if (sync->wanted.is_sized ? node->snapshots->file == NULL
                                   : syncs->stream_count < STREAMS_MAX)
             return sync;

@@ -18,45 +18,44 @@ static void take_confirmed(void *context, const struct follower_view *view)
     *confirmed = MAX(*confirmed, view->offset);
 }
 
-static void drop_every_other(struct exposure *exposure)
+static void drop_every_other(struct replication_lag *lag)
 {
     size_t kept = 1;
-    for (size_t i = 2; i < exposure->count; i += 2) exposure->marks[kept++] = exposure->marks[i];
-    exposure->count = kept;
+    for (size_t i = 2; i < lag->count; i += 2) lag->marks[kept++] = lag->marks[i];
+    lag->count = kept;
 }
 
-static void drop_confirmed(struct exposure *exposure)
+static void drop_confirmed(struct replication_lag *lag)
 {
     size_t gone = 0;
-    while (gone + 1 < exposure->count && exposure->marks[gone + 1].offset <= exposure->confirmed)
-        gone++;
-    exposure->count -= gone;
-    memmove(exposure->marks, exposure->marks + gone, exposure->count * sizeof(*exposure->marks));
+    while (gone + 1 < lag->count && lag->marks[gone + 1].offset <= lag->confirmed) gone++;
+    lag->count -= gone;
+    memmove(lag->marks, lag->marks + gone, lag->count * sizeof(*lag->marks));
 }
 
-void exposure_cron(struct node *node)
+void replication_lag_cron(struct node *node)
 {
-    struct exposure *exposure = node->exposure;
-    const struct exposure_mark mark = { backlog_lineage(node->backlog)->offset,
-                                        node->clock.now_ms };
-    primary_each(node->primary, node->clock.now_ms, take_confirmed, &exposure->confirmed);
+    struct replication_lag *lag = node->lag;
+    const struct replication_lag_mark mark = { backlog_lineage(node->backlog)->offset,
+                                               node->clock.now_ms };
+    primary_each(node->primary, node->clock.now_ms, take_confirmed, &lag->confirmed);
     /* What came from a primary is there as well; another stream may be shorter. */
-    if (node_is_replica(node) || exposure->confirmed > mark.offset || exposure->count == 0) {
-        exposure->confirmed = mark.offset;
-        exposure->count = 0;
+    if (node_is_replica(node) || lag->confirmed > mark.offset || lag->count == 0) {
+        lag->confirmed = mark.offset;
+        lag->count = 0;
     }
-    if (exposure->count > 0 && exposure->marks[exposure->count - 1].offset == mark.offset)
-        exposure->count--; /* still of this length: the next byte is younger than now */
-    if (exposure->count == EXPOSURE_MARKS) drop_every_other(exposure);
-    exposure->marks[exposure->count++] = mark;
-    drop_confirmed(exposure);
+    if (lag->count > 0 && lag->marks[lag->count - 1].offset == mark.offset)
+        lag->count--; /* still of this length: the next byte is younger than now */
+    if (lag->count == LAG_MARKS) drop_every_other(lag);
+    lag->marks[lag->count++] = mark;
+    drop_confirmed(lag);
 }
 
-void exposure_look(struct node *node, struct exposure_view *view)
+void replication_lag_look(struct node *node, struct replication_lag_view *view)
 {
-    exposure_cron(node);
-    const struct exposure *exposure = node->exposure;
-    int64_t bytes = backlog_lineage(node->backlog)->offset - exposure->confirmed;
-    *view = (struct exposure_view){ .bytes = bytes };
-    if (bytes > 0) view->age_ms = node->clock.now_ms - exposure->marks[0].ms;
+    replication_lag_cron(node);
+    const struct replication_lag *lag = node->lag;
+    int64_t bytes = backlog_lineage(node->backlog)->offset - lag->confirmed;
+    *view = (struct replication_lag_view){ .bytes = bytes };
+    if (bytes > 0) view->age_ms = node->clock.now_ms - lag->marks[0].ms;
 }

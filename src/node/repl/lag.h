@@ -6,27 +6,27 @@
 
 struct node;
 
-#define EXPOSURE_MARKS 256
+#define LAG_MARKS 256
 
 /* The last time that the stream ended there. */
-struct exposure_mark {
+struct replication_lag_mark {
     int64_t offset;
     time_ms ms;
 };
 
-struct exposure {
-    struct exposure_mark marks[EXPOSURE_MARKS]; /* both rise */
+struct replication_lag {
+    struct replication_lag_mark marks[LAG_MARKS]; /* both rise */
     size_t count;
     int64_t confirmed; /* the offset that some replica has confirmed, or that came from a primary */
 };
 
-struct exposure_view {
+struct replication_lag_view {
     time_ms age_ms; /* of the oldest byte that no replica has confirmed; 0: there is none */
     int64_t bytes;  /* that none has */
 };
 
 /* Some times a second: late by that much, an age is too high. */
-void exposure_cron(struct node *node);
-void exposure_look(struct node *node, struct exposure_view *view);
+void replication_lag_cron(struct node *node);
+void replication_lag_look(struct node *node, struct replication_lag_view *view);
 
 #endif

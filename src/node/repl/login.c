@@ -22,17 +22,17 @@ static struct link *link_to(const struct node *node, const struct node_id *peer)
         struct link *link = node->links.items[place];
         struct node_id other;
         if (!node_link_is_open_bus(link) || (link->bus_link & 1) == 0) continue;
-        if (link->is_for_beats || !link->has_spoken) continue;
+        if (link->is_for_heartbeats || !link->has_spoken) continue;
         if (cluster_link_peer(node->cluster, link->bus_link, &other) && node_id_equal(&other, peer))
             return link;
     }
     return NULL;
 }
 
-static bool make_ticket(struct login *login, struct proof *proof, const struct node_id *peer)
+static bool make_ticket(struct login *login, struct auth *proof, const struct node_id *peer)
 {
     if (proof == NULL || !node_id_equal(&proof->peer, peer)) return false;
-    proof_make_ticket(proof, login->ticket);
+    auth_make_ticket(proof, login->ticket);
     login->has_ticket = true;
     return true;
 }
@@ -42,9 +42,9 @@ static bool try_link(struct node *node, struct login *login, struct link *link,
                      const struct node_id *peer)
 {
     if (secret_is_proving(node, link)) return false;
-    if (make_ticket(login, secret_proved(node, link, PROOF_OF_SECRET), peer)) return true;
+    if (make_ticket(login, secret_proved(node, link, AUTH_BY_SECRET), peer)) return true;
     if (node->config->requirepass.size == 0 || !link->takes_logins) return true;
-    if (make_ticket(login, secret_proved(node, link, PROOF_OF_PASSWORD), peer)) return true;
+    if (make_ticket(login, secret_proved(node, link, AUTH_BY_PASSWORD), peer)) return true;
     if (login->has_asked) return true; /* its password is another one */
     login->has_asked = true;
     secret_prove_password(node, link);
@@ -56,7 +56,7 @@ bool login_prepare(struct node *node, struct login *login, const struct node_id 
 {
     ensure(!login->has_ticket);
     if (node->config->primaryauth.size > 0) return true;
-    if (node->secret->prover.count == 0 && node->config->requirepass.size == 0) return true;
+    if (node->secret->authenticator.count == 0 && node->config->requirepass.size == 0) return true;
     if (login->since_ms == 0) login->since_ms = node->clock.now_ms;
     time_ms waited_ms = node->clock.now_ms - login->since_ms;
     struct link *link = link_to(node, peer);
@@ -70,16 +70,16 @@ struct credentials login_credentials(const struct node *node, const struct login
 {
     const struct config *config = node->config;
     if (login->has_ticket)
-        return (struct credentials){ ENGINE_MEMBER, bytes_of(login->ticket, PROOF_TICKET_SIZE) };
+        return (struct credentials){ ENGINE_MEMBER, bytes_of(login->ticket, AUTH_TICKET_SIZE) };
     return (struct credentials){ config->primaryuser, config_secret_bytes(&config->primaryauth) };
 }
 
-static bool has_issued(struct node *node, enum proof_kind kind, struct bytes ticket)
+static bool has_issued(struct node *node, enum auth_kind kind, struct bytes ticket)
 {
     for (uint32_t place = 0; place < node->links.count; place++) {
         struct link *link = node->links.items[place];
-        struct proof *proof = node_link_is_open_bus(link) ? secret_proved(node, link, kind) : NULL;
-        if (proof != NULL && proof_take_ticket(proof, ticket)) return true;
+        struct auth *proof = node_link_is_open_bus(link) ? secret_proved(node, link, kind) : NULL;
+        if (proof != NULL && auth_take_ticket(proof, ticket)) return true;
     }
     return false;
 }
@@ -87,9 +87,9 @@ static bool has_issued(struct node *node, enum proof_kind kind, struct bytes tic
 enum member_proof login_take_ticket(void *host, struct bytes ticket)
 {
     struct node *node = host;
-    if (has_issued(node, PROOF_OF_SECRET, ticket)) return MEMBER_BY_SECRET;
+    if (has_issued(node, AUTH_BY_SECRET, ticket)) return MEMBER_BY_SECRET;
     /* A ticket opens nothing that AUTH with the password itself would not open. */
     struct bytes password = config_secret_bytes(&node->config->requirepass);
     if (!acl_user_admits(engine_acl(node->engine)->default_user, password)) return MEMBER_NOT;
-    return has_issued(node, PROOF_OF_PASSWORD, ticket) ? MEMBER_BY_PASSWORD : MEMBER_NOT;
+    return has_issued(node, AUTH_BY_PASSWORD, ticket) ? MEMBER_BY_PASSWORD : MEMBER_NOT;
 }

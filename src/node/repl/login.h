@@ -14,7 +14,7 @@ struct login {
     time_ms since_ms;
     bool has_asked; /* for a round that proves requirepass */
     bool has_ticket;
-    char ticket[PROOF_TICKET_SIZE];
+    char ticket[AUTH_TICKET_SIZE];
 };
 
 /* Gets a ticket for the member `peer` where one is needed and can be had. False:

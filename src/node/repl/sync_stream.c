@@ -31,7 +31,7 @@ struct receiver {
 };
 
 struct sync_stream {
-    struct capture capture;
+    struct snapshot_job snapshot;
     struct list_link link;
     struct spool spool; /* the thread's in a round */
     uint64_t spilled;   /* of that, as last seen */
@@ -42,7 +42,7 @@ struct sync_stream {
     struct receiver receivers[];
 };
 
-#define STREAM_OF(pointer) CONTAINER_OF(pointer, struct sync_stream, capture)
+#define STREAM_OF(pointer) CONTAINER_OF(pointer, struct sync_stream, snapshot)
 
 void sync_tell(struct node *node, struct primary_event event)
 {
@@ -52,9 +52,9 @@ void sync_tell(struct node *node, struct primary_event event)
 
 /* ---- On the thread ---- */
 
-static enum err stream_round(struct capture *capture)
+static enum err stream_round(struct snapshot_job *snapshot)
 {
-    struct sync_stream *stream = STREAM_OF(capture);
+    struct sync_stream *stream = STREAM_OF(snapshot);
     uint64_t slowest = stream->spool.end;
     for (size_t i = 0; i < stream->count; i++) {
         struct receiver *receiver = &stream->receivers[i];
@@ -69,17 +69,17 @@ static enum err stream_round(struct capture *capture)
     return ERR_NONE;
 }
 
-static enum err stream_close(struct capture *capture, enum err err)
+static enum err stream_close(struct snapshot_job *snapshot, enum err err)
 {
-    spool_fini(&STREAM_OF(capture)->spool); /* a large file takes long to go */
+    spool_fini(&STREAM_OF(snapshot)->spool); /* a large file takes long to go */
     return err;
 }
 
 /* ---- Between rounds ---- */
 
-static bool stream_prepare(struct capture *capture)
+static bool stream_prepare(struct snapshot_job *snapshot)
 {
-    struct sync_stream *stream = STREAM_OF(capture);
+    struct sync_stream *stream = STREAM_OF(snapshot);
     bool is_wanted = false;
     for (size_t i = 0; i < stream->count; i++) {
         struct receiver *receiver = &stream->receivers[i];
@@ -90,16 +90,16 @@ static bool stream_prepare(struct capture *capture)
     return is_wanted;
 }
 
-static void stream_returned(struct node *node, struct capture *capture)
+static void stream_returned(struct node *node, struct snapshot_job *snapshot)
 {
-    struct sync_stream *stream = STREAM_OF(capture);
+    struct sync_stream *stream = STREAM_OF(snapshot);
     const struct spool *spool = &stream->spool;
     for (size_t i = 0; i < stream->count; i++) {
         struct receiver *receiver = &stream->receivers[i];
         receiver->has_next = receiver->next.size > 0;
         receiver->lag = spool->end - receiver->at;
     }
-    node->snapshots->captures.bytes_spilled += spool->spilled - stream->spilled;
+    node->snapshots->snapshot_jobs.bytes_spilled += spool->spilled - stream->spilled;
     stream->spilled = spool->spilled;
     if (spool->refusal && !stream->is_cramped)
         log_warning("A full sync goes on at the pace of its slowest replica: what that has not "
@@ -114,21 +114,21 @@ static void stream_returned(struct node *node, struct capture *capture)
 /* The changes that wait for the end of a sync pile up while it lasts, and past the output limit of
  * replicas it was all in vain. So it is urgent when a larger part of the room is used than of the
  * keys is done. */
-static bool stream_is_urgent(const struct node *node, const struct capture *capture)
+static bool stream_is_urgent(const struct node *node, const struct snapshot_job *snapshot)
 {
     const struct config_output_limit *limit =
         &node->config->client_output_buffer_limit.of[CONFIG_CLIENT_REPLICA];
     int64_t room = PILE_USUAL;
     if (limit->soft_bytes > 0) room = MIN(room, limit->soft_bytes);
     if (limit->hard_bytes > 0) room = MIN(room, limit->hard_bytes / 2);
-    int64_t piled = backlog_lineage(node->backlog)->offset - STREAM_OF(capture)->offset;
-    struct picture_progress progress = drafter_progress(capture->drafter);
+    int64_t piled = backlog_lineage(node->backlog)->offset - STREAM_OF(snapshot)->offset;
+    struct snapshot_iterator_progress progress = snapshot_encoder_progress(snapshot->encoder);
     return (double)piled * (double)progress.keys > (double)room * (double)progress.keys_done;
 }
 
-static bool stream_wants_bytes(const struct capture *capture)
+static bool stream_wants_bytes(const struct snapshot_job *snapshot)
 {
-    const struct sync_stream *stream = STREAM_OF(capture);
+    const struct sync_stream *stream = STREAM_OF(snapshot);
     uint64_t least = UINT64_MAX, most = 0;
     for (size_t i = 0; i < stream->count; i++) {
         if (stream->receivers[i].job == 0) continue;
@@ -143,19 +143,19 @@ static bool receiver_has_bytes(const struct receiver *receiver)
     return receiver->handed < receiver->ready.size || receiver->has_next;
 }
 
-static bool receiver_can_go_on(const struct node *node, const struct capture *capture,
+static bool receiver_can_go_on(const struct node *node, const struct snapshot_job *snapshot,
                                const struct receiver *receiver)
 {
     if (receiver->job == 0) return false;
-    if (!receiver_has_bytes(receiver)) return capture->is_written && receiver->lag == 0;
+    if (!receiver_has_bytes(receiver)) return snapshot->is_written && receiver->lag == 0;
     return primary_wants_snapshot_bytes(node->primary, receiver->job);
 }
 
-static bool stream_has_work(const struct node *node, const struct capture *capture)
+static bool stream_has_work(const struct node *node, const struct snapshot_job *snapshot)
 {
-    const struct sync_stream *stream = STREAM_OF(capture);
+    const struct sync_stream *stream = STREAM_OF(snapshot);
     for (size_t i = 0; i < stream->count; i++)
-        if (receiver_can_go_on(node, capture, &stream->receivers[i])) return true;
+        if (receiver_can_go_on(node, snapshot, &stream->receivers[i])) return true;
     return false;
 }
 
@@ -175,12 +175,12 @@ static struct bytes receiver_take(struct receiver *receiver)
     return bytes;
 }
 
-static void stream_work(struct node *node, struct capture *capture)
+static void stream_work(struct node *node, struct snapshot_job *snapshot)
 {
-    struct sync_stream *stream = STREAM_OF(capture);
+    struct sync_stream *stream = STREAM_OF(snapshot);
     for (size_t i = 0; i < stream->count; i++) {
         struct receiver *receiver = &stream->receivers[i];
-        if (!receiver_can_go_on(node, capture, receiver)) continue;
+        if (!receiver_can_go_on(node, snapshot, receiver)) continue;
         struct primary_event event = { .type = PRIMARY_SNAPSHOT_BYTES, .job = receiver->job };
         if (receiver_has_bytes(receiver)) {
             event.bytes = receiver_take(receiver);
@@ -202,17 +202,17 @@ void sync_stream_stop(struct node *node, uint64_t job)
             if (stream->receivers[i].job == job) stream->receivers[i].job = 0;
             is_needed |= stream->receivers[i].job != 0;
         }
-        if (!is_needed) capture_stop(node, &stream->capture);
+        if (!is_needed) snapshot_job_stop(node, &stream->snapshot);
     }
 }
 
 /* ---- Beginning and end ---- */
 
-static void stream_ended(struct node *node, struct capture *capture, enum err err)
+static void stream_ended(struct node *node, struct snapshot_job *snapshot, enum err err)
 {
-    struct sync_stream *stream = STREAM_OF(capture);
+    struct sync_stream *stream = STREAM_OF(snapshot);
     node->snapshots->syncs.stream_count--;
-    const char *why = capture->error.reason[0] != '\0' ? capture->error.reason : err_text(err);
+    const char *why = snapshot->error.reason[0] != '\0' ? snapshot->error.reason : err_text(err);
     if (err == ERR_TOO_LARGE) why = "more than 1 GB waits for replicas, and cannot go to the disk";
     if (err != ERR_CLOSED) log_warning("Background transfer error: %s", why);
     for (size_t i = 0; i < stream->count; i++) {
@@ -222,9 +222,9 @@ static void stream_ended(struct node *node, struct capture *capture, enum err er
     }
 }
 
-static void stream_destroy(struct capture *capture)
+static void stream_destroy(struct snapshot_job *snapshot)
 {
-    struct sync_stream *stream = STREAM_OF(capture);
+    struct sync_stream *stream = STREAM_OF(snapshot);
     list_remove(&stream->link);
     spool_fini(&stream->spool);
     for (size_t i = 0; i < stream->count; i++) {
@@ -235,8 +235,8 @@ static void stream_destroy(struct capture *capture)
     memory_free(stream);
 }
 
-static const struct capture_target stream_target = {
-    .lane = LANE_STREAM,
+static const struct snapshot_job_target stream_target = {
+    .queue = QUEUE_STREAM,
     .shares = { .due_percent = 10, .spare_percent = 14 },
     .is_urgent = stream_is_urgent,
     .wants_bytes = stream_wants_bytes,
@@ -274,5 +274,5 @@ void sync_stream_begin(struct node *node, const struct snapshot_options *options
     node->snapshots->syncs.stream_count++;
     log_notice("Background RDB transfer started by pid %ld to %zu replicas",
                node->options.process_id, count);
-    capture_begin(node, &stream->capture, &stream_target, &stream->spool.sink, options);
+    snapshot_job_begin(node, &stream->snapshot, &stream_target, &stream->spool.sink, options);
 }

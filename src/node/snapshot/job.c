@@ -15,157 +15,162 @@
 #define AHEAD_BYTES (1 * MIB)
 #define HURRY_BYTES (4 * MIB)
 
-static struct captures *captures_of(const struct node *node)
+static struct snapshot_jobs *snapshot_jobs_of(const struct node *node)
 {
-    return &node->snapshots->captures;
+    return &node->snapshots->snapshot_jobs;
 }
 
 /* ---- Rounds ---- */
 
 static void round_run(struct node_job *job)
 {
-    struct capture *capture = CONTAINER_OF(job, struct capture, job);
-    const struct capture_target *target = capture->target;
-    enum err err = capture->err;
-    if (!err) err = press_run(capture->press, &capture->draft, capture->is_hurried);
-    if (!err && capture->is_last) err = press_end(capture->press);
-    if (!err && target->round != NULL) err = target->round(capture);
-    capture->is_closed = err || (capture->is_last && target->wants_bytes == NULL);
-    capture->err = capture->is_closed ? target->close(capture, err) : ERR_NONE;
+    struct snapshot_job *snapshot = CONTAINER_OF(job, struct snapshot_job, job);
+    const struct snapshot_job_target *target = snapshot->target;
+    enum err err = snapshot->err;
+    if (!err) err = snapshot_writer_run(snapshot->writer, &snapshot->chunks, snapshot->is_hurried);
+    if (!err && snapshot->is_last) err = snapshot_writer_end(snapshot->writer);
+    if (!err && target->round != NULL) err = target->round(snapshot);
+    snapshot->is_closed = err || (snapshot->is_last && target->wants_bytes == NULL);
+    snapshot->err = snapshot->is_closed ? target->close(snapshot, err) : ERR_NONE;
 }
 
 static void round_done(struct node *node, struct node_job *job)
 {
-    struct capture *capture = CONTAINER_OF(job, struct capture, job);
-    if (capture->is_closed) {
-        capture_stop(node, capture);
-        capture->target->ended(node, capture, capture->err);
+    struct snapshot_job *snapshot = CONTAINER_OF(job, struct snapshot_job, job);
+    if (snapshot->is_closed) {
+        snapshot_job_stop(node, snapshot);
+        snapshot->target->ended(node, snapshot, snapshot->err);
         return;
     }
-    capture->is_written |= capture->is_last;
-    if (capture->target->returned != NULL) capture->target->returned(node, capture);
+    snapshot->is_written |= snapshot->is_last;
+    if (snapshot->target->returned != NULL) snapshot->target->returned(node, snapshot);
 }
 
-static void capture_destroy(struct capture *capture)
+static void snapshot_job_destroy(struct snapshot_job *snapshot)
 {
-    ensure(!capture->is_out);
-    list_remove(&capture->link);
-    drafter_destroy(capture->drafter);
-    draft_fini(&capture->draft);
-    press_destroy(capture->press);
-    capture->target->destroy(capture);
+    ensure(!snapshot->is_out);
+    list_remove(&snapshot->link);
+    snapshot_encoder_destroy(snapshot->encoder);
+    chunks_fini(&snapshot->chunks);
+    snapshot_writer_destroy(snapshot->writer);
+    snapshot->target->destroy(snapshot);
 }
 
 static void round_over(struct node_job *job)
 {
-    struct capture *capture = CONTAINER_OF(job, struct capture, job);
-    capture->is_out = false;
-    if (capture->is_closed) capture_destroy(capture);
+    struct snapshot_job *snapshot = CONTAINER_OF(job, struct snapshot_job, job);
+    snapshot->is_out = false;
+    if (snapshot->is_closed) snapshot_job_destroy(snapshot);
 }
 
 /* Test tools slow it down by the key; a negative delay is so many keys a microsecond. */
-static time_ms not_before_ms(const struct capture *capture)
+static time_ms not_before_ms(const struct snapshot_job *snapshot)
 {
-    int64_t delay_us = capture->key_delay_us;
-    if (delay_us == 0 || capture->drafter == NULL) return 0;
-    int64_t keys = (int64_t)drafter_progress(capture->drafter).keys_done;
-    return capture->started_ms + (delay_us > 0 ? keys * delay_us : keys / -delay_us) / 1000;
+    int64_t delay_us = snapshot->key_delay_us;
+    if (delay_us == 0 || snapshot->encoder == NULL) return 0;
+    int64_t keys = (int64_t)snapshot_encoder_progress(snapshot->encoder).keys_done;
+    return snapshot->started_ms + (delay_us > 0 ? keys * delay_us : keys / -delay_us) / 1000;
 }
 
 /* False: there is no reason for one. */
-static bool round_prepare(const struct node *node, struct capture *capture)
+static bool round_prepare(const struct node *node, struct snapshot_job *snapshot)
 {
-    capture->err = ERR_CLOSED;
-    if (capture->drafter != NULL) capture->err = drafter_check(capture->drafter, &capture->error);
-    if (capture->err) return true;
+    snapshot->err = ERR_CLOSED;
+    if (snapshot->encoder != NULL)
+        snapshot->err = snapshot_encoder_check(snapshot->encoder, &snapshot->error);
+    if (snapshot->err) return true;
 
-    struct draft *ready = drafter_draft(capture->drafter);
-    bool is_wanted = capture->target->prepare != NULL && capture->target->prepare(capture);
-    bool is_ending = capture->is_read && !capture->is_written;
-    bool is_delayed = ready->size > 0 && node->clock.now_ms < not_before_ms(capture);
+    struct chunks *ready = snapshot_encoder_encode(snapshot->encoder);
+    bool is_wanted = snapshot->target->prepare != NULL && snapshot->target->prepare(snapshot);
+    bool is_ending = snapshot->is_read && !snapshot->is_written;
+    bool is_delayed = ready->size > 0 && node->clock.now_ms < not_before_ms(snapshot);
     if (!is_wanted && !is_ending && !is_delayed && ready->size < ROUND_BYTES_MIN) return false;
-    draft_move(&capture->draft, ready, ROUND_BYTES_MAX);
-    capture->is_hurried = ready->size >= HURRY_BYTES;
-    capture->is_last = is_ending && ready->size == 0;
+    chunks_move(&snapshot->chunks, ready, ROUND_BYTES_MAX);
+    snapshot->is_hurried = ready->size >= HURRY_BYTES;
+    snapshot->is_last = is_ending && ready->size == 0;
     return true;
 }
 
 /* ---- One capture ---- */
 
-void capture_begin(struct node *node, struct capture *capture, const struct capture_target *target,
-                   struct sink *sink, const struct snapshot_options *options)
+void snapshot_job_begin(struct node *node, struct snapshot_job *snapshot,
+                        const struct snapshot_job_target *target, struct sink *sink,
+                        const struct snapshot_options *options)
 {
-    ensure(node_data_are_whole(node));
-    struct captures *captures = captures_of(node);
-    *capture = (struct capture){
+    ensure(node_keyspace_is_consistent(node));
+    struct snapshot_jobs *snapshot_jobs = snapshot_jobs_of(node);
+    *snapshot = (struct snapshot_job){
         .target = target,
-        .drafter = drafter_create(node->keyspace, options, &node->clock.wall_ms),
+        .encoder = snapshot_encoder_create(node->keyspace, options, &node->clock.wall_ms),
         .started_ms = node->clock.now_ms,
         .key_delay_us = node->config->rdb_key_save_delay_us,
-        .job = { .lane = target->lane,
+        .job = { .queue = target->queue,
                  .run = round_run,
                  .done = round_done,
                  .destroy = round_over },
-        .press = press_create(sink, options),
+        .writer = snapshot_writer_create(sink, options),
     };
-    press_set_give_way(capture->press, node->options.give_way);
-    if (list_is_empty(&captures->all)) capture_pace_init(&captures->pace, node->options.ticks());
-    list_append(&captures->all, &capture->link);
-    captures->begun++;
+    snapshot_writer_set_yield(snapshot->writer, node->options.give_way);
+    if (list_is_empty(&snapshot_jobs->all))
+        job_budget_init(&snapshot_jobs->pace, node->options.ticks());
+    list_append(&snapshot_jobs->all, &snapshot->link);
+    snapshot_jobs->begun++;
 }
 
-void capture_stop(struct node *node, struct capture *capture)
+void snapshot_job_stop(struct node *node, struct snapshot_job *snapshot)
 {
-    if (capture->drafter == NULL) return;
-    captures_of(node)->keys_early += drafter_progress(capture->drafter).keys_early;
-    drafter_destroy(capture->drafter);
-    capture->drafter = NULL;
+    if (snapshot->encoder == NULL) return;
+    snapshot_jobs_of(node)->keys_early += snapshot_encoder_progress(snapshot->encoder).keys_early;
+    snapshot_encoder_destroy(snapshot->encoder);
+    snapshot->encoder = NULL;
 }
 
-static size_t capture_memory(const struct capture *capture)
+static size_t snapshot_job_memory(const struct snapshot_job *snapshot)
 {
-    if (capture->drafter == NULL) return 0;
-    return drafter_draft(capture->drafter)->size + drafter_aside(capture->drafter);
+    if (snapshot->encoder == NULL) return 0;
+    return snapshot_encoder_encode(snapshot->encoder)->size +
+           snapshot_encoder_aside(snapshot->encoder);
 }
 
-static bool may_read(const struct node *node, const struct capture *capture)
+static bool may_read(const struct node *node, const struct snapshot_job *snapshot)
 {
-    if (capture->drafter == NULL || capture->is_read) return false;
-    if (node->clock.now_ms < not_before_ms(capture)) return false;
-    if (drafter_draft(capture->drafter)->size >= AHEAD_BYTES) return false;
+    if (snapshot->encoder == NULL || snapshot->is_read) return false;
+    if (node->clock.now_ms < not_before_ms(snapshot)) return false;
+    if (snapshot_encoder_encode(snapshot->encoder)->size >= AHEAD_BYTES) return false;
     /* What is set aside leaves memory only behind the large value that is under way. */
-    if (drafter_aside(capture->drafter) >= AHEAD_BYTES) return true;
-    return capture->target->wants_bytes == NULL || capture->target->wants_bytes(capture);
+    if (snapshot_encoder_aside(snapshot->encoder) >= AHEAD_BYTES) return true;
+    return snapshot->target->wants_bytes == NULL || snapshot->target->wants_bytes(snapshot);
 }
 
-static bool has_work(const struct node *node, const struct capture *capture)
+static bool has_work(const struct node *node, const struct snapshot_job *snapshot)
 {
-    return capture->target->has_work != NULL && capture->target->has_work(node, capture);
+    return snapshot->target->has_work != NULL && snapshot->target->has_work(node, snapshot);
 }
 
 /* ---- All of them ---- */
 
-void captures_init(struct node *node)
+void snapshot_jobs_init(struct node *node)
 {
-    list_init(&captures_of(node)->all);
+    list_init(&snapshot_jobs_of(node)->all);
 }
 
-void captures_fini(struct node *node)
+void snapshot_jobs_fini(struct node *node)
 {
-    LIST_EACH(&captures_of(node)->all, struct capture, capture, link) capture_destroy(capture);
+    LIST_EACH(&snapshot_jobs_of(node)->all, struct snapshot_job, snapshot, link)
+    snapshot_job_destroy(snapshot);
 }
 
 /* A slice for each that can use one; false when none can. */
-static bool captures_step(struct node *node)
+static bool snapshot_jobs_step(struct node *node)
 {
     bool has_moved = false;
-    LIST_EACH(&captures_of(node)->all, struct capture, capture, link)
+    LIST_EACH(&snapshot_jobs_of(node)->all, struct snapshot_job, snapshot, link)
     {
-        if (has_work(node, capture))
-            capture->target->work(node, capture);
-        else if (may_read(node, capture))
-            capture->is_read =
-                drafter_read(capture->drafter, capture->key_delay_us ? 1 : SLICE_BYTES);
+        if (has_work(node, snapshot))
+            snapshot->target->work(node, snapshot);
+        else if (may_read(node, snapshot))
+            snapshot->is_read =
+                snapshot_encoder_read(snapshot->encoder, snapshot->key_delay_us ? 1 : SLICE_BYTES);
         else
             continue;
         has_moved = true;
@@ -173,100 +178,104 @@ static bool captures_step(struct node *node)
     return has_moved;
 }
 
-static struct capture_shares shares_of(const struct node *node, const struct capture *capture)
+static struct snapshot_job_shares shares_of(const struct node *node,
+                                            const struct snapshot_job *snapshot)
 {
     /* Behind a large value, memory grows with every write until that is read. */
-    if (drafter_aside(capture->drafter) >= HURRY_BYTES || capture->target->is_urgent(node, capture))
-        return (struct capture_shares){ .due_percent = 25, .spare_percent = 90 };
-    return capture->target->shares;
+    if (snapshot_encoder_aside(snapshot->encoder) >= HURRY_BYTES ||
+        snapshot->target->is_urgent(node, snapshot))
+        return (struct snapshot_job_shares){ .due_percent = 25, .spare_percent = 90 };
+    return snapshot->target->shares;
 }
 
 static int64_t credit_now(struct node *node, uint64_t now)
 {
-    struct captures *captures = captures_of(node);
-    uint64_t before = captures->commands;
-    captures->commands = engine_counters(node->engine)->commands;
-    struct capture_shares shares = { 0 };
-    LIST_EACH(&captures->all, struct capture, capture, link)
+    struct snapshot_jobs *snapshot_jobs = snapshot_jobs_of(node);
+    uint64_t before = snapshot_jobs->commands;
+    snapshot_jobs->commands = engine_counters(node->engine)->commands;
+    struct snapshot_job_shares shares = { 0 };
+    LIST_EACH(&snapshot_jobs->all, struct snapshot_job, snapshot, link)
     {
-        if (capture->drafter == NULL) continue;
-        struct capture_shares own = shares_of(node, capture);
+        if (snapshot->encoder == NULL) continue;
+        struct snapshot_job_shares own = shares_of(node, snapshot);
         if (own.due_percent > shares.due_percent) shares = own;
     }
-    return capture_pace_begin(&captures->pace, shares, now, captures->commands != before);
+    return job_budget_begin(&snapshot_jobs->pace, shares, now, snapshot_jobs->commands != before);
 }
 
-void captures_turn(struct node *node)
+void snapshot_jobs_turn(struct node *node)
 {
-    struct captures *captures = captures_of(node);
-    if (list_is_empty(&captures->all)) return;
+    struct snapshot_jobs *snapshot_jobs = snapshot_jobs_of(node);
+    if (list_is_empty(&snapshot_jobs->all)) return;
     node_mark(node, "propagation");
     uint64_t start = node->options.ticks(), now = start;
     int64_t credit_ns = credit_now(node, start);
     for (unsigned i = 0; i < SLICES_MAX && (int64_t)(now - start) <= credit_ns; i++) {
-        if (!captures_step(node)) break;
+        if (!snapshot_jobs_step(node)) break;
         now = node->options.ticks();
     }
-    capture_pace_end(&captures->pace, now);
-    LIST_EACH(&captures->all, struct capture, capture, link)
+    job_budget_end(&snapshot_jobs->pace, now);
+    LIST_EACH(&snapshot_jobs->all, struct snapshot_job, snapshot, link)
     {
-        capture->memory_peak = MAX(capture->memory_peak, capture_memory(capture));
-        if (capture->is_out || !round_prepare(node, capture)) continue;
-        capture->is_out = true;
-        node_run_beside(node, &capture->job);
+        snapshot->memory_peak = MAX(snapshot->memory_peak, snapshot_job_memory(snapshot));
+        if (snapshot->is_out || !round_prepare(node, snapshot)) continue;
+        snapshot->is_out = true;
+        node_submit_job(node, &snapshot->job);
     }
     node_mark(node, "snapshots");
 }
 
-static bool can_step(const struct node *node, const struct capture *capture)
+static bool can_step(const struct node *node, const struct snapshot_job *snapshot)
 {
-    return may_read(node, capture) || has_work(node, capture);
+    return may_read(node, snapshot) || has_work(node, snapshot);
 }
 
-bool captures_are_busy(const struct node *node)
+bool snapshot_jobs_are_busy(const struct node *node)
 {
-    LIST_EACH(&captures_of(node)->all, const struct capture, capture, link)
+    LIST_EACH(&snapshot_jobs_of(node)->all, const struct snapshot_job, snapshot, link)
     {
-        bool must_close = capture->drafter == NULL && !capture->is_out;
+        bool must_close = snapshot->encoder == NULL && !snapshot->is_out;
         if (must_close) return true;
-        if (!capture_pace_rests(&captures_of(node)->pace) && can_step(node, capture)) return true;
+        if (!job_budget_rests(&snapshot_jobs_of(node)->pace) && can_step(node, snapshot))
+            return true;
     }
     return false;
 }
 
-bool captures_are_moving(const struct node *node)
+bool snapshot_jobs_are_moving(const struct node *node)
 {
-    LIST_EACH(&captures_of(node)->all, const struct capture, capture, link)
+    LIST_EACH(&snapshot_jobs_of(node)->all, const struct snapshot_job, snapshot, link)
     {
-        if (capture->is_out || can_step(node, capture)) return true;
+        if (snapshot->is_out || can_step(node, snapshot)) return true;
     }
     return false;
 }
 
-time_ms captures_deadline(const struct node *node)
+time_ms snapshot_jobs_deadline(const struct node *node)
 {
     time_ms due_ms = TIME_NEVER;
-    LIST_EACH(&captures_of(node)->all, const struct capture, capture, link)
+    LIST_EACH(&snapshot_jobs_of(node)->all, const struct snapshot_job, snapshot, link)
     {
         /* One that could go on rests, or the loop would not wait at all. */
-        time_ms next_ms = can_step(node, capture) ? node->clock.now_ms + 1 : not_before_ms(capture);
+        time_ms next_ms =
+            can_step(node, snapshot) ? node->clock.now_ms + 1 : not_before_ms(snapshot);
         if (next_ms > node->clock.now_ms) due_ms = MIN(due_ms, next_ms);
     }
     return due_ms;
 }
 
-struct captures_view captures_look(const struct node *node)
+struct snapshot_jobs_view snapshot_jobs_look(const struct node *node)
 {
-    struct captures_view view = { .memory = 0 };
-    LIST_EACH(&captures_of(node)->all, const struct capture, capture, link)
+    struct snapshot_jobs_view view = { .memory = 0 };
+    LIST_EACH(&snapshot_jobs_of(node)->all, const struct snapshot_job, snapshot, link)
     {
-        if (capture->drafter == NULL) continue;
-        struct picture_progress progress = drafter_progress(capture->drafter);
+        if (snapshot->encoder == NULL) continue;
+        struct snapshot_iterator_progress progress = snapshot_encoder_progress(snapshot->encoder);
         view.progress.keys += progress.keys;
         view.progress.keys_done += progress.keys_done;
         view.progress.keys_early += progress.keys_early;
-        view.memory += capture_memory(capture);
-        view.memory_peak += MAX(capture->memory_peak, capture_memory(capture));
+        view.memory += snapshot_job_memory(snapshot);
+        view.memory_peak += MAX(snapshot->memory_peak, snapshot_job_memory(snapshot));
     }
     return view;
 }

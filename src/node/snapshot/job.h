@@ -10,37 +10,37 @@
 #include "node/snapshot/job_budget.h"
 #include "persist/snapshot_steps.h"
 
-struct capture;
+struct snapshot_job;
 
 /* Where the bytes go. Those functions that only a spool needs may be NULL. */
-struct capture_target {
-    enum node_lane lane;
-    struct capture_shares shares;
+struct snapshot_job_target {
+    enum node_queue queue;
+    struct snapshot_job_shares shares;
     /* Does its end matter more than the latency of clients, just now? Then it gets larger ones. */
-    bool (*is_urgent)(const struct node *node, const struct capture *capture);
+    bool (*is_urgent)(const struct node *node, const struct snapshot_job *snapshot);
     /* Should more of the picture be read? NULL: always, and it ends when all is written. */
-    bool (*wants_bytes)(const struct capture *capture);
+    bool (*wants_bytes)(const struct snapshot_job *snapshot);
     /* Work of its own on the loop's thread: is there some, and a slice of it. */
-    bool (*has_work)(const struct node *node, const struct capture *capture);
-    void (*work)(struct node *node, struct capture *capture);
+    bool (*has_work)(const struct node *node, const struct snapshot_job *snapshot);
+    void (*work)(struct node *node, struct snapshot_job *snapshot);
     /* No round is out. Gets ready for one; true if that is wanted even without new bytes. */
-    bool (*prepare)(struct capture *capture);
+    bool (*prepare)(struct snapshot_job *snapshot);
     /* On the thread, behind the round's bytes. */
-    enum err (*round)(struct capture *capture);
+    enum err (*round)(struct snapshot_job *snapshot);
     /* The round is back. */
-    void (*returned)(struct node *node, struct capture *capture);
+    void (*returned)(struct node *node, struct snapshot_job *snapshot);
     /* On the thread, once; is told how it went, and has the last word. */
-    enum err (*close)(struct capture *capture, enum err err);
-    /* After that; not when the node ends first. ERR_CLOSED: capture_stop came in time. */
-    void (*ended)(struct node *node, struct capture *capture, enum err err);
-    void (*destroy)(struct capture *capture);
+    enum err (*close)(struct snapshot_job *snapshot, enum err err);
+    /* After that; not when the node ends first. ERR_CLOSED: snapshot_job_stop came in time. */
+    void (*ended)(struct node *node, struct snapshot_job *snapshot, enum err err);
+    void (*destroy)(struct snapshot_job *snapshot);
 };
 
 /* Embedded in what its target needs. */
-struct capture {
-    const struct capture_target *target;
+struct snapshot_job {
+    const struct snapshot_job_target *target;
     struct list_link link;
-    struct drafter *drafter; /* owned; NULL once it is stopped */
+    struct snapshot_encoder *encoder; /* owned; NULL once it is stopped */
     time_ms started_ms;
     int64_t key_delay_us; /* rdb-key-save-delay as it was at the start */
     size_t memory_peak;   /* of the draft */
@@ -50,51 +50,53 @@ struct capture {
 
     /* The thread's while a round is out. */
     struct node_job job;
-    struct press *press; /* owned */
-    struct draft draft;
+    struct snapshot_writer *writer; /* owned */
+    struct chunks chunks;
     bool is_hurried, is_last, is_closed;
     enum err err;
     struct snapshot_error error;
 };
 
 /* A part of the node. */
-struct captures {
+struct snapshot_jobs {
     struct list all;
-    struct capture_pace pace;
+    struct job_budget pace;
     uint64_t commands; /* that had run by the last turn */
     uint64_t begun;    /* since the last reset */
     uint64_t keys_early, bytes_spilled;
 };
 
 /* The data as they are now. Adopts the capture, which is all zero. */
-void capture_begin(struct node *node, struct capture *capture, const struct capture_target *target,
-                   struct sink *sink, const struct snapshot_options *options);
+void snapshot_job_begin(struct node *node, struct snapshot_job *snapshot,
+                        const struct snapshot_job_target *target, struct sink *sink,
+                        const struct snapshot_options *options);
 /* Its picture is dropped now; `ended` follows in a later turn. May be repeated. */
-void capture_stop(struct node *node, struct capture *capture);
+void snapshot_job_stop(struct node *node, struct snapshot_job *snapshot);
 
-void captures_init(struct node *node);
-void captures_fini(struct node *node);
-void captures_turn(struct node *node);
-bool captures_are_busy(const struct node *node);
+void snapshot_jobs_init(struct node *node);
+void snapshot_jobs_fini(struct node *node);
+void snapshot_jobs_turn(struct node *node);
+bool snapshot_jobs_are_busy(const struct node *node);
 /* Also while they rest or their threads work; not while all wait for slow replicas. */
-bool captures_are_moving(const struct node *node);
-time_ms captures_deadline(const struct node *node);
+bool snapshot_jobs_are_moving(const struct node *node);
+time_ms snapshot_jobs_deadline(const struct node *node);
 
 /* Of all that are under way. */
-struct captures_view {
-    struct picture_progress progress;
+struct snapshot_jobs_view {
+    struct snapshot_iterator_progress progress;
     size_t memory, memory_peak;
 };
-struct captures_view captures_look(const struct node *node);
+struct snapshot_jobs_view snapshot_jobs_look(const struct node *node);
 
 /* ---- job_file.c ---- */
 
-typedef void (*capture_ended)(struct node *node, struct capture *capture, enum err err);
+typedef void (*snapshot_job_ended)(struct node *node, struct snapshot_job *snapshot, enum err err);
 
 /* Adopts the file. The capture is borrowed until `ended` returns. */
-struct capture *capture_to_file(struct node *node, const struct snapshot_file *file,
-                                const struct snapshot_options *options, capture_ended ended);
+struct snapshot_job *snapshot_job_to_file(struct node *node, const struct snapshot_file *file,
+                                          const struct snapshot_options *options,
+                                          snapshot_job_ended ended);
 /* The name that it gets in the end; borrowed. */
-const char *capture_file_name(struct capture *capture);
+const char *snapshot_job_file_name(struct snapshot_job *snapshot);
 
 #endif

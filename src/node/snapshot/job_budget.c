@@ -8,9 +8,9 @@
 /* Holds what a rest of a millisecond earns. A long turn, or a long wait, earns no more. */
 #define BALANCE_NS_MAX 1000000
 
-void capture_pace_init(struct capture_pace *pace, uint64_t now_ns)
+void job_budget_init(struct job_budget *pace, uint64_t now_ns)
 {
-    *pace = (struct capture_pace){ .since_ns = now_ns, .served_ns = now_ns };
+    *pace = (struct job_budget){ .since_ns = now_ns, .served_ns = now_ns };
 }
 
 static int64_t earned_ns(uint64_t others_ns, unsigned percent)
@@ -19,8 +19,8 @@ static int64_t earned_ns(uint64_t others_ns, unsigned percent)
     return (int64_t)MIN(others_ns * percent / (100 - percent), (uint64_t)BALANCE_NS_MAX);
 }
 
-int64_t capture_pace_begin(struct capture_pace *pace, struct capture_shares shares, uint64_t now_ns,
-                           bool has_commands)
+int64_t job_budget_begin(struct job_budget *pace, struct snapshot_job_shares shares,
+                         uint64_t now_ns, bool has_commands)
 {
     uint64_t others_ns = now_ns - pace->since_ns;
     pace->since_ns = now_ns;
@@ -39,7 +39,7 @@ int64_t capture_pace_begin(struct capture_pace *pace, struct capture_shares shar
 
 /* Debts have a limit unless replies waited for the work: or a quiet minute would be paid for by
  * standing still through the next busy ones. */
-void capture_pace_end(struct capture_pace *pace, uint64_t now_ns)
+void job_budget_end(struct job_budget *pace, uint64_t now_ns)
 {
     int64_t spent_ns = (int64_t)(now_ns - pace->since_ns);
     pace->since_ns = now_ns;
@@ -48,7 +48,7 @@ void capture_pace_end(struct capture_pace *pace, uint64_t now_ns)
     if (!pace->has_commands) pace->due_ns = MAX(pace->due_ns, -BALANCE_NS_MAX);
 }
 
-bool capture_pace_rests(const struct capture_pace *pace)
+bool job_budget_rests(const struct job_budget *pace)
 {
     return pace->spare_ns < 0;
 }

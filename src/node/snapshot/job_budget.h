@@ -13,25 +13,25 @@
 #include "base/units.h"
 
 /* Of the time that passes; both are below 100. */
-struct capture_shares {
+struct snapshot_job_shares {
     unsigned due_percent;
     unsigned spare_percent; /* the larger one: all work counts against both */
 };
 
 /* Times are ticks. */
-struct capture_pace {
+struct job_budget {
     int64_t due_ns, spare_ns; /* negative: more than the share was taken */
     uint64_t since_ns;        /* the last call */
     uint64_t served_ns;       /* the last turn with commands */
     bool has_commands;        /* this turn */
 };
 
-void capture_pace_init(struct capture_pace *pace, uint64_t now_ns);
+void job_budget_init(struct job_budget *pace, uint64_t now_ns);
 /* For how long this turn may begin slices; negative: it begins none. */
-int64_t capture_pace_begin(struct capture_pace *pace, struct capture_shares shares, uint64_t now_ns,
-                           bool has_commands);
-void capture_pace_end(struct capture_pace *pace, uint64_t now_ns);
+int64_t job_budget_begin(struct job_budget *pace, struct snapshot_job_shares shares,
+                         uint64_t now_ns, bool has_commands);
+void job_budget_end(struct job_budget *pace, uint64_t now_ns);
 /* The loop shall sleep, for a millisecond or until somebody comes. */
-bool capture_pace_rests(const struct capture_pace *pace);
+bool job_budget_rests(const struct job_budget *pace);
 
 #endif

@@ -5,44 +5,44 @@
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
 
-struct file_capture {
-    struct capture capture;
+struct file_job {
+    struct snapshot_job snapshot;
     struct snapshot_file file;
-    capture_ended ended;
+    snapshot_job_ended ended;
 };
 
-static struct file_capture *file_of(struct capture *capture)
+static struct file_job *file_of(struct snapshot_job *snapshot)
 {
-    return CONTAINER_OF(capture, struct file_capture, capture);
+    return CONTAINER_OF(snapshot, struct file_job, snapshot);
 }
 
 /* As a rule nobody waits for a file. But replicas may, and writers while the log has no base or the
  * disk has failed them; one file is written at a time, so that holds for whichever it is. */
-static bool file_is_urgent(const struct node *node, const struct capture *capture)
+static bool file_is_urgent(const struct node *node, const struct snapshot_job *snapshot)
 {
     const struct snapshots *snapshots = node->snapshots;
     if (snapshots->for_replicas != NULL || !list_is_empty(&snapshots->syncs.waiting)) return true;
     return node->aof->state == AOF_NEEDS_BASE || engine_permit(node->engine)->misconf != NULL;
 }
 
-static enum err file_end(struct capture *capture, enum err err)
+static enum err file_end(struct snapshot_job *snapshot, enum err err)
 {
-    return snapshot_file_end(&file_of(capture)->file, err, &capture->error);
+    return snapshot_file_end(&file_of(snapshot)->file, err, &snapshot->error);
 }
 
-static void file_ended(struct node *node, struct capture *capture, enum err err)
+static void file_ended(struct node *node, struct snapshot_job *snapshot, enum err err)
 {
-    file_of(capture)->ended(node, capture, err);
+    file_of(snapshot)->ended(node, snapshot, err);
 }
 
-static void file_destroy(struct capture *capture)
+static void file_destroy(struct snapshot_job *snapshot)
 {
-    snapshot_file_fini(&file_of(capture)->file);
-    memory_free(file_of(capture));
+    snapshot_file_fini(&file_of(snapshot)->file);
+    memory_free(file_of(snapshot));
 }
 
-static const struct capture_target file_target = {
-    .lane = LANE_SNAPSHOT,
+static const struct snapshot_job_target file_target = {
+    .queue = QUEUE_SNAPSHOT,
     /* The thread and the disk need as much again, which on a small machine is the clients' too. */
     .shares = { .due_percent = 3, .spare_percent = 7 },
     .is_urgent = file_is_urgent,
@@ -51,17 +51,18 @@ static const struct capture_target file_target = {
     .destroy = file_destroy,
 };
 
-struct capture *capture_to_file(struct node *node, const struct snapshot_file *file,
-                                const struct snapshot_options *options, capture_ended ended)
+struct snapshot_job *snapshot_job_to_file(struct node *node, const struct snapshot_file *file,
+                                          const struct snapshot_options *options,
+                                          snapshot_job_ended ended)
 {
-    struct file_capture *to = memory_alloc(sizeof(*to));
-    *to = (struct file_capture){ .file = *file, .ended = ended };
-    capture_begin(node, &to->capture, &file_target, &to->file.sink, options);
-    to->file.press = to->capture.press;
-    return &to->capture;
+    struct file_job *to = memory_alloc(sizeof(*to));
+    *to = (struct file_job){ .file = *file, .ended = ended };
+    snapshot_job_begin(node, &to->snapshot, &file_target, &to->file.sink, options);
+    to->file.writer = to->snapshot.writer;
+    return &to->snapshot;
 }
 
-const char *capture_file_name(struct capture *capture)
+const char *snapshot_job_file_name(struct snapshot_job *snapshot)
 {
-    return file_of(capture)->file.final_name;
+    return file_of(snapshot)->file.final_name;
 }

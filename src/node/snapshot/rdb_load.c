@@ -14,7 +14,7 @@
 #define LOAD_SLICE (512 * KIB) /* some milliseconds of work */
 #define PEEK_SLICE (4 * KIB)
 
-void intake_init(struct intake *intake, struct node *node, bool keeps_expired)
+void rdb_load_init(struct rdb_load *rdb_load, struct node *node, bool keeps_expired)
 {
     struct snapshot_reader_options options = {
         .keyspace = node->keyspace,
@@ -25,44 +25,45 @@ void intake_init(struct intake *intake, struct node *node, bool keeps_expired)
         .keeps_libraries = true,
         .ignores_checksum = !node->config->rdbchecksum || node->debug->skips_checksums,
     };
-    *intake = (struct intake){ .reader = snapshot_reader_create(&options) };
+    *rdb_load = (struct rdb_load){ .reader = snapshot_reader_create(&options) };
 }
 
-void intake_fini(struct intake *intake)
+void rdb_load_fini(struct rdb_load *rdb_load)
 {
-    snapshot_reader_destroy(intake->reader);
-    intake->reader = NULL;
+    snapshot_reader_destroy(rdb_load->reader);
+    rdb_load->reader = NULL;
 }
 
-size_t intake_slice_size(const struct node *node)
+size_t rdb_load_slice_size(const struct node *node)
 {
     return pace_load_slice(node, MIN(LOAD_SLICE, (size_t)node->config->loading_interval_bytes));
 }
 
-static enum err feed(struct intake *intake, struct file *file, size_t size)
+static enum err feed(struct rdb_load *rdb_load, struct file *file, size_t size)
 {
     char *slice = memory_alloc(size);
     size_t got = 0;
     size_t consumed = 0;
-    enum err err = file_read(file, intake->offset, slice, size, &got);
+    enum err err = file_read(file, rdb_load->offset, slice, size, &got);
     if (!err && got > 0)
-        err = snapshot_reader_feed(intake->reader, bytes_of(slice, got), &consumed);
-    if (!err && got == 0) err = snapshot_reader_end(intake->reader);
+        err = snapshot_reader_feed(rdb_load->reader, bytes_of(slice, got), &consumed);
+    if (!err && got == 0) err = snapshot_reader_end(rdb_load->reader);
     memory_free(slice);
-    intake->offset += consumed;
-    const char *reason = snapshot_reader_error(intake->reader)->reason;
+    rdb_load->offset += consumed;
+    const char *reason = snapshot_reader_error(rdb_load->reader)->reason;
     if (err)
-        snprintf(intake->reason, sizeof(intake->reason), "%s", reason[0] ? reason : err_text(err));
+        snprintf(rdb_load->reason, sizeof(rdb_load->reason), "%s",
+                 reason[0] ? reason : err_text(err));
     return err;
 }
 
-static enum err take_result(struct intake *intake, struct node *node)
+static enum err take_result(struct rdb_load *rdb_load, struct node *node)
 {
-    const struct snapshot_result *result = snapshot_reader_result(intake->reader);
+    const struct snapshot_result *result = snapshot_reader_result(rdb_load->reader);
     if (!scripts_load_libraries(node->scripts, result->libraries, result->library_count,
-                                intake->reason, sizeof(intake->reason)))
+                                rdb_load->reason, sizeof(rdb_load->reason)))
         return ERR_MALFORMED;
-    slot_notes_take_imports(node, buffer_bytes(&result->imports));
+    slot_aux_take_imports(node, buffer_bytes(&result->imports));
     data_note_load(node, result);
     if (result->server_version[0] != 0)
         log_notice("Loading RDB produced by Valkey version %s", result->server_version);
@@ -73,16 +74,16 @@ static enum err take_result(struct intake *intake, struct node *node)
     log_notice("Done loading RDB, keys loaded: %llu, keys expired: %llu.",
                (unsigned long long)result->keys_loaded, (unsigned long long)result->keys_expired);
     data_tell_skipped(node, result);
-    intake->is_done = true;
+    rdb_load->is_done = true;
     return ERR_NONE;
 }
 
-enum err intake_slice(struct intake *intake, struct node *node, struct file *file)
+enum err rdb_load_slice(struct rdb_load *rdb_load, struct node *node, struct file *file)
 {
-    enum err err = feed(intake, file, intake_slice_size(node));
-    pace_loaded(node, snapshot_reader_result(intake->reader)->keys_loaded);
-    if (err || !snapshot_reader_is_complete(intake->reader)) return err;
-    return take_result(intake, node);
+    enum err err = feed(rdb_load, file, rdb_load_slice_size(node));
+    pace_loaded(node, snapshot_reader_result(rdb_load->reader)->keys_loaded);
+    if (err || !snapshot_reader_is_complete(rdb_load->reader)) return err;
+    return take_result(rdb_load, node);
 }
 
 static void watch_for_keys(void *context, const struct snapshot_sighting *sighting)
@@ -91,8 +92,8 @@ static void watch_for_keys(void *context, const struct snapshot_sighting *sighti
     *has_keys = *has_keys || sighting->sight == SNAPSHOT_SEES_KEY;
 }
 
-enum err intake_peek(struct node *node, const char *name, int64_t *created_s,
-                     struct snapshot_lineage *lineage)
+enum err rdb_load_peek(struct node *node, const char *name, int64_t *created_s,
+                       struct snapshot_lineage *lineage)
 {
     struct file *file = NULL;
     bool has_keys = false;
@@ -102,13 +103,13 @@ enum err intake_peek(struct node *node, const char *name, int64_t *created_s,
                                                .is_relaxed = true,
                                                .ignores_checksum = true,
                                                .keeps_libraries = true };
-    struct intake intake = { .reader = snapshot_reader_create(&options) };
+    struct rdb_load rdb_load = { .reader = snapshot_reader_create(&options) };
     enum err err = disk_open(node->options.disk, name, DISK_READ, &file);
-    while (!err && !has_keys && !snapshot_reader_is_complete(intake.reader))
-        err = feed(&intake, file, PEEK_SLICE);
-    *created_s = snapshot_reader_result(intake.reader)->created_s;
-    *lineage = snapshot_reader_result(intake.reader)->lineage;
-    intake_fini(&intake);
+    while (!err && !has_keys && !snapshot_reader_is_complete(rdb_load.reader))
+        err = feed(&rdb_load, file, PEEK_SLICE);
+    *created_s = snapshot_reader_result(rdb_load.reader)->created_s;
+    *lineage = snapshot_reader_result(rdb_load.reader)->lineage;
+    rdb_load_fini(&rdb_load);
     keyspace_destroy(options.keyspace);
     file_close(file);
     return *created_s > 0 ? ERR_NONE : err;

@@ -7,22 +7,22 @@
 
 struct node;
 
-struct intake {
+struct rdb_load {
     struct snapshot_reader *reader; /* owned; NULL: none is under way */
     uint64_t offset;                /* when it is done: where the snapshot ends */
     bool is_done;                   /* the node has its keys and its functions */
     char reason[SNAPSHOT_REASON_SIZE];
 };
 
-void intake_init(struct intake *intake, struct node *node, bool keeps_expired);
-void intake_fini(struct intake *intake);
+void rdb_load_init(struct rdb_load *rdb_load, struct node *node, bool keeps_expired);
+void rdb_load_fini(struct rdb_load *rdb_load);
 /* On an error `reason` says why. */
-NODISCARD enum err intake_slice(struct intake *intake, struct node *node, struct file *file);
+NODISCARD enum err rdb_load_slice(struct rdb_load *rdb_load, struct node *node, struct file *file);
 /* Bytes that a turn loads, of whatever file. */
-size_t intake_slice_size(const struct node *node);
+size_t rdb_load_slice_size(const struct node *node);
 
 /* What a snapshot says of itself before its keys; `created_s` is 0 if it does not tell. */
-NODISCARD enum err intake_peek(struct node *node, const char *name, int64_t *created_s,
-                               struct snapshot_lineage *lineage);
+NODISCARD enum err rdb_load_peek(struct node *node, const char *name, int64_t *created_s,
+                                 struct snapshot_lineage *lineage);
 
 #endif

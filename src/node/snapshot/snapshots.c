@@ -52,7 +52,7 @@ void snapshots_describe(const struct node *node, struct snapshot_options *option
                      .db = MAX(lineage->db, 0),
                      .epoch = lineage->epoch },
     };
-    options->imports = slot_notes_of_imports(node);
+    options->imports = slot_aux_of_imports(node);
     options->libraries = scripts_libraries(node->scripts, &options->library_count);
     memcpy(options->lineage.id, lineage->id, SNAPSHOT_ID_SIZE);
 }
@@ -170,14 +170,14 @@ bool snapshots_merge(struct node *node, bool replaces)
 /* ---- saving beside clients ---------------------------------------------------------------- */
 
 /* The lines of the log are Valkey's: its operators search for them. */
-static void save_ended(struct node *node, struct capture *capture, enum err err)
+static void save_ended(struct node *node, struct snapshot_job *snapshot, enum err err)
 {
     struct snapshots *snapshots = node->snapshots;
     bool is_cancelled = err && snapshots->is_cancelled;
     if (is_cancelled) {
         log_notice("Background saving cancelled");
     } else if (err) {
-        log_warning("%s", capture->error.reason);
+        log_warning("%s", snapshot->error.reason);
         log_warning("Background saving error");
     } else {
         log_notice("DB saved on disk");
@@ -185,11 +185,11 @@ static void save_ended(struct node *node, struct capture *capture, enum err err)
     }
     if (!is_cancelled) saved(node, !err, snapshots->dirty_at_start);
     snapshots->file = NULL;
-    snapshots->last_duration_ms = node->clock.now_ms - capture->started_ms;
-    snapshots->last_memory = capture->memory_peak;
+    snapshots->last_duration_ms = node->clock.now_ms - snapshot->started_ms;
+    snapshots->last_memory = snapshot->memory_peak;
     if (snapshots->for_replicas != NULL) {
         bool is_there = !err && !snapshots->is_cancelled;
-        snapshots->for_replicas(node, is_there ? capture_file_name(capture) : NULL);
+        snapshots->for_replicas(node, is_there ? snapshot_job_file_name(snapshot) : NULL);
     }
     snapshots->for_replicas = NULL;
 }
@@ -203,7 +203,7 @@ static void save_begin(struct node *node, bool may_pack)
     snapshots_describe(node, &options);
     options.is_packed &= may_pack;
     snapshot_file_init(&file, node->options.disk, file_name(node), node->options.process_id);
-    snapshots->file = capture_to_file(node, &file, &options, save_ended);
+    snapshots->file = snapshot_job_to_file(node, &file, &options, save_ended);
     snapshots->wants_save = snapshots->is_cancelled = false;
     snapshots->last_try_ms = node->clock.now_ms;
     snapshots->dirty_at_start = keyspace_dirty(node->keyspace);
@@ -237,7 +237,7 @@ void snapshots_cancel(struct node *node)
 {
     if (node->snapshots->file == NULL) return;
     node->snapshots->is_cancelled = true;
-    capture_stop(node, node->snapshots->file);
+    snapshot_job_stop(node, node->snapshots->file);
 }
 
 void snapshots_leave_directory(struct node *node)
@@ -268,7 +268,8 @@ static bool save_point_reached(const struct node *node)
 
 static bool may_begin(const struct node *node)
 {
-    return node->snapshots->file == NULL && !node_is_loading(node) && node_data_are_whole(node);
+    return node->snapshots->file == NULL && !node_is_loading(node) &&
+           node_keyspace_is_consistent(node);
 }
 
 void snapshots_cron(struct node *node)
@@ -286,7 +287,7 @@ void snapshots_cron(struct node *node)
 static void follow_flush_all(struct node *node)
 {
     struct snapshots *snapshots = node->snapshots;
-    if (!node_data_are_whole(node)) return;
+    if (!node_keyspace_is_consistent(node)) return;
     bool *has_flushed = &engine_counters(node->engine)->has_flushed_all;
     if (*has_flushed) {
         snapshots->is_flush_unsaved = node->config->save.count > 0;
@@ -327,12 +328,12 @@ bool snapshots_base_may_begin(const struct node *node)
     return node->snapshots->file == NULL && !node->snapshots->wants_save;
 }
 
-static void base_ended(struct node *node, struct capture *capture, enum err err)
+static void base_ended(struct node *node, struct snapshot_job *snapshot, enum err err)
 {
     snapshots_written written = node->snapshots->base_written;
     node->snapshots->file = NULL;
     node->snapshots->base_written = NULL;
-    node->snapshots->last_base_memory = capture->memory_peak;
+    node->snapshots->last_base_memory = snapshot->memory_peak;
     written(node, err);
 }
 
@@ -345,7 +346,7 @@ void snapshots_base_begin(struct node *node, const char *path, bool is_rdb,
     base_describe(node, is_rdb, &options);
     snapshot_file_init_in_place(&file, node->options.disk, path);
     file.syncs_at_end = !node->config->aof_rewrite_incremental_fsync;
-    node->snapshots->file = capture_to_file(node, &file, &options, base_ended);
+    node->snapshots->file = snapshot_job_to_file(node, &file, &options, base_ended);
     node->snapshots->base_written = written;
 }
 

@@ -21,10 +21,10 @@ typedef void (*snapshots_saved)(struct node *node, const char *name);
 typedef void (*snapshots_written)(struct node *node, enum err err);
 
 struct snapshots {
-    struct captures captures;
+    struct snapshot_jobs snapshot_jobs;
     struct syncs syncs;
 
-    struct capture *file;           /* borrowed; NULL: no file is being written */
+    struct snapshot_job *file;      /* borrowed; NULL: no file is being written */
     snapshots_written base_written; /* not NULL: it is a base */
     snapshots_saved for_replicas;   /* not NULL: replicas wait for it */
     bool is_cancelled;

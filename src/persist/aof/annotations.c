@@ -149,10 +149,10 @@ static bool is_sync_line(struct bytes line)
     if (bytes_starts_with(line, SYNC_PREFIX)) return true;
     if (line.size != AOF_SYNC_LINE_SIZE || (line.data[1] != 'S' && line.data[2] != ':'))
         return false;
-    char mended[AOF_SYNC_LINE_SIZE];
-    memcpy(mended, line.data, line.size);
-    memcpy(mended, SYNC_PREFIX.data, SYNC_PREFIX.size);
-    return parse_sync(bytes_of(mended, line.size), 0, &(struct aof_mark){ 0 });
+    char repaired[AOF_SYNC_LINE_SIZE];
+    memcpy(repaired, line.data, line.size);
+    memcpy(repaired, SYNC_PREFIX.data, SYNC_PREFIX.size);
+    return parse_sync(bytes_of(repaired, line.size), 0, &(struct aof_mark){ 0 });
 }
 
 struct aof_mark aof_mark_parse(struct bytes line, uint64_t at)

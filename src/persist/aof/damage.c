@@ -30,7 +30,7 @@ static enum err find_byte(struct aof_window *window, char byte, uint64_t *at)
 static enum err find_synced(struct aof_window *window, const struct aof_damage *damage,
                             bool *has_line, uint64_t *synced)
 {
-    for (uint64_t at = damage->sound_size; *synced <= damage->sound_size; at++) {
+    for (uint64_t at = damage->valid_size; *synced <= damage->valid_size; at++) {
         enum err err = find_byte(window, '#', &at);
         if (!err) err = aof_window_hold(window, at, AOF_SYNC_LINE_SIZE);
         if (err || window->end - at < AOF_SYNC_LINE_SIZE) return err;
@@ -143,7 +143,8 @@ static enum err judge_by_shape(struct aof_window *window, struct aof_damage *dam
     bool is_garbage = is_bad && !is_hole;
     bool is_edit = false;
     if (!err && is_garbage) err = find_edit(window, damage, &is_edit);
-    if (!err && (is_garbage || !damage->has_marks)) err = find_record(window, damage, &has_record);
+    if (!err && (is_garbage || !damage->has_annotations))
+        err = find_record(window, damage, &has_record);
     if (has_record)
         damage->verdict = AOF_IN_MIDDLE;
     else if (damage->conversion != NULL || is_edit || (is_bad && damage->at == 0) ||
@@ -154,7 +155,7 @@ static enum err judge_by_shape(struct aof_window *window, struct aof_damage *dam
 
 enum err aof_damage_judge(struct aof_window *window, struct aof_damage *damage)
 {
-    ensure(damage->checked_size <= damage->sound_size);
+    ensure(damage->checked_size <= damage->valid_size);
     bool has_line = false;
     uint64_t synced = 0;
     damage->verdict = AOF_TORN;
@@ -163,13 +164,13 @@ enum err aof_damage_judge(struct aof_window *window, struct aof_damage *damage)
     if (!err && (!has_line || damage->at == 0) && damage->fault != AOF_FAULT_CHECKSUM)
         err = find_conversion(window, damage);
     if (!err && !has_line) err = judge_by_shape(window, damage);
-    if (synced > damage->sound_size) {
+    if (synced > damage->valid_size) {
         damage->verdict = AOF_WAS_SYNCED;
-        if (damage->fault == AOF_FAULT_CHECKSUM) damage->sound_size = damage->checked_size;
+        if (damage->fault == AOF_FAULT_CHECKSUM) damage->valid_size = damage->checked_size;
     } else if (has_line) {
         /* Blocks of this write reached the disk out of order. Another may be missing inside of a
          * value that looks whole, so none of it is kept. */
-        damage->sound_size = MAX(damage->checked_size, synced);
+        damage->valid_size = MAX(damage->checked_size, synced);
     }
     return err;
 }
@@ -188,7 +189,7 @@ void aof_damage_describe(const struct aof_damage *damage, char *text)
         [AOF_IN_MIDDLE] = ", and whole records follow it",
         [AOF_FOREIGN] = ", which no interrupted write explains",
     };
-    uint64_t at = damage->fault == AOF_FAULT_TRANSACTION ? damage->sound_size : damage->at;
+    uint64_t at = damage->fault == AOF_FAULT_TRANSACTION ? damage->valid_size : damage->at;
     if (damage->conversion != NULL)
         snprintf(text, AOF_REASON_SIZE, "the file %s (at offset %llu)", damage->conversion,
                  (unsigned long long)damage->at);

@@ -23,14 +23,14 @@ struct aof_damage {
     enum aof_fault fault;
     uint64_t at;         /* where the bad record, or the stretch with the wrong checksum, begins */
     uint64_t end;        /* where it ends by its own account */
-    uint64_t sound_size; /* a cut leaves so much: no part of a record or transaction */
+    uint64_t valid_size; /* a cut leaves so much: no part of a record or transaction */
     uint64_t checked_size; /* so much has passed its checksums */
-    bool has_marks;        /* the writer of this file leaves sync lines */
+    bool has_annotations;  /* the writer of this file leaves sync lines */
     enum aof_verdict verdict;
     const char *conversion; /* static; NULL: none. What was done to the file: cutting is no cure */
 };
 
-/* Looks at what follows: sets `verdict`, and may move `sound_size` to the start of a torn write. */
+/* Looks at what follows: sets `verdict`, and may move `valid_size` to the start of a torn write. */
 NODISCARD enum err aof_damage_judge(struct aof_window *window, struct aof_damage *damage);
 /* What a file that begins so was turned into, as "is compressed with gzip"; or NULL. Static. */
 const char *aof_conversion_of(struct bytes head);

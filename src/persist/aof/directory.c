@@ -28,7 +28,7 @@ static enum err move(struct disk *disk, const char *from, const char *to)
     return err ? err : disk_sync_name(disk, from);
 }
 
-struct aof_path aof_folder_find(const struct aof_home *home)
+struct aof_path aof_directory_find(const struct aof_home *home)
 {
     struct aof_path path = aof_manifest_path(home);
     if (!exists(home->disk, path.text))
@@ -37,27 +37,28 @@ struct aof_path aof_folder_find(const struct aof_home *home)
     return path;
 }
 
-bool aof_folder_lacks_files(const struct aof_home *home, const struct aof_manifest *manifest)
+bool aof_directory_lacks_files(const struct aof_home *home, const struct aof_manifest *manifest)
 {
     for (const struct aof_part *part = NULL; (part = aof_manifest_next(manifest, part)) != NULL;)
         if (!exists(home->disk, aof_path(home, part->name).text)) return true;
     return !exists(home->disk, aof_manifest_path(home).text);
 }
 
-enum err aof_folder_open(const struct aof_home *home, struct aof_manifest *manifest,
-                         bool *is_upgraded, char *why)
+enum err aof_directory_open(const struct aof_home *home, struct aof_manifest *manifest,
+                            bool *is_upgraded, char *why)
 {
     *is_upgraded = false;
     enum err err = aof_manifest_read(home->disk, aof_manifest_path(home).text, manifest, why);
     if (err && err != ERR_NOT_FOUND) return err;
-    if (strcmp(home->stem, home->folder) == 0 || !exists(home->disk, home->stem)) return ERR_NONE;
+    if (strcmp(home->stem, home->directory) == 0 || !exists(home->disk, home->stem))
+        return ERR_NONE;
 
     /* The manifest comes first: one that names the single file alone tells of a move to finish. */
     struct aof_path target = aof_path(home, home->stem);
     bool is_taken = exists(home->disk, target.text);
     if (manifest->count == 0) {
         aof_manifest_add(manifest, home->stem, 1, AOF_BASE);
-        err = is_taken ? ERR_EXISTS : disk_sync_name(home->disk, home->folder);
+        err = is_taken ? ERR_EXISTS : disk_sync_name(home->disk, home->directory);
         if (!err) err = aof_manifest_save(manifest, home);
     } else if (is_taken || manifest->count > 1 ||
                strcmp(manifest->parts[0].name, home->stem) != 0) {
@@ -67,7 +68,7 @@ enum err aof_folder_open(const struct aof_home *home, struct aof_manifest *manif
     if (err)
         snprintf(why, AOF_REASON_SIZE,
                  "Error trying to move the old AOF file %.60s into dir %.60s: %s", home->stem,
-                 home->folder, err_text(err));
+                 home->directory, err_text(err));
     *is_upgraded = !err;
     return err;
 }
@@ -110,10 +111,10 @@ static bool is_temporary(const char *stem, const char *name)
     return (rest != NULL && strchr(rest, '.') == NULL) || behind(name, "temp-rewriteaof-") != NULL;
 }
 
-size_t aof_folder_tidy(const struct aof_home *home)
+size_t aof_directory_clean(const struct aof_home *home)
 {
     struct gathering gathering = { .stem = home->stem, .wants = is_temporary };
-    enum err err = disk_list(home->disk, home->folder, gather, &gathering);
+    enum err err = disk_list(home->disk, home->directory, gather, &gathering);
     size_t count = 0;
     for (size_t i = 0; !err && i < gathering.found.count; i++)
         count += !disk_remove(home->disk, aof_path(home, gathering.found.parts[i].name).text);
@@ -132,7 +133,7 @@ static void mark_unfinished(const struct aof_home *home)
            disk_sync_name(home->disk, path.text));
 }
 
-void aof_folder_mark_unfinished(const struct aof_home *home)
+void aof_directory_mark_unfinished(const struct aof_home *home)
 {
     if (!exists(home->disk, aof_manifest_path(home).text)) mark_unfinished(home);
 }
@@ -150,7 +151,7 @@ static struct aof_path find_without_manifest(const struct aof_home *home)
     struct aof_path path = { .text = "" };
     if (exists(home->disk, aof_temporary_path(home, "manifest").text)) return path;
     struct gathering gathering = { .stem = home->stem, .wants = is_whole_part };
-    enum err err = disk_list(home->disk, home->folder, gather, &gathering);
+    enum err err = disk_list(home->disk, home->directory, gather, &gathering);
     if (!err && gathering.found.count > 0) path = aof_path(home, gathering.found.parts[0].name);
     aof_manifest_fini(&gathering.found);
     return path;
@@ -191,7 +192,7 @@ static enum err list_unlisted(const struct aof_home *home, const struct aof_mani
                               enum aof_part_kind kind, struct aof_manifest *found)
 {
     struct gathering all = { .stem = home->stem, .wants = is_whole_part };
-    enum err err = disk_list(home->disk, home->folder, gather, &all);
+    enum err err = disk_list(home->disk, home->directory, gather, &all);
     int64_t first = kind == AOF_BASE ? manifest->base_sequence : first_increment(manifest);
     *found = (struct aof_manifest){ 0 };
     for (size_t i = 0; !err && i < all.found.count; i++) {
@@ -215,8 +216,8 @@ static enum err list_unlisted(const struct aof_home *home, const struct aof_mani
  * an AOF on names its base, then its increment, and then saves the manifest: so what a crash leaves
  * unlisted always includes a new base. A rewrite also opens a further increment, by which a first
  * base that is not listed yet differs from one whose line was lost. */
-struct aof_path aof_folder_find_unlisted(const struct aof_home *home,
-                                         const struct aof_manifest *manifest)
+struct aof_path aof_directory_find_unlisted(const struct aof_home *home,
+                                            const struct aof_manifest *manifest)
 {
     if (manifest->count == 0) return find_without_manifest(home);
     struct aof_manifest bases;
@@ -259,8 +260,8 @@ static enum err rename_unlisted(const struct aof_home *home, const struct aof_ma
 }
 
 /* Increments first: without its base, one would refuse the next start. */
-enum err aof_folder_rename_unlisted(const struct aof_home *home,
-                                    const struct aof_manifest *manifest)
+enum err aof_directory_rename_unlisted(const struct aof_home *home,
+                                       const struct aof_manifest *manifest)
 {
     enum err err = rename_unlisted(home, manifest, AOF_INCREMENT);
     return err ? err : rename_unlisted(home, manifest, AOF_BASE);
@@ -273,14 +274,14 @@ static enum err move_files(const struct aof_home *home, const struct aof_manifes
 {
     enum err err = ERR_EXISTS;
     for (long long number = wall_s; err == ERR_EXISTS; number++) {
-        snprintf(aside->text, sizeof(aside->text), "%s%creplaced-%lld", home->folder, separator,
+        snprintf(aside->text, sizeof(aside->text), "%s%creplaced-%lld", home->directory, separator,
                  number);
         err = disk_make_directory(home->disk, aside->text);
     }
     if (!err) err = disk_sync_name(home->disk, aside->text);
     if (err) return err;
     /* The manifest first: without it there is no log, and a next start moves the rest. */
-    struct aof_home target = { .disk = home->disk, .folder = aside->text, .stem = home->stem };
+    struct aof_home target = { .disk = home->disk, .directory = aside->text, .stem = home->stem };
     err = move(home->disk, aof_manifest_path(home).text, aof_manifest_path(&target).text);
     for (size_t i = 0; (!err || err == ERR_NOT_FOUND) && i < files->count; i++) {
         const char *name = files->parts[i].name;
@@ -289,14 +290,14 @@ static enum err move_files(const struct aof_home *home, const struct aof_manifes
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
-enum err aof_folder_set_aside(const struct aof_home *home, const struct aof_manifest *manifest,
-                              int64_t wall_s, struct aof_path *aside)
+enum err aof_directory_set_aside(const struct aof_home *home, const struct aof_manifest *manifest,
+                                 int64_t wall_s, struct aof_path *aside)
 {
     aside->text[0] = 0;
     struct gathering gathering = { .stem = home->stem,
                                    .wants = is_part,
                                    .found = aof_manifest_copy(manifest) };
-    enum err err = disk_list(home->disk, home->folder, gather, &gathering);
+    enum err err = disk_list(home->disk, home->directory, gather, &gathering);
     if (!err && gathering.found.count > 0) mark_unfinished(home);
     /* Beside the folder; or within, since files cannot be renamed out of a volume. */
     if (!err && gathering.found.count > 0 && move_files(home, &gathering.found, '.', wall_s, aside))

@@ -18,7 +18,7 @@ static void read_holder(struct disk *disk, const char *path, char *holder)
 enum err aof_lock(const struct aof_home *home, long process_id, struct file **lock, char *holder)
 {
     snprintf(holder, AOF_HOLDER_SIZE, "another process");
-    enum err err = disk_make_directory(home->disk, home->folder);
+    enum err err = disk_make_directory(home->disk, home->directory);
     if (err && err != ERR_EXISTS) return err;
 
     struct aof_path path = aof_hidden_path(home, "lock");
@@ -45,5 +45,5 @@ enum err aof_lock_renew(const struct aof_home *home, long process_id, struct fil
     if (err) return err;
     file_close(*lock);
     *lock = file;
-    return disk_sync_name(home->disk, home->folder);
+    return disk_sync_name(home->disk, home->directory);
 }

@@ -12,33 +12,33 @@
 #define MANIFEST_SIZE_MAX MIB /* twenty thousand files */
 #define WRONG_FORMAT      "Invalid AOF manifest file format"
 
-static struct aof_path path_of(const char *folder, const char *prefix, const char *name,
+static struct aof_path path_of(const char *directory, const char *prefix, const char *name,
                                const char *suffix)
 {
     struct aof_path path;
-    snprintf(path.text, sizeof(path.text), "%s/%s%s%s%s", folder, prefix, name,
+    snprintf(path.text, sizeof(path.text), "%s/%s%s%s%s", directory, prefix, name,
              suffix[0] ? "." : "", suffix);
     return path;
 }
 
 struct aof_path aof_path(const struct aof_home *home, const char *name)
 {
-    return path_of(home->folder, "", name, "");
+    return path_of(home->directory, "", name, "");
 }
 
 struct aof_path aof_manifest_path(const struct aof_home *home)
 {
-    return path_of(home->folder, "", home->stem, "manifest");
+    return path_of(home->directory, "", home->stem, "manifest");
 }
 
 struct aof_path aof_temporary_path(const struct aof_home *home, const char *suffix)
 {
-    return path_of(home->folder, "temp-", home->stem, suffix);
+    return path_of(home->directory, "temp-", home->stem, suffix);
 }
 
 struct aof_path aof_hidden_path(const struct aof_home *home, const char *suffix)
 {
-    return path_of(home->folder, ".", home->stem, suffix);
+    return path_of(home->directory, ".", home->stem, suffix);
 }
 
 /* ---- parts -------------------------------------------------------------------------------- */

@@ -12,8 +12,8 @@
 /* Where a log lies. All of it is borrowed. */
 struct aof_home {
     struct disk *disk;
-    const char *folder; /* appenddirname */
-    const char *stem;   /* appendfilename */
+    const char *directory; /* appenddirname */
+    const char *stem;      /* appendfilename */
 };
 
 /* By value, so that `aof_path(home, name).text` can be an argument. */

@@ -76,12 +76,12 @@ static enum aof_step ended(struct aof_reader *reader)
 static enum aof_step damaged(struct aof_reader *reader, struct aof_damage damage)
 {
     damage.checked_size = reader->checked_size;
-    damage.has_marks = reader->has_marks;
+    damage.has_annotations = reader->has_annotations;
     reader->damage = damage;
     reader->err = aof_damage_judge(&reader->window, &reader->damage);
-    bool keeps_all = reader->damage.verdict == AOF_TORN && reader->damage.sound_size == reader->at;
+    bool keeps_all = reader->damage.verdict == AOF_TORN && reader->damage.valid_size == reader->at;
     if (!reader->err && keeps_all && may_have_hole(reader))
-        reader->damage.sound_size = reader->unchecked_at;
+        reader->damage.valid_size = reader->unchecked_at;
     return reader->err ? AOF_READ_ERROR : AOF_READ_DAMAGE;
 }
 
@@ -93,7 +93,7 @@ static enum aof_step bad_record(struct aof_reader *reader, uint64_t at, enum aof
     return damaged(reader, (struct aof_damage){ .fault = fault,
                                                 .at = at,
                                                 .end = at + reader->record.size,
-                                                .sound_size = reader->at });
+                                                .valid_size = reader->at });
 }
 
 /* The line at hand cannot say where the fault is. A power cut explains it if some of the stretch
@@ -105,8 +105,8 @@ static enum aof_step bad_checksum(struct aof_reader *reader)
     struct aof_damage damage = { .fault = AOF_FAULT_CHECKSUM,
                                  .at = reader->checked_size,
                                  .end = reader->at,
-                                 .sound_size = reader->checked_size };
-    if (may_be_torn) damage.sound_size = MAX(damage.sound_size, mark->synced);
+                                 .valid_size = reader->checked_size };
+    if (may_be_torn) damage.valid_size = MAX(damage.valid_size, mark->synced);
     enum aof_step step = damaged(reader, damage);
     if (mark->kind == AOF_MARK_SYNC && !mark->is_in_place && reader->damage.verdict == AOF_TORN)
         reader->damage.verdict = AOF_IN_MIDDLE;
@@ -117,7 +117,7 @@ static enum aof_step bad_checksum(struct aof_reader *reader)
 
 static void take_offset(struct aof_reader *reader)
 {
-    reader->has_marks = true;
+    reader->has_annotations = true;
     reader->story->lineage.offset = reader->mark.offset;
     reader->story->lineage.is_known = reader->has_id;
 }

@@ -2,7 +2,7 @@
  *
  * SELECT, MULTI and EXEC are the reader's own: it names the database, and hands out nothing of a
  * transaction before it has seen the EXEC. Checksums stand behind what they cover, so commands may
- * have been handed out that turn out to be damaged: `sound_size` then lies before `at`. That is
+ * have been handed out that turn out to be damaged: `valid_size` then lies before `at`. That is
  * rare enough to begin again for, and spares every other start a second pass. */
 #ifndef EIR_PERSIST_AOF_READER_H
 #define EIR_PERSIST_AOF_READER_H
@@ -40,7 +40,7 @@ struct aof_reader {
     uint64_t checked_size;   /* behind the last checksum */
     uint64_t unchecked_at; /* the same, or behind a later id: before that Valkey may have written */
     uint64_t transaction_end; /* behind the EXEC that was seen ahead */
-    bool has_marks;
+    bool has_annotations;
     bool has_id;
     bool is_stamped; /* a #TS speaks for the records that follow */
 };

@@ -20,7 +20,7 @@ static enum err create_nameless(struct aof_reserve *reserve, const struct aof_ho
 
 void aof_reserve_fill(struct aof_reserve *reserve, const struct aof_home *home)
 {
-    struct disk_room room = disk_room(home->disk, home->folder);
+    struct disk_room room = disk_room(home->disk, home->directory);
     uint64_t whole = MIN(RESERVE_SIZE, room.total / DISK_SHARE);
     reserve->is_short = reserve->size < whole && room.free < whole - reserve->size + SLACK;
     if (reserve->size >= whole || reserve->is_short) return;

@@ -73,7 +73,7 @@ struct aof_writer *aof_writer_create(const struct aof_home *home, long process_i
 {
     struct aof_writer *writer = memory_alloc_zero(sizeof(*writer));
     writer->home = (struct aof_home){ .disk = home->disk,
-                                      .folder = memory_copy_text(home->folder),
+                                      .directory = memory_copy_text(home->directory),
                                       .stem = memory_copy_text(home->stem) };
     writer->process_id = process_id;
     list_init(&writer->kept);
@@ -98,7 +98,7 @@ void aof_writer_destroy(struct aof_writer *writer)
     writer->is_listed = true; /* so that no file is touched: the next start tidies up */
     aof_writer_close(writer);
     file_close(writer->syncing.file);
-    memory_free((char *)writer->home.folder);
+    memory_free((char *)writer->home.directory);
     memory_free((char *)writer->home.stem);
     memory_free(writer);
 }
@@ -164,7 +164,7 @@ static bool is_file_replaced(const struct aof_writer *writer)
 static void check_files(struct aof_writer *writer, bool has_failed)
 {
     if (!writer->is_listed || (writer->must_save_manifest && !has_failed)) return;
-    if (!is_file_replaced(writer) && !aof_folder_lacks_files(&writer->home, &writer->manifest))
+    if (!is_file_replaced(writer) && !aof_directory_lacks_files(&writer->home, &writer->manifest))
         return;
     writer->status.is_broken = writer->status.lacks_files = true;
     writer->must_save_manifest = false; /* it would name what is not there */
@@ -184,7 +184,7 @@ enum err aof_writer_open(struct aof_writer *writer, struct file *lock, char *why
         err = aof_lock(home, writer->process_id, &lock, holder);
     }
     if (err) {
-        snprintf(why, AOF_REASON_SIZE, "%.128s: %s%s", home->folder,
+        snprintf(why, AOF_REASON_SIZE, "%.128s: %s%s", home->directory,
                  err == ERR_LOCKED ? "in use by " : "", err == ERR_LOCKED ? holder : err_text(err));
         return err;
     }
@@ -192,8 +192,8 @@ enum err aof_writer_open(struct aof_writer *writer, struct file *lock, char *why
     err = aof_manifest_read(home->disk, aof_manifest_path(home).text, &writer->manifest, why);
     if (err == ERR_NOT_FOUND) {
         /* The folder may be new, and a power cut would take it away with all that is in it. */
-        err = disk_sync_name(home->disk, home->folder);
-        if (err) snprintf(why, AOF_REASON_SIZE, "%.128s: %s", home->folder, err_text(err));
+        err = disk_sync_name(home->disk, home->directory);
+        if (err) snprintf(why, AOF_REASON_SIZE, "%.128s: %s", home->directory, err_text(err));
     }
     if (err) aof_writer_close(writer);
     return err;
@@ -239,7 +239,8 @@ void aof_writer_stop(struct aof_writer *writer)
     ensure(writer->status.queued == 0);
     writer->is_listed = writer->is_dirty = writer->has_forgotten = false;
     writer->must_cut = writer->must_leave_file = false;
-    writer->status.is_broken = writer->status.lacks_files = writer->status.is_untold = false;
+    writer->status.is_broken = writer->status.lacks_files = writer->status.is_sync_record_pending =
+        false;
     writer->status.err = ERR_NONE;
     writer->status.safe_offset = -1;
 }
@@ -382,7 +383,7 @@ static enum err write_waiting(struct aof_writer *writer, bool syncs, int64_t wal
     LIST_EACH(&writer->waiting, struct aof_batch, batch, link)
     {
         if (batch->begins_file) break;
-        writer->status.is_untold |= batch->size > 0;
+        writer->status.is_sync_record_pending |= batch->size > 0;
         keep(writer, batch);
     }
     return ERR_NONE;
@@ -394,7 +395,7 @@ static enum err write_sync_line(struct aof_writer *writer, int64_t wall_s)
     struct go go = { .writer = writer, .end = writer->end };
     go_add_sync_line(&go, wall_s);
     enum err err = go_finish(&go);
-    if (!err) writer->status.is_untold = false;
+    if (!err) writer->status.is_sync_record_pending = false;
     return err;
 }
 
@@ -448,7 +449,7 @@ static enum err sync_file(struct aof_writer *writer)
         return err;
     }
     writer->status.syncs++;
-    writer->status.is_untold |= writer->is_dirty;
+    writer->status.is_sync_record_pending |= writer->is_dirty;
     writer->end.tail.synced = writer->end.tail.size;
     writer->good = writer->end;
     writer->is_dirty = writer->has_forgotten = false;
@@ -490,7 +491,7 @@ void aof_writer_sync_ended(struct aof_writer *writer, enum err err)
         if (writer->status.is_broken) writer->status.err = err;
     } else {
         writer->status.syncs++;
-        writer->status.is_untold = true;
+        writer->status.is_sync_record_pending = true;
         writer->good = syncing->end;
         writer->good.tail.synced = writer->end.tail.synced = syncing->end.tail.size;
         batches_drop(writer, &syncing->batches);
@@ -530,7 +531,7 @@ static enum err open_next(struct aof_writer *writer, struct bytes head, struct f
 {
     const struct aof_home *home = &writer->home;
     if (!writer->is_listed) return create_increment(writer, unlisted_path(writer).text, head, file);
-    enum err err = aof_folder_rename_unlisted(home, &writer->manifest);
+    enum err err = aof_directory_rename_unlisted(home, &writer->manifest);
     if (err) return err;
     struct aof_manifest next = aof_manifest_copy(&writer->manifest);
     const struct aof_part *part = aof_manifest_add_increment(&next, home->stem);
@@ -562,7 +563,7 @@ static enum err leave_file(struct aof_writer *writer)
     memcpy(writer->end.id, next->id, AOF_ID_SIZE);
     aof_tail_add(&writer->end.tail, head);
     writer->good = writer->end;
-    writer->must_leave_file = writer->status.is_untold = false;
+    writer->must_leave_file = writer->status.is_sync_record_pending = false;
     return ERR_NONE;
 }
 
@@ -629,7 +630,7 @@ static enum err advance(struct aof_writer *writer, const struct aof_flush *flush
         batches_drop(writer, &writer->kept);
         writer->has_forgotten = true;
     }
-    bool tells = flush->tells_time || (flush->tells_sync && writer->status.is_untold);
+    bool tells = flush->tells_time || (flush->tells_sync && writer->status.is_sync_record_pending);
     return tells ? write_sync_line(writer, flush->wall_s) : ERR_NONE;
 }
 
@@ -678,12 +679,12 @@ struct aof_path aof_writer_base_path(const struct aof_writer *writer)
 
 uint64_t aof_writer_room(const struct aof_writer *writer)
 {
-    return disk_room(writer->home.disk, writer->home.folder).free + writer->reserve.size;
+    return disk_room(writer->home.disk, writer->home.directory).free + writer->reserve.size;
 }
 
 void aof_writer_make_room(struct aof_writer *writer, uint64_t size)
 {
-    uint64_t room = disk_room(writer->home.disk, writer->home.folder).free;
+    uint64_t room = disk_room(writer->home.disk, writer->home.directory).free;
     if (room >= size && !writer->reserve.is_short) return;
     /* The size is a guess: so all of it. */
     (void)aof_reserve_spend(&writer->reserve, writer->reserve.size);
@@ -728,7 +729,7 @@ enum err aof_writer_commit(struct aof_writer *writer, bool is_snapshot)
     }
     uint64_t size = 0;
     enum err err = size_of(writer->home.disk, aof_writer_base_path(writer).text, &size);
-    if (!err) err = aof_folder_rename_unlisted(&writer->home, &writer->manifest);
+    if (!err) err = aof_directory_rename_unlisted(&writer->home, &writer->manifest);
     if (err) return err;
     struct aof_manifest next = aof_manifest_copy(&writer->manifest);
     err = give_names(writer, &next, is_snapshot);

@@ -38,12 +38,12 @@ struct aof_flush {
 };
 
 struct aof_status {
-    enum err err;      /* why the last flush did not get through */
-    bool is_broken;    /* a sync failed, and what it lost was not kept: only a new base helps */
-    bool lacks_files;  /* it is broken because somebody has removed some */
-    bool is_short;     /* the disk is full but for the reserve */
-    bool is_unsynced;  /* there are records that no sync has covered */
-    bool is_untold;    /* see tells_sync */
+    enum err err;     /* why the last flush did not get through */
+    bool is_broken;   /* a sync failed, and what it lost was not kept: only a new base helps */
+    bool lacks_files; /* it is broken because somebody has removed some */
+    bool is_short;    /* the disk is full but for the reserve */
+    bool is_unsynced; /* there are records that no sync has covered */
+    bool is_sync_record_pending; /* see tells_sync */
     time_ms oldest_ms; /* of the batches that are kept or wait; TIME_NEVER: none has records */
     uint64_t queued;   /* their bytes */
     uint64_t written_writes; /* in the kernel's hands, and in a file that a start would load */

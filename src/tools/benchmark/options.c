@@ -112,7 +112,7 @@ static const struct option_row rows[] = {
       "The name of the server that TLS asks for" },
     { "--cacert", OPTION_TEXT, PLACE(tls.options.ca_file), "<file>", 0, 0,
       "Authorities to trust (default: the system's)" },
-    { "--cacertdir", OPTION_TEXT, PLACE(tls.options.ca_folder), "<dir>", 0, 0,
+    { "--cacertdir", OPTION_TEXT, PLACE(tls.options.ca_directory), "<dir>", 0, 0,
       "A folder of them" },
     { "--insecure", OPTION_FLAG, PLACE(tls.options.trusts_all), NULL, 0, 0,
       "Do not check the server's certificate" },

@@ -86,7 +86,7 @@ static bool cut_at_time(const struct examination *exam, const struct subject *su
                until_s);
         return false;
     }
-    if (!may_cut(subject) || !mend_cut(exam->disk, subject->path, at)) return false;
+    if (!may_cut(subject) || !repair_cut(exam->disk, subject->path, at)) return false;
     printf("Successfully truncated AOF %s to timestamp %" PRId64 "\n", subject->name, until_s);
     fprintf(stderr, "Move a newer snapshot away before the server starts: it may be loaded in "
                     "place of the AOF\n");
@@ -94,13 +94,13 @@ static bool cut_at_time(const struct examination *exam, const struct subject *su
 }
 
 static void tell_analyzed(struct examination *exam, const struct subject *subject,
-                          uint64_t sound_size)
+                          uint64_t valid_size)
 {
     SAY(exam,
         "AOF analyzed: filename=%s, size=%" PRIu64 ", ok_up_to=%" PRIu64 ", ok_up_to_line=%" PRIu64
         ", diff=%" PRIu64 "\n",
-        subject->name, subject->size, sound_size, exam->lines + 1, subject->size - sound_size);
-    json_integer(&exam->json, "sound_bytes", (int64_t)sound_size);
+        subject->name, subject->size, valid_size, exam->lines + 1, subject->size - valid_size);
+    json_integer(&exam->json, "sound_bytes", (int64_t)valid_size);
 }
 
 static bool meet_damage(struct examination *exam, const struct subject *subject,
@@ -114,14 +114,14 @@ static bool meet_damage(struct examination *exam, const struct subject *subject,
     SAY(exam, "0x%16" PRIx64 ": Found: %s%s\n", damage->at, what,
         exam->is_torn ? " (a torn end: eir-server cuts it by itself)" : "");
     if (damage->fault == AOF_FAULT_FORMAT) SAY(exam, "AOF %s format error\n", subject->name);
-    tell_analyzed(exam, subject, damage->sound_size);
+    tell_analyzed(exam, subject, damage->valid_size);
     if (damage->conversion != NULL) {
         SAY(exam, "AOF %s is not valid. Convert it back: cutting would lose its data.\n",
             subject->name);
         return false;
     }
     if (exam->options->action == CHECK_ACCEPT_EDITS)
-        return mend_drop_marks(exam->disk, subject->path);
+        return repair_drop_annotations(exam->disk, subject->path);
     if (exam->options->action != CHECK_FIX) {
         SAY(exam, "AOF %s is not valid. Use the --fix option to try fixing it.\n", subject->name);
         return false;
@@ -129,8 +129,9 @@ static bool meet_damage(struct examination *exam, const struct subject *subject,
     if (!may_cut(subject)) return false;
     printf("This will shrink the AOF %s from %" PRIu64 " bytes, with %" PRIu64 " bytes, to %" PRIu64
            " bytes\n",
-           subject->name, subject->size, subject->size - damage->sound_size, damage->sound_size);
-    if (!mend_is_wanted(exam->options) || !mend_cut(exam->disk, subject->path, damage->sound_size))
+           subject->name, subject->size, subject->size - damage->valid_size, damage->valid_size);
+    if (!repair_is_wanted(exam->options) ||
+        !repair_cut(exam->disk, subject->path, damage->valid_size))
         return false;
     printf("Successfully truncated AOF %s\n", subject->name);
     return true;
@@ -221,15 +222,15 @@ static bool check_unlisted(struct examination *exam, const struct aof_manifest *
 {
     const char *file = exam->options->file;
     const char *slash = strrchr(file, '/');
-    char folder[AOF_PATH_SIZE] = ".";
+    char directory[AOF_PATH_SIZE] = ".";
     char stem[AOF_PATH_SIZE];
-    if (slash != NULL) snprintf(folder, sizeof(folder), "%.*s", (int)(slash - file), file);
+    if (slash != NULL) snprintf(directory, sizeof(directory), "%.*s", (int)(slash - file), file);
     snprintf(stem, sizeof(stem), "%s", slash != NULL ? slash + 1 : file);
     char *ending = strrchr(stem, '.');
     if (ending == NULL || strcmp(ending, ".manifest") != 0) return true;
     *ending = 0;
-    struct aof_home home = { .disk = exam->disk, .folder = folder, .stem = stem };
-    struct aof_path unlisted = aof_folder_find_unlisted(&home, manifest);
+    struct aof_home home = { .disk = exam->disk, .directory = directory, .stem = stem };
+    struct aof_path unlisted = aof_directory_find_unlisted(&home, manifest);
     if (unlisted.text[0] == 0) return true;
     return fail(exam, "Found", unlisted.text,
                 "a file with data is not in the manifest. Add its line, or move it away");

@@ -100,7 +100,7 @@ static bool run(struct disk *disk, const struct check_options *options, enum fil
     if (kind == FILE_ANY && !options->has_stats && check_is_aof(disk, options->file))
         kind = FILE_AOF;
     struct file *lock = NULL;
-    if (options->action != CHECK_EXAMINE && !mend_lock(disk, options->file, &lock)) return false;
+    if (options->action != CHECK_EXAMINE && !repair_lock(disk, options->file, &lock)) return false;
     bool is_good = kind == FILE_AOF ? check_aof(disk, options) : check_rdb(disk, options);
     file_close(lock);
     return is_good;

@@ -107,17 +107,17 @@ struct check_outcome check_rdb_preamble(struct file *file, const char *name, boo
 static bool fix(struct disk *disk, const struct check_options *options,
                 const struct check_report *report, const struct check_outcome *outcome)
 {
-    if (report->sound_size == 0) {
+    if (report->valid_size == 0) {
         printf("Nothing of %s can be saved\n", options->file);
         return false;
     }
     printf("This will keep the %llu keys before offset %llu of %s, under a new checksum.\n%s\n",
-           (unsigned long long)report->whole_keys, (unsigned long long)report->sound_size,
+           (unsigned long long)report->whole_keys, (unsigned long long)report->valid_size,
            options->file,
            outcome->err == ERR_CHECKSUM ? "The old one says that some byte is wrong, and not which."
                                         : "No checksum vouches for them.");
-    return mend_is_wanted(options) &&
-           mend_snapshot(disk, options->file, report->sound_size, outcome->version);
+    return repair_is_wanted(options) &&
+           repair_snapshot(disk, options->file, report->valid_size, outcome->version);
 }
 
 static bool print_stats(struct disk *disk, const struct check_options *options,

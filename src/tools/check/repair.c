@@ -21,14 +21,14 @@ static bool exists(struct disk *disk, const char *path)
 }
 
 /* The names of a log's files are its stem and up to three more parts. */
-bool mend_lock(struct disk *disk, const char *path, struct file **lock)
+bool repair_lock(struct disk *disk, const char *path, struct file **lock)
 {
     char text[AOF_PATH_SIZE];
     snprintf(text, sizeof(text), "%s%s", strchr(path, '/') != NULL ? "" : "./", path);
     char *slash = strrchr(text, '/');
     if (slash == NULL) return true;
     *slash = 0;
-    struct aof_home home = { .disk = disk, .folder = text, .stem = slash + 1 };
+    struct aof_home home = { .disk = disk, .directory = text, .stem = slash + 1 };
     while (!exists(disk, aof_hidden_path(&home, "lock").text)) {
         char *dot = strrchr(slash + 1, '.');
         if (dot == NULL) return true;
@@ -43,7 +43,7 @@ bool mend_lock(struct disk *disk, const char *path, struct file **lock)
     return !err;
 }
 
-bool mend_is_wanted(const struct check_options *options)
+bool repair_is_wanted(const struct check_options *options)
 {
     if (options->is_confirmed) return true;
     printf("Continue? [y/N]: ");
@@ -54,7 +54,7 @@ bool mend_is_wanted(const struct check_options *options)
     return false;
 }
 
-bool mend_cut(struct disk *disk, const char *path, uint64_t size)
+bool repair_cut(struct disk *disk, const char *path, uint64_t size)
 {
     struct aof_cut cut;
     enum err err = aof_cut(disk, path, size, &cut);
@@ -72,7 +72,7 @@ bool mend_cut(struct disk *disk, const char *path, uint64_t size)
 struct copy {
     struct aof_window from;
     struct file *to;
-    uint64_t sound_size; /* of a snapshot */
+    uint64_t valid_size; /* of a snapshot */
     int version;
 };
 typedef enum err (*copy_filter)(struct copy *copy);
@@ -94,7 +94,7 @@ static enum err copy_snapshot(struct copy *copy)
     struct bytes input = BYTES_EMPTY;
     uint64_t at = 0;
     uint64_t crc = 0;
-    for (uint64_t left = copy->sound_size; !err && left > 0;) {
+    for (uint64_t left = copy->valid_size; !err && left > 0;) {
         struct bytes piece;
         err = unpacker_next(unpacker, &input, &piece);
         if (!err && piece.size == 0) {
@@ -116,7 +116,7 @@ static enum err copy_snapshot(struct copy *copy)
     return err ? err : file_append(copy->to, bytes_of(end, size));
 }
 
-static enum err copy_without_marks(struct copy *copy)
+static enum err copy_without_annotations(struct copy *copy)
 {
     struct aof_record record = { 0 };
     struct buffer kept = { 0 };
@@ -155,7 +155,7 @@ static enum err write_copy(struct disk *disk, const char *from, const char *to, 
     if (!err) err = file_size(copy.from.file, &copy.from.end);
     if (!err) err = disk_open(disk, to, DISK_CREATE, &copy.to);
     bool has_owner = true;
-    if (!err) err = os_disk_copy_rights(to, from, &has_owner);
+    if (!err) err = os_disk_copy_permissions(to, from, &has_owner);
     if (!has_owner) fprintf(stderr, "Warning: %s will have another owner or group\n", from);
     if (!err) err = filter(&copy);
     if (!err) err = file_sync(copy.to);
@@ -168,17 +168,17 @@ static enum err write_copy(struct disk *disk, const char *from, const char *to, 
 
 static bool replace(struct disk *disk, const char *path, struct copy copy, copy_filter filter)
 {
-    char mended[AOF_PATH_SIZE];
+    char repaired[AOF_PATH_SIZE];
     char original[AOF_PATH_SIZE];
-    snprintf(mended, sizeof(mended), "%s.mending", path);
+    snprintf(repaired, sizeof(repaired), "%s.mending", path);
     snprintf(original, sizeof(original), "%s.original", path);
     for (unsigned number = 2; exists(disk, original); number++)
         snprintf(original, sizeof(original), "%s.original.%u", path, number);
-    enum err err = write_copy(disk, path, mended, copy, filter);
+    enum err err = write_copy(disk, path, repaired, copy, filter);
     if (!err) err = write_copy(disk, path, original, copy, copy_all);
-    if (!err) err = disk_rename(disk, mended, path);
+    if (!err) err = disk_rename(disk, repaired, path);
     if (err) {
-        discard(disk, mended);
+        discard(disk, repaired);
         printf("Failed to mend %s: %s\n", path, err_text(err));
         return false;
     }
@@ -186,13 +186,13 @@ static bool replace(struct disk *disk, const char *path, struct copy copy, copy_
     return true;
 }
 
-bool mend_snapshot(struct disk *disk, const char *path, uint64_t sound_size, int version)
+bool repair_snapshot(struct disk *disk, const char *path, uint64_t valid_size, int version)
 {
-    return replace(disk, path, (struct copy){ .sound_size = sound_size, .version = version },
+    return replace(disk, path, (struct copy){ .valid_size = valid_size, .version = version },
                    copy_snapshot);
 }
 
-bool mend_drop_marks(struct disk *disk, const char *path)
+bool repair_drop_annotations(struct disk *disk, const char *path)
 {
-    return replace(disk, path, (struct copy){ 0 }, copy_without_marks);
+    return replace(disk, path, (struct copy){ 0 }, copy_without_annotations);
 }

@@ -7,14 +7,14 @@
 #include "tools/check/options.h"
 
 /* Locks the log that the file belongs to, if any; `lock` may stay NULL. False: a server has it. */
-bool mend_lock(struct disk *disk, const char *path, struct file **lock);
+bool repair_lock(struct disk *disk, const char *path, struct file **lock);
 /* Asks on standard input. */
-bool mend_is_wanted(const struct check_options *options);
+bool repair_is_wanted(const struct check_options *options);
 
-bool mend_cut(struct disk *disk, const char *path, uint64_t size);
-/* A snapshot of the first `sound_size` bytes (uncompressed), with an end and a checksum. */
-bool mend_snapshot(struct disk *disk, const char *path, uint64_t sound_size, int version);
+bool repair_cut(struct disk *disk, const char *path, uint64_t size);
+/* A snapshot of the first `valid_size` bytes (uncompressed), with an end and a checksum. */
+bool repair_snapshot(struct disk *disk, const char *path, uint64_t valid_size, int version);
 /* Takes sync lines, ids and offsets out of a file of commands. */
-bool mend_drop_marks(struct disk *disk, const char *path);
+bool repair_drop_annotations(struct disk *disk, const char *path);
 
 #endif

@@ -68,7 +68,7 @@ void check_report_visit(void *context, const struct snapshot_sighting *sighting)
     enum snapshot_sight sight = sighting->sight;
     if (sight == SNAPSHOT_SEES_RECORD || sight == SNAPSHOT_SEES_FIELD ||
         sight == SNAPSHOT_SEES_LIBRARY)
-        report->sound_size = sighting->offset;
+        report->valid_size = sighting->offset;
     switch (sighting->sight) {
     case SNAPSHOT_SEES_DATABASE:
         if (report->stats != NULL) check_stats_select(report->stats, sighting->number);

@@ -12,7 +12,7 @@ struct check_report {
     struct check_stats *stats; /* borrowed; NULL: nobody wants any */
     uint64_t keys;
     uint64_t whole_keys; /* with their values */
-    uint64_t sound_size; /* the snapshot could end here */
+    uint64_t valid_size; /* the snapshot could end here */
     uint64_t expiring;
     uint64_t expired;
     uint64_t libraries;

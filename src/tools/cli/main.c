@@ -85,7 +85,7 @@ static int run(struct cli_link *link)
     case CLI_MODE_REPLICA: return cli_replica(link);
     case CLI_MODE_HINT: return cli_print_hint(link);
     case CLI_MODE_EVAL: return cli_eval(link);
-    case CLI_MODE_CLUSTER: return cluster_run_verb(link->options);
+    case CLI_MODE_CLUSTER: return cluster_run_subcommand(link->options);
     case CLI_MODE_COMMAND: break;
     }
     return link->options->argc > 0 ? run_command(link) : cli_session(link);

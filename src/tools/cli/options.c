@@ -264,7 +264,7 @@ static bool set_mode(struct reading *at)
 static bool set_cluster(struct reading *at)
 {
     choose_mode(at, CLI_MODE_CLUSTER);
-    at->options->cluster.verb = at->value;
+    at->options->cluster.subcommand = at->value;
     return true;
 }
 
@@ -387,7 +387,7 @@ static bool set_tls(struct reading *at)
     if (strcmp(at->name, "--tls") == 0) tls->is_wanted = true;
     if (strcmp(at->name, "--sni") == 0) tls->name = at->value;
     if (strcmp(at->name, "--cacert") == 0) tls->options.ca_file = at->value;
-    if (strcmp(at->name, "--cacertdir") == 0) tls->options.ca_folder = at->value;
+    if (strcmp(at->name, "--cacertdir") == 0) tls->options.ca_directory = at->value;
     if (strcmp(at->name, "--insecure") == 0) tls->options.trusts_all = true;
     if (strcmp(at->name, "--cert") == 0) tls->options.client.certificate_file = at->value;
     if (strcmp(at->name, "--key") == 0) tls->options.client.key_file = at->value;

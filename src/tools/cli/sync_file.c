@@ -57,7 +57,7 @@ static enum err target_open(struct target *target, struct disk *disk, const char
         return say_failure("opening", target, err);
     }
     bool has_owner;
-    err = os_disk_copy_rights(target->first_name, target->name, &has_owner);
+    err = os_disk_copy_permissions(target->first_name, target->name, &has_owner);
     if (!err && !has_owner) err = disk_open(disk, target->name, DISK_APPEND, &target->foreign);
     return err ? say_failure("opening", target, err) : ERR_NONE;
 }

@@ -67,14 +67,14 @@ static bool claim(struct server *owner, size_t slot)
 
 static bool bring_keys(struct mover *mover, struct server *from, struct server *owner, size_t slot)
 {
-    voice_say(mover->view->voice, VOICE_PLAIN, "Moving slot %zu from %s to %s", slot, from->address,
-              owner->address);
+    console_say(mover->view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s", slot,
+                from->address, owner->address);
     /* It may not have heard yet who owns the slot, and serves nothing of a slot without an owner.
      */
     bool is_good = server_set_slot(from, slot, "NODE", owner->self.id) &&
                    server_set_slot(from, slot, "IMPORTING", owner->self.id) &&
                    mover_move_keys(mover, from, owner, slot);
-    voice_say(mover->view->voice, VOICE_PLAIN, "\n");
+    console_say(mover->view->console, CONSOLE_PLAIN, "\n");
     return is_good;
 }
 
@@ -125,8 +125,8 @@ bool adopt_gather(struct mover *mover, struct server *owner, size_t slot, const 
         if (server == owner || server->self.is_replica) continue;
         if (keys[i] > 0 && !bring_keys(mover, server, owner, slot)) return false;
         if (keys[i] == 0 && !is_open(server, slot)) continue;
-        voice_say(view->voice, VOICE_TITLE, ">>> Setting %zu as STABLE in %s\n", slot,
-                  server->address);
+        console_say(view->console, CONSOLE_TITLE, ">>> Setting %zu as STABLE in %s\n", slot,
+                    server->address);
         if (!server_set_slot(server, slot, "STABLE", NULL)) return false;
     }
     return true;

@@ -15,10 +15,10 @@
 static void say_start(const char *path, const struct sync_file *state)
 {
     if (state->size > 0)
-        voice_complain("SYNC sent to primary, writing %llu bytes to '%s'\n",
-                       (unsigned long long)state->size, path);
+        console_complain("SYNC sent to primary, writing %llu bytes to '%s'\n",
+                         (unsigned long long)state->size, path);
     else
-        voice_complain("SYNC sent to primary, writing to '%s'\n", path);
+        console_complain("SYNC sent to primary, writing to '%s'\n", path);
 }
 
 static void say_progress(const char *path, const struct sync_file *state)
@@ -73,33 +73,34 @@ static void write_node(struct json *json, const struct server *server, size_t er
     json_close(json, '}');
 }
 
-static bool save_nodes(struct view *view, struct disk *disk, const char *folder, size_t error_count)
+static bool save_nodes(struct view *view, struct disk *disk, const char *directory,
+                       size_t error_count)
 {
     struct json json = { 0 };
     struct buffer path = { 0 };
-    buffer_printf(&path, "%s/nodes.json", folder);
+    buffer_printf(&path, "%s/nodes.json", directory);
     buffer_append_byte(&path, '\0');
     json_open(&json, NULL, '[');
     for (size_t i = 0; i < view->count; ++i) write_node(&json, view->servers[i], error_count);
     json_close(&json, ']');
-    voice_say(view->voice, VOICE_PLAIN, "Saving cluster configuration to: %s\n", path.data);
+    console_say(view->console, CONSOLE_PLAIN, "Saving cluster configuration to: %s\n", path.data);
     enum err err = disk_write_synced(disk, path.data, buffer_bytes(&json.text));
-    if (err) voice_say(view->voice, VOICE_BAD, "[ERR] %s: %s\n", path.data, err_text(err));
+    if (err) console_say(view->console, CONSOLE_BAD, "[ERR] %s: %s\n", path.data, err_text(err));
     json_fini(&json);
     buffer_fini(&path);
     return !err;
 }
 
-static bool save_snapshot(struct server *server, struct disk *disk, const char *folder)
+static bool save_snapshot(struct server *server, struct disk *disk, const char *directory)
 {
     struct buffer path = { 0 };
-    buffer_printf(&path, "%s/valkey-node-%s-%u-%s.rdb", folder, server->link.host,
+    buffer_printf(&path, "%s/valkey-node-%s-%u-%s.rdb", directory, server->link.host,
                   server->link.port, server->self.id);
     buffer_append_byte(&path, '\0');
-    voice_say(server->voice, VOICE_TITLE, ">>> Node %s -> Saving RDB...\n", server->address);
+    console_say(server->console, CONSOLE_TITLE, ">>> Node %s -> Saving RDB...\n", server->address);
     server_allow(server, SNAPSHOT_SILENCE_MS);
     enum err err = sync_file_fetch(&server->link, disk, path.data, say_progress);
-    if (!err) voice_complain("Transfer finished with success.\n");
+    if (!err) console_complain("Transfer finished with success.\n");
     buffer_fini(&path);
     return !err;
 }
@@ -110,43 +111,46 @@ static void ignore_name(void *context, const char *name)
     (void)name;
 }
 
-static bool save_all(struct view *view, struct disk *disk, const char *folder, size_t error_count)
+static bool save_all(struct view *view, struct disk *disk, const char *directory,
+                     size_t error_count)
 {
-    if (disk_list(disk, folder, ignore_name, NULL)) {
-        voice_say(view->voice, VOICE_BAD, "[ERR] %s is not a valid directory\n", folder);
+    if (disk_list(disk, directory, ignore_name, NULL)) {
+        console_say(view->console, CONSOLE_BAD, "[ERR] %s is not a valid directory\n", directory);
         return false;
     }
     for (size_t i = 0; i < view->count; ++i)
-        if (!view->servers[i]->self.is_replica && !save_snapshot(view->servers[i], disk, folder))
+        if (!view->servers[i]->self.is_replica && !save_snapshot(view->servers[i], disk, directory))
             return false;
-    return save_nodes(view, disk, folder, error_count);
+    return save_nodes(view, disk, directory, error_count);
 }
 
-int verb_backup(struct cluster_run *run)
+int subcommand_backup(struct cluster_run *run)
 {
     struct view *view = &run->view;
-    const char *folder = run->options->words[1];
+    const char *directory = run->options->words[1];
     struct findings findings;
     if (!view_load(view, run->host, run->port)) return 1;
     bool is_whole = cluster_is_whole(view, true, &findings);
     struct disk *disk = os_disk_create();
-    bool is_good = save_all(view, disk, folder, findings.error_count);
+    bool is_good = save_all(view, disk, directory, findings.error_count);
     os_disk_destroy(disk);
     /* A failed primary whose slots have gone to its replica is not among them. */
     if (is_good && view->unreachable_primaries > 0) {
-        voice_say(view->voice, VOICE_BAD, "[ERR] %zu primaries with slots cannot be reached.\n",
-                  view->unreachable_primaries);
+        console_say(view->console, CONSOLE_BAD,
+                    "[ERR] %zu primaries with slots cannot be reached.\n",
+                    view->unreachable_primaries);
         is_good = false;
     }
     if (!is_good) {
-        voice_say(view->voice, VOICE_BAD, "[ERR] The backup in %s is not complete.\n", folder);
+        console_say(view->console, CONSOLE_BAD, "[ERR] The backup in %s is not complete.\n",
+                    directory);
         return 1;
     }
     if (!is_whole)
-        voice_say(
-            view->voice, VOICE_WARNING,
+        console_say(
+            view->console, CONSOLE_WARNING,
             "*** Cluster seems to have some problems, please be aware of it if you're going to "
             "restore this backup.\n");
-    voice_say(view->voice, VOICE_GOOD, "[OK] Backup created into: %s\n", folder);
+    console_say(view->console, CONSOLE_GOOD, "[OK] Backup created into: %s\n", directory);
     return 0;
 }

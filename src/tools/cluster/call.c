@@ -19,7 +19,7 @@ static void print_reply(struct view *view, const struct server *server,
 {
     struct buffer text = { 0 };
     struct cli_options options = view->options;
-    if (view->voice->is_for_programs) {
+    if (view->console->is_for_programs) {
         buffer_append_byte(&text, is_first ? '{' : ',');
         cli_format_json_text(&options, bytes_text(server->address), &text);
         buffer_append_byte(&text, ':');
@@ -48,18 +48,18 @@ static bool select_database(struct cluster_run *run)
     return true;
 }
 
-int verb_call(struct cluster_run *run)
+int subcommand_call(struct cluster_run *run)
 {
     struct view *view = &run->view;
     if (!view_load(view, run->host, run->port) || !select_database(run)) return 1;
     size_t argc = run->options->word_count - 1;
     struct bytes *argv = memory_alloc(argc * sizeof(*argv));
-    voice_say(view->voice, VOICE_TITLE, ">>> Calling");
+    console_say(view->console, CONSOLE_TITLE, ">>> Calling");
     for (size_t i = 0; i < argc; ++i) {
         argv[i] = bytes_text(run->options->words[i + 1]);
-        voice_say(view->voice, VOICE_TITLE, " %s", run->options->words[i + 1]);
+        console_say(view->console, CONSOLE_TITLE, " %s", run->options->words[i + 1]);
     }
-    voice_say(view->voice, VOICE_TITLE, "\n");
+    console_say(view->console, CONSOLE_TITLE, "\n");
     bool is_first = true;
     bool has_failed = false;
     for (size_t i = 0; i < view->absent.count; ++i)
@@ -75,7 +75,7 @@ int verb_call(struct cluster_run *run)
         is_first = false;
         resp_value_destroy(value);
     }
-    if (view->voice->is_for_programs) printf("%s}\n", is_first ? "{" : "");
+    if (view->console->is_for_programs) printf("%s}\n", is_first ? "{" : "");
     memory_free(argv);
     return has_failed && view->options.fails_on_error ? 1 : 0;
 }
@@ -92,35 +92,35 @@ static bool set_timeout(struct server *server, const char *timeout, bool *has_fa
         struct resp_value *value = server_try(server, i == 0 ? 4 : 2, requests[i]);
         bool is_good = value != NULL && value->type != RESP_ERROR;
         if (value != NULL && !is_good)
-            voice_say(server->voice, VOICE_BAD, "ERR setting node-timeout for %s: %s\n",
-                      server->address, value->text.data);
+            console_say(server->console, CONSOLE_BAD, "ERR setting node-timeout for %s: %s\n",
+                        server->address, value->text.data);
         if (!is_good && (value == NULL || strstr(value->text.data, "without a config") == NULL))
             *has_failed = true;
         resp_value_destroy(value);
         if (!is_good) return false;
     }
-    voice_say(server->voice, VOICE_PLAIN, "*** New timeout set for %s\n", server->address);
+    console_say(server->console, CONSOLE_PLAIN, "*** New timeout set for %s\n", server->address);
     return true;
 }
 
-int verb_set_timeout(struct cluster_run *run)
+int subcommand_set_timeout(struct cluster_run *run)
 {
     struct view *view = &run->view;
     const char *timeout = run->options->words[1];
     int64_t timeout_ms;
     if (!number_parse(bytes_text(timeout), &timeout_ms) || timeout_ms < TIMEOUT_MIN_MS) {
-        voice_complain("Setting a node timeout of less than %d milliseconds is a bad idea.\n",
-                       TIMEOUT_MIN_MS);
+        console_complain("Setting a node timeout of less than %d milliseconds is a bad idea.\n",
+                         TIMEOUT_MIN_MS);
         return 1;
     }
     if (!view_load(view, run->host, run->port)) return 1;
-    voice_say(view->voice, VOICE_TITLE,
-              ">>> Reconfiguring node timeout in every cluster node...\n");
+    console_say(view->console, CONSOLE_TITLE,
+                ">>> Reconfiguring node timeout in every cluster node...\n");
     size_t good_count = 0;
     bool has_failed = view->absent.count > 0;
     for (size_t i = 0; i < view->count; ++i)
         good_count += set_timeout(view->servers[i], timeout, &has_failed);
-    voice_say(view->voice, VOICE_TITLE, ">>> New node timeout set. %zu OK, %zu ERR.\n", good_count,
-              view->count - good_count + view->absent.count);
+    console_say(view->console, CONSOLE_TITLE, ">>> New node timeout set. %zu OK, %zu ERR.\n",
+                good_count, view->count - good_count + view->absent.count);
     return has_failed ? 1 : 0;
 }

@@ -6,8 +6,8 @@
 
 void check_start(struct view *view, bool lists_nodes)
 {
-    voice_say(view->voice, VOICE_TITLE, ">>> Performing Cluster Check (using node %s)\n",
-              view->servers[0]->address);
+    console_say(view->console, CONSOLE_TITLE, ">>> Performing Cluster Check (using node %s)\n",
+                view->servers[0]->address);
     for (size_t i = 0; lists_nodes && i < view->count; ++i)
         view_say_server(view, view->servers[i], 0);
 }
@@ -17,9 +17,10 @@ bool check_agreement(struct view *view, struct findings *findings)
     findings->disagree = !view_agrees(view);
     if (findings->disagree) {
         ++findings->error_count;
-        voice_say(view->voice, VOICE_BAD, "[ERR] Nodes don't agree about configuration!\n");
+        console_say(view->console, CONSOLE_BAD, "[ERR] Nodes don't agree about configuration!\n");
     } else {
-        voice_say(view->voice, VOICE_GOOD, "[OK] All nodes agree about slots configuration.\n");
+        console_say(view->console, CONSOLE_GOOD,
+                    "[OK] All nodes agree about slots configuration.\n");
     }
     return !findings->disagree;
 }
@@ -39,15 +40,15 @@ static void check_open_at(struct view *view, const struct server *server, bool i
     struct buffer list = { 0 };
     slot_set_print_list(&slots, &list);
     buffer_append_byte(&list, '\0');
-    voice_say(view->voice, VOICE_WARNING, "[WARNING] Node %s has slots in %s state %s.\n",
-              server->address, is_importing ? "importing" : "migrating", list.data);
+    console_say(view->console, CONSOLE_WARNING, "[WARNING] Node %s has slots in %s state %s.\n",
+                server->address, is_importing ? "importing" : "migrating", list.data);
     buffer_fini(&list);
     ++findings->error_count;
 }
 
 bool check_open_slots(struct view *view, struct findings *findings)
 {
-    voice_say(view->voice, VOICE_TITLE, ">>> Check for open slots...\n");
+    console_say(view->console, CONSOLE_TITLE, ">>> Check for open slots...\n");
     for (size_t i = 0; i < view->count; ++i) {
         check_open_at(view, view->servers[i], false, findings);
         check_open_at(view, view->servers[i], true, findings);
@@ -56,34 +57,34 @@ bool check_open_slots(struct view *view, struct findings *findings)
     struct buffer list = { 0 };
     slot_set_print_list(&findings->open, &list);
     buffer_append_byte(&list, '\0');
-    voice_say(view->voice, VOICE_WARNING, "[WARNING] The following slots are open: %s.\n",
-              list.data);
+    console_say(view->console, CONSOLE_WARNING, "[WARNING] The following slots are open: %s.\n",
+                list.data);
     buffer_fini(&list);
     return false;
 }
 
 bool check_coverage(struct view *view, struct findings *findings)
 {
-    voice_say(view->voice, VOICE_TITLE, ">>> Check slots coverage...\n");
+    console_say(view->console, CONSOLE_TITLE, ">>> Check slots coverage...\n");
     struct slot_set covered;
     view_covered(view, &covered);
     for (size_t slot = 0; slot < SLOT_COUNT; ++slot)
         if (!slot_set_has(&covered, slot)) slot_set_add(&findings->uncovered, slot);
     if (findings->uncovered.count == 0) {
-        voice_say(view->voice, VOICE_GOOD, "[OK] All %d slots covered.\n", SLOT_COUNT);
+        console_say(view->console, CONSOLE_GOOD, "[OK] All %d slots covered.\n", SLOT_COUNT);
         return true;
     }
     ++findings->error_count;
-    voice_say(view->voice, VOICE_BAD, "[ERR] Not all %d slots are covered by nodes.\n\n",
-              SLOT_COUNT);
+    console_say(view->console, CONSOLE_BAD, "[ERR] Not all %d slots are covered by nodes.\n\n",
+                SLOT_COUNT);
     return false;
 }
 
 /* For each server of the view, the slots that it has keys of although others own them. Owned by
  * the caller. `is_complete` is false when a server could not be searched. */
-static struct slot_set *find_strays(struct view *view, bool *is_complete)
+static struct slot_set *find_orphans(struct view *view, bool *is_complete)
 {
-    struct slot_set *strays = memory_alloc_zero(view->count * sizeof(*strays));
+    struct slot_set *orphans = memory_alloc_zero(view->count * sizeof(*orphans));
     struct slot_set covered;
     view_covered(view, &covered);
     *is_complete = true;
@@ -96,69 +97,70 @@ static struct slot_set *find_strays(struct view *view, bool *is_complete)
         /* Clients find the keys of a slot that is being imported. */
         for (size_t j = 0; j < server->self.open_count; ++j)
             slot_set_remove(&foreign, server->self.open[j].slot);
-        if (!server_find_keys(server, &foreign, &strays[i])) *is_complete = false;
+        if (!server_find_keys(server, &foreign, &orphans[i])) *is_complete = false;
     }
-    return strays;
+    return orphans;
 }
 
-static bool holds(const struct view *view, const struct slot_set *strays, size_t index, size_t slot)
+static bool holds(const struct view *view, const struct slot_set *orphans, size_t index,
+                  size_t slot)
 {
     return slot_set_has(&view->servers[index]->self.slots, slot) ||
-           slot_set_has(&strays[index], slot);
+           slot_set_has(&orphans[index], slot);
 }
 
 /* As valkey-cli does, it calls a node that only has keys of the slot an owner too. */
-static void check_slot(struct view *view, const struct slot_set *strays, size_t slot,
+static void check_slot(struct view *view, const struct slot_set *orphans, size_t slot,
                        struct findings *findings)
 {
     size_t owner_count = 0;
-    for (size_t i = 0; i < view->count; ++i) owner_count += holds(view, strays, i, slot);
+    for (size_t i = 0; i < view->count; ++i) owner_count += holds(view, orphans, i, slot);
     if (owner_count < 2) return;
     slot_set_add(&findings->contested, slot);
     ++findings->error_count;
-    voice_say(view->voice, VOICE_WARNING, "[WARNING] Slot %zu has %zu owners:\n", slot,
-              owner_count);
+    console_say(view->console, CONSOLE_WARNING, "[WARNING] Slot %zu has %zu owners:\n", slot,
+                owner_count);
     for (size_t i = 0; i < view->count; ++i)
-        if (holds(view, strays, i, slot))
-            voice_say(view->voice, VOICE_PLAIN, "    %s\n", view->servers[i]->address);
+        if (holds(view, orphans, i, slot))
+            console_say(view->console, CONSOLE_PLAIN, "    %s\n", view->servers[i]->address);
 }
 
 bool check_owners(struct view *view, struct findings *findings)
 {
-    voice_say(view->voice, VOICE_TITLE, ">>> Check for multiple slot owners...\n");
+    console_say(view->console, CONSOLE_TITLE, ">>> Check for multiple slot owners...\n");
     bool is_complete;
-    struct slot_set *strays = find_strays(view, &is_complete);
-    for (size_t slot = 0; slot < SLOT_COUNT; ++slot) check_slot(view, strays, slot, findings);
-    memory_free(strays);
+    struct slot_set *orphans = find_orphans(view, &is_complete);
+    for (size_t slot = 0; slot < SLOT_COUNT; ++slot) check_slot(view, orphans, slot, findings);
+    memory_free(orphans);
     if (findings->contested.count > 0 || !is_complete) return false;
-    voice_say(view->voice, VOICE_GOOD, "[OK] No multiple owners found.\n");
+    console_say(view->console, CONSOLE_GOOD, "[OK] No multiple owners found.\n");
     return true;
 }
 
-bool check_stray_keys(struct view *view, struct findings *findings)
+bool check_orphaned_keys(struct view *view, struct findings *findings)
 {
     bool is_complete;
-    struct slot_set *strays = find_strays(view, &is_complete);
+    struct slot_set *orphans = find_orphans(view, &is_complete);
     for (size_t slot = 0; slot < SLOT_COUNT; ++slot) {
         for (size_t i = 0; i < view->count; ++i) {
-            if (!slot_set_has(&strays[i], slot)) continue;
+            if (!slot_set_has(&orphans[i], slot)) continue;
             slot_set_add(&findings->contested, slot);
-            voice_say(view->voice, VOICE_WARNING,
-                      "[WARNING] Slot %zu has keys at %s, which does not own it.\n", slot,
-                      view->servers[i]->address);
+            console_say(view->console, CONSOLE_WARNING,
+                        "[WARNING] Slot %zu has keys at %s, which does not own it.\n", slot,
+                        view->servers[i]->address);
         }
     }
-    memory_free(strays);
+    memory_free(orphans);
     /* A user who may not count keys can still check everything else. */
     if (!is_complete)
-        voice_say(view->voice, VOICE_WARNING,
-                  "[WARNING] Not every primary could be searched for stray keys.\n");
+        console_say(view->console, CONSOLE_WARNING,
+                    "[WARNING] Not every primary could be searched for stray keys.\n");
     if (findings->contested.count == 0) return true;
     ++findings->error_count;
-    voice_say(view->voice, VOICE_BAD,
-              "[ERR] No client finds these keys. '--cluster fix %s "
-              "--cluster-search-multiple-owners' moves them to the owners.\n",
-              view->servers[0]->address);
+    console_say(view->console, CONSOLE_BAD,
+                "[ERR] No client finds these keys. '--cluster fix %s "
+                "--cluster-search-multiple-owners' moves them to the owners.\n",
+                view->servers[0]->address);
     return false;
 }
 

@@ -21,7 +21,7 @@ bool check_open_slots(struct view *view, struct findings *findings);
 bool check_coverage(struct view *view, struct findings *findings);
 bool check_owners(struct view *view, struct findings *findings);
 /* The part of check_owners that is about keys; it says nothing when all is well. */
-bool check_stray_keys(struct view *view, struct findings *findings);
+bool check_orphaned_keys(struct view *view, struct findings *findings);
 
 /* The first three in a row. */
 bool cluster_is_whole(struct view *view, bool lists_nodes, struct findings *findings);

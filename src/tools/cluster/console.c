@@ -9,17 +9,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-void voice_init(struct voice *voice, bool is_for_programs, bool says_yes)
+void console_init(struct console *console, bool is_for_programs, bool says_yes)
 {
     const char *terminal = getenv("TERM");
-    *voice = (struct voice){ .is_for_programs = is_for_programs, .says_yes = says_yes };
-    voice->has_colour =
+    *console = (struct console){ .is_for_programs = is_for_programs, .says_yes = says_yes };
+    console->has_colour =
         terminal != NULL && strcmp(terminal, "dumb") != 0 && terminal_is_attached(TERMINAL_OUT);
 }
 
-void voice_fini(struct voice *voice)
+void console_fini(struct console *console)
 {
-    buffer_fini(&voice->input);
+    buffer_fini(&console->input);
 }
 
 static void print(FILE *to, const char *format, va_list arguments)
@@ -40,16 +40,16 @@ static void print(FILE *to, const char *format, va_list arguments)
     if (text != small) memory_free(text);
 }
 
-void voice_say(struct voice *voice, enum voice_tone tone, const char *format, ...)
+void console_say(struct console *console, enum console_style tone, const char *format, ...)
 {
-    static const char *const colours[] = { [VOICE_TITLE] = "\033[1m",
-                                           [VOICE_GOOD] = "\033[32;1m",
-                                           [VOICE_WARNING] = "\033[33;1m",
-                                           [VOICE_BAD] = "\033[31;1m" };
-    bool is_complaint = tone == VOICE_WARNING || tone == VOICE_BAD;
-    if (voice->is_for_programs && !is_complaint) return;
-    FILE *to = voice->is_for_programs ? stderr : stdout;
-    bool has_colour = voice->has_colour && tone != VOICE_PLAIN && !voice->is_for_programs;
+    static const char *const colours[] = { [CONSOLE_TITLE] = "\033[1m",
+                                           [CONSOLE_GOOD] = "\033[32;1m",
+                                           [CONSOLE_WARNING] = "\033[33;1m",
+                                           [CONSOLE_BAD] = "\033[31;1m" };
+    bool is_complaint = tone == CONSOLE_WARNING || tone == CONSOLE_BAD;
+    if (console->is_for_programs && !is_complaint) return;
+    FILE *to = console->is_for_programs ? stderr : stdout;
+    bool has_colour = console->has_colour && tone != CONSOLE_PLAIN && !console->is_for_programs;
     if (has_colour) fputs(colours[tone], to);
     va_list arguments;
     va_start(arguments, format);
@@ -59,7 +59,7 @@ void voice_say(struct voice *voice, enum voice_tone tone, const char *format, ..
     fflush(to); /* it is the progress of long work, and reads in order beside standard error */
 }
 
-void voice_write_key(struct buffer *into, struct bytes key)
+void console_write_key(struct buffer *into, struct bytes key)
 {
     bool is_text = true;
     for (size_t i = 0; i < key.size; ++i)
@@ -71,7 +71,7 @@ void voice_write_key(struct buffer *into, struct bytes key)
     buffer_append_byte(into, '\0');
 }
 
-void voice_complain(const char *format, ...)
+void console_complain(const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -79,29 +79,29 @@ void voice_complain(const char *format, ...)
     va_end(arguments);
 }
 
-bool voice_ask(struct voice *voice, const char *question, struct buffer *answer)
+bool console_ask(struct console *console, const char *question, struct buffer *answer)
 {
-    fputs(question, voice->is_for_programs ? stderr : stdout);
+    fputs(question, console->is_for_programs ? stderr : stdout);
     fflush(NULL);
     ptrdiff_t end;
-    while ((end = bytes_index_of(buffer_bytes(&voice->input), '\n')) < 0)
-        if (terminal_read(&voice->input)) break;
-    size_t size = end < 0 ? voice->input.size : (size_t)end;
+    while ((end = bytes_index_of(buffer_bytes(&console->input), '\n')) < 0)
+        if (terminal_read(&console->input)) break;
+    size_t size = end < 0 ? console->input.size : (size_t)end;
     buffer_clear(answer);
-    buffer_append(answer, bytes_trim(text_skip_bom(bytes_of(voice->input.data, size))));
-    buffer_consume(&voice->input, end < 0 ? size : size + 1);
+    buffer_append(answer, bytes_trim(text_skip_bom(bytes_of(console->input.data, size))));
+    buffer_consume(&console->input, end < 0 ? size : size + 1);
     return end >= 0 || size > 0;
 }
 
-bool voice_confirm(struct voice *voice, const char *question, bool is_grave)
+bool console_confirm(struct console *console, const char *question, bool is_grave)
 {
-    if (voice->says_yes && !is_grave) return true;
+    if (console->says_yes && !is_grave) return true;
     struct buffer text = { 0 };
     struct buffer answer = { 0 };
     buffer_append_text(&text, question);
     buffer_append(&text, bytes_of(" (type 'yes' to accept): ", 26));
-    bool is_yes =
-        voice_ask(voice, text.data, &answer) && bytes_equal(buffer_bytes(&answer), BYTES("yes"));
+    bool is_yes = console_ask(console, text.data, &answer) &&
+                  bytes_equal(buffer_bytes(&answer), BYTES("yes"));
     buffer_fini(&text);
     buffer_fini(&answer);
     return is_yes;

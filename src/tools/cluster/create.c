@@ -17,7 +17,7 @@ static bool add_nodes(struct cluster_run *run)
     uint16_t port;
     for (size_t i = 0; i < run->options->word_count; ++i) {
         if (address_read(bytes_text(run->options->words[i]), host, &port)) continue;
-        voice_complain("Invalid address format: %s\n", run->options->words[i]);
+        console_complain("Invalid address format: %s\n", run->options->words[i]);
         return false;
     }
     for (size_t i = 0; i < run->options->word_count; ++i) {
@@ -26,8 +26,8 @@ static bool add_nodes(struct cluster_run *run)
         if (server == NULL || !join_is_fresh(server)) return false;
         struct server *same = view_find(view, server->self.id);
         if (same == server) continue;
-        voice_say(view->voice, VOICE_BAD, "[ERR] %s and %s are the same node.\n", same->address,
-                  server->address);
+        console_say(view->console, CONSOLE_BAD, "[ERR] %s and %s are the same node.\n",
+                    same->address, server->address);
         return false;
     }
     return true;
@@ -38,15 +38,16 @@ static bool accept_count(struct cluster_run *run)
     size_t replicas = (size_t)run->options->replicas;
     size_t primaries = run->view.count / (replicas + 1);
     if (primaries >= PRIMARIES_MIN) return true;
-    voice_say(run->view.voice, VOICE_TITLE,
-              "Requested to create a cluster with %zu primaries and %zu replicas per primary.\n",
-              primaries, replicas);
+    console_say(run->view.console, CONSOLE_TITLE,
+                "Requested to create a cluster with %zu primaries and %zu replicas per primary.\n",
+                primaries, replicas);
     if (primaries > 0)
-        return voice_confirm(run->view.voice,
-                             "Valkey cluster requires at least 3 primary nodes for automatic "
-                             "failover. Are you sure?",
-                             false);
-    voice_say(run->view.voice, VOICE_BAD, "[ERR] That takes %zu nodes at least.\n", replicas + 1);
+        return console_confirm(run->view.console,
+                               "Valkey cluster requires at least 3 primary nodes for automatic "
+                               "failover. Are you sure?",
+                               false);
+    console_say(run->view.console, CONSOLE_BAD, "[ERR] That takes %zu nodes at least.\n",
+                replicas + 1);
     return false;
 }
 
@@ -54,30 +55,32 @@ static bool accept_count(struct cluster_run *run)
 
 static void say_plan(struct view *view, struct layout *layout)
 {
-    struct voice *voice = view->voice;
+    struct console *console = view->console;
     for (size_t i = 0; i < layout->primary_count; ++i) {
         const struct layout_node *node = &layout->nodes[layout->primaries[i]];
-        voice_say(voice, VOICE_PLAIN, "Primary[%zu] -> Slots %zu - %zu\n", i, node->first,
-                  node->last);
+        console_say(console, CONSOLE_PLAIN, "Primary[%zu] -> Slots %zu - %zu\n", i, node->first,
+                    node->last);
     }
     for (size_t i = 0; i < layout->replica_count; ++i) {
         size_t replica = layout->replicas[i];
         if (layout->extra_count > 0 && i == layout->replica_count - layout->extra_count)
-            voice_say(voice, VOICE_PLAIN, "Adding extra replicas...\n");
-        voice_say(voice, VOICE_PLAIN, "Adding replica %s to %s\n", view->servers[replica]->address,
-                  view->servers[layout->nodes[replica].primary]->address);
+            console_say(console, CONSOLE_PLAIN, "Adding extra replicas...\n");
+        console_say(console, CONSOLE_PLAIN, "Adding replica %s to %s\n",
+                    view->servers[replica]->address,
+                    view->servers[layout->nodes[replica].primary]->address);
     }
     if (layout_cost(layout) == 0) return;
-    voice_say(voice, VOICE_TITLE, ">>> Trying to optimize replicas allocation for anti-affinity\n");
+    console_say(console, CONSOLE_TITLE,
+                ">>> Trying to optimize replicas allocation for anti-affinity\n");
     layout_improve(layout);
     if (layout_cost(layout) == 0)
-        voice_say(voice, VOICE_GOOD, "[OK] Perfect anti-affinity obtained!\n");
+        console_say(console, CONSOLE_GOOD, "[OK] Perfect anti-affinity obtained!\n");
     else if (layout_shared_primaries(layout) > 0)
-        voice_say(voice, VOICE_WARNING,
-                  "[WARNING] Some replicas are in the same host as their primary\n");
+        console_say(console, CONSOLE_WARNING,
+                    "[WARNING] Some replicas are in the same host as their primary\n");
     else
-        voice_say(voice, VOICE_WARNING,
-                  "[WARNING] Some replicas of the same primary are in the same host\n");
+        console_say(console, CONSOLE_WARNING,
+                    "[WARNING] Some replicas of the same primary are in the same host\n");
 }
 
 /* As it will be; nobody has been told yet. */
@@ -87,14 +90,14 @@ static void say_nodes(struct view *view, const struct layout *layout)
         const struct layout_node *node = &layout->nodes[i];
         const struct server *server = view->servers[i];
         bool is_primary = node->primary == LAYOUT_NONE;
-        voice_say(view->voice, VOICE_PLAIN, "%c: %s %s\n", is_primary ? 'M' : 'S', server->self.id,
-                  server->address);
+        console_say(view->console, CONSOLE_PLAIN, "%c: %s %s\n", is_primary ? 'M' : 'S',
+                    server->self.id, server->address);
         if (is_primary)
-            voice_say(view->voice, VOICE_PLAIN, "   slots:[%zu-%zu] (%zu slots) master\n",
-                      node->first, node->last, node->last - node->first + 1);
+            console_say(view->console, CONSOLE_PLAIN, "   slots:[%zu-%zu] (%zu slots) master\n",
+                        node->first, node->last, node->last - node->first + 1);
         else
-            voice_say(view->voice, VOICE_PLAIN, "   replicates %s\n",
-                      view->servers[node->primary]->self.id);
+            console_say(view->console, CONSOLE_PLAIN, "   replicates %s\n",
+                        view->servers[node->primary]->self.id);
     }
 }
 
@@ -112,14 +115,14 @@ static bool give_slots(struct view *view, const struct layout *layout)
                           last, NULL))
             return false;
     }
-    voice_say(view->voice, VOICE_TITLE, ">>> Nodes configuration updated\n");
+    console_say(view->console, CONSOLE_TITLE, ">>> Nodes configuration updated\n");
     return true;
 }
 
 /* Different from the start, or the nodes had to sort out by and by who goes before whom. */
 static bool give_epochs(struct view *view)
 {
-    voice_say(view->voice, VOICE_TITLE, ">>> Assign a different config epoch to each node\n");
+    console_say(view->console, CONSOLE_TITLE, ">>> Assign a different config epoch to each node\n");
     for (size_t i = 0; i < view->count; ++i) {
         char epoch[NUMBER_TEXT_MAX];
         snprintf(epoch, sizeof(epoch), "%zu", i + 1);
@@ -134,7 +137,8 @@ static bool give_epochs(struct view *view)
 
 static bool introduce(struct view *view)
 {
-    voice_say(view->voice, VOICE_TITLE, ">>> Sending CLUSTER MEET messages to join the cluster\n");
+    console_say(view->console, CONSOLE_TITLE,
+                ">>> Sending CLUSTER MEET messages to join the cluster\n");
     for (size_t i = 1; i < view->count; ++i)
         if (!join_meet(view->servers[0], view->servers[i])) return false;
     return true;
@@ -146,8 +150,8 @@ static void undo(struct view *view)
     for (size_t i = 0; i < view->count; ++i)
         if (view->servers[i]->link.channel.fd >= 0)
             (void)server_order(view->servers[i], "CLUSTER", "RESET", "SOFT", NULL);
-    voice_say(view->voice, VOICE_BAD,
-              "[ERR] No cluster was created; the nodes are as empty as before.\n");
+    console_say(view->console, CONSOLE_BAD,
+                "[ERR] No cluster was created; the nodes are as empty as before.\n");
 }
 
 static bool build(struct view *view, const struct layout *layout, time_ms patience_ms)
@@ -162,15 +166,16 @@ static bool build(struct view *view, const struct layout *layout, time_ms patien
         size_t replica = layout->replicas[i];
         const char *primary_id = view->servers[layout->nodes[replica].primary]->self.id;
         if (join_replicate(view->servers[replica], primary_id)) continue;
-        voice_say(view->voice, VOICE_BAD, "[ERR] %s is no replica yet: CLUSTER REPLICATE %s\n",
-                  view->servers[replica]->address, primary_id);
+        console_say(view->console, CONSOLE_BAD,
+                    "[ERR] %s is no replica yet: CLUSTER REPLICATE %s\n",
+                    view->servers[replica]->address, primary_id);
         is_good = false;
     }
     struct findings findings;
     return view_settle(view) && cluster_is_whole(view, true, &findings) && is_good;
 }
 
-int verb_create(struct cluster_run *run)
+int subcommand_create(struct cluster_run *run)
 {
     struct view *view = &run->view;
     if (!add_nodes(run) || !accept_count(run)) return 1;
@@ -178,12 +183,12 @@ int verb_create(struct cluster_run *run)
     const char **hosts = memory_alloc(view->count * sizeof(*hosts));
     for (size_t i = 0; i < view->count; ++i) hosts[i] = view->servers[i]->link.host;
     layout_init(&layout, hosts, view->count, (size_t)run->options->replicas);
-    voice_say(view->voice, VOICE_TITLE, ">>> Performing hash slots allocation on %zu node(s)...\n",
-              view->count);
+    console_say(view->console, CONSOLE_TITLE,
+                ">>> Performing hash slots allocation on %zu node(s)...\n", view->count);
     say_plan(view, &layout);
     say_nodes(view, &layout);
     bool is_good = true; /* who says no is obeyed: status 0 */
-    if (voice_confirm(view->voice, "Can I set the above configuration?", false))
+    if (console_confirm(view->console, "Can I set the above configuration?", false))
         is_good = build(view, &layout, run->options->timeout_ms);
     layout_fini(&layout);
     memory_free(hosts);

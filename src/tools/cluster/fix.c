@@ -36,8 +36,8 @@ static void say_states(struct view *view, size_t slot, bool is_importing)
     }
     buffer_append_byte(&list, '\0');
     if (list.size > 1)
-        voice_say(view->voice, VOICE_PLAIN, "Set as %s in: %s\n",
-                  is_importing ? "importing" : "migrating", list.data);
+        console_say(view->console, CONSOLE_PLAIN, "Set as %s in: %s\n",
+                    is_importing ? "importing" : "migrating", list.data);
     buffer_fini(&list);
 }
 
@@ -60,9 +60,9 @@ static void understand(struct view *view, const int64_t *keys, struct journey *j
                 journey->target = server;
             }
         } else if (keys[i] > 0) {
-            voice_say(view->voice, VOICE_WARNING,
-                      "*** Found keys about slot %zu in non-owner node %s!\n", slot,
-                      server->address);
+            console_say(view->console, CONSOLE_WARNING,
+                        "*** Found keys about slot %zu in non-owner node %s!\n", slot,
+                        server->address);
         }
     }
 }
@@ -78,18 +78,19 @@ static struct server *choose_end(struct mover *mover, const struct journey *jour
     for (size_t i = 0; i < view->count; ++i)
         has_left |= view->servers[i] != journey->owner && keys[i] > 0;
     if (!has_left && !server_knows(journey->owner, "MIGRATE")) {
-        voice_say(view->voice, VOICE_TITLE, ">>> Closing slot %zu, no key of which has left %s\n",
-                  slot, journey->owner->address);
+        console_say(view->console, CONSOLE_TITLE,
+                    ">>> Closing slot %zu, no key of which has left %s\n", slot,
+                    journey->owner->address);
         return journey->owner;
     }
     if (journey->importing_count == 1)
-        voice_say(view->voice, VOICE_TITLE, ">>> Case 1: Moving slot %zu from %s to %s\n", slot,
-                  journey->owner->address, journey->target->address);
+        console_say(view->console, CONSOLE_TITLE, ">>> Case 1: Moving slot %zu from %s to %s\n",
+                    slot, journey->owner->address, journey->target->address);
     else
-        voice_say(view->voice, VOICE_TITLE,
-                  ">>> Case 3: Moving slot %zu from %s to %s and closing it on all the other "
-                  "importing nodes.\n",
-                  slot, journey->owner->address, journey->target->address);
+        console_say(view->console, CONSOLE_TITLE,
+                    ">>> Case 3: Moving slot %zu from %s to %s and closing it on all the other "
+                    "importing nodes.\n",
+                    slot, journey->owner->address, journey->target->address);
     return journey->target;
 }
 
@@ -99,29 +100,29 @@ static struct server *choose_owner(struct mover *mover, struct journey *journey,
     struct view *view = mover->view;
     size_t slot = journey->slot;
     if (journey->owner_count != 1) {
-        voice_say(view->voice, VOICE_TITLE,
-                  ">>> No single clear owner for the slot, selecting an owner by # of keys...\n");
+        console_say(view->console, CONSOLE_TITLE,
+                    ">>> No single clear owner for the slot, selecting an owner by # of keys...\n");
         struct server *owner = adopt_choose(view, keys, slot, journey->owner_count > 0);
-        voice_say(view->voice, VOICE_WARNING, "*** Configuring %s as the slot owner\n",
-                  owner->address);
+        console_say(view->console, CONSOLE_WARNING, "*** Configuring %s as the slot owner\n",
+                    owner->address);
         return owner;
     }
     if (journey->owner_migrates && journey->importing_count > 0)
         return choose_end(mover, journey, keys);
     if (journey->importing_count > 0)
-        voice_say(view->voice, VOICE_TITLE,
-                  ">>> Case 2: Moving all the %zu slot keys to its owner %s\n", slot,
-                  journey->owner->address);
+        console_say(view->console, CONSOLE_TITLE,
+                    ">>> Case 2: Moving all the %zu slot keys to its owner %s\n", slot,
+                    journey->owner->address);
     else
-        voice_say(view->voice, VOICE_TITLE, ">>> Case 4: Closing slot %zu on %s\n", slot,
-                  journey->owner->address);
+        console_say(view->console, CONSOLE_TITLE, ">>> Case 4: Closing slot %zu on %s\n", slot,
+                    journey->owner->address);
     return journey->owner;
 }
 
 static bool fix_open_slot(struct mover *mover, size_t slot)
 {
     struct view *view = mover->view;
-    voice_say(view->voice, VOICE_TITLE, ">>> Fixing open slot %zu\n", slot);
+    console_say(view->console, CONSOLE_TITLE, ">>> Fixing open slot %zu\n", slot);
     int64_t *keys = adopt_count_keys(view, slot);
     if (keys == NULL) return false;
     struct journey journey = { .slot = slot };
@@ -133,11 +134,11 @@ static bool fix_open_slot(struct mover *mover, size_t slot)
     if (journey.owner_count == 1 && owner != journey.owner) {
         struct slot_set one = { 0 };
         slot_set_add(&one, slot);
-        voice_say(view->voice, VOICE_PLAIN, "Moving slot %zu from %s to %s", slot,
-                  journey.owner->address, owner->address);
+        console_say(view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s", slot,
+                    journey.owner->address, owner->address);
         is_good = mover_can(mover, journey.owner, &one) &&
                   mover_move_slot(mover, journey.owner, owner, slot);
-        voice_say(view->voice, VOICE_PLAIN, "\n");
+        console_say(view->console, CONSOLE_PLAIN, "\n");
         for (size_t i = 0; i < view->count; ++i)
             if (view->servers[i] == journey.owner || view->servers[i] == owner) keys[i] = 0;
         is_good = is_good && server_look(owner, NULL) && server_look(journey.owner, NULL);
@@ -167,8 +168,8 @@ static bool cover(struct mover *mover, const struct slot_set *slots)
                 is_good = adopt_gather(mover, owners[slot], slot, keys);
             } else {
                 owners[slot] = adopt_choose(mover->view, keys, slot, false);
-                voice_say(mover->view->voice, VOICE_TITLE, ">>> Covering slot %zu with %s\n", slot,
-                          owners[slot]->address);
+                console_say(mover->view->console, CONSOLE_TITLE, ">>> Covering slot %zu with %s\n",
+                            slot, owners[slot]->address);
                 is_good = adopt_claim(mover, owners[slot], slot, keys);
             }
             memory_free(keys);
@@ -205,15 +206,15 @@ static bool fix_coverage(struct mover *mover, const struct slot_set *uncovered)
     };
     struct view *view = mover->view;
     if (view->unreachable_primaries > 0 && !mover->options->fixes_with_unreachable) {
-        voice_say(
-            view->voice, VOICE_BAD,
+        console_say(
+            view->console, CONSOLE_BAD,
             "*** %zu primaries with slots cannot be reached. Giving their slots to others can "
             "lose the data that they hold, so this is not done without "
             "--cluster-fix-with-unreachable-primaries.\n",
             view->unreachable_primaries);
         return false;
     }
-    voice_say(view->voice, VOICE_TITLE, ">>> Fixing slots coverage...\n");
+    console_say(view->console, CONSOLE_TITLE, ">>> Fixing slots coverage...\n");
     struct slot_set groups[HOLDERS_COUNT] = { 0 };
     if (!sort_by_holders(view, uncovered, groups)) return false;
     bool is_good = true;
@@ -222,9 +223,9 @@ static bool fix_coverage(struct mover *mover, const struct slot_set *uncovered)
         struct buffer list = { 0 };
         slot_set_print(&groups[i], &list);
         buffer_append_byte(&list, '\0');
-        voice_say(view->voice, VOICE_PLAIN, "%s\n%s\n", texts[i][0], list.data);
+        console_say(view->console, CONSOLE_PLAIN, "%s\n%s\n", texts[i][0], list.data);
         buffer_fini(&list);
-        if (!voice_confirm(view->voice, texts[i][1], true))
+        if (!console_confirm(view->console, texts[i][1], true))
             is_good = false; /* the next question may get another answer */
         else if (!cover(mover, &groups[i]))
             return false;
@@ -237,11 +238,12 @@ static bool fix_coverage(struct mover *mover, const struct slot_set *uncovered)
 static bool fix_contested(struct mover *mover, size_t slot)
 {
     struct view *view = mover->view;
-    voice_say(view->voice, VOICE_TITLE, ">>> Fixing multiple owners for slot %zu...\n", slot);
+    console_say(view->console, CONSOLE_TITLE, ">>> Fixing multiple owners for slot %zu...\n", slot);
     int64_t *keys = adopt_count_keys(view, slot);
     if (keys == NULL) return false;
     struct server *owner = adopt_choose(view, keys, slot, true);
-    voice_say(view->voice, VOICE_TITLE, ">>> Setting slot %zu owner: %s\n", slot, owner->address);
+    console_say(view->console, CONSOLE_TITLE, ">>> Setting slot %zu owner: %s\n", slot,
+                owner->address);
     bool is_good = adopt_slot(mover, owner, slot, keys);
     memory_free(keys);
     return is_good;
@@ -261,17 +263,17 @@ static bool has_primary(const struct view *view)
 {
     for (size_t i = 0; i < view->count; ++i)
         if (!view->servers[i]->self.is_replica) return true;
-    voice_say(
-        view->voice, VOICE_BAD,
+    console_say(
+        view->console, CONSOLE_BAD,
         "[ERR] No primary can be reached, and replicas cannot own slots: have one of them take "
         "over first, with CLUSTER FAILOVER TAKEOVER.\n");
     return false;
 }
 
-int verb_fix(struct cluster_run *run)
+int subcommand_fix(struct cluster_run *run)
 {
     struct view *view = &run->view;
-    if (!view_load(view, run->host, run->port) || !verb_report(view) || !has_primary(view))
+    if (!view_load(view, run->host, run->port) || !subcommand_report(view) || !has_primary(view))
         return 1;
     struct mover mover = { .view = view, .options = run->options };
     struct findings findings = { 0 };
@@ -284,7 +286,7 @@ int verb_fix(struct cluster_run *run)
         is_good = false;
     /* Stray keys may be outdated ones, so they are moved only on request. */
     if (!run->options->searches_owners)
-        is_good = check_stray_keys(view, &findings) && is_good;
+        is_good = check_orphaned_keys(view, &findings) && is_good;
     else if (!check_owners(view, &findings))
         is_good = findings.contested.count > 0 &&
                   fix_each(&mover, &findings.contested, fix_contested) && is_good;

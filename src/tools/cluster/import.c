@@ -37,7 +37,7 @@ static bool connect_source(struct import *import, const char *host, uint16_t por
         import->asked_password != NULL ? import->asked_password : (char *)options->from_password;
     if (options->from_user != NULL && import->from_options.password == NULL)
         import->from_options.password = (char *)""; /* not as the default user */
-    import->source = server_create(&import->from_options, import->run->view.voice, host, port);
+    import->source = server_create(&import->from_options, import->run->view.console, host, port);
     return import->source != NULL;
 }
 
@@ -49,8 +49,8 @@ static bool is_alone(struct import *import)
     bool is_cluster = strstr(value->text.data, "cluster_enabled:1") != NULL;
     resp_value_destroy(value);
     if (is_cluster)
-        voice_say(import->run->view.voice, VOICE_BAD,
-                  "[ERR] The source node should not be a cluster node.\n");
+        console_say(import->run->view.console, CONSOLE_BAD,
+                    "[ERR] The source node should not be a cluster node.\n");
     return !is_cluster;
 }
 
@@ -68,7 +68,7 @@ static bool import_key(struct import *import, struct bytes key)
 {
     const struct cluster_options *options = import->run->options;
     struct server *owner = import->owners[key_slot(key)];
-    struct voice *voice = import->run->view.voice;
+    struct console *console = import->run->view.console;
     char port[NUMBER_TEXT_MAX];
     char timeout[NUMBER_TEXT_MAX];
     struct place to = server_place(owner);
@@ -81,16 +81,17 @@ static bool import_key(struct import *import, struct bytes key)
     if (options->replaces) argv[argc++] = BYTES("REPLACE");
     argc += migrate_auth(&import->run->view.options, owner, argv + argc);
     struct buffer name = { 0 };
-    voice_write_key(&name, key);
-    voice_say(voice, VOICE_PLAIN, "Migrating %s to %s: ", name.data, owner->address);
+    console_write_key(&name, key);
+    console_say(console, CONSOLE_PLAIN, "Migrating %s to %s: ", name.data, owner->address);
     buffer_fini(&name);
     struct resp_value *value = server_try_long(import->source, argc, argv, options->timeout_ms);
     bool is_good = value != NULL && value->type != RESP_ERROR;
     if (is_good)
-        voice_say(voice, VOICE_PLAIN, "%s\n", value->text.data); /* OK, or NOKEY: it expired */
+        console_say(console, CONSOLE_PLAIN, "%s\n",
+                    value->text.data); /* OK, or NOKEY: it expired */
     else if (value != NULL)
-        voice_say(voice, VOICE_BAD, "Source %s replied with error:\n%s\n", import->source->address,
-                  value->text.data);
+        console_say(console, CONSOLE_BAD, "Source %s replied with error:\n%s\n",
+                    import->source->address, value->text.data);
     resp_value_destroy(value);
     import->moved_count += is_good;
     return is_good;
@@ -118,8 +119,8 @@ static bool import_all(struct import *import)
     }
     buffer_fini(&cursor);
     if (!is_good)
-        voice_say(
-            import->run->view.voice, VOICE_BAD,
+        console_say(
+            import->run->view.console, CONSOLE_BAD,
             "[ERR] %zu keys were imported, the others are still at %s. Run the same again to go "
             "on%s.\n",
             import->moved_count, import->source->address,
@@ -131,43 +132,43 @@ static bool import_all(struct import *import)
 
 static bool import_from(struct import *import, const char *host, uint16_t port)
 {
-    struct voice *voice = import->run->view.voice;
+    struct console *console = import->run->view.console;
     if (!connect_source(import, host, port) || !is_alone(import)) return false;
     int64_t keys = server_count(import->source, "DBSIZE", NULL);
     if (keys < 0) return false;
-    voice_say(voice, VOICE_TITLE, "*** Importing %lld keys from DB 0\n", (long long)keys);
+    console_say(console, CONSOLE_TITLE, "*** Importing %lld keys from DB 0\n", (long long)keys);
     if (keys > 0 && !server_knows(import->source, "MIGRATE")) {
-        voice_say(voice, VOICE_BAD,
-                  "[ERR] Node %s cannot move keys yet: it has no MIGRATE command. Nothing was "
-                  "changed.\n",
-                  import->source->address);
+        console_say(console, CONSOLE_BAD,
+                    "[ERR] Node %s cannot move keys yet: it has no MIGRATE command. Nothing was "
+                    "changed.\n",
+                    import->source->address);
         return false;
     }
     find_owners(import);
     return import_all(import);
 }
 
-int verb_import(struct cluster_run *run)
+int subcommand_import(struct cluster_run *run)
 {
     struct view *view = &run->view;
     char host[MEMBER_HOST_MAX];
     uint16_t port;
     struct findings findings;
     if (run->options->from == NULL) {
-        voice_complain("[ERR] Option '--cluster-from' is required for subcommand 'import'.\n");
+        console_complain("[ERR] Option '--cluster-from' is required for subcommand 'import'.\n");
         return 1;
     }
     if (view->database != 0) {
-        voice_complain("[ERR] Subcommand 'import' works on database 0 only.\n");
+        console_complain("[ERR] Subcommand 'import' works on database 0 only.\n");
         return 1;
     }
     if (!address_read(bytes_text(run->options->from), host, &port)) {
-        voice_complain("[ERR] Invalid --cluster-from host. You need to pass a valid address (ie. "
-                       "120.0.0.1:7000).\n");
+        console_complain("[ERR] Invalid --cluster-from host. You need to pass a valid address (ie. "
+                         "120.0.0.1:7000).\n");
         return 1;
     }
-    voice_say(view->voice, VOICE_TITLE, ">>> Importing data from %s to cluster %s\n",
-              run->options->from, run->options->words[0]);
+    console_say(view->console, CONSOLE_TITLE, ">>> Importing data from %s to cluster %s\n",
+                run->options->from, run->options->words[0]);
     if (!view_load(view, run->host, run->port) || !cluster_is_whole(view, true, &findings))
         return 1;
     struct import import = { .run = run };

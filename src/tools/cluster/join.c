@@ -17,10 +17,10 @@ bool join_is_fresh(struct server *server)
     int64_t keys = server_count(server, "DBSIZE", NULL);
     if (keys < 0) return false;
     if (keys == 0 && server->known_count == 1 && server->self.slots.count == 0) return true;
-    voice_say(server->voice, VOICE_BAD,
-              "[ERR] Node %s is not empty. Either the node already knows other nodes (check with "
-              "CLUSTER NODES) or contains some key in database 0.\n",
-              server->address);
+    console_say(server->console, CONSOLE_BAD,
+                "[ERR] Node %s is not empty. Either the node already knows other nodes (check with "
+                "CLUSTER NODES) or contains some key in database 0.\n",
+                server->address);
     return false;
 }
 
@@ -32,8 +32,8 @@ bool join_meet(struct server *member, struct server *newcomer)
     char bus_port[NUMBER_TEXT_MAX];
     enum err err = connect_resolve(newcomer->link.host, ip, sizeof(ip));
     if (err) {
-        voice_say(member->voice, VOICE_BAD, "[ERR] No address for %s: %s\n", newcomer->link.host,
-                  err_text(err));
+        console_say(member->console, CONSOLE_BAD, "[ERR] No address for %s: %s\n",
+                    newcomer->link.host, err_text(err));
         return false;
     }
     snprintf(port, sizeof(port), "%u", newcomer->link.port);
@@ -59,19 +59,20 @@ static size_t steps_left(const struct view *view, size_t count)
 
 static void say_stuck(const struct view *view, size_t count, time_ms patience_ms)
 {
-    voice_say(view->voice, VOICE_BAD,
-              "\n[ERR] No progress for %lld ms (--cluster-timeout). Is the cluster bus port of "
-              "every node open?\n",
-              (long long)patience_ms);
+    console_say(view->console, CONSOLE_BAD,
+                "\n[ERR] No progress for %lld ms (--cluster-timeout). Is the cluster bus port of "
+                "every node open?\n",
+                (long long)patience_ms);
     for (size_t i = 0; i < view->count; ++i) {
         const struct server *server = view->servers[i];
         if (server->known_count < count)
-            voice_say(view->voice, VOICE_BAD, "[ERR] %s (bus port %u) knows %zu of %zu nodes.\n",
-                      server->address, server->self.bus_port, server->known_count, count);
+            console_say(view->console, CONSOLE_BAD,
+                        "[ERR] %s (bus port %u) knows %zu of %zu nodes.\n", server->address,
+                        server->self.bus_port, server->known_count, count);
         else if (disagrees(view, server))
-            voice_say(view->voice, VOICE_BAD,
-                      "[ERR] %s (bus port %u) does not agree with %s about the slots.\n",
-                      server->address, server->self.bus_port, view->servers[0]->address);
+            console_say(view->console, CONSOLE_BAD,
+                        "[ERR] %s (bus port %u) does not agree with %s about the slots.\n",
+                        server->address, server->self.bus_port, view->servers[0]->address);
     }
 }
 
@@ -83,12 +84,12 @@ bool join_wait(struct view *view, size_t count, time_ms patience_ms, bool is_qui
     size_t least_left = SIZE_MAX;
     time_ms dots = 0;
     bool has_hint = false;
-    if (!is_quiet) voice_say(view->voice, VOICE_PLAIN, "Waiting for the cluster to join\n");
+    if (!is_quiet) console_say(view->console, CONSOLE_PLAIN, "Waiting for the cluster to join\n");
     while (view_refresh(view)) {
         time_ms waited = clock_now_ms() - start;
         size_t left = steps_left(view, count);
         if (left == 0) {
-            if (!is_quiet) voice_say(view->voice, VOICE_PLAIN, "\n");
+            if (!is_quiet) console_say(view->console, CONSOLE_PLAIN, "\n");
             return true;
         }
         if (left < least_left) progressed = waited;
@@ -98,18 +99,19 @@ bool join_wait(struct view *view, size_t count, time_ms patience_ms, bool is_qui
             break;
         }
         if (waited > JOIN_HINT_MS && !has_hint) {
-            voice_say(
-                view->voice, VOICE_WARNING,
+            console_say(
+                view->console, CONSOLE_WARNING,
                 "\n[WARNING] Some nodes do not hear each other yet. They talk by ports of "
                 "their own (client port + 10000, or cluster-port): these must be open, too.\n");
             has_hint = true;
         }
-        for (; dots < waited / 1000 && !is_quiet; ++dots) voice_say(view->voice, VOICE_PLAIN, ".");
+        for (; dots < waited / 1000 && !is_quiet; ++dots)
+            console_say(view->console, CONSOLE_PLAIN, ".");
         terminal_pause(JOIN_PAUSE_US);
     }
-    voice_say(view->voice, VOICE_BAD,
-              "\n[ERR] The nodes did not all join. Look at them with '--cluster check %s'.\n",
-              view->servers[0]->address);
+    console_say(view->console, CONSOLE_BAD,
+                "\n[ERR] The nodes did not all join. Look at them with '--cluster check %s'.\n",
+                view->servers[0]->address);
     return false;
 }
 

@@ -26,10 +26,11 @@ static struct server *choose_primary(struct cluster_run *run)
     struct server *primary = id != NULL ? view_find(view, id) : find_needy_primary(view);
     if (primary != NULL && primary->self.is_replica) primary = NULL;
     if (id == NULL && primary != NULL)
-        voice_say(view->voice, VOICE_PLAIN, "Automatically selected primary %s\n",
-                  primary->address);
+        console_say(view->console, CONSOLE_PLAIN, "Automatically selected primary %s\n",
+                    primary->address);
     if (primary == NULL)
-        voice_say(view->voice, VOICE_BAD, "[ERR] No such primary ID %s\n", id != NULL ? id : "");
+        console_say(view->console, CONSOLE_BAD, "[ERR] No such primary ID %s\n",
+                    id != NULL ? id : "");
     return primary;
 }
 
@@ -39,25 +40,26 @@ static bool copy_functions(struct server *from, struct server *to)
 {
     struct bytes ask_dump[] = { BYTES("FUNCTION"), BYTES("DUMP") };
     struct bytes ask_list[] = { BYTES("FUNCTION"), BYTES("LIST") };
-    voice_say(from->voice, VOICE_TITLE, ">>> Getting functions from cluster\n");
+    console_say(from->console, CONSOLE_TITLE, ">>> Getting functions from cluster\n");
     struct resp_value *dump = server_try(from, 2, ask_dump);
     if (dump == NULL || dump->type != RESP_BULK) {
         bool is_alive = dump != NULL;
         resp_value_destroy(dump);
         return is_alive;
     }
-    voice_say(from->voice, VOICE_TITLE,
-              ">>> Send FUNCTION LIST to %s to verify there is no functions in it\n", to->address);
+    console_say(from->console, CONSOLE_TITLE,
+                ">>> Send FUNCTION LIST to %s to verify there is no functions in it\n",
+                to->address);
     struct resp_value *list = server_try(to, 2, ask_list);
     bool is_good = list != NULL && list->count == 0;
     if (list != NULL && !is_good)
-        voice_say(to->voice, VOICE_BAD,
-                  "[ERR] Node %s has functions of its own: FUNCTION FLUSH removes them.\n",
-                  to->address);
+        console_say(to->console, CONSOLE_BAD,
+                    "[ERR] Node %s has functions of its own: FUNCTION FLUSH removes them.\n",
+                    to->address);
     resp_value_destroy(list);
     if (is_good) {
         struct bytes restore[] = { BYTES("FUNCTION"), BYTES("RESTORE"), dump->text };
-        voice_say(to->voice, VOICE_TITLE, ">>> Send FUNCTION RESTORE to %s\n", to->address);
+        console_say(to->console, CONSOLE_TITLE, ">>> Send FUNCTION RESTORE to %s\n", to->address);
         struct resp_value *value = server_try(to, 3, restore);
         is_good = value != NULL && value->type != RESP_ERROR;
         if (value != NULL && !is_good) server_say_error(to, value);
@@ -74,32 +76,33 @@ static bool add(struct cluster_run *run, struct server *server)
     if (run->options->is_replica && primary == NULL) return false;
     if (!join_is_fresh(server) || primary == server) return false;
     if (primary == NULL && !copy_functions(view->servers[0], server)) return false;
-    voice_say(view->voice, VOICE_TITLE,
-              ">>> Send CLUSTER MEET to node %s to make it join the cluster.\n", server->address);
+    console_say(view->console, CONSOLE_TITLE,
+                ">>> Send CLUSTER MEET to node %s to make it join the cluster.\n", server->address);
     if (!join_meet(view->servers[0], server)) return false;
     size_t count = view->servers[0]->known_count + 1;
     if (!join_wait(view, count, run->options->timeout_ms, primary == NULL)) return false;
     if (primary == NULL) return true;
-    voice_say(view->voice, VOICE_TITLE, ">>> Configure node as replica of %s.\n", primary->address);
+    console_say(view->console, CONSOLE_TITLE, ">>> Configure node as replica of %s.\n",
+                primary->address);
     return join_replicate(server, primary->self.id) && view_settle(view);
 }
 
-int verb_add_node(struct cluster_run *run)
+int subcommand_add_node(struct cluster_run *run)
 {
     struct view *view = &run->view;
     char host[MEMBER_HOST_MAX];
     uint16_t port;
     struct findings findings;
     if (!address_read(bytes_text(run->options->words[1]), host, &port)) {
-        voice_complain("[ERR] Invalid address: %s\n", run->options->words[1]);
+        console_complain("[ERR] Invalid address: %s\n", run->options->words[1]);
         return 1;
     }
-    voice_say(view->voice, VOICE_TITLE, ">>> Adding node %s to cluster %s\n",
-              run->options->words[0], run->options->words[1]);
+    console_say(view->console, CONSOLE_TITLE, ">>> Adding node %s to cluster %s\n",
+                run->options->words[0], run->options->words[1]);
     if (!view_load(view, host, port) || !cluster_is_whole(view, true, &findings)) return 1;
     struct server *server = view_add(view, run->host, run->port, NULL);
     if (server == NULL || !add(run, server)) return 1;
-    voice_say(view->voice, VOICE_GOOD, "[OK] New node added correctly.\n");
+    console_say(view->console, CONSOLE_GOOD, "[OK] New node added correctly.\n");
     return 0;
 }
 
@@ -113,8 +116,8 @@ static bool move_replicas(struct view *view, const struct member *gone)
         if (!replica->self.is_replica || strcmp(replica->self.primary_id, gone->id) != 0) continue;
         struct server *primary = find_needy_primary(view);
         if (primary == NULL) return false;
-        voice_say(view->voice, VOICE_TITLE, ">>> %s as replica of %s\n", replica->address,
-                  primary->address);
+        console_say(view->console, CONSOLE_TITLE, ">>> %s as replica of %s\n", replica->address,
+                    primary->address);
         if (!join_replicate(replica, primary->self.id)) return false;
         ++primary->replica_count;
     }
@@ -124,7 +127,8 @@ static bool move_replicas(struct view *view, const struct member *gone)
 static bool forget(struct view *view, const struct server *gone, const char *id)
 {
     bool is_good = true;
-    voice_say(view->voice, VOICE_TITLE, ">>> Sending CLUSTER FORGET messages to the cluster...\n");
+    console_say(view->console, CONSOLE_TITLE,
+                ">>> Sending CLUSTER FORGET messages to the cluster...\n");
     for (size_t i = 0; i < view->count; ++i)
         if (view->servers[i] != gone &&
             !server_order(view->servers[i], "CLUSTER", "FORGET", id, NULL))
@@ -139,39 +143,39 @@ static const struct member *find_absent(const struct view *view, const char *id)
     return NULL;
 }
 
-int verb_del_node(struct cluster_run *run)
+int subcommand_del_node(struct cluster_run *run)
 {
     struct view *view = &run->view;
     const char *id = run->options->words[1];
-    voice_say(view->voice, VOICE_TITLE, ">>> Removing node %s from cluster %s\n", id,
-              run->options->words[0]);
+    console_say(view->console, CONSOLE_TITLE, ">>> Removing node %s from cluster %s\n", id,
+                run->options->words[0]);
     if (!view_load(view, run->host, run->port)) return 1;
     struct server *server = view_find(view, id);
     const struct member *gone = server != NULL ? &server->self : find_absent(view, id);
     if (gone == NULL) {
-        voice_say(view->voice, VOICE_BAD, "[ERR] No such node ID %s\n", id);
+        console_say(view->console, CONSOLE_BAD, "[ERR] No such node ID %s\n", id);
         return 1;
     }
     char address[ADDRESS_TEXT_MAX];
     snprintf(address, sizeof(address), "%s:%u", gone->host, gone->port);
     if (server != NULL) memcpy(address, server->address, sizeof(address));
     if (gone->slots.count > 0) {
-        voice_say(view->voice, VOICE_BAD,
-                  "[ERR] Node %s is not empty! Reshard data away and try again.\n", address);
+        console_say(view->console, CONSOLE_BAD,
+                    "[ERR] Node %s is not empty! Reshard data away and try again.\n", address);
         return 1;
     }
     if (!move_replicas(view, gone)) return 1;
     bool is_good = forget(view, server, id);
     if (server == NULL) {
-        voice_say(view->voice, VOICE_TITLE,
-                  ">>> WARNING: Could not connect to node %s, unable to send CLUSTER RESET.\n",
-                  address);
+        console_say(view->console, CONSOLE_TITLE,
+                    ">>> WARNING: Could not connect to node %s, unable to send CLUSTER RESET.\n",
+                    address);
     } else {
-        voice_say(view->voice, VOICE_TITLE,
-                  ">>> Sending CLUSTER RESET SOFT to the deleted node.\n");
+        console_say(view->console, CONSOLE_TITLE,
+                    ">>> Sending CLUSTER RESET SOFT to the deleted node.\n");
         is_good &= server_order(server, "CLUSTER", "RESET", "SOFT", NULL);
     }
     if (!is_good) return 1;
-    voice_say(view->voice, VOICE_GOOD, "[OK] Node %s removed from the cluster.\n", id);
+    console_say(view->console, CONSOLE_GOOD, "[OK] Node %s removed from the cluster.\n", id);
     return 0;
 }

@@ -45,10 +45,11 @@ bool mover_can(struct mover *mover, struct server *from, const struct slot_set *
         full_count += keys > 0;
     }
     if (full_count == 0) return true;
-    voice_say(mover->view->voice, VOICE_BAD,
-              "[ERR] Node %s cannot move keys yet: it has no MIGRATE command. %zu of the %zu slots "
-              "hold keys. Nothing was changed.\n",
-              from->address, full_count, slots->count);
+    console_say(
+        mover->view->console, CONSOLE_BAD,
+        "[ERR] Node %s cannot move keys yet: it has no MIGRATE command. %zu of the %zu slots "
+        "hold keys. Nothing was changed.\n",
+        from->address, full_count, slots->count);
     return false;
 }
 
@@ -133,9 +134,9 @@ static struct resp_value *migrate(struct mover *mover, const struct parcel *parc
 static void say_conflict(struct mover *mover, const struct parcel *parcel, struct bytes key)
 {
     struct buffer name = { 0 };
-    voice_write_key(&name, key);
-    voice_say(
-        mover->view->voice, VOICE_BAD,
+    console_write_key(&name, key);
+    console_say(
+        mover->view->console, CONSOLE_BAD,
         "\n[ERR] Key '%s' exists at %s and at %s, with two values. --cluster-replace keeps the "
         "one of %s.\n",
         name.data, parcel->from->address, parcel->to->address, parcel->from->address);
@@ -198,12 +199,12 @@ static bool migrate_timed(struct mover *mover, const struct parcel *parcel)
 }
 
 /* One a key, but not a write for each, which would wake the terminal as often. */
-static void say_dots(struct voice *voice, size_t count)
+static void say_dots(struct console *console, size_t count)
 {
     char dots[256];
     memset(dots, '.', sizeof(dots));
     for (size_t said = 0; said < count; said += sizeof(dots))
-        voice_say(voice, VOICE_PLAIN, "%.*s", (int)MIN(count - said, sizeof(dots)), dots);
+        console_say(console, CONSOLE_PLAIN, "%.*s", (int)MIN(count - said, sizeof(dots)), dots);
 }
 
 static bool move_keys_of(struct mover *mover, struct server *from, struct server *to, size_t slot,
@@ -225,7 +226,7 @@ static bool move_keys_of(struct mover *mover, struct server *from, struct server
                                  .replaces = mover->options->replaces };
         bool is_done = keys->count == 0;
         bool is_good = is_done || migrate_timed(mover, &parcel);
-        if (is_good && !mover->is_brief) say_dots(mover->view->voice, keys->count);
+        if (is_good && !mover->is_brief) say_dots(mover->view->console, keys->count);
         resp_value_destroy(keys);
         if (is_done || !is_good) return is_good;
     }
@@ -286,27 +287,28 @@ static bool open_slot(struct server *from, struct server *to, size_t slot)
 /* After a failure: closed if no key has left, for then nothing happened. */
 static void abandon(struct mover *mover, struct server *from, struct server *to, size_t slot)
 {
-    struct voice *voice = mover->view->voice;
+    struct console *console = mover->view->console;
     bool is_untouched =
         from->link.channel.fd >= 0 && to->link.channel.fd >= 0 && server_count_keys(to, slot) == 0;
     if (is_untouched && server_set_slot(from, slot, "STABLE", NULL) &&
         server_set_slot(to, slot, "STABLE", NULL)) {
-        voice_say(voice, VOICE_BAD, "[ERR] Slot %zu stays at %s.", slot, from->address);
+        console_say(console, CONSOLE_BAD, "[ERR] Slot %zu stays at %s.", slot, from->address);
     } else {
-        voice_say(voice, VOICE_BAD,
-                  "[ERR] Slot %zu is between %s and %s, which serve it together. Finish that with "
-                  "'--cluster fix %s'.",
-                  slot, from->address, to->address, mover->view->servers[0]->address);
+        console_say(
+            console, CONSOLE_BAD,
+            "[ERR] Slot %zu is between %s and %s, which serve it together. Finish that with "
+            "'--cluster fix %s'.",
+            slot, from->address, to->address, mover->view->servers[0]->address);
     }
-    voice_say(voice, VOICE_BAD, " %zu slots were moved before.\n", mover->moved_count);
+    console_say(console, CONSOLE_BAD, " %zu slots were moved before.\n", mover->moved_count);
 }
 
 bool mover_move_slot(struct mover *mover, struct server *from, struct server *to, size_t slot)
 {
     if (!open_slot(from, to, slot)) {
-        voice_say(mover->view->voice, VOICE_BAD,
-                  "[ERR] Slot %zu stays at %s. %zu slots were moved before.\n", slot, from->address,
-                  mover->moved_count);
+        console_say(mover->view->console, CONSOLE_BAD,
+                    "[ERR] Slot %zu stays at %s. %zu slots were moved before.\n", slot,
+                    from->address, mover->moved_count);
         return false;
     }
     if (!mover_move_keys(mover, from, to, slot) || !mover_give_slot(mover, to, slot)) {

@@ -70,7 +70,7 @@ static size_t words_before_option(size_t argc, char **argv)
 
 size_t cluster_options_take_words(struct cluster_options *options, size_t argc, char **argv)
 {
-    if (options->verb == NULL || options->word_count > 0) return 0;
+    if (options->subcommand == NULL || options->word_count > 0) return 0;
     options->words = argv;
     options->word_count = words_before_option(argc, argv);
     return options->word_count;

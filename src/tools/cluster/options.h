@@ -5,9 +5,9 @@
 #include "base/units.h"
 
 struct cluster_options {
-    const char *verb; /* NULL: no --cluster */
-    char **words;     /* borrowed: what stands behind the verb, or behind the options if that is
-                         nothing */
+    const char *subcommand; /* NULL: no --cluster */
+    char **words; /* borrowed: what stands behind the verb, or behind the options if that is
+                     nothing */
     size_t word_count;
     char **weights; /* borrowed: node=weight */
     size_t weight_count;

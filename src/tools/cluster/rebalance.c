@@ -49,15 +49,15 @@ static bool read_weight(const struct cluster_run *run, const char *text, struct 
     ptrdiff_t equals = bytes_index_of(name, '=');
     if (equals < 1 || !number_parse_double(bytes_from(name, (size_t)equals + 1), weight) ||
         *weight < 0 || *weight > 1e9) {
-        voice_say(run->view.voice, VOICE_BAD,
-                  "*** Invalid weight '%s': it has the form node=number\n", text);
+        console_say(run->view.console, CONSOLE_BAD,
+                    "*** Invalid weight '%s': it has the form node=number\n", text);
         return false;
     }
     name.size = (size_t)equals;
     *server = find_primary(&run->view, name);
     if (*server == NULL)
-        voice_say(run->view.voice, VOICE_BAD, "*** No such primary node %.*s\n", (int)name.size,
-                  name.data);
+        console_say(run->view.console, CONSOLE_BAD, "*** No such primary node %.*s\n",
+                    (int)name.size, name.data);
     return *server != NULL;
 }
 
@@ -84,9 +84,9 @@ static bool add_participants(struct cluster_run *run, struct balance *balance)
     }
     for (size_t i = 0; i < balance->count; ++i) balance->total_weight += balance->shares[i].weight;
     if (balance->total_weight > 0) return true;
-    voice_say(view->voice, VOICE_BAD,
-              "*** No primary has a weight above 0: nobody could take the "
-              "slots\n");
+    console_say(view->console, CONSOLE_BAD,
+                "*** No primary has a weight above 0: nobody could take the "
+                "slots\n");
     return false;
 }
 
@@ -121,16 +121,16 @@ static bool run_transfer(struct mover *mover, struct balance *balance, size_t in
     const struct transfer *transfer = &balance->transfers.items[index];
     struct server *from = balance->servers[transfer->from];
     struct server *to = balance->servers[transfer->to];
-    struct voice *voice = mover->view->voice;
-    voice_say(voice, VOICE_PLAIN, "Moving %zu slots from %s to %s\n", transfer->slot_count,
-              from->address, to->address);
+    struct console *console = mover->view->console;
+    console_say(console, CONSOLE_PLAIN, "Moving %zu slots from %s to %s\n", transfer->slot_count,
+                from->address, to->address);
     bool is_good = true;
     for (size_t slot = 0; slot < SLOT_COUNT && is_good; ++slot) {
         if (!slot_set_has(&balance->slots[index], slot)) continue;
         if (!mover->options->simulates) is_good = mover_move_slot(mover, from, to, slot);
-        if (is_good) voice_say(voice, VOICE_PLAIN, "#");
+        if (is_good) console_say(console, CONSOLE_PLAIN, "#");
     }
-    voice_say(voice, VOICE_PLAIN, "\n");
+    console_say(console, CONSOLE_PLAIN, "\n");
     return is_good;
 }
 
@@ -157,20 +157,20 @@ static void write_plan(const struct balance *balance)
 
 static bool rebalance(struct mover *mover, struct balance *balance)
 {
-    struct voice *voice = mover->view->voice;
+    struct console *console = mover->view->console;
     double threshold = mover->options->threshold;
     if (is_needed(balance, threshold))
         balance_plan(balance->shares, balance->count, balance->total_weight, &balance->transfers);
     choose_slots(balance);
-    if (voice->is_for_programs && mover->options->simulates) write_plan(balance);
+    if (console->is_for_programs && mover->options->simulates) write_plan(balance);
     if (balance->transfers.count == 0) {
-        voice_say(voice, VOICE_PLAIN,
-                  "*** No rebalancing needed! All nodes are within the %.2f%% threshold.\n",
-                  threshold);
+        console_say(console, CONSOLE_PLAIN,
+                    "*** No rebalancing needed! All nodes are within the %.2f%% threshold.\n",
+                    threshold);
         return true;
     }
-    voice_say(voice, VOICE_TITLE, ">>> Rebalancing across %zu nodes. Total weight = %.2f\n",
-              balance->count, balance->total_weight);
+    console_say(console, CONSOLE_TITLE, ">>> Rebalancing across %zu nodes. Total weight = %.2f\n",
+                balance->count, balance->total_weight);
     for (size_t i = 0; i < balance->transfers.count && !mover->options->simulates; ++i)
         if (!mover_can(mover, balance->servers[balance->transfers.items[i].from],
                        &balance->slots[i]))
@@ -180,7 +180,7 @@ static bool rebalance(struct mover *mover, struct balance *balance)
     return mover->options->simulates || view_settle(mover->view);
 }
 
-int verb_rebalance(struct cluster_run *run)
+int subcommand_rebalance(struct cluster_run *run)
 {
     struct view *view = &run->view;
     if (!view_load(view, run->host, run->port)) return 1;
@@ -189,8 +189,8 @@ int verb_rebalance(struct cluster_run *run)
     struct mover mover = { .view = view, .options = run->options, .is_brief = true };
     bool is_good = add_participants(run, &balance);
     if (is_good && !cluster_is_whole(view, false, &findings)) {
-        voice_say(view->voice, VOICE_BAD,
-                  "*** Please fix your cluster problems before rebalancing\n");
+        console_say(view->console, CONSOLE_BAD,
+                    "*** Please fix your cluster problems before rebalancing\n");
         is_good = false;
     }
     is_good = is_good && rebalance(&mover, &balance);

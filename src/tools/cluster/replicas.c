@@ -98,9 +98,10 @@ static void say_refused(struct view *view, struct server *replica)
 {
     struct buffer why = { 0 };
     read_field(replica, "replication", "eir_sync_error:", &why);
-    voice_say(view->voice, VOICE_BAD, "[ERR] Replica %s cannot sync with its primary %s: %s\n",
-              replica->address, view_find(view, replica->self.primary_id)->address,
-              why.data[0] != '\0' ? why.data : "check its log, and its primaryauth");
+    console_say(view->console, CONSOLE_BAD,
+                "[ERR] Replica %s cannot sync with its primary %s: %s\n", replica->address,
+                view_find(view, replica->self.primary_id)->address,
+                why.data[0] != '\0' ? why.data : "check its log, and its primaryauth");
     buffer_fini(&why);
 }
 
@@ -130,8 +131,8 @@ bool check_replicas(struct view *view, struct json *json)
     json_open(json, "unsynced_replicas", '[');
     for (size_t i = 0; i < view->count; ++i) {
         if (warnings[all[i].state] == NULL) continue;
-        voice_say(view->voice, VOICE_WARNING, "[WARNING] Replica %s %s.\n",
-                  view->servers[i]->address, warnings[all[i].state]);
+        console_say(view->console, CONSOLE_WARNING, "[WARNING] Replica %s %s.\n",
+                    view->servers[i]->address, warnings[all[i].state]);
         json_text(json, NULL, view->servers[i]->address);
     }
     json_close(json, ']');

@@ -43,31 +43,31 @@ static bool report(struct view *view, struct json *json)
             }
             totals.keys += keys;
             ++totals.primaries;
-            voice_say(view->voice, VOICE_PLAIN,
-                      "%s (%.8s...) -> %lld keys | %zu slots | %zu replicas.\n", server->address,
-                      server->self.id, (long long)keys, server->self.slots.count,
-                      server->replica_count);
+            console_say(view->console, CONSOLE_PLAIN,
+                        "%s (%.8s...) -> %lld keys | %zu slots | %zu replicas.\n", server->address,
+                        server->self.id, (long long)keys, server->self.slots.count,
+                        server->replica_count);
         }
         write_server(server, keys, json);
     }
     json_close(json, ']');
     json_integer(json, "keys", totals.keys);
     json_integer(json, "unreachable_primaries", (int64_t)view->unreachable_primaries);
-    voice_say(view->voice, VOICE_GOOD, "[OK] %lld keys in %zu primaries.\n", (long long)totals.keys,
-              totals.primaries);
-    voice_say(view->voice, VOICE_PLAIN, "%.2f keys per slot on average.\n",
-              (double)totals.keys / SLOT_COUNT);
+    console_say(view->console, CONSOLE_GOOD, "[OK] %lld keys in %zu primaries.\n",
+                (long long)totals.keys, totals.primaries);
+    console_say(view->console, CONSOLE_PLAIN, "%.2f keys per slot on average.\n",
+                (double)totals.keys / SLOT_COUNT);
     return true;
 }
 
 static void finish(const struct view *view, struct json *json)
 {
     json_close(json, '}');
-    if (view->voice->is_for_programs) json_print(json);
+    if (view->console->is_for_programs) json_print(json);
     json_fini(json);
 }
 
-bool verb_report(struct view *view)
+bool subcommand_report(struct view *view)
 {
     struct json json = { 0 };
     bool is_good = report(view, &json);
@@ -75,7 +75,7 @@ bool verb_report(struct view *view)
     return is_good;
 }
 
-int verb_info(struct cluster_run *run)
+int subcommand_info(struct cluster_run *run)
 {
     if (!view_load(&run->view, run->host, run->port)) return 1;
     struct json json = { 0 };
@@ -85,7 +85,7 @@ int verb_info(struct cluster_run *run)
     return is_good ? 0 : 1;
 }
 
-int verb_check(struct cluster_run *run)
+int subcommand_check(struct cluster_run *run)
 {
     struct view *view = &run->view;
     if (!view_load(view, run->host, run->port)) return 1;
@@ -94,7 +94,7 @@ int verb_check(struct cluster_run *run)
     json_open(&json, NULL, '{');
     bool is_good = report(view, &json);
     is_good = cluster_is_whole(view, true, &findings) && is_good;
-    if (!(run->options->searches_owners ? check_owners : check_stray_keys)(view, &findings))
+    if (!(run->options->searches_owners ? check_owners : check_orphaned_keys)(view, &findings))
         is_good = false;
     if (!check_replicas(view, &json)) is_good = false;
     json_boolean(&json, "ok", is_good);

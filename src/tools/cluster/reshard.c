@@ -38,9 +38,9 @@ static struct server *find_primary(struct view *view, struct bytes id)
         if (!view->servers[i]->self.is_replica &&
             bytes_equal(bytes_text(view->servers[i]->self.id), id))
             return view->servers[i];
-    voice_say(view->voice, VOICE_BAD,
-              "*** The specified node (%.*s) is not known or not a primary, please retry.\n",
-              (int)id.size, id.data);
+    console_say(view->console, CONSOLE_BAD,
+                "*** The specified node (%.*s) is not known or not a primary, please retry.\n",
+                (int)id.size, id.data);
     return NULL;
 }
 
@@ -50,8 +50,8 @@ static bool choose_count(struct cluster_run *run, struct plan *plan)
     int64_t count = run->options->slots;
     bool has_answer = true;
     while (has_answer && (count < 1 || count > SLOT_COUNT)) {
-        has_answer = voice_ask(run->view.voice,
-                               "How many slots do you want to move (from 1 to 16384)? ", &answer);
+        has_answer = console_ask(run->view.console,
+                                 "How many slots do you want to move (from 1 to 16384)? ", &answer);
         if (!number_parse(buffer_bytes(&answer), &count)) count = 0;
     }
     buffer_fini(&answer);
@@ -67,7 +67,7 @@ static bool choose_target(struct cluster_run *run, struct plan *plan)
         return plan->target != NULL;
     }
     while (plan->target == NULL &&
-           voice_ask(run->view.voice, "What is the receiving node ID? ", &answer))
+           console_ask(run->view.console, "What is the receiving node ID? ", &answer))
         plan->target = find_primary(&run->view, buffer_bytes(&answer));
     buffer_fini(&answer);
     return plan->target != NULL;
@@ -76,8 +76,8 @@ static bool choose_target(struct cluster_run *run, struct plan *plan)
 static void add_source(struct view *view, struct plan *plan, struct server *server)
 {
     if (server == plan->target) {
-        voice_say(view->voice, VOICE_BAD,
-                  "*** It is not possible to use the target node as source node.\n");
+        console_say(view->console, CONSOLE_BAD,
+                    "*** It is not possible to use the target node as source node.\n");
         return;
     }
     for (size_t i = 0; i < plan->source_count; ++i)
@@ -98,13 +98,13 @@ static void ask_sources(struct view *view, struct plan *plan)
 {
     struct buffer answer = { 0 };
     char question[64];
-    voice_say(view->voice, VOICE_PLAIN,
-              "Please enter all the source node IDs.\n"
-              "  Type 'all' to use all the nodes as source nodes for the hash slots.\n"
-              "  Type 'done' once you entered all the source nodes IDs.\n");
+    console_say(view->console, CONSOLE_PLAIN,
+                "Please enter all the source node IDs.\n"
+                "  Type 'all' to use all the nodes as source nodes for the hash slots.\n"
+                "  Type 'done' once you entered all the source nodes IDs.\n");
     for (;;) {
         snprintf(question, sizeof(question), "Source node #%zu: ", plan->source_count + 1);
-        if (!voice_ask(view->voice, question, &answer)) plan->source_count = 0;
+        if (!console_ask(view->console, question, &answer)) plan->source_count = 0;
         if (answer.size == 0 || bytes_equal(buffer_bytes(&answer), BYTES("done"))) break;
         if (bytes_equal(buffer_bytes(&answer), BYTES("all"))) {
             add_all_sources(view, plan);
@@ -141,7 +141,8 @@ static bool choose_sources(struct cluster_run *run, struct plan *plan)
         ask_sources(&run->view, plan);
     else if (!read_sources(&run->view, plan, bytes_text(from)))
         return false;
-    if (plan->source_count == 0) voice_complain("*** No source nodes given, operation aborted.\n");
+    if (plan->source_count == 0)
+        console_complain("*** No source nodes given, operation aborted.\n");
     return plan->source_count > 0;
 }
 
@@ -172,23 +173,23 @@ static void choose_slots(struct plan *plan)
 
 static void say_nodes(struct view *view, const struct plan *plan)
 {
-    voice_say(view->voice, VOICE_PLAIN, "\nReady to move %zu slots.\n  Source nodes:\n",
-              plan->slot_count);
+    console_say(view->console, CONSOLE_PLAIN, "\nReady to move %zu slots.\n  Source nodes:\n",
+                plan->slot_count);
     for (size_t i = 0; i < plan->source_count; ++i) view_say_server(view, plan->sources[i], 4);
-    voice_say(view->voice, VOICE_PLAIN, "  Destination node:\n");
+    console_say(view->console, CONSOLE_PLAIN, "  Destination node:\n");
     view_say_server(view, plan->target, 4);
 }
 
 static void say_slots(struct view *view, const struct plan *plan)
 {
-    voice_say(view->voice, VOICE_PLAIN, "  Resharding plan:\n");
+    console_say(view->console, CONSOLE_PLAIN, "  Resharding plan:\n");
     for (size_t i = 0; i < plan->source_count; ++i) {
         struct buffer ranges = { 0 };
         if (plan->slots[i].count == 0) continue;
         slot_set_print_plan(&plan->slots[i], &ranges);
         buffer_append_byte(&ranges, '\0');
-        voice_say(view->voice, VOICE_PLAIN, "    Moving slot range %s from %s\n", ranges.data,
-                  plan->sources[i]->self.id);
+        console_say(view->console, CONSOLE_PLAIN, "    Moving slot range %s from %s\n", ranges.data,
+                    plan->sources[i]->self.id);
         buffer_fini(&ranges);
     }
 }
@@ -198,8 +199,8 @@ static bool confirm(struct cluster_run *run)
     if (run->options->says_yes) return true;
     struct buffer answer = { 0 };
     bool is_yes =
-        voice_ask(run->view.voice,
-                  "Do you want to proceed with the proposed reshard plan (yes/no)? ", &answer) &&
+        console_ask(run->view.console,
+                    "Do you want to proceed with the proposed reshard plan (yes/no)? ", &answer) &&
         bytes_equal(buffer_bytes(&answer), BYTES("yes"));
     buffer_fini(&answer);
     return is_yes;
@@ -212,23 +213,23 @@ static bool move(struct mover *mover, const struct plan *plan)
     for (size_t i = 0; i < plan->source_count; ++i) {
         for (size_t slot = 0; slot < SLOT_COUNT; ++slot) {
             if (!slot_set_has(&plan->slots[i], slot)) continue;
-            voice_say(mover->view->voice, VOICE_PLAIN, "Moving slot %zu from %s to %s", slot,
-                      plan->sources[i]->address, plan->target->address);
+            console_say(mover->view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s", slot,
+                        plan->sources[i]->address, plan->target->address);
             bool is_moved = mover_move_slot(mover, plan->sources[i], plan->target, slot);
-            voice_say(mover->view->voice, VOICE_PLAIN, "\n");
+            console_say(mover->view->console, CONSOLE_PLAIN, "\n");
             if (!is_moved) return false;
         }
     }
     return true;
 }
 
-int verb_reshard(struct cluster_run *run)
+int subcommand_reshard(struct cluster_run *run)
 {
     struct view *view = &run->view;
     struct findings findings;
     if (!view_load(view, run->host, run->port)) return 1;
     if (!cluster_is_whole(view, true, &findings)) {
-        voice_complain("*** Please fix your cluster problems before resharding\n");
+        console_complain("*** Please fix your cluster problems before resharding\n");
         return 1;
     }
     struct plan plan;

@@ -12,19 +12,19 @@ struct cluster_run {
     uint16_t port;
 };
 
-int verb_create(struct cluster_run *run);
-int verb_check(struct cluster_run *run);
-int verb_info(struct cluster_run *run);
+int subcommand_create(struct cluster_run *run);
+int subcommand_check(struct cluster_run *run);
+int subcommand_info(struct cluster_run *run);
 /* The lines of info, for others to begin with; false: a node did not answer. */
-bool verb_report(struct view *view);
-int verb_fix(struct cluster_run *run);
-int verb_reshard(struct cluster_run *run);
-int verb_rebalance(struct cluster_run *run);
-int verb_add_node(struct cluster_run *run);
-int verb_del_node(struct cluster_run *run);
-int verb_call(struct cluster_run *run);
-int verb_set_timeout(struct cluster_run *run);
-int verb_import(struct cluster_run *run);
-int verb_backup(struct cluster_run *run);
+bool subcommand_report(struct view *view);
+int subcommand_fix(struct cluster_run *run);
+int subcommand_reshard(struct cluster_run *run);
+int subcommand_rebalance(struct cluster_run *run);
+int subcommand_add_node(struct cluster_run *run);
+int subcommand_del_node(struct cluster_run *run);
+int subcommand_call(struct cluster_run *run);
+int subcommand_set_timeout(struct cluster_run *run);
+int subcommand_import(struct cluster_run *run);
+int subcommand_backup(struct cluster_run *run);
 
 #endif

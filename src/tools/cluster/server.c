@@ -39,10 +39,11 @@ static struct resp_value *exchange(struct server *server, struct bytes request)
     if (!err) err = cli_link_read_reply(&server->link, &value);
     if (!err) return value;
     if (err == ERR_UNREACHABLE)
-        voice_say(server->voice, VOICE_BAD, "[ERR] Node %s does not answer.\n", server->address);
+        console_say(server->console, CONSOLE_BAD, "[ERR] Node %s does not answer.\n",
+                    server->address);
     else
-        voice_say(server->voice, VOICE_BAD, "[ERR] Lost the connection to node %s: %s\n",
-                  server->address, err_text(err));
+        console_say(server->console, CONSOLE_BAD, "[ERR] Lost the connection to node %s: %s\n",
+                    server->address, err_text(err));
     cli_link_close(&server->link);
     return NULL;
 }
@@ -73,11 +74,11 @@ void server_allow(struct server *server, time_ms work_ms)
     server->link.channel.patience_ms = patience_of(server) + work_ms;
 }
 
-struct server *server_create(const struct cli_options *options, struct voice *voice,
+struct server *server_create(const struct cli_options *options, struct console *console,
                              const char *host, uint16_t port)
 {
     struct server *server = memory_alloc_zero(sizeof(*server));
-    server->voice = voice;
+    server->console = console;
     server->options = *options;
     server->options.password = NULL; /* the link would have words of its own for a refusal */
     cli_link_init(&server->link, &server->options);
@@ -103,8 +104,8 @@ void server_destroy(struct server *server)
 
 void server_say_error(struct server *server, const struct resp_value *error)
 {
-    voice_say(server->voice, VOICE_BAD, "Node %s replied with error:\n%s\n", server->address,
-              error->text.data);
+    console_say(server->console, CONSOLE_BAD, "Node %s replied with error:\n%s\n", server->address,
+                error->text.data);
 }
 
 struct resp_value *server_try_long(struct server *server, size_t argc, const struct bytes *argv,
@@ -174,11 +175,11 @@ bool server_look(struct server *server, struct members *others)
     if (value == NULL) return false;
     if (value->type == RESP_ERROR) {
         if (strstr(value->text.data, "cluster support disabled") != NULL)
-            voice_say(server->voice, VOICE_BAD,
-                      "[ERR] Node %s is not configured as a cluster node.\n", server->address);
+            console_say(server->console, CONSOLE_BAD,
+                        "[ERR] Node %s is not configured as a cluster node.\n", server->address);
         else
-            voice_say(server->voice, VOICE_BAD, "[ERR] Node %s %s\n", server->address,
-                      value->text.data);
+            console_say(server->console, CONSOLE_BAD, "[ERR] Node %s %s\n", server->address,
+                        value->text.data);
         resp_value_destroy(value);
         return false;
     }
@@ -188,8 +189,8 @@ bool server_look(struct server *server, struct members *others)
     struct member *myself = is_read ? members_find_myself(&members) : NULL;
     if (myself == NULL) {
         if (is_read) members_fini(&members);
-        voice_say(server->voice, VOICE_BAD, "[ERR] Node %s does not say who is in its cluster.\n",
-                  server->address);
+        console_say(server->console, CONSOLE_BAD,
+                    "[ERR] Node %s does not say who is in its cluster.\n", server->address);
         return false;
     }
     member_fini(&server->self);

@@ -9,7 +9,7 @@
 #define ADDRESS_TEXT_MAX (MEMBER_HOST_MAX + 8)
 
 struct server {
-    struct voice *voice;        /* borrowed */
+    struct console *console;    /* borrowed */
     struct cli_options options; /* for the link; its texts are borrowed */
     struct cli_link link;
     bool has_no_password;           /* it has said so to our AUTH */
@@ -26,7 +26,7 @@ bool address_read(struct bytes text, char host[MEMBER_HOST_MAX], uint16_t *port)
 
 /* Connects and logs in; NULL: it does not answer or let us in, which was said. The texts of
  * `options` must outlive it. */
-struct server *server_create(const struct cli_options *options, struct voice *voice,
+struct server *server_create(const struct cli_options *options, struct console *console,
                              const char *host, uint16_t port);
 void server_destroy(struct server *server); /* NULL is allowed */
 /* Asks what it knows of the cluster; false: nothing, and that was said. `others` may be NULL; else

@@ -6,7 +6,7 @@
 #include "base/number.h"
 #include <stdio.h>
 
-struct verb_row {
+struct subcommand_row {
     const char *name;
     int (*run)(struct cluster_run *run); /* NULL: the help */
     size_t least, most;                  /* words */
@@ -19,16 +19,16 @@ struct verb_row {
 #define NODE "<host:port> or <host> <port>"
 
 /* clang-format off */
-static const struct verb_row rows[] = {
-    { "create", verb_create, 1, ANY, false, "host1:port1 ... hostN:portN",
+static const struct subcommand_row rows[] = {
+    { "create", subcommand_create, 1, ANY, false, "host1:port1 ... hostN:portN",
       "--cluster-replicas <number of each primary>\n"
       "--cluster-timeout <milliseconds without progress in joining>\n" },
-    { "check", verb_check, 1, 2, true, NODE, "--cluster-search-multiple-owners\n" },
-    { "info", verb_info, 1, 2, true, NODE, "" },
-    { "fix", verb_fix, 1, 2, true, NODE,
+    { "check", subcommand_check, 1, 2, true, NODE, "--cluster-search-multiple-owners\n" },
+    { "info", subcommand_info, 1, 2, true, NODE, "" },
+    { "fix", subcommand_fix, 1, 2, true, NODE,
       "--cluster-search-multiple-owners\n"
       "--cluster-fix-with-unreachable-primaries\n" },
-    { "reshard", verb_reshard, 1, 2, true, NODE,
+    { "reshard", subcommand_reshard, 1, 2, true, NODE,
       "--cluster-from <ids with commas, or all>\n"
       "--cluster-to <id>\n"
       "--cluster-slots <number>\n"
@@ -36,7 +36,7 @@ static const struct verb_row rows[] = {
       "--cluster-timeout <milliseconds of a MIGRATE>\n"
       "--cluster-pipeline <keys a MIGRATE>\n"
       "--cluster-replace\n" },
-    { "rebalance", verb_rebalance, 1, 2, true, NODE,
+    { "rebalance", subcommand_rebalance, 1, 2, true, NODE,
       "--cluster-weight <id=weight ...>\n"
       "--cluster-use-empty-primaries\n"
       "--cluster-timeout <milliseconds of a MIGRATE>\n"
@@ -44,24 +44,24 @@ static const struct verb_row rows[] = {
       "--cluster-pipeline <keys a MIGRATE>\n"
       "--cluster-threshold <percent>\n"
       "--cluster-replace\n" },
-    { "add-node", verb_add_node, 2, 2, false, "new_host:new_port existing_host:existing_port",
+    { "add-node", subcommand_add_node, 2, 2, false, "new_host:new_port existing_host:existing_port",
       "--cluster-replica\n"
       "--cluster-primary-id <id>\n"
       "--cluster-timeout <milliseconds without progress in joining>\n" },
-    { "del-node", verb_del_node, 2, 2, false, "host:port node_id", "" },
-    { "call", verb_call, 2, ANY, false, "host:port command argument ...",
+    { "del-node", subcommand_del_node, 2, 2, false, "host:port node_id", "" },
+    { "call", subcommand_call, 2, ANY, false, "host:port command argument ...",
       "--cluster-only-primaries\n"
       "--cluster-only-replicas\n"
       "--cluster-timeout <milliseconds that the command may take>\n" },
-    { "set-timeout", verb_set_timeout, 2, 2, false, "host:port milliseconds", "" },
-    { "import", verb_import, 1, 2, true, NODE,
+    { "set-timeout", subcommand_set_timeout, 2, 2, false, "host:port milliseconds", "" },
+    { "import", subcommand_import, 1, 2, true, NODE,
       "--cluster-from <host:port of a lone server>\n"
       "--cluster-from-user <name>\n"
       "--cluster-from-pass <password>\n"
       "--cluster-from-askpass\n"
       "--cluster-copy\n"
       "--cluster-replace\n" },
-    { "backup", verb_backup, 2, 2, false, "host:port directory", "" },
+    { "backup", subcommand_backup, 2, 2, false, "host:port directory", "" },
     { "help", NULL, 0, ANY, false, "", "" },
 };
 /* clang-format on */
@@ -82,11 +82,11 @@ static void print_help(void)
            "rebalance --cluster-simulate print one document.\n");
 }
 
-static bool read_node(struct cluster_run *run, const struct verb_row *row)
+static bool read_node(struct cluster_run *run, const struct subcommand_row *row)
 {
     const struct cluster_options *options = run->options;
     int64_t port;
-    if (row->run == verb_create) return true;
+    if (row->run == subcommand_create) return true;
     if (address_read(bytes_text(options->words[0]), run->host, &run->port) &&
         (options->word_count == 1 || !row->takes_port))
         return true;
@@ -96,38 +96,38 @@ static bool read_node(struct cluster_run *run, const struct verb_row *row)
         run->port = (uint16_t)port;
         return true;
     }
-    voice_complain("[ERR] Invalid arguments: you need to pass either a valid address (ie. "
-                   "120.0.0.1:7000) or space separated IP and port (ie. 120.0.0.1 7000)\n");
+    console_complain("[ERR] Invalid arguments: you need to pass either a valid address (ie. "
+                     "120.0.0.1:7000) or space separated IP and port (ie. 120.0.0.1 7000)\n");
     return false;
 }
 
-static int run_row(const struct verb_row *row, const struct cli_options *options)
+static int run_row(const struct subcommand_row *row, const struct cli_options *options)
 {
-    struct voice voice;
+    struct console console;
     struct cluster_run run = { .options = &options->cluster };
     size_t count = options->cluster.word_count;
     if (count < row->least || (count > row->most && !row->takes_port)) {
-        voice_complain("[ERR] Wrong number of arguments for specified --cluster sub command\n");
+        console_complain("[ERR] Wrong number of arguments for specified --cluster sub command\n");
         return 1;
     }
     if (!read_node(&run, row)) return 1;
     bool is_json = options->format == CLI_FORMAT_JSON || options->format == CLI_FORMAT_QUOTED_JSON;
-    voice_init(&voice, is_json, options->cluster.says_yes);
-    view_init(&run.view, options, &voice);
+    console_init(&console, is_json, options->cluster.says_yes);
+    view_init(&run.view, options, &console);
     int status = row->run(&run);
     view_fini(&run.view);
-    voice_fini(&voice);
+    console_fini(&console);
     return status;
 }
 
-int cluster_run_verb(const struct cli_options *options)
+int cluster_run_subcommand(const struct cli_options *options)
 {
     for (size_t i = 0; i < COUNT_OF(rows); ++i) {
-        if (strcmp(rows[i].name, options->cluster.verb) != 0) continue;
+        if (strcmp(rows[i].name, options->cluster.subcommand) != 0) continue;
         if (rows[i].run != NULL) return run_row(&rows[i], options);
         print_help();
         return 1; /* as valkey-cli */
     }
-    voice_complain("Unknown --cluster subcommand\n");
+    console_complain("Unknown --cluster subcommand\n");
     return 1;
 }

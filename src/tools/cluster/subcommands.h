@@ -5,6 +5,6 @@
 #include "tools/cli/options.h"
 
 /* The exit status. */
-int cluster_run_verb(const struct cli_options *options);
+int cluster_run_subcommand(const struct cli_options *options);
 
 #endif

@@ -10,9 +10,9 @@
 #define SETTLE_PAUSE_US 50000
 #define FAILED_MS       2000 /* enough for one lost SYN */
 
-void view_init(struct view *view, const struct cli_options *options, struct voice *voice)
+void view_init(struct view *view, const struct cli_options *options, struct console *console)
 {
-    *view = (struct view){ .voice = voice, .options = *options, .database = options->database };
+    *view = (struct view){ .console = console, .options = *options, .database = options->database };
     view->options.socket_path = NULL; /* leads to one node only */
     view->options.database = 0;
     view->options.protocol = 2;
@@ -27,7 +27,7 @@ void view_fini(struct view *view)
 
 struct server *view_add(struct view *view, const char *host, uint16_t port, struct members *others)
 {
-    struct server *server = server_create(&view->options, view->voice, host, port);
+    struct server *server = server_create(&view->options, view->console, host, port);
     if (server == NULL) return NULL;
     if (!server_look(server, others)) {
         server_destroy(server);
@@ -115,9 +115,9 @@ bool view_settle(struct view *view)
         if (clock_now_ms() > deadline) break;
         terminal_pause(SETTLE_PAUSE_US);
     }
-    voice_say(view->voice, VOICE_WARNING,
-              "[WARNING] The nodes do not agree about the slots yet: look again with --cluster "
-              "check.\n");
+    console_say(view->console, CONSOLE_WARNING,
+                "[WARNING] The nodes do not agree about the slots yet: look again with --cluster "
+                "check.\n");
     return false;
 }
 
@@ -138,13 +138,14 @@ void view_say_server(const struct view *view, const struct server *server, int i
     struct buffer slots = { 0 };
     slot_set_print(&self->slots, &slots);
     buffer_append_byte(&slots, '\0');
-    voice_say(view->voice, VOICE_PLAIN, "%*s%c: %s %s\n%*s   slots:%s (%zu slots) %s\n", indent, "",
-              self->is_replica ? 'S' : 'M', self->id, server->address, indent, "", slots.data,
-              self->slots.count, self->is_replica ? "slave" : "master");
+    console_say(view->console, CONSOLE_PLAIN, "%*s%c: %s %s\n%*s   slots:%s (%zu slots) %s\n",
+                indent, "", self->is_replica ? 'S' : 'M', self->id, server->address, indent, "",
+                slots.data, self->slots.count, self->is_replica ? "slave" : "master");
     buffer_fini(&slots);
     if (self->is_replica)
-        voice_say(view->voice, VOICE_PLAIN, "%*s   replicates %s\n", indent, "", self->primary_id);
+        console_say(view->console, CONSOLE_PLAIN, "%*s   replicates %s\n", indent, "",
+                    self->primary_id);
     else if (server->replica_count > 0)
-        voice_say(view->voice, VOICE_PLAIN, "%*s   %zu additional replica(s)\n", indent, "",
-                  server->replica_count);
+        console_say(view->console, CONSOLE_PLAIN, "%*s   %zu additional replica(s)\n", indent, "",
+                    server->replica_count);
 }

@@ -5,7 +5,7 @@
 #include "tools/cluster/server.h"
 
 struct view {
-    struct voice *voice;        /* borrowed */
+    struct console *console;    /* borrowed */
     int database;               /* of -n; connections begin in database 0 */
     struct cli_options options; /* for the connections; its texts are borrowed */
     struct server **servers;    /* owned; the one that was asked first stands first */
@@ -14,7 +14,7 @@ struct view {
     size_t unreachable_primaries; /* that own slots */
 };
 
-void view_init(struct view *view, const struct cli_options *options, struct voice *voice);
+void view_init(struct view *view, const struct cli_options *options, struct console *console);
 void view_fini(struct view *view);
 
 /* One node becomes part of the view; NULL: it does not answer or is no cluster node, which was

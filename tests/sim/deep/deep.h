@@ -41,8 +41,8 @@ struct deep_options {
     bool saves;           /* nodes have a save point, and save at their end */
     bool has_aof;         /* appendonly yes, with a rewrite every few seconds */
     bool reads_when_down; /* cluster-allow-reads-when-down: reads may be stale */
-    bool pictures_miss;   /* a planted bug: the snapshots of migrations miss changes */
-    bool keeps_id;        /* a planted bug: a restarted primary continues its replication id */
+    bool snapshot_iterators_miss; /* a planted bug: the snapshots of migrations miss changes */
+    bool keeps_id; /* a planted bug: a restarted primary continues its replication id */
     enum deep_trace trace;
 };
 

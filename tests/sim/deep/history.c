@@ -43,7 +43,7 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
     struct deep_options options = {
         .seed = plan->seed,
         .reads_when_down = plan->reads_when_down,
-        .pictures_miss = plan->pictures_miss,
+        .snapshot_iterators_miss = plan->snapshot_iterators_miss,
         .keeps_id = plan->keeps_id,
         .trace = plan->trace,
     };

@@ -10,7 +10,7 @@ struct history_plan {
     uint64_t kinds;       /* bits by the rows of `faults`: those to draw from */
     unsigned point;       /* unless POINT_ANY, there is one episode, with this point */
     bool reads_when_down; /* from here on: see deep_options */
-    bool pictures_miss;
+    bool snapshot_iterators_miss;
     bool keeps_id;
     enum deep_trace trace;
 };

@@ -55,7 +55,7 @@ struct wire_end {
     bool is_open;
     bool is_held;
     struct buffer waiting; /* arrived while held, cut off or stopped */
-    struct seat *seat;     /* owned; the thread for heartbeats has this end. NULL: the loop */
+    struct lease_grant *grant; /* owned; the thread for heartbeats has this end. NULL: the loop */
     bool has_ended;        /* the end arrived behind those bytes */
     enum close_cause ended;
     time_ms last_ms; /* when the last bytes sent to this end arrive: they never overtake */
@@ -98,7 +98,7 @@ struct deep_node {
     bool has_no_power;        /* its host does not even refuse */
     bool wants_exit;
     struct node_effects effects;
-    struct list lanes[LANE_COUNT]; /* owned: jobs that have not run */
+    struct list queues[QUEUE_COUNT]; /* owned: jobs that have not run */
 };
 
 struct deep {

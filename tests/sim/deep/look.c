@@ -253,7 +253,7 @@ bool look_is_at_rest(struct deep *deep)
     if (!look_is_healthy(deep)) return false;
     for (unsigned who = 0; who < deep->node_count; who++) {
         if (deep->nodes[who].membership != MEMBER) continue;
-        if (look_is_primary(deep, who) && deep->nodes[who].node->moves->has_strays) return false;
+        if (look_is_primary(deep, who) && deep->nodes[who].node->moves->has_orphans) return false;
         if (look_is_primary(deep, who)) continue;
         const struct node *primary = deep->nodes[look_primary_of(deep, who)].node;
         if (backlog_lineage(deep->nodes[who].node->backlog)->offset !=

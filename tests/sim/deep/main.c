@@ -105,7 +105,7 @@ static bool parse(int count, char **words, struct run *run)
         else if (strcmp(words[i], "--trace-clients") == 0)
             run->plan.trace = TRACE_CLIENTS;
         else if (strcmp(words[i], "--plant-picture") == 0)
-            run->plan.pictures_miss = true;
+            run->plan.snapshot_iterators_miss = true;
         else if (strcmp(words[i], "--plant-id") == 0)
             run->plan.keeps_id = true;
         else if (strcmp(words[i], "--reads-when-down") == 0)

@@ -108,7 +108,7 @@ static bool order_migration(struct deep *deep, const struct move *move)
             buffer_printf(&ranges, " %u %u", slot, end - 1);
         slot = move->takes_all ? end : SLOT_COUNT;
     }
-    node->debug->slot_pictures_miss = deep->options.pictures_miss;
+    node->debug->slot_iterators_miss = deep->options.snapshot_iterators_miss;
     /* Virtual work takes no time: without a delay no write would ever meet an open snapshot. */
     operator_ask(deep, source, "CONFIG SET rdb-key-save-delay 3000 repl-compression %s",
                  prng_chance(&deep->prng, 1, 2) ? "yes" : "no");

@@ -86,7 +86,7 @@ static void seat_connection(struct deep *deep, struct deep_node *shell,
     struct wire *wire = wire_of(deep, shell->number, effect->connection, &side);
     struct buffer first = effect->first;
     ensure(wire != NULL);
-    wire->ends[side].seat = effect->seat;
+    wire->ends[side].grant = effect->grant;
     wire_send(deep, wire, side, buffer_bytes(&first));
     buffer_fini(&first);
 }
@@ -94,10 +94,10 @@ static void seat_connection(struct deep *deep, struct deep_node *shell,
 /* A disk that is mostly quick, and sometimes busy with others. */
 static void job_later(struct deep *deep, struct deep_node *shell, struct node_job *job)
 {
-    unsigned one_in = job->lane == LANE_CONF ? 8 : 200; /* other lanes have many more jobs */
+    unsigned one_in = job->queue == QUEUE_CONF ? 8 : 200; /* other lanes have many more jobs */
     time_ms in_ms = prng_between(&deep->prng, 0, prng_chance(&deep->prng, 1, one_in) ? 2000 : 20);
-    list_append(&shell->lanes[job->lane], &job->link);
-    schedule_at_node(deep, shell, in_ms, DEEP_JOB)->number = job->lane;
+    list_append(&shell->queues[job->queue], &job->link);
+    schedule_at_node(deep, shell, in_ms, DEEP_JOB)->number = job->queue;
 }
 
 /* Whichever event of a lane comes first, it is the oldest job that runs. */
@@ -106,7 +106,7 @@ static void job_now(struct deep *deep, struct deep_node *shell, const struct dee
     struct node_input input;
     if (memory_disk_is_stalled(shell->disk))
         schedule_at_node(deep, shell, 50, DEEP_JOB)->number = event->number;
-    else if (jobs_run_next(&shell->lanes[event->number], &input))
+    else if (jobs_run_next(&shell->queues[event->number], &input))
         node_shell_turn(deep, shell, &input, 1);
 }
 
@@ -114,8 +114,8 @@ static void job_now(struct deep *deep, struct deep_node *shell, const struct dee
 static void jobs_finish(struct deep_node *shell)
 {
     struct node_input input;
-    for (size_t lane = 0; lane < LANE_COUNT; lane++)
-        while (jobs_run_next(&shell->lanes[lane], &input)) input.work->destroy(input.work);
+    for (size_t queue = 0; queue < QUEUE_COUNT; queue++)
+        while (jobs_run_next(&shell->queues[queue], &input)) input.work->destroy(input.work);
 }
 
 static void perform(struct deep *deep, struct deep_node *shell, const struct node_effect *effect)
@@ -142,7 +142,7 @@ static void perform(struct deep *deep, struct deep_node *shell, const struct nod
     }
     case NODE_HOLD: hold_connection(deep, shell, effect->connection, true); break;
     case NODE_UNHOLD: hold_connection(deep, shell, effect->connection, false); break;
-    case NODE_SEAT: seat_connection(deep, shell, effect); break;
+    case NODE_RESPOND: seat_connection(deep, shell, effect); break;
     case NODE_PREFER: break; /* the simulated net knows no load */
     case NODE_RESOLVE: {
         struct deep_event *event = schedule_at_node(deep, shell, 1, DEEP_RESOLVED);
@@ -302,7 +302,7 @@ void node_shell_create(struct deep *deep, unsigned who)
     struct deep_node *shell = &deep->nodes[who];
     ensure(shell->node == NULL);
     shell->incarnation++;
-    for (size_t lane = 0; lane < LANE_COUNT; lane++) list_init(&shell->lanes[lane]);
+    for (size_t queue = 0; queue < QUEUE_COUNT; queue++) list_init(&shell->queues[queue]);
     shell->has_no_power = false;
     shell->is_busy = false;
     shell->stopped_since_ms = 0;
@@ -352,7 +352,7 @@ void node_shell_destroy(struct deep *deep, unsigned who)
 {
     struct deep_node *shell = &deep->nodes[who];
     if (shell->node != NULL) {
-        for (size_t lane = 0; lane < LANE_COUNT; lane++) jobs_drop(&shell->lanes[lane]);
+        for (size_t queue = 0; queue < QUEUE_COUNT; queue++) jobs_drop(&shell->queues[queue]);
         node_destroy(shell->node);
     }
     shell->node = NULL;

@@ -51,7 +51,7 @@ static void wire_destroy(struct deep *deep, struct wire *wire)
 {
     *wire_place(deep, wire->number) = NULL;
     list_remove(&wire->link);
-    seat_destroy(wire->ends[1].seat);
+    lease_grant_destroy(wire->ends[1].grant);
     buffer_fini(&wire->ends[0].waiting);
     buffer_fini(&wire->ends[1].waiting);
     memory_free(wire);
@@ -191,7 +191,7 @@ static bool end_can_hear(const struct deep *deep, const struct wire *wire, int s
     const struct wire_end *end = &wire->ends[side];
     if (end->is_held || wire_is_cut(deep, wire, side)) return false;
     if (!end_is_node(end)) return true;
-    if (end->seat != NULL && deep->nodes[end->who].is_busy) return true;
+    if (end->grant != NULL && deep->nodes[end->who].is_busy) return true;
     return node_shell_runs(&deep->nodes[end->who]);
 }
 
@@ -200,7 +200,7 @@ static void serve_seat(struct deep *deep, struct wire *wire, int side, struct by
 {
     struct buffer input = { 0 }, output = { 0 };
     buffer_append(&input, bytes);
-    if (!seat_serve(wire->ends[side].seat, &input, deep->now_ms, &output))
+    if (!heartbeat_link_serve(wire->ends[side].grant, &input, deep->now_ms, &output))
         wire_close(deep, wire, side, CLOSE_BY_PEER);
     else if (output.size > 0)
         wire_send(deep, wire, side, buffer_bytes(&output));
@@ -211,7 +211,7 @@ static void serve_seat(struct deep *deep, struct wire *wire, int side, struct by
 static void hear_bytes(struct deep *deep, struct wire *wire, int side, struct bytes bytes)
 {
     struct wire_end *end = &wire->ends[side];
-    if (end->seat != NULL) {
+    if (end->grant != NULL) {
         serve_seat(deep, wire, side, bytes);
         return;
     }
@@ -228,7 +228,7 @@ static void hear_end(struct deep *deep, struct wire *wire, int side, enum close_
     connection_number connection = end->connection;
     end->is_open = false;
     end->has_ended = true;
-    bool was_seated = end->seat != NULL;
+    bool was_seated = end->grant != NULL;
     if (!wire->ends[1 - side].is_open) wire_destroy(deep, wire);
     if (was_seated) return;
     if (who >= DEEP_NODES_MAX) return; /* a client finds out at its next turn */

@@ -219,7 +219,7 @@ void toy_perform(struct toy *toy, int index)
         case CLUSTER_HANDED_OVER: node->is_handed_over = true; break;
         case CLUSTER_DRAIN: toy_drain(toy, index); break;
         case CLUSTER_RESOLVE: toy_resolve(toy, index, effect->seed_index); break;
-        case CLUSTER_SEAT: break; /* toys have no silence timeout */
+        case CLUSTER_RESPOND: break; /* toys have no silence timeout */
         case CLUSTER_LEAD: node->leads++; break;
         case CLUSTER_DROP_KEYS: node->drops++; break;
         case CLUSTER_FLUSH: node->flushes++; break;

@@ -64,9 +64,10 @@ START_TEST(the_scout_steps_over_single_strings_and_stays_within_its_input)
     struct keyspace *keyspace =
         keyspace_create(&(struct keyspace_options){ .database_count = 1, .is_clustered = _i });
     struct bytes input = BYTES(ONE_STRING_EACH A_LARGE_SET "\2\1x\1y");
-    ck_assert_uint_eq(snapshot_scout(keyspace, 0, input), sizeof(ONE_STRING_EACH A_LARGE_SET) - 1);
+    ck_assert_uint_eq(snapshot_prefetch(keyspace, 0, input),
+                      sizeof(ONE_STRING_EACH A_LARGE_SET) - 1);
     for (size_t size = 0; size < input.size; size++)
-        ck_assert_uint_le(snapshot_scout(keyspace, 0, bytes_of(input.data, size)), size);
+        ck_assert_uint_le(snapshot_prefetch(keyspace, 0, bytes_of(input.data, size)), size);
     ck_assert_uint_eq(keyspace_count(keyspace, 0), 0);
     keyspace_destroy(keyspace);
 }

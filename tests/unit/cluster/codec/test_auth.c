@@ -4,8 +4,8 @@
 #include "lib/suite.h"
 
 struct end {
-    struct prover prover;
-    struct proof proof;
+    struct authenticator authenticator;
+    struct auth proof;
     struct buffer said;
     size_t heard; /* of what the other has said */
 };
@@ -16,24 +16,25 @@ static struct end caller, called;
 static void end_init(struct end *end, const char *secrets)
 {
     buffer_fini(&end->said);
-    *end = (struct end){ .prover.nonces = end->prover.nonces, .proof.is_caller = end == &caller };
-    memset(end->prover.id.hex, end == &caller ? 'a' : 'b', NODE_ID_SIZE);
+    *end = (struct end){ .authenticator.nonces = end->authenticator.nonces,
+                         .proof.is_caller = end == &caller };
+    memset(end->authenticator.id.hex, end == &caller ? 'a' : 'b', NODE_ID_SIZE);
     for (; *secrets != 0; secrets++)
-        sha256(bytes_of(secrets, 1), end->prover.secrets[end->prover.count++]);
+        sha256(bytes_of(secrets, 1), end->authenticator.secrets[end->authenticator.count++]);
 }
 
 static void hear(struct end *end, const struct buffer *said)
 {
     for (; end->heard < said->size; end->heard += PROOF_SIZE)
-        proof_receive(&end->proof, &end->prover, bytes_of(said->data + end->heard, PROOF_SIZE),
-                      &end->said);
+        auth_receive(&end->proof, &end->authenticator,
+                     bytes_of(said->data + end->heard, PROOF_SIZE), &end->said);
 }
 
 static void begin(const char *of_caller, const char *of_called)
 {
     end_init(&caller, of_caller);
     end_init(&called, of_called);
-    proof_begin(&caller.proof, &caller.prover, &caller.said);
+    auth_begin(&caller.proof, &caller.authenticator, &caller.said);
 }
 
 static bool settle(void)
@@ -63,7 +64,7 @@ START_TEST(the_first_is_proved_and_both_are_accepted)
     for (int a = 0; a < 5; a++)
         for (int b = 0; b < 5; b++) {
             begin(sets[a], sets[b]);
-            proof_begin(&called.proof, &called.prover, &called.said); /* both at once */
+            auth_begin(&called.proof, &called.authenticator, &called.said); /* both at once */
             ck_assert(settle() == (a > 0 && b > 0 && a - b <= 1 && b - a <= 1));
         }
 }
@@ -100,26 +101,26 @@ END_TEST
 
 START_TEST(a_ticket_is_good_once)
 {
-    char ticket[PROOF_TICKET_SIZE];
+    char ticket[AUTH_TICKET_SIZE];
     begin("on", "no");
     ck_assert(settle());
-    proof_make_ticket(&caller.proof, ticket);
-    ck_assert(proof_take_ticket(&called.proof, bytes_of(ticket, sizeof(ticket))));
-    ck_assert(!proof_take_ticket(&called.proof, bytes_of(ticket, sizeof(ticket))));
+    auth_make_ticket(&caller.proof, ticket);
+    ck_assert(auth_take_ticket(&called.proof, bytes_of(ticket, sizeof(ticket))));
+    ck_assert(!auth_take_ticket(&called.proof, bytes_of(ticket, sizeof(ticket))));
     ticket[15]++;
-    ck_assert(!proof_take_ticket(&called.proof, bytes_of(ticket, sizeof(ticket))));
+    ck_assert(!auth_take_ticket(&called.proof, bytes_of(ticket, sizeof(ticket))));
 }
 END_TEST
 
 START_TEST(tickets_may_overtake_each_other_within_a_window)
 {
-    char tickets[66][PROOF_TICKET_SIZE];
+    char tickets[66][AUTH_TICKET_SIZE];
     begin("o", "o");
     ck_assert(settle());
-    for (size_t i = 0; i < COUNT_OF(tickets); i++) proof_make_ticket(&caller.proof, tickets[i]);
+    for (size_t i = 0; i < COUNT_OF(tickets); i++) auth_make_ticket(&caller.proof, tickets[i]);
     for (int pass = 0; pass < 2; pass++)
         for (size_t i = COUNT_OF(tickets); i-- > 0;)
-            ck_assert(proof_take_ticket(&called.proof, bytes_of(tickets[i], PROOF_TICKET_SIZE)) ==
+            ck_assert(auth_take_ticket(&called.proof, bytes_of(tickets[i], AUTH_TICKET_SIZE)) ==
                       (pass == 0 && i >= 2));
 }
 END_TEST
@@ -129,12 +130,12 @@ START_TEST(rounds_for_the_password_are_told_apart)
     for (int is_same = 0; is_same < 2; is_same++) {
         end_init(&caller, "p");
         end_init(&called, is_same ? "p" : "q");
-        caller.proof.kind = called.proof.kind = PROOF_OF_PASSWORD;
-        proof_begin(&caller.proof, &caller.prover, &caller.said);
+        caller.proof.kind = called.proof.kind = AUTH_BY_PASSWORD;
+        auth_begin(&caller.proof, &caller.authenticator, &caller.said);
         ck_assert(settle() == is_same);
         for (size_t at = 0; at < called.said.size; at += PROOF_SIZE)
-            ck_assert(proof_kind_of(bytes_of(called.said.data + at, PROOF_SIZE)) ==
-                      PROOF_OF_PASSWORD);
+            ck_assert(auth_kind_of(bytes_of(called.said.data + at, PROOF_SIZE)) ==
+                      AUTH_BY_PASSWORD);
     }
 }
 END_TEST

@@ -6,28 +6,28 @@
 
 START_TEST(it_waits_until_those_who_were_answered_are_back_or_the_time_is_up)
 {
-    struct aof_gather gather = { 0 };
-    aof_gather_sync_begins(&gather, 0, 20);
-    aof_gather_sync_ended(&gather, MS, 50);
-    ck_assert(aof_gather_waits(&gather, MS + 1, 69));
-    ck_assert(!aof_gather_waits(&gather, MS + 1, 70));
-    ck_assert(!aof_gather_waits(&gather, 2 * MS, 50));
+    struct group_commit gather = { 0 };
+    group_commit_sync_begins(&gather, 0, 20);
+    group_commit_sync_ended(&gather, MS, 50);
+    ck_assert(group_commit_waits(&gather, MS + 1, 69));
+    ck_assert(!group_commit_waits(&gather, MS + 1, 70));
+    ck_assert(!group_commit_waits(&gather, 2 * MS, 50));
     /* Nobody came: the next time they are not waited for. */
-    aof_gather_sync_begins(&gather, 2 * MS, 50);
-    aof_gather_sync_ended(&gather, 3 * MS, 60);
-    ck_assert(!aof_gather_waits(&gather, 3 * MS, 60));
+    group_commit_sync_begins(&gather, 2 * MS, 50);
+    group_commit_sync_ended(&gather, 3 * MS, 60);
+    ck_assert(!group_commit_waits(&gather, 3 * MS, 60));
 }
 END_TEST
 
 START_TEST(neither_a_lone_writer_nor_a_quick_disk_waits)
 {
-    struct aof_gather gather = { 0 };
-    aof_gather_sync_begins(&gather, 0, 1);
-    aof_gather_sync_ended(&gather, MS, 1);
-    ck_assert(!aof_gather_waits(&gather, MS, 2));
-    aof_gather_sync_begins(&gather, MS, 20);
-    aof_gather_sync_ended(&gather, MS + MS / 10, 50);
-    ck_assert(!aof_gather_waits(&gather, MS + MS / 10, 50));
+    struct group_commit gather = { 0 };
+    group_commit_sync_begins(&gather, 0, 1);
+    group_commit_sync_ended(&gather, MS, 1);
+    ck_assert(!group_commit_waits(&gather, MS, 2));
+    group_commit_sync_begins(&gather, MS, 20);
+    group_commit_sync_ended(&gather, MS + MS / 10, 50);
+    ck_assert(!group_commit_waits(&gather, MS + MS / 10, 50));
 }
 END_TEST
 

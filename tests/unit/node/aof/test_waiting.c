@@ -15,7 +15,7 @@ static struct shell shell;
     ck_assert_ptr_nonnull(strstr(shell_ask(&shell, OPERATOR, "INFO persistence\r\n"), field "\r"   \
                                                                                             "\n"))
 
-#define UNSAFE                                                                                     \
+#define UNCOMMITTED                                                                                \
     "-IOERR The command was executed, but the write may not be on disk: the append only file "     \
     "could not be synced in time\r\n"
 #define MISCONF(why) "-MISCONF Errors writing to the AOF file: " why "\r\n"
@@ -124,11 +124,11 @@ START_TEST(held_replies_end_after_ten_seconds_each_in_its_place)
     shell_pass(&shell, 9900);
     HEARS(WRITER, "");
     shell_pass(&shell, 200);
-    HEARS(WRITER, UNSAFE "$1\r\nx\r\n" UNSAFE "$-1\r\n");
+    HEARS(WRITER, UNCOMMITTED "$1\r\nx\r\n" UNCOMMITTED "$-1\r\n");
     ASK(WRITER, "SET b 1", MISCONF("The disk does not answer"));
     shell_say(&shell, READER, "GET a\r\nGET b\r\n");
     shell_pass(&shell, 100);
-    HEARS(READER, UNSAFE "$-1\r\n");
+    HEARS(READER, UNCOMMITTED "$-1\r\n");
     stall(false);
     ASK(WRITER, "INCR a", ":2\r\n");
 }
@@ -185,7 +185,7 @@ START_TEST(replies_to_writes_that_the_kernel_does_not_take_end_after_ten_seconds
     shell_pass(&shell, 9900);
     HEARS(WRITER, "");
     shell_pass(&shell, 200);
-    HEARS(WRITER, UNSAFE UNSAFE "$1\r\n2\r\n" UNSAFE);
+    HEARS(WRITER, UNCOMMITTED UNCOMMITTED "$1\r\n2\r\n" UNCOMMITTED);
 }
 END_TEST
 

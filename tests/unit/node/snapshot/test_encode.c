@@ -77,25 +77,26 @@ static uint64_t mark_of_written(bool is_commands)
 }
 
 /* False: it was given up on the way. The press lags, as a thread does. */
-static bool draft_under_writes(struct writes *writes, const struct snapshot_options *options)
+static bool chunks_under_writes(struct writes *writes, const struct snapshot_options *options)
 {
     struct world *world = writes->world;
     struct sink sink = { .write = keep };
-    struct drafter *drafter = drafter_create(world->keyspace, options, &world->clock.wall_ms);
-    struct press *press = press_create(&sink, options);
+    struct snapshot_encoder *encoder =
+        snapshot_encoder_create(world->keyspace, options, &world->clock.wall_ms);
+    struct snapshot_writer *writer = snapshot_writer_create(&sink, options);
     bool is_read = false;
-    while (!is_read && writes_draw(writes, drafter_aside(drafter) > 0 ? 50 : 2000) != 0) {
+    while (!is_read && writes_draw(writes, snapshot_encoder_aside(encoder) > 0 ? 50 : 2000) != 0) {
         for (unsigned i = writes_draw(writes, 6); i > 0; i--) writes_step(writes);
-        set_aside += drafter_aside(drafter);
-        is_read = drafter_read(drafter, 1);
+        set_aside += snapshot_encoder_aside(encoder);
+        is_read = snapshot_encoder_read(encoder, 1);
         if (!is_read && writes_draw(writes, 20) != 0) continue;
-        struct draft part = { 0 };
-        draft_move(&part, drafter_draft(drafter), is_read ? SIZE_MAX : 1);
-        ensure(press_run(press, &part, writes_draw(writes, 4) == 0) == ERR_NONE);
+        struct chunks part = { 0 };
+        chunks_move(&part, snapshot_encoder_encode(encoder), is_read ? SIZE_MAX : 1);
+        ensure(snapshot_writer_run(writer, &part, writes_draw(writes, 4) == 0) == ERR_NONE);
     }
-    if (is_read) ensure(press_end(press) == ERR_NONE);
-    press_destroy(press);
-    drafter_destroy(drafter);
+    if (is_read) ensure(snapshot_writer_end(writer) == ERR_NONE);
+    snapshot_writer_destroy(writer);
+    snapshot_encoder_destroy(encoder);
     return is_read;
 }
 
@@ -116,7 +117,7 @@ START_TEST(a_snapshot_made_under_writes_loads_as_the_data_of_its_moment)
                                                 .is_commands = round % 4 == 3 };
             uint64_t wanted = mark_of_all(writes.world->keyspace, !options.is_commands);
             buffer_clear(&written);
-            if (!draft_under_writes(&writes, &options)) continue;
+            if (!chunks_under_writes(&writes, &options)) continue;
             ck_assert_msg(mark_of_written(options.is_commands) == wanted, "seed %ju, round %u",
                           (uintmax_t)seed, round);
             compared++;
@@ -144,27 +145,29 @@ static unsigned turns_waited(const char *lines)
     }
     struct snapshot_options options = { .is_commands = true, .has_keys = true };
     uint64_t wanted = mark_of_all(world->keyspace, false);
-    struct drafter *drafter = drafter_create(world->keyspace, &options, &world->clock.wall_ms);
-    struct draft *draft = drafter_draft(drafter);
+    struct snapshot_encoder *encoder =
+        snapshot_encoder_create(world->keyspace, &options, &world->clock.wall_ms);
+    struct chunks *chunks = snapshot_encoder_encode(encoder);
     struct session *other = world_session(world);
     unsigned turns = 0;
     world_feed(world, world->me, bytes_text(lines));
     for (size_t before = 0;; turns++) {
-        ck_assert_uint_lt(draft->size - before, 250000);
+        ck_assert_uint_lt(chunks->size - before, 250000);
         if (world->me->blocked.reason == BLOCK_NONE) break;
-        before = draft->size;
+        before = chunks->size;
         ck_assert_str_eq(world_ask_as(world, other, "SET small 1"), "+OK\r\n");
     }
     ck_assert_ptr_null(strchr(world_heard(world, world->me), '-'));
     garbage_destroy(keyspace_garbage_take(world->keyspace));
 
-    struct press *press = press_create(&(struct sink){ .write = keep }, &options);
-    ck_assert(drafter_read(drafter, SIZE_MAX));
-    ck_assert_int_eq(press_run(press, draft, false), ERR_NONE);
+    struct snapshot_writer *writer =
+        snapshot_writer_create(&(struct sink){ .write = keep }, &options);
+    ck_assert(snapshot_encoder_read(encoder, SIZE_MAX));
+    ck_assert_int_eq(snapshot_writer_run(writer, chunks, false), ERR_NONE);
     ck_assert_uint_eq(mark_of_written(true), wanted);
     buffer_fini(&written);
-    press_destroy(press);
-    drafter_destroy(drafter);
+    snapshot_writer_destroy(writer);
+    snapshot_encoder_destroy(encoder);
     world_destroy(world);
     return turns;
 }

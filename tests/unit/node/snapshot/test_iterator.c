@@ -18,8 +18,8 @@ static uint64_t seed_count = USUAL_SEEDS, seed_first = 1;
 /* ---- What a picture must say ---- */
 
 struct witness {
-    struct picture_encoder encoder;
-    struct picture *picture;  /* NULL: none is open */
+    struct snapshot_iterator_encoder encoder;
+    struct snapshot_iterator *iterator; /* NULL: none is open */
     struct number_map wanted; /* what has not come yet: mark of a value by the mark of its key */
     unsigned pieces_left;
     size_t mistakes;
@@ -27,7 +27,7 @@ struct witness {
     uint64_t keys_early;
 };
 
-static uint64_t mark_of_key(const struct picture_key *key)
+static uint64_t mark_of_key(const struct snapshot_iterator_key *key)
 {
     return hash_bytes(&(struct hash_key){ { key->db, key->slot } }, entry_key(key->entry));
 }
@@ -42,7 +42,8 @@ static void *mark_of_value(const struct entry *entry)
     return (void *)(uintptr_t)(mark | 1);
 }
 
-static size_t see_key(struct picture_encoder *encoder, const struct picture_key *key)
+static size_t see_key(struct snapshot_iterator_encoder *encoder,
+                      const struct snapshot_iterator_key *key)
 {
     struct witness *witness = CONTAINER_OF(encoder, struct witness, encoder);
     witness->mistakes +=
@@ -51,7 +52,8 @@ static size_t see_key(struct picture_encoder *encoder, const struct picture_key 
     return 20;
 }
 
-static bool see_piece(struct picture_encoder *encoder, const struct picture_key *key, bool is_first)
+static bool see_piece(struct snapshot_iterator_encoder *encoder,
+                      const struct snapshot_iterator_key *key, bool is_first)
 {
     struct witness *witness = CONTAINER_OF(encoder, struct witness, encoder);
     witness->mistakes += is_first != (witness->pieces_left == 0);
@@ -73,25 +75,27 @@ static void witness_open(struct witness *witness, struct writes *writes, bool mi
 
     struct keyspace_walk walk = { 0 };
     for (const struct entry *entry; (entry = keyspace_walk_next(keyspace, &walk)) != NULL;) {
-        struct picture_key key = { walk.db, walk.slot, entry };
+        struct snapshot_iterator_key key = { walk.db, walk.slot, entry };
         if (is_part && walk.slot == without) continue;
         number_map_put(&witness->wanted, mark_of_key(&key), mark_of_value(entry));
     }
     witness->encoder.key = see_key;
     witness->encoder.piece = writes_draw(writes, 4) > 0 ? see_piece : NULL;
-    struct picture_options options = { &witness->encoder, is_part ? slots : NULL, misses_changes };
-    witness->picture = picture_open(keyspace, &options);
-    witness->mistakes += picture_progress(witness->picture).keys != witness->wanted.count;
+    struct snapshot_iterator_options options = { &witness->encoder, is_part ? slots : NULL,
+                                                 misses_changes };
+    witness->iterator = snapshot_iterator_open(keyspace, &options);
+    witness->mistakes +=
+        snapshot_iterator_progress(witness->iterator).keys != witness->wanted.count;
 }
 
 static void witness_close(struct witness *witness)
 {
-    if (witness->picture == NULL) return;
-    witness->keys_early += picture_progress(witness->picture).keys_early;
-    picture_drop(witness->picture);
+    if (witness->iterator == NULL) return;
+    witness->keys_early += snapshot_iterator_progress(witness->iterator).keys_early;
+    snapshot_iterator_drop(witness->iterator);
     number_map_fini(&witness->wanted);
     witness->wanted = (struct number_map){ 0 };
-    witness->picture = NULL;
+    witness->iterator = NULL;
     witness->pieces_left = 0;
 }
 
@@ -100,11 +104,11 @@ static void witness_close(struct witness *witness)
 static void witness_step(struct witness *witness, struct writes *writes, bool misses_changes)
 {
     unsigned lot = writes_draw(writes, 200);
-    if (witness->picture == NULL) {
+    if (witness->iterator == NULL) {
         if (lot < 40) witness_open(witness, writes, misses_changes);
     } else if (lot == 0) {
         witness_close(witness);
-    } else if (lot < 100 && picture_read(witness->picture, lot < 4 ? SIZE_MAX : 1)) {
+    } else if (lot < 100 && snapshot_iterator_read(witness->iterator, lot < 4 ? SIZE_MAX : 1)) {
         witness->mistakes += witness->wanted.count;
         witness_close(witness);
     }
@@ -215,7 +219,7 @@ START_TEST(no_command_passes_a_fresh_picture_by)
             writes.world->clock.wall_ms++;
             changes += writes_run(&writes, write_forms[form]);
             writes.has_changed[form] = changes > 0;
-            ensure(picture_read(witness.picture, SIZE_MAX));
+            ensure(snapshot_iterator_read(witness.iterator, SIZE_MAX));
             ck_assert_msg(witness.mistakes + witness.wanted.count == 0, "%s", write_forms[form]);
             witness_close(&witness);
         }
@@ -243,7 +247,7 @@ START_TEST(a_table_may_shrink_to_nothing_and_grow_again_under_a_picture)
             else if (name % 2000 != 0)
                 keyspace_delete(keyspace, &access, &key);
         }
-        ck_assert(picture_read(witness.picture, SIZE_MAX));
+        ck_assert(snapshot_iterator_read(witness.iterator, SIZE_MAX));
         ck_assert_uint_eq(witness.mistakes + witness.wanted.count, 0);
         witness_close(&witness);
         world_destroy(writes.world);
@@ -258,7 +262,7 @@ START_TEST(a_picture_that_misses_changes_is_found_out)
 }
 END_TEST
 
-START_TEST(pictures_leave_nothing_behind)
+START_TEST(snapshot_iterators_leave_nothing_behind)
 {
     struct writes writes = { 0 };
     history(&writes, 2, false); /* what is allocated once a process */
@@ -278,7 +282,7 @@ int main(int argc, char **argv)
         no_command_passes_a_fresh_picture_by,
         a_table_may_shrink_to_nothing_and_grow_again_under_a_picture,
         a_picture_that_misses_changes_is_found_out,
-        pictures_leave_nothing_behind,
+        snapshot_iterators_leave_nothing_behind,
     };
     return run_tests("pictures", tests, COUNT_OF(tests), NULL, NULL);
 }

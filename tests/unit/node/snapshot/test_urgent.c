@@ -35,7 +35,7 @@ static uint64_t serving_ns;
 
 static uint64_t encoding_ns(void)
 {
-    return captures_look(shell.node).progress.keys_done * KEY_NS;
+    return snapshot_jobs_look(shell.node).progress.keys_done * KEY_NS;
 }
 
 static uint64_t ticks(void)

@@ -85,7 +85,7 @@ START_TEST(any_flipped_bit_of_what_was_synced_is_refused)
         struct reading reading = read_text(text.size);
         ck_assert_msg(reading.step == AOF_READ_DAMAGE && reading.damage.verdict == AOF_WAS_SYNCED,
                       "byte %zu, bit %zu", bit / 8, bit % 8);
-        ck_assert_uint_le(reading.damage.sound_size, bit / 8);
+        ck_assert_uint_le(reading.damage.valid_size, bit / 8);
         ((uint8_t *)text.data)[bit / 8] ^= 1 << bit % 8;
     }
 }
@@ -98,7 +98,7 @@ START_TEST(any_hole_in_the_last_write_takes_that_write_and_no_more)
             memset(text.data + last_batch_at + from, 0, size);
             struct reading reading = read_text(text.size);
             ck_assert(reading.step == AOF_READ_DAMAGE && reading.damage.verdict == AOF_TORN);
-            ck_assert_uint_eq(reading.damage.sound_size, last_batch_at);
+            ck_assert_uint_eq(reading.damage.valid_size, last_batch_at);
             memcpy(text.data + last_batch_at, BATCH.data, BATCH.size);
         }
     }
@@ -120,7 +120,7 @@ START_TEST(a_hole_inside_a_value_is_seen_in_a_write_that_no_sync_followed)
     for (size_t size = record_end + 1; size <= text.size; size++) {
         struct reading reading = read_text(size);
         ck_assert(reading.step == AOF_READ_DAMAGE && reading.damage.verdict == AOF_TORN);
-        ck_assert_uint_eq(reading.damage.sound_size, start);
+        ck_assert_uint_eq(reading.damage.valid_size, start);
     }
 }
 END_TEST
@@ -139,12 +139,12 @@ END_TEST
 
 static enum err upgrade(void)
 {
-    struct aof_home home = { .disk = memory_disk_disk(disk), .folder = "dir", .stem = "log" };
+    struct aof_home home = { .disk = memory_disk_disk(disk), .directory = "dir", .stem = "log" };
     struct aof_manifest manifest = { 0 };
     char why[AOF_REASON_SIZE];
     bool is_upgraded;
-    enum err err = disk_make_directory(home.disk, home.folder);
-    if (!err || err == ERR_EXISTS) err = aof_folder_open(&home, &manifest, &is_upgraded, why);
+    enum err err = disk_make_directory(home.disk, home.directory);
+    if (!err || err == ERR_EXISTS) err = aof_directory_open(&home, &manifest, &is_upgraded, why);
     ck_assert(err || manifest.count == 1); /* never "there is no log" */
     aof_manifest_fini(&manifest);
     return err;
