@@ -142,7 +142,7 @@ int main(int argc, char **argv)
     clock_gettime(CLOCK_MONOTONIC, &start);
     is_planted = arguments.given.plant != PLANT_NONE;
     ensure_on_failure(tell_seed);
-    uint64_t failures = 0, events = 0, ran = 0, by_evidence = 0, by_silence = 0;
+    uint64_t failures = 0, events = 0, ran = 0, by_evidence = 0, by_silence = 0, digest = 0;
     time_ms virtual_ms = 0;
     for (uint64_t i = 0; i < arguments.histories; i++) {
         struct history history;
@@ -155,6 +155,7 @@ int main(int argc, char **argv)
         virtual_ms += verdict.virtual_ms;
         by_evidence += verdict.replaced_by_evidence;
         by_silence += verdict.replaced_by_silence;
+        digest = digest * 31 + verdict.digest;
         ran++;
         if (verdict.is_kept) continue;
         failures++;
@@ -164,6 +165,7 @@ int main(int argc, char **argv)
     clock_gettime(CLOCK_MONOTONIC, &end);
     double seconds =
         (double)(end.tv_sec - start.tv_sec) + (double)(end.tv_nsec - start.tv_nsec) / 1e9;
+    printf("digest %016llx\n", (unsigned long long)digest);
     printf("%llu histories, %llu failed, %lld virtual seconds, %llu events in %.1f s\n",
            (unsigned long long)ran, (unsigned long long)failures, (long long)virtual_ms / 1000,
            (unsigned long long)events, seconds);

@@ -35,6 +35,7 @@ struct run {
     const char *expected;
 
     uint64_t histories, episodes, failed;
+    uint64_t digest; /* of all events of all histories: a refactoring must not change it */
     bool has_found_expected;
     struct ledger_counts counts;
 };
@@ -142,6 +143,7 @@ static void run_history(struct run *run, struct history_result *result)
         if (result->digest != digest) snprintf(result->why, sizeof(result->why), "two runs differ");
     }
     run->histories++;
+    run->digest = run->digest * 31 + result->digest;
     run->episodes += result->episodes;
     run->counts.acknowledged += result->counts.acknowledged;
     run->counts.confirmed += result->counts.confirmed;
@@ -209,6 +211,7 @@ int main(int count, char **words)
     if (run.minutes > 0 && !run.has_seed) run.plan.seed = (uint64_t)clock_wall_ms();
     signal(SIGABRT, on_crash);
     run_seeds(&run);
+    printf("digest %016llx\n", (unsigned long long)run.digest);
     print_totals(&run);
     return run.expected != NULL ? !run.has_found_expected : run.failed > 0;
 }
