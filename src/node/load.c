@@ -13,6 +13,7 @@
 #include "node/core/data.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
+#include "node/node.h"
 #include "node/repl/follow.h"
 #include "node/snapshot/snapshots.h"
 #include <stdio.h>

@@ -535,6 +535,11 @@ const struct config *node_config(const struct node *node)
     return node->config;
 }
 
+uint16_t node_saved_bus_port(const struct node *node)
+{
+    return node->bus->saved_port;
+}
+
 char node_role_letter(const struct node *node)
 {
     return node_is_replica(node) ? 'S' : 'M';

@@ -13,6 +13,7 @@
 #include "cluster/view.h"
 #include "node/core/state.h"
 #include "node/load.h"
+#include "node/node.h"
 #include "node/snapshot/snapshots.h"
 #include "repl/replica.h"
 #include <stdio.h>

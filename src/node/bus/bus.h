@@ -5,7 +5,7 @@
 #include "base/number_list.h"
 #include "base/number_map.h"
 #include "cluster/orders.h"
-#include "node/node.h"
+#include "node/core/shell.h"
 
 struct link;
 

@@ -154,8 +154,3 @@ void nodes_conf_note_port(struct node *node, struct bytes text)
         node->bus->saved_port = conf.nodes[conf.myself].address.bus_port;
     conf_fini(&conf);
 }
-
-uint16_t node_saved_bus_port(const struct node *node)
-{
-    return node->bus->saved_port;
-}

@@ -3,7 +3,7 @@
 #define EIR_NODE_CLIENTS_CLIENTS_H
 
 #include "base/list.h"
-#include "node/node.h"
+#include "node/core/shell.h"
 
 struct engine_input;
 struct link;

@@ -2,7 +2,7 @@
 #ifndef EIR_NODE_CORE_EFFECTS_H
 #define EIR_NODE_CORE_EFFECTS_H
 
-#include "node/node.h"
+#include "node/core/shell.h"
 
 /* A line of the node's history. */
 struct trace_event {

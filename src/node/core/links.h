@@ -9,7 +9,7 @@
 #include "base/number_list.h"
 #include "base/output.h"
 #include "cluster/cluster.h"
-#include "node/node.h"
+#include "node/core/shell.h"
 
 struct session;
 struct follower;

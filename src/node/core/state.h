@@ -11,8 +11,8 @@
 #include "engine/call.h"
 #include "node/clients/clients.h"
 #include "node/core/links.h"
+#include "node/core/shell.h"
 #include "node/core/turns.h"
-#include "node/node.h"
 
 #define NODE_MAGIC 0x6e6f6465u
 

@@ -4,11 +4,11 @@
 #define EIR_NODE_MIGRATE_MIGRATE_H
 
 #include "engine/wait/migration_locks.h"
+#include "node/core/shell.h"
 #include "node/migrate/ask_barrier.h"
 #include "node/migrate/jobs.h"
 #include "node/migrate/keys.h"
 #include "node/migrate/quiesce.h"
-#include "node/node.h"
 
 struct moves {
     struct holds holds;

@@ -2,7 +2,7 @@
 #ifndef EIR_NODE_MIGRATE_OUTBOUND_H
 #define EIR_NODE_MIGRATE_OUTBOUND_H
 
-#include "node/node.h"
+#include "node/core/shell.h"
 
 /* Its link takes output at once. Who finds no link under the number knows that it is lost. */
 connection_number target_connect(struct node *node, const char *host, uint16_t port);

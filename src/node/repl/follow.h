@@ -3,7 +3,7 @@
 #define EIR_NODE_REPL_FOLLOW_H
 
 #include "cluster/codec/types.h"
-#include "node/node.h"
+#include "node/core/shell.h"
 #include "node/repl/login.h"
 
 struct link;

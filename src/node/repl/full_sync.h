@@ -2,7 +2,7 @@
 #ifndef EIR_NODE_REPL_FULL_SYNC_H
 #define EIR_NODE_REPL_FULL_SYNC_H
 
-#include "node/node.h"
+#include "node/core/shell.h"
 #include "persist/snapshot.h"
 #include "repl/primary.h"
 

@@ -3,7 +3,7 @@
 #ifndef EIR_NODE_SNAPSHOT_SNAPSHOTS_H
 #define EIR_NODE_SNAPSHOT_SNAPSHOTS_H
 
-#include "node/node.h"
+#include "node/core/shell.h"
 #include "node/repl/full_sync.h"
 #include "node/snapshot/job.h"
 #include "persist/snapshot.h"

@@ -1,0 +1,179 @@
+/* The plain values that pass between a node and its shell: options, inputs and effects.
+ *
+ * The shell gets them through node/node.h, which declares the calls that take them. */
+#ifndef EIR_NODE_CORE_SHELL_H
+#define EIR_NODE_CORE_SHELL_H
+
+#include "base/certificates.h"
+#include "base/close_cause.h"
+#include "base/disk.h"
+#include "base/output.h"
+#include "config/config.h"
+#include "node/core/job.h"
+
+struct command;
+struct node;
+struct lease_grant;
+
+/* Numbers of connections are given out by the node: the low CONNECTION_PLACE_BITS are a place in
+ * dense tables on both sides, the rest says how often the place was used. 0 is none. */
+typedef uint64_t connection_number;
+#define CONNECTION_PLACE_BITS 20
+#define CONNECTION_PLACE_MASK ((1u << CONNECTION_PLACE_BITS) - 1)
+
+enum connection_kind {
+    CONNECTION_CLIENT,  /* accepted on a client port; replicas of ours are clients too */
+    CONNECTION_BUS,     /* accepted on the bus port, or made to a peer's */
+    CONNECTION_PRIMARY, /* made to our primary's client port */
+    CONNECTION_TARGET,  /* made to the client port of a server that keys move to */
+};
+
+struct endpoint_names {
+    char remote_ip[46];
+    char local_ip[46];
+    uint16_t remote_port;
+    uint16_t local_port;
+    bool is_unix; /* remote_ip and local_ip hold nothing then */
+    bool is_tls;
+    int fd; /* only printed (CLIENT LIST) */
+};
+
+struct node_clock {
+    time_ms now_ms;  /* CLOCK_BOOTTIME: counts suspended time */
+    time_ms wall_ms; /* Unix time */
+    time_us rest_us; /* what wall_ms leaves out of it */
+};
+
+enum node_input_type {
+    NODE_RECEIVED,      /* bytes of a connection; borrowed for this call */
+    NODE_CONNECTED,     /* a connection made by NODE_CONNECT is up; names. On the bus, its TLS
+                           handshake is still to come, and what is written waits for that */
+    NODE_SECURED,       /* an accepted one, or one of the bus, has finished its TLS handshake;
+                           bytes: the users that its certificate names, a zero behind each */
+    NODE_ENDED,         /* a client sends no more, and may still read; the node closes it */
+    NODE_CLOSED,        /* the connection is gone, or never came up; cause */
+    NODE_RESOLVED,      /* token, addresses */
+    NODE_SIGNAL,        /* count: enum node_signal */
+    NODE_GAP,           /* the process was stopped or the machine slept: count is milliseconds */
+    NODE_LISTENER_LOST, /* one of the server's own was closed from outside */
+    NODE_APPLIED, /* answer to NODE_APPLY; count: 0 done, else the enum config_area that failed */
+    NODE_RAN,     /* answer to NODE_RUN; work: adopted */
+};
+
+struct node_input {
+    enum node_input_type type;
+    connection_number connection;
+    struct bytes bytes;
+    size_t count;
+    enum close_cause cause;
+    uint32_t token;
+    const struct endpoint_names *names;
+    const char (*addresses)[46];
+    struct node_job *work;
+};
+
+enum node_effect_type {
+    NODE_SEND,          /* output of the connection has bytes: send what node_output shows */
+    NODE_CONNECT,       /* connection, kind, host, port: answer NODE_CONNECTED or NODE_CLOSED */
+    NODE_CLOSE,         /* at once; no NODE_CLOSED follows */
+    NODE_CLOSE_FLUSHED, /* when its output is sent, or fails to be: NODE_CLOSED follows then */
+    NODE_HOLD,          /* do not read from it until NODE_UNHOLD */
+    NODE_UNHOLD,
+    NODE_PREFER,  /* what it sends is heard first: others depend on it */
+    NODE_RESPOND, /* connection, seat, first: the node has forgotten it. Send `first` and serve it
+                  by bus/heartbeat_links.h, also during turns. Both are owned by who performs it */
+    NODE_RESOLVE, /* token, host: answer NODE_RESOLVED */
+    NODE_FREE,    /* garbage: free off-thread */
+    NODE_TOUCH,   /* region: slabs_touch() off-thread, at the lowest priority */
+    NODE_RUN,     /* work, owned by who performs it: see job.h; answer NODE_RAN */
+    NODE_APPLY,   /* listeners or directory changed: do what node_config now says; count: mask
+                     of enum config_area; answer NODE_APPLIED */
+    NODE_STALL,   /* stand still for count milliseconds (DEBUG SLEEP) */
+    NODE_EXIT,    /* count: the exit code, or NODE_RESTARTS: the program is to be run again.
+                     Everything that must be saved is saved */
+};
+
+#define NODE_RESTARTS 1000
+enum node_signal { NODE_TERMINATE, NODE_INTERRUPT };
+
+struct node_effect {
+    enum node_effect_type type;
+    connection_number connection;
+    enum connection_kind kind;
+    char host[256]; /* CONNECT: address or name; RESOLVE: name */
+    uint16_t port;
+    uint32_t token;
+    int count;
+    void *garbage;
+    void (*garbage_free)(void *garbage);
+    void *region;
+    struct lease_grant *grant;
+    struct buffer first;
+    struct node_job *work;
+};
+
+struct node_effects {
+    struct node_effect *items; /* owned */
+    size_t count;
+    size_t capacity;
+};
+
+void node_effects_init(struct node_effects *effects);
+void node_effects_clear(struct node_effects *effects);
+void node_effects_fini(struct node_effects *effects);
+
+/* What the operating system says of this process: only printed, by INFO. */
+struct node_measures {
+    size_t resident_bytes;
+    time_us cpu_user_us, cpu_system_us;
+    time_us cpu_user_children_us, cpu_system_children_us;
+};
+
+/* Commands that a node is given from outside. */
+struct node_rows {
+    const struct command *rows; /* closed by a row without a name */
+    /* Makes what stands in their place where there is no cluster; the node frees it. NULL: they
+     * are the same there. */
+    struct command *(*create_alone)(void);
+};
+
+/* Open files besides connections: logs, snapshots, listeners and the like. */
+#define NODE_FILES_RESERVED 32
+
+struct node_options {
+    struct config *config;        /* adopted */
+    struct disk *disk;            /* borrowed; outlives the node */
+    const struct node_rows *rows; /* closed by one without rows; NULL: none (admin/admin.h) */
+    uint64_t seed;                /* entropy of this start */
+    uint64_t (*entropy)(void);    /* bits that nobody can guess: ACL GENPASS; may be NULL */
+    uint64_t (*ticks)(void);      /* nanoseconds from anywhere: only measures and ends turns */
+    void (*measure)(struct node_measures *measures); /* NULL: all zero */
+    /* Asks for room for so many open files; answers how many there may be. NULL: any number. */
+    size_t (*raise_files)(size_t wanted);
+    /* Stands still, where a test tool asks for it. NULL: takes no time. */
+    void (*wait_us)(time_us duration_us);
+    /* Between the pieces of a snapshot, on any thread: others may have the core. May be NULL. */
+    void (*give_way)(void);
+    /* Called now and then while a turn takes long but is no hang. NULL: nobody wants to know. */
+    void (*goes_on)(void *shell);
+    void *shell;
+    const char *system;                      /* "Linux 6.1.0 x86_64"; printed */
+    const char *loop;                        /* name of the loop's back end; printed */
+    const char *manager;                     /* the service manager; printed */
+    uint64_t boot_id;                        /* changes when the machine boots; 0: unknown */
+    long process_id;                         /* printed */
+    const struct certificates *certificates; /* borrowed; printed. NULL: there are none */
+    const char *executable;
+    const char *config_path; /* absolute, or empty */
+    size_t memory_total;     /* of the machine, or what its container allows */
+    bool is_contained;       /* that is less than the machine has */
+    bool plants_kept_id;     /* for the simulator: a restarted primary continues its old id */
+};
+
+/* The time since the last mark was spent on this part of the turn; INFO names the longest part of
+ * the longest turn. */
+void node_mark(struct node *node, const char *part);
+/* The effects are done. */
+void node_turn_done(struct node *node);
+
+#endif
