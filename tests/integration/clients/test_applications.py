@@ -8,8 +8,8 @@ import unittest
 
 import eirtest
 from eirtest import wait_until
-from test_client_node import HERE, modules
-from test_client_python import redis
+from node_libraries import SCRIPTS, modules
+from python_library import redis
 
 APPLICATIONS = {"bullmq": "6.9.0", "bull": "4.16.5", "redlock": "4.2.0",
                 "rate-limiter-flexible": "11.6.2", "redis-semaphore": "5.8.0"}
@@ -35,7 +35,8 @@ class OfNode(eirtest.TestCase):
         if folder is None:
             self.skipTest("skipped: npm, or its registry, is missing")
         process = subprocess.Popen(
-            ["node", os.path.join(HERE, "applications.js"), kind, *(str(s.port) for s in servers)],
+            ["node", os.path.join(SCRIPTS, "applications.js"), kind,
+             *(str(s.port) for s in servers)],
             env=dict(os.environ, NODE_PATH=os.path.join(folder, "node_modules")),
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.addCleanup(process.kill)

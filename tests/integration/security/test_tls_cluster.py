@@ -10,14 +10,14 @@ from unittest import mock
 
 import darkness
 import eirtest
-import test_client_node
+from node_libraries import NodeClientTests
 from certificates import context_of
 from eirtest import Writer, wait_until
 from encrypted import ClusterCase, epochs
 from resp_client import Client, key_in_slot
 
 
-class NodeClients(ClusterCase, test_client_node.NodeClients):
+class NodeClients(NodeClientTests, ClusterCase):
     def start_cluster(self):
         files = json.dumps([self.authority.ca, *self.authority.identity])
         self.enterContext(mock.patch.dict(os.environ, TLS_FILES=files))

@@ -6,7 +6,7 @@ import unittest
 import darkness
 import eirtest
 from eirtest import wait_until
-from test_client_node import modules
+from node_libraries import modules
 
 MODULES = modules()  # while there is a network
 needs_cables = unittest.skipUnless(darkness.enter_own_network(), "no namespaces or nftables here")

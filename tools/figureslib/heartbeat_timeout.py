@@ -2,7 +2,6 @@
 import argparse
 import contextlib
 import glob
-import importlib
 import itertools
 import os
 import random
@@ -16,6 +15,7 @@ from typing import Any, Callable
 
 import darkness
 import eirtest
+import node_libraries
 
 LONG_S = 20
 
@@ -40,8 +40,7 @@ def _leave_network() -> None:
 
 
 def _replacements(fault: Any, rounds: int) -> dict[str, Any]:
-    sys.path.append(os.path.join(eirtest.ROOT, "tests", "integration"))
-    modules = importlib.import_module("test_client_node").modules()
+    modules = node_libraries.modules()
     _leave_network()
     with darkness.wired_cluster() as cluster, darkness.writers(cluster, modules) as wait:
         return {"writers": "python3-redis" + (", ioredis" if modules else ""),

@@ -1,4 +1,4 @@
-"""ioredis and node-redis: a cluster, all its slots, the death of a primary and its return."""
+"""The client libraries of Node.js in tests: their installation, and a client process."""
 import fcntl
 import json
 import os
@@ -11,7 +11,7 @@ import zlib
 import eirtest
 from eirtest import wait_until
 
-HERE = os.path.dirname(os.path.abspath(__file__))
+SCRIPTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "node")
 LIBRARIES = ("ioredis@5", "redis@5")
 
 
@@ -45,7 +45,8 @@ class NodeProcess:
     def __init__(self, library, folder, keys_file, ports):
         environment = dict(os.environ, NODE_PATH=os.path.join(folder, "node_modules"))
         self.process = subprocess.Popen(
-            ["node", os.path.join(HERE, "node_client.js"), library, keys_file, *map(str, ports)],
+            ["node", os.path.join(SCRIPTS, "node_client.js"), library, keys_file,
+             *map(str, ports)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             env=environment)
         self.lines, self.count = [], 0
@@ -90,7 +91,9 @@ class NodeProcess:
         self.process.stdout.close()
 
 
-class NodeClients(eirtest.TestCase):
+class NodeClientTests:
+    """Tests to mix into an eirtest.TestCase: each library outlives the crash of a primary."""
+
     def start_client(self, library, cluster):
         folder = modules()
         if folder is None:
@@ -126,7 +129,3 @@ class NodeClients(eirtest.TestCase):
 
     def test_node_redis(self):
         self.death_and_return("redis", recovers_alone=True)
-
-
-if __name__ == "__main__":
-    eirtest.main()

@@ -9,7 +9,7 @@ import tempfile
 
 import eirtest
 from eirtest import wait_until
-from test_client_node import HERE, modules
+from node_libraries import SCRIPTS, modules
 
 try:
     import redis.cluster
@@ -59,7 +59,7 @@ class Clients(Case):
 
     def node_client(self, library, mode, ports):
         process = self.enterContext(subprocess.Popen(
-            ["node", os.path.join(HERE, "users_client.js"), library, mode, *map(str, ports)],
+            ["node", os.path.join(SCRIPTS, "users_client.js"), library, mode, *map(str, ports)],
             env=dict(os.environ, NODE_PATH=os.path.join(modules(), "node_modules")),
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
         self.addCleanup(process.kill)

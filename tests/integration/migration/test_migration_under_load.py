@@ -6,10 +6,10 @@ import os
 
 import eirtest
 from eirtest import wait_until
-from figures_moves import moves_with_kills
+from migration_kills import moves_with_kills
 from slot_moves import move, reshard, wait_whole
-from test_client_node import NodeProcess, modules
-from test_client_python import LibraryWriter, redis
+from node_libraries import NodeProcess, modules
+from python_library import LibraryWriter, redis
 
 
 class UnderLoad(eirtest.TestCase):

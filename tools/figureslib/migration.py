@@ -5,6 +5,7 @@ import argparse
 import contextlib
 import itertools
 import json
+import os
 import random
 import signal
 import statistics
@@ -15,9 +16,9 @@ from typing import Any, Callable, Iterator
 
 import eirtest
 from eirtest import Cluster, Server, wait_until
-from slot_moves import ENDS, Appender, begin, jobs, reshard, wait_state, wait_whole
+from migration_kills import SLOTS, moves_with_kills
+from slot_moves import ENDS, begin, jobs, reshard, wait_state, wait_whole
 
-SLOTS = 1000
 VALUE = "v" * 100
 BATCH = 100  # writes in one pipeline
 Figure = dict[str, Any]
@@ -78,8 +79,9 @@ def write_until_told(port: int, rate: int, size: int, count: int) -> None:
 
 
 def timed(work: Callable[[], bool], source: Server, rate: int, size: int, count: int) -> Figure:
-    with subprocess.Popen([sys.executable, __file__, *map(str, (source.port, rate, size, count))],
-                          stdout=subprocess.PIPE) as load:
+    with subprocess.Popen([sys.executable, "-B", "-m", __name__,
+                           *map(str, (source.port, rate, size, count))],
+                          cwd=os.path.join(eirtest.ROOT, "tools"), stdout=subprocess.PIPE) as load:
         assert load.stdout
         load.stdout.readline()
         try:
@@ -147,71 +149,13 @@ def figure_reshard(arguments: argparse.Namespace) -> Figure:
 
 # ---- kills ----
 
-def kill_and_restart(cluster: Cluster, victim: Server, chance: random.Random) -> None:
-    victim.kill()
-    time.sleep(chance.uniform(0, 0.4))  # it returns before its replica has taken over, or after
-    victim.start()
-    wait_until(lambda: all(job["state"] in ENDS for node in cluster.nodes for job in jobs(node)))
-    wait_whole(cluster)
-
-
-def move_to(cluster: Cluster, home: int, during: Callable[[Server, Server], None]) -> None:
-    """Until the slots are with the owner of the slot `home`; the first try is disturbed."""
-    tries = 0
-
-    def is_there() -> bool:
-        nonlocal tries
-        source, target = cluster.primary_of(0), cluster.primary_of(home)
-        if source is not target:
-            begin(source, target, 0, SLOTS - 1)
-            tries += 1
-            if tries == 1:
-                during(source, target)
-            wait_until(lambda: all(job["state"] in ENDS for job in jobs(source)))
-        return source is target
-    wait_until(is_there, 30, "the slots have moved")
-    wait_whole(cluster)
-
-
-def moves_with_kills(cluster: Cluster, rounds: int, is_within: bool, seed: int) -> Figure:
-    """There and back so many times, with a kill -9 behind each move or within it."""
-    chance = random.Random(seed)
-    states: dict[str, int] = {}
-
-    def disturb(source: Server, target: Server) -> None:
-        if not is_within:
-            return
-        moments = ["snapshotting", "replicating", "failover-paused", "failover-granted"]
-        wanted = moments[chance.randrange(len(moments)):] + list(ENDS)
-        state = ""
-        with source.client() as client:
-            while state not in wanted:
-                row = client.call("CLUSTER", "GETSLOTMIGRATIONS")[0]
-                state = row[row.index(b"state") + 1].decode()
-        states[state] = states.get(state, 0) + 1
-        kill_and_restart(cluster, chance.choice([source, target]), chance)
-
-    writers = [Appender(cluster, range(SLOTS), "log%d%d" % (is_within, i)) for i in range(2)]
-    with writers[0], writers[1]:
-        for number, home in enumerate([6000, SLOTS] * rounds):
-            progress("move %d of %d" % (number + 1, 2 * rounds))
-            writers[number % 2].wait_progress()
-            move_to(cluster, home, disturb)
-            if not is_within:
-                victim = chance.choice([cluster.primary_of(0), chance.choice(cluster.nodes)])
-                kill_and_restart(cluster, victim, chance)
-    missing, doubled = map(sum, zip(*(writer.audit() for writer in writers)))
-    return {"kills": 2 * rounds, "confirmed": sum(writer.count for writer in writers),
-            "missing": missing, "doubled": doubled, **states}
-
-
 def figure_moves_kills(arguments: argparse.Namespace) -> Figure:
     rounds = arguments.rounds or 20
     result: Figure = {"seed": random.randrange(1 << 30)}
     for name, times in (("between", rounds), ("within", (rounds + 1) // 2)):
         with filled_cluster(eirtest.eir_server(), arguments.keys or 0) as cluster:
             result["kills %s the moves" % name] = moves_with_kills(cluster, times, name == "within",
-                                                                   result["seed"])
+                                                                   result["seed"], progress)
     return result
 
 

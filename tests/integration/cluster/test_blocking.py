@@ -5,7 +5,7 @@ import os
 import signal
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import eirtest  # noqa: E402
 from eirtest import wait_until  # noqa: E402
 from resp_client import ReplyError  # noqa: E402

@@ -4,43 +4,13 @@ system calls, on a machine without IPv6 or /proc.
 Each place is a few lines of shell in front of the server's own command line. Those that need the
 rights of root to be made are skipped without them."""
 import os
-import subprocess
-import tempfile
 import unittest
 
 import eirtest
 from eirtest import wait_until
-from places import Place, may_unshare
+from environments import Place, may_unshare
+from syscall_filters import OWN_UNIT, SANDBOX, needs_filters, write_unit
 
-
-SANDBOX = os.path.join(eirtest.ROOT, "tests", "lib", "sandbox.py")
-
-# What the service unit says that Debian ships for valkey-server, as far as a filter can be set.
-UNIT = """
-MemoryDenyWriteExecute=true
-RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX
-SystemCallFilter=@system-service
-SystemCallFilter=~ @privileged @resources
-"""
-# And what that of our own package says.
-OWN_UNIT = os.path.join(eirtest.ROOT, "packaging", "debian", "service.in")
-
-
-def write_unit(folder):
-    path = os.path.join(folder, "eir.service")
-    with open(path, "w", encoding="utf-8") as file:
-        file.write(UNIT)
-    return path
-
-
-def may_filter():
-    """The Python of the system has what sandbox.py needs, whatever Python runs this."""
-    with tempfile.TemporaryDirectory() as folder:
-        done = subprocess.run([SANDBOX, write_unit(folder), "--", "true"], check=False)
-    return done.returncode == 0
-
-
-needs_filters = unittest.skipUnless(may_filter(), "skipped: no filters can be set here")
 needs_root = unittest.skipUnless(may_unshare(), "skipped: no namespaces can be made here")
 
 

@@ -3,7 +3,7 @@ import os
 import subprocess
 
 import eirtest
-from test_client_node import HERE, modules
+from node_libraries import SCRIPTS, modules
 
 TYPES = ("list", "hash", "set", "zset", "stream", "hyperloglog", "geo", "sort", "transaction")
 
@@ -12,7 +12,7 @@ class NodeTour(eirtest.TestCase):
     def tour(self, library, kind, ports):
         folder = modules()
         environment = dict(os.environ, NODE_PATH=os.path.join(folder, "node_modules"))
-        words = ["node", os.path.join(HERE, "types_tour.js"), library, kind, *map(str, ports)]
+        words = ["node", os.path.join(SCRIPTS, "types_tour.js"), library, kind, *map(str, ports)]
         result = subprocess.run(words, env=environment, capture_output=True, text=True, check=False,
                                 timeout=60 * eirtest.PATIENCE)
         self.assertEqual(result.stdout.split("\n")[:-1], ["done " + name for name in TYPES],

@@ -13,7 +13,7 @@ from eirtest import wait_until
 from encrypted import EncryptedCase
 from pages import ask
 from resp_client import Client, encode
-from test_client_node import modules
+from node_libraries import modules
 
 # Prints, for each identity, what ioredis and node-redis get for a PING.
 NODE_PINGS = """

@@ -1,0 +1,11 @@
+"""ioredis and node-redis: a cluster, all its slots, the death of a primary and its return."""
+import eirtest
+from node_libraries import NodeClientTests
+
+
+class NodeClients(NodeClientTests, eirtest.TestCase):
+    pass
+
+
+if __name__ == "__main__":
+    eirtest.main()
