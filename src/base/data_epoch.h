@@ -1,8 +1,8 @@
 /* The epoch of a data set: which primary of which shard wrote to it last.
  *
  * Replication offsets order the states of one history only. The epoch orders the histories of a
- * shard (docs/design.md, 10). It travels in the replication stream, in snapshots and in the AOF,
- * all three in the text form of this file:
+ * shard (docs/internals/design.md, 10). It travels in the replication stream, in snapshots and in
+ * the AOF, all three in the text form of this file:
  *
  *   EPOCH[:RESTART][ SHARD-ID]
  */

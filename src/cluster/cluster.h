@@ -1,4 +1,5 @@
-/* One node's part in the cluster, as a pure state machine over virtual time (docs/design.md, 2).
+/* One node's part in the cluster, as a pure state machine over virtual time
+ * (docs/internals/design.md, 2).
  *
  * Events and the time go in, effects come out in the order in which they must be done. It runs
  * unchanged in production, in the wide simulator and inside node/ in the deep one. */

@@ -20,7 +20,7 @@
 
 #define ENGINE_MAGIC 0xe9619e00u
 
-/* A turn ends after so long although commands are left: docs/design.md, 4. */
+/* A turn ends after so long although commands are left: docs/internals/design.md, 4. */
 #define TURN_BUDGET_NS 1000000
 /* By then it ends although some sessions had no slice in it: the cluster must be heard. */
 #define TURN_LIMIT_NS 3000000

@@ -1,5 +1,5 @@
-/* What must hold in the world (docs/design.md, 18): checked at each packet, save, write and
- * promotion that could break it, and on the whole once a virtual second. */
+/* What must hold in the world (docs/internals/design.md, 18): checked at each packet, save, write
+ * and promotion that could break it, and on the whole once a virtual second. */
 #include "sim/world.h"
 
 #include "base/hash.h"

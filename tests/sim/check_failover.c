@@ -1,4 +1,4 @@
-/* How long the slots of a dead primary may be without an owner (docs/design.md, 1): it is
+/* How long the slots of a dead primary may be without an owner (docs/internals/design.md, 1): it is
  * replaced within 1 s of hard evidence, within one and a half node time-outs and 2 s of silence.
  *
  * That is promised while somebody can keep it. The clock of a vacancy runs as long as all of these

@@ -536,7 +536,7 @@ def check_tour(tree: Tree) -> Iterator[Problem]:
     yield from check_names(tree, "src/README.md")
 
 
-DESIGN = "docs/design.md"
+DESIGN = "docs/internals/design.md"
 # Wherever the line of the comment breaks.
 _CITED = re.compile(r"design\.md,?[\s*]+(\d+)")
 

@@ -172,7 +172,7 @@ class Rules(unittest.TestCase):
         self.expect(dict(files, **{"src/README.md": "`base/b.c`\n"}), "no file is called base/b.c")
 
     def test_every_section_that_is_cited_exists(self) -> None:
-        page = "docs/design.md"  # apart from the numbers: this file is checked, too
+        page = "docs/internals/design.md"  # apart from the numbers: this file is checked, too
         files = {"src/base/a.c": "/* A file (%s, 2).\n *\n * More (%s,\n * 1). */\n" % (page, page),
                  page: "# Design\n\n## 1. One\n\n## 2. Two: `base/a.c`\n"}
         self.expect_none(files)

@@ -1,4 +1,4 @@
-/* Election: a replica stands for its failed primary (docs/design.md, 10). */
+/* Election: a replica stands for its failed primary (docs/internals/design.md, 10). */
 #ifndef EIR_CLUSTER_ELECTION_ELECTION_H
 #define EIR_CLUSTER_ELECTION_ELECTION_H
 

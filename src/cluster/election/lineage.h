@@ -1,5 +1,5 @@
 /* Lineage: an owner of slots that starts without its data must not destroy the shard
- * (docs/design.md, 12). */
+ * (docs/internals/design.md, 12). */
 #ifndef EIR_CLUSTER_ELECTION_LINEAGE_H
 #define EIR_CLUSTER_ELECTION_LINEAGE_H
 

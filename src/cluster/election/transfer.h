@@ -1,5 +1,5 @@
 /* The change of owner at the end of CLUSTER MIGRATESLOTS, and config epochs that need votes. The
- * protocol and why it is safe: docs/design.md, 10. */
+ * protocol and why it is safe: docs/internals/design.md, 10. */
 #ifndef EIR_CLUSTER_ELECTION_TRANSFER_H
 #define EIR_CLUSTER_ELECTION_TRANSFER_H
 

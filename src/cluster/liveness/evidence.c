@@ -1,5 +1,5 @@
-/* Hard evidence that a process is dead (docs/design.md, 8): its links broke from its side and
- * nobody listens on its port any more.
+/* Hard evidence that a process is dead (docs/internals/design.md, 8): its links broke from its side
+ * and nobody listens on its port any more.
  *
  * All of it must hold: links with this incarnation were up in this run; none is open now in
  * either direction; the peer closed at least one; two connects at least 30 ms apart were refused.

@@ -1,4 +1,4 @@
-/* Light heartbeats between voters, on links of their own (docs/design.md, 8). */
+/* Light heartbeats between voters, on links of their own (docs/internals/design.md, 8). */
 #ifndef EIR_CLUSTER_LIVENESS_HEARTBEAT_H
 #define EIR_CLUSTER_LIVENESS_HEARTBEAT_H
 

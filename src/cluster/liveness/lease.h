@@ -1,4 +1,4 @@
-/* The lease: a stale primary stops before its successor can start (docs/design.md, 9). */
+/* The lease: a stale primary stops before its successor can start (docs/internals/design.md, 9). */
 #ifndef EIR_CLUSTER_LIVENESS_LEASE_H
 #define EIR_CLUSTER_LIVENESS_LEASE_H
 

@@ -1,4 +1,5 @@
-/* The voter's side of the lease: to whom it is bound, and for how long (docs/design.md, 9). */
+/* The voter's side of the lease: to whom it is bound, and for how long
+ * (docs/internals/design.md, 9). */
 #ifndef EIR_CLUSTER_LIVENESS_PROMISE_H
 #define EIR_CLUSTER_LIVENESS_PROMISE_H
 

@@ -1,4 +1,5 @@
-/* Whether a primary has a replica that is current and could take over (docs/design.md, 8). */
+/* Whether a primary has a replica that is current and could take over
+ * (docs/internals/design.md, 8). */
 #ifndef EIR_CLUSTER_LIVENESS_SUCCESSOR_H
 #define EIR_CLUSTER_LIVENESS_SUCCESSOR_H
 

@@ -1,4 +1,5 @@
-/* Formation: fresh nodes find each other by seeds and agree on one plan (docs/design.md, 11). */
+/* Formation: fresh nodes find each other by seeds and agree on one plan
+ * (docs/internals/design.md, 11). */
 #ifndef EIR_CLUSTER_PLACEMENT_FORMATION_H
 #define EIR_CLUSTER_PLACEMENT_FORMATION_H
 

@@ -1,10 +1,10 @@
 /* What leaves the core: the list of effects, and the messages in it.
  *
  * Saving is the delicate part. A vote, an epoch asked for, a demotion must be on disk before a
- * packet shows it (docs/design.md, 7). cluster_save_first() puts the CLUSTER_SAVE there and
- * everything behind it in the step is marked `needs_save`. When that save fails, later packets
- * would still show the state in their headers, so nothing leaves until a save succeeds: it is
- * tried again, at most every SAVE_RETRY_MS, in front of the next packet. */
+ * packet shows it (docs/internals/design.md, 7). cluster_save_first() puts the CLUSTER_SAVE there
+ * and everything behind it in the step is marked `needs_save`. When that save fails, later packets
+ * would still show the state in their headers, so nothing leaves until a save succeeds: it is tried
+ * again, at most every SAVE_RETRY_MS, in front of the next packet. */
 #include "cluster/liveness/responder.h"
 #include "cluster/state/internal.h"
 

@@ -74,7 +74,7 @@ struct failure_report {
     time_ms heard_ms;
 };
 
-/* What speaks for a node being dead (docs/design.md, 8). */
+/* What speaks for a node being dead (docs/internals/design.md, 8). */
 struct evidence {
     uint64_t incarnation;      /* the one whose links were up in this run; 0: none was */
     time_ms closed_ms;         /* when the peer closed a link of it, and was silent since; 0 */

@@ -1,4 +1,5 @@
-/* Positions: how far the data of a node are in the history of its shard (docs/design.md, 10). */
+/* Positions: how far the data of a node are in the history of its shard
+ * (docs/internals/design.md, 10). */
 #ifndef EIR_CLUSTER_STATE_POSITION_H
 #define EIR_CLUSTER_STATE_POSITION_H
 

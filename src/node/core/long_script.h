@@ -1,5 +1,5 @@
 /* A node while a script takes more than one slice (engine/slices.h): what waits for it, and what
- * ends it. docs/design.md says why. */
+ * ends it. docs/internals/design.md says why. */
 #ifndef EIR_NODE_CORE_LONG_SCRIPT_H
 #define EIR_NODE_CORE_LONG_SCRIPT_H
 

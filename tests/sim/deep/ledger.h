@@ -2,7 +2,7 @@
  *
  * A write appends its own number to a key, so a value tells which writes were applied, how often
  * and in which order. Keys come in groups that share a slot. ledger.c keeps the record, audit.c
- * compares it with what the nodes hold. The rules are in docs/design.md, 18. */
+ * compares it with what the nodes hold. The rules are in docs/internals/design.md, 18. */
 #ifndef EIR_TESTS_DEEP_LEDGER_H
 #define EIR_TESTS_DEEP_LEDGER_H
 

@@ -75,7 +75,7 @@ START_TEST(a_primary_that_is_cut_off_stops_before_its_successor_starts)
         time_ms start_ms = toy->now_ms;
         while (toy_executes(toy, 0, 0)) toy_watch(toy, 1);
         ck_assert_int_le(toy->now_ms - start_ms, 2000 * 8 / 10);
-        /* docs/design.md, 1: replaced within 1.5 node timeouts + 2 s of silence. */
+        /* docs/internals/design.md, 1: replaced within 1.5 node timeouts + 2 s of silence. */
         ck_assert_int_ge(toy_await(toy, 3, 0, start_ms + 5000 - toy->now_ms), 0);
         toy->nodes[0].is_cut = false;
         toy_watch(toy, 10000);
