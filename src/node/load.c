@@ -171,7 +171,7 @@ static enum err log_slice(struct node *node)
     node->has_data_files = node->has_data_files || node_has_keys(node);
     bool wants_snapshot = aof_load_wants_snapshot(load->log, node);
     node->snapshots->dirty_saved = keyspace_dirty(node->keyspace);
-    if (!wants_snapshot) return finish(node, &replay->story.lineage);
+    if (!wants_snapshot) return finish(node, &replay->summary.lineage);
     char why[AOF_REASON_SIZE];
     err = open_snapshot(node, why);
     if (err) log_warning("%s. To start from the append log, move that file away.", why);

@@ -8,7 +8,7 @@
  * are set aside, and follow it. */
 #include "base/ensure.h"
 #include "base/number.h"
-#include "persist/aof/entry.h"
+#include "persist/entry_commands.h"
 #include "persist/internal.h"
 #include "persist/snapshot_steps.h"
 
@@ -44,7 +44,7 @@ struct snapshot_encoder {
 
     bool is_in_pieces;
     struct rdb_walk walk;
-    struct aof_entry_cursor *cursor; /* owned */
+    struct entry_commands *cursor; /* owned */
 
     enum err err;
     struct snapshot_error error;
@@ -176,14 +176,14 @@ static void put_commands(struct snapshot_encoder *encoder, const struct entry *e
 {
     struct shared *shared = entry_string_shared(entry);
     if (shared == NULL) {
-        aof_entry_write(entry, &encoder->text);
+        entry_commands_write(entry, &encoder->text);
     } else {
         struct scratch scratch;
-        aof_string_write_before(entry, &encoder->text);
+        entry_commands_write_before_value(entry, &encoder->text);
         put_text(encoder);
         chunks_append_shared(encoder->out.chunks, CHUNK_BYTES, shared,
                              entry_string(entry, &scratch));
-        aof_string_write_after(entry, &encoder->text);
+        entry_commands_write_after_value(entry, &encoder->text);
     }
     put_text(encoder);
 }
@@ -191,13 +191,13 @@ static void put_commands(struct snapshot_encoder *encoder, const struct entry *e
 static bool put_some_commands(struct snapshot_encoder *encoder, const struct entry *entry,
                               bool is_first)
 {
-    if (is_first) encoder->cursor = aof_entry_cursor_create(entry, AOF_ITEMS_A_COMMAND);
+    if (is_first) encoder->cursor = entry_commands_create(entry, ITEMS_PER_COMMAND);
     bool has_more = true;
     while (has_more && encoder->text.size < ITERATOR_PIECE_BYTES)
-        has_more = aof_entry_next(encoder->cursor, &encoder->text);
+        has_more = entry_commands_next(encoder->cursor, &encoder->text);
     put_text(encoder);
     if (has_more) return false;
-    aof_entry_cursor_destroy(encoder->cursor);
+    entry_commands_destroy(encoder->cursor);
     encoder->cursor = NULL;
     return true;
 }
@@ -210,7 +210,7 @@ static void turn_to(struct snapshot_encoder *encoder, struct track *track, uint3
     if (track->db == db) return;
     track->db = db;
     if (encoder->is_commands) {
-        aof_select_write(db, &encoder->text);
+        entry_commands_write_select(db, &encoder->text);
         put_text(encoder);
     } else {
         put_database(encoder, db);
@@ -296,7 +296,7 @@ struct snapshot_encoder *snapshot_encoder_create(struct keyspace *keyspace,
     rdb_writer_init(&encoder->out, NULL, options->is_compressed && !options->is_packed, false);
     encoder->out.chunks = &encoder->ready.chunks;
     if (options->is_commands) {
-        aof_head_write(options, options->has_timestamp, &encoder->text);
+        entry_commands_write_header(options, &encoder->text);
         put_text(encoder);
     } else {
         put_header(&encoder->out, options);
@@ -309,7 +309,7 @@ struct snapshot_encoder *snapshot_encoder_create(struct keyspace *keyspace,
 void snapshot_encoder_destroy(struct snapshot_encoder *encoder)
 {
     if (encoder == NULL) return;
-    if (encoder->cursor != NULL) aof_entry_cursor_destroy(encoder->cursor);
+    if (encoder->cursor != NULL) entry_commands_destroy(encoder->cursor);
     rdb_walk_fini(&encoder->walk);
     snapshot_iterator_drop(encoder->iterator);
     chunks_fini(&encoder->ready.chunks);
@@ -325,12 +325,12 @@ bool snapshot_encoder_read(struct snapshot_encoder *encoder, size_t bytes)
     return encoder->iterator == NULL || snapshot_iterator_read(encoder->iterator, bytes);
 }
 
-struct chunks *snapshot_encoder_encode(struct snapshot_encoder *encoder)
+struct chunks *snapshot_encoder_chunks(struct snapshot_encoder *encoder)
 {
     return &encoder->ready.chunks;
 }
 
-size_t snapshot_encoder_aside(const struct snapshot_encoder *encoder)
+size_t snapshot_encoder_deferred_size(const struct snapshot_encoder *encoder)
 {
     return encoder->aside.chunks.size;
 }

@@ -23,9 +23,9 @@ void snapshot_encoder_destroy(struct snapshot_encoder *encoder); /* NULL is allo
 /* Adds about so many bytes to the draft; true when the last one is there. */
 bool snapshot_encoder_read(struct snapshot_encoder *encoder, size_t bytes);
 /* What is ready, to be taken from its front. Writes to the keyspace add to it as well. */
-struct chunks *snapshot_encoder_encode(struct snapshot_encoder *encoder);
+struct chunks *snapshot_encoder_chunks(struct snapshot_encoder *encoder);
 /* Bytes that cannot join the draft before more is read: a large value is under way. */
-size_t snapshot_encoder_aside(const struct snapshot_encoder *encoder);
+size_t snapshot_encoder_deferred_size(const struct snapshot_encoder *encoder);
 /* ERR_UNSUPPORTED once a value has come that the version has no form for. */
 NODISCARD enum err snapshot_encoder_check(const struct snapshot_encoder *encoder,
                                           struct snapshot_error *error);

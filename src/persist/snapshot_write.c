@@ -16,9 +16,9 @@ enum err snapshot_write(struct sink *sink, struct keyspace *keyspace,
     error->reason[0] = '\0';
     for (bool is_read = false; !err && !is_read;) {
         is_read = snapshot_encoder_read(encoder, options->tells_each_key ? 1 : SLICE_BYTES);
-        bytes += snapshot_encoder_encode(encoder)->size;
+        bytes += snapshot_encoder_chunks(encoder)->size;
         err = snapshot_encoder_check(encoder, error);
-        if (!err) err = snapshot_writer_run(writer, snapshot_encoder_encode(encoder), false);
+        if (!err) err = snapshot_writer_run(writer, snapshot_encoder_chunks(encoder), false);
         uint64_t keys = snapshot_encoder_progress(encoder).keys_done;
         if (options->progress != NULL) options->progress(options->progress_context, bytes, keys);
     }

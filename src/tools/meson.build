@@ -1,34 +1,82 @@
-# eir-cli, eir-benchmark, eir-check; what prints valkey.conf.
-# What --cluster decides without a server, for unit tests and a fuzzer.
+# eir-cli, eir-benchmark, eir-check, and the generator of valkey.conf.
+#
+#   cli/        eir-cli: main, the prompt and the modes
+#   cluster/    the subcommands of eir-cli --cluster
+#   client/     what those two share: options, the connection, reply formats, snapshot transfer
+#   benchmark/  eir-benchmark
+#   check/      eir-check
+#   common/     what all programs share
+
+# The parts of --cluster that need no server, for unit tests and a fuzzer.
 cluster_plan_lib = static_library('eir_cluster_plan',
-  files('cluster/balance.c', 'cluster/layout.c', 'cluster/members.c', 'cluster/options.c',
-    'cluster/slots.c'),
+  files('client/cluster_options.c', 'client/members.c', 'client/slots.c', 'cluster/balance.c',
+    'cluster/layout.c'),
   include_directories: src_inc, dependencies: base_dep)
 cluster_plan_dep = declare_dependency(link_with: cluster_plan_lib, include_directories: src_inc,
   dependencies: base_dep)
 
-# What reads the tools' input without a server, for unit tests and a fuzzer.
+# The parsers of the tools' input, for unit tests and a fuzzer.
 tool_input_lib = static_library('eir_tool_input',
-  files('cli/context.c', 'cli/requests.c', 'common/uri.c'),
+  files('cli/requests.c', 'client/context.c', 'common/uri.c'),
   include_directories: src_inc, dependencies: [resp_dep, base_dep])
 tool_input_dep = declare_dependency(link_with: tool_input_lib, include_directories: src_inc,
   dependencies: [resp_dep, base_dep])
 
-eir_cli = disabler() # with it, every test that runs it is left out
+eir_cli = disabler() # without libedit, the tests that run eir-cli are left out too
 if edit_dep.found()
   eir_cli = executable('eir-cli',
-    files('cli/main.c', 'cli/format.c', 'cli/help.c', 'cli/link.c', 'cli/options.c', 'cli/pipe.c',
-      'cli/run.c', 'cli/session.c', 'cli/prompt.c',
-      'cli/bigkeys.c', 'cli/debug.c', 'cli/eval.c', 'cli/hint.c', 'cli/hotkeys.c',
-      'cli/intrinsic.c', 'cli/latency.c', 'cli/listen.c', 'cli/lru.c', 'cli/peers.c',
-      'cli/preferences.c', 'cli/rdb.c', 'cli/replica.c',
-      'cli/scan.c', 'cli/script.c', 'cli/spectrum.c', 'cli/stat.c', 'cli/syntax.c', 'cli/transfer.c', 'cli/walk.c',
-      'common/json.c', 'cluster/adopt.c', 'cluster/backup.c', 'cluster/call.c',
-      'cluster/check.c', 'cluster/create.c', 'cluster/fix.c', 'cluster/import.c', 'cluster/join.c',
-      'cluster/json.c', 'cluster/membership.c', 'cluster/move.c', 'cluster/rebalance.c',
+    files(
+      'cli/bigkeys.c',
+      'cli/debug.c',
+      'cli/eval.c',
+      'cli/help.c',
+      'cli/hint.c',
+      'cli/hotkeys.c',
+      'cli/intrinsic.c',
+      'cli/latency.c',
+      'cli/listen.c',
+      'cli/lru.c',
+      'cli/main.c',
+      'cli/peers.c',
+      'cli/pipe.c',
+      'cli/preferences.c',
+      'cli/prompt.c',
+      'cli/rdb.c',
+      'cli/replica.c',
+      'cli/run.c',
+      'cli/scan.c',
+      'cli/script.c',
+      'cli/session.c',
+      'cli/spectrum.c',
+      'cli/stat.c',
+      'cli/syntax.c',
+      'cli/walk.c',
+      'client/format.c',
+      'client/link.c',
+      'client/options.c',
+      'client/sync_file.c',
+      'client/transfer.c',
+      'cluster/adopt.c',
+      'cluster/backup.c',
+      'cluster/call.c',
+      'cluster/check.c',
+      'cluster/console.c',
+      'cluster/create.c',
+      'cluster/fix.c',
+      'cluster/import.c',
+      'cluster/join.c',
+      'cluster/json.c',
+      'cluster/membership.c',
+      'cluster/move.c',
+      'cluster/rebalance.c',
       'cluster/replicas.c',
-      'cluster/report.c', 'cluster/reshard.c', 'cluster/server.c', 'cluster/subcommands.c',
-      'cluster/view.c', 'cluster/console.c', 'cli/sync_file.c'),
+      'cluster/report.c',
+      'cluster/reshard.c',
+      'cluster/server.c',
+      'cluster/subcommands.c',
+      'cluster/view.c',
+      'common/json.c',
+    ),
     include_directories: src_inc,
     dependencies: [cluster_plan_dep, tool_input_dep, resp_dep, os_dep, base_dep, edit_dep],
     install: true)
@@ -75,7 +123,7 @@ eir_check = executable('eir-check',
   ),
   include_directories: src_inc, dependencies: [persist_dep, os_dep, base_dep], install: true)
 
-# `ninja -C build valkey.conf` writes the file in the tree anew, from the rows of the options.
+# `ninja -C build valkey.conf` regenerates that file from the option tables.
 reference = executable('reference', 'reference.c', include_directories: src_inc,
   dependencies: [config_dep, base_dep])
 run_target('valkey.conf', command: ['sh', '-c', '"$1" > "$2"', 'sh', reference,

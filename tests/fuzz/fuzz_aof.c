@@ -7,8 +7,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static uint64_t valid_size(struct file *file, uint64_t size)
 {
-    struct aof_story story = { 0 };
-    struct aof_reader *reader = aof_reader_create(file, 0, size, &story);
+    struct aof_summary summary = { 0 };
+    struct aof_reader *reader = aof_reader_create(file, 0, size, &summary);
     enum aof_step step;
     while ((step = aof_reader_next(reader)) < AOF_READ_END) ensure(reader->at > reader->step_at);
     ensure(step != AOF_READ_ERROR);

@@ -1,7 +1,7 @@
 /* CLUSTER NODES of a server that nobody vouches for: what is read keeps its promises, and nothing
  * in it could talk to a terminal. */
 #include "base/ensure.h"
-#include "tools/cluster/members.h"
+#include "tools/client/members.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -45,12 +45,16 @@ SUBLAYERS = {
     "node": ["core", "snapshot", "aof", "repl", "bus", "migrate", "clients", ""],
     "cluster": ["codec", "state", "liveness", "gossip", "election", "placement", ""],
     "persist": ["", "aof"],
-    "tools": ["common", ("cli", "cluster"), "benchmark", "check", ""],
+    "tools": ["common", "client", "cluster", "cli", "benchmark", "check", ""],
     "engine": [("", "acl", "builtin", "pubsub", "wait")],  # grouped by subject
 }
 
+# Sub-directories that may use only these of the ones below them. Each is a program of its own, so
+# eir-cli, eir-benchmark and eir-check share nothing but tools/common.
+USES_ONLY = {"tools/benchmark": ["common"], "tools/check": ["common"], "tools/": ["common"]}
+
 # Directories whose files still use sub-directories above their own; --all shows where.
-UNLAYERED = ["cluster", "node", "persist"]
+UNLAYERED = ["cluster", "node"]
 
 # The struct that holds all parts of a directory. Its header names every part, which is no use of
 # one; to name a part's field is a use of the header that defines the part.
@@ -320,11 +324,14 @@ def check_sublayers(tree: Tree) -> Iterator[Problem]:
                                    *includes_within(tree, folder)):
             user, used = tree.by_path[path].subdirectory, tree.by_path[other].subdirectory
             pair = path, os.path.splitext(other)[0]
-            if heights[used] > heights[user] and pair not in told:
+            is_above = heights[used] > heights[user]
+            is_apart = used != user and used not in USES_ONLY.get(folder + "/" + user, [used])
+            if (is_above or is_apart) and pair not in told:
                 told.add(pair)
                 line, _, what = where.removeprefix("line ").partition(": ")
-                yield Problem(path, int(line), "%s is above %s/%s (%s)"
-                              % (other.removeprefix("src/"), folder, user, what))
+                yield Problem(path, int(line), "%s is %s %s/%s (%s)" % (
+                    other.removeprefix("src/"), "above" if is_above else "not for", folder, user,
+                    what))
 
 
 def reachable(edges, start):

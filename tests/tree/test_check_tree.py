@@ -1,4 +1,5 @@
 """The checker of the tree, checked: small trees that each break one rule."""
+import itertools
 import os
 import sys
 import tempfile
@@ -62,6 +63,17 @@ class Rules(unittest.TestCase):
         self.expect_none(files)
         files["src/node/core/b.c"] = files.pop("src/node/repl/b.c")
         self.expect(files, "src/node/core/b.c:4", "node/aof/a.h is above node/core (node->aof)")
+
+    def test_the_programs_in_tools_do_not_use_each_other(self):
+        def including(user, used):
+            return {"src/tools/%s/a.h" % used: OPENING,
+                    "src/tools/%s/b.h" % user: OPENING + '#include "tools/%s/a.h"\n' % used}
+        for user, used in itertools.permutations(("cli", "benchmark", "check"), 2):
+            self.expect_none(including(user, "common"))
+            self.expect(including(user, used), "tools/%s/a.h is " % used, "tools/%s (" % user)
+        self.expect_none(including("cli", "cluster"))
+        self.expect(including("cluster", "cli"), "tools/cli/a.h is above tools/cluster")
+        self.expect(including("check", "client"), "tools/client/a.h is not for tools/check")
 
     def test_a_sub_directory_must_be_on_the_map(self):
         self.expect({"src/node/misc/a.c": OPENING}, "node/misc is not on the map")

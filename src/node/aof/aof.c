@@ -36,9 +36,9 @@
 void aof_init(struct node *node)
 {
     struct aof *aof = node->aof;
-    struct aof_home home = { .disk = node->options.disk,
-                             .directory = node->config->appenddirname,
-                             .stem = node->config->appendfilename };
+    struct aof_location home = { .disk = node->options.disk,
+                                 .directory = node->config->appenddirname,
+                                 .stem = node->config->appendfilename };
     aof->writer = aof_writer_create(&home, node->options.process_id);
     aof->status = aof_writer_status(aof->writer);
     list_init(&aof->deferred);
@@ -56,7 +56,7 @@ void aof_fini(struct node *node)
 
 /* ---- at the start: nobody is served yet, so the loop may wait for the disk ----------------- */
 
-enum err aof_resume(struct node *node, struct aof_found *found)
+enum err aof_resume(struct node *node, struct aof_loaded *found)
 {
     struct aof *aof = node->aof;
     ensure(aof->state == AOF_OFF && aof->jobs == 0);
@@ -68,11 +68,11 @@ enum err aof_resume(struct node *node, struct aof_found *found)
     aof->state = AOF_ON;
     aof->is_relied_on = true;
     aof_feed_start(node);
-    aof_writer_forget_history(aof->writer, !node->config->aof_disable_auto_gc);
+    aof_writer_end_rewrite(aof->writer, !node->config->aof_disable_auto_gc);
     aof_writer_put(aof->writer, aof_feed_take(node));
     /* If this fails the data are served all the same, and it is tried again. */
     struct aof_flush flush = { .syncs = true,
-                               .tells_sync = true,
+                               .records_sync = true,
                                .wall_s = node->clock.wall_ms / 1000 };
     aof_writer_flush(aof->writer, &flush);
     aof->status = aof_writer_status(aof->writer);
@@ -234,7 +234,7 @@ static void hand_over(struct node *node)
     /* There all writers wait for the sync anyway. */
     bool is_one_job = aof->policy == CONFIG_FSYNC_ALWAYS || aof->status.err;
     struct aof_order *order = is_one_job ? aof_order(node, syncs) : aof_order_append(node, syncs);
-    order->flush.tells_sync |= tells;
+    order->flush.records_sync |= tells;
     if (tells) aof->sync_began_ms = now_ms;
 }
 

@@ -97,7 +97,8 @@ void aof_fini(struct node *node);
 
 /* One of these when loading is over and `appendonly` is on, in a turn, after the backlog got its
  * lineage. An error is logged, and the server must not start. */
-NODISCARD enum err aof_resume(struct node *node, struct aof_found *found); /* adopts what it owns */
+NODISCARD enum err aof_resume(struct node *node,
+                              struct aof_loaded *found); /* adopts what it owns */
 /* There is no log: one starts from the data at hand. Adopts the lock; NULL: takes it. */
 NODISCARD enum err aof_begin(struct node *node, struct file *lock);
 

@@ -4,7 +4,7 @@
 
 #include "node/aof/aof.h"
 #include "node/core/state.h"
-#include "persist/aof/entry.h"
+#include "persist/entry_commands.h"
 
 void aof_feed_start(struct node *node)
 {
@@ -30,15 +30,15 @@ void aof_feed_stop(struct node *node)
 static void before_records(struct node *node)
 {
     struct aof_feed *feed = &node->aof->feed;
-    char line[AOF_MARK_MAX];
+    char line[AOF_ANNOTATION_MAX];
     if (feed->batch->size == 0) feed->batch->since_ms = node->clock.now_ms;
     if (feed->ends_inside_multi) return;
     if (feed->is_out_of_step)
-        aof_batch_copy(feed->batch, aof_mark_offset(line, feed->cursor.offset));
+        aof_batch_copy(feed->batch, aof_annotation_offset(line, feed->cursor.offset));
     feed->is_out_of_step = false;
     if (!node->config->aof_timestamp_enabled) return;
     int64_t wall_s = node->clock.wall_ms / 1000;
-    if (wall_s != feed->stamped_s) aof_batch_copy(feed->batch, aof_mark_time(line, wall_s));
+    if (wall_s != feed->stamped_s) aof_batch_copy(feed->batch, aof_annotation_time(line, wall_s));
     feed->stamped_s = wall_s;
 }
 
@@ -83,10 +83,10 @@ static void add_private(struct node *node, const struct propagation *element)
     before_records(node);
     uint32_t stream_db = (uint32_t)MAX(lineage->db, 0);
     struct buffer record = { 0 };
-    if (element->db >= 0) aof_select_write((uint32_t)element->db, &record);
+    if (element->db >= 0) entry_commands_write_select((uint32_t)element->db, &record);
     buffer_append(&record, element->command);
     if (element->db >= 0 && (uint32_t)element->db != stream_db)
-        aof_select_write(stream_db, &record);
+        entry_commands_write_select(stream_db, &record);
     aof_batch_copy(feed->batch, buffer_bytes(&record));
     buffer_fini(&record);
     feed->is_out_of_step = true;

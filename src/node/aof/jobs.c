@@ -54,7 +54,7 @@ static void order_destroy(struct node_job *job)
     memory_free(order);
 }
 
-static struct aof_order *order_create(struct node *node, bool syncs, bool tells_sync)
+static struct aof_order *order_create(struct node *node, bool syncs, bool records_sync)
 {
     struct aof *aof = node->aof;
     struct aof_order *order = memory_alloc_zero(sizeof(*order));
@@ -64,8 +64,8 @@ static struct aof_order *order_create(struct node *node, bool syncs, bool tells_
     order->writer = aof->writer;
     order->run = aof->run;
     order->flush = (struct aof_flush){ .syncs = syncs,
-                                       .tells_sync = tells_sync,
-                                       .forgets = aof->policy == CONFIG_FSYNC_NO,
+                                       .records_sync = records_sync,
+                                       .drops_written = aof->policy == CONFIG_FSYNC_NO,
                                        .wall_s = node->clock.wall_ms / 1000 };
     if (aof->jobs++ == 0) aof->moved_ms = node->clock.now_ms;
     if (syncs) {
@@ -80,7 +80,7 @@ static void order_take_batch(struct node *node, struct aof_order *order)
 {
     struct aof *aof = node->aof;
     /* Or the next start would take the snapshot for younger than the log. */
-    order->flush.tells_time = aof->saves_told != node->snapshots->saves;
+    order->flush.records_time = aof->saves_told != node->snapshots->saves;
     aof->saves_told = node->snapshots->saves;
     aof->handed_ms = node->clock.now_ms;
     if (aof->feed.batch == NULL) return;

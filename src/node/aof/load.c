@@ -28,7 +28,7 @@
 
 void aof_load_pass_over(const struct node *node)
 {
-    struct aof_home home = aof_home_of(node);
+    struct aof_location home = aof_home_of(node);
     struct aof_path found = aof_directory_find(&home);
     if (found.text[0] == 0) return;
     log_warning("The append log %s is not loaded and left alone, because appendonly is no",
@@ -37,7 +37,7 @@ void aof_load_pass_over(const struct node *node)
 
 static enum err take_lock(struct aof_load *load, const struct node *node, char *why)
 {
-    struct aof_home home = aof_home_of(node);
+    struct aof_location home = aof_home_of(node);
     char holder[AOF_HOLDER_SIZE];
     enum err err;
     for (time_ms waited_ms = 0;; waited_ms += LOCK_RETRY_MS) {
@@ -62,7 +62,7 @@ static enum err take_lock(struct aof_load *load, const struct node *node, char *
 
 static enum err check_unlisted(const struct aof_load *load, const struct node *node, char *why)
 {
-    struct aof_home home = aof_home_of(node);
+    struct aof_location home = aof_home_of(node);
     struct aof_path unlisted = aof_directory_find_unlisted(&home, &load->manifest);
     if (unlisted.text[0] == 0) return ERR_NONE;
     if (load->manifest.count == 0) {
@@ -86,7 +86,7 @@ static enum err check_unlisted(const struct aof_load *load, const struct node *n
 
 enum err aof_load_open(struct aof_load *load, struct node *node, char *why)
 {
-    struct aof_home home = aof_home_of(node);
+    struct aof_location home = aof_home_of(node);
     enum err err = take_lock(load, node, why);
     if (err) return err;
     bool is_upgraded;
@@ -138,7 +138,7 @@ static uint64_t data_digest(struct node *node, struct buffer *terms)
  * put into the folder of a new server: it has no last write that a snapshot could be older than. */
 static bool was_never_written(const struct aof_load *load, struct node *node)
 {
-    return load->manifest.base_sequence <= 1 && load->replay.story.commands == 0 &&
+    return load->manifest.base_sequence <= 1 && load->replay.summary.commands == 0 &&
            !node_has_keys(node) && data_digest(node, NULL) == 0;
 }
 
@@ -154,7 +154,7 @@ static int64_t modified_ns(struct disk *disk, const char *path)
  * can only make that later. The date of the snapshot's file proves nothing, for the same reason. */
 static bool was_saved_later(const struct aof_replay *replay, int64_t created_s)
 {
-    if (replay->story.is_dated && created_s > replay->story.written_s) return true;
+    if (replay->summary.is_dated && created_s > replay->summary.written_s) return true;
     int64_t log_ns =
         modified_ns(replay->home.disk, aof_path(&replay->home, replay->part->name).text);
     return log_ns > 0 && created_s > (log_ns + FILE_DATE_LAG_NS) / 1000000000;
@@ -172,7 +172,7 @@ static bool may_be_of_shutdown(const struct aof_replay *replay,
 bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
 {
     const char *snapshot = node->config->dbfilename;
-    if (load->overrules_snapshot || aof_has_noted_snapshot(&load->replay.home, snapshot))
+    if (load->overrules_snapshot || aof_remembers_snapshot(&load->replay.home, snapshot))
         return false;
     int64_t created_s;
     struct snapshot_lineage lineage;
@@ -185,16 +185,16 @@ bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
     }
     load->age = was_never_written(load, node)
                     ? AOF_SNAPSHOT_DESCENDS
-                    : aof_age_compare(&load->replay.story, created_s, &lineage);
-    if (load->age == AOF_LOG_IS_YOUNGER) return false;
-    bool is_valkeys = !load->replay.story.lineage.is_known;
+                    : aof_age_compare(&load->replay.summary, created_s, &lineage);
+    if (load->age == AOF_IS_NEWER) return false;
+    bool is_valkeys = !load->replay.summary.lineage.is_known;
     bool may_descend = is_valkeys && was_saved_later(&load->replay, created_s);
     load->wins_in_doubt =
         is_valkeys && (!may_descend || may_be_of_shutdown(&load->replay, &lineage));
     log_notice("The snapshot %s (Unix time %lld) may be younger than the append log (%lld%s): "
                "loading it to compare",
-               snapshot, (long long)created_s, (long long)load->replay.story.written_s,
-               load->replay.story.is_dated ? "" : " or later");
+               snapshot, (long long)created_s, (long long)load->replay.summary.written_s,
+               load->replay.summary.is_dated ? "" : " or later");
     load->digest = data_digest(node, may_descend ? &load->terms : NULL);
     data_flush(node);
     return true;
@@ -300,22 +300,22 @@ static enum err resume_log(struct aof_load *load, struct node *node)
     enum err err = replay->is_torn ? cut_torn_end(replay) : sync_last_part(replay);
     if (err) return err;
     if (load->overrules_snapshot) set_snapshot_aside(node);
-    struct aof_found found = { .manifest = load->manifest,
-                               .lock = load->lock,
-                               .base_size = replay->base_size,
-                               .size = replay->size };
+    struct aof_loaded found = { .manifest = load->manifest,
+                                .lock = load->lock,
+                                .base_size = replay->base_size,
+                                .size = replay->size };
     if (replay->part->kind == AOF_INCREMENT) found.tail = replay->tail;
     found.tail.synced = found.tail.size;
     load->manifest = (struct aof_manifest){ 0 };
     load->lock = NULL;
-    aof_note_snapshot(&replay->home, node->config->dbfilename);
+    aof_remember_snapshot(&replay->home, node->config->dbfilename);
     return aof_resume(node, &found);
 }
 
 /* Files without a manifest go aside too: the new log would take their names. */
 static enum err begin_log(struct aof_load *load, struct node *node)
 {
-    const struct aof_home *home = &load->replay.home;
+    const struct aof_location *home = &load->replay.home;
     struct aof_path aside;
     enum err err =
         aof_directory_set_aside(home, &load->manifest, node->clock.wall_ms / 1000, &aside);
@@ -331,7 +331,7 @@ static enum err begin_log(struct aof_load *load, struct node *node)
                     aside.text);
     struct file *lock = load->lock;
     load->lock = NULL;
-    aof_note_snapshot(home, node->config->dbfilename);
+    aof_remember_snapshot(home, node->config->dbfilename);
     return aof_begin(node, lock);
 }
 

@@ -43,7 +43,7 @@ static enum err replace_data(struct node *node, struct aof_replay *replay)
 
 static enum err reload(struct node *node)
 {
-    struct aof_home home = aof_home_of(node);
+    struct aof_location home = aof_home_of(node);
     struct aof_manifest manifest;
     struct aof_replay replay = { 0 };
     char why[AOF_REASON_SIZE];

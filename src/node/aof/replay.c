@@ -11,11 +11,11 @@
 #define NAME_SHOWN_MAX 64
 #define SLICE_NS       5000000 /* a few bytes can be a lot of work */
 
-struct aof_home aof_home_of(const struct node *node)
+struct aof_location aof_home_of(const struct node *node)
 {
-    return (struct aof_home){ .disk = node->options.disk,
-                              .directory = node->config->appenddirname,
-                              .stem = node->config->appendfilename };
+    return (struct aof_location){ .disk = node->options.disk,
+                                  .directory = node->config->appenddirname,
+                                  .stem = node->config->appendfilename };
 }
 
 static enum err open_part(struct aof_replay *replay, const struct aof_part *part)
@@ -87,7 +87,7 @@ static void begin_commands(struct aof_replay *replay, const struct node *node, u
 {
     uint64_t end =
         replay->is_torn && is_in_last_part(replay) ? replay->damage.valid_size : replay->file_size;
-    replay->reader = aof_reader_create(replay->file, start, MAX(start, end), &replay->story);
+    replay->reader = aof_reader_create(replay->file, start, MAX(start, end), &replay->summary);
     if (node->config->key_load_delay_us != 0) replay->reader->run_max = 1;
 }
 
@@ -131,7 +131,7 @@ static enum err read_preamble(struct aof_replay *replay, struct node *node)
                     "a backup or a replica, or see what 'eir-check --fix %s' can save.",
                     replay->part->name, rdb_load->reason, aof_manifest_path(&replay->home).text);
     if (err || !rdb_load->is_done) return err;
-    aof_story_date(&replay->story, snapshot_reader_result(rdb_load->reader)->created_s);
+    aof_summary_set_time(&replay->summary, snapshot_reader_result(rdb_load->reader)->created_s);
     begin_commands(replay, node, rdb_load->offset);
     rdb_load_fini(rdb_load);
     return ERR_NONE;
@@ -200,7 +200,7 @@ static enum err meet_damage(struct aof_replay *replay, struct node *node)
     close_part(replay);
     data_flush(node);
     replay->part = NULL;
-    replay->story = (struct aof_story){ 0 };
+    replay->summary = (struct aof_summary){ 0 };
     replay->size_before = replay->loaded = 0;
     return ERR_NONE;
 }
@@ -257,14 +257,14 @@ static enum err read_commands(struct aof_replay *replay, struct node *node)
         switch (step) {
         case AOF_READ_RUN:
         case AOF_READ_COMMAND: run_step(replay, node, step); break;
-        case AOF_READ_MARK:
+        case AOF_READ_ANNOTATION:
         case AOF_READ_OTHER: break;
         case AOF_READ_END: return end_part(replay, node);
         case AOF_READ_DAMAGE: return meet_damage(replay, node);
         case AOF_READ_ERROR: return cannot_read(replay, reader->err);
         }
     }
-    pace_loaded(node, replay->story.commands);
+    pace_loaded(node, replay->summary.commands);
     return ERR_NONE;
 }
 

@@ -11,13 +11,13 @@ struct aof_replay {
     uint64_t size; /* of all files, as far as they are sound */
     uint64_t base_size;
     uint64_t loaded;
-    struct aof_story story;
+    struct aof_summary summary;
     struct aof_tail tail;        /* of the last file */
     bool is_torn;                /* that one is to be cut to tail.size, */
     struct aof_damage damage;    /* for this */
     const struct aof_part *part; /* at hand; in the end the last one */
 
-    struct aof_home home;
+    struct aof_location home;
     const struct aof_manifest *manifest; /* borrowed */
     struct session *session;             /* owned */
     struct file *file;                   /* owned; NULL: between two */
@@ -30,7 +30,7 @@ struct aof_replay {
     uint64_t refused_at;
 };
 
-struct aof_home aof_home_of(const struct node *node);
+struct aof_location aof_home_of(const struct node *node);
 /* Errors are logged, with the way out. `fini` is due in any case, and harmless on all zero. */
 NODISCARD enum err aof_replay_init(struct aof_replay *replay, struct node *node,
                                    const struct aof_manifest *manifest);

@@ -12,7 +12,7 @@
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
 #include "persist/aof/directory.h"
-#include "persist/aof/guess.h"
+#include "persist/aof/estimate.h"
 
 /* As Valkey: after three failures in a row 1, 2, 4 ... 60 minutes. */
 #define FAILURES_FREE   3
@@ -75,7 +75,7 @@ static void answer_client(struct node *node, bool has_started)
 
 static void act_forget(struct aof_order *order)
 {
-    aof_writer_forget_history(order->writer, order->removes_history);
+    aof_writer_end_rewrite(order->writer, order->removes_history);
     aof_writer_flush(order->writer, &order->flush);
 }
 
@@ -105,7 +105,7 @@ struct removal {
 static void removal_run(struct node_job *job)
 {
     struct removal *removal = CONTAINER_OF(job, struct removal, job);
-    const struct aof_home *home = aof_writer_home(removal->writer);
+    const struct aof_location *home = aof_writer_location(removal->writer);
     aof_manifest_remove_history(&removal->manifest, home);
     /* If it stays, the next rewrite or the next start takes it. */
     enum err ignored = disk_remove(home->disk, aof_writer_base_path(removal->writer).text);
@@ -176,13 +176,13 @@ static void fail(struct node *node, enum err err, const char *why)
 
 static void act_commit(struct aof_order *order)
 {
-    aof_directory_mark_unfinished(aof_writer_home(order->writer));
+    aof_directory_mark_unfinished(aof_writer_location(order->writer));
     order->err = aof_writer_commit(order->writer, order->is_snapshot);
     aof_writer_flush(order->writer, &order->flush);
     order->manifest = aof_writer_copy_manifest(order->writer);
     /* The new base has the node's data, whatever snapshot lies there. */
     if (!order->err && !aof_writer_status(order->writer).err)
-        aof_note_snapshot(aof_writer_home(order->writer), order->dbfilename);
+        aof_remember_snapshot(aof_writer_location(order->writer), order->dbfilename);
 }
 
 static void then_committed(struct node *node, struct aof_order *order)
@@ -280,8 +280,8 @@ static uint64_t guess_size(struct node *node, uint64_t room)
 {
     if (room / 4 > memory_used() + 16 * MIB || !node_keyspace_is_consistent(node)) return 0;
     const struct config *config = node->config;
-    return aof_guess_base_size(node->keyspace, config->aof_use_rdb_preamble,
-                               config->rdbcompression);
+    return aof_estimate_base_size(node->keyspace, config->aof_use_rdb_preamble,
+                                  config->rdbcompression);
 }
 
 static void then_prepared(struct node *node, struct aof_order *order)
@@ -394,7 +394,7 @@ enum err aof_rewrite_now(struct node *node)
     aof_writer_put(aof->writer, first);
     enum err err = snapshots_base_now(node, path.text, is_snapshot);
     if (!err) aof_writer_flush(aof->writer, &flush);
-    if (!err) aof_directory_mark_unfinished(aof_writer_home(aof->writer));
+    if (!err) aof_directory_mark_unfinished(aof_writer_location(aof->writer));
     if (!err) err = aof_writer_commit(aof->writer, is_snapshot);
     if (err) {
         enum err ignored = disk_remove(node->options.disk, path.text);

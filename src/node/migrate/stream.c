@@ -5,8 +5,8 @@
 #include "base/compress.h"
 #include "base/ensure.h"
 #include "node/migrate/jobs.h"
-#include "persist/aof/entry.h"
 #include "persist/dump.h"
+#include "persist/entry_commands.h"
 #include "resp/reply.h"
 #include "types/stream_groups.h"
 
@@ -14,7 +14,7 @@
 
 static void select_db(struct slot_stream *stream, int64_t *selected, uint32_t db)
 {
-    if (*selected != db) aof_select_write(db, &stream->scratch);
+    if (*selected != db) entry_commands_write_select(db, &stream->scratch);
     *selected = db;
 }
 
@@ -33,11 +33,11 @@ static bool has_groups(const struct entry *entry)
 
 /* No command sets the idle time of a consumer, or makes a deleted entry pending. So the groups of a
  * stream go first, by RESTORE. */
-static struct aof_entry_cursor *begin_key(struct slot_stream *stream, const struct entry *entry)
+static struct entry_commands *begin_key(struct slot_stream *stream, const struct entry *entry)
 {
-    struct aof_entry_cursor *cursor = aof_entry_cursor_create(entry, AOF_ITEMS_A_COMMAND);
+    struct entry_commands *cursor = entry_commands_create(entry, ITEMS_PER_COMMAND);
     if (!has_groups(entry)) return cursor;
-    aof_entry_cursor_omit_groups(cursor);
+    entry_commands_omit_groups(cursor);
     struct buffer payload = { 0 };
     dump_write_stream_groups(entry, &payload);
     struct bytes argv[] = { BYTES("RESTORE"), entry_key(entry), BYTES("0"),
@@ -53,11 +53,11 @@ static size_t encode_key(struct snapshot_iterator_encoder *encoder,
     struct slot_stream *stream = CONTAINER_OF(encoder, struct slot_stream, encoder);
     select_db(stream, &stream->front_db, key->db);
     if (has_groups(key->entry)) {
-        struct aof_entry_cursor *cursor = begin_key(stream, key->entry);
-        while (aof_entry_next(cursor, &stream->scratch)) continue;
-        aof_entry_cursor_destroy(cursor);
+        struct entry_commands *cursor = begin_key(stream, key->entry);
+        while (entry_commands_next(cursor, &stream->scratch)) continue;
+        entry_commands_destroy(cursor);
     } else {
-        aof_entry_write(key->entry, &stream->scratch);
+        entry_commands_write(key->entry, &stream->scratch);
     }
     return scratch_to(stream, &stream->front);
 }
@@ -70,10 +70,10 @@ static bool encode_piece(struct snapshot_iterator_encoder *encoder,
     if (is_first) stream->cursor = begin_key(stream, key->entry);
     bool has_more = true;
     while (has_more && stream->scratch.size < ITERATOR_PIECE_BYTES)
-        has_more = aof_entry_next(stream->cursor, &stream->scratch);
+        has_more = entry_commands_next(stream->cursor, &stream->scratch);
     scratch_to(stream, &stream->front);
     if (has_more) return false;
-    aof_entry_cursor_destroy(stream->cursor);
+    entry_commands_destroy(stream->cursor);
     stream->cursor = NULL;
     return true;
 }
@@ -97,7 +97,7 @@ void slot_stream_init(struct slot_stream *stream, bool is_packed)
 
 void slot_stream_fini(struct slot_stream *stream)
 {
-    if (stream->cursor != NULL) aof_entry_cursor_destroy(stream->cursor);
+    if (stream->cursor != NULL) entry_commands_destroy(stream->cursor);
     snapshot_iterator_drop(stream->iterator);
     packer_destroy(stream->packer);
     buffer_fini(&stream->scratch);

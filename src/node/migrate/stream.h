@@ -12,7 +12,7 @@
 struct slot_stream {
     struct snapshot_iterator_encoder encoder;
     struct snapshot_iterator *iterator; /* owned; NULL before its moment, and when it is complete */
-    struct aof_entry_cursor *cursor;    /* owned; in a large value */
+    struct entry_commands *cursor;      /* owned; in a large value */
     struct buffer scratch;
     struct output front;          /* the picture, and words that may overtake the changes */
     struct output changes;        /* they follow when the picture is complete */

@@ -80,7 +80,7 @@ static bool round_prepare(const struct node *node, struct snapshot_job *snapshot
         snapshot->err = snapshot_encoder_check(snapshot->encoder, &snapshot->error);
     if (snapshot->err) return true;
 
-    struct chunks *ready = snapshot_encoder_encode(snapshot->encoder);
+    struct chunks *ready = snapshot_encoder_chunks(snapshot->encoder);
     bool is_wanted = snapshot->target->prepare != NULL && snapshot->target->prepare(snapshot);
     bool is_ending = snapshot->is_read && !snapshot->is_written;
     bool is_delayed = ready->size > 0 && node->clock.now_ms < not_before_ms(snapshot);
@@ -128,17 +128,17 @@ void snapshot_job_stop(struct node *node, struct snapshot_job *snapshot)
 static size_t snapshot_job_memory(const struct snapshot_job *snapshot)
 {
     if (snapshot->encoder == NULL) return 0;
-    return snapshot_encoder_encode(snapshot->encoder)->size +
-           snapshot_encoder_aside(snapshot->encoder);
+    return snapshot_encoder_chunks(snapshot->encoder)->size +
+           snapshot_encoder_deferred_size(snapshot->encoder);
 }
 
 static bool may_read(const struct node *node, const struct snapshot_job *snapshot)
 {
     if (snapshot->encoder == NULL || snapshot->is_read) return false;
     if (node->clock.now_ms < not_before_ms(snapshot)) return false;
-    if (snapshot_encoder_encode(snapshot->encoder)->size >= AHEAD_BYTES) return false;
+    if (snapshot_encoder_chunks(snapshot->encoder)->size >= AHEAD_BYTES) return false;
     /* What is set aside leaves memory only behind the large value that is under way. */
-    if (snapshot_encoder_aside(snapshot->encoder) >= AHEAD_BYTES) return true;
+    if (snapshot_encoder_deferred_size(snapshot->encoder) >= AHEAD_BYTES) return true;
     return snapshot->target->wants_bytes == NULL || snapshot->target->wants_bytes(snapshot);
 }
 
@@ -182,7 +182,7 @@ static struct snapshot_job_shares shares_of(const struct node *node,
                                             const struct snapshot_job *snapshot)
 {
     /* Behind a large value, memory grows with every write until that is read. */
-    if (snapshot_encoder_aside(snapshot->encoder) >= HURRY_BYTES ||
+    if (snapshot_encoder_deferred_size(snapshot->encoder) >= HURRY_BYTES ||
         snapshot->target->is_urgent(node, snapshot))
         return (struct snapshot_job_shares){ .due_percent = 25, .spare_percent = 90 };
     return snapshot->target->shares;

@@ -2,22 +2,22 @@
 #include "persist/aof/age.h"
 
 #include "base/hash.h"
-#include "persist/aof/entry.h"
+#include "persist/entry_commands.h"
 #include <stdlib.h>
 
 #define PROGRESS_KEYS 4096
 
-void aof_story_date(struct aof_story *story, int64_t wall_s)
+void aof_summary_set_time(struct aof_summary *summary, int64_t wall_s)
 {
-    story->written_s = MAX(story->written_s, wall_s); /* clocks are set back, too */
-    story->is_dated = wall_s > 0;
+    summary->written_s = MAX(summary->written_s, wall_s); /* clocks are set back, too */
+    summary->is_dated = wall_s > 0;
 }
 
-void aof_story_change_id(struct aof_story *story, const char *id)
+void aof_summary_set_id(struct aof_summary *summary, const char *id)
 {
-    if (memcmp(story->lineage.id, id, SNAPSHOT_ID_SIZE) == 0) return;
-    story->former = story->lineage;
-    memcpy(story->lineage.id, id, SNAPSHOT_ID_SIZE);
+    if (memcmp(summary->lineage.id, id, SNAPSHOT_ID_SIZE) == 0) return;
+    summary->former = summary->lineage;
+    memcpy(summary->lineage.id, id, SNAPSHOT_ID_SIZE);
 }
 
 static bool is_one_stream(const struct snapshot_lineage *log,
@@ -26,13 +26,13 @@ static bool is_one_stream(const struct snapshot_lineage *log,
     return snapshot->is_known && memcmp(log->id, snapshot->id, SNAPSHOT_ID_SIZE) == 0;
 }
 
-enum aof_age aof_age_compare(const struct aof_story *log, int64_t created_s,
+enum aof_age aof_age_compare(const struct aof_summary *log, int64_t created_s,
                              const struct snapshot_lineage *lineage)
 {
     bool has_same_id = is_one_stream(&log->lineage, lineage);
     if (has_same_id && log->lineage.is_known && lineage->offset >= log->lineage.offset)
-        return lineage->offset > log->lineage.offset ? AOF_SNAPSHOT_DESCENDS : AOF_LOG_IS_YOUNGER;
-    if (created_s > 0 && created_s < log->written_s) return AOF_LOG_IS_YOUNGER;
+        return lineage->offset > log->lineage.offset ? AOF_SNAPSHOT_DESCENDS : AOF_IS_NEWER;
+    if (created_s > 0 && created_s < log->written_s) return AOF_IS_NEWER;
     /* Time before a lower offset: a clustered primary of the first release ignores the log, and
      * continues the id of an old snapshot. */
     if (log->is_dated && created_s > log->written_s) return AOF_AGE_UNKNOWN;
@@ -40,9 +40,9 @@ enum aof_age aof_age_compare(const struct aof_story *log, int64_t created_s,
     /* The same second, or records that nothing dates: the log of a process that was killed, beside
      * a snapshot of its own. An offset that is not known exactly is off by a SELECT or by what
      * another writer added, and too great in both cases. */
-    if (has_same_id && lineage->offset <= log->lineage.offset) return AOF_LOG_IS_YOUNGER;
+    if (has_same_id && lineage->offset <= log->lineage.offset) return AOF_IS_NEWER;
     if (is_one_stream(&log->former, lineage) && lineage->offset <= log->former.offset)
-        return AOF_LOG_IS_YOUNGER;
+        return AOF_IS_NEWER;
     return AOF_AGE_UNKNOWN;
 }
 
@@ -51,13 +51,13 @@ static uint64_t entry_digest(const struct entry *entry, uint32_t db, struct buff
 {
     struct hash_key key = { { db, 0 } };
     uint64_t sum = 0;
-    struct aof_entry_cursor *cursor = aof_entry_cursor_create(entry, 1);
-    aof_entry_cursor_omit_unlogged(cursor);
-    for (; aof_entry_next(cursor, command); buffer_clear(command)) {
+    struct entry_commands *cursor = entry_commands_create(entry, 1);
+    entry_commands_omit_unlogged(cursor);
+    for (; entry_commands_next(cursor, command); buffer_clear(command)) {
         sum += hash_bytes(&key, buffer_bytes(command));
         key.words[1] += entry_type(entry) == VALUE_LIST;
     }
-    aof_entry_cursor_destroy(cursor);
+    entry_commands_destroy(cursor);
     return sum;
 }
 

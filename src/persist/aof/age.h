@@ -6,7 +6,7 @@
 #include "persist/snapshot.h"
 
 /* What a log has said of itself so far. All zero: nothing. */
-struct aof_story {
+struct aof_summary {
     struct snapshot_lineage lineage;
     struct snapshot_lineage former; /* where the id before ended */
     int64_t written_s;              /* the last second that it names; 0: none */
@@ -14,16 +14,16 @@ struct aof_story {
     uint64_t commands;
 };
 
-void aof_story_date(struct aof_story *story, int64_t wall_s);
-void aof_story_change_id(struct aof_story *story, const char *id);
+void aof_summary_set_time(struct aof_summary *summary, int64_t wall_s);
+void aof_summary_set_id(struct aof_summary *summary, const char *id);
 
 enum aof_age {
-    AOF_LOG_IS_YOUNGER,
+    AOF_IS_NEWER,
     AOF_SNAPSHOT_DESCENDS, /* it has all that the AOF has, and what came later */
     AOF_AGE_UNKNOWN,       /* also of a later snapshot that may come from other data */
 };
 /* `created_s` (0: not told) and `lineage` are the snapshot's. Of two equals the log is younger. */
-enum aof_age aof_age_compare(const struct aof_story *log, int64_t created_s,
+enum aof_age aof_age_compare(const struct aof_summary *log, int64_t created_s,
                              const struct snapshot_lineage *lineage);
 
 /* Where age cannot be told it does not matter if both hold the same. This is equal for equal keys

@@ -10,6 +10,7 @@
 #include "base/crc32c.h"
 #include "base/ensure.h"
 #include "base/number.h"
+#include "persist/entry_commands.h"
 #include <stdio.h>
 
 enum field { SYNCED, CHECKSUM, OFFSET, SECONDS, OWN_PLACE, CHECK, FIELD_COUNT };
@@ -26,7 +27,7 @@ void aof_tail_add(struct aof_tail *tail, struct bytes bytes)
     tail->checksum = crc32c(tail->checksum, bytes);
 }
 
-struct bytes aof_mark_sync(char *line, struct aof_tail *tail, int64_t offset, int64_t wall_s)
+struct bytes aof_annotation_sync(char *line, struct aof_tail *tail, int64_t offset, int64_t wall_s)
 {
     ensure(tail->synced <= tail->size);
     uint64_t values[FIELD_COUNT] = { [SYNCED] = tail->synced,
@@ -49,34 +50,36 @@ struct bytes aof_mark_sync(char *line, struct aof_tail *tail, int64_t offset, in
     return bytes_of(line, size);
 }
 
-struct bytes aof_mark_id(char *line, const char *id, int64_t offset, int db)
+struct bytes aof_annotation_id(char *line, const char *id, int64_t offset, int db)
 {
-    snprintf(line, AOF_MARK_MAX, "#ID:%.*s %lld %d\r\n", AOF_ID_SIZE, id, (long long)offset, db);
+    snprintf(line, AOF_ANNOTATION_MAX, "#ID:%.*s %lld %d\r\n", AOF_ID_SIZE, id, (long long)offset,
+             db);
     return bytes_text(line);
 }
 
-struct bytes aof_mark_epoch(char *line, const struct data_epoch *epoch)
+struct bytes aof_annotation_epoch(char *line, const struct data_epoch *epoch)
 {
     char text[DATA_EPOCH_TEXT_MAX];
-    snprintf(line, AOF_MARK_MAX, "#E:%s\r\n", data_epoch_print(epoch, text).data);
+    snprintf(line, AOF_ANNOTATION_MAX, "#E:%s\r\n", data_epoch_print(epoch, text).data);
     return bytes_text(line);
 }
 
-struct bytes aof_mark_offset(char *line, int64_t offset)
+struct bytes aof_annotation_offset(char *line, int64_t offset)
 {
-    snprintf(line, AOF_MARK_MAX, "#O:%lld\r\n", (long long)offset);
+    snprintf(line, AOF_ANNOTATION_MAX, "#O:%lld\r\n", (long long)offset);
     return bytes_text(line);
 }
 
-struct bytes aof_mark_write_end(char *line, const struct aof_tail *tail, int64_t offset)
+struct bytes aof_annotation_write_end(char *line, const struct aof_tail *tail, int64_t offset)
 {
-    snprintf(line, AOF_MARK_MAX, "#O:%lld %u\r\n", (long long)offset, (unsigned)tail->checksum);
+    snprintf(line, AOF_ANNOTATION_MAX, "#O:%lld %u\r\n", (long long)offset,
+             (unsigned)tail->checksum);
     return bytes_text(line);
 }
 
-struct bytes aof_mark_time(char *line, int64_t wall_s)
+struct bytes aof_annotation_time(char *line, int64_t wall_s)
 {
-    snprintf(line, AOF_MARK_MAX, "#TS:%lld\r\n", (long long)wall_s);
+    snprintf(line, AOF_ANNOTATION_MAX, TIMESTAMP_LINE_FORMAT, (long long)wall_s);
     return bytes_text(line);
 }
 
@@ -89,7 +92,7 @@ static int digit_value(char digit)
     return digit == '_' ? 63 : -1;
 }
 
-static bool parse_sync(struct bytes line, uint64_t at, struct aof_mark *mark)
+static bool parse_sync(struct bytes line, uint64_t at, struct aof_annotation *annotation)
 {
     if (line.size != AOF_SYNC_LINE_SIZE) return false;
     uint64_t values[FIELD_COUNT] = { 0 };
@@ -101,11 +104,11 @@ static bool parse_sync(struct bytes line, uint64_t at, struct aof_mark *mark)
             values[field] = values[field] << 6 | (unsigned)value;
         }
     }
-    mark->synced = values[SYNCED];
-    mark->checksum = (uint32_t)values[CHECKSUM];
-    mark->offset = (int64_t)values[OFFSET];
-    mark->wall_s = (int64_t)values[SECONDS];
-    mark->is_in_place = values[OWN_PLACE] == (at & THREE_DIGITS) && mark->synced <= at;
+    annotation->synced = values[SYNCED];
+    annotation->checksum = (uint32_t)values[CHECKSUM];
+    annotation->offset = (int64_t)values[OFFSET];
+    annotation->wall_s = (int64_t)values[SECONDS];
+    annotation->is_in_place = values[OWN_PLACE] == (at & THREE_DIGITS) && annotation->synced <= at;
     return next[0] == '\r' && next[1] == '\n' &&
            values[CHECK] == (crc32c(0, bytes_of(line.data, CHECKED_SIZE)) & THREE_DIGITS);
 }
@@ -116,30 +119,33 @@ static bool parse_count(struct bytes text, int64_t *count)
     return number_parse(bytes_trim(text), count) && *count >= 0 && *count < INT64_MAX / 2;
 }
 
-static enum aof_mark_kind parse_offset(struct bytes text, struct aof_mark *mark)
+static enum aof_annotation_kind parse_offset(struct bytes text, struct aof_annotation *annotation)
 {
     ptrdiff_t space = bytes_index_of(text, ' ');
-    if (space < 0) return parse_count(text, &mark->offset) ? AOF_MARK_OFFSET : AOF_MARK_BROKEN;
+    if (space < 0)
+        return parse_count(text, &annotation->offset) ? AOF_ANNOTATION_OFFSET
+                                                      : AOF_ANNOTATION_BROKEN;
     int64_t checksum;
-    if (!parse_count(bytes_of(text.data, (size_t)space), &mark->offset) ||
+    if (!parse_count(bytes_of(text.data, (size_t)space), &annotation->offset) ||
         !parse_count(bytes_from(text, (size_t)space), &checksum))
-        return AOF_MARK_BROKEN;
-    mark->checksum = (uint32_t)checksum;
-    return AOF_MARK_WRITE_END;
+        return AOF_ANNOTATION_BROKEN;
+    annotation->checksum = (uint32_t)checksum;
+    return AOF_ANNOTATION_WRITE_END;
 }
 
-static bool parse_id(struct bytes text, struct aof_mark *mark)
+static bool parse_id(struct bytes text, struct aof_annotation *annotation)
 {
     if (text.size <= AOF_ID_SIZE || text.data[AOF_ID_SIZE] != ' ') return false;
     for (size_t i = 0; i < AOF_ID_SIZE; i++)
         if (digit_value(text.data[i]) < 0) return false;
-    memcpy(mark->id, text.data, AOF_ID_SIZE);
+    memcpy(annotation->id, text.data, AOF_ID_SIZE);
     text = bytes_from(text, AOF_ID_SIZE + 1);
     ptrdiff_t space = bytes_index_of(text, ' ');
     int64_t db;
-    if (space < 0 || !parse_count(bytes_of(text.data, (size_t)space), &mark->offset)) return false;
+    if (space < 0 || !parse_count(bytes_of(text.data, (size_t)space), &annotation->offset))
+        return false;
     if (!number_parse(bytes_trim(bytes_from(text, (size_t)space)), &db)) return false;
-    mark->db = (int)db;
+    annotation->db = (int)db;
     return db >= -1 && db <= INT32_MAX;
 }
 
@@ -152,23 +158,25 @@ static bool is_sync_line(struct bytes line)
     char repaired[AOF_SYNC_LINE_SIZE];
     memcpy(repaired, line.data, line.size);
     memcpy(repaired, SYNC_PREFIX.data, SYNC_PREFIX.size);
-    return parse_sync(bytes_of(repaired, line.size), 0, &(struct aof_mark){ 0 });
+    return parse_sync(bytes_of(repaired, line.size), 0, &(struct aof_annotation){ 0 });
 }
 
-struct aof_mark aof_mark_parse(struct bytes line, uint64_t at)
+struct aof_annotation aof_annotation_parse(struct bytes line, uint64_t at)
 {
-    struct aof_mark mark = { .kind = AOF_MARK_COMMENT };
+    struct aof_annotation annotation = { .kind = AOF_ANNOTATION_COMMENT };
     if (is_sync_line(line))
-        mark.kind = parse_sync(line, at, &mark) ? AOF_MARK_SYNC : AOF_MARK_BROKEN;
+        annotation.kind =
+            parse_sync(line, at, &annotation) ? AOF_ANNOTATION_SYNC : AOF_ANNOTATION_BROKEN;
     else if (bytes_starts_with(line, BYTES("#ID:")))
-        mark.kind = parse_id(bytes_from(line, 4), &mark) ? AOF_MARK_ID : AOF_MARK_BROKEN;
+        annotation.kind =
+            parse_id(bytes_from(line, 4), &annotation) ? AOF_ANNOTATION_ID : AOF_ANNOTATION_BROKEN;
     else if (bytes_starts_with(line, BYTES("#O:")))
-        mark.kind = parse_offset(bytes_from(line, 3), &mark);
+        annotation.kind = parse_offset(bytes_from(line, 3), &annotation);
     else if (bytes_starts_with(line, BYTES("#E:")) &&
-             data_epoch_parse(bytes_trim(bytes_from(line, 3)), &mark.epoch))
-        mark.kind = AOF_MARK_EPOCH;
+             data_epoch_parse(bytes_trim(bytes_from(line, 3)), &annotation.epoch))
+        annotation.kind = AOF_ANNOTATION_EPOCH;
     else if (bytes_starts_with(line, BYTES("#TS:")) &&
-             parse_count(bytes_from(line, 4), &mark.wall_s))
-        mark.kind = AOF_MARK_TIME;
-    return mark;
+             parse_count(bytes_from(line, 4), &annotation.wall_s))
+        annotation.kind = AOF_ANNOTATION_TIME;
+    return annotation;
 }

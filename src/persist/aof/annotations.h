@@ -29,7 +29,7 @@
 
 #define AOF_ID_SIZE        40
 #define AOF_SYNC_LINE_SIZE 39
-#define AOF_MARK_MAX       96 /* room for any of them */
+#define AOF_ANNOTATION_MAX 96 /* room for any of them */
 
 /* The end of a file that is being written. All zero: an empty one. */
 struct aof_tail {
@@ -41,28 +41,28 @@ struct aof_tail {
 /* For all that goes into the file, in its order: records, and marks other than sync lines. */
 void aof_tail_add(struct aof_tail *tail, struct bytes bytes);
 
-/* Each prints a line with its CRLF into AOF_MARK_MAX bytes, and returns it. A sync line is counted
- * in `tail` hereby. `db` is the one selected in the stream, or -1. */
-struct bytes aof_mark_sync(char *line, struct aof_tail *tail, int64_t offset, int64_t wall_s);
-struct bytes aof_mark_id(char *line, const char *id, int64_t offset, int db);
-struct bytes aof_mark_epoch(char *line, const struct data_epoch *epoch);
-struct bytes aof_mark_offset(char *line, int64_t offset);
-struct bytes aof_mark_write_end(char *line, const struct aof_tail *tail, int64_t offset);
-struct bytes aof_mark_time(char *line, int64_t wall_s);
+/* Each prints a line with its CRLF into AOF_ANNOTATION_MAX bytes, and returns it. A sync line is
+ * counted in `tail` hereby. `db` is the one selected in the stream, or -1. */
+struct bytes aof_annotation_sync(char *line, struct aof_tail *tail, int64_t offset, int64_t wall_s);
+struct bytes aof_annotation_id(char *line, const char *id, int64_t offset, int db);
+struct bytes aof_annotation_epoch(char *line, const struct data_epoch *epoch);
+struct bytes aof_annotation_offset(char *line, int64_t offset);
+struct bytes aof_annotation_write_end(char *line, const struct aof_tail *tail, int64_t offset);
+struct bytes aof_annotation_time(char *line, int64_t wall_s);
 
-enum aof_mark_kind {
-    AOF_MARK_COMMENT,   /* somebody else's */
-    AOF_MARK_BROKEN,    /* begins like one of ours, and is none */
-    AOF_MARK_TIME,      /* wall_s */
-    AOF_MARK_ID,        /* id, offset, db */
-    AOF_MARK_EPOCH,     /* epoch */
-    AOF_MARK_OFFSET,    /* offset */
-    AOF_MARK_WRITE_END, /* offset, checksum */
-    AOF_MARK_SYNC,      /* synced, checksum, offset, wall_s, is_in_place */
+enum aof_annotation_kind {
+    AOF_ANNOTATION_COMMENT,   /* somebody else's */
+    AOF_ANNOTATION_BROKEN,    /* begins like one of ours, and is none */
+    AOF_ANNOTATION_TIME,      /* wall_s */
+    AOF_ANNOTATION_ID,        /* id, offset, db */
+    AOF_ANNOTATION_EPOCH,     /* epoch */
+    AOF_ANNOTATION_OFFSET,    /* offset */
+    AOF_ANNOTATION_WRITE_END, /* offset, checksum */
+    AOF_ANNOTATION_SYNC,      /* synced, checksum, offset, wall_s, is_in_place */
 };
 
-struct aof_mark {
-    enum aof_mark_kind kind;
+struct aof_annotation {
+    enum aof_annotation_kind kind;
     int64_t wall_s;
     int64_t offset;
     uint64_t synced;
@@ -74,6 +74,6 @@ struct aof_mark {
 };
 
 /* `line` runs from '#' to LF, and begins at byte `at` of its file. */
-struct aof_mark aof_mark_parse(struct bytes line, uint64_t at);
+struct aof_annotation aof_annotation_parse(struct bytes line, uint64_t at);
 
 #endif

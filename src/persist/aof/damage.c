@@ -35,11 +35,12 @@ static enum err find_synced(struct aof_window *window, const struct aof_damage *
         if (!err) err = aof_window_hold(window, at, AOF_SYNC_LINE_SIZE);
         if (err || window->end - at < AOF_SYNC_LINE_SIZE) return err;
         struct bytes line = bytes_of(aof_window_at(window, at).data, AOF_SYNC_LINE_SIZE);
-        struct aof_mark mark = aof_mark_parse(line, at);
-        bool may_be_value = !mark.is_in_place && at < damage->end && at + line.size < window->end;
-        if (mark.kind != AOF_MARK_SYNC || may_be_value) continue;
+        struct aof_annotation annotation = aof_annotation_parse(line, at);
+        bool may_be_value =
+            !annotation.is_in_place && at < damage->end && at + line.size < window->end;
+        if (annotation.kind != AOF_ANNOTATION_SYNC || may_be_value) continue;
         *has_line = true;
-        *synced = MAX(*synced, mark.synced);
+        *synced = MAX(*synced, annotation.synced);
     }
     return ERR_NONE;
 }
@@ -100,10 +101,10 @@ static bool has_other_line_end(struct bytes record)
 
 static enum err find_conversion(struct aof_window *window, struct aof_damage *damage)
 {
-    enum err err = aof_window_hold(window, damage->at, AOF_MARK_MAX);
+    enum err err = aof_window_hold(window, damage->at, AOF_ANNOTATION_MAX);
     if (err) return err;
     struct bytes head = aof_window_at(window, damage->at);
-    head.size = MIN(head.size, AOF_MARK_MAX);
+    head.size = MIN(head.size, AOF_ANNOTATION_MAX);
     damage->conversion =
         has_other_line_end(head) ? "has other line ends than CRLF" : aof_conversion_of(head);
     return ERR_NONE;
@@ -153,7 +154,7 @@ static enum err judge_by_shape(struct aof_window *window, struct aof_damage *dam
     return err;
 }
 
-enum err aof_damage_judge(struct aof_window *window, struct aof_damage *damage)
+enum err aof_damage_classify(struct aof_window *window, struct aof_damage *damage)
 {
     ensure(damage->checked_size <= damage->valid_size);
     bool has_line = false;

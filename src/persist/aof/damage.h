@@ -31,7 +31,7 @@ struct aof_damage {
 };
 
 /* Looks at what follows: sets `verdict`, and may move `valid_size` to the start of a torn write. */
-NODISCARD enum err aof_damage_judge(struct aof_window *window, struct aof_damage *damage);
+NODISCARD enum err aof_damage_classify(struct aof_window *window, struct aof_damage *damage);
 /* What a file that begins so was turned into, as "is compressed with gzip"; or NULL. Static. */
 const char *aof_conversion_of(struct bytes head);
 /* What and where, into AOF_REASON_SIZE. */

@@ -28,47 +28,49 @@ static enum err move(struct disk *disk, const char *from, const char *to)
     return err ? err : disk_sync_name(disk, from);
 }
 
-struct aof_path aof_directory_find(const struct aof_home *home)
+struct aof_path aof_directory_find(const struct aof_location *location)
 {
-    struct aof_path path = aof_manifest_path(home);
-    if (!exists(home->disk, path.text))
+    struct aof_path path = aof_manifest_path(location);
+    if (!exists(location->disk, path.text))
         snprintf(path.text, sizeof(path.text), "%s",
-                 exists(home->disk, home->stem) ? home->stem : "");
+                 exists(location->disk, location->stem) ? location->stem : "");
     return path;
 }
 
-bool aof_directory_lacks_files(const struct aof_home *home, const struct aof_manifest *manifest)
+bool aof_directory_lacks_files(const struct aof_location *location,
+                               const struct aof_manifest *manifest)
 {
     for (const struct aof_part *part = NULL; (part = aof_manifest_next(manifest, part)) != NULL;)
-        if (!exists(home->disk, aof_path(home, part->name).text)) return true;
-    return !exists(home->disk, aof_manifest_path(home).text);
+        if (!exists(location->disk, aof_path(location, part->name).text)) return true;
+    return !exists(location->disk, aof_manifest_path(location).text);
 }
 
-enum err aof_directory_open(const struct aof_home *home, struct aof_manifest *manifest,
+enum err aof_directory_open(const struct aof_location *location, struct aof_manifest *manifest,
                             bool *is_upgraded, char *why)
 {
     *is_upgraded = false;
-    enum err err = aof_manifest_read(home->disk, aof_manifest_path(home).text, manifest, why);
+    enum err err =
+        aof_manifest_read(location->disk, aof_manifest_path(location).text, manifest, why);
     if (err && err != ERR_NOT_FOUND) return err;
-    if (strcmp(home->stem, home->directory) == 0 || !exists(home->disk, home->stem))
+    if (strcmp(location->stem, location->directory) == 0 || !exists(location->disk, location->stem))
         return ERR_NONE;
 
     /* The manifest comes first: one that names the single file alone tells of a move to finish. */
-    struct aof_path target = aof_path(home, home->stem);
-    bool is_taken = exists(home->disk, target.text);
+    struct aof_path target = aof_path(location, location->stem);
+    bool is_taken = exists(location->disk, target.text);
     if (manifest->count == 0) {
-        aof_manifest_add(manifest, home->stem, 1, AOF_BASE);
-        err = is_taken ? ERR_EXISTS : disk_sync_name(home->disk, home->directory);
-        if (!err) err = aof_manifest_save(manifest, home);
+        aof_manifest_add(manifest, location->stem, 1, AOF_BASE);
+        err = is_taken ? ERR_EXISTS : disk_sync_name(location->disk, location->directory);
+        if (!err) err = aof_manifest_save(manifest, location);
     } else if (is_taken || manifest->count > 1 ||
-               strcmp(manifest->parts[0].name, home->stem) != 0) {
+               strcmp(manifest->parts[0].name, location->stem) != 0) {
         return ERR_NONE;
     }
-    if (!err) err = move(home->disk, home->stem, target.text);
+    if (!err) err = move(location->disk, location->stem, target.text);
     if (err)
         snprintf(why, AOF_REASON_SIZE,
-                 "Error trying to move the old AOF file %.60s into dir %.60s: %s", home->stem,
-                 home->directory, err_text(err));
+                 "Error trying to move the old AOF file %.60s into dir %.60s: %s", location->stem,
+                 location->directory, err_text(err));
     *is_upgraded = !err;
     return err;
 }
@@ -111,13 +113,14 @@ static bool is_temporary(const char *stem, const char *name)
     return (rest != NULL && strchr(rest, '.') == NULL) || behind(name, "temp-rewriteaof-") != NULL;
 }
 
-size_t aof_directory_clean(const struct aof_home *home)
+size_t aof_directory_clean(const struct aof_location *location)
 {
-    struct gathering gathering = { .stem = home->stem, .wants = is_temporary };
-    enum err err = disk_list(home->disk, home->directory, gather, &gathering);
+    struct gathering gathering = { .stem = location->stem, .wants = is_temporary };
+    enum err err = disk_list(location->disk, location->directory, gather, &gathering);
     size_t count = 0;
     for (size_t i = 0; !err && i < gathering.found.count; i++)
-        count += !disk_remove(home->disk, aof_path(home, gathering.found.parts[i].name).text);
+        count +=
+            !disk_remove(location->disk, aof_path(location, gathering.found.parts[i].name).text);
     aof_manifest_fini(&gathering.found);
     return count;
 }
@@ -126,16 +129,16 @@ size_t aof_directory_clean(const struct aof_home *home)
 
 /* The mark is the manifest's temporary file, so saving the manifest removes it. Where it cannot be
  * made, a crash at the wrong moment costs a refused start. */
-static void mark_unfinished(const struct aof_home *home)
+static void mark_unfinished(const struct aof_location *location)
 {
-    struct aof_path path = aof_temporary_path(home, "manifest");
-    (void)(disk_write_synced(home->disk, path.text, BYTES("")) ||
-           disk_sync_name(home->disk, path.text));
+    struct aof_path path = aof_temporary_path(location, "manifest");
+    (void)(disk_write_synced(location->disk, path.text, BYTES("")) ||
+           disk_sync_name(location->disk, path.text));
 }
 
-void aof_directory_mark_unfinished(const struct aof_home *home)
+void aof_directory_mark_unfinished(const struct aof_location *location)
 {
-    if (!exists(home->disk, aof_manifest_path(home).text)) mark_unfinished(home);
+    if (!exists(location->disk, aof_manifest_path(location).text)) mark_unfinished(location);
 }
 
 /* Not what was cut off, nor an operator's copy. */
@@ -146,13 +149,13 @@ static bool is_whole_part(const char *stem, const char *name)
     return is_part(stem, name) && (strcmp(ending, ".aof") == 0 || strcmp(ending, ".rdb") == 0);
 }
 
-static struct aof_path find_without_manifest(const struct aof_home *home)
+static struct aof_path find_without_manifest(const struct aof_location *location)
 {
     struct aof_path path = { .text = "" };
-    if (exists(home->disk, aof_temporary_path(home, "manifest").text)) return path;
-    struct gathering gathering = { .stem = home->stem, .wants = is_whole_part };
-    enum err err = disk_list(home->disk, home->directory, gather, &gathering);
-    if (!err && gathering.found.count > 0) path = aof_path(home, gathering.found.parts[0].name);
+    if (exists(location->disk, aof_temporary_path(location, "manifest").text)) return path;
+    struct gathering gathering = { .stem = location->stem, .wants = is_whole_part };
+    enum err err = disk_list(location->disk, location->directory, gather, &gathering);
+    if (!err && gathering.found.count > 0) path = aof_path(location, gathering.found.parts[0].name);
     aof_manifest_fini(&gathering.found);
     return path;
 }
@@ -188,16 +191,17 @@ static int64_t first_increment(const struct aof_manifest *manifest)
 
 /* The unlisted files of one kind that hold data, but for history: that has lower numbers than what
  * is listed, and outlives its line where a removal was cut off. `found` is due for `fini`. */
-static enum err list_unlisted(const struct aof_home *home, const struct aof_manifest *manifest,
-                              enum aof_part_kind kind, struct aof_manifest *found)
+static enum err list_unlisted(const struct aof_location *location,
+                              const struct aof_manifest *manifest, enum aof_part_kind kind,
+                              struct aof_manifest *found)
 {
-    struct gathering all = { .stem = home->stem, .wants = is_whole_part };
-    enum err err = disk_list(home->disk, home->directory, gather, &all);
+    struct gathering all = { .stem = location->stem, .wants = is_whole_part };
+    enum err err = disk_list(location->disk, location->directory, gather, &all);
     int64_t first = kind == AOF_BASE ? manifest->base_sequence : first_increment(manifest);
     *found = (struct aof_manifest){ 0 };
     for (size_t i = 0; !err && i < all.found.count; i++) {
         const char *name = all.found.parts[i].name;
-        const char *number = behind(behind(name, home->stem), ".");
+        const char *number = behind(behind(name, location->stem), ".");
         if (number == NULL) continue;
         char *rest;
         int64_t sequence = strtoll(number, &rest, 10);
@@ -205,7 +209,7 @@ static enum err list_unlisted(const struct aof_home *home, const struct aof_mani
                               ? strcmp(rest, ".base.rdb") == 0 || strcmp(rest, ".base.aof") == 0
                               : strcmp(rest, ".incr.aof") == 0;
         if (!is_of_kind || sequence <= first || is_listed(manifest, name)) continue;
-        if (kind == AOF_BASE || holds_records(home->disk, aof_path(home, name).text))
+        if (kind == AOF_BASE || holds_records(location->disk, aof_path(location, name).text))
             aof_manifest_add(found, name, sequence, AOF_HISTORY);
     }
     aof_manifest_fini(&all.found);
@@ -216,23 +220,24 @@ static enum err list_unlisted(const struct aof_home *home, const struct aof_mani
  * an AOF on names its base, then its increment, and then saves the manifest: so what a crash leaves
  * unlisted always includes a new base. A rewrite also opens a further increment, by which a first
  * base that is not listed yet differs from one whose line was lost. */
-struct aof_path aof_directory_find_unlisted(const struct aof_home *home,
+struct aof_path aof_directory_find_unlisted(const struct aof_location *location,
                                             const struct aof_manifest *manifest)
 {
-    if (manifest->count == 0) return find_without_manifest(home);
+    if (manifest->count == 0) return find_without_manifest(location);
     struct aof_manifest bases;
     struct aof_manifest increments = { 0 };
-    enum err err = list_unlisted(home, manifest, AOF_BASE, &bases);
-    if (!err) err = list_unlisted(home, manifest, AOF_INCREMENT, &increments);
+    enum err err = list_unlisted(location, manifest, AOF_BASE, &bases);
+    if (!err) err = list_unlisted(location, manifest, AOF_INCREMENT, &increments);
     struct aof_path path = { .text = "" };
     if (!err && bases.count == 0 && increments.count > 0) {
-        path = aof_path(home, increments.parts[0].name);
+        path = aof_path(location, increments.parts[0].name);
     } else if (!err && bases.count > 0 && aof_manifest_base(manifest) == NULL) {
         struct aof_manifest next = aof_manifest_copy(manifest);
-        const char *name = aof_manifest_add_increment(&next, home->stem)->name;
+        const char *name = aof_manifest_add_increment(&next, location->stem)->name;
         bool has_further = first_increment(manifest) < manifest->increment_sequence ||
-                           exists(home->disk, aof_path(home, name).text);
-        if (!has_further || bases.parts[0].sequence > 1) path = aof_path(home, bases.parts[0].name);
+                           exists(location->disk, aof_path(location, name).text);
+        if (!has_further || bases.parts[0].sequence > 1)
+            path = aof_path(location, bases.parts[0].name);
         aof_manifest_fini(&next);
     }
     aof_manifest_fini(&bases);
@@ -240,18 +245,19 @@ struct aof_path aof_directory_find_unlisted(const struct aof_home *home,
     return path;
 }
 
-static enum err rename_unlisted(const struct aof_home *home, const struct aof_manifest *manifest,
-                                enum aof_part_kind kind)
+static enum err rename_unlisted(const struct aof_location *location,
+                                const struct aof_manifest *manifest, enum aof_part_kind kind)
 {
     struct aof_manifest found;
-    enum err err = list_unlisted(home, manifest, kind, &found);
+    enum err err = list_unlisted(location, manifest, kind, &found);
     for (size_t i = 0; !err && i < found.count; i++) {
-        struct aof_path from = aof_path(home, found.parts[i].name);
+        struct aof_path from = aof_path(location, found.parts[i].name);
         struct aof_path to;
         err = ERR_EXISTS;
         for (int number = 1; err == ERR_EXISTS && number <= COPIES_MAX; number++) {
             snprintf(to.text, sizeof(to.text), "%.4300s.unlisted-%d", from.text, number);
-            if (!exists(home->disk, to.text)) err = disk_rename(home->disk, from.text, to.text);
+            if (!exists(location->disk, to.text))
+                err = disk_rename(location->disk, from.text, to.text);
         }
         if (!err) log_warning("%s is not in the manifest: renamed to %s", from.text, to.text);
     }
@@ -260,48 +266,52 @@ static enum err rename_unlisted(const struct aof_home *home, const struct aof_ma
 }
 
 /* Increments first: without its base, one would refuse the next start. */
-enum err aof_directory_rename_unlisted(const struct aof_home *home,
+enum err aof_directory_rename_unlisted(const struct aof_location *location,
                                        const struct aof_manifest *manifest)
 {
-    enum err err = rename_unlisted(home, manifest, AOF_INCREMENT);
-    return err ? err : rename_unlisted(home, manifest, AOF_BASE);
+    enum err err = rename_unlisted(location, manifest, AOF_INCREMENT);
+    return err ? err : rename_unlisted(location, manifest, AOF_BASE);
 }
 
 /* ---- setting a log aside ------------------------------------------------------------------ */
 
-static enum err move_files(const struct aof_home *home, const struct aof_manifest *files,
+static enum err move_files(const struct aof_location *location, const struct aof_manifest *files,
                            char separator, int64_t wall_s, struct aof_path *aside)
 {
     enum err err = ERR_EXISTS;
     for (long long number = wall_s; err == ERR_EXISTS; number++) {
-        snprintf(aside->text, sizeof(aside->text), "%s%creplaced-%lld", home->directory, separator,
-                 number);
-        err = disk_make_directory(home->disk, aside->text);
+        snprintf(aside->text, sizeof(aside->text), "%s%creplaced-%lld", location->directory,
+                 separator, number);
+        err = disk_make_directory(location->disk, aside->text);
     }
-    if (!err) err = disk_sync_name(home->disk, aside->text);
+    if (!err) err = disk_sync_name(location->disk, aside->text);
     if (err) return err;
     /* The manifest first: without it there is no log, and a next start moves the rest. */
-    struct aof_home target = { .disk = home->disk, .directory = aside->text, .stem = home->stem };
-    err = move(home->disk, aof_manifest_path(home).text, aof_manifest_path(&target).text);
+    struct aof_location target = { .disk = location->disk,
+                                   .directory = aside->text,
+                                   .stem = location->stem };
+    err = move(location->disk, aof_manifest_path(location).text, aof_manifest_path(&target).text);
     for (size_t i = 0; (!err || err == ERR_NOT_FOUND) && i < files->count; i++) {
         const char *name = files->parts[i].name;
-        err = move(home->disk, aof_path(home, name).text, aof_path(&target, name).text);
+        err = move(location->disk, aof_path(location, name).text, aof_path(&target, name).text);
     }
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
-enum err aof_directory_set_aside(const struct aof_home *home, const struct aof_manifest *manifest,
-                                 int64_t wall_s, struct aof_path *aside)
+enum err aof_directory_set_aside(const struct aof_location *location,
+                                 const struct aof_manifest *manifest, int64_t wall_s,
+                                 struct aof_path *aside)
 {
     aside->text[0] = 0;
-    struct gathering gathering = { .stem = home->stem,
+    struct gathering gathering = { .stem = location->stem,
                                    .wants = is_part,
                                    .found = aof_manifest_copy(manifest) };
-    enum err err = disk_list(home->disk, home->directory, gather, &gathering);
-    if (!err && gathering.found.count > 0) mark_unfinished(home);
+    enum err err = disk_list(location->disk, location->directory, gather, &gathering);
+    if (!err && gathering.found.count > 0) mark_unfinished(location);
     /* Beside the folder; or within, since files cannot be renamed out of a volume. */
-    if (!err && gathering.found.count > 0 && move_files(home, &gathering.found, '.', wall_s, aside))
-        err = move_files(home, &gathering.found, '/', wall_s, aside);
+    if (!err && gathering.found.count > 0 &&
+        move_files(location, &gathering.found, '.', wall_s, aside))
+        err = move_files(location, &gathering.found, '/', wall_s, aside);
     aof_manifest_fini(&gathering.found);
     return err;
 }
@@ -331,24 +341,25 @@ static enum err describe_snapshot(struct disk *disk, const char *name, char *not
     return err;
 }
 
-bool aof_has_noted_snapshot(const struct aof_home *home, const char *snapshot)
+bool aof_remembers_snapshot(const struct aof_location *location, const char *snapshot)
 {
     char note[NOTE_SIZE];
     struct buffer noted = { 0 };
-    bool is_noted =
-        !describe_snapshot(home->disk, snapshot, note) &&
-        !disk_read_whole(home->disk, aof_hidden_path(home, "snapshot").text, NOTE_SIZE, &noted) &&
-        bytes_equal(buffer_bytes(&noted), bytes_text(note));
+    bool is_noted = !describe_snapshot(location->disk, snapshot, note) &&
+                    !disk_read_whole(location->disk, aof_hidden_path(location, "snapshot").text,
+                                     NOTE_SIZE, &noted) &&
+                    bytes_equal(buffer_bytes(&noted), bytes_text(note));
     buffer_fini(&noted);
     return is_noted;
 }
 
-void aof_note_snapshot(const struct aof_home *home, const char *snapshot)
+void aof_remember_snapshot(const struct aof_location *location, const char *snapshot)
 {
     char note[NOTE_SIZE];
-    if (describe_snapshot(home->disk, snapshot, note) || aof_has_noted_snapshot(home, snapshot))
+    if (describe_snapshot(location->disk, snapshot, note) ||
+        aof_remembers_snapshot(location, snapshot))
         return;
     enum err ignored =
-        disk_replace(home->disk, aof_hidden_path(home, "snapshot").text, bytes_text(note));
+        disk_replace(location->disk, aof_hidden_path(location, "snapshot").text, bytes_text(note));
     (void)ignored;
 }

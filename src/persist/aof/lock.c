@@ -15,15 +15,16 @@ static void read_holder(struct disk *disk, const char *path, char *holder)
     buffer_fini(&text);
 }
 
-enum err aof_lock(const struct aof_home *home, long process_id, struct file **lock, char *holder)
+enum err aof_lock(const struct aof_location *location, long process_id, struct file **lock,
+                  char *holder)
 {
     snprintf(holder, AOF_HOLDER_SIZE, "another process");
-    enum err err = disk_make_directory(home->disk, home->directory);
+    enum err err = disk_make_directory(location->disk, location->directory);
     if (err && err != ERR_EXISTS) return err;
 
-    struct aof_path path = aof_hidden_path(home, "lock");
-    err = disk_lock(home->disk, path.text, lock);
-    if (err == ERR_LOCKED) read_holder(home->disk, path.text, holder);
+    struct aof_path path = aof_hidden_path(location, "lock");
+    err = disk_lock(location->disk, path.text, lock);
+    if (err == ERR_LOCKED) read_holder(location->disk, path.text, holder);
     if (err) return err;
 
     /* On a full disk the lock holds without a name. */
@@ -33,17 +34,17 @@ enum err aof_lock(const struct aof_home *home, long process_id, struct file **lo
     return ERR_NONE;
 }
 
-enum err aof_lock_renew(const struct aof_home *home, long process_id, struct file **lock,
+enum err aof_lock_renew(const struct aof_location *location, long process_id, struct file **lock,
                         char *holder)
 {
-    struct aof_path path = aof_hidden_path(home, "lock");
+    struct aof_path path = aof_hidden_path(location, "lock");
     struct file *file = NULL;
-    enum err err = disk_open(home->disk, path.text, DISK_READ, &file);
+    enum err err = disk_open(location->disk, path.text, DISK_READ, &file);
     file_close(file);
     if (err != ERR_NOT_FOUND && file_has_name(*lock, path.text)) return ERR_NONE;
-    err = aof_lock(home, process_id, &file, holder);
+    err = aof_lock(location, process_id, &file, holder);
     if (err) return err;
     file_close(*lock);
     *lock = file;
-    return disk_sync_name(home->disk, home->directory);
+    return disk_sync_name(location->disk, location->directory);
 }

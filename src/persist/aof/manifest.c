@@ -21,24 +21,24 @@ static struct aof_path path_of(const char *directory, const char *prefix, const 
     return path;
 }
 
-struct aof_path aof_path(const struct aof_home *home, const char *name)
+struct aof_path aof_path(const struct aof_location *location, const char *name)
 {
-    return path_of(home->directory, "", name, "");
+    return path_of(location->directory, "", name, "");
 }
 
-struct aof_path aof_manifest_path(const struct aof_home *home)
+struct aof_path aof_manifest_path(const struct aof_location *location)
 {
-    return path_of(home->directory, "", home->stem, "manifest");
+    return path_of(location->directory, "", location->stem, "manifest");
 }
 
-struct aof_path aof_temporary_path(const struct aof_home *home, const char *suffix)
+struct aof_path aof_temporary_path(const struct aof_location *location, const char *suffix)
 {
-    return path_of(home->directory, "temp-", home->stem, suffix);
+    return path_of(location->directory, "temp-", location->stem, suffix);
 }
 
-struct aof_path aof_hidden_path(const struct aof_home *home, const char *suffix)
+struct aof_path aof_hidden_path(const struct aof_location *location, const char *suffix)
 {
-    return path_of(home->directory, ".", home->stem, suffix);
+    return path_of(location->directory, ".", location->stem, suffix);
 }
 
 /* ---- parts -------------------------------------------------------------------------------- */
@@ -134,13 +134,13 @@ static bool holds_data(const struct aof_manifest *manifest, const char *name)
     return false;
 }
 
-void aof_manifest_remove_history(struct aof_manifest *manifest, const struct aof_home *home)
+void aof_manifest_remove_history(struct aof_manifest *manifest, const struct aof_location *location)
 {
     for (size_t i = manifest->count; i-- > 0;) {
         struct aof_part *part = &manifest->parts[i];
         if (part->kind != AOF_HISTORY) continue;
         if (!holds_data(manifest, part->name)) {
-            enum err err = disk_remove(home->disk, aof_path(home, part->name).text);
+            enum err err = disk_remove(location->disk, aof_path(location, part->name).text);
             if (err && err != ERR_NOT_FOUND) continue;
         }
         memory_free(part->name);
@@ -260,17 +260,17 @@ enum err aof_manifest_read(struct disk *disk, const char *path, struct aof_manif
     return err;
 }
 
-enum err aof_manifest_save(const struct aof_manifest *manifest, const struct aof_home *home)
+enum err aof_manifest_save(const struct aof_manifest *manifest, const struct aof_location *location)
 {
     ensure(manifest->count > 0);
     struct buffer text = { 0 };
     aof_manifest_print(manifest, &text);
-    struct aof_path temporary = aof_temporary_path(home, "manifest");
-    enum err err = disk_write_synced(home->disk, temporary.text, buffer_bytes(&text));
+    struct aof_path temporary = aof_temporary_path(location, "manifest");
+    enum err err = disk_write_synced(location->disk, temporary.text, buffer_bytes(&text));
     buffer_fini(&text);
-    if (!err) err = disk_rename(home->disk, temporary.text, aof_manifest_path(home).text);
+    if (!err) err = disk_rename(location->disk, temporary.text, aof_manifest_path(location).text);
     if (err) {
-        enum err ignored = disk_remove(home->disk, temporary.text);
+        enum err ignored = disk_remove(location->disk, temporary.text);
         (void)ignored;
     }
     return err;

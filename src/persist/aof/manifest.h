@@ -10,7 +10,7 @@
 #define AOF_REASON_SIZE 256
 
 /* Where a log lies. All of it is borrowed. */
-struct aof_home {
+struct aof_location {
     struct disk *disk;
     const char *directory; /* appenddirname */
     const char *stem;      /* appendfilename */
@@ -20,12 +20,12 @@ struct aof_home {
 struct aof_path {
     char text[AOF_PATH_SIZE];
 };
-struct aof_path aof_path(const struct aof_home *home, const char *name);
-struct aof_path aof_manifest_path(const struct aof_home *home);
+struct aof_path aof_path(const struct aof_location *location, const char *name);
+struct aof_path aof_manifest_path(const struct aof_location *location);
 /* "FOLDER/temp-STEM.SUFFIX": what is named so is removed at the next start. */
-struct aof_path aof_temporary_path(const struct aof_home *home, const char *suffix);
+struct aof_path aof_temporary_path(const struct aof_location *location, const char *suffix);
 /* "FOLDER/.STEM.SUFFIX": files of ours that Valkey does not have, and that hold no data. */
-struct aof_path aof_hidden_path(const struct aof_home *home, const char *suffix);
+struct aof_path aof_hidden_path(const struct aof_location *location, const char *suffix);
 
 enum aof_part_kind { AOF_BASE = 'b', AOF_HISTORY = 'h', AOF_INCREMENT = 'i' };
 
@@ -61,7 +61,8 @@ const struct aof_part *aof_manifest_add_increment(struct aof_manifest *manifest,
 const struct aof_part *aof_manifest_add_base(struct aof_manifest *manifest, const char *stem,
                                              bool is_snapshot, int64_t first_kept);
 /* Removes the files of history, and those that are gone from the manifest, which is not saved. */
-void aof_manifest_remove_history(struct aof_manifest *manifest, const struct aof_home *home);
+void aof_manifest_remove_history(struct aof_manifest *manifest,
+                                 const struct aof_location *location);
 
 void aof_manifest_print(const struct aof_manifest *manifest, struct buffer *text);
 /* On an error the manifest is empty, and `why` (AOF_REASON_SIZE) says what and where. */
@@ -72,6 +73,6 @@ NODISCARD enum err aof_manifest_read(struct disk *disk, const char *path,
 /* Crash-safe, and the folder is synced: files that were created in it before are there to stay.
  * After an error either manifest may be the one on the disk; nothing temporary is left. */
 NODISCARD enum err aof_manifest_save(const struct aof_manifest *manifest,
-                                     const struct aof_home *home);
+                                     const struct aof_location *location);
 
 #endif

@@ -10,14 +10,14 @@
 #define SECTOR_SIZE 512
 
 struct aof_reader *aof_reader_create(struct file *file, uint64_t start, uint64_t end,
-                                     struct aof_story *story)
+                                     struct aof_summary *summary)
 {
     ensure(start <= end);
     struct aof_reader *reader = memory_alloc_zero(sizeof(*reader));
     reader->window = (struct aof_window){ .file = file, .end = end };
     reader->at = reader->checked_size = reader->tail.size = start;
     reader->run_max = RUN_REQUESTS;
-    reader->story = story;
+    reader->summary = summary;
     return reader;
 }
 
@@ -55,7 +55,7 @@ static void catch_up(struct aof_reader *reader)
  * of zeros among them may be data, or one that never reached the disk. */
 static bool may_have_hole(struct aof_reader *reader)
 {
-    if (!reader->story->lineage.is_known || !reader->has_id) return false;
+    if (!reader->summary->lineage.is_known || !reader->has_id) return false;
     static const char zeros[SECTOR_SIZE] = { 0 };
     uint64_t first = (reader->unchecked_at + SECTOR_SIZE - 1) / SECTOR_SIZE * SECTOR_SIZE;
     for (uint64_t at = first; at + SECTOR_SIZE <= reader->at; at += SECTOR_SIZE) {
@@ -69,7 +69,7 @@ static bool may_have_hole(struct aof_reader *reader)
 static enum aof_step ended(struct aof_reader *reader)
 {
     /* Nothing shows that the power failed: the data are kept, but no replica builds on them. */
-    if (may_have_hole(reader)) reader->story->lineage.is_known = false;
+    if (may_have_hole(reader)) reader->summary->lineage.is_known = false;
     return reader->err ? AOF_READ_ERROR : AOF_READ_END;
 }
 
@@ -78,7 +78,7 @@ static enum aof_step damaged(struct aof_reader *reader, struct aof_damage damage
     damage.checked_size = reader->checked_size;
     damage.has_annotations = reader->has_annotations;
     reader->damage = damage;
-    reader->err = aof_damage_judge(&reader->window, &reader->damage);
+    reader->err = aof_damage_classify(&reader->window, &reader->damage);
     bool keeps_all = reader->damage.verdict == AOF_TORN && reader->damage.valid_size == reader->at;
     if (!reader->err && keeps_all && may_have_hole(reader))
         reader->damage.valid_size = reader->unchecked_at;
@@ -100,15 +100,16 @@ static enum aof_step bad_record(struct aof_reader *reader, uint64_t at, enum aof
  * was not synced, and never moves a line. */
 static enum aof_step bad_checksum(struct aof_reader *reader)
 {
-    const struct aof_mark *mark = &reader->mark;
-    bool may_be_torn = mark->is_in_place && mark->synced < reader->at;
+    const struct aof_annotation *annotation = &reader->annotation;
+    bool may_be_torn = annotation->is_in_place && annotation->synced < reader->at;
     struct aof_damage damage = { .fault = AOF_FAULT_CHECKSUM,
                                  .at = reader->checked_size,
                                  .end = reader->at,
                                  .valid_size = reader->checked_size };
-    if (may_be_torn) damage.valid_size = MAX(damage.valid_size, mark->synced);
+    if (may_be_torn) damage.valid_size = MAX(damage.valid_size, annotation->synced);
     enum aof_step step = damaged(reader, damage);
-    if (mark->kind == AOF_MARK_SYNC && !mark->is_in_place && reader->damage.verdict == AOF_TORN)
+    if (annotation->kind == AOF_ANNOTATION_SYNC && !annotation->is_in_place &&
+        reader->damage.verdict == AOF_TORN)
         reader->damage.verdict = AOF_IN_MIDDLE;
     return step;
 }
@@ -118,8 +119,8 @@ static enum aof_step bad_checksum(struct aof_reader *reader)
 static void take_offset(struct aof_reader *reader)
 {
     reader->has_annotations = true;
-    reader->story->lineage.offset = reader->mark.offset;
-    reader->story->lineage.is_known = reader->has_id;
+    reader->summary->lineage.offset = reader->annotation.offset;
+    reader->summary->lineage.is_known = reader->has_id;
 }
 
 static enum aof_step take_comment(struct aof_reader *reader)
@@ -129,54 +130,55 @@ static enum aof_step take_comment(struct aof_reader *reader)
         reader->at += size;
         return AOF_READ_OTHER;
     }
-    struct aof_mark *mark = &reader->mark;
-    *mark =
-        aof_mark_parse(bytes_of(aof_window_at(&reader->window, reader->at).data, size), reader->at);
-    switch (mark->kind) {
-    case AOF_MARK_COMMENT: break;
-    case AOF_MARK_BROKEN: return bad_record(reader, reader->at, AOF_BAD);
-    case AOF_MARK_TIME:
-        aof_story_date(reader->story, mark->wall_s);
+    struct aof_annotation *annotation = &reader->annotation;
+    *annotation = aof_annotation_parse(
+        bytes_of(aof_window_at(&reader->window, reader->at).data, size), reader->at);
+    switch (annotation->kind) {
+    case AOF_ANNOTATION_COMMENT: break;
+    case AOF_ANNOTATION_BROKEN: return bad_record(reader, reader->at, AOF_BAD);
+    case AOF_ANNOTATION_TIME:
+        aof_summary_set_time(reader->summary, annotation->wall_s);
         reader->is_stamped = true;
         break;
-    case AOF_MARK_ID:
-        aof_story_change_id(reader->story, mark->id);
-        reader->story->lineage.db = mark->db;
+    case AOF_ANNOTATION_ID:
+        aof_summary_set_id(reader->summary, annotation->id);
+        reader->summary->lineage.db = annotation->db;
         reader->has_id = true;
         reader->unchecked_at = reader->at + size;
         take_offset(reader);
         break;
-    case AOF_MARK_EPOCH: reader->story->lineage.epoch = mark->epoch; break;
-    case AOF_MARK_OFFSET: take_offset(reader); break;
-    case AOF_MARK_WRITE_END:
-        if (mark->checksum != reader->tail.checksum) return bad_checksum(reader);
+    case AOF_ANNOTATION_EPOCH: reader->summary->lineage.epoch = annotation->epoch; break;
+    case AOF_ANNOTATION_OFFSET: take_offset(reader); break;
+    case AOF_ANNOTATION_WRITE_END:
+        if (annotation->checksum != reader->tail.checksum) return bad_checksum(reader);
         reader->checked_size = reader->unchecked_at = reader->at + size;
         take_offset(reader);
         break;
-    case AOF_MARK_SYNC:
-        if (mark->checksum != reader->tail.checksum || !mark->is_in_place)
+    case AOF_ANNOTATION_SYNC:
+        if (annotation->checksum != reader->tail.checksum || !annotation->is_in_place)
             return bad_checksum(reader);
         reader->checked_size = reader->unchecked_at = reader->at + size;
-        reader->tail = (struct aof_tail){ .size = reader->checked_size, .synced = mark->synced };
-        aof_story_date(reader->story, mark->wall_s);
+        reader->tail =
+            (struct aof_tail){ .size = reader->checked_size, .synced = annotation->synced };
+        aof_summary_set_time(reader->summary, annotation->wall_s);
         reader->is_stamped = false; /* the next writer may be one without timestamps */
         take_offset(reader);
         break;
     }
     reader->at += size;
-    return AOF_READ_MARK;
+    return AOF_READ_ANNOTATION;
 }
 
 /* ---- records ------------------------------------------------------------------------------ */
 
 static void pass_records(struct aof_reader *reader, uint64_t size, uint32_t commands)
 {
-    struct aof_story *story = reader->story;
+    struct aof_summary *summary = reader->summary;
     reader->at += size;
-    story->lineage.offset += (int64_t)size;
-    story->lineage.is_known = story->lineage.is_known && reader->has_id;
-    story->is_dated = reader->is_stamped;
-    story->commands += commands;
+    summary->lineage.offset += (int64_t)size;
+    summary->lineage.is_known = summary->lineage.is_known && reader->has_id;
+    summary->is_dated = reader->is_stamped;
+    summary->commands += commands;
 }
 
 static bool record_is(const struct aof_record *record, const char *name)
@@ -227,8 +229,8 @@ static enum aof_step take_one(struct aof_reader *reader)
     bool is_own = db >= 0 || record_is(record, "exec");
     pass_records(reader, record->size, is_own ? 0 : 1);
     if (db >= 0) {
-        reader->story->lineage.db = reader->run.db = (int)db;
-        reader->story->lineage.is_known = false; /* see OFFSET in annotations.h */
+        reader->summary->lineage.db = reader->run.db = (int)db;
+        reader->summary->lineage.is_known = false; /* see OFFSET in annotations.h */
     }
     if (is_own) return AOF_READ_OTHER;
     if (record->argc > RUN_ARGV) return AOF_READ_COMMAND;

@@ -13,20 +13,20 @@
 #include "resp/run.h"
 
 enum aof_step {
-    AOF_READ_RUN,     /* `run` */
-    AOF_READ_COMMAND, /* `record`, in run.db: it has too many words for a run */
-    AOF_READ_MARK,    /* `mark`, outside of transactions */
-    AOF_READ_OTHER,   /* nothing to do for the caller */
-    AOF_READ_END,     /* this and the following are final */
-    AOF_READ_DAMAGE,  /* `damage`, judged */
-    AOF_READ_ERROR,   /* `err` */
+    AOF_READ_RUN,        /* `run` */
+    AOF_READ_COMMAND,    /* `record`, in run.db: it has too many words for a run */
+    AOF_READ_ANNOTATION, /* `annotation`, outside of transactions */
+    AOF_READ_OTHER,      /* nothing to do for the caller */
+    AOF_READ_END,        /* this and the following are final */
+    AOF_READ_DAMAGE,     /* `damage`, judged */
+    AOF_READ_ERROR,      /* `err` */
 };
 
 struct aof_reader {
     /* What the last step brought; borrowed until the next. It lies from `step_at` to `at`. */
     struct request_run run;
     struct aof_record record;
-    struct aof_mark mark;
+    struct aof_annotation annotation;
     struct aof_damage damage;
     enum err err;
     uint64_t step_at;
@@ -36,8 +36,8 @@ struct aof_reader {
 
     /* The reader's own. */
     struct aof_window window;
-    struct aof_story *story; /* borrowed */
-    uint64_t checked_size;   /* behind the last checksum */
+    struct aof_summary *summary; /* borrowed */
+    uint64_t checked_size;       /* behind the last checksum */
     uint64_t unchecked_at; /* the same, or behind a later id: before that Valkey may have written */
     uint64_t transaction_end; /* behind the EXEC that was seen ahead */
     bool has_annotations;
@@ -47,7 +47,7 @@ struct aof_reader {
 
 /* Reads from `start` to `end`, and carries the story of the files before this one on. */
 struct aof_reader *aof_reader_create(struct file *file, uint64_t start, uint64_t end,
-                                     struct aof_story *story);
+                                     struct aof_summary *summary);
 void aof_reader_destroy(struct aof_reader *reader); /* NULL is allowed */
 enum aof_step aof_reader_next(struct aof_reader *reader);
 

@@ -8,24 +8,24 @@
 /* Spent beyond what is needed, and wanted free beyond the reserve before that counts as whole. */
 #define SLACK (128 * KIB)
 
-static enum err create_nameless(struct aof_reserve *reserve, const struct aof_home *home)
+static enum err create_nameless(struct aof_reserve *reserve, const struct aof_location *location)
 {
     ensure(reserve->size == 0);
-    struct aof_path path = aof_temporary_path(home, "reserve");
-    enum err err = disk_open(home->disk, path.text, DISK_CREATE, &reserve->file);
-    if (!err) err = disk_remove(home->disk, path.text);
+    struct aof_path path = aof_temporary_path(location, "reserve");
+    enum err err = disk_open(location->disk, path.text, DISK_CREATE, &reserve->file);
+    if (!err) err = disk_remove(location->disk, path.text);
     if (err) aof_reserve_fini(reserve);
     return err;
 }
 
-void aof_reserve_fill(struct aof_reserve *reserve, const struct aof_home *home)
+void aof_reserve_fill(struct aof_reserve *reserve, const struct aof_location *location)
 {
-    struct disk_room room = disk_room(home->disk, home->directory);
+    struct disk_room room = disk_room(location->disk, location->directory);
     uint64_t whole = MIN(RESERVE_SIZE, room.total / DISK_SHARE);
     reserve->is_short = reserve->size < whole && room.free < whole - reserve->size + SLACK;
     if (reserve->size >= whole || reserve->is_short) return;
 
-    enum err err = reserve->file == NULL ? create_nameless(reserve, home) : ERR_NONE;
+    enum err err = reserve->file == NULL ? create_nameless(reserve, location) : ERR_NONE;
     if (!err) err = file_allocate(reserve->file, whole);
     if (!err) reserve->size = whole;
     /* A quota does not show in the room, and a failed allocation may keep a part. */

@@ -15,7 +15,7 @@ struct aof_reserve {
 };
 
 /* Makes it whole, if there is room. A file system that cannot set room aside has no reserve. */
-void aof_reserve_fill(struct aof_reserve *reserve, const struct aof_home *home);
+void aof_reserve_fill(struct aof_reserve *reserve, const struct aof_location *location);
 /* Gives so much to the disk, or what is left; false: nothing was. */
 bool aof_reserve_spend(struct aof_reserve *reserve, uint64_t size);
 void aof_reserve_fini(struct aof_reserve *reserve);

@@ -7,9 +7,9 @@
 
 #include "base/ensure.h"
 #include "persist/aof/directory.h"
-#include "persist/aof/entry.h"
 #include "persist/aof/lock.h"
 #include "persist/aof/reserve.h"
+#include "persist/entry_commands.h"
 #include <stdio.h>
 
 /* Pieces are gathered up to this size for one write, which stays in the processor's cache. */
@@ -37,7 +37,7 @@ struct syncing {
 };
 
 struct aof_writer {
-    struct aof_home home; /* its names are owned */
+    struct aof_location location; /* its names are owned */
     long process_id;
     struct file *lock; /* owned; NULL: closed */
     struct aof_manifest manifest;
@@ -69,12 +69,12 @@ struct aof_writer {
     uint64_t steps; /* atomic: see aof_writer_steps */
 };
 
-struct aof_writer *aof_writer_create(const struct aof_home *home, long process_id)
+struct aof_writer *aof_writer_create(const struct aof_location *location, long process_id)
 {
     struct aof_writer *writer = memory_alloc_zero(sizeof(*writer));
-    writer->home = (struct aof_home){ .disk = home->disk,
-                                      .directory = memory_copy_text(home->directory),
-                                      .stem = memory_copy_text(home->stem) };
+    writer->location = (struct aof_location){ .disk = location->disk,
+                                              .directory = memory_copy_text(location->directory),
+                                              .stem = memory_copy_text(location->stem) };
     writer->process_id = process_id;
     list_init(&writer->kept);
     list_init(&writer->waiting);
@@ -98,14 +98,14 @@ void aof_writer_destroy(struct aof_writer *writer)
     writer->is_listed = true; /* so that no file is touched: the next start tidies up */
     aof_writer_close(writer);
     file_close(writer->syncing.file);
-    memory_free((char *)writer->home.directory);
-    memory_free((char *)writer->home.stem);
+    memory_free((char *)writer->location.directory);
+    memory_free((char *)writer->location.stem);
     memory_free(writer);
 }
 
-const struct aof_home *aof_writer_home(const struct aof_writer *writer)
+const struct aof_location *aof_writer_location(const struct aof_writer *writer)
 {
-    return &writer->home;
+    return &writer->location;
 }
 
 uint64_t aof_writer_steps(const struct aof_writer *writer)
@@ -144,27 +144,28 @@ struct aof_status aof_writer_status(const struct aof_writer *writer)
 
 static void remove_quietly(const struct aof_writer *writer, const char *path)
 {
-    enum err ignored = disk_remove(writer->home.disk, path); /* no manifest names it */
+    enum err ignored = disk_remove(writer->location.disk, path); /* no manifest names it */
     (void)ignored;
 }
 
 static struct aof_path unlisted_path(const struct aof_writer *writer)
 {
-    return aof_temporary_path(&writer->home, "incr");
+    return aof_temporary_path(&writer->location, "incr");
 }
 
 static bool is_file_replaced(const struct aof_writer *writer)
 {
     const struct aof_part *last = aof_manifest_last_increment(&writer->manifest);
     return writer->file != NULL && last != NULL &&
-           !file_has_name(writer->file, aof_path(&writer->home, last->name).text);
+           !file_has_name(writer->file, aof_path(&writer->location, last->name).text);
 }
 
 /* Appends to a removed or replaced file succeed, so only looking for its name tells. */
 static void check_files(struct aof_writer *writer, bool has_failed)
 {
     if (!writer->is_listed || (writer->must_save_manifest && !has_failed)) return;
-    if (!is_file_replaced(writer) && !aof_directory_lacks_files(&writer->home, &writer->manifest))
+    if (!is_file_replaced(writer) &&
+        !aof_directory_lacks_files(&writer->location, &writer->manifest))
         return;
     writer->status.is_broken = writer->status.lacks_files = true;
     writer->must_save_manifest = false; /* it would name what is not there */
@@ -173,33 +174,34 @@ static void check_files(struct aof_writer *writer, bool has_failed)
 enum err aof_writer_open(struct aof_writer *writer, struct file *lock, char *why)
 {
     ensure(lock == NULL || writer->lock == NULL);
-    const struct aof_home *home = &writer->home;
+    const struct aof_location *location = &writer->location;
     char holder[AOF_HOLDER_SIZE] = "";
     enum err err = ERR_NONE;
     if (writer->lock != NULL) {
         check_files(writer, false);
-        err = aof_lock_renew(home, writer->process_id, &writer->lock, holder);
+        err = aof_lock_renew(location, writer->process_id, &writer->lock, holder);
         if (!err) return ERR_NONE;
     } else if (lock == NULL) {
-        err = aof_lock(home, writer->process_id, &lock, holder);
+        err = aof_lock(location, writer->process_id, &lock, holder);
     }
     if (err) {
-        snprintf(why, AOF_REASON_SIZE, "%.128s: %s%s", home->directory,
+        snprintf(why, AOF_REASON_SIZE, "%.128s: %s%s", location->directory,
                  err == ERR_LOCKED ? "in use by " : "", err == ERR_LOCKED ? holder : err_text(err));
         return err;
     }
     writer->lock = lock;
-    err = aof_manifest_read(home->disk, aof_manifest_path(home).text, &writer->manifest, why);
+    err =
+        aof_manifest_read(location->disk, aof_manifest_path(location).text, &writer->manifest, why);
     if (err == ERR_NOT_FOUND) {
         /* The folder may be new, and a power cut would take it away with all that is in it. */
-        err = disk_sync_name(home->disk, home->directory);
-        if (err) snprintf(why, AOF_REASON_SIZE, "%.128s: %s", home->directory, err_text(err));
+        err = disk_sync_name(location->disk, location->directory);
+        if (err) snprintf(why, AOF_REASON_SIZE, "%.128s: %s", location->directory, err_text(err));
     }
     if (err) aof_writer_close(writer);
     return err;
 }
 
-enum err aof_writer_resume(struct aof_writer *writer, struct aof_found *found)
+enum err aof_writer_resume(struct aof_writer *writer, struct aof_loaded *found)
 {
     ensure(writer->lock == NULL);
     writer->lock = found->lock;
@@ -209,9 +211,9 @@ enum err aof_writer_resume(struct aof_writer *writer, struct aof_found *found)
     writer->is_listed = true;
     writer->status.base_size = found->base_size;
     writer->size_before = found->size;
-    const struct aof_home *home = &writer->home;
+    const struct aof_location *location = &writer->location;
     /* A process that was killed may have left names and records that are not on the disk yet. */
-    enum err err = disk_sync_name(home->disk, aof_manifest_path(home).text);
+    enum err err = disk_sync_name(location->disk, aof_manifest_path(location).text);
     const struct aof_part *last = aof_manifest_last_increment(&writer->manifest);
     writer->must_leave_file = last == NULL;
     if (err || last == NULL) return err;
@@ -219,7 +221,8 @@ enum err aof_writer_resume(struct aof_writer *writer, struct aof_found *found)
     writer->size_before -= MIN(found->size, found->tail.size);
     writer->end.tail = found->tail;
     writer->is_dirty = writer->has_forgotten = true;
-    return disk_open(home->disk, aof_path(home, last->name).text, DISK_APPEND, &writer->file);
+    return disk_open(location->disk, aof_path(location, last->name).text, DISK_APPEND,
+                     &writer->file);
 }
 
 static void close_file(struct aof_writer *writer)
@@ -292,28 +295,28 @@ static void go_add_select(struct go *go, const struct aof_batch *batch)
     struct bytes own = BYTES("*2\r\n$6\r\nSELECT\r\n");
     struct bytes first = aof_batch_piece(batch, 0);
     if (first.size >= own.size && memcmp(first.data, own.data, own.size) == 0) return;
-    char line[AOF_MARK_MAX];
+    char line[AOF_ANNOTATION_MAX];
     struct buffer select = { 0 };
-    aof_select_write((uint32_t)batch->db_before, &select);
+    entry_commands_write_select((uint32_t)batch->db_before, &select);
     go_add(go, buffer_bytes(&select));
-    go_add(go, aof_mark_offset(line, batch->offset_before));
+    go_add(go, aof_annotation_offset(line, batch->offset_before));
     buffer_fini(&select);
 }
 
 static void go_add_batch(struct go *go, const struct aof_batch *batch)
 {
-    char line[AOF_MARK_MAX];
+    char line[AOF_ANNOTATION_MAX];
     if (memcmp(go->end.id, batch->id, AOF_ID_SIZE) == 0)
         ensure(batch->offset_before == go->end.offset);
     else
-        go_add(go, aof_mark_id(line, batch->id, batch->offset_before, batch->db_before));
+        go_add(go, aof_annotation_id(line, batch->id, batch->offset_before, batch->db_before));
     memcpy(go->end.id, batch->id, AOF_ID_SIZE);
     if (batch->size > 0 && !go->end.has_records && batch->db_before >= 0) go_add_select(go, batch);
     go->end.has_records |= batch->size > 0;
     for (size_t i = 0; i < batch->count; i++) go_add(go, aof_batch_piece(batch, i));
     /* Behind the records: a torn batch must not pass for data of the later epoch. */
     if (!data_epoch_equal(&go->end.epoch, &batch->epoch))
-        go_add(go, aof_mark_epoch(line, &batch->epoch));
+        go_add(go, aof_annotation_epoch(line, &batch->epoch));
     go->end.epoch = batch->epoch;
     go->end.offset = batch->offset;
     go->end.writes = batch->writes;
@@ -322,14 +325,16 @@ static void go_add_batch(struct go *go, const struct aof_batch *batch)
 
 static void go_add_offset(struct go *go)
 {
-    char line[AOF_MARK_MAX];
-    if (go->is_offset_due) go_add(go, aof_mark_write_end(line, &go->end.tail, go->end.offset));
+    char line[AOF_ANNOTATION_MAX];
+    if (go->is_offset_due)
+        go_add(go, aof_annotation_write_end(line, &go->end.tail, go->end.offset));
 }
 
 static void go_add_sync_line(struct go *go, int64_t wall_s)
 {
-    char line[AOF_MARK_MAX];
-    buffer_append(&go->writer->stage, aof_mark_sync(line, &go->end.tail, go->end.offset, wall_s));
+    char line[AOF_ANNOTATION_MAX];
+    buffer_append(&go->writer->stage,
+                  aof_annotation_sync(line, &go->end.tail, go->end.offset, wall_s));
 }
 
 static enum err cut(struct aof_writer *writer)
@@ -517,7 +522,7 @@ static void note_safe(struct aof_writer *writer)
 static enum err create_increment(struct aof_writer *writer, const char *path, struct bytes head,
                                  struct file **file)
 {
-    enum err err = disk_open(writer->home.disk, path, DISK_CREATE, file);
+    enum err err = disk_open(writer->location.disk, path, DISK_CREATE, file);
     if (err) return err;
     err = file_append(*file, head);
     if (!err) err = step(writer, file_sync(*file));
@@ -529,13 +534,13 @@ static enum err create_increment(struct aof_writer *writer, const char *path, st
 
 static enum err open_next(struct aof_writer *writer, struct bytes head, struct file **file)
 {
-    const struct aof_home *home = &writer->home;
+    const struct aof_location *location = &writer->location;
     if (!writer->is_listed) return create_increment(writer, unlisted_path(writer).text, head, file);
-    enum err err = aof_directory_rename_unlisted(home, &writer->manifest);
+    enum err err = aof_directory_rename_unlisted(location, &writer->manifest);
     if (err) return err;
     struct aof_manifest next = aof_manifest_copy(&writer->manifest);
-    const struct aof_part *part = aof_manifest_add_increment(&next, home->stem);
-    err = create_increment(writer, aof_path(home, part->name).text, head, file);
+    const struct aof_part *part = aof_manifest_add_increment(&next, location->stem);
+    err = create_increment(writer, aof_path(location, part->name).text, head, file);
     aof_manifest_fini(err ? &next : &writer->manifest);
     if (err) return err;
     writer->manifest = next;
@@ -548,8 +553,8 @@ static enum err leave_file(struct aof_writer *writer)
     const struct aof_batch *next = LIST_FIRST(&writer->waiting, struct aof_batch, link);
     ensure(next != NULL);
     ensure(writer->is_listed || writer->file == NULL);
-    char line[AOF_MARK_MAX];
-    struct bytes head = aof_mark_id(line, next->id, next->offset_before, next->db_before);
+    char line[AOF_ANNOTATION_MAX];
+    struct bytes head = aof_annotation_id(line, next->id, next->offset_before, next->db_before);
     struct file *file;
     enum err err = writer->file != NULL ? sync_file(writer) : ERR_NONE;
     if (!err) err = open_next(writer, head, &file);
@@ -593,7 +598,7 @@ static enum err catch_up(struct aof_writer *writer)
     enum err err = writer->must_cut ? cut(writer) : ERR_NONE;
     if (!err && writer->must_leave_file) err = leave_failed_file(writer);
     if (err || !writer->must_save_manifest) return err;
-    err = step(writer, aof_manifest_save(&writer->manifest, &writer->home));
+    err = step(writer, aof_manifest_save(&writer->manifest, &writer->location));
     writer->must_save_manifest = err != ERR_NONE;
     return err;
 }
@@ -626,11 +631,12 @@ static enum err advance(struct aof_writer *writer, const struct aof_flush *flush
         if (!is_syncing) note_safe(writer);
     } else if (flush->begins_sync && !is_syncing) {
         begin_sync(writer);
-    } else if (flush->forgets) {
+    } else if (flush->drops_written) {
         batches_drop(writer, &writer->kept);
         writer->has_forgotten = true;
     }
-    bool tells = flush->tells_time || (flush->tells_sync && writer->status.is_sync_record_pending);
+    bool tells =
+        flush->records_time || (flush->records_sync && writer->status.is_sync_record_pending);
     return tells ? write_sync_line(writer, flush->wall_s) : ERR_NONE;
 }
 
@@ -667,24 +673,24 @@ void aof_writer_flush(struct aof_writer *writer, const struct aof_flush *flush)
     if (err || writer->status.is_broken || writer->file == NULL || writer->is_reserve_lent) return;
     if (writer->reserve_filled_s == flush->wall_s && !writer->reserve.is_short) return;
     writer->reserve_filled_s = flush->wall_s;
-    aof_reserve_fill(&writer->reserve, &writer->home);
+    aof_reserve_fill(&writer->reserve, &writer->location);
 }
 
 /* ---- a new base --------------------------------------------------------------------------- */
 
 struct aof_path aof_writer_base_path(const struct aof_writer *writer)
 {
-    return aof_temporary_path(&writer->home, "base");
+    return aof_temporary_path(&writer->location, "base");
 }
 
 uint64_t aof_writer_room(const struct aof_writer *writer)
 {
-    return disk_room(writer->home.disk, writer->home.directory).free + writer->reserve.size;
+    return disk_room(writer->location.disk, writer->location.directory).free + writer->reserve.size;
 }
 
 void aof_writer_make_room(struct aof_writer *writer, uint64_t size)
 {
-    uint64_t room = disk_room(writer->home.disk, writer->home.directory).free;
+    uint64_t room = disk_room(writer->location.disk, writer->location.directory).free;
     if (room >= size && !writer->reserve.is_short) return;
     /* The size is a guess: so all of it. */
     (void)aof_reserve_spend(&writer->reserve, writer->reserve.size);
@@ -704,15 +710,16 @@ static enum err size_of(struct disk *disk, const char *path, uint64_t *size)
 /* The files get the names that `next` has for them. */
 static enum err give_names(struct aof_writer *writer, struct aof_manifest *next, bool is_snapshot)
 {
-    const struct aof_home *home = &writer->home;
+    const struct aof_location *location = &writer->location;
     int64_t first_kept = writer->is_listed ? writer->first_kept : next->increment_sequence + 1;
-    struct aof_path base =
-        aof_path(home, aof_manifest_add_base(next, home->stem, is_snapshot, first_kept)->name);
+    struct aof_path base = aof_path(
+        location, aof_manifest_add_base(next, location->stem, is_snapshot, first_kept)->name);
     enum err err =
-        step(writer, disk_rename(home->disk, aof_writer_base_path(writer).text, base.text));
+        step(writer, disk_rename(location->disk, aof_writer_base_path(writer).text, base.text));
     if (!err && !writer->is_listed && writer->file != NULL) {
-        struct aof_path path = aof_path(home, aof_manifest_add_increment(next, home->stem)->name);
-        err = step(writer, disk_rename(home->disk, unlisted_path(writer).text, path.text));
+        struct aof_path path =
+            aof_path(location, aof_manifest_add_increment(next, location->stem)->name);
+        err = step(writer, disk_rename(location->disk, unlisted_path(writer).text, path.text));
         if (err) remove_quietly(writer, path.text);
     }
     if (err) remove_quietly(writer, base.text);
@@ -728,8 +735,8 @@ enum err aof_writer_commit(struct aof_writer *writer, bool is_snapshot)
         return writer->status.err;
     }
     uint64_t size = 0;
-    enum err err = size_of(writer->home.disk, aof_writer_base_path(writer).text, &size);
-    if (!err) err = aof_directory_rename_unlisted(&writer->home, &writer->manifest);
+    enum err err = size_of(writer->location.disk, aof_writer_base_path(writer).text, &size);
+    if (!err) err = aof_directory_rename_unlisted(&writer->location, &writer->manifest);
     if (err) return err;
     struct aof_manifest next = aof_manifest_copy(&writer->manifest);
     err = give_names(writer, &next, is_snapshot);
@@ -751,11 +758,11 @@ struct aof_manifest aof_writer_copy_manifest(const struct aof_writer *writer)
     return aof_manifest_copy(&writer->manifest);
 }
 
-void aof_writer_forget_history(struct aof_writer *writer, bool removes)
+void aof_writer_end_rewrite(struct aof_writer *writer, bool removes)
 {
     writer->is_reserve_lent = false;
     if (!removes || writer->must_save_manifest) return;
     size_t count = writer->manifest.count;
-    aof_manifest_remove_history(&writer->manifest, &writer->home);
+    aof_manifest_remove_history(&writer->manifest, &writer->location);
     writer->must_save_manifest = writer->manifest.count != count;
 }

@@ -19,7 +19,7 @@
 struct aof_writer;
 
 /* A log as its loader leaves it. */
-struct aof_found {
+struct aof_loaded {
     struct aof_manifest manifest;
     struct file *lock;
     struct aof_tail tail; /* of the last increment, if there is one */
@@ -29,10 +29,10 @@ struct aof_found {
 
 struct aof_flush {
     bool syncs;
-    bool begins_sync; /* a background sync: see aof_writer_sync_begun */
-    bool tells_sync;  /* a sync line afterwards, unless the last one says all there is to say */
-    bool tells_time;  /* a sync line in any case */
-    bool forgets;     /* no sync is to be expected soon: what is written is not kept */
+    bool begins_sync;   /* a background sync: see aof_writer_sync_begun */
+    bool records_sync;  /* a sync line afterwards, unless the last one says all there is to say */
+    bool records_time;  /* a sync line in any case */
+    bool drops_written; /* no sync is to be expected soon: what is written is not kept */
     int64_t wall_s;
     bool checks_files; /* now, and not only once a second */
 };
@@ -43,7 +43,7 @@ struct aof_status {
     bool lacks_files; /* it is broken because somebody has removed some */
     bool is_short;    /* the disk is full but for the reserve */
     bool is_unsynced; /* there are records that no sync has covered */
-    bool is_sync_record_pending; /* see tells_sync */
+    bool is_sync_record_pending; /* see records_sync */
     time_ms oldest_ms; /* of the batches that are kept or wait; TIME_NEVER: none has records */
     uint64_t queued;   /* their bytes */
     uint64_t written_writes; /* in the kernel's hands, and in a file that a start would load */
@@ -56,10 +56,10 @@ struct aof_status {
 };
 
 /* Touches no file. Names are copied. */
-struct aof_writer *aof_writer_create(const struct aof_home *home, long process_id);
+struct aof_writer *aof_writer_create(const struct aof_location *location, long process_id);
 void aof_writer_destroy(struct aof_writer *writer); /* writes nothing */
 /* Never changes: any thread may ask. */
-const struct aof_home *aof_writer_home(const struct aof_writer *writer);
+const struct aof_location *aof_writer_location(const struct aof_writer *writer);
 /* Rises whenever the disk has answered a sync. Any thread may ask: a call may make several syncs,
  * and a slow disk is not a dead one. */
 uint64_t aof_writer_steps(const struct aof_writer *writer);
@@ -69,7 +69,7 @@ struct aof_status aof_writer_status(const struct aof_writer *writer);
  * before; makes the directory again if it has vanished. `why` has AOF_REASON_SIZE. */
 NODISCARD enum err aof_writer_open(struct aof_writer *writer, struct file *lock, char *why);
 /* In place of that: goes on with a log that was loaded. Adopts manifest and lock. */
-NODISCARD enum err aof_writer_resume(struct aof_writer *writer, struct aof_found *found);
+NODISCARD enum err aof_writer_resume(struct aof_writer *writer, struct aof_loaded *found);
 /* Leaves the increment as it is and drops all batches. The next one must begin a file, which is
  * part of no log until a base is committed. */
 void aof_writer_stop(struct aof_writer *writer);
@@ -110,6 +110,6 @@ NODISCARD enum err aof_writer_commit(struct aof_writer *writer, bool is_snapshot
 /* For whoever removes the history; empty while the manifest on the disk may still need it. */
 struct aof_manifest aof_writer_copy_manifest(const struct aof_writer *writer);
 /* The end of every rewrite. `removes`: history goes, from the disk too where it is still there. */
-void aof_writer_forget_history(struct aof_writer *writer, bool removes);
+void aof_writer_end_rewrite(struct aof_writer *writer, bool removes);
 
 #endif

@@ -16,7 +16,7 @@
 struct examination {
     struct disk *disk;
     const struct check_options *options;
-    struct aof_story story;
+    struct aof_summary summary;
     uint64_t lines;
     struct json json;
     bool is_torn; /* all that is wrong is what a server cuts by itself */
@@ -51,7 +51,7 @@ static uint64_t lines_of(const struct aof_reader *reader, enum aof_step step)
     return lines;
 }
 
-/* Up to a final step, or to the timestamp at which the file is to be cut (AOF_READ_MARK). */
+/* Up to a final step, or to the timestamp at which the file is to be cut (AOF_READ_ANNOTATION). */
 static enum aof_step read_through(struct examination *exam, struct aof_reader *reader)
 {
     bool has_progress = terminal_is_attached(TERMINAL_ERROR);
@@ -59,9 +59,10 @@ static enum aof_step read_through(struct examination *exam, struct aof_reader *r
         enum aof_step step = aof_reader_next(reader);
         if (step >= AOF_READ_END) return step;
         exam->lines += lines_of(reader, step);
-        bool is_time = step == AOF_READ_MARK && reader->mark.kind == AOF_MARK_TIME;
+        bool is_time =
+            step == AOF_READ_ANNOTATION && reader->annotation.kind == AOF_ANNOTATION_TIME;
         if (is_time && exam->options->action == CHECK_TRUNCATE &&
-            reader->mark.wall_s > exam->options->until_s)
+            reader->annotation.wall_s > exam->options->until_s)
             return step;
         if (has_progress && reader->at / PROGRESS_STEP != reader->step_at / PROGRESS_STEP)
             fprintf(stderr, "\r%3d %%\r", (int)(reader->at * 100 / reader->window.end));
@@ -140,14 +141,14 @@ static bool meet_damage(struct examination *exam, const struct subject *subject,
 static bool check_commands(struct examination *exam, const struct subject *subject, uint64_t start)
 {
     struct aof_reader *reader =
-        aof_reader_create(subject->file, start, subject->size, &exam->story);
+        aof_reader_create(subject->file, start, subject->size, &exam->summary);
     enum aof_step step = read_through(exam, reader);
     bool is_good = true;
     if (step == AOF_READ_ERROR)
         is_good = fail(exam, "Cannot read", subject->name, err_text(reader->err));
     else if (step == AOF_READ_DAMAGE)
         is_good = meet_damage(exam, subject, &reader->damage);
-    else if (step == AOF_READ_MARK)
+    else if (step == AOF_READ_ANNOTATION)
         is_good = cut_at_time(exam, subject, reader->step_at);
     else if (exam->options->action == CHECK_TRUNCATE)
         printf("Truncate nothing in AOF %s to timestamp %" PRId64 "\n", subject->name,
@@ -166,7 +167,7 @@ static bool check_preamble(struct examination *exam, const struct subject *subje
     struct check_outcome outcome =
         check_rdb_preamble(subject->file, subject->path, exam->options->is_json);
     *size = outcome.size;
-    aof_story_date(&exam->story, outcome.created_s);
+    aof_summary_set_time(&exam->summary, outcome.created_s);
     if (outcome.err) {
         json_text(&exam->json, "error", outcome.error.reason);
         SAY(exam,
@@ -229,8 +230,8 @@ static bool check_unlisted(struct examination *exam, const struct aof_manifest *
     char *ending = strrchr(stem, '.');
     if (ending == NULL || strcmp(ending, ".manifest") != 0) return true;
     *ending = 0;
-    struct aof_home home = { .disk = exam->disk, .directory = directory, .stem = stem };
-    struct aof_path unlisted = aof_directory_find_unlisted(&home, manifest);
+    struct aof_location location = { .disk = exam->disk, .directory = directory, .stem = stem };
+    struct aof_path unlisted = aof_directory_find_unlisted(&location, manifest);
     if (unlisted.text[0] == 0) return true;
     return fail(exam, "Found", unlisted.text,
                 "a file with data is not in the manifest. Add its line, or move it away");
@@ -316,13 +317,13 @@ bool check_aof(struct disk *disk, const struct check_options *options)
     bool is_good = check_all(&exam);
     const char *failure = exam.is_torn ? "torn" : "broken";
     json_text(json, "verdict", is_good ? "good" : failure);
-    json_integer(json, "commands", (int64_t)exam.story.commands);
-    if (exam.story.is_dated) json_integer(json, "written", exam.story.written_s);
-    if (is_good && exam.story.lineage.is_known) {
+    json_integer(json, "commands", (int64_t)exam.summary.commands);
+    if (exam.summary.is_dated) json_integer(json, "written", exam.summary.written_s);
+    if (is_good && exam.summary.lineage.is_known) {
         char id[AOF_ID_SIZE + 1];
-        bytes_to_text(bytes_of(exam.story.lineage.id, AOF_ID_SIZE), id, sizeof(id));
+        bytes_to_text(bytes_of(exam.summary.lineage.id, AOF_ID_SIZE), id, sizeof(id));
         json_text(json, "replication_id", id);
-        json_integer(json, "replication_offset", exam.story.lineage.offset);
+        json_integer(json, "replication_offset", exam.summary.lineage.offset);
     }
     json_close(json, '}');
     if (options->is_json) json_print(json);

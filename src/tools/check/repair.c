@@ -28,14 +28,14 @@ bool repair_lock(struct disk *disk, const char *path, struct file **lock)
     char *slash = strrchr(text, '/');
     if (slash == NULL) return true;
     *slash = 0;
-    struct aof_home home = { .disk = disk, .directory = text, .stem = slash + 1 };
-    while (!exists(disk, aof_hidden_path(&home, "lock").text)) {
+    struct aof_location location = { .disk = disk, .directory = text, .stem = slash + 1 };
+    while (!exists(disk, aof_hidden_path(&location, "lock").text)) {
         char *dot = strrchr(slash + 1, '.');
         if (dot == NULL) return true;
         *dot = 0;
     }
     char holder[AOF_HOLDER_SIZE];
-    enum err err = aof_lock(&home, process_id(), lock, holder);
+    enum err err = aof_lock(&location, process_id(), lock, holder);
     if (err == ERR_LOCKED)
         printf("The log is in use by %s: stop that server first\n", holder);
     else if (err)
@@ -130,9 +130,10 @@ static enum err copy_without_annotations(struct copy *copy)
         }
         if (err) break;
         struct bytes bytes = bytes_of(aof_window_at(&copy->from, at).data, (size_t)record.size);
-        enum aof_mark_kind kind =
-            shape == AOF_COMMENT ? aof_mark_parse(bytes, at).kind : AOF_MARK_COMMENT;
-        if (kind == AOF_MARK_COMMENT || kind == AOF_MARK_TIME) buffer_append(&kept, bytes);
+        enum aof_annotation_kind kind =
+            shape == AOF_COMMENT ? aof_annotation_parse(bytes, at).kind : AOF_ANNOTATION_COMMENT;
+        if (kind == AOF_ANNOTATION_COMMENT || kind == AOF_ANNOTATION_TIME)
+            buffer_append(&kept, bytes);
         if (kept.size < MIB && at + record.size < copy->from.end) continue;
         err = file_append(copy->to, buffer_bytes(&kept));
         buffer_clear(&kept);

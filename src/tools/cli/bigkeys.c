@@ -4,8 +4,8 @@
 
 #include "base/memory.h"
 #include "base/number.h"
-#include "tools/cli/format.h"
 #include "tools/cli/walk.h"
+#include "tools/client/format.h"
 #include <stdio.h>
 
 /* A type of values, and what was found of it. */

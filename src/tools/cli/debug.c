@@ -7,8 +7,8 @@
 #include "tools/cli/debug.h"
 
 #include "os/terminal.h"
-#include "tools/cli/format.h"
 #include "tools/cli/script.h"
+#include "tools/client/format.h"
 #include <stdio.h>
 
 static const char *colour_of(struct bytes line)

@@ -2,7 +2,7 @@
 #ifndef EIR_TOOLS_CLI_DEBUG_H
 #define EIR_TOOLS_CLI_DEBUG_H
 
-#include "tools/cli/link.h"
+#include "tools/client/link.h"
 
 /* Connects anew and starts the script in the debugger of the server: from then on the link is
  * `is_debugging`, and takes the debugger's commands. */

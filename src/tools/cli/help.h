@@ -2,7 +2,7 @@
 #ifndef EIR_TOOLS_CLI_HELP_H
 #define EIR_TOOLS_CLI_HELP_H
 
-#include "tools/cli/link.h"
+#include "tools/client/link.h"
 
 /* "help", "help @group", "help command": prints what COMMAND DOCS knows. */
 bool cli_help_print(struct cli_link *link, size_t argc, const struct bytes *argv);

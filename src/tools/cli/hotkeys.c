@@ -2,8 +2,8 @@
 #include "tools/cli/modes.h"
 
 #include "base/memory.h"
-#include "tools/cli/format.h"
 #include "tools/cli/walk.h"
+#include "tools/client/format.h"
 #include <stdio.h>
 
 struct hot_key {

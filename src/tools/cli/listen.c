@@ -7,7 +7,7 @@
 
 #include "os/channel.h"
 #include "os/terminal.h"
-#include "tools/cli/format.h"
+#include "tools/client/format.h"
 #include <stdio.h>
 
 enum what {

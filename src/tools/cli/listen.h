@@ -2,7 +2,7 @@
 #ifndef EIR_TOOLS_CLI_LISTEN_H
 #define EIR_TOOLS_CLI_LISTEN_H
 
-#include "tools/cli/link.h"
+#include "tools/client/link.h"
 
 /* Is it SUBSCRIBE, UNSUBSCRIBE or one of their kin, which are answered once for each channel? */
 bool cli_listen_is_wanted(struct bytes name);

@@ -1,11 +1,11 @@
 /* eir-cli: talks to a server from the command line. The interface is valkey-cli's. */
 #include "base/memory.h"
 #include "os/terminal.h"
-#include "tools/cli/link.h"
 #include "tools/cli/modes.h"
 #include "tools/cli/pipe.h"
 #include "tools/cli/run.h"
 #include "tools/cli/session.h"
+#include "tools/client/link.h"
 #include "tools/cluster/subcommands.h"
 #include <stdio.h>
 

@@ -3,7 +3,7 @@
 #ifndef EIR_TOOLS_CLI_MODES_H
 #define EIR_TOOLS_CLI_MODES_H
 
-#include "tools/cli/link.h"
+#include "tools/client/link.h"
 
 int cli_scan(struct cli_link *link);    /* --scan */
 int cli_bigkeys(struct cli_link *link); /* --bigkeys, --memkeys */

@@ -2,7 +2,7 @@
 #ifndef EIR_TOOLS_CLI_PEERS_H
 #define EIR_TOOLS_CLI_PEERS_H
 
-#include "tools/cli/link.h"
+#include "tools/client/link.h"
 
 /* Asks a connected server for the nodes of its cluster, while it still can be asked. */
 void cli_peers_learn(struct cli_link *link);

@@ -4,8 +4,8 @@
 #include "base/number.h"
 #include "os/disk.h"
 #include "os/terminal.h"
-#include "tools/cli/sync_file.h"
-#include "tools/cli/transfer.h"
+#include "tools/client/sync_file.h"
+#include "tools/client/transfer.h"
 #include <stdio.h>
 
 static void say_start(const char *path, const struct sync_file *state)

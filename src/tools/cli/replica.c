@@ -4,8 +4,8 @@
 
 #include "os/channel.h"
 #include "resp/reply.h"
-#include "tools/cli/format.h"
-#include "tools/cli/transfer.h"
+#include "tools/client/format.h"
+#include "tools/client/transfer.h"
 #include <stdio.h>
 
 #define ACK_MS 1000

@@ -6,7 +6,7 @@
 #define EIR_TOOLS_CLI_REQUESTS_H
 
 #include "resp/request.h"
-#include "tools/cli/context.h"
+#include "tools/client/context.h"
 
 /* Whose reply has to be seen before anything else is sent. */
 enum cli_barrier {

@@ -4,10 +4,10 @@
 #include "base/memory.h"
 #include "base/number.h"
 #include "os/terminal.h"
-#include "tools/cli/format.h"
 #include "tools/cli/help.h"
 #include "tools/cli/listen.h"
 #include "tools/cli/peers.h"
+#include "tools/client/format.h"
 #include <stdio.h>
 
 #define REDIRECTS_MAX 16

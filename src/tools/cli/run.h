@@ -2,7 +2,7 @@
 #ifndef EIR_TOOLS_CLI_RUN_H
 #define EIR_TOOLS_CLI_RUN_H
 
-#include "tools/cli/link.h"
+#include "tools/client/link.h"
 
 /* Runs the command as often as asked; false when it could not be run, or when it failed and the
  * options say that this matters. Everything worth saying was printed. */

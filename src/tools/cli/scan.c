@@ -2,8 +2,8 @@
 #include "tools/cli/modes.h"
 
 #include "os/terminal.h"
-#include "tools/cli/format.h"
 #include "tools/cli/walk.h"
+#include "tools/client/format.h"
 #include <stdio.h>
 
 int cli_scan(struct cli_link *link)

@@ -2,7 +2,7 @@
 #ifndef EIR_TOOLS_CLI_SCRIPT_H
 #define EIR_TOOLS_CLI_SCRIPT_H
 
-#include "tools/cli/options.h"
+#include "tools/client/options.h"
 
 /* EVAL script numkeys key ... argument ... */
 struct cli_script {

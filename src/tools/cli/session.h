@@ -2,7 +2,7 @@
 #ifndef EIR_TOOLS_CLI_SESSION_H
 #define EIR_TOOLS_CLI_SESSION_H
 
-#include "tools/cli/link.h"
+#include "tools/client/link.h"
 
 /* The exit status. */
 int cli_session(struct cli_link *link);

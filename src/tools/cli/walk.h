@@ -5,7 +5,7 @@
 #ifndef EIR_TOOLS_CLI_WALK_H
 #define EIR_TOOLS_CLI_WALK_H
 
-#include "tools/cli/link.h"
+#include "tools/client/link.h"
 
 struct cli_walk {
     struct cli_link *link;

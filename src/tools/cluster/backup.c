@@ -1,5 +1,5 @@
 /* The verb backup: a snapshot of every primary, and nodes.json, which says who had which slots. */
-#include "tools/cli/sync_file.h"
+#include "tools/client/sync_file.h"
 #include "tools/cluster/check.h"
 #include "tools/cluster/json.h"
 #include "tools/cluster/run.h"

@@ -2,7 +2,7 @@
 #ifndef EIR_TOOLS_CLUSTER_BALANCE_H
 #define EIR_TOOLS_CLUSTER_BALANCE_H
 
-#include "tools/cluster/slots.h"
+#include "tools/client/slots.h"
 
 struct share {
     size_t slot_count; /* that the primary has */

@@ -1,5 +1,5 @@
 /* The verbs that say the same to every node: call and set-timeout. */
-#include "tools/cli/format.h"
+#include "tools/client/format.h"
 #include "tools/cluster/run.h"
 
 #include "base/memory.h"

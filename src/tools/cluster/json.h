@@ -2,7 +2,7 @@
 #ifndef EIR_TOOLS_CLUSTER_JSON_H
 #define EIR_TOOLS_CLUSTER_JSON_H
 
-#include "tools/cluster/slots.h"
+#include "tools/client/slots.h"
 #include "tools/common/json.h"
 
 /* [[first, last], ...] */

@@ -2,7 +2,7 @@
 #ifndef EIR_TOOLS_CLUSTER_LAYOUT_H
 #define EIR_TOOLS_CLUSTER_LAYOUT_H
 
-#include "tools/cluster/slots.h"
+#include "tools/client/slots.h"
 
 #define LAYOUT_NONE SIZE_MAX
 

@@ -2,7 +2,7 @@
 #ifndef EIR_TOOLS_CLUSTER_RUN_H
 #define EIR_TOOLS_CLUSTER_RUN_H
 
-#include "tools/cluster/options.h"
+#include "tools/client/cluster_options.h"
 #include "tools/cluster/view.h"
 
 struct cluster_run {

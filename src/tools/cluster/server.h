@@ -2,9 +2,9 @@
 #ifndef EIR_TOOLS_CLUSTER_SERVER_H
 #define EIR_TOOLS_CLUSTER_SERVER_H
 
-#include "tools/cli/link.h"
+#include "tools/client/link.h"
+#include "tools/client/members.h"
 #include "tools/cluster/console.h"
-#include "tools/cluster/members.h"
 
 #define ADDRESS_TEXT_MAX (MEMBER_HOST_MAX + 8)
 

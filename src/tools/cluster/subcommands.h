@@ -2,7 +2,7 @@
 #ifndef EIR_TOOLS_CLUSTER_SUBCOMMANDS_H
 #define EIR_TOOLS_CLUSTER_SUBCOMMANDS_H
 
-#include "tools/cli/options.h"
+#include "tools/client/options.h"
 
 /* The exit status. */
 int cluster_run_subcommand(const struct cli_options *options);

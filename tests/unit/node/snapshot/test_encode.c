@@ -85,13 +85,14 @@ static bool chunks_under_writes(struct writes *writes, const struct snapshot_opt
         snapshot_encoder_create(world->keyspace, options, &world->clock.wall_ms);
     struct snapshot_writer *writer = snapshot_writer_create(&sink, options);
     bool is_read = false;
-    while (!is_read && writes_draw(writes, snapshot_encoder_aside(encoder) > 0 ? 50 : 2000) != 0) {
+    while (!is_read &&
+           writes_draw(writes, snapshot_encoder_deferred_size(encoder) > 0 ? 50 : 2000) != 0) {
         for (unsigned i = writes_draw(writes, 6); i > 0; i--) writes_step(writes);
-        set_aside += snapshot_encoder_aside(encoder);
+        set_aside += snapshot_encoder_deferred_size(encoder);
         is_read = snapshot_encoder_read(encoder, 1);
         if (!is_read && writes_draw(writes, 20) != 0) continue;
         struct chunks part = { 0 };
-        chunks_move(&part, snapshot_encoder_encode(encoder), is_read ? SIZE_MAX : 1);
+        chunks_move(&part, snapshot_encoder_chunks(encoder), is_read ? SIZE_MAX : 1);
         ensure(snapshot_writer_run(writer, &part, writes_draw(writes, 4) == 0) == ERR_NONE);
     }
     if (is_read) ensure(snapshot_writer_end(writer) == ERR_NONE);
@@ -147,7 +148,7 @@ static unsigned turns_waited(const char *lines)
     uint64_t wanted = mark_of_all(world->keyspace, false);
     struct snapshot_encoder *encoder =
         snapshot_encoder_create(world->keyspace, &options, &world->clock.wall_ms);
-    struct chunks *chunks = snapshot_encoder_encode(encoder);
+    struct chunks *chunks = snapshot_encoder_chunks(encoder);
     struct session *other = world_session(world);
     unsigned turns = 0;
     world_feed(world, world->me, bytes_text(lines));

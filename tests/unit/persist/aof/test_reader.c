@@ -17,17 +17,17 @@ static size_t last_batch_at;
 /* The last sync was begun, and no line says that it ended. */
 static void set_up(void)
 {
-    char line[AOF_MARK_MAX];
+    char line[AOF_ANNOTATION_MAX];
     struct aof_tail tail = { 0 };
     disk = memory_disk_create();
     text = (struct buffer){ 0 };
-    buffer_append(&text, aof_mark_id(line, ID, 0, 0));
+    buffer_append(&text, aof_annotation_id(line, ID, 0, 0));
     aof_tail_add(&tail, buffer_bytes(&text));
     for (size_t i = 1; i <= BATCHES; i++) {
         tail.synced = last_batch_at = text.size;
         buffer_append(&text, BATCH);
         aof_tail_add(&tail, BATCH);
-        buffer_append(&text, aof_mark_sync(line, &tail, (int64_t)(i * BATCH.size), 100));
+        buffer_append(&text, aof_annotation_sync(line, &tail, (int64_t)(i * BATCH.size), 100));
     }
 }
 
@@ -40,7 +40,7 @@ static void tear_down(void)
 struct reading {
     enum aof_step step;
     struct aof_damage damage;
-    struct aof_story story;
+    struct aof_summary summary;
 };
 
 static struct reading read_text(size_t size)
@@ -49,7 +49,7 @@ static struct reading read_text(size_t size)
     struct file *file;
     memory_disk_put(disk, "log", bytes_of(text.data, size));
     ck_assert(!disk_open(memory_disk_disk(disk), "log", DISK_READ, &file));
-    struct aof_reader *reader = aof_reader_create(file, 0, size, &reading.story);
+    struct aof_reader *reader = aof_reader_create(file, 0, size, &reading.summary);
     while ((reading.step = aof_reader_next(reader)) < AOF_READ_END) continue;
     reading.damage = reader->damage;
     aof_reader_destroy(reader);
@@ -68,11 +68,11 @@ START_TEST(a_file_that_ends_anywhere_gives_whole_transactions_and_their_offset)
 {
     for (size_t size = 0; size <= text.size; size++) {
         struct reading reading = read_text(size);
-        uint64_t commands = reading.story.commands;
+        uint64_t commands = reading.summary.commands;
         ck_assert(reading.step == AOF_READ_END || reading.damage.verdict == AOF_TORN);
         ck_assert_uint_ne(commands % 3, 2);
-        ck_assert(commands == 0 || reading.story.lineage.is_known);
-        ck_assert_uint_eq(reading.story.lineage.offset,
+        ck_assert(commands == 0 || reading.summary.lineage.is_known);
+        ck_assert_uint_eq(reading.summary.lineage.offset,
                           commands / 3 * BATCH.size + commands % 3 * strlen(INCR));
     }
 }
@@ -107,16 +107,16 @@ END_TEST
 
 START_TEST(a_hole_inside_a_value_is_seen_in_a_write_that_no_sync_followed)
 {
-    char line[AOF_MARK_MAX];
+    char line[AOF_ANNOTATION_MAX];
     size_t start = text.size;
     struct aof_tail tail = { .size = start };
     buffer_printf(&text, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$2000\r\n%2000d\r\n", 1);
     aof_tail_add(&tail, bytes_from(buffer_bytes(&text), start));
     size_t record_end = text.size;
-    buffer_append(&text, aof_mark_write_end(line, &tail, 999));
-    ck_assert_int_eq(read_text(text.size).story.lineage.offset, 999);
+    buffer_append(&text, aof_annotation_write_end(line, &tail, 999));
+    ck_assert_int_eq(read_text(text.size).summary.lineage.offset, 999);
     memset(text.data + 1024, 0, 512);
-    ck_assert(!read_text(record_end).story.lineage.is_known);
+    ck_assert(!read_text(record_end).summary.lineage.is_known);
     for (size_t size = record_end + 1; size <= text.size; size++) {
         struct reading reading = read_text(size);
         ck_assert(reading.step == AOF_READ_DAMAGE && reading.damage.verdict == AOF_TORN);
@@ -139,12 +139,15 @@ END_TEST
 
 static enum err upgrade(void)
 {
-    struct aof_home home = { .disk = memory_disk_disk(disk), .directory = "dir", .stem = "log" };
+    struct aof_location location = { .disk = memory_disk_disk(disk),
+                                     .directory = "dir",
+                                     .stem = "log" };
     struct aof_manifest manifest = { 0 };
     char why[AOF_REASON_SIZE];
     bool is_upgraded;
-    enum err err = disk_make_directory(home.disk, home.directory);
-    if (!err || err == ERR_EXISTS) err = aof_directory_open(&home, &manifest, &is_upgraded, why);
+    enum err err = disk_make_directory(location.disk, location.directory);
+    if (!err || err == ERR_EXISTS)
+        err = aof_directory_open(&location, &manifest, &is_upgraded, why);
     ck_assert(err || manifest.count == 1); /* never "there is no log" */
     aof_manifest_fini(&manifest);
     return err;

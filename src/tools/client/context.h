@@ -1,7 +1,7 @@
 /* Commands that decide where, and as whom, the commands after them run: SELECT, AUTH, and HELLO
  * with AUTH. If one of them fails, input that was written for its success must not be sent. */
-#ifndef EIR_TOOLS_CLI_CONTEXT_H
-#define EIR_TOOLS_CLI_CONTEXT_H
+#ifndef EIR_TOOLS_CLIENT_CONTEXT_H
+#define EIR_TOOLS_CLIENT_CONTEXT_H
 
 #include "base/number_list.h"
 #include "resp/read.h"

@@ -1,5 +1,5 @@
 /* Connecting, authenticating, sending requests, reading replies: one at a time. */
-#include "tools/cli/link.h"
+#include "tools/client/link.h"
 
 #include "base/memory.h"
 #include "base/number.h"

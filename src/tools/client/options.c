@@ -1,5 +1,5 @@
 /* Reading the options: one row per option, one handler per kind of effect. */
-#include "tools/cli/options.h"
+#include "tools/client/options.h"
 
 #include "base/memory.h"
 #include "base/number.h"

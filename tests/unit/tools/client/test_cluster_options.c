@@ -1,5 +1,5 @@
 /* The words behind --cluster. */
-#include "tools/cluster/options.h"
+#include "tools/client/cluster_options.h"
 
 #include "lib/suite.h"
 #include <stdarg.h>

@@ -1,10 +1,10 @@
 /* Memory says little about the size of a file: values compress to anything between all and a
  * hundredth. So some keys are written for a trial. A guess that is too low costs a failed rewrite;
  * one that is too high would forbid the rewrite that frees a full disk. */
-#include "persist/aof/guess.h"
+#include "persist/aof/estimate.h"
 
-#include "persist/aof/entry.h"
 #include "persist/dump.h"
+#include "persist/entry_commands.h"
 #include "persist/internal.h"
 
 #define SAMPLES       64
@@ -35,9 +35,9 @@ static uint64_t guess_large(const struct entry *entry, uint64_t memory, bool is_
         first = entry_string(entry, &scratch);
         size = first.size;
     } else {
-        struct aof_entry_cursor *cursor = aof_entry_cursor_create(entry, SOME_ELEMENTS);
-        (void)aof_entry_next(cursor, &commands);
-        aof_entry_cursor_destroy(cursor);
+        struct entry_commands *cursor = entry_commands_create(entry, SOME_ELEMENTS);
+        (void)entry_commands_next(cursor, &commands);
+        entry_commands_destroy(cursor);
         first = buffer_bytes(&commands);
     }
     first.size = MIN(first.size, TRIAL_MAX);
@@ -58,7 +58,7 @@ static uint64_t guess_entry(const struct entry *entry, bool is_snapshot, bool is
     struct buffer trial = { 0 };
     uint64_t size = 0;
     if (!is_snapshot) {
-        aof_entry_write(entry, &trial);
+        entry_commands_write(entry, &trial);
         size = trial.size;
     } else if (!dump_write(entry, is_compressed, &trial)) {
         size = trial.size - DUMP_FOOTER + 1 + entry_key(entry).size;
@@ -67,7 +67,7 @@ static uint64_t guess_entry(const struct entry *entry, bool is_snapshot, bool is
     return size;
 }
 
-uint64_t aof_guess_base_size(struct keyspace *keyspace, bool is_snapshot, bool is_compressed)
+uint64_t aof_estimate_base_size(struct keyspace *keyspace, bool is_snapshot, bool is_compressed)
 {
     const struct access access = { .ignores_expiry = true, .keeps_clock = true };
     uint32_t databases = keyspace_database_count(keyspace);

@@ -1,6 +1,6 @@
 /* Recognising commands that change the database or the user of a connection, and their failures.
  * Sessions and --pipe share these rules. */
-#include "tools/cli/context.h"
+#include "tools/client/context.h"
 
 #include "base/number.h"
 

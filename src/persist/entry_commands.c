@@ -2,12 +2,11 @@
  *
  * A cursor goes through steps. Each puts the words of at most one command together and names the
  * step that follows, which is itself as long as there are more elements. */
-#include "persist/aof/entry.h"
+#include "persist/entry_commands.h"
 
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
-#include "persist/aof/annotations.h"
 #include "resp/reply.h"
 #include "types/hash.h"
 #include "types/quicklist.h"
@@ -15,8 +14,8 @@
 #include "types/stream_groups.h"
 #include "types/zset.h"
 
-struct aof_entry_cursor {
-    void (*step)(struct aof_entry_cursor *cursor); /* NULL: done */
+struct entry_commands {
+    void (*step)(struct entry_commands *cursor); /* NULL: done */
     enum value_type type;
     const void *value; /* borrowed; NULL for a string */
     time_ms expiry_ms;
@@ -48,7 +47,7 @@ static void put_head(struct buffer *into, char kind, size_t count)
     buffer_append(into, BYTES("\r\n"));
 }
 
-static void put(struct aof_entry_cursor *cursor, struct bytes word)
+static void put(struct entry_commands *cursor, struct bytes word)
 {
     put_head(&cursor->words, '$', word.size);
     buffer_append(&cursor->words, word);
@@ -57,20 +56,20 @@ static void put(struct aof_entry_cursor *cursor, struct bytes word)
 }
 
 /* A word, and the key behind it. */
-static void put_keyed(struct aof_entry_cursor *cursor, const char *word)
+static void put_keyed(struct entry_commands *cursor, const char *word)
 {
     put(cursor, bytes_text(word));
     put(cursor, bytes_of(cursor->key, cursor->key_size));
 }
 
-static void put_option(struct aof_entry_cursor *cursor, const char *name, int64_t number)
+static void put_option(struct entry_commands *cursor, const char *name, int64_t number)
 {
     char text[NUMBER_TEXT_MAX];
     put(cursor, bytes_text(name));
     put(cursor, bytes_of(text, number_print(number, text)));
 }
 
-static void put_id(struct aof_entry_cursor *cursor, struct stream_id id)
+static void put_id(struct entry_commands *cursor, struct stream_id id)
 {
     char text[2 * NUMBER_TEXT_MAX];
     size_t size = number_print_unsigned(id.ms, text);
@@ -79,7 +78,7 @@ static void put_id(struct aof_entry_cursor *cursor, struct stream_id id)
     put(cursor, bytes_of(text, size));
 }
 
-static void put_item(struct aof_entry_cursor *cursor, const struct listpack_item *item)
+static void put_item(struct entry_commands *cursor, const struct listpack_item *item)
 {
     struct scratch scratch;
     put(cursor, listpack_text(item, &scratch));
@@ -87,7 +86,7 @@ static void put_item(struct aof_entry_cursor *cursor, const struct listpack_item
 
 /* ---- collections -------------------------------------------------------------------------- */
 
-static void step_expiry(struct aof_entry_cursor *cursor)
+static void step_expiry(struct entry_commands *cursor)
 {
     cursor->step = NULL;
     if (cursor->expiry_ms == EXPIRY_NONE) return;
@@ -96,7 +95,7 @@ static void step_expiry(struct aof_entry_cursor *cursor)
     put(cursor, bytes_of(text, number_print(cursor->expiry_ms, text)));
 }
 
-static bool put_list_element(struct aof_entry_cursor *cursor)
+static bool put_list_element(struct entry_commands *cursor)
 {
     struct listpack_item item;
     if (!quicklist_next(&cursor->walk.list, &item)) return false;
@@ -104,7 +103,7 @@ static bool put_list_element(struct aof_entry_cursor *cursor)
     return true;
 }
 
-static bool put_set_member(struct aof_entry_cursor *cursor)
+static bool put_set_member(struct entry_commands *cursor)
 {
     struct scratch scratch;
     struct bytes member;
@@ -113,7 +112,7 @@ static bool put_set_member(struct aof_entry_cursor *cursor)
     return true;
 }
 
-static bool put_zset_member(struct aof_entry_cursor *cursor)
+static bool put_zset_member(struct entry_commands *cursor)
 {
     struct zset_item item;
     char score[NUMBER_DOUBLE_MAX];
@@ -123,14 +122,14 @@ static bool put_zset_member(struct aof_entry_cursor *cursor)
     return true;
 }
 
-static bool next_field(struct aof_entry_cursor *cursor, bool expires, struct hash_item *item)
+static bool next_field(struct entry_commands *cursor, bool expires, struct hash_item *item)
 {
     while (hash_walk_next(cursor->value, &cursor->walk.hash, HASH_SEES_ALL, item))
         if ((item->expiry_ms != HASH_EXPIRY_NONE) == expires) return true;
     return false;
 }
 
-static bool put_lasting_field(struct aof_entry_cursor *cursor)
+static bool put_lasting_field(struct entry_commands *cursor)
 {
     struct hash_item item;
     if (!next_field(cursor, false, &item)) return false;
@@ -139,11 +138,11 @@ static bool put_lasting_field(struct aof_entry_cursor *cursor)
     return true;
 }
 
-static void step_elements(struct aof_entry_cursor *cursor)
+static void step_elements(struct entry_commands *cursor)
 {
     static const struct {
         const char *command;
-        bool (*put_next)(struct aof_entry_cursor *cursor);
+        bool (*put_next)(struct entry_commands *cursor);
     } forms[] = {
         [VALUE_LIST] = { "RPUSH", put_list_element },
         [VALUE_SET] = { "SADD", put_set_member },
@@ -159,7 +158,7 @@ static void step_elements(struct aof_entry_cursor *cursor)
     if (count == 0) cursor->word_count = cursor->words.size = 0;
 }
 
-static void step_expiring_field(struct aof_entry_cursor *cursor)
+static void step_expiring_field(struct entry_commands *cursor)
 {
     struct hash_item item;
     if (hash_volatile_count(cursor->value) == 0 || !next_field(cursor, true, &item)) {
@@ -176,19 +175,28 @@ static void step_expiring_field(struct aof_entry_cursor *cursor)
 
 /* ---- streams ------------------------------------------------------------------------------ */
 
-static void step_group(struct aof_entry_cursor *cursor);
+static void step_group(struct entry_commands *cursor);
+
+/* Returns the consumer to write next, and its group. After the last consumer of a group it moves
+ * the cursor to the next group and returns NULL. */
+static const struct stream_consumer *current_consumer(struct entry_commands *cursor,
+                                                      const struct stream_group **group)
+{
+    *group = stream_group_at(cursor->value, cursor->group_index);
+    if (cursor->consumer_index < (*group)->consumer_count)
+        return (*group)->consumers[cursor->consumer_index];
+    cursor->group_index++;
+    cursor->step = step_group;
+    return NULL;
+}
 
 /* In place of the consumers: who has which entry. A base of commands cannot say that of an entry
  * that was deleted. */
-static void step_owner(struct aof_entry_cursor *cursor)
+static void step_owner(struct entry_commands *cursor)
 {
-    const struct stream_group *group = stream_group_at(cursor->value, cursor->group_index);
-    if (cursor->consumer_index == group->consumer_count) {
-        cursor->group_index++;
-        cursor->step = step_group;
-        return;
-    }
-    const struct stream_consumer *consumer = group->consumers[cursor->consumer_index];
+    const struct stream_group *group;
+    const struct stream_consumer *consumer = current_consumer(cursor, &group);
+    if (consumer == NULL) return;
     const struct stream_id *id = cursor->pending_id == NULL
                                      ? id_map_first(&consumer->pending, &cursor->pending_place)
                                      : id_map_next(&consumer->pending, &cursor->pending_place);
@@ -206,15 +214,11 @@ static void step_owner(struct aof_entry_cursor *cursor)
 }
 
 /* A claim for each entry that is pending for the consumer; one without any is created. */
-static void step_consumer(struct aof_entry_cursor *cursor)
+static void step_consumer(struct entry_commands *cursor)
 {
-    const struct stream_group *group = stream_group_at(cursor->value, cursor->group_index);
-    if (cursor->consumer_index == group->consumer_count) {
-        cursor->group_index++;
-        cursor->step = step_group;
-        return;
-    }
-    const struct stream_consumer *consumer = group->consumers[cursor->consumer_index];
+    const struct stream_group *group;
+    const struct stream_consumer *consumer = current_consumer(cursor, &group);
+    if (consumer == NULL) return;
     if (cursor->pending_id == NULL)
         cursor->pending_id = id_map_first(&consumer->pending, &cursor->pending_place);
     if (cursor->pending_id == NULL) put(cursor, BYTES("XGROUP"));
@@ -234,7 +238,7 @@ static void step_consumer(struct aof_entry_cursor *cursor)
     if (cursor->pending_id == NULL) cursor->consumer_index++;
 }
 
-static void step_group(struct aof_entry_cursor *cursor)
+static void step_group(struct entry_commands *cursor)
 {
     if (cursor->group_index == stream_group_count(cursor->value)) {
         cursor->step = step_expiry;
@@ -250,7 +254,7 @@ static void step_group(struct aof_entry_cursor *cursor)
     cursor->step = cursor->omits_unlogged ? step_owner : step_consumer;
 }
 
-static void step_stream_figures(struct aof_entry_cursor *cursor)
+static void step_stream_figures(struct entry_commands *cursor)
 {
     const struct stream_figures *figures = stream_figures(cursor->value);
     put_keyed(cursor, "XSETID");
@@ -262,7 +266,7 @@ static void step_stream_figures(struct aof_entry_cursor *cursor)
 }
 
 /* An entry that is trimmed at once. Not under the last id, which may be 0-0: XADD refuses that. */
-static void step_empty_stream(struct aof_entry_cursor *cursor)
+static void step_empty_stream(struct entry_commands *cursor)
 {
     put_keyed(cursor, "XADD");
     put_option(cursor, "MAXLEN", 0);
@@ -272,7 +276,7 @@ static void step_empty_stream(struct aof_entry_cursor *cursor)
     cursor->step = step_stream_figures;
 }
 
-static void step_stream_entry(struct aof_entry_cursor *cursor)
+static void step_stream_entry(struct entry_commands *cursor)
 {
     if (!stream_walk_next(&cursor->walk.stream)) {
         cursor->step = step_stream_figures;
@@ -292,11 +296,11 @@ static void step_stream_entry(struct aof_entry_cursor *cursor)
 
 /* ---- keys --------------------------------------------------------------------------------- */
 
-struct aof_entry_cursor *aof_entry_cursor_create(const struct entry *entry, unsigned items_max)
+struct entry_commands *entry_commands_create(const struct entry *entry, unsigned items_max)
 {
     ensure(items_max > 0);
     struct bytes key = entry_key(entry);
-    struct aof_entry_cursor *cursor = memory_alloc_zero(sizeof(*cursor) + key.size);
+    struct entry_commands *cursor = memory_alloc_zero(sizeof(*cursor) + key.size);
     memcpy(cursor->key, key.data, key.size);
     cursor->key_size = key.size;
     cursor->type = entry_type(entry);
@@ -324,25 +328,25 @@ struct aof_entry_cursor *aof_entry_cursor_create(const struct entry *entry, unsi
     return cursor;
 }
 
-void aof_entry_cursor_omit_unlogged(struct aof_entry_cursor *cursor)
+void entry_commands_omit_unlogged(struct entry_commands *cursor)
 {
     cursor->omits_unlogged = true;
 }
 
-void aof_entry_cursor_destroy(struct aof_entry_cursor *cursor)
+void entry_commands_destroy(struct entry_commands *cursor)
 {
     if (cursor->type == VALUE_LIST) quicklist_cursor_fini(&cursor->walk.list);
     buffer_fini(&cursor->words);
     memory_free(cursor);
 }
 
-void aof_entry_cursor_omit_groups(struct aof_entry_cursor *cursor)
+void entry_commands_omit_groups(struct entry_commands *cursor)
 {
     ensure(cursor->type == VALUE_STREAM);
     cursor->group_index = stream_group_count(cursor->value);
 }
 
-bool aof_entry_next(struct aof_entry_cursor *cursor, struct buffer *into)
+bool entry_commands_next(struct entry_commands *cursor, struct buffer *into)
 {
     while (cursor->word_count == 0 && cursor->step != NULL) cursor->step(cursor);
     if (cursor->word_count == 0) return false;
@@ -352,7 +356,7 @@ bool aof_entry_next(struct aof_entry_cursor *cursor, struct buffer *into)
     return true;
 }
 
-void aof_entry_write(const struct entry *entry, struct buffer *into)
+void entry_commands_write(const struct entry *entry, struct buffer *into)
 {
     if (entry_type(entry) == VALUE_STRING && entry_expiry_ms(entry) == EXPIRY_NONE) {
         struct scratch scratch; /* most keys: without a cursor */
@@ -360,12 +364,12 @@ void aof_entry_write(const struct entry *entry, struct buffer *into)
         resp_write_command(into, COUNT_OF(argv), argv);
         return;
     }
-    struct aof_entry_cursor *cursor = aof_entry_cursor_create(entry, AOF_ITEMS_A_COMMAND);
-    while (aof_entry_next(cursor, into)) continue;
-    aof_entry_cursor_destroy(cursor);
+    struct entry_commands *cursor = entry_commands_create(entry, ITEMS_PER_COMMAND);
+    while (entry_commands_next(cursor, into)) continue;
+    entry_commands_destroy(cursor);
 }
 
-void aof_string_write_before(const struct entry *entry, struct buffer *into)
+void entry_commands_write_before_value(const struct entry *entry, struct buffer *into)
 {
     buffer_append_text(into, "*3\r\n$3\r\nSET\r\n");
     put_head(into, '$', entry_key(entry).size);
@@ -374,7 +378,7 @@ void aof_string_write_before(const struct entry *entry, struct buffer *into)
     put_head(into, '$', entry_string_size(entry));
 }
 
-void aof_string_write_after(const struct entry *entry, struct buffer *into)
+void entry_commands_write_after_value(const struct entry *entry, struct buffer *into)
 {
     buffer_append_text(into, "\r\n");
     if (entry_expiry_ms(entry) == EXPIRY_NONE) return;
@@ -386,17 +390,17 @@ void aof_string_write_after(const struct entry *entry, struct buffer *into)
 
 /* ---- a base ------------------------------------------------------------------------------- */
 
-void aof_head_write(const struct snapshot_options *options, bool has_timestamp, struct buffer *into)
+void entry_commands_write_header(const struct snapshot_options *options, struct buffer *into)
 {
-    char line[AOF_MARK_MAX];
-    if (has_timestamp) buffer_append(into, aof_mark_time(line, options->wall_ms / 1000));
+    if (options->has_timestamp)
+        buffer_printf(into, TIMESTAMP_LINE_FORMAT, (long long)(options->wall_ms / 1000));
     for (size_t i = 0; i < options->library_count; i++) {
         struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LOAD"), options->libraries[i] };
         resp_write_command(into, COUNT_OF(argv), argv);
     }
 }
 
-void aof_select_write(uint32_t db, struct buffer *into)
+void entry_commands_write_select(uint32_t db, struct buffer *into)
 {
     char text[NUMBER_TEXT_MAX];
     struct bytes argv[] = { BYTES("SELECT"), bytes_of(text, number_print(db, text)) };

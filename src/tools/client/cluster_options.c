@@ -1,6 +1,6 @@
 /* Reading the options of --cluster: one row each. The older names with "master" are accepted, as
  * scripts have them. */
-#include "tools/cluster/options.h"
+#include "tools/client/cluster_options.h"
 
 #include "base/number.h"
 #include <stdio.h>

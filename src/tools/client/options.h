@@ -1,11 +1,11 @@
 /* What the command line and the environment ask eir-cli to do. */
-#ifndef EIR_TOOLS_CLI_OPTIONS_H
-#define EIR_TOOLS_CLI_OPTIONS_H
+#ifndef EIR_TOOLS_CLIENT_OPTIONS_H
+#define EIR_TOOLS_CLIENT_OPTIONS_H
 
 #include "base/buffer.h"
 #include "base/bytes.h"
 #include "os/channel.h"
-#include "tools/cluster/options.h"
+#include "tools/client/cluster_options.h"
 #include <stdio.h>
 
 enum cli_format {

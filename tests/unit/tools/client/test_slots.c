@@ -1,5 +1,5 @@
 /* Sets of slots, and the three ways in which people read them. */
-#include "tools/cluster/slots.h"
+#include "tools/client/slots.h"
 
 #include "lib/suite.h"
 

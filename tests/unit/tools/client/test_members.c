@@ -1,5 +1,5 @@
 /* CLUSTER NODES, read: what stands in it, and what must not. */
-#include "tools/cluster/members.h"
+#include "tools/client/members.h"
 
 #include "base/memory.h"
 #include "lib/suite.h"

@@ -1,5 +1,5 @@
 /* Formatting replies, byte for byte as valkey-cli prints them, because scripts read that. */
-#include "tools/cli/format.h"
+#include "tools/client/format.h"
 
 #include "tools/common/json.h"
 #include <ctype.h>

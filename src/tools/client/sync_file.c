@@ -6,14 +6,14 @@
  *
  * The file is opened before the server is asked, so that a wrong path does not cost it a
  * snapshot. */
-#include "tools/cli/sync_file.h"
+#include "tools/client/sync_file.h"
 
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/disk.h"
 #include "os/process.h"
 #include "os/terminal.h"
-#include "tools/cli/transfer.h"
+#include "tools/client/transfer.h"
 #include <errno.h>
 #include <stdio.h>
 

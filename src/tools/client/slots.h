@@ -1,6 +1,6 @@
 /* Sets of hash slots, and how people write them. */
-#ifndef EIR_TOOLS_CLUSTER_SLOTS_H
-#define EIR_TOOLS_CLUSTER_SLOTS_H
+#ifndef EIR_TOOLS_CLIENT_SLOTS_H
+#define EIR_TOOLS_CLIENT_SLOTS_H
 
 #include "base/buffer.h"
 #include "base/digest.h"

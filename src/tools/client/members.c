@@ -4,7 +4,7 @@
  *
  * where a slot is a number, a range, or in the line of the node that speaks [slot->-id] and
  * [slot-<-id] for those on their way. The text comes from a server: nothing in it is trusted. */
-#include "tools/cluster/members.h"
+#include "tools/client/members.h"
 
 #include "base/memory.h"
 #include "base/number.h"

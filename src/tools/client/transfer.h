@@ -1,8 +1,8 @@
 /* A full sync as a replica asks for it: the snapshot, wherever it shall go. */
-#ifndef EIR_TOOLS_CLI_TRANSFER_H
-#define EIR_TOOLS_CLI_TRANSFER_H
+#ifndef EIR_TOOLS_CLIENT_TRANSFER_H
+#define EIR_TOOLS_CLIENT_TRANSFER_H
 
-#include "tools/cli/link.h"
+#include "tools/client/link.h"
 
 #define TRANSFER_MARK_SIZE 40
 

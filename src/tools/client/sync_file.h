@@ -1,9 +1,9 @@
 /* A server's snapshot, fetched as a replica would, and written into a file. */
-#ifndef EIR_TOOLS_CLI_SYNC_FILE_H
-#define EIR_TOOLS_CLI_SYNC_FILE_H
+#ifndef EIR_TOOLS_CLIENT_SYNC_FILE_H
+#define EIR_TOOLS_CLIENT_SYNC_FILE_H
 
 #include "base/disk.h"
-#include "tools/cli/link.h"
+#include "tools/client/link.h"
 
 struct sync_file {
     uint64_t size; /* of the payload; 0: the server did not know it when it began */

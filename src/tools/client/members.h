@@ -1,8 +1,8 @@
 /* What one node says about the members of its cluster: the text of CLUSTER NODES, read. */
-#ifndef EIR_TOOLS_CLUSTER_MEMBERS_H
-#define EIR_TOOLS_CLUSTER_MEMBERS_H
+#ifndef EIR_TOOLS_CLIENT_MEMBERS_H
+#define EIR_TOOLS_CLIENT_MEMBERS_H
 
-#include "tools/cluster/slots.h"
+#include "tools/client/slots.h"
 
 #define MEMBER_ID_SIZE  40
 #define MEMBER_HOST_MAX 256

@@ -1,6 +1,6 @@
 /* The words and options of eir-cli --cluster: what to do with which cluster, and how. */
-#ifndef EIR_TOOLS_CLUSTER_OPTIONS_H
-#define EIR_TOOLS_CLUSTER_OPTIONS_H
+#ifndef EIR_TOOLS_CLIENT_CLUSTER_OPTIONS_H
+#define EIR_TOOLS_CLIENT_CLUSTER_OPTIONS_H
 
 #include "base/units.h"
 

@@ -1,5 +1,5 @@
 /* SYNC: a header line, the snapshot, and for replicas the stream of commands behind it. */
-#include "tools/cli/transfer.h"
+#include "tools/client/transfer.h"
 
 #include "base/number.h"
 #include "os/channel.h"

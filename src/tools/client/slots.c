@@ -1,5 +1,5 @@
 /* Sets of hash slots: a bit each, since every part of a cluster is compared with every other. */
-#include "tools/cluster/slots.h"
+#include "tools/client/slots.h"
 
 #include "base/ensure.h"
 

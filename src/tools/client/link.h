@@ -1,11 +1,11 @@
 /* The cli's connection to one server, and what is known about it. */
-#ifndef EIR_TOOLS_CLI_LINK_H
-#define EIR_TOOLS_CLI_LINK_H
+#ifndef EIR_TOOLS_CLIENT_LINK_H
+#define EIR_TOOLS_CLIENT_LINK_H
 
 #include "resp/read.h"
-#include "tools/cli/context.h"
-#include "tools/cli/options.h"
-#include "tools/cluster/members.h"
+#include "tools/client/context.h"
+#include "tools/client/members.h"
+#include "tools/client/options.h"
 
 struct cli_link {
     const struct cli_options *options;

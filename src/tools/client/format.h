@@ -1,9 +1,9 @@
 /* Replies as text: for eyes, for pipes, as CSV, as JSON. */
-#ifndef EIR_TOOLS_CLI_FORMAT_H
-#define EIR_TOOLS_CLI_FORMAT_H
+#ifndef EIR_TOOLS_CLIENT_FORMAT_H
+#define EIR_TOOLS_CLIENT_FORMAT_H
 
 #include "resp/read.h"
-#include "tools/cli/options.h"
+#include "tools/client/options.h"
 
 /* Adds the reply in the format of the options, with the delimiter behind it. */
 void cli_format_reply(const struct cli_options *options, const struct resp_value *value,
