@@ -6,6 +6,7 @@
 #include "node/bus/nodes_conf.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
+#include "node/node.h"
 #include <stdio.h>
 
 static struct memory_disk *memory_disk;

@@ -6,6 +6,7 @@
 #include "node/core/commit.h"
 #include "node/core/state.h"
 #include "node/migrate/quiesce.h"
+#include "node/node.h"
 
 static struct memory_disk *memory_disk;
 static struct node *node;
