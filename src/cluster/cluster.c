@@ -3,7 +3,7 @@
 
 #include "cluster/receive.h"
 #include "cluster/restore.h"
-#include "cluster/rules.h"
+#include "cluster/placement/rules.h"
 #include "cluster/settle.h"
 
 /* --- options --- */

@@ -2,7 +2,7 @@
  * each refuses with the text of the running Valkey before it touches anything. */
 #include "cluster/orders.h"
 
-#include "cluster/rules.h"
+#include "cluster/placement/rules.h"
 #include "cluster/settle.h"
 
 #include <arpa/inet.h>

@@ -13,7 +13,7 @@
  *   eir-promise-ms  no promise of this node lasts longer (promise.c)
  *   eir-farewells   nodes that were forgotten for good, or asked back (gossip/tombstones.c) */
 #include "cluster/ours.h"
-#include "cluster/state/internal.h"
+#include "cluster/state/rules.h"
 
 static void write_id(const struct cluster *cluster, struct buffer *into)
 {

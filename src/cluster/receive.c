@@ -1,7 +1,7 @@
 /* Receiving: a message is checked, its header applied, and handed to the rule that it is for. */
 #include "cluster/receive.h"
 
-#include "cluster/rules.h"
+#include "cluster/placement/rules.h"
 
 /* What arrived, and from whom: handed through the handlers below. */
 struct arrival {
@@ -202,6 +202,8 @@ static void on_ping(struct cluster *cluster, const struct arrival *arrival)
         on_meet_of_unknown(cluster, arrival);
     }
     if (arrival->sender != NULL && arrival->sender->is_removed) return;
+    if (!lineage_is_mute(cluster))
+        introduction_send(cluster, arrival->link, arrival->sender, arrival->message);
     gossip_answer(cluster, arrival->link, arrival->sender, arrival->message);
 }
 
@@ -342,7 +344,10 @@ static void on_eir(struct cluster *cluster, struct arrival *arrival)
     case EIR_NACK:
     case EIR_OFFSET: election_on_eir(cluster, arrival->sender, message); break;
     case EIR_BALLOT:
-    case EIR_VERDICT: transfer_on_eir(cluster, arrival->sender, message); break;
+    case EIR_VERDICT:
+        if (!identity_is_apart(cluster, message))
+            transfer_on_eir(cluster, arrival->sender, message);
+        break;
     case EIR_POSITION:
         election_on_eir(cluster, arrival->sender, message);
         lineage_on_eir(cluster, arrival->sender, message);

@@ -3,7 +3,7 @@
 
 #include "cluster/codec/conf.h"
 #include "cluster/ours.h"
-#include "cluster/rules.h"
+#include "cluster/placement/rules.h"
 
 #define MY_FLAGS                                                                                   \
     (NODE_MYSELF | NODE_EXTENSIONS | NODE_LIGHT_PUBLISH | NODE_LIGHT_MODULE | NODE_READS_NACK)

@@ -3,7 +3,7 @@
  * once: state, save, broadcast, CHANGED. */
 #include "cluster/settle.h"
 
-#include "cluster/rules.h"
+#include "cluster/placement/rules.h"
 
 /* The data side starts knowing nothing: a replica that comes back has to follow again. */
 static void tell_role(struct cluster *cluster)

@@ -1,7 +1,7 @@
 /* The cluster as this node sees it: reads for replies, redirects and checkers. Changes nothing. */
 #include "cluster/view.h"
 
-#include "cluster/rules.h"
+#include "cluster/placement/rules.h"
 
 size_t cluster_peer_count(const struct cluster *cluster)
 {
@@ -305,4 +305,22 @@ bool cluster_link_peer(const struct cluster *cluster, link_number number, struct
 bool cluster_required_secret(const struct cluster *cluster)
 {
     return cluster->required_secret;
+}
+
+bool cluster_data_epoch(const struct cluster *cluster, struct data_epoch *epoch)
+{
+    const struct peer *me = cluster->me;
+    if (peer_is_replica(me)) {
+        if (me->primary == NULL) return false;
+        if (!position_is_spoken_by(me->primary))
+            *epoch = (struct data_epoch){ .config_epoch = me->primary->config_epoch };
+    } else {
+        if (!cluster->shown.is_data_checked || cluster->shown.is_data_lost) return false;
+        /* A fresh node has no history yet, and its files must not look as if it had. */
+        if (!peer_is_owner(me) && me->replica_count == 0) return false;
+        *epoch = (struct data_epoch){ .config_epoch = me->config_epoch,
+                                      .restart_ms = cluster->lineage.restart_ms };
+    }
+    memcpy(epoch->shard_id, me->shard_id.hex, NODE_ID_SIZE);
+    return true;
 }

@@ -3,6 +3,7 @@
 #define EIR_CLUSTER_VIEW_H
 
 #include "cluster/cluster.h"
+#include "cluster/state/status.h"
 
 /* One known node. Borrowed until the next step; the first one is always this node. */
 struct cluster_peer_view {
@@ -43,7 +44,6 @@ const struct slot_set *cluster_peer_slots(const struct cluster *cluster, size_t 
 /* Index of the node or -1. */
 ptrdiff_t cluster_peer_find(const struct cluster *cluster, const struct node_id *id);
 
-enum slot_state { SLOT_STABLE, SLOT_MIGRATING, SLOT_IMPORTING };
 struct slot_view {
     ptrdiff_t owner; /* index of the owner or -1 */
     enum slot_state state;
@@ -70,12 +70,6 @@ bool cluster_slot_is_in_transfer(const struct cluster *cluster, unsigned slot);
 bool cluster_can_transfer(const struct cluster *cluster, size_t index);
 /* It is a replica, or a successor has all its slots. */
 bool cluster_peer_is_replaced(const struct cluster *cluster, size_t index);
-
-enum cluster_guarantee {
-    GUARANTEE_LEASE,   /* enough Eir voters: a stale primary stops before its successor starts */
-    GUARANTEE_CLASSIC, /* a quorum of Valkey voters could elect without knowing of the lease */
-    GUARANTEE_NONE,    /* fewer than three voters: nobody can be elected */
-};
 
 struct cluster_status {
     bool is_ok; /* cluster_state */
@@ -123,21 +117,6 @@ struct lease_view {
 };
 void cluster_lease_view(const struct cluster *cluster, struct lease_view *view);
 
-/* Why this node took the place of its primary. */
-enum takeover_reason {
-    TAKEOVER_CRASH,     /* its host refused connections, or similar proof */
-    TAKEOVER_SILENCE,   /* it was not heard for too long */
-    TAKEOVER_STOP,      /* it stopped in order and handed over */
-    TAKEOVER_ORDER,     /* CLUSTER FAILOVER */
-    TAKEOVER_LOST_DATA, /* it came back without its data */
-    TAKEOVER_REASON_COUNT
-};
-
-struct cluster_counters {
-    uint64_t takeovers[TAKEOVER_REASON_COUNT];
-    uint64_t sent[MESSAGE_TYPE_COUNT];
-    uint64_t received[MESSAGE_TYPE_COUNT];
-};
 void cluster_counters(const struct cluster *cluster, struct cluster_counters *counters);
 
 /* Who reads a line of CLUSTER NODES: it shows the address that this client can use. */

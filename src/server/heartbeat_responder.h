@@ -1,4 +1,4 @@
-/* The thread that answers heartbeats: the shell around cluster/liveness/responder.h. */
+/* The thread that answers heartbeats: the shell around cluster/state/lease_grant.h. */
 #ifndef EIR_SERVER_HEARTBEAT_RESPONDER_H
 #define EIR_SERVER_HEARTBEAT_RESPONDER_H
 

@@ -3,7 +3,7 @@
  * thread answers, however the bytes are cut. */
 #include "base/ensure.h"
 #include "cluster/codec/wire.h"
-#include "cluster/liveness/responder.h"
+#include "cluster/state/lease_grant.h"
 #include "node/bus/heartbeat_links.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

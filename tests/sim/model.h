@@ -9,7 +9,7 @@
 #include "base/memory.h"
 #include "base/number_map.h"
 #include "base/prng.h"
-#include "cluster/liveness/responder.h"
+#include "cluster/state/lease_grant.h"
 #include "sim/queue.h"
 #include "sim/sim.h"
 

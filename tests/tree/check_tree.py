@@ -54,11 +54,12 @@ SUBLAYERS = {
 USES_ONLY = {"tools/benchmark": ["common"], "tools/check": ["common"], "tools/": ["common"]}
 
 # Directories whose files still use sub-directories above their own; --all shows where.
-UNLAYERED = ["cluster", "node"]
+UNLAYERED = ["node"]
 
 # The struct that holds all parts of a directory. Its header names every part, which is no use of
 # one; to name a part's field is a use of the header that defines the part.
-WHOLES = {"node": "src/node/core/state.h", "cluster": "src/cluster/state/internal.h"}
+WHOLES = {"node": "src/node/core/state.h", "cluster": "src/cluster/state/internal.h",
+          "peer": "src/cluster/state/peer.h"}
 
 # Headers that show a folder's inside to a few others, where internal.h would show it to nobody.
 INSIDES = {
@@ -279,7 +280,7 @@ def uses(tree, folder):
 def includes_within(tree: Tree, folder: str) -> Iterator[tuple[str, str, str]]:
     """(file, header, where) for every include within a folder."""
     for file in tree.sources:
-        if file.folder != folder or file.path == WHOLES.get(folder):
+        if file.folder != folder or file.path in WHOLES.values():
             continue
         for line, name, is_system in file.includes():
             if not is_system and name.startswith(folder + "/") and "src/" + name in tree.by_path:
@@ -287,21 +288,22 @@ def includes_within(tree: Tree, folder: str) -> Iterator[tuple[str, str, str]]:
 
 
 def fields_within(tree: Tree, folder: str) -> Iterator[tuple[str, str, str]]:
-    """(file, header, where) for every `node->part` or `cluster->part`."""
-    if WHOLES.get(folder) not in tree.by_path:
-        return
+    """(file, header, where) for every `node->part`, `cluster->part` or `peer->part`."""
     files = [file for file in tree.sources if file.folder == folder]
     homes = {name: file.path for file in files
              for name in re.findall(r"^struct (\w+) \{", file.code, re.M)}
-    whole = re.search(r"^struct %s \{(.*?)^\}" % folder, tree.by_path[WHOLES[folder]].code,
-                      re.M | re.S)
-    members = re.findall(r"struct (\w+) \**(\w+)", whole.group(1)) if whole else []
-    parts = {field: homes[kind] for kind, field in members if kind in homes}
-    for file in files:
-        for match in re.finditer(r"\b%s\)?->(\w+)" % folder, file.code):
-            if match.group(1) in parts:
-                yield file.path, parts[match.group(1)], "line %d: %s" % (
-                    file.line_at(match.start()), match.group(0))
+    for name, path in WHOLES.items():
+        if path not in tree.by_path or tree.by_path[path].folder != folder:
+            continue
+        whole = re.search(r"^struct %s \{(.*?)^\}" % name, tree.by_path[path].code, re.M | re.S)
+        members = re.findall(r"struct (\w+) \**(\w+)", whole.group(1)) if whole else []
+        parts = {field: homes[kind] for kind, field in members if kind in homes}
+        for file in files:
+            variables = {name, *re.findall(r"struct %s \*(\w+)" % name, file.code)}
+            for match in re.finditer(r"\b(?:%s)\)?->(\w+)" % "|".join(variables), file.code):
+                if match.group(1) in parts:
+                    yield file.path, parts[match.group(1)], "line %d: %s" % (
+                        file.line_at(match.start()), match.group(0))
 
 
 def check_sublayers(tree: Tree) -> Iterator[Problem]:

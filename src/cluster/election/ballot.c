@@ -12,7 +12,7 @@
  * share an epoch and do not compete; the collision is resolved later. */
 #include "cluster/election/ballot.h"
 
-#include "cluster/rules.h"
+#include "cluster/gossip/rules.h"
 
 static bool has_voting_sibling(const struct cluster *cluster, const struct peer *peer)
 {

@@ -22,7 +22,7 @@
  * Nothing here is written to disk but epochs: the epoch asked for is durable before the first
  * AUTH_REQUEST (cluster_save_first), the new config epoch with its slots before the first packet
  * or write that shows it (role_promote). */
-#include "cluster/rules.h"
+#include "cluster/gossip/rules.h"
 
 #define DRAIN_MS         200
 #define COLLECT_MS       100
@@ -52,6 +52,7 @@ static void move_to(struct cluster *cluster, enum election_state state, time_ms 
     if (state != ELECTION_STANDING) election->epoch = 0; /* its votes count no more */
     if (state != ELECTION_IDLE) due_ms = MIN(due_ms, election->until_ms);
     election->state = state;
+    cluster->shown.is_candidate = state == ELECTION_STANDING;
     election->due_ms = due_ms;
     cluster_deadline_set(cluster, DEADLINE_ELECTION, due_ms);
 }
@@ -520,6 +521,7 @@ static void drain(struct cluster *cluster)
 void election_init(struct cluster *cluster)
 {
     cluster->election = (struct election){ .due_ms = TIME_NEVER, .until_ms = TIME_NEVER };
+    cluster->shown.is_candidate = false;
     ensure(cluster->election.state == ELECTION_IDLE);
     /* nodes.conf may say that my primary has failed: nobody says it again. */
     struct peer *primary = cluster->me->primary;

@@ -3,7 +3,7 @@
 #define EIR_CLUSTER_ELECTION_ELECTION_H
 
 #include "cluster/codec/message.h"
-#include "cluster/view.h"
+#include "cluster/state/status.h"
 
 struct cluster;
 struct peer;

@@ -33,7 +33,7 @@
  * still have, so it waits for it, too. Keys without a replication id (loaded from an append log
  * alone) are taken as whole: nothing says otherwise. */
 #include "base/number.h"
-#include "cluster/state/internal.h"
+#include "cluster/state/rules.h"
 
 #define RECORD_MS      30000
 #define WRONG_MS       1000 /* a record that is wrong, not only old, waits no longer */
@@ -79,7 +79,7 @@ static struct lineage_record data_at_hand(const struct cluster *cluster)
 static void record(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
-    ensure(!lineage->is_lost); /* the record of what is lost is all that is left of it */
+    ensure(!cluster->shown.is_data_lost); /* the record of what is lost is all that is left of it */
     lineage->record = data_at_hand(cluster);
     lineage->recorded_ms = cluster->now_ms;
     lineage->boot_id = cluster->options.boot_id;
@@ -100,7 +100,8 @@ static void keep_record(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
     struct lineage_record data = data_at_hand(cluster);
-    if (!lineage->is_checked || lineage->is_lost || cluster->facts.is_loading) return;
+    if (!cluster->shown.is_data_checked || cluster->shown.is_data_lost || cluster->facts.is_loading)
+        return;
     bool is_wrong = record_is_wrong(&lineage->record, &data);
     if (!is_wrong && data.offset == lineage->record.offset) return;
     time_ms due_ms = lineage->recorded_ms + (is_wrong ? WRONG_MS : RECORD_MS);
@@ -117,9 +118,9 @@ static void keep_record(struct cluster *cluster)
 static void serve_again(struct cluster *cluster, const char *why)
 {
     struct lineage *lineage = &cluster->lineage;
-    ensure(lineage->is_lost);
-    lineage->is_lost = false;
-    lineage->is_mute = false;
+    ensure(cluster->shown.is_data_lost);
+    cluster->shown.is_data_lost = false;
+    cluster->shown.is_mute = false;
     if (lineage->is_unsure)
         trace(cluster, LOG_LEVEL_NOTICE, "serving slots: %s", why);
     else
@@ -266,7 +267,7 @@ static void look_for_heir(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
     struct heirs heirs = find_heirs(cluster);
-    ensure(lineage->is_lost);
+    ensure(cluster->shown.is_data_lost);
     if (heirs.known == 0) {
         serve_again(cluster, "it has no replicas");
         return;
@@ -305,8 +306,8 @@ static void look_for_heir(struct cluster *cluster)
         return;
     }
     bool is_late = cluster->now_ms - lineage->lost_ms >= MUTE_MS;
-    if (heirs.classic == 0 || !is_late || lineage->is_mute) return;
-    lineage->is_mute = true;
+    if (heirs.classic == 0 || !is_late || cluster->shown.is_mute) return;
+    cluster->shown.is_mute = true;
     trace(cluster, LOG_LEVEL_WARNING,
           "only Valkey replicas have the data: silent until one "
           "of them takes over");
@@ -315,9 +316,9 @@ static void look_for_heir(struct cluster *cluster)
 static void begin_loss(struct cluster *cluster, bool is_unsure)
 {
     struct lineage *lineage = &cluster->lineage;
-    ensure(!lineage->is_lost);
+    ensure(!cluster->shown.is_data_lost);
     lineage->is_unsure = is_unsure;
-    lineage->is_lost = true;
+    cluster->shown.is_data_lost = true;
     lineage->has_met_silent = false;
     lineage->lost_ms = cluster->now_ms;
     lineage->asked_ms = cluster->now_ms - ASK_MS;
@@ -333,8 +334,8 @@ static void check(struct cluster *cluster)
     if (cluster->facts.fork_offset > 0 && cluster->facts.fork_offset < data.offset)
         data.offset = lineage->loaded_offset = cluster->facts.fork_offset;
     enum lineage_verdict verdict = lineage_judge(&lineage->record, &data);
-    ensure(!lineage->is_checked);
-    lineage->is_checked = true;
+    ensure(!cluster->shown.is_data_checked);
+    cluster->shown.is_data_checked = true;
     cluster_changed(cluster);
     if (!peer_is_owner(cluster->me)) return; /* a replica syncs; who owns nothing loses nothing */
     if (cluster->options.plant == PLANT_EMPTY_RESTART_ALLOWED) return;
@@ -370,20 +371,20 @@ void lineage_init(struct cluster *cluster)
         lineage->boot_id = BOOT_IN_DOUBT;
     lineage->is_boot_unsaved = lineage->boot_id != kept.boot_id;
     /* Even without a record: the first writes may be on the replicas and nowhere else. */
-    lineage->is_checked = !peer_is_owner(cluster->me) || cluster->options.is_classic;
+    cluster->shown.is_data_checked = !peer_is_owner(cluster->me) || cluster->options.is_classic;
     lineage->recorded_ms = cluster->now_ms - WRONG_MS; /* the first keys are recorded at once */
-    ensure(!lineage->is_lost);
+    cluster->shown.is_data_lost = cluster->shown.is_mute = false;
 }
 
 void lineage_on_facts(struct cluster *cluster, const struct cluster_facts *before)
 {
     ensure(before != NULL);
     if (cluster->options.is_classic) return;
-    if (!cluster->lineage.is_checked && !cluster->facts.is_loading) check(cluster);
+    if (!cluster->shown.is_data_checked && !cluster->facts.is_loading) check(cluster);
     /* From now on the snapshot is behind the record, and a restart from it waits for replicas. */
     bool has_passed_snapshot =
         cluster->facts.unsaved_since != 0 && cluster->facts.unsaved_since != before->unsaved_since;
-    bool is_kept = cluster->lineage.is_checked && !cluster->lineage.is_lost;
+    bool is_kept = cluster->shown.is_data_checked && !cluster->shown.is_data_lost;
     if (has_passed_snapshot && is_kept && peer_is_owner(cluster->me)) {
         record(cluster);
         if (find_heirs(cluster).known > 0) cluster_save_now(cluster, SAVE_WITH_MARKER);
@@ -393,8 +394,8 @@ void lineage_on_facts(struct cluster *cluster, const struct cluster_facts *befor
 
 void lineage_on_deadline(struct cluster *cluster)
 {
-    ensure(cluster->lineage.is_checked);
-    if (cluster->lineage.is_lost) look_for_heir(cluster);
+    ensure(cluster->shown.is_data_checked);
+    if (cluster->shown.is_data_lost) look_for_heir(cluster);
     keep_record(cluster);
 }
 
@@ -408,7 +409,7 @@ static void on_position(struct cluster *cluster, struct peer *sender,
     bool has_streamed = cluster->facts.link_active_ms > 0; /* in this run: see has_restarted */
     if (is_question && cluster->positions.has_facts)
         position_send(cluster, sender, POSITION_ANSWER, has_streamed);
-    if (told.purpose != POSITION_ANSWER || !cluster->lineage.is_lost) return;
+    if (told.purpose != POSITION_ANSWER || !cluster->shown.is_data_lost) return;
     ensure(sender != cluster->me);
     struct position_report report = { sender, told.position, told.is_eligible };
     position_report_put(cluster, &report);
@@ -444,15 +445,15 @@ void lineage_on_role_changed(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
     ensure(cluster->me != NULL);
-    if (lineage->is_lost && peer_is_owner(cluster->me)) return;
-    if (lineage->is_lost) {
+    if (cluster->shown.is_data_lost && peer_is_owner(cluster->me)) return;
+    if (cluster->shown.is_data_lost) {
         trace(cluster, LOG_LEVEL_NOTICE, "the data of my slots are in good hands");
         cluster_changed(cluster);
     }
-    lineage->is_lost = false;
+    cluster->shown.is_data_lost = false;
     lineage->is_unsure = false;
-    lineage->is_mute = false;
-    lineage->is_checked = true;
+    cluster->shown.is_mute = false;
+    cluster->shown.is_data_checked = true;
     lineage->restart_ms = 0;
     /* What was recorded was an owner's. A replica's data are its primary's: the next facts tell. */
     lineage->boot_id = cluster->options.boot_id;
@@ -465,8 +466,9 @@ void lineage_on_role_changed(struct cluster *cluster)
 void lineage_on_slots_restored(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
-    if (cluster->options.is_classic || lineage->is_lost || !peer_is_voter(cluster->me)) return;
-    ensure(lineage->is_checked); /* nothing was to be checked: it owned no slots */
+    if (cluster->options.is_classic || cluster->shown.is_data_lost || !peer_is_voter(cluster->me))
+        return;
+    ensure(cluster->shown.is_data_checked); /* nothing was to be checked: it owned no slots */
     lineage->loaded_offset = 0;
     begin_loss(cluster, false);
     cluster_changed(cluster);
@@ -476,7 +478,7 @@ void lineage_on_slots_restored(struct cluster *cluster)
 void lineage_on_peer_removed(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer->is_removed);
-    if (cluster->lineage.is_lost) {
+    if (cluster->shown.is_data_lost) {
         cluster_deadline_set(cluster, DEADLINE_LINEAGE, cluster->now_ms + 1);
     }
 }
@@ -485,7 +487,7 @@ void lineage_on_serve_empty(struct cluster *cluster, struct cluster_answer *answ
 {
     ensure(answer != NULL);
     *answer = (struct cluster_answer){ .text = "OK" };
-    if (!cluster->lineage.is_lost) {
+    if (!cluster->shown.is_data_lost) {
         *answer = (struct cluster_answer){ .is_error = true,
                                            .text = "ERR This node serves its slots already" };
         return;
@@ -499,9 +501,9 @@ bool lineage_serves(const struct cluster *cluster, const char **why_not)
     ensure(why_not != NULL);
     if (lineage->is_unsure && lineage->boot_id == BOOT_IN_DOUBT)
         *why_not = why_unclean;
-    else if (lineage->is_lost)
+    else if (cluster->shown.is_data_lost)
         *why_not = lineage->is_unsure ? why_unsure : why_lost;
-    else if (!lineage->is_checked && peer_is_owner(cluster->me))
+    else if (!cluster->shown.is_data_checked && peer_is_owner(cluster->me))
         *why_not = why_unchecked;
     else
         return true;

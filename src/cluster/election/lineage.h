@@ -24,10 +24,7 @@ struct lineage_record {
 };
 
 struct lineage {
-    bool is_checked; /* the first facts of this run were held against the record */
-    bool is_lost;    /* my slots' data is not here: nothing is served */
-    bool is_unsure;  /* ... but only perhaps: it restarted, and a replica may have newer data */
-    bool is_mute;    /* ... and only Valkey replicas have it: I play dead, so that they take over */
+    bool is_unsure;  /* the data are only perhaps lost (struct shown): a replica may be ahead */
     bool has_met_silent; /* ... and a replica took a connection, but did not answer */
     bool is_boot_unsaved; /* nodes.conf had another boot_id at the start */
     uint64_t boot_id;     /* for nodes.conf; 0: the node has stopped cleanly */

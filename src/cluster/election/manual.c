@@ -12,7 +12,7 @@
  * A pause that ends without a successor is delicate: a voter may have voted meanwhile. So the
  * lease starts anew (lease_restart): only promises given after our headers stopped saying PAUSED
  * count, and a voter that has voted gives none. */
-#include "cluster/state/internal.h"
+#include "cluster/state/rules.h"
 
 #include <stdio.h>
 
@@ -33,6 +33,7 @@ static void move_to(struct cluster *cluster, enum manual_state state, time_ms un
     ensure(state_may_become[manual->state] & 1u << state);
     ensure((state == MANUAL_IDLE) == (until_ms == 0));
     manual->state = state;
+    cluster->shown.is_paused = state == MANUAL_PAUSED;
     manual->until_ms = until_ms;
     cluster_deadline_set(cluster, DEADLINE_MANUAL, until_ms == 0 ? TIME_NEVER : until_ms);
 }
@@ -376,6 +377,7 @@ static void on_disk_alarm(struct cluster *cluster)
 void manual_init(struct cluster *cluster)
 {
     cluster->manual = (struct manual_failover){ .state = MANUAL_IDLE };
+    cluster->shown.is_paused = false;
     ensure(!manual_is_running(cluster));
 }
 

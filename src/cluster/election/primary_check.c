@@ -5,7 +5,7 @@
  * id, but the bus does. So the replica says nothing on a new connection until a bus PING, sent to
  * that address after connecting, has been answered with its primary's id. That process held the
  * address after the connection was made, so the connection leads to it or is dead. */
-#include "cluster/rules.h"
+#include "cluster/gossip/rules.h"
 
 void primary_check_review(struct cluster *cluster)
 {

@@ -2,16 +2,9 @@
 #ifndef EIR_CLUSTER_ELECTION_PRIMARY_CHECK_H
 #define EIR_CLUSTER_ELECTION_PRIMARY_CHECK_H
 
-#include "cluster/cluster.h"
+#include "cluster/state/inputs.h"
 
 struct peer;
-
-struct primary_check {
-    uint64_t connection; /* the facts' `unchecked_connection` that the PING below is about */
-    link_number link;    /* on which that PING went out; 0: it has not yet */
-    uint32_t sequence;
-    bool has_passed;
-};
 
 /* Before every step ends: sends the PING if one is needed and can be sent. */
 void primary_check_review(struct cluster *cluster);

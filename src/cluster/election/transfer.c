@@ -19,7 +19,7 @@
 
 #include "base/number.h"
 #include "cluster/election/ballot.h"
-#include "cluster/rules.h"
+#include "cluster/gossip/rules.h"
 
 /* The target asks for votes so long, and the source waits a little longer. Safety depends on
  * neither. */
@@ -349,7 +349,6 @@ void transfer_on_eir(struct cluster *cluster, struct peer *sender,
                      const struct cluster_message *message)
 {
     ensure(sender != cluster->me);
-    if (identity_is_apart(cluster, message)) return;
     if (message->eir_type == EIR_VERDICT) {
         on_verdict(cluster, sender, message->payload);
         return;

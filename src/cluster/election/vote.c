@@ -19,7 +19,7 @@
  * of its own may still win (EIR_CASTS, in front of the vote). Any two quorums share a voter, so
  * the successor hears of every election that may have been won before its own. */
 #include "base/number.h"
-#include "cluster/rules.h"
+#include "cluster/gossip/rules.h"
 
 #define PARKED_MS    500 /* evidence that comes later than this belongs to another attempt */
 #define PROOF_EARLY_MS 100

@@ -1,7 +1,7 @@
 /* Two primaries with one config epoch. In Valkey the one with the smaller id takes the next epoch.
  * That claims all its slots anew, also those that a successor serves by now; so a primary that can
  * have one asks the voters for the epoch (transfer.c). */
-#include "cluster/rules.h"
+#include "cluster/gossip/rules.h"
 
 static bool claims_slots_of_mine(struct cluster *cluster, const struct cluster_message *message)
 {

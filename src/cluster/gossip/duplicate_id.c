@@ -11,7 +11,7 @@
  * until it is started again. It does not come back by itself when the other one ends: by then its
  * data are old, and a start looks at that (lineage.c). If both start at once, and each finds some
  * who take it for the node, the one that started later gives way. */
-#include "cluster/rules.h"
+#include "cluster/gossip/rules.h"
 
 /* Silence is that of the link: a light message names no process, and what the newcomer answers on a
  * link of its own would keep the first one alive for ever, whose machine has lost its power. */

@@ -9,14 +9,6 @@ struct cluster_message;
 struct link;
 struct peer;
 
-/* A process says that it is a node which I know as another, and that one may live. */
-struct contest {
-    uint64_t incarnation; /* of the newcomer */
-    uint64_t link;        /* on which it spoke last */
-    uint32_t sequence;    /* of the PING that the first one has to answer */
-    bool is_decided;      /* it did: the newcomer is refused */
-};
-
 /* True when the message comes from a process that is not the node which it says it is, or not yet:
  * nothing in it counts. */
 bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct peer *sender,

@@ -2,7 +2,7 @@
  *
  * A text that a node does not send any more is a text that it cleared; so every message with
  * extensions is the whole truth. Most of them change nothing. */
-#include "cluster/rules.h"
+#include "cluster/gossip/rules.h"
 
 /* --- the black list --- */
 

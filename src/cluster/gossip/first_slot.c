@@ -3,7 +3,7 @@
  * Its primary owns no slot yet, but holds keys that nobody else has. So it counts as an owner
  * (peer_is_owner), and says so in its headers. Elsewhere a successor is known by the slots that it
  * claims; here there are none, so it is known by its shard id and its greater config epoch. */
-#include "cluster/rules.h"
+#include "cluster/gossip/rules.h"
 
 bool first_slot_is_awaited(const struct cluster *cluster)
 {

@@ -1,5 +1,5 @@
 /* Gossip: PING, PONG and MEET, what they tell about other nodes, and what we make of it. */
-#include "cluster/rules.h"
+#include "cluster/gossip/rules.h"
 
 /* --- times: gossip speaks of Unix seconds, the rules of monotonic milliseconds --- */
 
@@ -201,7 +201,6 @@ void gossip_answer(struct cluster *cluster, struct link *link, struct peer *send
 {
     ensure(link->state == LINK_READY);
     if (lineage_is_mute(cluster)) return;
-    introduction_send(cluster, link, sender, message);
     bool is_brief = message->eir.is_present && (message->eir.flags & EIR_BRIEF);
     struct cluster_message *pong =
         packet(cluster, MESSAGE_PONG, sender, reads_extensions(sender, link),

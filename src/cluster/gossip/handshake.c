@@ -1,7 +1,7 @@
 /* Joining: placeholders of MEET, real ids and addresses, and which nodes are of another cluster.
  *
  * Identity is not address. A node is known by its id; where it lives is what its last PING said. */
-#include "cluster/rules.h"
+#include "cluster/gossip/rules.h"
 
 static bool is_same_place(const struct address *a, const struct address *b)
 {
@@ -171,20 +171,12 @@ bool identity_is_foreign(const struct cluster *cluster, struct peer *sender,
     return peer_shard_primary(cluster->me)->slot_count > 0;
 }
 
-bool identity_is_apart(const struct cluster *cluster, const struct cluster_message *message)
-{
-    if (!cluster->formation.is_wanted || cluster->formation.is_done) return false;
-    if (message->eir.cluster_id == 0) return !slot_set_is_empty(slot_map_set(message->slots));
-    if (message->eir.cluster_id == cluster->cluster_id) return false;
-    return message->eir.cluster_id != cluster->formation.agreement.formed_elsewhere;
-}
-
 void identity_adopt(struct cluster *cluster, const struct cluster_message *message)
 {
     if (cluster->options.is_classic || !message->eir.is_present) return;
     if (cluster->cluster_id != 0 || message->eir.cluster_id == 0) return;
     /* A fresh node that gathers may be bound to a set of its own: formation.c decides there. */
-    if (cluster->formation.is_wanted && !cluster->formation.is_done) return;
+    if (formation_is_open(cluster)) return;
     cluster->cluster_id = message->eir.cluster_id;
     ensure(cluster->cluster_id != 0);
     cluster_save_first(cluster);

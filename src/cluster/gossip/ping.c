@@ -1,5 +1,5 @@
 /* Heartbeat: does what is due about one node (schedule.c says when), and what links report. */
-#include "cluster/rules.h"
+#include "cluster/gossip/rules.h"
 
 static void meet_again(struct cluster *cluster, struct peer *peer)
 {

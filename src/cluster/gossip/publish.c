@@ -1,6 +1,6 @@
 /* Pub/sub over the bus: to every other node, or to those of the own shard. */
 #include "cluster/codec/wire.h"
-#include "cluster/state/internal.h"
+#include "cluster/state/rules.h"
 
 static struct cluster_message *publication(const struct cluster *cluster, enum message_type type,
                                            bool is_light, struct bytes channel,

@@ -8,7 +8,7 @@
  * else could ever claim them, so the others tell an Eir node what it has forgotten, by an UPDATE
  * about itself (a Valkey node ignores that), and its data count as missing until no replica has
  * more. */
-#include "cluster/rules.h"
+#include "cluster/gossip/rules.h"
 
 /* --- slots on the move (CLUSTER SETSLOT) --- */
 

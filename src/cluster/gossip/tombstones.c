@@ -9,7 +9,7 @@
  * Who cannot remember, a Valkey server or an earlier version of this one, takes the node back after
  * its minute. Members that disagree about who is one would be worse than a node that returns, so
  * what such a peer says of it counts as a MEET (gossip.c). */
-#include "cluster/rules.h"
+#include "cluster/gossip/rules.h"
 
 #include "base/number.h"
 

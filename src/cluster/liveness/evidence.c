@@ -5,7 +5,7 @@
  * either direction; the peer closed at least one; two connects at least 30 ms apart were refused.
  * A reset, an unreachable host or a time-out is what a partition looks like, and proves nothing.
  * It counts only against a primary that somebody can replace at once. */
-#include "cluster/rules.h"
+#include "cluster/liveness/rules.h"
 
 #define REFUSED_APART_MS 30
 /* For so long after a close, connects are tried again quickly (gossip/ping.c). */

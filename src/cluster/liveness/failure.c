@@ -4,7 +4,7 @@
  * and heartbeats that get no answer for the silence timeout (heartbeat.c).
  * Either way only voters' reports count, and a quorum of them makes the failure. A new suspicion
  * goes to the other voters at once instead of riding on the next scheduled ping. */
-#include "cluster/rules.h"
+#include "cluster/liveness/rules.h"
 
 /* A suspicion is told to so many voters, beside the suspect's replicas: all of them in a small
  * cluster. In a large one a handful collects the quorum and tells everybody by FAIL, or the

@@ -5,8 +5,8 @@
  *
  * The links carry nothing else: no publication stands in front of a question. Each begins as an
  * ordinary link, with a header that says who calls. While there is none, the ordinary link asks. */
-#include "cluster/liveness/responder.h"
-#include "cluster/rules.h"
+#include "cluster/liveness/rules.h"
+#include "cluster/state/lease_grant.h"
 
 #define ROUNDS         6  /* in a timeout: three may be lost before a lease of 0.8 ends */
 #define LOOKS          40 /* in a timeout, while an answer is missing */

@@ -17,14 +17,6 @@ struct heartbeats {
     time_ms warned_ms;
 };
 
-struct heartbeat_peer {
-    struct link *link;  /* owned by cluster->links: its desk answers there; NULL: none */
-    struct link *trial; /* the same: is being made, to take the place of that one */
-    time_ms dialed_ms;
-    time_ms waiting_ms; /* asked, and without an answer since; 0: it has answered */
-    bool is_busy;       /* says its last answer */
-};
-
 /* Options, roles or health have changed. */
 void heartbeats_review_soon(struct cluster *cluster);
 void heartbeats_on_deadline(struct cluster *cluster);

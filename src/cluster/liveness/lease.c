@@ -27,7 +27,7 @@
  * Valkey voters promise nothing. Where they alone could elect, or where the Eir voters that are
  * left are too few to bind an election, their PONGs count as answers and the guarantee is the
  * classic one: hardly more than the cluster state's own minority rule. */
-#include "cluster/state/internal.h"
+#include "cluster/state/rules.h"
 
 #include <stdlib.h>
 
@@ -473,4 +473,18 @@ enum cluster_guarantee lease_guarantee(const struct cluster *cluster)
 {
     ensure(cluster->magic == CLUSTER_MAGIC);
     return cluster->lease.guarantee;
+}
+
+bool epochs_may_rise(struct cluster *cluster)
+{
+    const struct peer *me = cluster->me;
+    if (cluster->options.is_classic || me->replica_count == 0) return true;
+    if (me->slot_count > 0) return lease_holds(cluster);
+    if (peer_is_owner(me) && !lease_holds(cluster)) return false;
+    /* A node without slots may need no lease. After a restart it hears its replicas first. */
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer->primary == me && peer->answered_ms == 0 && !peer_is_failed(peer)) return false;
+    }
+    return true;
 }

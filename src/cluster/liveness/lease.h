@@ -3,7 +3,7 @@
 #define EIR_CLUSTER_LIVENESS_LEASE_H
 
 #include "cluster/codec/message.h"
-#include "cluster/view.h"
+#include "cluster/state/status.h"
 
 struct cluster;
 struct peer;
@@ -83,6 +83,8 @@ void lease_refresh(struct cluster *cluster);
 bool lease_holds(struct cluster *cluster);
 /* A replica of mine could be elected, as far as I can know. */
 bool lease_may_be_succeeded(const struct cluster *cluster);
+/* No replica of mine can have taken over unheard, so a new epoch would outbid no successor. */
+bool epochs_may_rise(struct cluster *cluster);
 /* Votes that elect, by the number of voters that the lease reckons with. */
 unsigned lease_quorum(const struct cluster *cluster);
 /* For cluster_status: until when writes may run, and which guarantee is in force. */

@@ -12,8 +12,8 @@
  * that has just started or been promoted is bound in the same way until it hears such a heartbeat,
  * so long promises need no record and slow down no other shard's failover. */
 #include "base/number.h"
-#include "cluster/liveness/responder.h"
-#include "cluster/state/internal.h"
+#include "cluster/state/lease_grant.h"
+#include "cluster/state/rules.h"
 
 /* Longer than a forced candidate lets pass between two requests: an attempt of 200 ms, half a
  * second in which a voter keeps the request, a second's pause at most (election.c, vote.c). */

@@ -9,7 +9,7 @@
  * a PING: a first promise, for the voter must have heard of our slots; one that was refused; a peer
  * of an earlier version; a link on which nobody has said yet who he is. For silence both count the
  * same. */
-#include "cluster/rules.h"
+#include "cluster/liveness/rules.h"
 
 static void send_light(struct cluster *cluster, struct link *link,
                        const struct eir_renewal *renewal)

@@ -3,7 +3,7 @@
  *
  *   connect again | PING (half a timeout after the last PONG) | drop a link that is stuck |
  *   suspect it (a timeout without an answer) | MEET it again | give up a handshake | clear FAIL */
-#include "cluster/rules.h"
+#include "cluster/liveness/rules.h"
 
 #define MEET_AGAIN_MS 1000 /* a greeting that led to nothing is repeated */
 

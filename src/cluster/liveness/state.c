@@ -1,6 +1,6 @@
 /* Cluster state: ok or down, as this node sees it. One walk over the nodes, and only
  * when something changed or a delay ends. */
-#include "cluster/rules.h"
+#include "cluster/liveness/rules.h"
 
 #define START_DELAY_MS 2000
 #define REJOIN_MIN_MS  500

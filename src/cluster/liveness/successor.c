@@ -5,7 +5,7 @@
  * So each heartbeat of a primary names its offset of two seconds ago, if a replica that could take
  * over has acknowledged that. Voters use the silence timeout only while such a replica answers
  * them. Otherwise the node timeout holds, for the failure and for the lease (promise.c). */
-#include "cluster/rules.h"
+#include "cluster/liveness/rules.h"
 
 /* A replica acknowledges once a second, and may lag by another. */
 #define CURRENT_MS 2000

@@ -15,9 +15,9 @@
  * takes a place where a replica is missing; without such a place it stays a spare and looks again
  * now and then (spare.c). While a seed or a known node may still turn out to be a member, no set is
  * proposed: the plan's epochs would compete with those of the real owners, and keys would go. */
-#include "cluster/state/internal.h"
+#include "cluster/state/rules.h"
 
-#include "cluster/rules.h"
+#include "cluster/placement/rules.h"
 
 #define TICK_FORMATION_MS 50
 #define SAY_MS            200
@@ -37,11 +37,6 @@ static struct plan_shape shape_of_options(const struct cluster_options *options)
     bool is_whole = bytes_to_text(bytes_text(options->name), shape.name, sizeof(shape.name));
     ensure(is_whole);
     return shape;
-}
-
-static bool is_open(const struct formation *formation)
-{
-    return formation->is_wanted && !formation->is_done;
 }
 
 static void tick_in(struct cluster *cluster, time_ms delay_ms)
@@ -72,7 +67,7 @@ static void build(const struct cluster *cluster, struct buffer *payload)
     struct formation_message message;
     agreement_say(&cluster->formation.agreement, &message);
     struct formation_heard *heard = NULL;
-    if (is_open(&cluster->formation)) {
+    if (formation_is_open(cluster)) {
         uint32_t room = MIN(cluster->peer_count, FORMATION_MEMBERS_MAX);
         heard = memory_alloc_zero(room * sizeof(*heard));
         message.heard = heard;
@@ -119,7 +114,7 @@ static void say_to(struct cluster *cluster, struct peer *peer)
  * they may not say it again for half a node timeout. */
 static void ask_again(struct cluster *cluster)
 {
-    ensure(cluster->formation.is_done);
+    ensure(cluster->shown.is_formation_done);
     PEERS_EACH(cluster, peer) if (peer->was_set_aside) peer_ping_soon(cluster, peer);
 }
 
@@ -214,7 +209,7 @@ static void carry_out(struct cluster *cluster)
     const struct plan_shape *shape = &formation->agreement.shape;
     struct formed formed;
     formed_init(cluster, &formed);
-    formation->is_done = true;
+    cluster->shown.is_formation_done = true;
     formation->is_fresh = true;
     cluster->cluster_id = formation->agreement.set;
     if (cluster->current_epoch < shape->shards) cluster->current_epoch = shape->shards;
@@ -264,8 +259,8 @@ static void leave(struct cluster *cluster)
     ensure(formation->agreement.phase < FORMATION_LOCKED);
     agreement_fini(&formation->agreement);
     formation->has_agreement = false;
-    formation->is_wanted = false;
-    formation->is_done = true;
+    cluster->shown.is_formation_wanted = false;
+    cluster->shown.is_formation_done = true;
     ask_again(cluster);
     cluster_changed(cluster);
     formation_report_update(cluster);
@@ -311,7 +306,7 @@ static void adopt(struct cluster *cluster)
     uint64_t id = formation->agreement.formed_elsewhere;
     ensure(id != 0);
     agreement_join(&formation->agreement, id);
-    formation->is_done = true;
+    cluster->shown.is_formation_done = true;
     formation->joined_ms = cluster->now_ms;
     cluster->cluster_id = id;
     cluster_save_first(cluster);
@@ -327,7 +322,7 @@ static void decide(struct cluster *cluster)
     struct formation *formation = &cluster->formation;
     struct agreement *agreement = &formation->agreement;
     ensure(formation->has_agreement);
-    if (!is_open(formation) || formation->is_blocked) return;
+    if (!formation_is_open(cluster) || formation->is_blocked) return;
     show_host(cluster);
     agreement->trusts_proposals = cluster->options.plant == PLANT_FORMATION_WITHOUT_LOCKS;
     agreement->is_held = may_cluster_exist(cluster);
@@ -351,7 +346,7 @@ static void join(struct cluster *cluster, struct peer *member,
 {
     struct formation *formation = &cluster->formation;
     const struct introduction *said = &member->formation.introduction;
-    ensure(!is_open(formation));
+    ensure(!formation_is_open(cluster));
     formation->membership = MEMBERSHIP_JOINED;
     formation->joined_ms = cluster->now_ms;
     identity_adopt(cluster, message);
@@ -381,7 +376,7 @@ static void join(struct cluster *cluster, struct peer *member,
 static bool takes_places(const struct cluster *cluster)
 {
     const struct formation *formation = &cluster->formation;
-    if (is_open(formation)) return false;
+    if (formation_is_open(cluster)) return false;
     if (formation->membership == MEMBERSHIP_JOINED) return true;
     return formation->has_agreement && cluster->cluster_id != 0;
 }
@@ -427,16 +422,17 @@ static void begin(struct cluster *cluster)
     bool has_lock = formation->has_agreement && agreement->phase >= FORMATION_LOCKED;
     bool is_asked = plan_size(&shape) > 0 && !cluster->options.is_classic;
     formation->started_ms = cluster->now_ms;
-    formation->is_wanted = is_asked || has_lock;
+    cluster->shown.is_formation_wanted = is_asked || has_lock;
     if (has_lock) {
         formation->membership = MEMBERSHIP_NONE; /* only an edited file has both */
-        formation->is_done = agreement->phase == FORMATION_FORMED;
-        formation->is_blocked = !formation->is_done && !plan_shape_equal(&shape, &agreement->shape);
+        cluster->shown.is_formation_done = agreement->phase == FORMATION_FORMED;
+        formation->is_blocked =
+            !cluster->shown.is_formation_done && !plan_shape_equal(&shape, &agreement->shape);
     } else if (!is_asked || has_past(cluster) || formation->membership != MEMBERSHIP_NONE) {
         bool is_stranded = formation->membership == MEMBERSHIP_NONE && cluster->slots_assigned == 0;
         if (is_asked && is_stranded) formation->exclusion = EXCLUSION_PAST;
-        formation->is_wanted = false;
-        formation->is_done = true;
+        cluster->shown.is_formation_wanted = false;
+        cluster->shown.is_formation_done = true;
         formation->has_agreement = false; /* a list of refusals has lost its meaning */
     } else {
         uint64_t refused[FORMATION_REFUSED_MAX];
@@ -447,9 +443,10 @@ static void begin(struct cluster *cluster)
         agreement->refused_count = count;
         formation->has_agreement = true;
     }
-    ensure(!formation->is_wanted || formation->has_agreement);
+    ensure(!cluster->shown.is_formation_wanted || formation->has_agreement);
     formation_report_update(cluster);
-    if (formation->is_wanted || is_asked || cluster->options.seed_count > 0) tick_in(cluster, 1);
+    if (cluster->shown.is_formation_wanted || is_asked || cluster->options.seed_count > 0)
+        tick_in(cluster, 1);
 }
 
 /* Forgets everything that this run has learnt about forming. */
@@ -466,7 +463,7 @@ void formation_init(struct cluster *cluster)
 {
     struct formation *formation = &cluster->formation;
     ensure(formation->said_ms == 0);
-    ensure(!formation->is_done);
+    ensure(!cluster->shown.is_formation_done);
     formation->has_run_before = cluster->is_id_saved;
     begin(cluster);
 }
@@ -474,10 +471,11 @@ void formation_init(struct cluster *cluster)
 void formation_fini(struct cluster *cluster)
 {
     struct formation *formation = &cluster->formation;
-    ensure(!formation->is_wanted || formation->has_agreement);
+    ensure(!cluster->shown.is_formation_wanted || formation->has_agreement);
     if (formation->has_agreement) agreement_fini(&formation->agreement);
     seeds_fini(&formation->seeds);
     *formation = (struct formation){ 0 };
+    cluster->shown.is_formation_wanted = cluster->shown.is_formation_done = false;
 }
 
 /* Everybody shows the cluster id: nobody needs the members' list any more. */
@@ -521,7 +519,7 @@ static void on_open_tick(struct cluster *cluster)
 void formation_on_deadline(struct cluster *cluster)
 {
     struct formation *formation = &cluster->formation;
-    if (is_open(formation)) on_open_tick(cluster);
+    if (formation_is_open(cluster)) on_open_tick(cluster);
     seeds_try(cluster);
     /* Epochs are what a member is expected to have. */
     if (formation->exclusion == EXCLUSION_PAST && cluster->slots_assigned > 0) {
@@ -529,14 +527,14 @@ void formation_on_deadline(struct cluster *cluster)
     }
     formation_report_update(cluster);
     formation_report_log(cluster);
-    if (is_open(formation)) {
+    if (formation_is_open(cluster)) {
         time_ms due_ms = agreement_due_ms(&formation->agreement);
         time_ms delay_ms = TICK_FORMATION_MS;
         if (due_ms > cluster->now_ms) delay_ms = MIN(delay_ms, due_ms - cluster->now_ms);
         tick_in(cluster, delay_ms);
         return;
     }
-    ensure(formation->is_done);
+    ensure(cluster->shown.is_formation_done);
     if (formation->has_agreement) forget_members(cluster);
     bool is_settled = cluster->now_ms - formation->joined_ms >= SETTLED_MS;
     if (is_settled && takes_places(cluster)) look_for_place(cluster);
@@ -551,7 +549,7 @@ void formation_on_ping(struct cluster *cluster, const struct peer *sender,
 {
     struct formation *formation = &cluster->formation;
     ensure(message->type != MESSAGE_PONG);
-    if (!is_open(formation) || formation->owner_awaited_until_ms != 0) return;
+    if (!formation_is_open(cluster) || formation->owner_awaited_until_ms != 0) return;
     if (sender != NULL || slot_set_is_empty(slot_map_set(message->slots))) return;
     /* It may take this node for the one that lost its files here. It may also be a neighbour whose
      * member once had this address; so it is not joined, and is waited for only once. */
@@ -599,7 +597,7 @@ void formation_on_answer(struct cluster *cluster, struct peer *peer,
     ensure(peer != cluster->me);
     peer->formation.had_replica = (message->flags & NODE_MIGRATE_TO) != 0;
     if (formation->membership == MEMBERSHIP_REMOVED) come_back(cluster, peer, message);
-    if (!is_open(formation) || formation->agreement.phase >= FORMATION_LOCKED) return;
+    if (!formation_is_open(cluster) || formation->agreement.phase >= FORMATION_LOCKED) return;
     bool is_member = shows_cluster(peer, message);
     /* A Valkey node without slots cannot say whether others in its cluster have some. */
     peer->formation.may_be_member = is_member || !message->eir.is_present;
@@ -649,7 +647,7 @@ static void hear(struct cluster *cluster, struct peer *sender,
         .has_other_name = strcmp(shape.name, agreement->shape.name) != 0,
     };
     if (!plan_shape_equal(&shape, &agreement->shape)) return; /* of another cluster to be */
-    if (!is_open(formation)) {
+    if (!formation_is_open(cluster)) {
         if (message->phase < FORMATION_FORMED) say_to(cluster, sender);
         return;
     }
@@ -694,7 +692,7 @@ void formation_on_eir(struct cluster *cluster, struct peer *sender,
 void formation_on_peer(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);
-    if (is_open(&cluster->formation)) say_to(cluster, peer);
+    if (formation_is_open(cluster)) say_to(cluster, peer);
 }
 
 void formation_on_peer_removed(struct cluster *cluster, struct peer *peer)
@@ -709,7 +707,7 @@ void formation_on_peer_removed(struct cluster *cluster, struct peer *peer)
 bool formation_is_member(const struct cluster *cluster)
 {
     const struct formation *formation = &cluster->formation;
-    if (is_open(formation)) return false;
+    if (formation_is_open(cluster)) return false;
     if (formation->membership == MEMBERSHIP_JOINED) return true;
     if (formation->has_agreement && plan_size(&formation->agreement.shape) > 1) return true;
     bool is_in_cluster = cluster->slots_assigned > 0 || cluster->cluster_id != 0;
@@ -736,7 +734,7 @@ void formation_on_configure(struct cluster *cluster)
     struct formation *formation = &cluster->formation;
     struct plan_shape shape = shape_of_options(&cluster->options);
     seeds_fini(&formation->seeds); /* they may be others now */
-    if (!is_open(formation)) {
+    if (!formation_is_open(cluster)) {
         if (cluster->options.seed_count > 0) tick_in(cluster, 1);
         return;
     }
@@ -756,7 +754,7 @@ const char *formation_on_manual_order(struct cluster *cluster)
 {
     struct formation *formation = &cluster->formation;
     formation->exclusion = EXCLUSION_NONE;
-    if (!is_open(formation)) return NULL;
+    if (!formation_is_open(cluster)) return NULL;
     if (formation->agreement.phase >= FORMATION_LOCKED) {
         return "ERR This node has locked a formation: wait for it, or use CLUSTER RESET";
     }
@@ -769,7 +767,7 @@ const char *formation_on_manual_order(struct cluster *cluster)
 bool formation_needs_new_id(const struct cluster *cluster)
 {
     const struct formation *formation = &cluster->formation;
-    ensure(!formation->is_wanted || formation->has_agreement);
+    ensure(!cluster->shown.is_formation_wanted || formation->has_agreement);
     if (!formation->has_agreement) return formation->membership == MEMBERSHIP_JOINED;
     return formation->agreement.phase >= FORMATION_LOCKED || formation->agreement.refused_count > 0;
 }
@@ -781,7 +779,7 @@ bool formation_serves(const struct cluster *cluster, const char **why_not)
     bool is_out = formation->membership == MEMBERSHIP_REMOVED ||
                   formation->exclusion != EXCLUSION_NONE;
     /* Who knows owners of slots can at least redirect clients. */
-    if (!is_open(formation) && (!is_out || cluster->slots_assigned > 0)) return true;
+    if (!formation_is_open(cluster) && (!is_out || cluster->slots_assigned > 0)) return true;
     *why_not = formation->report.text;
     return false;
 }
@@ -789,14 +787,14 @@ bool formation_serves(const struct cluster *cluster, const char **why_not)
 bool formation_looks_for_place(const struct cluster *cluster)
 {
     const struct formation *formation = &cluster->formation;
-    ensure(!formation->is_wanted || formation->has_agreement);
+    ensure(!cluster->shown.is_formation_wanted || formation->has_agreement);
     if (!takes_places(cluster) || formation->awaited_primary != NULL) return false;
     return !formation->found_no_place && !cluster->facts.has_keys && spare_is_me(cluster);
 }
 
 bool formation_is_fresh(const struct cluster *cluster)
 {
-    ensure(!cluster->formation.is_fresh || cluster->formation.is_done);
+    ensure(!cluster->formation.is_fresh || cluster->shown.is_formation_done);
     return cluster->formation.is_fresh;
 }
 

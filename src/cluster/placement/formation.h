@@ -42,8 +42,6 @@ struct formation_peer {
 };
 
 struct formation {
-    bool is_wanted;  /* fresh, with a shape: nothing is served until it is done */
-    bool is_done;    /* committed in this run or before, or never wanted */
     bool is_fresh;   /* placed by a plan in this run */
     bool is_blocked; /* the lock is of another name or shape than the options */
     bool has_agreement;

@@ -2,7 +2,7 @@
  *
  * Each kind of obstacle is named once, with its first example and the number of others, so the
  * line stays short in a cluster of any size. What an operator must repair comes first. */
-#include "cluster/rules.h"
+#include "cluster/placement/rules.h"
 
 /* Nodes that start together pass through many states within a second: those are not logged. */
 #define LOG_AFTER_MS 1000

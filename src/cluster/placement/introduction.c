@@ -6,7 +6,7 @@
  * Valkey, or an earlier release. Members of a running cluster do not send them to each other. */
 #include "cluster/placement/introduction.h"
 
-#include "cluster/rules.h"
+#include "cluster/placement/rules.h"
 
 bool introduction_shows_past(const struct cluster_message *message)
 {
@@ -116,4 +116,12 @@ void introduction_on_message(struct cluster *cluster, struct link *link,
         .has_other_name = are_names_known && strcmp(said.name, me.name) != 0,
     };
     if (said.flags & INTRODUCTION_IMPORTING) peer->formation.filled_ms = cluster->now_ms;
+}
+
+bool identity_is_apart(const struct cluster *cluster, const struct cluster_message *message)
+{
+    if (!formation_is_open(cluster)) return false;
+    if (message->eir.cluster_id == 0) return !slot_set_is_empty(slot_map_set(message->slots));
+    if (message->eir.cluster_id == cluster->cluster_id) return false;
+    return message->eir.cluster_id != cluster->formation.agreement.formed_elsewhere;
 }

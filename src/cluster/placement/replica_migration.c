@@ -4,7 +4,7 @@
  * the primaries that have most of them is the one that moves. The wait of five seconds lets views
  * converge, so that two of them seldom move at once; if they do, the surplus is a replica more on
  * one side, which the same rule mends. */
-#include "cluster/state/internal.h"
+#include "cluster/state/rules.h"
 
 #define LOOK_MS    100
 #define ORPHAN_MS  5000 /* a primary whose replica only restarts is not an orphan */

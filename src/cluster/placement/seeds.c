@@ -11,7 +11,7 @@
  * client port is checked too, by a connection on which nothing is said. */
 #include "cluster/placement/seeds.h"
 
-#include "cluster/rules.h"
+#include "cluster/placement/rules.h"
 
 #define FIRST_PAUSE_MS  200
 #define PAUSE_MAX_MS    2000

@@ -2,7 +2,7 @@
 #ifndef EIR_CLUSTER_PLACEMENT_SEEDS_H
 #define EIR_CLUSTER_PLACEMENT_SEEDS_H
 
-#include "cluster/cluster.h"
+#include "cluster/state/inputs.h"
 
 struct peer;
 

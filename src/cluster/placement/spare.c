@@ -2,7 +2,7 @@
  *
  * Nobody hands out places. Which spare takes which follows from sorted ids, so that several of them
  * do not crowd on one primary; that works only if each knows the parts of all who run. */
-#include "cluster/rules.h"
+#include "cluster/placement/rules.h"
 
 /* A Valkey node names three others in a packet, so one round of answers misses a given replica with
  * a chance of up to e^-3. Two further rounds make that negligible. */
@@ -41,7 +41,7 @@ static bool is_part_unknown(const struct peer *peer)
 bool spare_ask_round(struct cluster *cluster)
 {
     const struct formation *formation = &cluster->formation;
-    ensure(formation->is_done);
+    ensure(cluster->shown.is_formation_done);
     /* The replica of a primary that all others have forgotten would be asked for ever. */
     time_ms waited_ms = cluster->now_ms - MAX(formation->started_ms, formation->joined_ms);
     if (waited_ms >= cluster->options.node_timeout_ms) return false;

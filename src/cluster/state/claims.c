@@ -1,7 +1,7 @@
 /* What a node claims, as one bitmap for all packets that show it. cluster->owner is the truth, an
  * index a slot. A bitmap is drawn from it only when somebody wants one, because most nodes never
  * need those of the others: a claim that equals what is bound brings its own. */
-#include "cluster/state/internal.h"
+#include "cluster/state/rules.h"
 
 /* Every step of a reshard has every node go over all slots several times, and they lie in long
  * runs. Owners are all the same where they equal themselves shifted by one. */

@@ -5,8 +5,8 @@
  * and everything behind it in the step is marked `needs_save`. When that save fails, later packets
  * would still show the state in their headers, so nothing leaves until a save succeeds: it is tried
  * again, at most every SAVE_RETRY_MS, in front of the next packet. */
-#include "cluster/liveness/responder.h"
-#include "cluster/state/internal.h"
+#include "cluster/state/lease_grant.h"
+#include "cluster/state/rules.h"
 
 #define SAVE_RETRY_MS 100
 #define EFFECTS_KEPT  64 /* room that a list keeps; a broadcast to a thousand gives its back */

@@ -1,5 +1,5 @@
 /* Epochs: whose word about slots is newer. They only ever grow. */
-#include "cluster/rules.h"
+#include "cluster/state/rules.h"
 
 uint64_t epochs_highest(const struct cluster *cluster)
 {
@@ -64,18 +64,4 @@ bool epochs_can_be_voted(const struct cluster *cluster)
     }
     ensure(able <= cluster->size);
     return able >= cluster_quorum(cluster);
-}
-
-bool epochs_may_rise(struct cluster *cluster)
-{
-    const struct peer *me = cluster->me;
-    if (cluster->options.is_classic || me->replica_count == 0) return true;
-    if (me->slot_count > 0) return lease_holds(cluster);
-    if (peer_is_owner(me) && !lease_holds(cluster)) return false;
-    /* A node without slots may need no lease. After a restart it hears its replicas first. */
-    PEERS_EACH(cluster, peer)
-    {
-        if (peer->primary == me && peer->answered_ms == 0 && !peer_is_failed(peer)) return false;
-    }
-    return true;
 }

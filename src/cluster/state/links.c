@@ -3,7 +3,7 @@
  *
  * Outbound links are numbered here (odd), accepted ones by the shell (even). An accepted link
  * belongs to nobody until a known sender speaks on it. */
-#include "cluster/state/internal.h"
+#include "cluster/state/rules.h"
 
 struct link *links_find(const struct cluster *cluster, link_number number)
 {

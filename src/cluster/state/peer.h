@@ -3,13 +3,14 @@
 #define EIR_CLUSTER_STATE_PEER_H
 
 #include "base/heap.h"
-#include "cluster/cluster.h"
+#include "cluster/state/inputs.h"
 #include "cluster/election/election.h"
 #include "cluster/election/transfer.h"
 #include "cluster/gossip/duplicate_id.h"
 #include "cluster/liveness/heartbeat.h"
 #include "cluster/liveness/lease.h"
 #include "cluster/placement/formation.h"
+#include "cluster/state/peer_links.h"
 
 /* --- deadlines: everything that wants to be called later, in one heap --- */
 

@@ -3,7 +3,7 @@
  * Nodes stand in an array, this one first, and are found by id through a table of keyed hashes:
  * gossip names a hundred of them in every packet. `owner` holds an index a slot; an owner that has
  * shown its claim also keeps that bitmap, so that an unchanged claim is one comparison. */
-#include "cluster/state/internal.h"
+#include "cluster/state/rules.h"
 
 static uint64_t key_of(const struct cluster *cluster, const struct node_id *id)
 {

@@ -8,7 +8,7 @@
  * replica shows 0 there until it is attached to its primary (shown.c), and whole positions travel
  * in EIR_POSITION when they are needed: between siblings before an election, and to a primary that
  * has restarted. */
-#include "cluster/state/internal.h"
+#include "cluster/state/rules.h"
 
 static int compare_numbers(uint64_t a, uint64_t b)
 {
@@ -120,23 +120,4 @@ void position_on_facts(struct cluster *cluster)
     positions->has_facts = !facts->is_loading;
     if (facts->link_is_up) positions->attachment = ATTACHMENT_SYNCED;
     if (facts->is_in_full_sync) positions->attachment = ATTACHMENT_NONE;
-}
-
-bool cluster_data_epoch(const struct cluster *cluster, struct data_epoch *epoch)
-{
-    const struct peer *me = cluster->me;
-    if (peer_is_replica(me)) {
-        if (me->primary == NULL) return false;
-        if (!position_is_spoken_by(me->primary))
-            *epoch = (struct data_epoch){ .config_epoch = me->primary->config_epoch };
-    } else {
-        const struct lineage *lineage = &cluster->lineage;
-        if (!lineage->is_checked || lineage->is_lost) return false;
-        /* A fresh node has no history yet, and its files must not look as if it had. */
-        if (!peer_is_owner(me) && me->replica_count == 0) return false;
-        *epoch = (struct data_epoch){ .config_epoch = me->config_epoch,
-                                      .restart_ms = lineage->restart_ms };
-    }
-    memcpy(epoch->shard_id, me->shard_id.hex, NODE_ID_SIZE);
-    return true;
 }

@@ -24,6 +24,14 @@ struct position_report {
     bool is_eligible; /* it may start an election; to its primary: it has not restarted */
 };
 
+/* Whether the replication connection leads to this replica's primary (election/primary_check.c). */
+struct primary_check {
+    uint64_t connection; /* the facts' `unchecked_connection` that the PING below is about */
+    link_number link;    /* on which that PING went out; 0: it has not yet */
+    uint32_t sequence;
+    bool has_passed;
+};
+
 struct positions {
     enum attachment attachment;
     bool has_facts;                  /* the data side has spoken: it is not loading any more */

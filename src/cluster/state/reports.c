@@ -2,7 +2,7 @@
  *
  * They are sorted by the address of the reporter, which means nothing but that one is found soon:
  * in a large cluster hundreds of voters name each suspect, in packet after packet. */
-#include "cluster/rules.h"
+#include "cluster/state/rules.h"
 
 /* Before this a report was heard too long ago: it counts for two node timeouts. */
 static time_ms oldest_ms(const struct cluster *cluster)

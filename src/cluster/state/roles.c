@@ -1,5 +1,5 @@
 /* Who is a primary and who is whose replica: the changes of that, for this node and for others. */
-#include "cluster/state/internal.h"
+#include "cluster/state/rules.h"
 
 static void leave_primary(struct peer *peer)
 {

@@ -2,7 +2,7 @@
  *
  * They stand here, below the effects, because each message asks them, and those rules themselves
  * send messages. */
-#include "cluster/rules.h"
+#include "cluster/state/rules.h"
 
 bool position_exists(const struct cluster *cluster)
 {
@@ -39,26 +39,23 @@ bool election_is_eligible(const struct cluster *cluster)
 
 bool election_is_standing(const struct cluster *cluster)
 {
-    ensure((cluster->election.state == ELECTION_STANDING) == (cluster->election.epoch != 0));
-    return cluster->election.epoch != 0;
+    return cluster->shown.is_candidate;
 }
 
 bool manual_is_paused(const struct cluster *cluster)
 {
-    ensure(cluster->manual.state < MANUAL_STATE_COUNT);
-    return cluster->manual.state == MANUAL_PAUSED || cluster->lineage.is_lost;
+    return cluster->shown.is_paused || cluster->shown.is_data_lost;
 }
 
 bool lineage_is_mute(const struct cluster *cluster)
 {
-    ensure(!cluster->lineage.is_mute || cluster->lineage.is_lost);
-    return cluster->lineage.is_mute;
+    ensure(!cluster->shown.is_mute || cluster->shown.is_data_lost);
+    return cluster->shown.is_mute;
 }
 
 bool formation_is_open(const struct cluster *cluster)
 {
-    ensure(!cluster->formation.is_wanted || cluster->formation.has_agreement);
-    return cluster->formation.is_wanted && !cluster->formation.is_done;
+    return cluster->shown.is_formation_wanted && !cluster->shown.is_formation_done;
 }
 
 bool shard_is_importing(const struct cluster *cluster)

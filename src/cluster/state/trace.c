@@ -1,5 +1,5 @@
 /* Short sentences about what the node decided: for the log, the event ring and the tests. */
-#include "cluster/state/internal.h"
+#include "cluster/state/rules.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* The voters among the known nodes, kept apart: lease, state and elections ask them again and
  * again, and in a cluster of a thousand nodes they are the smaller part. */
-#include "cluster/state/internal.h"
+#include "cluster/state/rules.h"
 
 const struct voters *cluster_voters(const struct cluster *cluster)
 {

@@ -3,7 +3,7 @@
 #define EIR_NODE_BUS_HEARTBEAT_LINKS_H
 
 #include "base/buffer.h"
-#include "cluster/liveness/responder.h"
+#include "cluster/state/lease_grant.h"
 
 struct link;
 struct node;

@@ -3,7 +3,7 @@
  * A promise and a vote must never cross. The thread writes its promise down and then looks whether
  * it is still allowed; the core forbids promises and then looks what was written down. All four
  * accesses are sequentially consistent, so at least one of the two sees the other. */
-#include "cluster/liveness/responder.h"
+#include "cluster/state/lease_grant.h"
 
 #include "base/ensure.h"
 #include "base/memory.h"

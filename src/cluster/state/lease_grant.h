@@ -2,8 +2,8 @@
  *
  * It is all that the cluster core shares with another thread. Each asker has a seat: there the core
  * writes what may be promised, and the thread what it has promised. Neither waits for the other. */
-#ifndef EIR_CLUSTER_LIVENESS_RESPONDER_H
-#define EIR_CLUSTER_LIVENESS_RESPONDER_H
+#ifndef EIR_CLUSTER_STATE_LEASE_GRANT_H
+#define EIR_CLUSTER_STATE_LEASE_GRANT_H
 
 #include "cluster/codec/message.h"
 

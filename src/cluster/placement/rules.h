@@ -1,0 +1,37 @@
+/* Formation and spares: what their files share, one section for each file. */
+#ifndef EIR_CLUSTER_PLACEMENT_RULES_H
+#define EIR_CLUSTER_PLACEMENT_RULES_H
+
+#include "cluster/gossip/rules.h"
+
+/* --- formation_report.c --- */
+
+/* Writes formation.report anew. */
+void formation_report_update(struct cluster *cluster);
+/* Logs it once, when it has stayed the same for a moment. */
+void formation_report_log(struct cluster *cluster);
+
+/* --- spare.c --- */
+
+/* Whether this node is a primary without slots. */
+bool spare_is_me(const struct cluster *cluster);
+/* Asks those who run and whose part is not known. True: an answer is due, so choose later. */
+bool spare_ask_round(struct cluster *cluster);
+/* Notes which primaries have gained slots since the last call. */
+void spare_watch_slots(struct cluster *cluster);
+/* The primary that lacks this node as a replica, or NULL. */
+struct peer *spare_find_place(struct cluster *cluster);
+/* Asks the primaries whose imports would make this node wait. True: an answer is due. */
+bool spare_ask_about_imports(struct cluster *cluster, const struct peer *primary);
+/* Whether an operator is filling that shard with slots, or may be: it must not be followed yet. */
+bool spare_must_wait(struct cluster *cluster, const struct peer *primary);
+/* Whether a place that is taken may soon be free. */
+bool spare_may_place_open(const struct cluster *cluster);
+
+/* --- introduction.c --- */
+
+/* It belongs to a cluster, and I am still founding or finding mine, which may be another: I may
+ * talk with it, but what it says of slots, epochs and nodes is no business of mine yet. */
+bool identity_is_apart(const struct cluster *cluster, const struct cluster_message *message);
+
+#endif

@@ -1,0 +1,143 @@
+/* Inputs of the cluster core, as plain values: options, facts about the data, and events. */
+#ifndef EIR_CLUSTER_STATE_INPUTS_H
+#define EIR_CLUSTER_STATE_INPUTS_H
+
+#include "base/buffer.h"
+#include "base/close_cause.h"
+#include "base/data_epoch.h"
+#include "base/err.h"
+#include "cluster/codec/message.h"
+#include "cluster/state/effects.h"
+
+struct cluster;
+
+struct cluster_seed {
+    char host[CLUSTER_TEXT_MAX];
+    uint16_t port;
+    uint16_t bus_port; /* 0: derived from port as for CLUSTER MEET */
+};
+
+/* Bugs planted on purpose: tests prove with them that the simulator would catch such a bug. Nothing
+ * but a test sets one; no configuration leads here. */
+enum cluster_plant {
+    PLANT_NONE,
+    PLANT_VOTE_NOT_SYNCED,         /* a vote leaves before it is on disk */
+    PLANT_EPOCH_NOT_RAISED,        /* a winner keeps its old primary's config epoch */
+    PLANT_RANK_IGNORED,            /* replicas stand at once, whatever their offsets */
+    PLANT_LEASE_NEVER_EXPIRES,     /* a cut-off primary goes on accepting writes */
+    PLANT_FORMATION_WITHOUT_LOCKS, /* a proposal commits as if all had locked it */
+    PLANT_EMPTY_RESTART_ALLOWED,   /* an owner without its data serves as if all was well */
+    PLANT_ELECTION_LATE,           /* a replica waits for two seconds before it stands */
+    PLANT_PROMISE_TOO_SHORT,       /* a voter keeps half of what it promises */
+    PLANT_BUSY_RENEWS_LEASE,       /* the time of a long command does not count against a lease */
+    PLANT_VOTE_AFTER_RESTART,      /* a voter that starts feels bound by nothing */
+};
+
+/* Everything may change at run time through cluster_configure. */
+struct cluster_options {
+    time_ms node_timeout_ms;
+    time_ms silence_timeout_ms; /* 0: none, and no light heartbeats */
+    time_ms manual_failover_timeout_ms;
+    time_ms blacklist_ttl_ms;
+    time_ms repl_ping_period_ms;
+    time_ms ping_interval_ms; /* to nodes drawn by chance; 0: a second */
+    unsigned gossip_percent;  /* of the nodes that a ping speaks of; 0: a tenth */
+    int replica_validity_factor;
+    int migration_barrier;
+    bool allow_replica_migration;
+    bool requires_secret; /* only kept in nodes.conf, for cluster_required_secret */
+    bool require_full_coverage;
+    bool replica_no_failover;
+    bool skips_random_ping;  /* tests: only what is due is pinged, */
+    bool skips_reconnection; /* and a link that is down stays down */
+    bool is_classic;         /* simulators: behave as a Valkey node would, without what is ours */
+
+    /* Whether the files may lack acknowledged writes: lineage.c. */
+    uint64_t boot_id;            /* of the machine, above 1; 0: unknown */
+    bool syncs_every_write;      /* a power loss takes none */
+    bool has_interrupted_record; /* no AOF, and the last process died while it saved nodes.conf */
+
+    enum cluster_plant plant; /* tests only */
+
+    struct address announced; /* ip empty: learnt from peers; ports as in the header */
+    char hostname[CLUSTER_TEXT_MAX];
+    char nodename[CLUSTER_TEXT_MAX];
+    char client_ipv4[ADDRESS_IP_SIZE];
+    char client_ipv6[ADDRESS_IP_SIZE];
+    uint16_t client_port;
+    uint16_t client_tls_port;
+    char zone[CLUSTER_TEXT_MAX];
+
+    char name[CLUSTER_TEXT_MAX]; /* formation (cluster-name) */
+    unsigned shards;             /* 0: no formation by itself */
+    unsigned replicas_per_shard;
+    const struct cluster_seed *seeds; /* copied by cluster_create and cluster_configure */
+    size_t seed_count;
+};
+
+/* Links are numbered: outbound ones by the core (odd), accepted ones by the shell (even, never
+ * reused). 0 is no link. */
+typedef uint64_t link_number;
+
+/* What the data side knows; sent whenever it changes and before a step that may need it. */
+struct cluster_facts {
+    uint64_t offset;         /* replication offset: own, or processed as a replica */
+    struct data_epoch epoch; /* of the data at hand: with the offset, their position */
+    char history_id[40];     /* the replication id under which their last byte was written */
+    uint64_t fork_offset;    /* where the present replication id began; 0: there was no other */
+    uint64_t unchecked_connection; /* replica: to its primary's address (primary_check.c); 0 */
+    bool is_in_full_sync;          /* replica: a snapshot is coming in */
+    bool has_diverged;             /* replica: it could not apply a write of its primary's stream */
+    bool imports_slots;            /* CLUSTER MIGRATESLOTS brings slots to this shard */
+    uint64_t unsaved_since;     /* without an AOF: changes with each snapshot that is followed by a
+                                   write; 0: there was no such write */
+    bool has_keys;              /* any key in any database */
+    bool link_is_up;            /* replica: the stream from the primary flows */
+    time_ms link_active_ms;     /* replica: when it last did (monotonic); 0: never in this run */
+    bool has_synced;            /* the data have a history: synced, led, or loaded with one */
+    bool is_drained;            /* replica: everything that the dead primary sent is applied */
+    bool lost_lineage;          /* owner that started without the data of its recorded lineage */
+    bool has_data_files;        /* start: not fresh */
+    bool is_loading;            /* start: what is said about data does not count yet */
+    bool is_stopping;           /* SIGTERM was received */
+    unsigned disk_alarms;       /* 0: the log can be written; rises every 10 s while it cannot */
+    bool is_in_script;          /* a script is half done: the offset is not final, even if paused */
+    bool has_unfinished_writes; /* nor is it while MIGRATE runs, or replies are withheld */
+    bool wants_successor;       /* a replica shall take over at this offset, to undo that script */
+    bool gives_slots;           /* another node was allowed to take some of mine, and may have */
+    unsigned replicas_online;   /* primary */
+    bool has_successor;         /* primary: a replica that could take over acknowledges, */
+    uint64_t successor_offset;  /* and the best of them has got so far */
+    char replication_id[40];    /* of the data at hand; all zero when none */
+};
+
+enum cluster_event_type {
+    CLUSTER_TIMEOUT,      /* the deadline that cluster_deadline named */
+    CLUSTER_RECEIVED,     /* link, message */
+    CLUSTER_LINK_UP,      /* link, is_inbound, remote_ip, local_ip */
+    CLUSTER_LINK_DOWN,    /* link, cause */
+    CLUSTER_LINK_REFUSED, /* link, cause: an outbound link that never came up */
+    CLUSTER_RESOLVED,     /* seed_index, addresses (count 0: failed) */
+    CLUSTER_FACTS,        /* facts */
+    CLUSTER_SUSPENDED,    /* the process was stopped or the machine slept: gap_ms */
+};
+
+struct cluster_event {
+    enum cluster_event_type type;
+    time_ms now_ms;  /* monotonic, counts suspended time; the only clock of the rules */
+    time_ms wall_ms; /* printed on wire and file only */
+    link_number link;
+    const struct cluster_message *message; /* decoded; borrowed for this call */
+    bool is_inbound;
+    const char *remote_ip; /* borrowed text */
+    const char *local_ip;
+    enum close_cause cause;
+    bool is_unproved; /* LINK_DOWN: the cluster secret was asked for on it and not proved */
+    size_t seed_index;
+    const char (*addresses)[ADDRESS_IP_SIZE];
+    size_t address_count;
+    const struct cluster_facts *facts;
+    time_ms gap_ms;
+};
+
+#endif

@@ -1,0 +1,23 @@
+/* What the higher rules show of their state in every message header.
+ *
+ * Those rules write it, and the code that builds messages, which lies below them, reads it. */
+#ifndef EIR_CLUSTER_STATE_SHOWN_H
+#define EIR_CLUSTER_STATE_SHOWN_H
+
+#include <stdbool.h>
+
+struct shown {
+    bool is_candidate; /* election.c: votes were asked for, and still count */
+    bool is_paused;    /* manual.c: writes are paused for a planned failover */
+
+    /* lineage.c */
+    bool is_data_checked; /* the loaded data were compared with the record in nodes.conf */
+    bool is_data_lost;    /* they may lack writes: this primary does not serve */
+    bool is_mute;         /* it also answers no PING, so that a Valkey replica takes over */
+
+    /* formation.c */
+    bool is_formation_wanted; /* fresh, with a shape: nothing is served until it is done */
+    bool is_formation_done;   /* committed in this run or before, or never wanted */
+};
+
+#endif

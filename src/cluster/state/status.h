@@ -1,0 +1,31 @@
+/* Values that the rules keep and view.h shows: slot states, the write guarantee, counters. */
+#ifndef EIR_CLUSTER_STATE_STATUS_H
+#define EIR_CLUSTER_STATE_STATUS_H
+
+#include "cluster/codec/message.h"
+
+enum slot_state { SLOT_STABLE, SLOT_MIGRATING, SLOT_IMPORTING };
+
+enum cluster_guarantee {
+    GUARANTEE_LEASE,   /* enough Eir voters: a stale primary stops before its successor starts */
+    GUARANTEE_CLASSIC, /* a quorum of Valkey voters could elect without knowing of the lease */
+    GUARANTEE_NONE,    /* fewer than three voters: nobody can be elected */
+};
+
+/* Why this node took the place of its primary. */
+enum takeover_reason {
+    TAKEOVER_CRASH,     /* its host refused connections, or similar proof */
+    TAKEOVER_SILENCE,   /* it was not heard for too long */
+    TAKEOVER_STOP,      /* it stopped in order and handed over */
+    TAKEOVER_ORDER,     /* CLUSTER FAILOVER */
+    TAKEOVER_LOST_DATA, /* it came back without its data */
+    TAKEOVER_REASON_COUNT
+};
+
+struct cluster_counters {
+    uint64_t takeovers[TAKEOVER_REASON_COUNT];
+    uint64_t sent[MESSAGE_TYPE_COUNT];
+    uint64_t received[MESSAGE_TYPE_COUNT];
+};
+
+#endif
