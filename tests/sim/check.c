@@ -65,14 +65,14 @@ static void check_vote(struct sim *sim, struct sim_node *from, struct sim_node *
     if (record_of(sim, &message->sender)->is_void) return;
     if (!from->is_classic && !sim->options.keeps_no_disk &&
         disk_number(from, "lastVoteEpoch ") < epoch)
-        sim_fail(sim, "node %u votes in epoch %llu before that is on disk", from->index,
-                 (unsigned long long)epoch);
+        sim_fail(sim, "vote-on-disk", "node %u votes in epoch %llu before that is on disk",
+                 from->index, (unsigned long long)epoch);
     for (size_t i = 0; i < checker->vote_count; i++) {
         struct vote_record *vote = &checker->votes[i];
         if (vote->epoch != epoch || !node_id_equal(&vote->voter, &message->sender)) continue;
         if (node_id_equal(&vote->candidate, &to->id)) return;
-        sim_fail(sim, "node %u votes twice in epoch %llu, now for node %u", from->index,
-                 (unsigned long long)epoch, to->index);
+        sim_fail(sim, "one-vote-per-epoch", "node %u votes twice in epoch %llu, now for node %u",
+                 from->index, (unsigned long long)epoch, to->index);
         return;
     }
     if (checker->vote_count == checker->vote_capacity) {
@@ -91,8 +91,8 @@ static void check_asked(struct sim *sim, struct sim_node *from,
     if (record->is_void || from->is_classic) return;
     record->asked_epoch = MAX(record->asked_epoch, message->current_epoch);
     if (!sim->options.keeps_no_disk && disk_number(from, "currentEpoch ") < message->current_epoch)
-        sim_fail(sim, "node %u asks for epoch %llu before that is on disk", from->index,
-                 (unsigned long long)message->current_epoch);
+        sim_fail(sim, "epoch-on-disk", "node %u asks for epoch %llu before that is on disk",
+                 from->index, (unsigned long long)message->current_epoch);
 }
 
 /* A node that was well, and well connected, for several time-outs has been declared dead. */
@@ -108,8 +108,9 @@ static void check_fail(struct sim *sim, struct sim_node *from,
                         well_us > 5 * sim->options.node_timeout_ms * MS &&
                         sim->now_us - from->disturbed_us > 5 * sim->options.node_timeout_ms * MS;
         if (was_well)
-            sim_fail(sim, "node %u calls node %u failed, which was well for %lld ms", from->index,
-                     i, (long long)(well_us / MS));
+            sim_fail(sim, "no-false-failure",
+                     "node %u calls node %u failed, which was well for %lld ms", from->index, i,
+                     (long long)(well_us / MS));
     }
 }
 
@@ -120,8 +121,8 @@ static void check_epoch_shown(struct sim *sim, struct sim_node *from,
     struct id_record *record = record_of(sim, &message->sender);
     if (record->is_void) return;
     if (message->config_epoch < record->config_epoch)
-        sim_fail(sim, "node %u: its config epoch falls from %llu to %llu", from->index,
-                 (unsigned long long)record->config_epoch,
+        sim_fail(sim, "epochs-never-fall", "node %u: its config epoch falls from %llu to %llu",
+                 from->index, (unsigned long long)record->config_epoch,
                  (unsigned long long)message->config_epoch);
     record->config_epoch = message->config_epoch;
 }
@@ -141,8 +142,9 @@ void check_saved(struct sim *sim, struct sim_node *node)
     struct id_record *record = record_of(sim, &node->id);
     uint64_t vote_epoch = disk_number(node, "lastVoteEpoch ");
     if (vote_epoch < record->vote_epoch && !record->is_void)
-        sim_fail(sim, "node %u: its lastVoteEpoch falls from %llu to %llu", node->index,
-                 (unsigned long long)record->vote_epoch, (unsigned long long)vote_epoch);
+        sim_fail(sim, "epochs-never-fall", "node %u: its lastVoteEpoch falls from %llu to %llu",
+                 node->index, (unsigned long long)record->vote_epoch,
+                 (unsigned long long)vote_epoch);
     record->vote_epoch = MAX(record->vote_epoch, vote_epoch);
 }
 
@@ -155,7 +157,7 @@ void check_started(struct sim *sim, struct sim_node *node)
     bool is_high = epoch >= record->vote_epoch && epoch >= record->config_epoch &&
                    epoch >= record->asked_epoch;
     if (!is_high)
-        sim_fail(sim,
+        sim_fail(sim, "epochs-never-fall",
                  "node %u starts with epoch %llu, but voted in %llu, owned in %llu, asked for %llu",
                  node->index, (unsigned long long)epoch, (unsigned long long)record->vote_epoch,
                  (unsigned long long)record->config_epoch, (unsigned long long)record->asked_epoch);
@@ -171,7 +173,7 @@ void check_write(struct sim *sim, struct sim_node *node, unsigned sample, uint64
     bool is_same = node_id_equal(&watch->owner, &node->id);
     bool is_stale = !is_same && !node_id_is_none(&watch->owner) && epoch <= watch->epoch;
     if (is_stale && sim->checker.lease_holds) {
-        sim_fail(sim,
+        sim_fail(sim, "one-writer",
                  "node %u acknowledges a write to slot %u in epoch %llu, after another did in "
                  "epoch %llu %lld ms ago",
                  node->index, sample * SAMPLE_STRIDE, (unsigned long long)epoch,
@@ -202,7 +204,8 @@ void check_promoted(struct sim *sim, struct sim_node *node, uint32_t old_primary
         if (!was_calm(sim, sibling) || !sibling->data.has_synced) continue;
         if (memcmp(&sibling->data.replid, &node->data.replid, sizeof(struct replid)) != 0) continue;
         if (sibling->data.offset > node->data.offset)
-            sim_fail(sim, "node %u wins with offset %llu, but node %u has %llu", node->index,
+            sim_fail(sim, "best-replica-wins",
+                     "node %u wins with offset %llu, but node %u has %llu", node->index,
                      (unsigned long long)node->data.offset, i,
                      (unsigned long long)sibling->data.offset);
     }
@@ -214,7 +217,7 @@ void check_synced(struct sim *sim, const struct sim_node *node, const struct sim
     if (!source->data.was_emptied || source->is_classic || node->is_classic) return;
     if (!node->data.has_synced || !node->data.has_keys || !sim->checker.lease_holds) return;
     if (node->data.offset <= source->data.offset) return;
-    sim_fail(sim,
+    sim_fail(sim, "no-sync-from-empty",
              "node %u drops its data at offset %llu for those of node %u, which came back empty",
              node->index, (unsigned long long)node->data.offset, source->index);
 }
@@ -242,7 +245,7 @@ static void check_formation(struct sim *sim, struct sim_node *node)
     uint64_t *formed = &sim->checker.formed_id;
     if (*formed == 0) *formed = status->cluster_id;
     if (*formed != status->cluster_id)
-        sim_fail(sim, "node %u serves cluster %llx beside cluster %llx", node->index,
+        sim_fail(sim, "one-cluster", "node %u serves cluster %llx beside cluster %llx", node->index,
                  (unsigned long long)status->cluster_id, (unsigned long long)*formed);
 }
 
@@ -266,8 +269,8 @@ static void check_foreigners(struct sim *sim, struct sim_node *node)
                               other->status.cluster_id != node->status.cluster_id &&
                               other->settled_us != 0 && sim->now_us > both_us + grace_us;
             if (is_settled)
-                sim_fail(sim, "node %u knows node %u, which belongs to another cluster",
-                         node->index, j);
+                sim_fail(sim, "clusters-stay-apart",
+                         "node %u knows node %u, which belongs to another cluster", node->index, j);
         }
     }
 }

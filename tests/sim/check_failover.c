@@ -184,8 +184,9 @@ static void look_at(struct sim *sim, struct sim_node *dead)
     time_ms bound_ms = vacancy->is_hard ? HARD_MS + EVIDENCE_MS : timeout_ms * 3 / 2 + 2000;
     bound_ms += bound_ms * DRIFT_PERCENT / 100;
     if (sim->now_us - vacancy->since_us <= bound_ms * MS) return;
-    sim_fail(sim, "node %u is dead for %lld ms, and nobody took over within %lld ms (%s)",
-             dead->index, (long long)((sim->now_us - dead->down_us) / MS), (long long)bound_ms,
+    sim_fail(sim, "failover-in-time",
+             "node %u is dead for %lld ms, and nobody took over within %lld ms (%s)", dead->index,
+             (long long)((sim->now_us - dead->down_us) / MS), (long long)bound_ms,
              vacancy->is_hard ? "hard evidence" : "silent");
 }
 

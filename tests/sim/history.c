@@ -615,13 +615,14 @@ static void judge(const struct history *history, struct sim *sim)
     time_ms bound_ms = 10 * history->options.node_timeout_ms + 15000;
     sim->members_may_change = history->members_may_change;
     if (!sim_run_until(sim, has_settled, bound_ms))
-        sim_fail(sim, "no agreement %lld ms after everything was healed: %s", (long long)bound_ms,
-                 sim->complaint);
+        sim_fail(sim, "convergence", "no agreement %lld ms after everything was healed: %s",
+                 (long long)bound_ms, sim->complaint);
     if (sim->violation != NULL) return;
     sim_run(sim, 2 * history->options.node_timeout_ms);
     /* Late comers may just have arrived. */
     if (history->members_may_change && sim_run_until(sim, has_settled, bound_ms)) return;
-    if (!sim_agrees(sim)) sim_fail(sim, "agreement did not last: %s", sim->complaint);
+    if (!sim_agrees(sim))
+        sim_fail(sim, "convergence", "agreement did not last: %s", sim->complaint);
 }
 
 void history_run(const struct history *history, struct verdict *verdict)
@@ -637,6 +638,7 @@ void history_run(const struct history *history, struct verdict *verdict)
         judge(history, sim);
     }
     *verdict = (struct verdict){ .is_kept = sim->violation == NULL,
+                                 .invariant = sim->invariant,
                                  .digest = sim->digest,
                                  .events = sim->event_count,
                                  .replaced_by_evidence = sim->checker.replaced_by_evidence,

@@ -76,7 +76,8 @@ bool history_find_fault(const char *name, enum fault_kind *kind);
 
 struct verdict {
     bool is_kept;
-    char text[1024]; /* the violation */
+    const char *invariant; /* the name of the one that was violated */
+    char text[1024];       /* the violation */
     uint64_t digest;
     uint64_t events;
     time_ms virtual_ms;

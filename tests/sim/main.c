@@ -5,56 +5,60 @@
  *   --primaries P --replicas R --classic C --timeout MS --silence MS --formation --by-conf
  *                    instead of what the seed would draw
  *   --only NAME      faults of this kind alone
- *   --plant NAME     plants a bug: succeeds when a history catches it, and prints the seed
+ *   --plant NAME     plants a bug. Succeeds only if a history violates the invariant that the table
+ *                    below names for it, and passes without the bug
+ *   --expect NAME    with --plant: this invariant instead
  *   --tell           tells every fault and trace of what a failure was shrunk to
  *   --verbose        the same of each history
  *   --packets        with these: every input and effect too
  *   --keep-going     counts failures instead of stopping at the first */
 #include "base/ensure.h"
+#include "base/number.h"
 #include "sim/history.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 struct arguments {
     uint64_t seed;
     uint64_t histories;
     bool keeps_going;
     bool tells;
+    const char *expected; /* the invariant that must catch the planted bug */
     struct sim_options given;
 };
 
-static const char *const plants[] = {
-    [PLANT_NONE] = "none",
-    [PLANT_VOTE_NOT_SYNCED] = "vote-not-synced",
-    [PLANT_EPOCH_NOT_RAISED] = "epoch-not-raised",
-    [PLANT_RANK_IGNORED] = "rank-ignored",
-    [PLANT_LEASE_NEVER_EXPIRES] = "lease-never-expires",
-    [PLANT_FORMATION_WITHOUT_LOCKS] = "formation-without-locks",
-    [PLANT_EMPTY_RESTART_ALLOWED] = "empty-restart-allowed",
-    [PLANT_ELECTION_LATE] = "election-late",
-    [PLANT_PROMISE_TOO_SHORT] = "promise-too-short",
-    [PLANT_BUSY_RENEWS_LEASE] = "busy-renews-lease",
-    [PLANT_VOTE_AFTER_RESTART] = "vote-after-restart",
+static const struct {
+    const char *name;
+    const char *invariant; /* that must catch it, as sim_fail names it */
+} plants[] = {
+    [PLANT_NONE] = { "none", NULL },
+    [PLANT_VOTE_NOT_SYNCED] = { "vote-not-synced", "vote-on-disk" },
+    [PLANT_EPOCH_NOT_RAISED] = { "epoch-not-raised", "failover-in-time" },
+    [PLANT_RANK_IGNORED] = { "rank-ignored", "best-replica-wins" },
+    [PLANT_LEASE_NEVER_EXPIRES] = { "lease-never-expires", "one-writer" },
+    [PLANT_FORMATION_WITHOUT_LOCKS] = { "formation-without-locks", "one-cluster" },
+    [PLANT_EMPTY_RESTART_ALLOWED] = { "empty-restart-allowed", "no-sync-from-empty" },
+    [PLANT_ELECTION_LATE] = { "election-late", "failover-in-time" },
+    [PLANT_PROMISE_TOO_SHORT] = { "promise-too-short", "one-writer" },
+    [PLANT_BUSY_RENEWS_LEASE] = { "busy-renews-lease", "one-writer" },
+    [PLANT_VOTE_AFTER_RESTART] = { "vote-after-restart", "one-writer" },
 };
 
 /* What is running when an ensure() of the core ends the program. */
 static uint64_t seed_at_hand;
-static bool is_planted;
 
 static void tell_seed(void)
 {
     printf("ABORTED seed %llu\n", (unsigned long long)seed_at_hand);
-    if (is_planted) _exit(EXIT_SUCCESS); /* that is one way to catch a bug */
 }
 
 static bool set_plant(struct arguments *arguments, const char *name)
 {
     for (size_t i = 0; i < COUNT_OF(plants); i++) {
-        if (strcmp(plants[i], name) != 0) continue;
+        if (strcmp(plants[i].name, name) != 0) continue;
         arguments->given.plant = (enum cluster_plant)i;
         return true;
     }
@@ -71,7 +75,14 @@ static bool set_only(struct arguments *arguments, const char *name)
 
 static bool set_option(struct arguments *arguments, const char *name, const char *value)
 {
-    unsigned long long number = strtoull(value, NULL, 10);
+    if (strcmp(name, "--only") == 0) return set_only(arguments, value);
+    if (strcmp(name, "--plant") == 0) return set_plant(arguments, value);
+    if (strcmp(name, "--expect") == 0) {
+        arguments->expected = value;
+        return true;
+    }
+    uint64_t number;
+    if (!number_parse_unsigned(bytes_text(value), &number)) return false;
     if (strcmp(name, "--seed") == 0)
         arguments->seed = number;
     else if (strcmp(name, "--histories") == 0 || strcmp(name, "--count") == 0)
@@ -86,10 +97,6 @@ static bool set_option(struct arguments *arguments, const char *name, const char
         arguments->given.node_timeout_ms = (time_ms)number;
     else if (strcmp(name, "--silence") == 0)
         arguments->given.silence_timeout_ms = (time_ms)number;
-    else if (strcmp(name, "--only") == 0)
-        return set_only(arguments, value);
-    else if (strcmp(name, "--plant") == 0)
-        return set_plant(arguments, value);
     else
         return false;
     return true;
@@ -115,7 +122,9 @@ static bool parse(struct arguments *arguments, int argc, char **argv)
         else
             i++;
     }
-    return true;
+    if (arguments->given.plant == PLANT_NONE && arguments->expected != NULL) return false;
+    if (arguments->expected == NULL) arguments->expected = plants[arguments->given.plant].invariant;
+    return arguments->histories > 0;
 }
 
 static void tell_failure(struct history *history, const struct verdict *verdict, bool tells)
@@ -130,6 +139,19 @@ static void tell_failure(struct history *history, const struct verdict *verdict,
     printf("  %s\n", again.text);
 }
 
+/* Any other violation could hide that the expected check no longer works. */
+static bool is_catch(const struct history *history, const struct verdict *verdict,
+                     const char *expected)
+{
+    if (strcmp(verdict->invariant, expected) != 0) return false;
+    struct history without = *history;
+    struct verdict control;
+    without.options.plant = PLANT_NONE;
+    without.options.is_verbose = false;
+    history_run(&without, &control);
+    return control.is_kept;
+}
+
 int main(int argc, char **argv)
 {
     struct arguments arguments = { .seed = 1, .histories = 100 };
@@ -140,7 +162,7 @@ int main(int argc, char **argv)
     setvbuf(stdout, NULL, _IOLBF, 0);
     struct timespec start, end;
     clock_gettime(CLOCK_MONOTONIC, &start);
-    is_planted = arguments.given.plant != PLANT_NONE;
+    bool is_planted = arguments.given.plant != PLANT_NONE, is_caught = false;
     ensure_on_failure(tell_seed);
     uint64_t failures = 0, events = 0, ran = 0, by_evidence = 0, by_silence = 0, digest = 0;
     time_ms virtual_ms = 0;
@@ -159,7 +181,14 @@ int main(int argc, char **argv)
         ran++;
         if (verdict.is_kept) continue;
         failures++;
-        tell_failure(&history, &verdict, arguments.tells);
+        if (is_planted) {
+            bool catches = is_catch(&history, &verdict, arguments.expected);
+            printf("%s seed %llu: %s\n", catches ? "CAUGHT" : "NO CATCH",
+                   (unsigned long long)history.seed, verdict.text);
+            is_caught |= catches;
+            if (!catches) continue;
+        }
+        if (!is_planted || arguments.tells) tell_failure(&history, &verdict, arguments.tells);
         if (!arguments.keeps_going) break;
     }
     clock_gettime(CLOCK_MONOTONIC, &end);
@@ -171,5 +200,5 @@ int main(int argc, char **argv)
            (unsigned long long)events, seconds);
     printf("primaries replaced in time: %llu by hard evidence, %llu by silence\n",
            (unsigned long long)by_evidence, (unsigned long long)by_silence);
-    return is_planted == (failures > 0) ? EXIT_SUCCESS : EXIT_FAILURE;
+    return (is_planted ? is_caught : failures == 0) ? EXIT_SUCCESS : EXIT_FAILURE;
 }

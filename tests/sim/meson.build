@@ -25,7 +25,7 @@ foreach name : ['failover', 'formation', 'members', 'owners', 'silence', 'world'
     suite: 'sim', env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
 endforeach
 
-# A bug planted on purpose must be caught; the seed that caught it is printed.
+# A planted bug must be caught by the invariant that main.c names for it.
 plants = [
   ['vote-not-synced', '--only', 'crash', '--by-conf'],
   ['epoch-not-raised', '--only', 'crash', '--by-conf'],

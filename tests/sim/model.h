@@ -272,6 +272,7 @@ struct sim {
     struct buffer text;      /* what sim_trace returned last */
     bool members_may_change; /* histories: only agreement is asked for, not health */
     char *violation;         /* owned */
+    const char *invariant;   /* the name of what it violates; a literal */
     char complaint[128];     /* why the world was not healthy when last asked */
     struct checker checker;
     void (*on_story)(struct sim *sim, uint64_t number, void *context);

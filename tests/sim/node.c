@@ -65,7 +65,8 @@ void node_start(struct sim *sim, struct sim_node *node)
         cluster_create(&node->options, buffer_bytes(&node->disk), prng_next(&sim->prng),
                        node_local_ms(sim, node), node_wall_ms(sim, node), &node->core, why);
     if (err) {
-        sim_fail(sim, "node %u does not accept its own nodes.conf: %s", node->index, why);
+        sim_fail(sim, "valid-nodes-conf", "node %u does not accept its own nodes.conf: %s",
+                 node->index, why);
         if (sim->options.is_verbose) printf("%.*s\n", (int)node->disk.size, node->disk.data);
         return;
     }
@@ -425,7 +426,7 @@ void node_on_timer(struct sim *sim, struct sim_node *node, time_us at_us)
             node->state == NODE_RUNNING && cluster_deadline(node->core) <= node_local_ms(sim, node);
         node->timer_spins = is_due_again ? node->timer_spins + 1 : 0;
         if (node->timer_spins > TIMER_SPIN_MAX)
-            sim_fail(sim, "node %u: its deadline is always due", node->index);
+            sim_fail(sim, "no-spinning", "node %u: its deadline is always due", node->index);
     }
     node_pump(sim, node);
 }

@@ -23,7 +23,7 @@ void sim_put(struct sim *sim, enum sim_event_type type, uint32_t node, time_us a
               (struct sim_event){ .at_us = at_us, .type = type, .node = node, .number = number });
 }
 
-void sim_fail(struct sim *sim, const char *format, ...)
+void sim_fail(struct sim *sim, const char *invariant, const char *format, ...)
 {
     if (sim->violation != NULL) return; /* the first one is the cause */
     char text[1024];
@@ -32,9 +32,10 @@ void sim_fail(struct sim *sim, const char *format, ...)
     int size = vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
     struct buffer buffer = { 0 };
-    buffer_printf(&buffer, "[%8lld ms] ", (long long)(sim->now_us / MS));
+    buffer_printf(&buffer, "[%8lld ms] %s: ", (long long)(sim->now_us / MS), invariant);
     buffer_append(&buffer, bytes_of(text, MIN((size_t)size, sizeof(text) - 1)));
     buffer_append_byte(&buffer, 0);
+    sim->invariant = invariant;
     sim->violation = buffer_take(&buffer, NULL);
     if (sim->options.is_verbose) printf("%s\n", sim->violation);
 }
@@ -313,7 +314,7 @@ static bool sim_turn(struct sim *sim, time_us until_us)
     sim->now_us = event.at_us;
     sim->event_count++;
     if (++sim->second_events > EVENTS_OF_NODE + EVENTS_OF_PAIR * sim->node_count * sim->node_count)
-        sim_fail(sim, "node %u: too much happens within a second", event.node);
+        sim_fail(sim, "no-spinning", "node %u: too much happens within a second", event.node);
     sim_hash(sim, (uint64_t)event.at_us << 8 ^ (uint64_t)event.type << 4 ^ event.node);
     sim_dispatch(sim, &event);
     check_vacancies(sim);

@@ -139,6 +139,8 @@ void history_run(const struct history_plan *plan, struct history_result *result)
     if (deep_violation(deep) != NULL) {
         snprintf(result->why, sizeof(result->why), "[%s, %lld ms] %s", stage,
                  (long long)(deep->now_ms - DEEP_START_MS), deep_violation(deep));
+        snprintf(result->invariant, sizeof(result->invariant), "%.*s",
+                 (int)strcspn(deep_violation(deep), ":"), deep_violation(deep));
         trace_nodes(deep);
     }
     result->digest = deep->digest;

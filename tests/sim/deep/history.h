@@ -16,7 +16,8 @@ struct history_plan {
 };
 
 struct history_result {
-    char why[600]; /* empty: every promise was kept */
+    char why[600];      /* empty: no invariant was violated */
+    char invariant[64]; /* the name of the one that was: a violation up to its first colon */
     uint64_t digest;
     unsigned episodes;
     bool is_past_last_step; /* no later point is left to try */

@@ -3,6 +3,7 @@
 
 #include "os/clock.h"
 #include <signal.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -23,8 +24,21 @@ static const char usage[] =
     "  --reads-when-down set cluster-allow-reads-when-down, and allow stale reads\n"
     "  --repeat          run each history twice: the runs must be equal\n"
     "  --expect TEXT     succeed only if a violation with this text is found\n"
-    "  --plant-picture, --plant-id   plant a bug that must be found\n"
+    "  --plant NAME      plant a bug: kept-replication-id or snapshot-misses-change. Succeed\n"
+    "                    only if its invariant is violated by a history that passes without it\n"
     "kinds:";
+
+/* A violation begins with the name of its invariant and a colon. */
+static const struct plant {
+    const char *name;
+    const char *flag; /* an older spelling of --plant NAME */
+    const char *invariant;
+    size_t switch_offset; /* of its bool in struct history_plan */
+} plants[] = {
+    { "kept-replication-id", "--plant-id", "diverged", offsetof(struct history_plan, keeps_id) },
+    { "snapshot-misses-change", "--plant-picture", "duplicate",
+      offsetof(struct history_plan, snapshot_iterators_miss) },
+};
 
 struct run {
     struct history_plan plan;
@@ -33,6 +47,7 @@ struct run {
     double minutes;
     bool has_seed, repeats;
     const char *expected;
+    const struct plant *plant; /* NULL: none */
 
     uint64_t histories, episodes, failed;
     uint64_t digest; /* of all events of all histories: a refactoring must not change it */
@@ -66,6 +81,22 @@ static bool parse_kinds(const char *text, uint64_t *kinds)
     return *kinds != 0;
 }
 
+static bool *plant_switch(struct history_plan *plan, const struct plant *plant)
+{
+    return (bool *)((char *)plan + plant->switch_offset);
+}
+
+static bool parse_plant(struct run *run, const char *word, bool is_flag)
+{
+    for (size_t i = 0; i < COUNT_OF(plants) && run->plant == NULL; i++) {
+        if (strcmp(word, is_flag ? plants[i].flag : plants[i].name) != 0) continue;
+        run->plant = &plants[i];
+        *plant_switch(&run->plan, run->plant) = true;
+        return true;
+    }
+    return false;
+}
+
 static bool parse_valued(struct run *run, const char *name, const char *value)
 {
     uint64_t number = 0;
@@ -79,6 +110,7 @@ static bool parse_valued(struct run *run, const char *name, const char *value)
     }
     if (strcmp(name, "--minutes") == 0)
         return number_parse_double(bytes_text(value), &run->minutes) && run->minutes > 0;
+    if (strcmp(name, "--plant") == 0) return parse_plant(run, value, false);
     if (strcmp(name, "--expect") == 0) {
         run->expected = value;
         return true;
@@ -86,7 +118,7 @@ static bool parse_valued(struct run *run, const char *name, const char *value)
     if (strcmp(name, "--seed") == 0) {
         run->plan.seed = number;
         run->has_seed = true;
-    } else if (strcmp(name, "--histories") == 0) {
+    } else if (strcmp(name, "--histories") == 0 && number > 0) {
         run->histories_wanted = number;
     } else if (strcmp(name, "--sweep") == 0 && number > 0 && number < POINT_ANY) {
         run->stride = number;
@@ -105,10 +137,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.trace = TRACE_NODES;
         else if (strcmp(words[i], "--trace-clients") == 0)
             run->plan.trace = TRACE_CLIENTS;
-        else if (strcmp(words[i], "--plant-picture") == 0)
-            run->plan.snapshot_iterators_miss = true;
-        else if (strcmp(words[i], "--plant-id") == 0)
-            run->plan.keeps_id = true;
+        else if (parse_plant(run, words[i], true))
+            continue;
         else if (strcmp(words[i], "--reads-when-down") == 0)
             run->plan.reads_when_down = true;
         else if (strcmp(words[i], "--repeat") == 0)
@@ -128,6 +158,20 @@ static bool parse(int count, char **words, struct run *run)
 }
 
 /* ---- running ---- */
+
+/* Any other violation could hide that the expected check no longer works. */
+static bool is_expected(const struct run *run, const struct history_result *result)
+{
+    if (run->expected != NULL && strstr(result->why, run->expected) == NULL) return false;
+    if (run->plant == NULL) return run->expected != NULL;
+    if (strcmp(result->invariant, run->plant->invariant) != 0) return false;
+    struct history_plan without = run->plan;
+    struct history_result control;
+    *plant_switch(&without, run->plant) = false;
+    without.trace = TRACE_NOTHING;
+    history_run(&without, &control);
+    return control.why[0] == 0;
+}
 
 static void run_history(struct run *run, struct history_result *result)
 {
@@ -152,7 +196,7 @@ static void run_history(struct run *run, struct history_result *result)
     run->counts.lost_in_restarts += result->counts.lost_in_restarts;
     if (result->why[0] == 0) return;
     run->failed++;
-    if (run->expected != NULL && strstr(result->why, run->expected)) run->has_found_expected = true;
+    if (is_expected(run, result)) run->has_found_expected = true;
     printf("%s: %s\n", current, result->why);
     fflush(stdout);
 }
@@ -213,5 +257,5 @@ int main(int count, char **words)
     run_seeds(&run);
     printf("digest %016llx\n", (unsigned long long)run.digest);
     print_totals(&run);
-    return run.expected != NULL ? !run.has_found_expected : run.failed > 0;
+    return run.expected != NULL || run.plant != NULL ? !run.has_found_expected : run.failed > 0;
 }

@@ -19,10 +19,10 @@ deep_runs = {
   'steps of a first slot': ['--only', 'first-keys', '--sweep', '47'],
   'a paused target of a first slot': ['--only', 'first-keys', '--seed', '15', '--sweep', '44'],
   'steps of a scale-in': ['--only', 'scale-in', '--sweep', '47'],
-  'finds a kept replication id': ['--only', 'aof-restarts', '--histories', '5', '--plant-id',
-    '--expect', 'in sync with other data'],
+  'finds a kept replication id': ['--only', 'aof-restarts', '--histories', '5', '--plant',
+    'kept-replication-id', '--expect', 'in sync with other data'],
   'finds a snapshot that misses a change': ['--only', 'move-slots', '--histories', '20',
-    '--plant-picture', '--expect', 'duplicate'],
+    '--plant', 'snapshot-misses-change'],
 }
 foreach name, arguments : deep_runs
   test('deep ' + name, deep_program, args: arguments, suite: 'sim', timeout: 600)

@@ -58,8 +58,8 @@ static bool settle(struct deep *deep)
         if (follows(deep, who, primary) &&
             (had_stream_errors(deep, who) ||
              strcmp(digest, operator_ask(deep, who, "DEBUG DIGEST")) != 0))
-            deep_violate(deep, "replica %u is in sync with other data than primary %u", who,
-                         primary);
+            deep_violate(deep, "diverged: replica %u is in sync with other data than primary %u",
+                         who, primary);
     return deep_violation(deep) == NULL;
 }
 
