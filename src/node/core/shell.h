@@ -148,6 +148,8 @@ struct node_options {
     uint64_t (*entropy)(void);    /* bits that nobody can guess: ACL GENPASS; may be NULL */
     uint64_t (*ticks)(void);      /* nanoseconds from anywhere: only measures and ends turns */
     void (*measure)(struct node_measures *measures); /* NULL: all zero */
+    /* The used memory that a snapshot records. NULL: that of this process. */
+    size_t (*snapshot_memory)(void);
     /* Asks for room for so many open files; answers how many there may be. NULL: any number. */
     size_t (*raise_files)(size_t wanted);
     /* Stands still, where a test tool asks for it. NULL: takes no time. */

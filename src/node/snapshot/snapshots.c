@@ -46,7 +46,8 @@ void snapshots_describe(const struct node *node, struct snapshot_options *option
             policy == CONFIG_POLICY_ALLKEYS_LFU || policy == CONFIG_POLICY_VOLATILE_LFU,
         .server_version = VALKEY_VERSION,
         .wall_ms = node->clock.wall_ms,
-        .memory_used = memory_used(),
+        .memory_used =
+            node->options.snapshot_memory != NULL ? node->options.snapshot_memory() : memory_used(),
         .lineage = { .is_known = backlog_is_started(node->backlog),
                      .offset = lineage->offset,
                      .db = MAX(lineage->db, 0),

@@ -297,6 +297,12 @@ static uint64_t no_ticks(void)
     return 0;
 }
 
+/* Snapshots are part of the digest, which must not depend on the sizes of structs. */
+static size_t fixed_memory(void)
+{
+    return 16 * MIB;
+}
+
 void node_shell_create(struct deep *deep, unsigned who)
 {
     struct deep_node *shell = &deep->nodes[who];
@@ -314,6 +320,7 @@ void node_shell_create(struct deep *deep, unsigned who)
         .rows = admin_rows,
         .seed = prng_next(&deep->prng),
         .ticks = no_ticks,
+        .snapshot_memory = fixed_memory,
         .boot_id = deep->options.keeps_id ? 0 : 2 + shell->reboots, /* or it hides that bug */
         .process_id = 100 + who,
         .executable = "eir-server",
