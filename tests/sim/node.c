@@ -201,6 +201,7 @@ static void node_resolve(struct sim *sim, struct sim_node *node, size_t seed_ind
 static void node_hash_effect(struct sim *sim, struct sim_node *node,
                              const struct cluster_effect *effect)
 {
+    if (effect->type == CLUSTER_TRACE) return; /* the digest is of what a node does, not logs */
     sim_hash(sim, (uint64_t)effect->type << 32 | node->index);
     sim_hash(sim, effect->link);
     const struct cluster_message *message = effect->message;
@@ -209,8 +210,6 @@ static void node_hash_effect(struct sim *sim, struct sim_node *node,
         sim_hash(sim, message->current_epoch << 32 ^ message->config_epoch);
         sim_hash(sim, message->offset ^ (uint64_t)message->gossip_count << 48);
     }
-    if (effect->text != NULL)
-        for (const char *at = effect->text; *at != 0; at++) sim_hash(sim, (unsigned char)*at);
 }
 
 static void node_send(struct sim *sim, struct sim_node *node, struct cluster_effect *effect)
