@@ -33,14 +33,15 @@ static int print_usage(int code)
            "Every option of the configuration file may be given as --option value.\n"
            "\n"
            "Examples:\n"
-           "       eir-server                 a server on port 6379\n"
-           "       eir-server --port 7777     on another port\n"
+           "       eir-server                 listen on port 6379\n"
+           "       eir-server --port 7777     listen on another port\n"
            "       eir-server /etc/eir/eir.conf --loglevel verbose\n"
            "       eir-server --port 7000 --dir /var/lib/eir/7000 --cluster-enabled yes \\\n"
            "           --cluster-seeds 127.0.0.1:7000 --cluster-shards 3 \\\n"
            "           --cluster-replicas-per-shard 1\n"
-           "                                  one of six nodes that form a cluster themselves;\n"
-           "                                  each needs a port and a directory of its own\n");
+           "                                  one of six nodes that form a cluster automatically;\n"
+           "                                  each needs its own port and its own, existing "
+           "directory\n");
     return code;
 }
 
@@ -49,12 +50,10 @@ static int print_usage(int code)
 static bool refuse_modes(int count, char *const *words)
 {
     static const char *const modes[][2] = {
-        { "--sentinel", "There is no Sentinel mode: nodes of a cluster replace a failed primary "
-                        "themselves. Elsewhere valkey-sentinel can watch this server as it watches "
-                        "Valkey" },
-        { "--check-system", "There is no check of the system; the log of a start says what is "
-                            "amiss" },
-        { "--test-memory", "There is no test of the memory; memtester has one" },
+        { "--sentinel", "There is no Sentinel mode: cluster nodes fail over by themselves. Outside "
+                        "a cluster, valkey-sentinel can monitor this server as it does Valkey" },
+        { "--check-system", "There is no system check; the server logs problems at startup" },
+        { "--test-memory", "There is no memory test; use memtester" },
     };
     for (int i = 1; i < count; i++)
         for (size_t j = 0; j < COUNT_OF(modes); j++)
@@ -157,8 +156,8 @@ static void warn_of_open_default(const struct config *config)
 {
     if (config->aclfile[0] != '\0' || config->users.count > 0 || config_is_exposed(config)) return;
     if (config->requirepass.size == 0)
-        log_warning("Every program on this machine may do everything: the default user is open. "
-                    "Set requirepass to give it a password");
+        log_warning("The default user has no password: every local client has full access. "
+                    "Set requirepass");
 }
 
 static int serve(struct config *config, struct face *face)

@@ -88,7 +88,7 @@ static void run_save(struct call *call)
         reply_ok(call);
         return;
     }
-    log_warning("ACL SAVE could not write %s: %s", node->config->aclfile, text_file_error(err));
+    log_warning("Failed to write the ACL file %s: %s", node->config->aclfile, text_file_error(err));
     reply_error(call, "ERR There was an error trying to save the ACLs. Please check the server "
                       "logs for more information");
 }
@@ -282,7 +282,7 @@ static void run_genpass(struct call *call)
     }
     uint64_t (*entropy)(void) = node_of(call)->options.entropy;
     if (entropy == NULL) {
-        reply_error(call, "ERR This node has no source of secrets");
+        reply_error(call, "ERR This node has no source of secure random numbers");
         return;
     }
     char hex[GENPASS_BITS_MAX / 4];

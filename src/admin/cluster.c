@@ -527,7 +527,7 @@ static const char *const help_lines[] = {
     "RESET [HARD|SOFT]",
     "    Reset current node (default: soft).",
     "SERVE-EMPTY",
-    "    Let an owner of slots that came back without its data serve without them.",
+    "    Let a primary that restarted without its data serve its slots empty.",
     "SET-CONFIG-EPOCH <epoch>",
     "    Set config epoch of current node.",
     "SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)",
@@ -730,7 +730,7 @@ static const struct command cluster_commands[] = {
     { .name = "serve-empty", .run = run_serve_empty, .arity = 2,
       .flags = ORDER_FLAGS, .group = GROUP_CLUSTER,
       .since = "9.1.0", .complexity = "O(1)",
-      .summary = "Lets an owner of slots that came back without its data serve without them." },
+      .summary = "Lets a primary that restarted without its data serve its slots empty." },
     { 0 },
 };
 

@@ -145,7 +145,7 @@ static void run_set(struct call *call)
         return;
     }
     if (node->change->before != NULL) {
-        reply_error(call, "ERR CONFIG SET failed - another change is being carried out");
+        reply_error(call, "ERR CONFIG SET failed - another change is in progress");
         return;
     }
     struct config_set_result result = { .before = NULL };

@@ -63,7 +63,7 @@ void debug_reload(struct call *call)
     reply_error(call, LOAD_FAILED);
     if (reload.flushes) return;
     /* Half of the file may be among the keys of before: nothing to go on with. */
-    log_warning("DEBUG RELOAD NOFLUSH: a key of the file is there already, or the file cannot be "
+    log_warning("DEBUG RELOAD NOFLUSH failed: the file contains an existing key, or cannot be "
                 "read. Exiting.");
     node_add_effect(node, NODE_EXIT)->count = 1;
 }
@@ -97,7 +97,7 @@ void debug_config_rewrite(struct call *call)
 static void restart(struct call *call, time_ms delay_ms)
 {
     struct node *node = node_of(call);
-    log_warning("Restarting, as asked for by DEBUG");
+    log_warning("Restarting, as requested by DEBUG");
     if (delay_ms > 0) node_add_effect(node, NODE_STALL)->count = (int)MIN(delay_ms, INT32_MAX);
     aof_finish(node);
     node_add_effect(node, NODE_EXIT)->count = NODE_RESTARTS;

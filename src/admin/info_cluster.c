@@ -18,8 +18,9 @@ static void print_link_kinds(const struct node *node, struct info_sink *sink)
     }
     const struct info_row rows[] = {
         { "cluster_links_unproved", INT(secret_count_unproved(node)),
-          GAUGE("eir_links_unproved", "Links of the bus that have not proved the secret") },
-        { "eir_links_plain", INT(plain), GAUGE("eir_links_plain", "Links of the bus without TLS") },
+          GAUGE("eir_links_unproved", "Cluster bus links not authenticated by the secret") },
+        { "eir_links_plain", INT(plain), GAUGE("eir_links_plain",
+                                               "Cluster bus links without TLS") },
     };
     info_add(sink, rows, COUNT_OF(rows));
 }
@@ -33,7 +34,7 @@ static void print_lease(const struct node *node, bool has_metrics, struct info_s
         { "eir_silence_timeout_ms", INT(view.silence_ms) },
         { "eir_heartbeat_wait_max_ms", INT(view.longest_wait_ms),
           GAUGE(has_metrics ? "eir_heartbeat_wait_max_seconds" : NULL,
-                "Longest wait for the answer to a heartbeat"), MILLISECONDS },
+                "Longest wait for a heartbeat reply"), MILLISECONDS },
         { "eir_promises_needed", INT(view.needed) },
         { "eir_promises_by_heartbeat", INT(view.by_heartbeat) },
         { "eir_promises_by_ping", INT(view.by_ping) },
@@ -46,7 +47,7 @@ void info_cluster(struct node *node, struct info_sink *sink)
 {
     const struct info_row row = {
         "cluster_enabled", INT(node->cluster != NULL),
-        GAUGE("cluster_enabled", "Whether the server is a node of a cluster"),
+        GAUGE("cluster_enabled", "Whether cluster mode is enabled"),
     };
     info_add(sink, &row, 1);
     if (node->cluster == NULL) return;
@@ -110,7 +111,7 @@ static void print_messages(const uint64_t *counts, bool is_sent, struct info_sin
         const struct message_names *metric = &message_metrics[type];
         const struct info_row row = {
             is_sent ? field->sent : field->received, INT(counts[type]),
-            GAUGE(is_sent ? metric->sent : metric->received, "Messages of one kind"),
+            GAUGE(is_sent ? metric->sent : metric->received, "Cluster bus messages of this type"),
         };
         if (counts[type] > 0) info_add(sink, &row, 1);
     }
@@ -137,16 +138,16 @@ static void print_traffic(const struct node *node, struct info_sink *sink)
         { "cluster_stats_bytes_received", INT(node->bus->bytes_in),
           GAUGE("cluster_stats_bytes_received", "Bytes read from the cluster bus") },
         { "cluster_stats_pubsub_bytes_sent", INT(node->bus->pubsub_bytes_out),
-          GAUGE("cluster_stats_pubsub_bytes_sent", "Those of published messages") },
+          GAUGE("cluster_stats_pubsub_bytes_sent", "Pub/Sub bytes sent on the cluster bus") },
         { "cluster_stats_pubsub_bytes_received", INT(node->bus->pubsub_bytes_in),
-          GAUGE("cluster_stats_pubsub_bytes_received", "Those of published messages") },
+          GAUGE("cluster_stats_pubsub_bytes_received", "Pub/Sub bytes read from the cluster bus") },
         { "cluster_stats_module_bytes_sent", INT(0),
-          GAUGE("cluster_stats_module_bytes_sent", "Those of modules: there are none") },
+          GAUGE("cluster_stats_module_bytes_sent", "Module bytes sent; always 0") },
         { "cluster_stats_module_bytes_received", INT(0),
-          GAUGE("cluster_stats_module_bytes_received", "Those of modules: there are none") },
+          GAUGE("cluster_stats_module_bytes_received", "Module bytes received; always 0") },
         { "total_cluster_links_buffer_limit_exceeded", INT(node->traffic.bus_links_over_output),
           GAUGE("total_cluster_links_buffer_limit_exceeded",
-                "Links of the bus closed because a peer did not read") },
+                "Cluster bus links closed by cluster-link-sendbuf-limit") },
     };
     info_add(sink, rows, COUNT_OF(rows));
 }
@@ -168,7 +169,7 @@ static void print_takeovers(const struct node *node, struct info_sink *sink)
     for (int i = 0; i < TAKEOVER_REASON_COUNT; i++)
         rows[i] = (struct info_row){
             reasons[i], INT(counters.takeovers[i]), .label = { "reason", reasons[i] },
-            COUNTER("eir_failovers_total", "Times that this node replaced its primary, and why"),
+            COUNTER("eir_failovers_total", "Failovers that promoted this node, by reason"),
         };
     info_add_line(sink, "eir_failovers", "", rows, COUNT_OF(rows));
 }
@@ -192,15 +193,16 @@ static void print_ours(const struct node *node, const struct cluster_status *sta
     const struct info_row rows[] = {
         { "eir_cluster_id", TEXT(id) },
         { "eir_write_guarantee", TEXT(guarantee), .integer = 1,
-          GAUGE("eir_write_guarantee", "What keeps a former primary from writing"),
+          GAUGE("eir_write_guarantee", "What keeps a replaced primary from writing"),
           .label = { "guarantee", guarantee } },
         { "eir_lease_left_ms", INT(left_ms),
           GAUGE(has_lease ? "eir_lease_left_seconds" : NULL,
-                "So long a primary may write without hearing from voters"), MILLISECONDS },
+                "Time left on this primary's lease"), MILLISECONDS },
         { "eir_lease_lapses", INT(node->loans->lapses),
-          COUNTER("eir_lease_lapses_total", "Times that writes had to stop for want of a lease") },
+          COUNTER("eir_lease_lapses_total",
+                  "Times that writes stopped because the lease expired") },
         { "eir_serves", INT(status->serves),
-          GAUGE("eir_serves", "Whether the node does its part in the cluster") },
+          GAUGE("eir_serves", "Whether this node is serving") },
         { "eir_not_serving_because", TEXT(why_not) },
     };
     info_add(sink, rows, COUNT_OF(rows));
@@ -213,30 +215,30 @@ void info_cluster_info(struct node *node, struct info_sink *sink)
     cluster_status(node->cluster, &status);
     const struct info_row rows[] = {
         { "cluster_state", STATE(status.is_ok && status.serves, "ok", "fail"),
-          GAUGE("cluster_state", "Whether the cluster serves, as this node sees it") },
+          GAUGE("cluster_state", "Whether the cluster state is ok on this node") },
         { "cluster_slots_assigned", INT(status.slots_assigned),
           GAUGE("cluster_slots_assigned", "Slots with an owner") },
         { "cluster_slots_ok", INT(status.slots_ok),
-          GAUGE("cluster_slots_ok", "Slots whose owner is well") },
+          GAUGE("cluster_slots_ok", "Slots whose owner is neither PFAIL nor FAIL") },
         { "cluster_slots_pfail", INT(status.slots_pfail),
-          GAUGE("cluster_slots_pfail", "Slots whose owner is not heard") },
+          GAUGE("cluster_slots_pfail", "Slots whose owner is suspected (PFAIL)") },
         { "cluster_slots_fail", INT(status.slots_fail),
-          GAUGE("cluster_slots_fail", "Slots whose owner has failed") },
+          GAUGE("cluster_slots_fail", "Slots whose owner is marked FAIL") },
         { "cluster_nodes_pfail", INT(status.nodes_pfail),
-          GAUGE("cluster_nodes_pfail", "Nodes that are not heard") },
+          GAUGE("cluster_nodes_pfail", "Nodes that are suspected (PFAIL)") },
         { "cluster_nodes_fail", INT(status.nodes_fail),
-          GAUGE("cluster_nodes_fail", "Nodes that have failed") },
+          GAUGE("cluster_nodes_fail", "Nodes marked FAIL") },
         { "cluster_voting_nodes_pfail", INT(status.voters_pfail),
-          GAUGE("cluster_voting_nodes_pfail", "Primaries with slots that are not heard") },
+          GAUGE("cluster_voting_nodes_pfail", "Primaries with slots that are suspected (PFAIL)") },
         { "cluster_voting_nodes_fail", INT(status.voters_fail),
-          GAUGE("cluster_voting_nodes_fail", "Primaries with slots that have failed") },
+          GAUGE("cluster_voting_nodes_fail", "Primaries with slots that are marked FAIL") },
         { "cluster_known_nodes", INT(cluster_peer_count(node->cluster)),
-          GAUGE("cluster_known_nodes", "Nodes of the cluster") },
+          GAUGE("cluster_known_nodes", "Known nodes") },
         { "cluster_size", INT(status.size), GAUGE("cluster_size", "Primaries with slots") },
         { "cluster_current_epoch", INT(status.current_epoch),
-          GAUGE("cluster_current_epoch", "Highest epoch that the node has heard of") },
+          GAUGE("cluster_current_epoch", "Highest epoch known to this node") },
         { "cluster_my_epoch", INT(status.config_epoch),
-          GAUGE("cluster_my_epoch", "Epoch of its slots, or of its primary's") },
+          GAUGE("cluster_my_epoch", "Config epoch of this node, or of its primary") },
     };
     info_add(sink, rows, COUNT_OF(rows));
     print_traffic(node, sink);

@@ -16,10 +16,11 @@ static void print_command(void *context, const char *name,
     const struct info_row rows[] = {
         { "calls", INT(statistics->calls), COUNTER("commands_total", "Calls of a command") },
         { "usec", INT(us),
-          COUNTER("commands_duration_seconds_total", "Time that a command took"), MICROSECONDS },
+          COUNTER("commands_duration_seconds_total",
+                  "Total execution time of a command"), MICROSECONDS },
         { "usec_per_call", REAL(us_a_call, 2) },
         { "rejected_calls", INT(statistics->rejected),
-          COUNTER("commands_rejected_calls_total", "Calls that were refused before they ran") },
+          COUNTER("commands_rejected_calls_total", "Calls rejected before execution") },
         { "failed_calls", INT(statistics->failed),
           COUNTER("commands_failed_calls_total", "Calls that ended with an error") },
     };
@@ -38,7 +39,7 @@ static void print_error(void *context, const char *code, uint64_t count)
 {
     struct info_sink *sink = context;
     const struct info_row row = {
-        "count", INT(count), COUNTER("errors_total", "Replies that were this error"),
+        "count", INT(count), COUNTER("errors_total", "Error replies, by error code"),
     };
     const struct metric_label label = { "err", code };
     info_label(sink, &label, 1);
@@ -54,10 +55,10 @@ void info_errorstats(struct node *node, struct info_sink *sink)
 /* ---- Latencystats ------------------------------------------------------------------------- */
 
 static const struct metric summary = {
-    "latency_percentiles_usec", "Microseconds that a command took: percentiles", METRIC_SUMMARY,
+    "latency_percentiles_usec", "Percentiles of command latency in microseconds", METRIC_SUMMARY,
 };
 static const struct metric histogram = {
-    "commands_latencies_usec", "Microseconds that a command took: a histogram", METRIC_HISTOGRAM,
+    "commands_latencies_usec", "Histogram of command latency in microseconds", METRIC_HISTOGRAM,
 };
 
 /* The histogram is told in powers of four from a microsecond to a second, always the same: so those

@@ -11,13 +11,13 @@ static void print_side(const struct slot_jobs *jobs, bool is_export, struct info
     size_t count = 0;
     LIST_EACH(running, struct slot_job, job, running_link) count++;
     struct info_row rows[1 + END_COUNT] = {
-        { "running", INT(count), GAUGE("eir_slot_migrations", "Slot migrations that run") },
+        { "running", INT(count), GAUGE("eir_slot_migrations", "Running slot migrations") },
     };
     for (enum slot_job_end end = 0; end < END_COUNT; end++)
         rows[1 + end] = (struct info_row){
             slot_job_end_text(end), INT(jobs->ends[is_export][end]),
             .label = { "reason", slot_job_end_text(end) },
-            COUNTER("eir_slot_migrations_ended_total", "Slot migrations that have ended, and why"),
+            COUNTER("eir_slot_migrations_ended_total", "Finished slot migrations, by reason"),
         };
     info_label(sink, &label, 1);
     info_add_line(sink, is_export ? "eir_slot_exports" : "eir_slot_imports", "", rows,

@@ -18,7 +18,7 @@ static void print_sync(const struct node *node, const struct replica_view *view,
         { "master_sync_total_bytes", INT(total),
           GAUGE("master_sync_total_bytes", "Size of the snapshot that the primary sends") },
         { "master_sync_read_bytes", INT(read),
-          GAUGE("master_sync_read_bytes", "Bytes of it that have come") },
+          GAUGE("master_sync_read_bytes", "Bytes of the snapshot received so far") },
         { "master_sync_left_bytes", INT(total - read) },
         { "master_sync_perc", REAL(total ? (double)read * 100.0 / (double)total : 0.0, 2) },
         { "master_sync_last_io_seconds_ago",
@@ -36,15 +36,15 @@ static void print_link(const struct node *node, const struct replica_view *view,
         { "master_host", TEXT(view->host) },
         { "master_port", INT(view->port) },
         { "master_link_status", STATE(is_up, "up", "down"),
-          GAUGE("master_link_up", "Whether the stream of the primary flows") },
+          GAUGE("master_link_up", "Whether the link to the primary is up") },
         { "master_last_io_seconds_ago",
           INT(is_up ? (node->clock.now_ms - view->last_io_ms) / 1000 : -1),
-          GAUGE("master_last_io_seconds_ago", "Seconds since the primary said anything") },
+          GAUGE("master_last_io_seconds_ago", "Seconds since the last data from the primary") },
         { "master_sync_in_progress", INT(view->state == REPLICA_TRANSFER),
-          GAUGE("master_sync_in_progress", "Whether the primary sends a snapshot") },
+          GAUGE("master_sync_in_progress", "Whether a full sync is being received") },
         { "slave_read_repl_offset", INT(view->offset_received) },
         { "slave_repl_offset", INT(lineage->offset),
-          GAUGE("slave_repl_offset", "Offset in the stream of the primary") },
+          GAUGE("slave_repl_offset", "Replication offset of this replica") },
         { "replicas_repl_buffer_size", INT(0) },
         { "replicas_repl_buffer_peak", INT(0) },
     };
@@ -68,22 +68,22 @@ static void print_following(const struct node *node, const struct replica_view *
     time_ms down_ms = view->link_down_ms ? node->clock.now_ms - view->link_down_ms : -1000;
     const struct info_row down = {
         "master_link_down_since_seconds", INT(down_ms / 1000),
-        GAUGE("master_link_down_since_seconds", "Seconds without the stream; -1: never had it"),
+        GAUGE("master_link_down_since_seconds", "Seconds since the link went down; -1: never up"),
     };
     if (view->state != REPLICA_CONNECTED) info_add(sink, &down, 1);
 
     info_label(sink, labels, 3);
-    const struct info_row itself = { NULL, INT(1), GAUGE("slave_info", "This is a replica") };
+    const struct info_row itself = { NULL, INT(1), GAUGE("slave_info", "1 on a replica") };
     info_add(sink, &itself, 1);
     info_label(sink, NULL, 0);
     const struct info_row rows[] = {
         { "slave_priority", INT(config->replica_priority),
-          GAUGE("slave_priority", "Priority for Sentinel, which prefers low ones") },
+          GAUGE("slave_priority", "Priority for Sentinel; lower is preferred") },
         { "slave_read_only", INT(config->replica_read_only) },
         { "replica_announced", INT(config->replica_announced) },
         { "eir_sync_error", TEXT(view->error) },
         { "eir_replica_diverged", INT(backlog_has_diverged(node->backlog)),
-          GAUGE("eir_replica_diverged", "Whether a write of the primary could not be applied") },
+          GAUGE("eir_replica_diverged", "Whether a write from the primary failed here") },
     };
     info_add(sink, rows, COUNT_OF(rows));
 }
@@ -108,9 +108,9 @@ static void print_replica(void *context, const struct follower_view *view)
         { "port", TEXT(port) },
         { "state", TEXT(state) },
         { "offset", INT(view->offset),
-          GAUGE("connected_slave_offset_bytes", "Offset that a replica has confirmed") },
+          GAUGE("connected_slave_offset_bytes", "Offset that a replica has acknowledged") },
         { "lag", INT(MAX(view->lag_ms, 0) / 1000),
-          GAUGE("connected_slave_lag_seconds", "Seconds since a replica confirmed anything") },
+          GAUGE("connected_slave_lag_seconds", "Seconds since a replica's last acknowledgement") },
         { "type", TEXT("replica") },
     };
     const struct metric_label labels[] = {
@@ -156,21 +156,22 @@ static void print_stream(struct node *node, struct info_sink *sink)
         { "master_replid", TEXT(id) },
         { "master_replid2", TEXT(former_id) },
         { "master_repl_offset", INT(lineage->offset),
-          GAUGE("master_repl_offset", "End of the replication stream") },
+          GAUGE("master_repl_offset", "Current replication offset") },
         { "second_repl_offset", INT(lineage->former_end),
-          GAUGE("second_repl_offset", "Offset up to which the former stream is the same") },
+          GAUGE("second_repl_offset", "Offset up to which the previous replication id is valid") },
         { "repl_backlog_active", INT(is_started),
           GAUGE("repl_backlog_is_active", "Whether there is a backlog") },
         { "repl_backlog_size", INT(backlog_size_max(backlog)),
-          GAUGE("replication_backlog_bytes", "Size that the backlog may have") },
+          GAUGE("replication_backlog_bytes", "Configured size of the backlog") },
         { "repl_backlog_first_byte_offset", INT(is_started ? backlog_first_offset(backlog) : 0),
           GAUGE("repl_backlog_first_byte_offset", "Offset at which the backlog begins") },
         { "repl_backlog_histlen", INT(backlog_held(backlog)),
           GAUGE("repl_backlog_history_bytes", "Bytes in the backlog") },
         { "eir_unreplicated_bytes", INT(lag.bytes),
-          GAUGE("eir_unreplicated_bytes", "End of the stream that no replica has confirmed") },
+          GAUGE("eir_unreplicated_bytes", "Bytes that no replica has acknowledged") },
         { "eir_unreplicated_ms", INT(lag.age_ms), MILLISECONDS,
-          GAUGE("eir_unreplicated_seconds", "Age of the oldest byte of it") },
+          GAUGE("eir_unreplicated_seconds",
+                "Age of the oldest write that no replica has acknowledged") },
     };
     info_add(sink, rows, COUNT_OF(rows));
 }

@@ -81,14 +81,15 @@ void info_server(struct node *node, struct info_sink *sink)
         { NULL, INT(node->started.wall_ms / 1000),
           GAUGE("start_time_seconds", "Unix time of the start") },
         { "uptime_in_days", INT(up_ms / 86400000) },
-        { "hz", INT(node->config->hz), GAUGE("hz", "The option hz") },
-        { "configured_hz", INT(node->config->hz), GAUGE("configured_hz", "The option hz") },
+        { "hz", INT(node->config->hz), GAUGE("hz", "Value of the hz option") },
+        { "configured_hz", INT(node->config->hz), GAUGE("configured_hz",
+                                                        "Value of the hz option") },
         { "clients_hz", INT(node->config->hz) },
         { "lru_clock", INT(node->clock.wall_ms / 1000 & 0xffffff) },
         { "executable", TEXT(node->options.executable) },
         { "config_file", TEXT(node->config->file) },
         { "io_threads_active", INT(0),
-          GAUGE("io_threads_active", "Whether threads read and write for the loop: never here") },
+          GAUGE("io_threads_active", "Whether I/O threads are active; always 0") },
         { "availability_zone", TEXT(node->config->availability_zone) },
     };
     info_add(sink, rows, COUNT_OF(rows));
@@ -131,18 +132,18 @@ static void print_used(const struct node *node, const struct node_measures *meas
         { "used_memory", INT(used), GAUGE("memory_used_bytes", "Memory in use") },
         { "used_memory_human", TEXT(human(used, texts[0])) },
         { "used_memory_rss", INT(measures->resident_bytes),
-          GAUGE("memory_used_rss_bytes", "Memory that the system has given to the process") },
+          GAUGE("memory_used_rss_bytes", "Resident memory of the process") },
         { "used_memory_rss_human", TEXT(human(measures->resident_bytes, texts[1])) },
         { "used_memory_peak", INT(peak),
-          GAUGE("memory_used_peak_bytes", "Most memory that was in use since the start") },
+          GAUGE("memory_used_peak_bytes", "Peak memory use since startup") },
         { "used_memory_peak_human", TEXT(human(peak, texts[2])) },
         { "used_memory_peak_perc", TEXT(percent((double)used * 100 / (double)peak, texts[3])) },
         { "used_memory_overhead", INT(overhead),
-          GAUGE("memory_used_overhead_bytes", "Memory in use beside the data") },
+          GAUGE("memory_used_overhead_bytes", "Memory in use apart from the dataset") },
         { "used_memory_startup", INT(node->memory_at_start),
-          GAUGE("memory_used_startup_bytes", "Memory that was in use after the start") },
+          GAUGE("memory_used_startup_bytes", "Memory in use right after startup") },
         { "used_memory_dataset", INT(used - overhead),
-          GAUGE("memory_used_dataset_bytes", "Memory of the data") },
+          GAUGE("memory_used_dataset_bytes", "Memory of the dataset") },
         { "used_memory_dataset_perc", TEXT(percent(dataset_percent, texts[4])) },
     };
     info_add(sink, rows, COUNT_OF(rows));
@@ -152,13 +153,13 @@ static void print_allocator(const struct memory_stats *stats, struct info_sink *
 {
     const struct info_row rows[] = {
         { "allocator_allocated", INT(stats->allocated),
-          GAUGE("allocator_allocated_bytes", "Memory that the allocator has handed out") },
+          GAUGE("allocator_allocated_bytes", "Bytes allocated by the allocator") },
         { "allocator_active", INT(stats->active),
-          GAUGE("allocator_active_bytes", "Memory in pages of which a part is handed out") },
+          GAUGE("allocator_active_bytes", "Bytes in the allocator's active pages") },
         { "allocator_resident", INT(stats->resident),
-          GAUGE("allocator_resident_bytes", "Memory that the allocator has from the system") },
+          GAUGE("allocator_resident_bytes", "Resident memory of the allocator") },
         { "allocator_muzzy", INT(stats->muzzy),
-          GAUGE("allocator_muzzy_bytes", "Memory that the system may take back") },
+          GAUGE("allocator_muzzy_bytes", "Memory that the kernel may reclaim") },
     };
     info_add(sink, rows, COUNT_OF(rows));
 }
@@ -182,7 +183,7 @@ static void print_scripts(const struct node *node, struct info_sink *sink)
         { "number_of_functions", INT(view.function_count),
           GAUGE("number_of_functions", "Functions") },
         { "number_of_libraries", INT(view.library_count),
-          GAUGE("number_of_libraries", "Libraries of functions") },
+          GAUGE("number_of_libraries", "Function libraries") },
         { "used_memory_vm_functions", INT(view.functions_memory),
           GAUGE("memory_used_vm_functions_bytes", "Memory of the interpreter for functions") },
         { "used_memory_vm_total", INT(interpreters),
@@ -205,7 +206,7 @@ static void print_limit(struct node *node, struct info_sink *sink)
     uint64_t limit = (uint64_t)node->config->maxmemory_bytes;
     char text[NUMBER_TEXT_MAX];
     const struct info_row rows[] = {
-        { "maxmemory", INT(limit), GAUGE("memory_max_bytes", "maxmemory; 0: no limit") },
+        { "maxmemory", INT(limit), GAUGE("memory_max_bytes", "Value of maxmemory; 0: no limit") },
         { "maxmemory_human", TEXT(human(limit, text)) },
         { "maxmemory_policy", TEXT(policy.data) },
     };
@@ -213,7 +214,7 @@ static void print_limit(struct node *node, struct info_sink *sink)
     buffer_fini(&policy);
 }
 
-#define RATIO_HELP "Memory that the system has given to the process, by that in use"
+#define RATIO_HELP "Ratio of resident memory to memory in use"
 
 static void print_fragmentation(const struct node_measures *measures,
                                 const struct memory_stats *stats, struct info_sink *sink)
@@ -222,13 +223,13 @@ static void print_fragmentation(const struct node_measures *measures,
     double resident = (double)measures->resident_bytes;
     const struct info_row rows[] = {
         { "allocator_frag_ratio", REAL(ratio((double)stats->active, (double)stats->allocated), 2),
-          GAUGE("allocator_frag_ratio", "Active memory of the allocator by what it handed out") },
+          GAUGE("allocator_frag_ratio", "Ratio of active to allocated memory") },
         { "allocator_frag_bytes", INT(stats->active - stats->allocated),
-          GAUGE("allocator_frag_bytes", "Active memory of the allocator that is not handed out") },
+          GAUGE("allocator_frag_bytes", "Active minus allocated memory") },
         { "allocator_rss_ratio", REAL(ratio((double)stats->resident, (double)stats->active), 2),
-          GAUGE("allocator_rss_ratio", "Resident memory of the allocator by its active memory") },
+          GAUGE("allocator_rss_ratio", "Ratio of the allocator's resident to active memory") },
         { "allocator_rss_bytes", INT((int64_t)stats->resident - (int64_t)stats->active),
-          GAUGE("allocator_rss_bytes", "Resident memory of the allocator that is not active") },
+          GAUGE("allocator_rss_bytes", "The allocator's resident minus active memory") },
         { "rss_overhead_ratio", REAL(ratio(resident, (double)stats->resident), 2) },
         { "rss_overhead_bytes",
           INT((int64_t)measures->resident_bytes - (int64_t)stats->resident) },
@@ -238,7 +239,7 @@ static void print_fragmentation(const struct node_measures *measures,
         { NULL, REAL(ratio(resident, used), 2), GAUGE("memory_fragmentation_ratio", RATIO_HELP) },
         { "mem_fragmentation_bytes", INT(resident - used),
           GAUGE("mem_fragmentation_bytes",
-                "Memory that the system has given to the process, less that in use") },
+                "Resident memory minus memory in use") },
     };
     info_add(sink, rows, COUNT_OF(rows));
 }
@@ -248,23 +249,24 @@ static void print_shares(const struct node *node,
 {
     const struct info_row rows[] = {
         { "mem_not_counted_for_evict", INT(shares->uncounted),
-          GAUGE("mem_not_counted_for_eviction_bytes", "Memory in use that maxmemory leaves out") },
+          GAUGE("mem_not_counted_for_eviction_bytes",
+                "Memory that does not count towards maxmemory") },
         { "mem_replication_backlog", INT(shares->backlog),
           GAUGE("mem_replication_backlog_bytes", "Memory of the replication backlog") },
         { "mem_total_replication_buffers", INT(shares->replication),
           GAUGE("mem_total_replication_buffers_bytes",
-                "Memory of the backlog and of what waits for replicas") },
+                "Memory of the backlog and of replica output buffers") },
         { "mem_replicas_repl_buffer", INT(0) }, /* for syncs over two channels */
         { "mem_clients_slaves", INT(shares->replicas),
-          GAUGE("mem_clients_slaves", "Memory of the connections of replicas") },
+          GAUGE("mem_clients_slaves", "Memory of replica connections") },
         { "mem_clients_normal", INT(shares->clients),
-          GAUGE("mem_clients_normal", "Memory of the connections of clients") },
+          GAUGE("mem_clients_normal", "Memory of client connections") },
         { "mem_cluster_links", INT(shares->cluster_links),
-          GAUGE("mem_cluster_links_bytes", "Memory of the links of the cluster bus") },
+          GAUGE("mem_cluster_links_bytes", "Memory of cluster bus links") },
         { "mem_cluster_slot_import", INT(slot_jobs_waiting_bytes(&node->moves->jobs.imports)) },
         { "mem_cluster_slot_export", INT(slot_jobs_waiting_bytes(&node->moves->jobs.exports)) },
         { "mem_aof_buffer", INT(aof_unwritten(node)),
-          GAUGE("mem_aof_buffer_bytes", "Memory of what waits for the append-only file") },
+          GAUGE("mem_aof_buffer_bytes", "Memory of AOF data not yet written") },
     };
     info_add(sink, rows, COUNT_OF(rows));
 }
@@ -275,15 +277,15 @@ static void print_freeing(struct node *node, const char *allocator, struct info_
         { "mem_allocator", TEXT(allocator) },
         { "mem_overhead_db_hashtable_rehashing", INT(0),
           GAUGE("mem_overhead_db_hashtable_rehashing_bytes",
-                "Memory of hash tables that are being replaced: none here") },
+                "Memory of hash tables being rehashed; always 0") },
         { "active_defrag_running", INT(node->defrag->effort),
-          GAUGE("active_defrag_running", "Percent of a core that defragmentation may take now") },
+          GAUGE("active_defrag_running", "Current defragmentation effort, in percent of a CPU") },
         { "lazyfree_pending_objects", INT(memory_garbage_count()),
           GAUGE("lazyfree_pending_objects", "Objects that wait to be freed in the background") },
         { "lazyfreed_objects", INT(engine_counters(node->engine)->freed_aside),
           GAUGE("lazyfreed_objects", "Objects that were freed in the background") },
         { "eir_large_page_bytes", INT(memory_large_bytes()),
-          GAUGE("eir_large_page_bytes", "Memory of keys in regions that ask for large pages") },
+          GAUGE("eir_large_page_bytes", "Memory of keys in regions that request huge pages") },
     };
     info_add(sink, rows, COUNT_OF(rows));
 }
@@ -298,7 +300,7 @@ void info_memory(struct node *node, struct info_sink *sink)
     char text[NUMBER_TEXT_MAX];
     const struct info_row total[] = {
         { "total_system_memory", INT(node->options.memory_total),
-          GAUGE("total_system_memory_bytes", "Memory of the machine, or of the container") },
+          GAUGE("total_system_memory_bytes", "Memory of the host or container") },
         { "total_system_memory_human", TEXT(human(node->options.memory_total, text)) },
     };
     print_used(node, &measures, &shares, sink);
@@ -320,17 +322,17 @@ void info_cpu(struct node *node, struct info_sink *sink)
     double user_s = (double)measures.cpu_user_us / 1e6;
     const struct info_row rows[] = {
         { "used_cpu_sys", REAL(system_s, 6),
-          COUNTER("cpu_sys_seconds_total", "CPU time in the system") },
+          COUNTER("cpu_sys_seconds_total", "System CPU time") },
         { "used_cpu_user", REAL(user_s, 6),
-          COUNTER("cpu_user_seconds_total", "CPU time in the process itself") },
+          COUNTER("cpu_user_seconds_total", "User CPU time") },
         { "used_cpu_sys_children", REAL((double)measures.cpu_system_children_us / 1e6, 6),
-          COUNTER("cpu_sys_children_seconds_total", "CPU time of ended children in the system") },
+          COUNTER("cpu_sys_children_seconds_total", "System CPU time of exited child processes") },
         { "used_cpu_user_children", REAL((double)measures.cpu_user_children_us / 1e6, 6),
-          COUNTER("cpu_user_children_seconds_total", "CPU time of ended children themselves") },
+          COUNTER("cpu_user_children_seconds_total", "User CPU time of exited child processes") },
         { "used_cpu_sys_main_thread", REAL(system_s, 6),
-          COUNTER("cpu_sys_main_thread_seconds_total", "CPU time in the system") },
+          COUNTER("cpu_sys_main_thread_seconds_total", "System CPU time of the main thread") },
         { "used_cpu_user_main_thread", REAL(user_s, 6),
-          COUNTER("cpu_user_main_thread_seconds_total", "CPU time in the process itself") },
+          COUNTER("cpu_user_main_thread_seconds_total", "User CPU time of the main thread") },
         { "used_active_time_main_thread",
           REAL((double)(measures.cpu_user_us + measures.cpu_system_us) / 1e6, 6) },
     };

@@ -19,7 +19,7 @@ static void print_certificate(const struct node *node, struct info_sink *sink,
     const struct info_row rows[] = {
         { names[use].serial, TEXT(is_there ? one->serial : "none") },
         { names[use].left, INT(MAX(one->ends_s - node->clock.wall_ms / 1000, 0)),
-          GAUGE("eir_tls_cert_expires_in_seconds", "Time until a certificate in force expires"),
+          GAUGE("eir_tls_cert_expires_in_seconds", "Time until a loaded certificate expires"),
           .label = { "cert", names[use].label } },
     };
     info_add(sink, rows, COUNT_OF(rows));
@@ -34,9 +34,9 @@ void info_tls(struct node *node, struct info_sink *sink)
         print_certificate(node, sink, &all->of[use], use);
     const struct info_row rows[] = {
         { "eir_tls_reloads", INT(all->reloads),
-          COUNTER("eir_tls_reloads_total", "How often changed certificate files were taken") },
+          COUNTER("eir_tls_reloads_total", "Reloads of changed certificate files") },
         { "eir_tls_reload_status", STATE(all->refusal[0] == 0, "ok", "err"),
-          GAUGE("eir_tls_reload_status", "0 while the certificate files are refused") },
+          GAUGE("eir_tls_reload_status", "0 while the certificate files fail to load") },
         { "eir_tls_reload_error", TEXT(all->refusal) },
     };
     if (config_uses_tls(node->config)) info_add(sink, rows, COUNT_OF(rows));

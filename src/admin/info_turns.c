@@ -6,7 +6,7 @@
 
 /* clang-format off */
 
-#define DURATION "Time that a turn of the loop takes, from input to replies"
+#define DURATION "Duration of an event loop iteration, from input to replies"
 
 static void print_percentiles(const struct turns *turns, struct info_sink *sink)
 {
@@ -34,7 +34,7 @@ static void print_worst(const struct turns *turns, struct info_sink *sink)
     const char *cause = turns->worst_cause[0] != 0 ? turns->worst_cause : "none";
     const struct info_row rows[] = {
         { "eir_turn_max_us", REAL((double)turns->worst_ns / 1000, 1), MICROSECONDS,
-          GAUGE("eir_turn_worst_seconds", "Longest turn since the start, and what made it long"),
+          GAUGE("eir_turn_worst_seconds", "Longest event loop iteration, and its cause"),
           .label = { "cause", cause } },
         { "eir_turn_worst_cause", TEXT(cause) },
         { "eir_turn_worst_time", INT(turns->worst_wall_ms / 1000) },
@@ -52,9 +52,11 @@ static void print_slow(const struct turns *turns, struct info_sink *sink)
         const struct info_row rows[] = {
             { "cause", TEXT(slow->cause) },
             { "count", INT(slow->count),
-              COUNTER("eir_slow_turns_total", "Turns of 10 ms and more, by what took longest") },
+              COUNTER("eir_slow_turns_total",
+                      "Event loop iterations of 10 ms or more, by main cause") },
             { "usec", INT(slow->ns / 1000), MICROSECONDS,
-              COUNTER("eir_slow_turns_seconds_total", "Time that they took") },
+              COUNTER("eir_slow_turns_seconds_total",
+                      "Total duration of slow event loop iterations") },
         };
         info_label(sink, &label, 1);
         info_add_line(sink, "eir_slow_turns_", number, rows, COUNT_OF(rows));
@@ -69,15 +71,17 @@ void info_turns(struct node *node, struct info_sink *sink)
     uint64_t turn_us = a_second > 0 ? turns_rate(node, RATE_TURN_NS) / a_second / 1000 : 0;
     const struct info_row rows[] = {
         { "eventloop_cycles", INT(turns->count),
-          COUNTER("eventloop_cycles_total", "Turns of the loop") },
+          COUNTER("eventloop_cycles_total", "Event loop iterations") },
         { "eventloop_duration_sum", INT(turns->ns / 1000),
-          COUNTER("eventloop_duration_sum_usec_total", "Microseconds that they took") },
+          COUNTER("eventloop_duration_sum_usec_total", "Total duration of event loop iterations") },
         { "eventloop_duration_cmd_sum", INT(engine_counters(node->engine)->command_ns / 1000),
-          COUNTER("eventloop_duration_cmd_sum_usec_total", "Those of them spent on commands") },
+          COUNTER("eventloop_duration_cmd_sum_usec_total", "Event loop time spent on commands") },
         { "instantaneous_eventloop_cycles_per_sec", INT(a_second),
-          GAUGE("instantaneous_eventloop_cycles_per_sec", "Turns a second, of late") },
+          GAUGE("instantaneous_eventloop_cycles_per_sec",
+                "Recent event loop iterations per second") },
         { "instantaneous_eventloop_duration_usec", INT(turn_us),
-          GAUGE("instantaneous_eventloop_duration_usec", "Microseconds that one takes, of late") },
+          GAUGE("instantaneous_eventloop_duration_usec",
+                "Recent mean duration of an event loop iteration") },
     };
     info_add(sink, rows, COUNT_OF(rows));
     print_percentiles(turns, sink);

@@ -207,14 +207,14 @@ static void tell_buffers(const struct node *node, struct buffer *text)
     unsigned clients = node->clients.count - MIN(node->clients.count, replicas);
     if (shares.clients > clients * CLIENT_MEMORY_USUAL)
         buffer_printf(text,
-                      "- Large buffers of clients: %u of them take %zu bytes. Look for a large "
-                      "omem or qbuf in CLIENT LIST: who does not read its replies, or subscribes "
-                      "to more than it can take?\n",
+                      "- Large client buffers: %u clients use %zu bytes. Look for a large omem or "
+                      "qbuf in CLIENT LIST: a client may not be reading its replies or Pub/Sub "
+                      "messages fast enough.\n",
                       clients, shares.clients);
     if (shares.replicas > replicas * REPLICA_MEMORY_USUAL)
         buffer_printf(text,
-                      "- Large buffers of replicas: %zu bytes of the stream wait for them. One may "
-                      "hang, or the network be too slow for what is written.\n",
+                      "- Large replica buffers: %zu bytes of the replication stream are unsent. A "
+                      "replica may be stalled, or the network too slow for the write rate.\n",
                       shares.replicas);
 }
 
@@ -226,18 +226,18 @@ static void memory_doctor(struct call *call)
     struct buffer text = { 0 };
     size_t used = memory_used(), peak = memory_peak();
     if (used < WORTH_A_LOOK) {
-        buffer_append_text(&text, "There is too little data here to say anything about it: less "
-                                  "than 5 MB are in use.\n");
+        buffer_append_text(&text, "There is too little data for a diagnosis: less than 5 MB is in "
+                                  "use.\n");
     } else {
         if (peak > used + used / 2)
             buffer_printf(&text,
-                          "- High peak: at the highest %zu bytes were in use, now there are %zu. "
-                          "Free memory may not go back to the system before MEMORY PURGE.\n",
+                          "- High peak: memory use peaked at %zu bytes and is now %zu. Run MEMORY "
+                          "PURGE to return free memory to the system.\n",
                           peak, used);
         if (measures.resident_bytes > used + used / 2 && measures.resident_bytes > used + 10 * MIB)
             buffer_printf(&text,
-                          "- High fragmentation: the process takes %zu bytes for %zu in use. "
-                          "MEMORY PURGE returns what is free.\n",
+                          "- High fragmentation: the process has %zu resident bytes for %zu in "
+                          "use. Run MEMORY PURGE to return free memory to the system.\n",
                           measures.resident_bytes, used);
         tell_buffers(node, &text);
         if (text.size == 0) buffer_append_text(&text, "No problem with memory was found.\n");

@@ -39,7 +39,9 @@ static void print_instance(struct node *node, struct info_sink *sink)
         { "process_id", process },
         { "master_replid", replid },
     };
-    const struct info_row row = { NULL, INT(1), GAUGE("instance_info", "What the server is") };
+    const struct info_row row = { NULL, INT(1), GAUGE("instance_info",
+                                                      "Role, versions and identity of the "
+                                                      "server") };
     info_label(sink, labels, COUNT_OF(labels));
     info_add(sink, &row, 1);
     info_label(sink, NULL, 0);
@@ -53,9 +55,10 @@ static void print_logs(const struct node *node, struct info_sink *sink)
     const struct commandlog_summary *slow = &logs[COMMANDLOG_SLOW];
     const struct info_row rows[] = {
         { NULL, INT(slow->count), GAUGE("slowlog_length", "Commands in the slow log") },
-        { NULL, INT(slow->last_id), GAUGE("slowlog_last_id", "Number of the last one") },
+        { NULL, INT(slow->last_id), GAUGE("slowlog_last_id", "Id of the newest slow log entry") },
         { NULL, INT(slow->last_value),
-          GAUGE("last_slow_execution_duration_seconds", "Time that it took"), MICROSECONDS },
+          GAUGE("last_slow_execution_duration_seconds",
+                "Duration of the newest slow log entry"), MICROSECONDS },
         { NULL, INT(slow->count), GAUGE("commandlog_slow_length", "Commands in the slow log") },
         { NULL, INT(logs[COMMANDLOG_LARGE_REQUEST].count),
           GAUGE("commandlog_large_request_length", "Commands in the log of large requests") },
@@ -119,7 +122,7 @@ struct metric_page *metrics_of_silence(time_ms silent_ms)
     struct info_row rows[] = {
         is_up,
         { NULL, INT(silent_ms), MILLISECONDS,
-          GAUGE("eir_silent_seconds", "Time for which the server has answered nothing") },
+          GAUGE("eir_silent_seconds", "Time for which the event loop has been unresponsive") },
     };
     rows[0].integer = 0;
     info_add(&sink, rows, COUNT_OF(rows));

@@ -149,11 +149,12 @@ const char *unpacker_fault(const struct unpacker *unpacker)
 
 static const char *envelope_fault(const char *envelope, enum packed_kind kind)
 {
-    if (envelope[3] != ENVELOPE_VERSION || envelope[5] != 0) return "compressed in an unknown form";
+    if (envelope[3] != ENVELOPE_VERSION || envelope[5] != 0) return "unknown compression format";
     if (envelope[4] == CODEC_ZSTD)
-        return "compressed with zstd: have it written with rdbcompression yes or lz4";
+        return "compressed with zstd, which is not supported: save it with rdbcompression yes or "
+               "lz4";
     if (envelope[4] != CODEC_LZ4) return "compressed with an unknown codec";
-    return envelope[6] == (char)kind ? NULL : "compressed data of another kind";
+    return envelope[6] == (char)kind ? NULL : "unexpected kind of compressed data";
 }
 
 /* "VALKEY" begins like "VCS": bytes of earlier calls that turn out to be plain are the piece. */
@@ -189,7 +190,7 @@ static enum err take_frame(struct unpacker *unpacker, struct bytes *input, struc
         size_t wanted =
             LZ4F_decompress(unpacker->context, unpacker->room, &made, input->data, &taken, NULL);
         if (LZ4F_isError(wanted)) {
-            unpacker->fault = "the data that LZ4 compressed are damaged";
+            unpacker->fault = "corrupt LZ4 data";
             return ERR_MALFORMED;
         }
         *input = bytes_from(*input, taken);

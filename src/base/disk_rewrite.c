@@ -51,7 +51,7 @@ static enum err write_in_place(struct disk *disk, const char *name, struct bytes
     bool is_touched = err == ERR_NONE;
     if (is_touched) err = fill_and_close(file, content);
     if (err && is_touched)
-        log_warning("%s could not be written as a whole (%s); its new text is in %s", name,
+        log_warning("Failed to write %s completely (%s); its new content is in %s", name,
                     err_text(err), spare->data);
     else
         discard(disk, spare->data);

@@ -141,7 +141,7 @@ size_t memory_lasting(void)
 
 static _Noreturn void out_of_memory(size_t size)
 {
-    fprintf(stderr, "out of memory: %zu bytes asked, %zu in use\n", size, memory_used());
+    fprintf(stderr, "out of memory: %zu bytes requested, %zu in use\n", size, memory_used());
     fflush(stderr);
     abort();
 }

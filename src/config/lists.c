@@ -34,7 +34,7 @@ static bool list_read(const struct config_row *row, const struct bytes *words, s
     for (size_t i = 0; i < count; i++)
         if (!config_is_plain(words[i]))
             return config_refuse(reason, row->flags & CONFIG_SECRET
-                                             ? "a secret has neither quotes nor white space"
+                                             ? "a secret must not contain quotes or white space"
                                              : "Failed to bind to specified addresses.");
 
     struct config_words *list = field;

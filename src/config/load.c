@@ -68,7 +68,8 @@ static bool refuse_file(struct config_error *error, struct disk *disk, const cha
 {
     const char *reason = text_file_error(err);
     if (disk_list(disk, name, name_ignore, NULL) == ERR_NONE)
-        reason = "Is a directory. (Containers make one when the file to be mounted is not there.)";
+        reason = "Is a directory. (A container runtime creates one if the file to mount does not "
+                 "exist.)";
     error->kind = CONFIG_ERROR_FILE;
     buffer_printf(&error->reason, "Fatal error, can't open config file '%s': %s", name, reason);
     return false;

@@ -1,57 +1,59 @@
-/* The written reference, valkey.conf, printed from the rows: what each option does, its default.
+/* Generates valkey.conf from the option tables: each option's description and default.
  *
- * The committed file is exactly this text (a test compares them), so that an option is described in
- * one place. Prose about all options of a section stands in their table, prose about none of them
- * in the head below. */
+ * The committed file must equal this output (a test compares them), so that an option is described
+ * in one place. Text about a whole section is in that section's table; general text is in
+ * `head`. */
 #include "config/internal.h"
 
 #define COLUMNS 80
 
-/* Printed as it stands. */
+/* Printed verbatim. */
 static const char head[] =
     "# Configuration of eir-server\n"
     "\n"
-    "# This file shows every option with its default, which needs no line: take out\n"
-    "# the \"# \" in front of an option and change it. Start the server with the file\n"
-    "# as its first argument; options on the command line override it:\n"
+    "# This file lists every option with its default. To change one, remove the \"# \"\n"
+    "# in front of it and edit the value. Pass the file as the server's first\n"
+    "# argument; options on the command line override it:\n"
     "\n"
     "#     eir-server ./valkey.conf --port 7000\n"
     "#     echo 'port 7000' | eir-server ./valkey.conf -\n"
     "\n"
-    "# A line is a name and its values, separated by spaces. A value with spaces\n"
-    "# stands in quotes: \"...\" knows the escapes \\n \\r \\t \\b \\a \\xHH \\\" and \\\\, '...'\n"
-    "# knows \\' only. Lines that begin with # are comments; there are none behind a\n"
-    "# value. Later lines override earlier ones. An unknown name stops the start.\n"
+    "# A line holds an option's name and values, separated by spaces. Quote a value\n"
+    "# that contains spaces: \"...\" supports the escapes \\n"
+    " \\r \\t \\b \\a \\xHH \\\" and\n"
+    "# \\\\, and '...' only \\'. A comment is a line that begins with #; it cannot\n"
+    "# follow a value. Later lines override earlier ones. The server does not start\n"
+    "# if a name is unknown.\n"
     "\n"
-    "# Sizes may be written with a unit: 1k is 1000 bytes, 1kb is 1024 bytes, and so\n"
-    "# on for m, mb, g and gb; case does not matter.\n"
+    "# Sizes may have a unit: 1k is 1000 bytes and 1kb is 1024 bytes; likewise m, mb,\n"
+    "# g and gb. Units are case-insensitive.\n"
     "\n"
-    "# The file is that of Valkey 9.1: a valkey.conf from there works here. What\n"
-    "# means nothing here (yet) is accepted with a warning at the start, and is\n"
-    "# marked as such below.\n"
+    "# The format is that of Valkey 9.1, so an existing valkey.conf works. Options\n"
+    "# that have no effect in Eir are marked below; setting one logs a warning.\n"
     "\n"
-    "####################### INCLUDES AND NAMES OF COMMANDS ########################\n"
+    "######################## INCLUDES AND RENAMED COMMANDS ########################\n"
     "\n"
-    "# Reads another file at this place; a pattern reads all that match, in order.\n"
-    "# CONFIG REWRITE changes only this file and never an included one, so lines\n"
-    "# that shall win over it belong below.\n"
+    "# Includes another file at this point; a glob pattern includes all matches, in\n"
+    "# order. CONFIG REWRITE changes only this file, never an included one. Put lines\n"
+    "# that should override an included file after the include.\n"
     "#\n"
     "# include /path/to/other.conf\n"
     "# include /path/to/fragments/*.conf\n"
     "\n"
-    "# Gives a command another name, or removes it when the new name is empty. Both\n"
-    "# ends of a replication stream must agree on such names.\n"
+    "# Renames a command, or disables it if the new name is empty. A primary and its\n"
+    "# replicas must use the same names.\n"
     "#\n"
     "# rename-command CONFIG \"\"\n";
 
 static void title_append(const char *title, struct buffer *into)
 {
     static const char line[] = "########################################";
-    int room = COLUMNS - 3 - (int)strlen(title); /* one column less than prose, two spaces */
+    /* One column narrower than the text, less two spaces. */
+    int room = COLUMNS - 3 - (int)strlen(title);
     buffer_printf(into, "\n%.*s %s %.*s\n", room / 2, line, title, room - room / 2, line);
 }
 
-/* As a comment, broken where a line is full. */
+/* Appends `text` as a comment, wrapped at COLUMNS. */
 static void paragraph_append(struct bytes text, struct buffer *into)
 {
     size_t column = 1;
@@ -78,12 +80,13 @@ static void describe(const struct config_row *row, struct buffer *prose)
         const char *sentence;
     } notes[] = {
         { CONFIG_OURS, "Valkey does not have this option." },
-        { CONFIG_PROTECTED, "Changed at run time only where enable-protected-configs allows it." },
-        { CONFIG_IMMUTABLE, "Only at the start." },
+        { CONFIG_PROTECTED, "Can be changed at run time only if enable-protected-configs allows "
+                            "it." },
+        { CONFIG_IMMUTABLE, "Cannot be changed at run time." },
     };
     buffer_append_text(prose, row->text);
     if (row->more != NULL) buffer_printf(prose, " %s", row->more);
-    if (row->alias != NULL) buffer_printf(prose, " An older name of it is %s.", row->alias);
+    if (row->alias != NULL) buffer_printf(prose, " Alias: %s.", row->alias);
     for (size_t i = 0; i < COUNT_OF(notes); i++)
         if (row->flags & notes[i].flag) buffer_printf(prose, " %s", notes[i].sentence);
 }
@@ -111,9 +114,9 @@ static void row_append(const struct config *config, const struct config_row *row
         buffer_clear(&prose);
         if (row->flags & CONFIG_NEVER)
             buffer_append_text(&prose,
-                               "Not supported yet: anything but the default stops the start.");
+                               "Not supported yet: the server starts only with the default.");
         else
-            buffer_printf(&prose, "Accepted, but means nothing here: %s.", row->unused);
+            buffer_printf(&prose, "Accepted, but has no effect: %s.", row->unused);
         paragraph_append(buffer_bytes(&prose), into);
     }
     buffer_fini(&prose);

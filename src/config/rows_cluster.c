@@ -18,178 +18,186 @@ static const struct config_word endpoint_words[] = {
 static const struct config_row rows[] = {
     { .name = "cluster-enabled", .kind = &config_bool, CONFIG_FIELD(cluster_enabled),
       .preset = "no", .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_CLUSTER,
-      .text = "Makes this server a node of a cluster.",
-      .more = "Without it this is a single server, or a plain primary or replica." },
+      .text = "Runs the server as a cluster node.",
+      .more = "With no, it is a standalone primary or replica." },
     { .name = "cluster-config-file", .kind = &config_text, CONFIG_FIELD(cluster_config_file),
       .preset = "nodes.conf", .check = config_check_nodes_file, .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_CLUSTER,
-      .text = "File in which the node itself keeps what it knows of the cluster; not to be "
-              "edited.",
-      .more = "Each node of a cluster needs a file of its own." },
+      .text = "File in which the node saves its view of the cluster. Do not edit it.",
+      .more = "Each node needs its own file." },
     { .name = "cluster-config-save-behavior", .kind = &config_enum,
       CONFIG_FIELD(cluster_config_save_behavior), .preset = "sync", .words = save_behaviour_words,
       .area = CONFIG_AREA_CLUSTER,
-      .text = "Whether a node that cannot write that file stops, or goes on and tries again." },
+      .text = "What a node does when it cannot write cluster-config-file: exit (sync), or keep "
+              "running and retry (best-effort)." },
     { .name = "cluster-port", .kind = &config_int, CONFIG_FIELD(cluster_port), .preset = "0",
       .max = 65535, .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_CLUSTER,
-      .text = "Port of the cluster bus; 0 is the client port plus 10000." },
+      .text = "Port of the cluster bus; 0 means the client port plus 10000." },
     { .name = "cluster-node-timeout", .kind = &config_int, CONFIG_FIELD(cluster_node_timeout_ms),
       .preset = "15000", .max = INT64_MAX, .area = CONFIG_AREA_CLUSTER,
-      .text = "Milliseconds without an answer after which a node is suspected to have failed.",
-      .more = "Nearly all times of the cluster follow from it. A primary whose process dies is "
-              "replaced sooner than that, when the system that it ran on says so; a primary that "
-              "falls silent is given this long at most." },
+      .text = "Milliseconds without a reply after which a node is suspected to have failed "
+              "(PFAIL).",
+      .more = "Most other cluster timeouts are derived from it. A crashed primary is replaced "
+              "sooner if its host refuses connections. For an unresponsive primary this is the "
+              "upper limit; see cluster-silence-timeout." },
     { .name = "cluster-silence-timeout", .kind = &config_int,
       CONFIG_FIELD(cluster_silence_timeout_ms),
       .preset = "2000", .max = INT32_MAX, .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
-      .text = "Milliseconds without an answer to heartbeats after which a primary is replaced.",
-      .more = "A primary that is cut off stops writing after 0.8 of it. One that is only busy is "
-              "given 30 seconds. With 0, and towards Valkey nodes, cluster-node-timeout rules "
-              "alone. Set it above the longest pause of your machines and network." },
+      .text = "Heartbeat timeout: milliseconds without a heartbeat reply after which a primary is "
+              "replaced.",
+      .more = "An isolated primary stops accepting writes after 0.8 times this value. A primary "
+              "that is only busy gets 30 seconds. With 0, and for Valkey nodes, only "
+              "cluster-node-timeout applies. Set it above the longest pause of your hosts and "
+              "network." },
     { .name = "cluster-databases", .kind = &config_int, CONFIG_FIELD(cluster_databases),
       .preset = "1", .min = 1, .max = INT32_MAX, .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_CLUSTER,
-      .text = "How many databases a node of a cluster has." },
+      .text = "Number of databases in cluster mode." },
     { .name = "cluster-require-full-coverage", .kind = &config_bool,
       CONFIG_FIELD(cluster_require_full_coverage), .preset = "yes", .area = CONFIG_AREA_CLUSTER,
-      .text = "Stops serving when any slot has no owner.",
-      .more = "With no, the slots that are covered go on being served." },
+      .text = "Stops serving all keys while any slot has no owner.",
+      .more = "With no, slots that have an owner are still served." },
     { .name = "cluster-allow-reads-when-down", .kind = &config_bool,
       CONFIG_FIELD(cluster_allow_reads_when_down), .preset = "no", .area = CONFIG_AREA_CLUSTER,
-      .text = "Answers reads of own slots while the cluster is down." },
+      .text = "Serves reads for this node's slots while the cluster is down." },
     { .name = "cluster-allow-pubsubshard-when-down", .kind = &config_bool,
       CONFIG_FIELD(cluster_allow_pubsubshard_when_down), .preset = "yes",
       .area = CONFIG_AREA_CLUSTER,
       .text = "Serves shard channels while the cluster is down." },
     { .name = "cluster-allow-replica-migration", .kind = &config_bool,
       CONFIG_FIELD(cluster_allow_replica_migration), .preset = "yes", .area = CONFIG_AREA_CLUSTER,
-      .text = "Lets a replica move to a primary that has none, and a primary follow the one that "
-              "took its last slot." },
+      .text = "Lets a replica move to a primary that has no replicas, and lets a primary become a "
+              "replica of the node that took its last slot." },
     { .name = "cluster-migration-barrier", .kind = &config_int,
       CONFIG_FIELD(cluster_migration_barrier), .preset = "1", .max = INT32_MAX,
       .area = CONFIG_AREA_CLUSTER,
-      .text = "Replicas that a primary must keep for one of them to move away." },
+      .text = "Number of replicas that a primary must be left with for one of its replicas to move "
+              "to another primary." },
     { .name = "cluster-replica-no-failover", .alias = "cluster-slave-no-failover",
       .kind = &config_bool, CONFIG_FIELD(cluster_replica_no_failover), .preset = "no",
       .area = CONFIG_AREA_CLUSTER,
-      .text = "Keeps this replica from taking over by itself." },
+      .text = "Disables automatic failover to this replica." },
     { .name = "cluster-replica-validity-factor", .alias = "cluster-slave-validity-factor",
       .kind = &config_int, CONFIG_FIELD(cluster_replica_validity_factor), .preset = "10",
       .max = INT32_MAX, .area = CONFIG_AREA_CLUSTER,
-      .text = "How old a replica's data may be for it to take over, in node timeouts beyond the "
-              "ping period; 0 sets no limit." },
+      .text = "Maximum age of a replica's data for an automatic failover, in node timeouts on top "
+              "of repl-ping-replica-period; 0 means no limit." },
     { .name = "cluster-manual-failover-timeout", .kind = &config_int,
       CONFIG_FIELD(cluster_manual_failover_timeout_ms), .preset = "5000", .min = 1,
       .max = INT32_MAX, .area = CONFIG_AREA_CLUSTER,
-      .text = "Milliseconds in which a failover by hand must be done.",
-      .more = "For CLUSTER FAILOVER FORCE they begin when a primary that cannot be reached has "
-              "stopped for certain." },
+      .text = "Milliseconds within which a manual failover must complete.",
+      .more = "For CLUSTER FAILOVER FORCE the time starts once an unreachable primary is certain "
+              "to have stopped writing." },
     { .name = "cluster-blacklist-ttl", .kind = &config_int, CONFIG_FIELD(cluster_blacklist_ttl_s),
       .preset = "60", .min = INT64_MIN, .max = INT64_MAX, .area = CONFIG_AREA_CLUSTER,
-      .text = "Seconds for which a node that was forgotten is not learned again from gossip "
-              "of Valkey nodes; from others it is not until CLUSTER MEET." },
+      .text = "Seconds for which gossip from Valkey nodes cannot re-add a node after CLUSTER "
+              "FORGET. Gossip from Eir nodes never re-adds it; use CLUSTER MEET." },
     { .name = "cluster-link-sendbuf-limit", .kind = &config_memory,
       CONFIG_FIELD(cluster_link_sendbuf_limit_bytes), .preset = "0", .max = INT64_MAX,
       .area = CONFIG_AREA_CLUSTER,
-      .text = "Bytes that may wait on a link of the bus before it is closed; 0 sets no limit." },
+      .text = "Unsent bytes on a cluster bus link at which the link is closed; 0 means no limit." },
     { .name = "cluster-announce-ip", .kind = &config_text, CONFIG_FIELD(cluster_announce_ip),
       .preset = "", .check = config_check_announced_ip, .area = CONFIG_AREA_ANNOUNCE,
-      .text = "Address that this node tells others, where they see another one than it does "
-              "itself.",
-      .more = "For nodes behind address translation or in containers. Ports may be given below." },
+      .text = "IP address that this node advertises, if others reach it at an address other than "
+              "its own.",
+      .more = "Use it behind NAT or in containers, together with the announced ports below." },
     { .name = "cluster-announce-port", .kind = &config_int, CONFIG_FIELD(cluster_announce_port),
       .preset = "0", .max = 65535, .area = CONFIG_AREA_ANNOUNCE,
-      .text = "Client port that this node tells others; 0 is the real one." },
+      .text = "Client port that this node advertises; 0 means the port it listens on." },
     { .name = "cluster-announce-tls-port", .kind = &config_int,
       CONFIG_FIELD(cluster_announce_tls_port), .preset = "0", .max = 65535,
       .area = CONFIG_AREA_ANNOUNCE,
-      .text = "TLS port that this node tells others; 0 is the real one." },
+      .text = "TLS port that this node advertises; 0 means the port it listens on." },
     { .name = "cluster-announce-bus-port", .kind = &config_int,
       CONFIG_FIELD(cluster_announce_bus_port), .preset = "0", .max = 65535,
       .area = CONFIG_AREA_ANNOUNCE,
-      .text = "Bus port that this node tells others; 0 is the real one." },
+      .text = "Cluster bus port that this node advertises; 0 means the port it listens on." },
     { .name = "cluster-announce-hostname", .kind = &config_text,
       CONFIG_FIELD(cluster_announce_hostname), .preset = "", .check = config_check_hostname,
       .area = CONFIG_AREA_ANNOUNCE,
-      .text = "Host name that this node tells clients." },
+      .text = "Host name that this node advertises to clients." },
     { .name = "cluster-announce-human-nodename", .kind = &config_text,
       CONFIG_FIELD(cluster_announce_human_nodename), .preset = "", .check = config_check_nodename,
       .area = CONFIG_AREA_ANNOUNCE,
-      .text = "Name of this node for people, shown in logs beside its id." },
+      .text = "Human-readable name of this node, shown in logs beside its id." },
     { .name = "cluster-announce-client-ipv4", .kind = &config_text,
       CONFIG_FIELD(cluster_announce_client_ipv4), .preset = "", .check = config_check_ipv4,
       .area = CONFIG_AREA_ANNOUNCE,
-      .text = "IPv4 address for clients that came over IPv4." },
+      .text = "IPv4 address advertised to clients that connect over IPv4." },
     { .name = "cluster-announce-client-ipv6", .kind = &config_text,
       CONFIG_FIELD(cluster_announce_client_ipv6), .preset = "", .check = config_check_ipv6,
       .area = CONFIG_AREA_ANNOUNCE,
-      .text = "IPv6 address for clients that came over IPv6." },
+      .text = "IPv6 address advertised to clients that connect over IPv6." },
     { .name = "cluster-announce-client-port", .kind = &config_int,
       CONFIG_FIELD(cluster_announce_client_port), .preset = "0", .max = 65535,
       .area = CONFIG_AREA_ANNOUNCE,
-      .text = "Client port that clients are told, where other nodes use another one; 0 is the "
-              "same." },
+      .text = "Port advertised to clients, if it differs from the one that other nodes use; 0 "
+              "means the same port." },
     { .name = "cluster-announce-client-tls-port", .kind = &config_int,
       CONFIG_FIELD(cluster_announce_client_tls_port), .preset = "0", .max = 65535,
       .area = CONFIG_AREA_ANNOUNCE,
-      .text = "TLS port that clients are told, where other nodes use another one; 0 is the same." },
+      .text = "TLS port advertised to clients, if it differs from the one that other nodes use; 0 "
+              "means the same port." },
     { .name = "cluster-preferred-endpoint-type", .kind = &config_enum,
       CONFIG_FIELD(cluster_preferred_endpoint_type), .preset = "ip", .words = endpoint_words,
       .area = CONFIG_AREA_ANNOUNCE,
-      .text = "What redirects and CLUSTER SLOTS name first: address, host name, or nothing." },
+      .text = "Endpoint given in redirects and CLUSTER SLOTS: the IP address, the host name, or "
+              "none." },
     { .name = "cluster-slot-stats-enabled", .kind = &config_bool,
       CONFIG_FIELD(cluster_slot_stats_enabled), .preset = "no", .area = CONFIG_AREA_CLUSTER,
-      .text = "Counts CPU time and bytes of each slot for CLUSTER SLOT-STATS." },
+      .text = "Collects CPU time and network bytes per slot for CLUSTER SLOT-STATS." },
     { .name = "cluster-slot-migration-log-max-len", .kind = &config_int,
       CONFIG_FIELD(cluster_slot_migration_log_max_len), .preset = "1000", .max = INT64_MAX,
       .area = CONFIG_AREA_CLUSTER,
-      .text = "How many finished slot migrations are remembered." },
+      .text = "Number of finished slot migrations that are kept for CLUSTER GETSLOTMIGRATIONS." },
     { .name = "slot-migration-max-failover-repl-bytes", .kind = &config_memory_signed,
       CONFIG_FIELD(slot_migration_max_failover_repl_bytes), .preset = "0", .min = -1,
       .max = INT64_MAX, .area = CONFIG_AREA_CLUSTER,
-      .text = "Bytes that the target of a slot migration may lag for the source to pause; -1 "
-              "sets no limit." },
+      .text = "The source of a slot migration pauses writes for the handover once the target lags "
+              "by at most this many bytes; -1 means no limit." },
     { .name = "cluster-seeds", .kind = &config_seed_list, CONFIG_FIELD(cluster_seeds), .preset = "",
       .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
-      .text = "Where to look for the nodes to form a cluster with: host:port, or "
-              "host:port@busport, of any of them, this one included.",
-      .more = "Nodes that start fresh, with the same name and the same shape, find each other "
-              "through their seeds and form the cluster without an operator. If a seed leads to "
-              "a cluster that exists, they join it, unless it has another cluster-name. Names are "
-              "looked up again at each try, so addresses may change. An example: \"cluster-seeds "
-              "node-0:7000 node-1:7000 node-2:7000\"." },
+      .text = "Addresses at which to find the other nodes of the cluster, as host:port or "
+              "host:port@busport. The list may include this node.",
+      .more = "Empty nodes with the same cluster-name, cluster-shards and "
+              "cluster-replicas-per-shard find each other through their seeds and form a cluster "
+              "automatically. If a seed belongs to an existing cluster, they join it, unless it "
+              "has another cluster-name. Host names are resolved again on each attempt, so "
+              "addresses may change. Example: \"cluster-seeds node-0:7000 node-1:7000 "
+              "node-2:7000\"." },
     { .name = "cluster-shards", .kind = &config_int, CONFIG_FIELD(cluster_shards), .preset = "0",
       .max = 16384, .flags = CONFIG_IMMUTABLE | CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
-      .text = "How many primaries a cluster that forms itself has; 0 leaves forming it to an "
+      .text = "Number of primaries for automatic cluster formation; 0 leaves formation to the "
               "operator.",
-      .more = "All nodes of one cluster must say the same. With fewer than three, no majority "
-              "can vote a replica into the place of a primary that failed." },
+      .more = "It must be the same on all nodes. Automatic failover needs at least three "
+              "primaries, because a majority of them must vote." },
     { .name = "cluster-replicas-per-shard", .kind = &config_int,
       CONFIG_FIELD(cluster_replicas_per_shard), .preset = "0", .max = 100,
       .flags = CONFIG_IMMUTABLE | CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
-      .text = "How many replicas each primary of a cluster that forms itself has.",
-      .more = "A cluster is formed by shards x (replicas + 1) nodes; those that come later "
-              "become replicas where one is missing." },
+      .text = "Number of replicas per primary for automatic cluster formation.",
+      .more = "Formation needs shards x (replicas + 1) nodes. Nodes that join later become "
+              "replicas of primaries that lack one." },
     { .name = "cluster-secret", .kind = &config_list, CONFIG_FIELD(cluster_secret), .preset = "",
       .flags = CONFIG_OURS | CONFIG_SECRET, .area = CONFIG_AREA_SECRET,
-      .text = "Up to two secrets that nodes prove to each other on the bus: the first is proved, "
-              "both are accepted.",
-      .more = "Proved nodes need no user to replicate or move slots. Nothing is encrypted by it: "
-              "see docs/encryption.md." },
+      .text = "One or two shared secrets that authenticate nodes on the cluster bus. A node "
+              "authenticates with the first and accepts both.",
+      .more = "Authenticated nodes need no ACL user to replicate or migrate slots. The secret does "
+              "not encrypt traffic: see docs/encryption.md." },
     { .name = "cluster-secret-file", .kind = &config_text, CONFIG_FIELD(cluster_secret_file),
       .preset = "", .flags = CONFIG_OURS, .area = CONFIG_AREA_SECRET,
-      .text = "A file that holds them instead, one a line; it is read every two seconds." },
+      .text = "File that holds the cluster secrets, one per line, instead of cluster-secret. It is "
+              "read again every two seconds." },
     { .name = "cluster-secret-required", .kind = &config_bool,
       CONFIG_FIELD(cluster_secret_required), .preset = "no", .flags = CONFIG_OURS,
       .area = CONFIG_AREA_SECRET | CONFIG_AREA_CLUSTER,
-      .text = "Refuses links of the bus that do not prove the secret.",
-      .more = "Unless a line says otherwise, a node with a secret starts with yes if it is fresh "
-              "and has cluster-shards, or if it was yes when the node last ran." },
+      .text = "Rejects cluster bus links that do not authenticate with the secret.",
+      .more = "If it is not set explicitly, a node with a secret starts with yes when it is new "
+              "and has cluster-shards, or when it was yes in the node's previous run." },
     { .name = "cluster-name", .kind = &config_text, CONFIG_FIELD(cluster_name), .preset = "",
       .check = config_check_cluster_name, .flags = CONFIG_IMMUTABLE | CONFIG_OURS,
       .area = CONFIG_AREA_CLUSTER,
-      .text = "Name that all nodes of a cluster that forms itself share, to keep neighbours "
-              "apart." },
+      .text = "Name shared by all nodes of an automatically formed cluster, so that neighbouring "
+              "clusters do not merge." },
 };
 /* clang-format on */
 

@@ -26,83 +26,90 @@ static const struct config_word compression_words[] = {
 static const struct config_row rows[] = {
     { .name = "save", .kind = &config_save_list, CONFIG_FIELD(save),
       .preset = "3600 1 300 100 60 10000", .area = CONFIG_AREA_SNAPSHOT,
-      .text = "When a snapshot is taken: pairs of seconds and of changes that must have happened "
-              "in them; empty takes none.",
-      .more = "\"save 3600 1 300 100\" takes a snapshot after an hour if anything changed, and "
-              "after five minutes if a hundred changes were made. Lines add up; the first one "
-              "replaces the default, and save \"\" removes all that stand before it." },
+      .text = "Save points: pairs of seconds and a minimum number of changes after which a "
+              "snapshot is saved. Empty disables automatic snapshots.",
+      .more = "\"save 3600 1 300 100\" saves after an hour if there was at least one change, and "
+              "after five minutes if there were at least 100. Several lines accumulate; the first "
+              "one replaces the default, and save \"\" removes all earlier save points." },
     { .name = "dbfilename", .kind = &config_text, CONFIG_FIELD(dbfilename), .preset = "dump.rdb",
       .check = config_check_file_name, .flags = CONFIG_PROTECTED, .area = CONFIG_AREA_SNAPSHOT,
-      .text = "Name of the snapshot in the working directory." },
+      .text = "Name of the snapshot (RDB) file in the working directory." },
     { .name = "rdbcompression", .kind = &config_enum, CONFIG_FIELD(rdbcompression), .preset = "yes",
       .words = compression_words, .area = CONFIG_AREA_SNAPSHOT,
-      .text = "Compresses snapshots: each long text by itself (yes, lzf), or the whole file (lz4).",
-      .more = "Valkey before 9.2 and the first release of Eir cannot read what lz4 writes. Before "
-              "going back to them set yes, then SAVE and, with an append log, BGREWRITEAOF." },
+      .text = "Compresses snapshots: each long string separately (yes, lzf), or the whole file "
+              "(lz4).",
+      .more = "Valkey before 9.2 and Eir 0.1 cannot read lz4 snapshots. Before a downgrade, set it "
+              "to yes, then run SAVE and, if the AOF is enabled, BGREWRITEAOF." },
     { .name = "rdbchecksum", .kind = &config_bool, CONFIG_FIELD(rdbchecksum), .preset = "yes",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_SNAPSHOT,
-      .text = "Ends snapshots with a checksum, which is checked when they are loaded." },
+      .text = "Appends a checksum to snapshots, and verifies it on load." },
     { .name = "rdb-del-sync-files", .kind = &config_bool, CONFIG_FIELD(rdb_del_sync_files),
       .preset = "no", .area = CONFIG_AREA_SNAPSHOT,
-      .text = "Removes snapshots that served only to feed replicas, where nothing else is "
-              "durable." },
+      .text = "Deletes snapshot files that were written only for replication, if persistence is "
+              "disabled." },
     { .name = "rdb-save-incremental-fsync", .kind = &config_bool,
       CONFIG_FIELD(rdb_save_incremental_fsync), .preset = "yes", .area = CONFIG_AREA_SNAPSHOT,
-      .text = "Gives a snapshot to the disk piece by piece while it is written.",
-      .unused = "a snapshot is synced as a whole before it counts" },
+      .text = "Syncs a snapshot to disk incrementally while it is written.",
+      .unused = "a snapshot is synced once, when it is complete" },
     { .name = "rdb-version-check", .kind = &config_enum, CONFIG_FIELD(rdb_version_check),
       .preset = "strict", .words = version_words, .area = CONFIG_AREA_SNAPSHOT,
-      .text = "Whether a snapshot of an unknown version is refused or tried." },
+      .text = "Whether a snapshot of an unknown RDB version is rejected (strict) or loaded if "
+              "possible (relaxed)." },
     { .name = "stop-writes-on-bgsave-error", .kind = &config_bool,
       CONFIG_FIELD(stop_writes_on_bgsave_error), .preset = "yes", .area = CONFIG_AREA_SNAPSHOT,
-      .text = "Refuses writes while snapshots fail, so that somebody notices.",
+      .text = "Rejects writes after a failed snapshot, so that the failure is noticed.",
       .more = "Writes are accepted again as soon as a snapshot succeeds." },
     { .name = "appendonly", .kind = &config_bool, CONFIG_FIELD(appendonly), .preset = "no",
       .area = CONFIG_AREA_APPENDLOG,
-      .text = "Writes every change to a log, from which the data are rebuilt after a crash.",
-      .more = "Switched on over a snapshot, the log starts from that. After CONFIG SET it keeps "
-              "the data once its first rewrite has ended. See docs/append-log.md." },
+      .text = "Writes every change to the append-only file (AOF), from which the data is restored "
+              "at startup.",
+      .more = "If only a snapshot exists, the AOF starts from it. When enabled with CONFIG SET, "
+              "the AOF protects the data once its first rewrite has finished. See "
+              "docs/append-log.md." },
     { .name = "appendfilename", .kind = &config_text, CONFIG_FIELD(appendfilename),
       .preset = "appendonly.aof", .check = config_check_log_name, .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_APPENDLOG,
-      .text = "First part of the names of the log's files." },
+      .text = "Prefix of the AOF file names." },
     { .name = "appenddirname", .kind = &config_text, CONFIG_FIELD(appenddirname),
       .preset = "appendonlydir", .check = config_check_directory_name, .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_APPENDLOG,
-      .text = "Directory of the log's files, inside the working directory." },
+      .text = "Directory of the AOF files, inside the working directory." },
     { .name = "appendfsync", .kind = &config_enum, CONFIG_FIELD(appendfsync), .preset = "everysec",
       .words = fsync_words, .area = CONFIG_AREA_APPENDLOG,
-      .text = "When the log is forced to the disk: before a write is answered, every second, or "
-              "when the system likes.",
-      .more = "With always, whoever reads a value that is not on the disk yet waits for it too. "
-              "With everysec, writers wait while the disk is two seconds behind." },
+      .text = "When the AOF is synced to disk: before a write is acknowledged (always), once a "
+              "second (everysec), or when the kernel decides (no).",
+      .more = "With always, a client that reads a value which is not synced yet also waits. With "
+              "everysec, writes wait while the disk is two seconds behind." },
     { .name = "aof-queue-limit", .kind = &config_memory, CONFIG_FIELD(aof_queue_limit_bytes),
       .preset = "67108864", .min = 65536, .max = INT64_MAX, .flags = CONFIG_OURS,
       .area = CONFIG_AREA_APPENDLOG,
-      .text = "Bytes of the log that may wait in memory for the disk; beyond it writers wait." },
+      .text = "Bytes of AOF data that may be queued in memory for the disk; beyond it, writes "
+              "wait." },
     { .name = "no-appendfsync-on-rewrite", .kind = &config_bool,
       CONFIG_FIELD(no_appendfsync_on_rewrite), .preset = "no", .area = CONFIG_AREA_APPENDLOG,
-      .text = "Does not force the log to the disk while a snapshot or a new log is written." },
+      .text = "Skips AOF syncs during a snapshot or an AOF rewrite." },
     { .name = "auto-aof-rewrite-percentage", .kind = &config_int,
       CONFIG_FIELD(auto_aof_rewrite_percentage), .preset = "100", .max = INT32_MAX,
       .area = CONFIG_AREA_APPENDLOG,
-      .text = "Growth of the log, in percent, at which it is written anew; 0 never does it." },
+      .text = "Growth of the AOF, in percent, that triggers a rewrite; 0 disables automatic "
+              "rewrites." },
     { .name = "auto-aof-rewrite-min-size", .kind = &config_memory,
       CONFIG_FIELD(auto_aof_rewrite_min_size_bytes), .preset = "67108864", .max = INT64_MAX,
       .area = CONFIG_AREA_APPENDLOG,
-      .text = "Size of the log below which it is not written anew." },
+      .text = "Minimum size of the AOF for an automatic rewrite." },
     { .name = "aof-load-truncated", .kind = &config_bool, CONFIG_FIELD(aof_load_truncated),
       .preset = "yes", .area = CONFIG_AREA_APPENDLOG,
-      .text = "Loads a log whose last record is torn; else the server does not start." },
+      .text = "Loads an AOF whose last record is incomplete. With no, the server refuses to "
+              "start." },
     { .name = "aof-use-rdb-preamble", .kind = &config_bool, CONFIG_FIELD(aof_use_rdb_preamble),
       .preset = "yes", .area = CONFIG_AREA_APPENDLOG,
-      .text = "Starts a rewritten log with a snapshot, which loads faster." },
+      .text = "Writes the base of a rewritten AOF in RDB format, which loads faster." },
     { .name = "aof-timestamp-enabled", .kind = &config_bool, CONFIG_FIELD(aof_timestamp_enabled),
       .preset = "no", .area = CONFIG_AREA_APPENDLOG,
-      .text = "Notes the time in the log, so that it can be replayed up to a moment." },
+      .text = "Writes timestamps to the AOF, for point-in-time recovery." },
     { .name = "aof-rewrite-incremental-fsync", .kind = &config_bool,
       CONFIG_FIELD(aof_rewrite_incremental_fsync), .preset = "yes", .area = CONFIG_AREA_APPENDLOG,
-      .text = "Gives a rewritten log to the disk piece by piece while it is written." },
+      .text = "Syncs the AOF to disk incrementally during a rewrite." },
 };
 /* clang-format on */
 

@@ -13,129 +13,124 @@ static const struct config_word loop_words[] = {
 static const struct config_row rows[] = {
     { .name = "bind", .kind = &config_list, CONFIG_FIELD(bind), .preset = "* -::*",
       .area = CONFIG_AREA_LISTEN,
-      .text = "Addresses to listen on; * and ::* stand for all of them, and a leading - lets the "
-              "server start when that one is not available.",
-      .more = "Several addresses may be given. On a machine that the Internet can reach, bind to "
-              "inner addresses only, or set a password: whoever reaches the port can read and "
-              "destroy everything." },
+      .text = "Addresses to listen on. * means all IPv4 and ::* all IPv6 addresses. With a leading "
+              "-, the server starts even if that address is unavailable.",
+      .more = "On a host that is reachable from the Internet, bind only to private addresses or "
+              "set a password: anyone who can connect can read and delete all data." },
     { .name = "bind-source-addr", .kind = &config_text, CONFIG_FIELD(bind_source_addr),
       .preset = "", .area = CONFIG_AREA_REPLICATION,
       .text = "Local address from which connections to other nodes are opened; empty lets the "
               "system choose." },
     { .name = "port", .kind = &config_int, CONFIG_FIELD(port), .preset = "6379", .max = 65535,
       .area = CONFIG_AREA_LISTEN,
-      .text = "TCP port for clients; 0 listens on none.",
-      .more = "The cluster bus listens 10000 above it unless cluster-port says otherwise." },
+      .text = "TCP port for clients; 0 disables it.",
+      .more = "The cluster bus listens on this port plus 10000, unless cluster-port is set." },
     { .name = "tcp-backlog", .kind = &config_int, CONFIG_FIELD(tcp_backlog), .preset = "511",
       .max = INT32_MAX, .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_LISTEN,
-      .text = "Length of the queue of connections that wait to be accepted; the system may cap "
-              "it.",
-      .more = "It does so silently, at the value of /proc/sys/net/core/somaxconn." },
+      .text = "Length of the queue of connections waiting to be accepted.",
+      .more = "The kernel silently caps it at /proc/sys/net/core/somaxconn." },
     { .name = "tcp-keepalive", .kind = &config_int, CONFIG_FIELD(tcp_keepalive_s), .preset = "300",
       .max = INT32_MAX, .area = CONFIG_AREA_CLIENTS,
-      .text = "Seconds of silence after which the system probes whether a client is still there; "
-              "0 never probes." },
+      .text = "Idle seconds after which TCP keepalive probes are sent to a client; 0 disables "
+              "them." },
     { .name = "timeout", .kind = &config_int, CONFIG_FIELD(timeout_s), .preset = "0",
       .max = INT32_MAX, .area = CONFIG_AREA_CLIENTS,
-      .text = "Seconds after which a client that says nothing is disconnected; 0 keeps it for "
-              "ever." },
+      .text = "Seconds after which an idle client is disconnected; 0 means never." },
     { .name = "protected-mode", .kind = &config_bool, CONFIG_FIELD(protected_mode),
       .preset = PRESET_PROTECTED_MODE, .area = CONFIG_AREA_SECURITY,
       .text = "Refuses clients from other hosts while the default user has no password.",
-      .more = "Loopback addresses and the unix socket are always served. Set a password or "
-              "switch this off on purpose before you open the server to a network." },
+      .more = "Clients on loopback addresses and on the Unix socket are always accepted. To serve "
+              "other hosts, set a password or disable this option." },
     { .name = "http-port", .kind = &config_int, CONFIG_FIELD(http_port),
       .preset = PRESET_HTTP_PORT, .max = 65535, .flags = CONFIG_OURS, .area = CONFIG_AREA_HTTP,
-      .text = "TCP port for monitors and probes: /metrics for Prometheus, /live and /ready; 0 "
-              "listens on none.",
-      .more = "Exporters for this protocol are usually found on 9121. No password is asked for: "
-              "the pages show figures and names, no keys and no data." },
+      .text = "HTTP port for Prometheus (/metrics) and for health probes (/live, /ready); 0 "
+              "disables it.",
+      .more = "Redis exporters usually use 9121. There is no authentication: the pages show "
+              "metrics and names, but no keys or values." },
     { .name = "http-bind", .kind = &config_list, CONFIG_FIELD(http_bind), .preset = "* -::*",
       .flags = CONFIG_OURS, .area = CONFIG_AREA_HTTP,
-      .text = "Addresses on which http-port listens, written as for bind." },
+      .text = "Addresses on which http-port listens, in the syntax of bind." },
     { .name = "mptcp", .kind = &config_bool, CONFIG_FIELD(mptcp), .preset = "no",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_LISTEN,
       .text = "Lets listeners accept Multipath TCP.",
-      .unused = "connections are plain TCP here" },
+      .unused = "connections always use plain TCP" },
     { .name = "socket-mark-id", .kind = &config_int, CONFIG_FIELD(socket_mark_id), .preset = "0",
       .max = UINT32_MAX, .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_LISTEN,
-      .text = "Number with which the system marks packets of this server's sockets, for routing "
-              "and filtering.",
-      .unused = "sockets carry no mark here" },
+      .text = "Mark (SO_MARK) set on the server's sockets, for routing and filtering.",
+      .unused = "sockets are not marked" },
     { .name = "unixsocket", .kind = &config_text, CONFIG_FIELD(unixsocket), .preset = "",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_LISTEN,
-      .text = "Path of a socket for clients on the same host; empty opens none." },
+      .text = "Path of a Unix socket to listen on; empty disables it." },
     { .name = "unixsocketgroup", .kind = &config_text, CONFIG_FIELD(unixsocketgroup), .preset = "",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_LISTEN,
-      .text = "Group that the unix socket is given to; empty leaves it to the process's." },
+      .text = "Group that owns the Unix socket; empty means the group of the process." },
     { .name = "unixsocketperm", .kind = &config_octal, CONFIG_FIELD(unixsocketperm), .preset = "0",
       .max = 0777, .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_LISTEN,
-      .text = "Permissions of the unix socket, in octal; 0 leaves them to the umask." },
+      .text = "Permissions of the Unix socket, in octal; with 0 the umask decides." },
     { .name = "loop-backend", .kind = &config_enum, CONFIG_FIELD(loop_backend), .preset = "auto",
       .words = loop_words, .flags = CONFIG_IMMUTABLE | CONFIG_OURS,
       .area = CONFIG_AREA_CLIENTS,
-      .text = "How connections are read and written: auto takes io_uring where the kernel has it "
-              "(Linux 6.1 or later) and allows it, else epoll.",
-      .more = "epoll and io_uring ask for one of them; a server that cannot have io_uring runs "
-              "with epoll and says so in its log." },
+      .text = "I/O interface of the event loop. auto uses io_uring if the kernel supports it "
+              "(Linux 6.1 or later) and allows it, and epoll otherwise.",
+      .more = "If io_uring is requested but unavailable, the server uses epoll and logs a "
+              "warning." },
     { .name = "maxclients", .kind = &config_int, CONFIG_FIELD(maxclients), .preset = "10000",
       .min = 1, .max = UINT32_MAX, .area = CONFIG_AREA_CLIENTS,
-      .text = "How many clients may be connected at once; more are answered with an error and "
+      .text = "Maximum number of connected clients; further connections get an error and are "
               "closed.",
-      .more = "Each client takes one file descriptor, and so does each link of the cluster bus, "
-              "two for every other node." },
+      .more = "Each client uses one file descriptor. The cluster bus uses two for every other "
+              "node." },
     { .name = "max-new-connections-per-cycle", .kind = &config_int,
       CONFIG_FIELD(max_new_connections_per_cycle), .preset = "10", .min = 1, .max = 1000,
       .area = CONFIG_AREA_CLIENTS,
-      .text = "How many new connections one turn of the loop accepts.",
-      .unused = "the loop accepts what waits within the budget of a turn" },
+      .text = "Maximum number of connections accepted per event loop iteration.",
+      .unused = "each iteration accepts as many connections as its budget allows" },
     { .name = "max-new-tls-connections-per-cycle", .kind = &config_int,
       CONFIG_FIELD(max_new_tls_connections_per_cycle), .preset = "1", .min = 1, .max = 1000,
       .area = CONFIG_AREA_TLS,
-      .text = "How many new TLS connections one turn of the loop accepts.",
-      .unused = "handshakes run on a thread, and hold up nobody" },
+      .text = "Maximum number of TLS connections accepted per event loop iteration.",
+      .unused = "TLS handshakes run in a background thread" },
     { .name = "client-query-buffer-limit", .kind = &config_memory,
       CONFIG_FIELD(client_query_buffer_limit_bytes), .preset = "1073741824", .min = 1048576,
       .max = INT64_MAX, .area = CONFIG_AREA_CLIENTS,
-      .text = "Bytes that one client may have sent without completing a request." },
+      .text = "Maximum bytes buffered for one client's incomplete request." },
     { .name = "client-output-buffer-limit", .kind = &config_output_limit_list,
       CONFIG_FIELD(client_output_buffer_limit),
       .preset = "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60",
       .area = CONFIG_AREA_CLIENTS,
-      .text = "For each class of client (normal, replica, pubsub): bytes of waiting output at "
-              "which it is disconnected at once, and bytes at which it is after that many "
-              "seconds.",
-      .more = "The three numbers are: hard limit, soft limit, seconds. A replica that cannot "
-              "follow, or a subscriber that does not read, would otherwise fill the memory with "
-              "what it has not taken yet. 0 sets no limit. Several classes may stand on one "
-              "line; the class slave is the same as replica.",
+      .text = "Limits on unsent output for each client class (normal, replica, pubsub), written "
+              "as: class, hard limit, soft limit, seconds.",
+      .more = "A client is disconnected when it reaches the hard limit, or stays above the soft "
+              "limit for that many seconds. This keeps a slow replica or subscriber from filling "
+              "the memory. 0 means no limit. One line may hold several classes; slave is an alias "
+              "of replica.",
       .shown = "normal 0 0 0 replica 256mb 64mb 60 pubsub 32mb 8mb 60" },
     { .name = "maxmemory-clients", .kind = &config_memory_or_percent,
       CONFIG_FIELD(maxmemory_clients_bytes), .preset = "0", .max = INT64_MAX,
       .area = CONFIG_AREA_CLIENTS,
       .text = "Memory that all clients together may use before the largest are disconnected: "
-              "bytes, or a percentage of maxmemory; 0 sets no limit." },
+              "bytes, or a percentage of maxmemory; 0 means no limit." },
     { .name = "proto-max-bulk-len", .kind = &config_memory, CONFIG_FIELD(proto_max_bulk_len_bytes),
       .preset = "536870912", .min = 1048576, .max = INT64_MAX, .area = CONFIG_AREA_CLIENTS,
       .text = "Largest single argument that a client may send.",
-      .more = "At least 1mb. It bounds the size of a value, too." },
+      .more = "The minimum is 1mb. It also limits the size of a value." },
     { .name = "rdma-bind", .kind = &config_list, CONFIG_FIELD(rdma_bind), .preset = "",
       .flags = CONFIG_GRAVE, .area = CONFIG_AREA_LISTEN,
       .text = "Addresses of RDMA devices to listen on.",
-      .unused = "there is no RDMA here" },
+      .unused = "RDMA is not supported" },
     { .name = "rdma-port", .kind = &config_int, CONFIG_FIELD(rdma_port), .preset = "0",
       .max = 65535, .flags = CONFIG_GRAVE, .area = CONFIG_AREA_LISTEN,
       .text = "Port of the RDMA listener.",
-      .unused = "there is no RDMA here" },
+      .unused = "RDMA is not supported" },
     { .name = "rdma-rx-size", .kind = &config_int, CONFIG_FIELD(rdma_rx_size_bytes),
       .preset = "1048576", .min = 65536, .max = 16777216, .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_LISTEN,
       .text = "Bytes of the receive buffer of an RDMA connection.",
-      .unused = "there is no RDMA here" },
+      .unused = "RDMA is not supported" },
     { .name = "rdma-completion-vector", .kind = &config_int, CONFIG_FIELD(rdma_completion_vector),
       .preset = "-1", .min = -1, .max = 1024, .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_LISTEN,
-      .text = "Completion vector of RDMA connections; -1 picks one by chance.",
-      .unused = "there is no RDMA here" },
+      .text = "Completion vector of RDMA connections; -1 picks a random one.",
+      .unused = "RDMA is not supported" },
 };
 /* clang-format on */
 

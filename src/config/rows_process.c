@@ -82,34 +82,33 @@ static const struct config_word who_words[] = {
 static const struct config_row rows[] = {
     { .name = "daemonize", .kind = &config_bool, CONFIG_FIELD(daemonize), .preset = "no",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_PROCESS,
-      .text = "Puts the server into the background after its start." },
+      .text = "Runs the server in the background." },
     { .name = "pidfile", .kind = &config_text, CONFIG_FIELD(pidfile), .preset = "",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_PROCESS,
-      .text = "File that holds the number of the process while it runs." },
+      .text = "File that holds the process id while the server runs." },
     { .name = "supervised", .kind = &config_enum, CONFIG_FIELD(supervised), .preset = "no",
       .words = supervised_words, .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_PROCESS,
-      .text = "The service manager that is told when the server is ready; auto asks the "
+      .text = "Service manager to notify when the server is ready; auto detects it from the "
               "environment.",
-      .more = "It keeps the server in the foreground, whatever daemonize says." },
+      .more = "A supervised server stays in the foreground, regardless of daemonize." },
     { .name = "dir", .kind = &config_text, CONFIG_FIELD(dir), .preset = "",
       .check = config_check_dir, .flags = CONFIG_PROTECTED, .area = CONFIG_AREA_DIRECTORY,
-      .text = "The working directory: snapshots, the append log and the cluster's state live "
-              "here.",
-      .more = "The default is the directory in which the server is started. Whoever chooses it "
-              "chooses what is overwritten.",
+      .text = "Working directory, which holds the snapshot, the AOF and cluster-config-file.",
+      .more = "The default is the directory in which the server is started. A client that may "
+              "change it can overwrite other files.",
       .shown = "." },
     { .name = "logfile", .kind = &config_text, CONFIG_FIELD(logfile), .preset = "",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_LOG,
-      .text = "File for the log; empty writes it to standard output." },
+      .text = "Log file; empty logs to standard output." },
     { .name = "loglevel", .kind = &config_enum, CONFIG_FIELD(loglevel), .preset = "notice",
       .words = log_level_words, .area = CONFIG_AREA_LOG,
-      .text = "The least important lines that are logged." },
+      .text = "Lowest severity that is logged." },
     { .name = "log-format", .kind = &config_enum, CONFIG_FIELD(log_format), .preset = "legacy",
       .words = log_format_words, .area = CONFIG_AREA_LOG,
-      .text = "Shape of log lines: Valkey's own, key=value pairs, or JSON." },
+      .text = "Format of log lines: Valkey's (legacy), key=value pairs (logfmt), or JSON." },
     { .name = "log-timestamp-format", .kind = &config_enum, CONFIG_FIELD(log_timestamp_format),
       .preset = "legacy", .words = log_time_words, .area = CONFIG_AREA_LOG,
-      .text = "Shape of the time on log lines." },
+      .text = "Format of timestamps in the log." },
     { .name = "syslog-enabled", .kind = &config_bool, CONFIG_FIELD(syslog_enabled), .preset = "no",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_LOG,
       .text = "Sends the log to the system logger too." },
@@ -122,7 +121,7 @@ static const struct config_row rows[] = {
       .text = "Facility of the system log." },
     { .name = "always-show-logo", .kind = &config_bool, CONFIG_FIELD(always_show_logo),
       .preset = "no", .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_PROCESS,
-      .text = "Prints the logo at start even where nobody watches.",
+      .text = "Prints the logo at startup even if the output is not a terminal.",
       .unused = "there is no logo" },
     { .name = "hide-user-data-from-log", .kind = &config_bool,
       CONFIG_FIELD(hide_user_data_from_log), .preset = "yes", .area = CONFIG_AREA_LOG,
@@ -130,79 +129,80 @@ static const struct config_row rows[] = {
       .unused = "keys and values are never logged" },
     { .name = "crash-log-enabled", .kind = &config_bool, CONFIG_FIELD(crash_log_enabled),
       .preset = "yes", .area = CONFIG_AREA_PROCESS,
-      .text = "Leaves a report in the log when the server crashes." },
+      .text = "Writes a report to the log when the server crashes." },
     { .name = "crash-memcheck-enabled", .kind = &config_bool, CONFIG_FIELD(crash_memcheck_enabled),
       .preset = "yes", .area = CONFIG_AREA_PROCESS,
       .text = "Tests the memory of the machine after a crash.",
       .unused = "memory is not tested" },
     { .name = "set-proc-title", .kind = &config_bool, CONFIG_FIELD(set_proc_title), .preset = "yes",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_PROCESS,
-      .text = "Lets the title of the process show what it serves." },
+      .text = "Sets the process title from proc-title-template." },
     { .name = "proc-title-template", .kind = &config_text, CONFIG_FIELD(proc_title_template),
       .preset = "{title} {listen-addr} {server-mode}", .check = config_check_title,
       .area = CONFIG_AREA_PROCESS,
-      .text = "What the title of the process shows." },
+      .text = "Template of the process title." },
     { .name = "oom-score-adj", .kind = &config_enum, CONFIG_FIELD(oom_score_adj), .preset = "no",
       .words = oom_words, .area = CONFIG_AREA_PROCESS,
-      .text = "Whether the scores below are set, added to the score at start, or set as they "
-              "are, so that the system kills replicas before primaries." },
+      .text = "Whether oom-score-adj-values is applied: added to the initial score (yes, relative) "
+              "or as given (absolute). It makes the kernel's OOM killer prefer replicas to "
+              "primaries." },
     { .name = "oom-score-adj-values", .kind = &config_oom_list, CONFIG_FIELD(oom_score_adj_values),
       .preset = "0 200 800", .min = -2000, .max = 2000, .area = CONFIG_AREA_PROCESS,
-      .text = "Scores for a primary and a replica when memory runs out; the third is not used." },
+      .text = "OOM score adjustments for a primary and for a replica; the third value is not "
+              "used." },
     { .name = "disable-thp", .kind = &config_bool, CONFIG_FIELD(disable_thp), .preset = "yes",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_PROCESS,
-      .text = "Takes no huge pages that the system would give unasked; those that large-pages "
-              "asks for stay.",
-      .more = "The system gives them where /sys/kernel/mm/transparent_hugepage/enabled says "
-              "\"always\": they make memory grow. With both options at "
-              "their defaults this process has huge pages, but only where they pay. A kernel "
-              "before 6.18 cannot tell the two apart; there the system's choice is left as it "
-              "is, which the log says, unless large-pages is no." },
+      .text = "Disables transparent huge pages, except for the memory that large-pages requests "
+              "them for.",
+      .more = "If /sys/kernel/mm/transparent_hugepage/enabled is \"always\", the kernel uses huge "
+              "pages everywhere, which increases memory use. With both options at their defaults, "
+              "only keys get huge pages. Kernels before 6.18 cannot make this distinction: there "
+              "the system setting is left unchanged and the log says so, unless large-pages is "
+              "no." },
     { .name = "large-pages", .kind = &config_bool, CONFIG_FIELD(large_pages), .preset = "yes",
       .flags = CONFIG_IMMUTABLE | CONFIG_OURS, .area = CONFIG_AREA_PROCESS,
-      .text = "Asks the system for huge pages behind the keys, values up to 1 KiB and the table "
-              "that finds them.",
-      .more = "It does so from the third megabyte on: a GET or SET among a million keys then "
-              "costs up to a third less. INFO shows eir_large_page_bytes." },
+      .text = "Requests huge pages for keys, for values up to 1 KiB and for the hash table of the "
+              "keys.",
+      .more = "It applies from the third megabyte on. With a million keys, a GET or SET costs up "
+              "to a third less. INFO shows eir_large_page_bytes." },
     { .name = "server-cpulist", .alias = "server_cpulist", .kind = &config_text,
       CONFIG_FIELD(server_cpulist), .preset = "", .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_PROCESS,
-      .text = "Processors on which the main thread may run.",
-      .unused = "threads run where the system puts them" },
+      .text = "CPUs on which the main thread may run.",
+      .unused = "threads are not pinned to CPUs" },
     { .name = "bio-cpulist", .alias = "bio_cpulist", .kind = &config_text,
       CONFIG_FIELD(bio_cpulist), .preset = "", .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_PROCESS,
-      .text = "Processors on which background threads may run.",
-      .unused = "threads run where the system puts them" },
+      .text = "CPUs on which background threads may run.",
+      .unused = "threads are not pinned to CPUs" },
     { .name = "aof-rewrite-cpulist", .alias = "aof_rewrite_cpulist", .kind = &config_text,
       CONFIG_FIELD(aof_rewrite_cpulist), .preset = "", .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_PROCESS,
-      .text = "Processors on which the thread that rewrites the append log may run.",
-      .unused = "threads run where the system puts them" },
+      .text = "CPUs on which the AOF rewrite thread may run.",
+      .unused = "threads are not pinned to CPUs" },
     { .name = "bgsave-cpulist", .alias = "bgsave_cpulist", .kind = &config_text,
       CONFIG_FIELD(bgsave_cpulist), .preset = "", .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_PROCESS,
-      .text = "Processors on which the thread that writes a snapshot may run.",
-      .unused = "threads run where the system puts them" },
+      .text = "CPUs on which the snapshot thread may run.",
+      .unused = "threads are not pinned to CPUs" },
     { .name = "io-threads", .kind = &config_int, CONFIG_FIELD(io_threads), .preset = "1", .min = 1,
       .max = 256, .area = CONFIG_AREA_PROCESS,
       .text = "Threads that read requests and write replies.",
-      .more = "Start more nodes instead; a cluster makes many processes one store.",
-      .unused = "one thread serves all clients of a process, and more processes scale across "
-                "processors" },
+      .more = "To use more CPUs, run more cluster nodes.",
+      .unused = "one thread serves all clients of a process; run more nodes to use more CPUs" },
     { .name = "prefetch-batch-max-size", .kind = &config_int, CONFIG_FIELD(prefetch_batch_max_size),
       .preset = "16", .max = 128, .area = CONFIG_AREA_PROCESS,
-      .text = "How many keys are fetched into the cache ahead of a batch of commands; 0 or 1 "
-              "switches it off.",
-      .unused = "the size of a batch is fixed yet" },
+      .text = "Number of keys prefetched into the CPU cache for a batch of commands; 0 or 1 "
+              "disables prefetching.",
+      .unused = "the batch size is fixed" },
     { .name = "hz", .kind = &config_int, CONFIG_FIELD(hz), .preset = "10", .max = INT32_MAX,
       .least = 1, .most = 500, .area = CONFIG_AREA_TIMERS,
-      .text = "How often a second the server looks after what is due in the background.",
-      .more = "Values below 1 and above 500 are taken as 1 and 500.",
-      .unused = "background work follows deadlines, not ticks" },
+      .text = "How many times per second background tasks run.",
+      .more = "Values are clamped to the range 1 to 500.",
+      .unused = "background tasks run at their own deadlines" },
     { .name = "shutdown-timeout", .kind = &config_int, CONFIG_FIELD(shutdown_timeout_s),
       .preset = "10", .max = INT32_MAX, .area = CONFIG_AREA_PROCESS,
-      .text = "Seconds for which a shutdown waits for replicas that lag behind." },
+      .text = "Seconds for which a shutdown waits for lagging replicas." },
     { .name = "shutdown-on-sigint", .kind = &config_shutdown_flags,
       CONFIG_FIELD(shutdown_on_sigint), .preset = "default", .words = shutdown_words,
       .area = CONFIG_AREA_PROCESS,
@@ -211,57 +211,56 @@ static const struct config_row rows[] = {
       CONFIG_FIELD(shutdown_on_sigterm), .preset = "default", .words = shutdown_words,
       .area = CONFIG_AREA_PROCESS,
       .text = "What SIGTERM does: save, nosave, now, force, safe, failover, or default.",
-      .more = "Words may be combined, as in \"nosave now\". default saves if there are save "
-              "points; in a cluster a primary first hands over to a replica." },
+      .more = "Flags may be combined, as in \"nosave now\". default saves if there are save "
+              "points; in a cluster, a primary first fails over to a replica." },
     { .name = "ignore-warnings", .kind = &config_text, CONFIG_FIELD(ignore_warnings), .preset = "",
       .area = CONFIG_AREA_PROCESS,
-      .text = "Names of start-up warnings that shall not stop the server.",
+      .text = "Names of startup warnings that should not stop the server.",
       .unused = "no warning stops this server" },
     { .name = "locale-collate", .kind = &config_text, CONFIG_FIELD(locale_collate), .preset = "",
       .check = config_check_locale, .area = CONFIG_AREA_PROCESS,
-      .text = "Locale by whose order SORT ALPHA compares.",
-      .unused = "texts are compared byte by byte" },
+      .text = "Locale whose collation SORT ALPHA uses.",
+      .unused = "strings are compared byte by byte" },
     { .name = "availability-zone", .kind = &config_text, CONFIG_FIELD(availability_zone),
       .preset = "", .check = config_check_zone, .area = CONFIG_AREA_ANNOUNCE,
-      .text = "Name of the zone in which this node runs, told to clients." },
+      .text = "Availability zone of this node, reported to clients." },
     { .name = "requirepass", .kind = &config_any_bytes, CONFIG_FIELD(requirepass), .preset = "",
       .flags = CONFIG_SECRET, .area = CONFIG_AREA_SECURITY,
-      .text = "Password of the default user; empty lets everybody in.",
-      .more = "Clients send it with AUTH or HELLO. It is sent in the clear, and it can be tried "
-              "very fast: make it long. Any byte may be in it; one that is no letter is written "
-              "as \\xHH in \"...\". A line \"user default on >one >other ~* &* +@all\" gives it "
-              "several passwords, which count instead of this one." },
+      .text = "Password of the default user; empty means that no password is needed.",
+      .more = "Clients send it with AUTH or HELLO, in clear text unless they use TLS. Guessing is "
+              "fast, so make it long. It may contain any byte, written as \\xHH inside \"...\". A "
+              "line such as \"user default on >one >other ~* &* +@all\" sets several passwords and "
+              "overrides this option." },
     { .name = "aclfile", .kind = &config_text, CONFIG_FIELD(aclfile), .preset = "",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_SECURITY,
       .text = "File with users and their permissions, for ACL LOAD and ACL SAVE.",
-      .more = "It has a line for each user, such as \"user app on >secret ~app:* +@read\". Without "
-              "it such lines may stand in this file. The default user keeps requirepass unless a "
-              "line names it." },
+      .more = "It has one line per user, such as \"user app on >secret ~app:* +@read\". Without an "
+              "ACL file, such lines can go in this file. requirepass applies to the default user "
+              "unless a line defines that user." },
     { .name = "acl-pubsub-default", .kind = &config_enum, CONFIG_FIELD(acl_pubsub_default),
       .preset = "resetchannels", .words = channel_words, .area = CONFIG_AREA_SECURITY,
       .text = "Channels that new users may use." },
     { .name = "acllog-max-len", .kind = &config_int, CONFIG_FIELD(acllog_max_len), .preset = "128",
       .max = INT64_MAX, .area = CONFIG_AREA_SECURITY,
-      .text = "How many refusals ACL LOG remembers." },
+      .text = "Maximum number of entries in ACL LOG." },
     { .name = "enable-debug-command", .kind = &config_enum, CONFIG_FIELD(enable_debug_command),
       .preset = "no", .words = who_words, .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_SECURITY,
       .text = "Who may use DEBUG: nobody, everybody, or clients on this host." },
     { .name = "enable-module-command", .kind = &config_enum, CONFIG_FIELD(enable_module_command),
       .preset = "no", .words = who_words, .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_SECURITY,
       .text = "Who may use MODULE: nobody, everybody, or clients on this host.",
-      .unused = "there are no modules here" },
+      .unused = "modules are not supported" },
     { .name = "enable-protected-configs", .kind = &config_enum,
       CONFIG_FIELD(enable_protected_configs), .preset = "no", .words = who_words,
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_SECURITY,
       .text = "Who may change protected options at run time: nobody, everybody, or clients on "
               "this host.",
-      .more = "Protected are dir and dbfilename." },
+      .more = "The protected options are dir and dbfilename." },
     { .name = "hash-seed", .kind = &config_text, CONFIG_FIELD(hash_seed), .preset = "",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_SECURITY,
-      .text = "Text from which the seed of the hash tables is made, so that SCAN gives the same "
+      .text = "String from which the hash table seed is derived, so that SCAN returns the same "
               "order on several nodes.",
-      .unused = "the seed is drawn anew at each start, so that nobody can choose keys that "
-                "collide" },
+      .unused = "the seed is random at each start, so that clients cannot choose colliding keys" },
 };
 /* clang-format on */
 

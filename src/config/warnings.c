@@ -7,12 +7,12 @@ static void row_warn(const struct config *config, const struct config_row *row,
 {
     struct buffer message = { 0 };
     bool is_grave = (row->flags & CONFIG_GRAVE) != 0;
-    buffer_append_text(&message, row->name);
+    buffer_printf(&message, "Option %s", row->name);
     if (!(row->flags & CONFIG_SECRET)) {
         buffer_append_byte(&message, ' ');
         config_write(config, row, &message);
     }
-    buffer_printf(&message, " is accepted but means nothing here%s: %s",
+    buffer_printf(&message, " is accepted but has no effect%s: %s",
                   is_grave ? ", do not rely on it" : "", row->unused);
     buffer_append_byte(&message, '\0');
     visit(context, is_grave, message.data);

@@ -219,7 +219,7 @@ static void tell_registers(const ucontext_t *at)
     tell_register(&line, "PSR", at->uc_mcontext.pstate, true);
 #else
     (void)at;
-    line_add(&line, "not known on this kind of machine");
+    line_add(&line, "not available on this architecture");
     line_end(&line);
 #endif
 }
@@ -286,7 +286,9 @@ static void on_crash(int number, siginfo_t *info, void *context)
     const struct crash_watcher *watcher = crash.watcher;
     while (crash.is_reporting && !pthread_equal(pthread_self(), crash.reporter)) pause();
     if (crash.is_reporting) {
-        die_now("\nThe report crashed itself and ends here.\n=== EIR BUG REPORT END. ===\n");
+        die_now("\n"
+                "The crash handler crashed; the report is incomplete.\n"
+                "=== EIR BUG REPORT END. ===\n");
         return;
     }
     crash.signal = number;
@@ -315,7 +317,9 @@ static void on_alarm(int number, siginfo_t *info, void *context)
     (void)number;
     (void)info;
     if (crash.is_reporting) {
-        die_now("\nThe report hangs and ends here.\n=== EIR BUG REPORT END. ===\n");
+        die_now("\n"
+                "The crash handler timed out; the report is incomplete.\n"
+                "=== EIR BUG REPORT END. ===\n");
         return;
     }
     write_text("\n--- WATCHDOG TIMER EXPIRED ---\n");

@@ -56,7 +56,7 @@ static _Noreturn void parent_wait(pid_t child, int pipe_fd)
     bool has_status = ended == child && WIFEXITED(status);
     int code = has_status ? WEXITSTATUS(status) : STATUS_OF_CRASH;
     if (code != 0 && heard.size == 0)
-        buffer_append_text(&heard, "The server ended before it was ready; its log may say why.\n");
+        buffer_append_text(&heard, "The server exited before it was ready. Check its log.\n");
     enum err err = process_write_all(STDERR_FILENO, heard.data, heard.size);
     (void)err; /* there is nobody else to tell */
     _exit(code);

@@ -314,7 +314,7 @@ static enum err open_lock(const char *name, int *fd)
     if (stat(name, &about) < 0) return ERR_PERMISSION;
     if (is_seen_locked(about.st_ino)) return ERR_LOCKED;
     if (unlink(name) < 0) {
-        log_warning("The lock file %s can be neither read nor replaced: remove it", name);
+        log_warning("Failed to read or replace the lock file %s: remove it", name);
         return ERR_PERMISSION;
     }
     log_warning("The lock file %s could not be read, and was replaced", name);

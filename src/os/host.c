@@ -33,7 +33,7 @@ void host_notify(const char *state)
     socklen_t address_size = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + size);
     if (sendto(fd, state, strlen(state), MSG_NOSIGNAL, (const struct sockaddr *)&address,
                address_size) < 0)
-        log_warning("Can't tell systemd: %s", strerror(errno));
+        log_warning("Failed to notify systemd: %s", strerror(errno));
     close(fd);
 }
 

@@ -67,7 +67,7 @@ static bool remove_orphan(int directory, const char *name)
     if (fstatat(directory, name, &about, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(about.st_mode))
         return false;
     if (is_being_written(directory, name) || unlinkat(directory, name, 0) < 0) return false;
-    log_notice("Removed %s (%lld bytes): a save that was killed left it", name,
+    log_notice("Removed %s (%lld bytes), a temporary file left by an interrupted save", name,
                (long long)about.st_size);
     return true;
 }

@@ -85,7 +85,7 @@ static void look_up(struct resolved *answer)
     struct addrinfo *found = NULL;
     int result = getaddrinfo(answer->host, NULL, &hints, &found);
     if (result != 0) {
-        answer->why = result == EAI_SYSTEM ? "the system failed" : gai_strerror(result);
+        answer->why = result == EAI_SYSTEM ? "system error" : gai_strerror(result);
         return;
     }
     answer_fill(answer, found);

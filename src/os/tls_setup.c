@@ -274,7 +274,7 @@ static bool make_connecting(struct tls_setup *setup, const struct tls_options *o
                             struct buffer *why)
 {
     SSL_CTX *context = setup->connecting = openssl.SSL_CTX_new(openssl.TLS_client_method());
-    if (context == NULL) return refuse(why, "Failed to set up", "OpenSSL");
+    if (context == NULL) return refuse(why, "Failed to initialize TLS", "OpenSSL");
     openssl.SSL_CTX_set_verify(context, options->trusts_all ? SSL_VERIFY_NONE : SSL_VERIFY_PEER,
                                NULL);
     bool has_own = is_given(options->client.certificate_file);

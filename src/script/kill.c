@@ -7,7 +7,7 @@
 static void force(struct call *call, struct slices *slices)
 {
     if (slices->forcer_id != 0) {
-        reply_error(call, "ERR The script is being killed already.");
+        reply_error(call, "ERR The script is already being killed.");
     } else if (call_block(call, BLOCK_HOST, TIME_NEVER, NULL)) {
         call->session->blocked.is_muted = call->writer != &call->session->writer;
         slices->forcer_id = call->session->id;

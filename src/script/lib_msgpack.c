@@ -207,7 +207,7 @@ static void push_string(struct unpacker *unpacker, size_t size)
 /* Begins a table. Its room comes with its elements: the number says what somebody claims. */
 static bool push_table(struct unpacker *unpacker, uint32_t count, bool is_array)
 {
-    luaL_checkstack(unpacker->lua, 6, "too many tables in each other");
+    luaL_checkstack(unpacker->lua, 6, "tables are nested too deeply");
     lua_newtable(unpacker->lua);
     if (count == 0) return true;
     if (!is_array && count > UINT32_MAX / 2) luaL_error(unpacker->lua, "Missing bytes in input.");

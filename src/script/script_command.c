@@ -59,17 +59,17 @@ static void script_help(struct call *call)
 {
     static const char *const lines[] = {
         "DEBUG (YES|SYNC|NO) [<engine>]",
-        "    NO is the only mode there is: no debugger.",
+        "    Set the debug mode. Only NO is supported: there is no script debugger.",
         "EXISTS <sha1> [<sha1> ...]",
-        "    Says which of these scripts are in the cache.",
+        "    Return whether each script is in the script cache.",
         "FLUSH [ASYNC|SYNC]",
-        "    Empties the cache of scripts.",
+        "    Empty the script cache.",
         "KILL [FORCE]",
-        "    Ends the script that runs; without FORCE only if it has written nothing.",
+        "    Kill the running script. Without FORCE, only if it has not written anything.",
         "LOAD <script>",
-        "    Puts a script into the cache without running it.",
+        "    Load a script into the cache without running it.",
         "SHOW <sha1>",
-        "    Shows the text of a script in the cache.",
+        "    Return the source of a cached script.",
         NULL,
     };
     reply_help(call, lines);

@@ -73,7 +73,7 @@ bool scripts_load_libraries(struct scripts *scripts, const struct bytes *codes, 
     if (libraries_load(scripts, &request)) return true;
     struct bytes error = bytes_from(buffer_bytes(&scripts->error), strlen("ERR "));
     struct buffer text = { 0 };
-    buffer_append_text(&text, "a function library does not load: ");
+    buffer_append_text(&text, "failed to load a function library: ");
     buffer_append_quoted(&text, bytes_of(error.data, MIN(error.size, capacity)));
     bytes_to_text(bytes_of(text.data, MIN(text.size, capacity - 1)), reason, capacity);
     buffer_fini(&text);

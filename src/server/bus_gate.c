@@ -52,7 +52,7 @@ enum bus_verdict bus_gate_judge(struct server *server, struct connection *connec
     /* Fatal, unexpected_message: RFC 8446, section 6. */
     static const char alert[] = { TLS_ALERT, 3, 3, 0, 2, 2, 10 };
     loop_send_last(server->loop, connection->handle, bytes_of(alert, sizeof(alert)));
-    log_verbose("A link without TLS was refused on the cluster bus");
+    log_verbose("Refused a cluster bus connection without TLS. Set tls-cluster yes on every node");
     return BUS_REFUSED;
 }
 

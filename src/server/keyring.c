@@ -72,10 +72,10 @@ static bool is_acceptable(struct look *look)
         return false;
     }
     static const char *const faults[TLS_FIT_COUNT] = {
-        [TLS_FIT_CA] = "does not fit the CA",
-        [TLS_FIT_SERVER] = "is not for servers (serverAuth)",
-        [TLS_FIT_CLIENT] = ("is not for clients (clientAuth), so other nodes would refuse this one "
-                            "unless tls-client-cert-file names another"),
+        [TLS_FIT_CA] = "is not trusted by the configured CA",
+        [TLS_FIT_SERVER] = "is not valid for servers (serverAuth)",
+        [TLS_FIT_CLIENT] = ("is not valid for clients (clientAuth), so other nodes would refuse "
+                            "this node; set tls-client-cert-file to one that is"),
         [TLS_FIT_SERVER_HANDSHAKE] = "fails a trial handshake as a server",
         [TLS_FIT_CLIENT_HANDSHAKE] = "fails a trial handshake as a client",
     };
@@ -240,7 +240,7 @@ static void take_result(struct keyring *keyring, struct look *look)
     char why[sizeof(keyring->shown.refusal)] = "";
     print_why(look, why, sizeof(why));
     if (why[0] != 0 && strcmp(why, keyring->shown.refusal) != 0)
-        log_warning("Background TLS reload failed, the old certificates stay: %s", why);
+        log_warning("Background TLS reload failed, keeping the old certificates: %s", why);
     memcpy(keyring->shown.refusal, why, sizeof(why));
 }
 

@@ -158,7 +158,8 @@ static void listeners_add_former_bus(struct server *server)
     uint16_t port = node_saved_bus_port(server->node);
     if (port == 0 || port != port_of(node_config(server->node), FOR_FORMER_BUS)) return;
     if (!listeners_add_port(server, port, FOR_FORMER_BUS))
-        log_warning("Going on without the former cluster bus port %u", port);
+        log_warning("Failed to listen on the former cluster bus port %u; continuing without "
+                    "it", port);
 }
 
 /* Those whose options are the same stay open: switching TLS on must refuse no client of the other
@@ -204,8 +205,8 @@ bool listeners_open_http(struct server *server, bool is_start)
     /* The image's preset is the usual port of an exporter, which may run in the same pod. */
     bool is_optional = is_start && !config->names_http_port;
     log_warning("Failed listening on port %d (http), %s", (int)config->http_port,
-                is_optional ? "going on without metrics and probes. Set http-port to a free port, "
-                              "or to 0"
+                is_optional ? "continuing without metrics and probes. Set http-port to a free "
+                              "port, or to 0"
                             : "aborting.");
     pages_destroy(server->pages);
     server->pages = NULL;

@@ -50,7 +50,7 @@ static void answer_ready(struct pages *pages, struct http_answer *answer)
     struct readiness readiness = pages->readiness;
     pthread_mutex_unlock(&pages->mutex);
     if (readiness.is_ready && silent_ms(pages) > SILENCE_MS)
-        readiness = (struct readiness){ .reason = "a command takes long" };
+        readiness = (struct readiness){ .reason = "a long command is running" };
     answer->status = readiness.is_ready ? 200 : 503;
     buffer_append_text(&answer->text, readiness.is_ready ? "ready\n" : "not ready: ");
     if (readiness.reason[0] != 0) buffer_printf(&answer->text, "%s\n", readiness.reason);
@@ -69,12 +69,12 @@ static bool answer_page(void *context, struct bytes path, struct http_answer *an
     } else if (bytes_equal(path, BYTES("/ready"))) {
         answer_ready(pages, answer);
     } else if (bytes_equal(path, BYTES("/"))) {
-        buffer_append_text(&answer->text, "/metrics  figures for Prometheus\n"
+        buffer_append_text(&answer->text, "/metrics  metrics for Prometheus\n"
                                           "/live     200 while the process runs\n"
-                                          "/ready    200 when the node can do its part\n");
+                                          "/ready    200 when the node is ready to serve\n");
     } else {
         answer->status = 404;
-        buffer_append_text(&answer->text, "There are /metrics, /live and /ready.\n");
+        buffer_append_text(&answer->text, "Not found. Try /metrics, /live or /ready.\n");
     }
     return true;
 }

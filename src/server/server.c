@@ -309,7 +309,7 @@ static void report_loop(const struct loop *loop, enum config_loop word)
     if (why[0] == 0)
         log_notice("Event loop: %s", name);
     else if (word == CONFIG_LOOP_URING)
-        log_warning("Event loop: %s, because io_uring is not to be had (%s)", name, why);
+        log_warning("Event loop: %s, because io_uring is unavailable (%s)", name, why);
     else
         log_notice("Event loop: %s (%s)", name, why);
 }
@@ -323,16 +323,16 @@ static void settle_pages(const struct config *config)
     if (!config->large_pages)
         what = "no (as configured)";
     else if (policy == PAGES_NEVER)
-        what = "no (the system has none)";
+        what = "no (not available on this system)";
     else if (!memory_use_large_pages(pages_advise))
-        what = "no (this build leaves every object to the C library)";
+        what = "no (this build uses the C library's allocator)";
     log_notice("Large pages for keys: %s", what);
     if (!config->disable_thp || policy != PAGES_UNASKED) return;
     if (!config->large_pages)
         pages_refuse_all();
     else if (!pages_refuse_unasked())
-        log_notice("disable-thp: this kernel cannot refuse huge pages that nobody asked for and "
-                   "keep those of large-pages; they are left as the system has them");
+        log_notice("Option disable-thp has no effect: this kernel cannot limit transparent huge "
+                   "pages to those that large-pages requests");
 }
 
 /* A connection over the system's limit would hang unanswered: fewer clients are promised then. */

@@ -71,7 +71,9 @@ void worker_queues_submit(struct worker_queues *queues, struct node_job *job)
         return;
     }
     /* A limit on processes must cost neither the data nor their saving. */
-    if (!queues->has_warned) log_warning("No thread can be started: clients wait for the disk");
+    if (!queues->has_warned)
+        log_warning("Failed to start a worker thread: disk I/O will block "
+                    "clients. Check the limits on threads and memory");
     queues->has_warned = true;
     run_and_return(job);
 }

@@ -197,7 +197,7 @@ class Saves(eirtest.TestCase):
         with server.client() as client:
             client.call("BGSAVE")
             wait_until(lambda: client.info("persistence")["rdb_saves"] == "1")
-        self.assertIn("No thread can be started", server.log())
+        self.assertIn("Failed to start a worker thread", server.log())
 
     def test_bgsave_is_cancelled(self):
         server = self.start_server()

@@ -71,7 +71,7 @@ class Files(eirtest.TestCase):
         content, _ = self.saved("lz4")
         flipped = content[:-6] + bytes([content[-6] ^ 1]) + content[-5:]
         for damaged, why in ((flipped, "damaged"), (content[:-1], "ends in the middle"),
-                             (STREAM + content[7:], "another kind")):
+                             (STREAM + content[7:], "unexpected kind")):
             server = self.server_on(damaged)
             self.refuse_to_start(server)
             self.assertIn(why, server.log())
@@ -146,7 +146,7 @@ class Replicas(eirtest.TestCase):
             replica.call("REPLICAOF", "127.0.0.1", listener.getsockname()[1])
             with listener.accept()[0] as link:
                 link.sendall(b"+PONG\r\n" + b"+OK\r\n" * 3 + b"+CONTINUE\r\n" + STREAM + b"x" * 40)
-                wait_until(lambda: "LZ4 compressed are damaged" in replica.log())
+                wait_until(lambda: "corrupt LZ4 data" in replica.log())
         self.assertEqual(replica.call("DBSIZE"), 0)
 
 

@@ -89,7 +89,7 @@ class Scripts(script_stories.Stories):
         with open(os.path.join(server.folder, "dump.rdb"), "r+b") as file:
             file.seek(file.read().index(b"return"))
             file.write(b"))")
-        self.assertIn("a function library does not load", self.refuse_to_start(server))
+        self.assertIn("failed to load a function library", self.refuse_to_start(server))
 
     def test_the_client_runs_a_file(self):
         server = self.start()

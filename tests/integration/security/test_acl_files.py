@@ -8,7 +8,7 @@ from environments import Place, may_unshare
 from machines import Machine, Node, may_make_networks
 
 SAMPLE = pathlib.Path(eirtest.ROOT, "tests/data/released/acl/users.acl")
-OPEN = "the default user is open"
+OPEN = "every local client has full access"
 
 
 def write(server, name, text):

@@ -290,7 +290,7 @@ class Renewal(EncryptedCase):
         for why, identity in (("mismatch", (good[0], ours.identity[1])),
                               ("has expired", ours.issue("old", -100, -10)),
                               ("not yet valid", ours.issue("early", 1000, 2000)),
-                              ("does not fit", self.new_authority("other").identity)):
+                              ("not trusted", self.new_authority("other").identity)):
             self.mount(why, identity)
             wait_until(lambda: why in client.info("tls")["eir_tls_reload_error"])
             self.assertIn(why, server.log())

@@ -96,7 +96,7 @@ class Clusters(ClusterCase):
                                        server_hostname="localhost") as link:
                 link.recv(1)
         self.start_server(cluster_enabled="yes").call("CLUSTER", "MEET", "127.0.0.1", node.port)
-        wait_until(lambda: "A link without TLS was refused" in node.log())
+        wait_until(lambda: "Refused a cluster bus connection without TLS" in node.log())
         self.assertEqual(node.client().cluster_info()["cluster_known_nodes"], "1")
 
     def test_a_slow_handshake_on_the_bus_is_not_abandoned(self):

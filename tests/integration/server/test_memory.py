@@ -184,7 +184,7 @@ class LargePages(eirtest.TestCase):
 
     def test_they_are_asked_for_when_there_are_many_keys_and_given_back(self):
         server = self.start_server()
-        has = system_gives_large_pages() and "the C library)" not in server.log()
+        has = system_gives_large_pages() and "library's allocator)" not in server.log()
         self.assertIn("Large pages for keys: %s" % ("yes" if has else "no"), server.log())
         self.check(server, has)
 

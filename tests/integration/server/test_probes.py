@@ -77,7 +77,7 @@ class Probes(PagesCase):
         os.mkfifo(disk)
         with server.client(timeout=60) as client:
             client.send("SAVE")
-            self.wait_page(server, "/ready", 503, "a command takes long")
+            self.wait_page(server, "/ready", 503, "a long command is running")
             self.assertEqual(ask(server.pages, "/live"), (200, "live\n"))
             with open(disk, "rb") as file:
                 while file.read(65536):

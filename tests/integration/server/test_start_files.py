@@ -105,7 +105,7 @@ class Hidden(Files):
 class Modes(Files):
     def test_what_is_no_server_is_called_by_its_name(self):
         for words, said in ((["{folder}/eir.conf", "--sentinel"], "There is no Sentinel mode"),
-                            (["--check-system"], "no check of the system"),
+                            (["--check-system"], "no system check"),
                             (["{folder}"], "Is a directory")):
             self.assertIn(said, self.refuse_to_start(self.new_server(words=words)))
 

@@ -317,9 +317,9 @@ START_TEST(an_option_that_means_nothing_here_is_warned_about_once_it_is_set)
     config_error_fini(&error);
     config_warnings(config, warn, &warnings);
     buffer_append_byte(&warnings.text, '\0');
-    ck_assert_ptr_nonnull(strstr(warnings.text.data, "rdma-port 7000 is accepted but means "
-                                                     "nothing here, do not rely on it: "));
-    ck_assert_ptr_nonnull(strstr(warnings.text.data, "io-threads 4 is accepted but means"));
+    ck_assert_ptr_nonnull(strstr(warnings.text.data, "rdma-port 7000 is accepted but has "
+                                                     "no effect, do not rely on it: "));
+    ck_assert_ptr_nonnull(strstr(warnings.text.data, "io-threads 4 is accepted but has no effect"));
     ck_assert_ptr_null(strstr(warnings.text.data, "secret"));
     ck_assert_ptr_null(strstr(warnings.text.data, "activedefrag"));
     ck_assert_int_eq(warnings.grave, 1);

@@ -1,5 +1,5 @@
 /* The written reference, valkey.conf, held against the rows: every option that CONFIG GET * shows
- * stands in it with its true default, no other does, and what means nothing here is marked so.
+ * stands in it with its true default, no other does, and what has no effect is marked so.
  *
  * An option's block is a comment, a lone "#", and lines "# name value"; a blank line ends it. */
 #include "config/config.h"
@@ -60,7 +60,7 @@ static void option_line(struct bytes line, bool is_marked)
     ck_assert_msg(!seen[index_of(row)], "%s stands twice", row->name);
     seen[index_of(row)] = true;
     ck_assert_msg(is_marked == (row->unused != NULL), "%s is %s", row->name,
-                  is_marked ? "marked, and honoured" : "not marked, and means nothing");
+                  is_marked ? "marked, and honoured" : "not marked, and has no effect");
     /* The default of dir is where the server starts. */
     if (!bytes_is_word(name, "dir")) expect_default(row, line);
 }
@@ -82,7 +82,7 @@ START_TEST(every_option_is_documented_with_its_true_default)
         ck_assert_uint_le(strlen(line), 100);
         ck_assert_msg(line[0] == '#' || line[0] == '\0', "an active line: %s", line);
         if (line[0] == '\0') is_option = is_marked = false;
-        if (starts_with(line, "# Accepted, but means nothing here: ") ||
+        if (starts_with(line, "# Accepted, but has no effect: ") ||
             starts_with(line, "# Not supported yet: "))
             is_marked = true;
         if (is_option && starts_with(line, "# ") && line[2] != ' ')

@@ -206,7 +206,7 @@ START_TEST(what_clients_do_not_take_evicts_no_key_and_refuses_no_write)
     ck_assert_int_lt(figure(client, "memory", "used_memory_dataset"), 3 * LIST_BYTES);
     wait_ms(1500); /* each client is measured once a second */
     ck_assert_int_gt(figure(client, "memory", "mem_clients_normal"), 40 * LIST_BYTES);
-    ck_assert_ptr_nonnull(strstr(ask(client, "MEMORY DOCTOR\r\n"), "Large buffers of clients"));
+    ck_assert_ptr_nonnull(strstr(ask(client, "MEMORY DOCTOR\r\n"), "Large client buffers"));
 }
 END_TEST
 
@@ -312,7 +312,7 @@ START_TEST(a_hanging_replica_evicts_nothing_and_is_cut_at_its_limit_at_once)
     wait_ms(1000);
     ck_assert_int_ge(figure(client, "memory", "mem_clients_slaves"), 44 * MIB);
     ck_assert_int_lt(figure(client, "memory", "mem_clients_slaves"), 50 * MIB);
-    ck_assert_ptr_nonnull(strstr(ask(client, "MEMORY DOCTOR\r\n"), "Large buffers of replicas"));
+    ck_assert_ptr_nonnull(strstr(ask(client, "MEMORY DOCTOR\r\n"), "Large replica buffers"));
 
     for (int i = 0; i < 6; i++) { /* no time passes */
         send(client, "*3\r\n$3\r\nSET\r\n$1\r\ny\r\n$1048576\r\n");
