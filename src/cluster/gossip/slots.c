@@ -86,6 +86,7 @@ struct claim {
     struct slot_set lost;  /* slots that were mine */
     unsigned lost_count;
     unsigned given_count; /* of those: I was moving them away */
+    unsigned taken_count; /* slots that were my primary's */
     bool may_be_unconfirmed; /* I am a replica, and the claimer may be the target of a transfer */
     struct slot_set granted; /* what it takes from my primary in that case */
     bool took_from_my_shard;
@@ -187,6 +188,7 @@ static void claim_slot(struct cluster *cluster, struct claim *claim, unsigned sl
         slot_set_add(&claim->granted, slot);
     if (owner != NULL && owner == claim->my_shard && !is_in_doubt)
         claim->took_from_my_shard = true;
+    claim->taken_count += owner != NULL && owner == cluster->me->primary;
     claim_settle_move(cluster, claim, slot);
     slot_bind(cluster, slot, claim->claimer);
     cluster_save_later(cluster);
@@ -276,8 +278,10 @@ static void claim_conclude(struct cluster *cluster, const struct claim *claim)
      * stay: a node that was replaced cannot win them any more. To stay would mean to drop the keys
      * of all the others, of which this may be the second copy. */
     bool is_taken_over = claim->lost_count > claim->given_count &&
-                         claim->lost_count >= cluster->me->slot_count &&
-                         !cluster->options.is_classic;
+                         claim->lost_count >= cluster->me->slot_count;
+    /* A replica that stayed would be elected for those slots, with older data than its sibling. */
+    is_taken_over |= claim->taken_count > 0 && claim->taken_count >= claim->my_shard->slot_count;
+    is_taken_over &= !cluster->options.is_classic;
     bool is_replaced = (cluster->transfer.is_in_doubt || is_taken_over) &&
                        peers_share_shard(claim->claimer, cluster->me);
     bool is_last = claim->took_from_my_shard && (claim->my_shard->slot_count == 0 || is_replaced);

@@ -151,10 +151,17 @@ static time_ms bound_until_ms(struct cluster *cluster, unsigned needed)
     return until_ms;
 }
 
-/* A replica that I feed may not have told me yet on the bus. */
+/* A connected replica may not have said so on the bus yet. Nor may the former primary and its
+ * replicas: they can learn of this node from others, and be elected without ever reaching it. */
 bool lease_may_be_succeeded(const struct cluster *cluster)
 {
-    return cluster->me->replica_count > 0 || cluster->facts.replicas_online > 0;
+    if (cluster->me->replica_count > 0 || cluster->facts.replicas_online > 0) return true;
+    PEERS_EACH(cluster, peer)
+    {
+        bool is_member = peer != cluster->me && !(peer->flags & NODE_HANDSHAKE);
+        if (is_member && peers_share_shard(peer, cluster->me)) return true;
+    }
+    return false;
 }
 
 static unsigned promises_needed(const struct cluster *cluster, unsigned voters)

@@ -1,0 +1,141 @@
+/* Failovers and restarts in which the nodes of one shard know different things. Nodes 0 to 2 are
+ * primaries; 3 and 6 are the replicas of node 0. */
+#include "unit/cluster/toy_story.h"
+
+#include "lib/suite.h"
+
+enum { FIRST = 3, SECOND = 6, SLOT_OF_1 = SLOT_COUNT / 2 };
+
+static bool follows(struct toy *toy, int index, int primary)
+{
+    struct node_id id = toy_id(toy, primary);
+    struct cluster_peer_view view = toy_self(toy, index);
+    return node_id_equal(&view.primary_id, &id);
+}
+
+static void set_slot(struct toy *toy, int index, enum set_slot_kind kind, int partner)
+{
+    struct cluster_order order = { .type = ORDER_SET_SLOT,
+                                   .slot = SLOT_OF_1,
+                                   .set_slot = kind,
+                                   .id = toy_id(toy, partner),
+                                   .is_replicated = index >= FIRST };
+    ck_assert_str_eq(toy_do(toy, index, order), "OK");
+}
+
+static void fail_over(struct toy *toy, int index, enum failover_kind kind)
+{
+    struct cluster_order order = { .type = ORDER_FAILOVER, .failover = kind };
+    ck_assert_str_eq(toy_do(toy, index, order), "OK");
+}
+
+START_TEST(reads_need_the_lease_before_the_former_primary_has_become_a_replica)
+{
+    struct toy *toy = toy_settled(6, 3, 1);
+    toy_crash(toy, 0);
+    ck_assert_int_ge(toy_await(toy, FIRST, 0, 1000), 0);
+    /* Node 0 can return, hear of its successor from others, and be elected. */
+    ck_assert(toy_status(toy, FIRST).reads_need_lease);
+    toy_destroy(toy);
+
+    toy = toy_settled(3, 3, 1);
+    ck_assert(!toy_status(toy, 0).reads_need_lease);
+    toy_destroy(toy);
+}
+END_TEST
+
+START_TEST(a_replica_that_alone_knows_of_an_imported_slot_follows_its_elected_sibling)
+{
+    struct toy *toy = toy_settled(9, 3, (uint64_t)_i);
+    for (int i = 0; i < 9; i += 3) set_slot(toy, i, SET_SLOT_IMPORTING, 1);
+    set_slot(toy, 1, SET_SLOT_MIGRATING, 0);
+    toy_set_offset(toy, FIRST, 2000);
+    toy_run(toy, 2000);
+    toy->nodes[0].is_cut = true;
+    set_slot(toy, SECOND, SET_SLOT_NODE, 0);
+    ck_assert_int_ge(toy_await(toy, FIRST, 0, 30000), 0);
+    toy_watch(toy, 10000);
+    ck_assert(follows(toy, SECOND, FIRST));
+    ck_assert(toy_executes(toy, 1, SLOT_OF_1));
+    toy_destroy(toy);
+}
+END_TEST
+
+START_TEST(a_restarted_primary_is_judged_by_the_offset_of_its_files)
+{
+    struct toy *toy = toy_settled(6, 3, 1);
+    toy_set_offset(toy, FIRST, 1100);
+    toy_run(toy, 200);
+    toy_crash(toy, 0);
+    /* It has loaded offset 1000, and deleting expired keys has taken it past its replica. */
+    toy->nodes[0].facts.fork_offset = 1000;
+    toy->nodes[0].facts.offset = 1200;
+    toy_restart(toy, 0);
+    ck_assert_int_ge(toy_await(toy, FIRST, 0, 3000), 0);
+    toy_destroy(toy);
+}
+END_TEST
+
+START_TEST(a_restarted_replica_does_not_take_over_while_another_one_is_absent)
+{
+    struct toy *toy = toy_settled(9, 3, 1);
+    toy_set_offset(toy, SECOND, 1100);
+    toy_run(toy, 2000);
+    toy->nodes[SECOND].is_cut = true;
+    toy_crash(toy, FIRST);
+    toy_crash(toy, 0);
+    toy->nodes[FIRST].facts.link_is_up = false;
+    toy->nodes[FIRST].facts.link_active_ms = 0;
+    toy->nodes[0].facts = (struct cluster_facts){ 0 };
+    toy_restart(toy, 0);
+    toy_restart(toy, FIRST);
+    ck_assert_int_eq(toy_await(toy, FIRST, 0, 10000), -1);
+    toy->nodes[SECOND].is_cut = false;
+    ck_assert_int_ge(toy_await(toy, SECOND, 0, 30000), 0);
+    toy_destroy(toy);
+}
+END_TEST
+
+START_TEST(a_primary_that_is_elected_again_after_a_forced_failover_gets_its_lease_at_once)
+{
+    struct toy *toy = toy_settled(6, 3, 1);
+    fail_over(toy, FIRST, FAILOVER_FORCE);
+    ck_assert_int_ge(toy_await(toy, FIRST, 0, 20000), 0);
+    toy_run(toy, 50);
+    ck_assert(follows(toy, 0, FIRST));
+    toy->nodes[0].facts.link_is_up = true;
+    toy_set_offset(toy, 0, toy->nodes[FIRST].facts.offset);
+    fail_over(toy, 0, FAILOVER_PLAIN);
+    ck_assert_int_ge(toy_await(toy, 0, 0, 300), 0);
+    toy_destroy(toy);
+}
+END_TEST
+
+START_TEST(a_stranger_at_the_address_of_a_member_is_not_met)
+{
+    struct toy *toy = toy_settled(6, 3, (uint64_t)_i);
+    toy_crash(toy, FIRST);
+    toy_run(toy, 40000);
+    buffer_clear(&toy->nodes[FIRST].disk);
+    toy->nodes[FIRST].facts = (struct cluster_facts){ 0 };
+    toy_restart(toy, FIRST);
+    toy_run(toy, 20000);
+    ck_assert_uint_eq(cluster_peer_count(toy->nodes[FIRST].core), 1);
+    ck_assert_uint_eq(cluster_peer_count(toy->nodes[0].core), 6);
+    toy_destroy(toy);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("succession");
+    tcase_add_test(tests, reads_need_the_lease_before_the_former_primary_has_become_a_replica);
+    tcase_add_loop_test(
+        tests, a_replica_that_alone_knows_of_an_imported_slot_follows_its_elected_sibling, 0, 4);
+    tcase_add_test(tests, a_restarted_primary_is_judged_by_the_offset_of_its_files);
+    tcase_add_test(tests, a_restarted_replica_does_not_take_over_while_another_one_is_absent);
+    tcase_add_test(tests,
+                   a_primary_that_is_elected_again_after_a_forced_failover_gets_its_lease_at_once);
+    tcase_add_loop_test(tests, a_stranger_at_the_address_of_a_member_is_not_met, 0, 3);
+    return suite_run("succession", tests);
+}
