@@ -182,10 +182,10 @@ enum err node_create(const struct node_options *options, struct node_clock clock
     node->bus->next_inbound = 2;
     prng_init(&node->prng, options->seed);
     prng_hex(&node->prng, node->run_id, sizeof(node->run_id));
-    list_init(&node->clients.waiting);
     list_init(&node->clients.ended);
     node_links_init(node);
     turns_init(node);
+    commit_create(node);
     snapshot_jobs_init(node);
     syncs_init(node);
     moves_create(node);
@@ -233,6 +233,7 @@ void node_destroy(struct node *node)
     permit_fini(node);
     scripts_destroy(node->scripts);
     engine_destroy(node->engine);
+    commit_destroy(node);
     memory_free(node->rows_alone);
     keyspace_destroy(node->keyspace);
     memory_free(node->clients.batch);
@@ -426,6 +427,7 @@ void node_turn(struct node *node, struct node_clock clock, const struct node_inp
     if (node_keyspace_is_consistent(node)) work_on_data(node);
     clients_propagate(node);
     while (engine_run_last(node->engine)) clients_propagate(node);
+    commit_turn(node);
     moves_turn(node);
     long_script_after_turn(node);
     old_release_turn(node);
@@ -443,7 +445,6 @@ void node_turn(struct node *node, struct node_clock clock, const struct node_inp
     snapshots_turn(node);
     snapshot_jobs_turn(node);
     repl_perform(node);
-    if (node->withheld.count > 0) clients_settle_withheld(node);
     clients_take_ready(node);
     repl_perform(node);
     node_links_flush(node);
@@ -458,13 +459,13 @@ void node_before_send(struct node *node, struct node_clock clock, struct node_ef
     if (permit_has_lease(permit, clock.now_ms)) return;
     /* The lease ran out during the turn: whoever wrote in it must not hear yet that it is done. */
     node->effects = effects;
-    clients_withhold(node);
+    commit_defer_for_lease(node);
     node->effects = NULL;
 }
 
 static bool is_resting(const struct node *node)
 {
-    if (!node->has_begun || node->is_stopping || node->withheld.count > 0) return false;
+    if (!node->has_begun || node->is_stopping || commit_deferred_count(node) > 0) return false;
     return node->clock.now_ms - node->client_heard_ms >= CRON_REST_AFTER_MS;
 }
 
@@ -499,7 +500,7 @@ bool node_is_busy(const struct node *node)
 const struct output *node_output(const struct node *node, connection_number connection)
 {
     const struct link *link = node_link_find(node, connection);
-    if (link == NULL || (link->holds != 0 && clients_sendable(node, link) == 0)) return NULL;
+    if (link == NULL || (link->deferred_for != 0 && commit_sendable(node, link) == 0)) return NULL;
     if (link->session != NULL && link->session->is_suspended) return NULL;
     return link->session != NULL ? &link->session->output : &link->output;
 }
@@ -507,7 +508,7 @@ const struct output *node_output(const struct node *node, connection_number conn
 size_t node_sendable(const struct node *node, connection_number connection)
 {
     const struct link *link = node_link_find(node, connection);
-    return link != NULL && link->holds != 0 ? clients_sendable(node, link) : SIZE_MAX;
+    return link != NULL && link->deferred_for != 0 ? commit_sendable(node, link) : SIZE_MAX;
 }
 
 void node_sent(struct node *node, connection_number connection, size_t count)

@@ -18,6 +18,7 @@
 #include "base/memory.h"
 #include "node/aof/aof.h"
 #include "node/bus/nodes_conf.h"
+#include "node/core/commit.h"
 #include "node/core/effects.h"
 #include "node/core/long_script.h"
 #include "node/core/permit.h"
@@ -67,7 +68,7 @@ static void hold_writes(struct node *node)
 {
     if (node->stop->holds_writes || node->stop->is_unsaved || node_is_replica(node)) return;
     node->stop->offset = backlog_lineage(node->backlog)->offset;
-    primary_ask_acks(node->primary);
+    commit_request_acks(node);
     feed_flush(node);
     node->stop->holds_writes = true;
     permit_pause_refresh(node);
@@ -153,7 +154,7 @@ static void look_at_replica(void *context, const struct follower_view *view)
 {
     struct catching_up *replicas = context;
     if (view->state == FOLLOWER_LEAVING) return;
-    bool is_in_sync = view->state == FOLLOWER_ONLINE && view->offset >= replicas->offset;
+    bool is_in_sync = commit_replica_has(view, replicas->offset);
     replicas->count++;
     replicas->in_sync += is_in_sync;
     if (is_in_sync || !replicas->is_logged) return;

@@ -96,6 +96,10 @@ CALLS = {
     "chdir getcwd umask nice pthread_create fopen freopen fdopen popen system tmpfile":
         SYSTEM_DOOR,
     "printf vprintf puts putchar fputs fprintf vfprintf perror fwrite": PRINTERS,
+    # One module decides whether a write is safe.
+    "primary_count_acked primary_count_durable primary_ask_acks replica_set_durable "
+    "engine_writes_are_safe engine_safe_write engine_track_uncommitted session_fail_uncommitted":
+        ["src/node/core/commit.c", "src/repl/", "src/engine/wait/"],
 }
 CALL_EXCEPTIONS = {
     # The process ends here in any case, and nothing below may be needed for it.

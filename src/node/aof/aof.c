@@ -16,7 +16,6 @@
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
 #include "repl/primary.h"
-#include "repl/replica.h"
 
 /* Between two jobs that nobody waits for, as on a replica. Waking a thread and being woken by it
  * costs as much as a whole turn. */
@@ -43,7 +42,6 @@ void aof_init(struct node *node)
     aof->status = aof_writer_status(aof->writer);
     list_init(&aof->deferred);
     aof->out_oldest_ms = TIME_NEVER;
-    aof->safe_offset = -1;
     aof->rewrite.last_duration_ms = -1;
 }
 
@@ -65,7 +63,7 @@ enum err aof_resume(struct node *node, struct aof_loaded *found)
         log_warning("Can't open the append-only file: %s", err_text(err));
         return err;
     }
-    aof->state = AOF_ON;
+    aof_set_state(node, AOF_ON);
     aof->is_relied_on = true;
     aof_feed_start(node);
     aof_writer_end_rewrite(aof->writer, !node->config->aof_disable_auto_gc);
@@ -90,7 +88,7 @@ enum err aof_begin(struct node *node, struct file *lock)
         log_warning("Can't open or create the append-only dir: %s", why);
         return err;
     }
-    aof->state = AOF_NEEDS_BASE;
+    aof_set_state(node, AOF_NEEDS_BASE);
     aof->is_relied_on = true;
     if (node_has_keys(node) && memory_used() > node->memory_at_start + FOREGROUND_MAX) {
         log_notice("Creating the AOF from the loaded data: writers wait for it");
@@ -113,34 +111,19 @@ static uint64_t written_writes(const struct node *node)
     return has_all || aof->state == AOF_OFF ? aof->fed_writes : aof->status.written_writes;
 }
 
-static void release_replies(struct node *node)
-{
-    struct aof *aof = node->aof;
-    if (aof->policy == CONFIG_FSYNC_ALWAYS)
-        aof->sync_writes = engine_last_write(node->engine, false);
-    engine_writes_are_safe(node->engine, aof->status.safe_writes);
-    if (engine_safe_write(node->engine) >= aof->sync_writes)
-        engine_writes_are_safe(node->engine, written_writes(node));
-}
-
 /* At the end of a turn, when the batch has all that was written. */
-static void tell_safe(struct node *node)
+static void report_progress(struct node *node)
 {
-    struct aof *aof = node->aof;
-    int64_t offset = aof->state == AOF_ON ? MAX(aof->status.safe_offset, aof->safe_offset) : -1;
-    bool is_news = false;
-    if (aof_is_all_safe(node)) {
-        offset = aof->feed.cursor.offset;
-        is_news = aof->feed.private_offset >= 0;
-        aof->feed.private_offset = -1;
-        aof->wants_sync = false;
-        engine_writes_are_safe(node->engine, aof->fed_writes);
+    const struct aof *aof = node->aof;
+    struct aof_progress progress = { .synced_offset = aof->status.safe_offset,
+                                     .synced_write = aof->status.safe_writes,
+                                     .written_write = written_writes(node),
+                                     .is_all_synced = aof_is_all_safe(node) };
+    if (progress.is_all_synced) {
+        progress.synced_offset = aof->feed.cursor.offset;
+        progress.synced_write = MAX(progress.synced_write, aof->fed_writes);
     }
-    release_replies(node);
-    if (offset == aof->safe_offset && !is_news) return;
-    aof->safe_offset = offset;
-    replica_set_durable(node->replica, offset);
-    clients_check_wait(node);
+    commit_on_aof_progress(node, &progress);
 }
 
 static bool must_writers_wait(const struct node *node)
@@ -153,13 +136,11 @@ static bool must_writers_wait(const struct node *node)
 }
 
 /* The readers of a replica do not suffer from its disk: the primary has what they read. */
-static enum uncommitted_tracking replies_to_hold(const struct node *node)
+static bool must_replies_wait(const struct node *node)
 {
     const struct aof *aof = node->aof;
-    if (!aof->is_relied_on) return UNCOMMITTED_NOTHING;
-    if (node_is_replica(node) && (aof->state != AOF_ON || aof->trouble != NULL))
-        return UNCOMMITTED_NOTHING;
-    return aof->policy == CONFIG_FSYNC_ALWAYS ? UNCOMMITTED_READS_AND_WRITES : UNCOMMITTED_WRITES;
+    if (!aof->is_relied_on) return false;
+    return !node_is_replica(node) || (aof->state == AOF_ON && aof->trouble == NULL);
 }
 
 void aof_before_clients(struct node *node)
@@ -169,10 +150,7 @@ void aof_before_clients(struct node *node)
     bool is_suspended = node->config->no_appendfsync_on_rewrite && snapshots_use_disk(node);
     aof->policy = is_suspended ? CONFIG_FSYNC_NO : node->config->appendfsync;
     aof_look_for_trouble(node);
-    engine_track_uncommitted(node->engine, replies_to_hold(node));
-    /* Those who wait were promised the disk, whatever has changed since. */
-    if (aof->policy != CONFIG_FSYNC_ALWAYS && engine_safe_write(node->engine) < aof->sync_writes)
-        aof->wants_sync = true;
+    commit_on_aof_policy(node, aof->policy, must_replies_wait(node));
     bool waits = must_writers_wait(node);
     if (waits == permit->writers_wait) return;
     aof->waits += waits;
@@ -189,7 +167,7 @@ static time_ms sync_due_ms(const struct node *node)
     if (aof->is_syncing) return TIME_NEVER;
     if (!aof->status.is_unsynced && aof->feed.batch->size == 0) return TIME_NEVER;
     enum config_fsync policy = aof->policy;
-    if (aof->wants_sync || policy == CONFIG_FSYNC_ALWAYS) return 0;
+    if (commit_is_sync_requested(node) || policy == CONFIG_FSYNC_ALWAYS) return 0;
     if (policy == CONFIG_FSYNC_NO) return TIME_NEVER;
     if (aof_queued(node) >= (uint64_t)node->config->aof_queue_limit_bytes / QUEUE_SHARE_SYNCED)
         return 0;
@@ -214,7 +192,8 @@ time_ms aof_deadline(const struct node *node)
         group_commit_waits(&aof->gather, node->options.ticks(), aof->fed_writes))
         return node->clock.now_ms + 1;
     if (aof->policy != CONFIG_FSYNC_ALWAYS && aof->feed.batch->size > 0 &&
-        aof->fed_writes > MAX(engine_safe_write(node->engine), aof->status.written_writes))
+        aof->fed_writes > aof->status.written_writes &&
+        !commit_is_write_released(node, aof->fed_writes))
         return 0; /* a reply waits */
     time_ms due_ms = MIN(sync_due_ms(node), line_due_ms(node));
     if (aof->feed.batch->size > 0 || aof->saves_told != node->snapshots->saves)
@@ -230,7 +209,7 @@ static void hand_over(struct node *node)
     time_ms now_ms = node->clock.now_ms;
     bool tells = line_due_ms(node) <= now_ms;
     bool syncs = sync_due_ms(node) <= now_ms && aof->policy != CONFIG_FSYNC_ALWAYS;
-    if (!aof->is_syncing) aof->wants_sync = false;
+    if (!aof->is_syncing) commit_on_aof_sync_started(node);
     /* There all writers wait for the sync anyway. */
     bool is_one_job = aof->policy == CONFIG_FSYNC_ALWAYS || aof->status.err;
     struct aof_order *order = is_one_job ? aof_order(node, syncs) : aof_order_append(node, syncs);
@@ -273,14 +252,13 @@ static void follow_option(struct node *node)
     aof->rewrite.next_ms = 0;
     aof->rewrite.is_asked_for = false;
     if (node->config->appendonly) {
-        aof->state = AOF_NEEDS_BASE;
+        aof_set_state(node, AOF_NEEDS_BASE);
         aof_rewrite_switch_on(node);
         return;
     }
     aof_stop_recording(node);
-    aof->state = AOF_OFF;
+    aof_set_state(node, AOF_OFF);
     aof->is_relied_on = false;
-    clients_check_wait(node);
     bool is_idle = aof->rewrite.state == REWRITE_IDLE;
     struct aof_order *last = is_idle ? aof_order_close(node) : aof_order(node, false);
     last->then = then_switched_off;
@@ -313,7 +291,7 @@ void aof_turn(struct node *node)
     if (aof_is_stalled(node)) options_log_switched(node, aof->state == AOF_OFF);
     aof_rewrite_turn(node);
     if (aof_deadline(node) <= node->clock.now_ms) hand_over(node);
-    tell_safe(node);
+    report_progress(node);
 }
 
 /* ---- the end ------------------------------------------------------------------------------ */
@@ -347,7 +325,7 @@ enum aof_flushing aof_flush(struct node *node)
     if (aof_is_all_safe(node)) return AOF_FLUSHED;
     bool has_no_base = aof->state == AOF_NEEDS_BASE && aof->rewrite.last_err;
     if (aof->status.err || has_no_base || aof_is_stalled(node)) return AOF_FLUSH_FAILED;
-    aof->wants_sync = true;
+    commit_request_sync(node);
     return AOF_FLUSHING;
 }
 

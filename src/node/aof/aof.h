@@ -10,18 +10,8 @@
 #include "node/aof/feed.h"
 #include "node/aof/group_commit.h"
 #include "node/aof/move.h"
+#include "node/core/commit.h"
 #include "persist/aof/writer.h"
-
-struct uncommitted_reply;
-
-/* How long anybody waits for the disk. */
-#define AOF_PATIENCE_MS 10000
-
-enum aof_state {
-    AOF_OFF,
-    AOF_NEEDS_BASE, /* on, but no log on the disk leads to the data at hand */
-    AOF_ON,
-};
 
 enum rewrite_state {
     REWRITE_IDLE,
@@ -50,7 +40,7 @@ struct aof_rewrite {
 };
 
 struct aof {
-    enum aof_state state;
+    enum aof_state state; /* changed by aof_set_state only */
     enum aof_move move;
     enum config_fsync policy;  /* `appendfsync` as it counts right now */
     bool has_finished;         /* the process is about to end */
@@ -61,8 +51,6 @@ struct aof {
     struct aof_rewrite rewrite;
     uint64_t
         fed_writes; /* engine/wait/uncommitted.h: the stream or the batch has all up to this one */
-    uint64_t void_writes; /* those up to this one went with data that were replaced */
-    uint64_t sync_writes; /* those up to this one were made under `always` */
 
     /* Jobs that are out. */
     unsigned jobs;
@@ -79,9 +67,7 @@ struct aof {
     time_ms handed_ms;        /* the last job */
     time_ms sync_began_ms;
     time_ms sync_took_ms;
-    bool wants_sync;     /* at once: somebody waits */
     uint64_t saves_told; /* snapshots that a sync line has followed */
-    int64_t safe_offset; /* -1: none */
     bool is_checking_files;
     time_ms files_known_until_ms; /* aof_check_files */
 
@@ -110,17 +96,11 @@ time_ms aof_deadline(const struct node *node);
 /* The data are about to change by something that is no record: a full sync, DEBUG RELOAD. */
 void aof_data_replaced(struct node *node);
 
-/* Is a write that ended at this offset of the stream on the disk? */
-bool aof_is_safe(const struct node *node, int64_t offset);
-/* Somebody waits for that: the sync of this second is made now. */
-void aof_hurry(struct node *node);
 /* Of the records that wait in memory for the disk. */
 uint64_t aof_queued(const struct node *node);
 uint64_t aof_unwritten(const struct node *node);
 time_ms aof_oldest_age_ms(const struct node *node);
-/* It waits no longer. */
-bool aof_is_overdue(const struct node *node, const struct uncommitted_reply *reply);
-/* How often AOF_PATIENCE_MS has passed since writes are refused. */
+/* How often AOF_TIMEOUT_MS has passed since writes are refused. */
 unsigned aof_alarms(const struct node *node);
 
 /* Before a stop: were the files removed or replaced? Then they are rewritten. False: ask again. */

@@ -13,8 +13,8 @@ void aof_feed_start(struct node *node)
     backlog_start(node->backlog);
     backlog_set_logged(node->backlog, true);
     const struct lineage *lineage = backlog_lineage(node->backlog);
-    *feed = (struct aof_feed){ .batch = aof_batch_create(lineage->offset, lineage->db),
-                               .private_offset = -1 };
+    *feed = (struct aof_feed){ .batch = aof_batch_create(lineage->offset, lineage->db) };
+    commit_on_aof_local_record(node, -1);
     backlog_cursor_set(node->backlog, &feed->cursor, lineage->offset);
 }
 
@@ -90,7 +90,7 @@ static void add_private(struct node *node, const struct propagation *element)
     aof_batch_copy(feed->batch, buffer_bytes(&record));
     buffer_fini(&record);
     feed->is_out_of_step = true;
-    feed->private_offset = lineage->offset;
+    commit_on_aof_local_record(node, lineage->offset);
 }
 
 void aof_feed_element(struct node *node, const struct propagation *element)

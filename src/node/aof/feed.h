@@ -20,7 +20,6 @@ struct aof_feed {
     bool is_out_of_step;     /* counting the bytes of the batch does not give the offset */
     bool has_open_multi;     /* behind the last element that was propagated */
     bool ends_inside_multi;  /* the batch does: no mark may follow */
-    int64_t private_offset;  /* where the stream stood at the last record that it lacks; -1: none */
 };
 
 /* From here on. */

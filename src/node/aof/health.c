@@ -1,7 +1,6 @@
 /* How far the disk is behind, and whether it fails: read off the writer's last status and the jobs
  * that are out. Trouble is a state, not an event, so it ends by itself when the disk is well. */
 #include "base/log.h"
-#include "engine/wait/uncommitted.h"
 #include "node/aof/jobs.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
@@ -35,19 +34,6 @@ bool aof_is_all_safe(const struct node *node)
            aof_queued(node) == 0;
 }
 
-bool aof_is_safe(const struct node *node, int64_t offset)
-{
-    const struct aof *aof = node->aof;
-    /* A record that the stream lacks does not move the offset. */
-    bool is_in_doubt = offset == aof->safe_offset && offset <= aof->feed.private_offset;
-    return aof->state == AOF_ON && offset <= aof->safe_offset && !is_in_doubt;
-}
-
-void aof_hurry(struct node *node)
-{
-    if (node->aof->policy != CONFIG_FSYNC_NO) node->aof->wants_sync = true;
-}
-
 /* ---- trouble ------------------------------------------------------------------------------ */
 
 /* Since when the disk owes an answer; appends that succeed say nothing of a sync that hangs. */
@@ -59,7 +45,7 @@ static time_ms waits_since_ms(const struct aof *aof)
 
 bool aof_is_stalled(const struct node *node)
 {
-    return waits_since_ms(node->aof) <= node->clock.now_ms - AOF_PATIENCE_MS;
+    return waits_since_ms(node->aof) <= node->clock.now_ms - AOF_TIMEOUT_MS;
 }
 
 /* In the system's words where Valkey has them. */
@@ -105,21 +91,13 @@ void aof_look_for_trouble(struct node *node)
         aof->trouble_since_ms = aof_is_stalled(node) ? waits_since_ms(aof) : node->clock.now_ms;
     aof->trouble = trouble;
     aof->takes_deletions = takes_deletions;
+    bool can_write = trouble == NULL || takes_deletions;
+    commit_on_aof_failure(node, can_write ? TIME_NEVER : aof->trouble_since_ms);
     node->permit_is_stale = true;
 }
 
 unsigned aof_alarms(const struct node *node)
 {
     if (node->aof->trouble == NULL) return 0;
-    return (unsigned)((node->clock.now_ms - node->aof->trouble_since_ms) / AOF_PATIENCE_MS);
-}
-
-bool aof_is_overdue(const struct node *node, const struct uncommitted_reply *reply)
-{
-    const struct aof *aof = node->aof;
-    if (reply->write <= aof->void_writes) return true;
-    /* Who comes when the disk has been out of order for that long is told at once. */
-    bool is_out_of_order = aof->trouble != NULL && !aof->takes_deletions;
-    if (is_out_of_order && reply->since_ms - aof->trouble_since_ms >= AOF_PATIENCE_MS) return true;
-    return node->clock.now_ms - reply->since_ms >= AOF_PATIENCE_MS;
+    return (unsigned)((node->clock.now_ms - node->aof->trouble_since_ms) / AOF_TIMEOUT_MS);
 }

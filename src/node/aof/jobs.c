@@ -6,10 +6,14 @@
 #include "node/aof/jobs.h"
 
 #include "base/log.h"
-#include "engine/wait/uncommitted.h"
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
-#include "repl/replica.h"
+
+void aof_set_state(struct node *node, enum aof_state state)
+{
+    node->aof->state = state;
+    commit_on_aof_state(node, state);
+}
 
 static void order_run(struct node_job *job)
 {
@@ -201,7 +205,7 @@ static void then_stopped(struct node *node, struct aof_order *order)
 void aof_stop_recording(struct node *node)
 {
     struct aof *aof = node->aof;
-    if (aof->state == AOF_ON) aof->state = AOF_NEEDS_BASE;
+    if (aof->state == AOF_ON) aof_set_state(node, AOF_NEEDS_BASE);
     if (aof->feed.batch == NULL) return;
     aof->run++;
     struct aof_order *order = aof_order(node, true);
@@ -236,11 +240,9 @@ void aof_data_replaced(struct node *node)
 {
     struct aof *aof = node->aof;
     if (aof->state == AOF_OFF) return;
-    aof->void_writes = engine_last_write(node->engine, false);
     aof_rewrite_cancel(node);
     aof_stop_recording(node);
     aof->rewrite.next_ms = 0;
     aof->rewrite.last_err = ERR_NONE;
-    aof->safe_offset = -1;
-    replica_set_durable(node->replica, -1); /* before the first ACK in another stream */
+    commit_on_data_replaced(node);
 }

@@ -31,6 +31,7 @@ struct aof_order {
     char why[AOF_REASON_SIZE];
 };
 
+void aof_set_state(struct node *node, enum aof_state state);
 /* It runs after the turn, and after a background sync: until then the caller may fill in more. */
 struct aof_order *aof_order(struct node *node, bool syncs);
 /* One that only appends, and so need not wait for a background sync. No job may be out. */
@@ -47,7 +48,7 @@ void aof_rewrite_cancel(struct node *node);
 /* ---- health.c ---- */
 
 bool aof_is_all_safe(const struct node *node);
-/* A job has not got on for AOF_PATIENCE_MS. */
+/* A job has not got on for AOF_TIMEOUT_MS. */
 bool aof_is_stalled(const struct node *node);
 void aof_look_for_trouble(struct node *node);
 

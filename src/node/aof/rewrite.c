@@ -202,7 +202,7 @@ static void then_committed(struct node *node, struct aof_order *order)
     aof->rewrite.next_ms = 0;
     aof->rewrite.size_after = order->status.size;
     if (aof->state != AOF_NEEDS_BASE) return;
-    aof->state = AOF_ON;
+    aof_set_state(node, AOF_ON);
     aof->is_relied_on = true;
 }
 
@@ -404,7 +404,7 @@ enum err aof_rewrite_now(struct node *node)
         return err;
     }
     aof_writer_flush(aof->writer, &flush);
-    aof->state = AOF_ON;
+    aof_set_state(node, AOF_ON);
     aof->status = aof_writer_status(aof->writer);
     aof->rewrite.size_after = aof->status.size;
     return ERR_NONE;

@@ -14,6 +14,7 @@
 #include "node/bus/heartbeat_links.h"
 #include "node/bus/nodes_conf.h"
 #include "node/bus/secret.h"
+#include "node/core/commit.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
 #include "node/core/long_script.h"
@@ -158,7 +159,7 @@ static void bus_perform_one(struct node *node, const struct cluster_effect *effe
     case CLUSTER_RESPOND: bus_hand_to_responder(node, effect); break;
     case CLUSTER_RESOLVE: bus_resolve(node, effect); break;
     case CLUSTER_FOLLOW:
-        node->withheld_are_lost = true;
+        commit_on_slots_lost(node);
         if (!node_is_replica(node)) long_script_undo(node, SCRIPT_ROLE_TEXT);
         follow_node(node, &effect->node, &effect->address);
         break;
@@ -168,7 +169,7 @@ static void bus_perform_one(struct node *node, const struct cluster_effect *effe
         replica_drain(node->replica, node->clock.now_ms, node->repl_effects);
         break;
     case CLUSTER_DROP_KEYS:
-        node->withheld_are_lost = true;
+        commit_on_slots_lost(node);
         if (effect->may_wait)
             bus_drop_later(node, effect->slots);
         else if (node_keyspace_is_consistent(node))

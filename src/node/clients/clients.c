@@ -5,12 +5,12 @@
 #include "base/memory.h"
 #include "cluster/view.h"
 #include "engine/acl/acl.h"
-#include "engine/wait/uncommitted.h"
 #include "node/aof/aof.h"
 #include "node/bus/bus.h"
 #include "node/clients/client_memory.h"
 #include "node/clients/limits.h"
 #include "node/clients/stalled.h"
+#include "node/core/commit.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
 #include "node/core/stream.h"
@@ -256,9 +256,7 @@ static void take_ready(struct node *node, bool is_bounded)
         if (link == NULL) continue; /* a session without a connection */
         if (is_bounded && link->kind == CONNECTION_CLIENT) client_memory_measure(node, link);
         if (session->fault != FAULT_NONE) limits_tell_fault(node, session);
-        if (session->uncommitted != NULL &&
-            session_first_uncommitted(node->engine, session) != NULL)
-            node_link_hold_back(node, link, HOLD_DISK);
+        if (session->uncommitted != NULL) commit_defer_for_aof(node, link);
         bool closes_now = session->close == SESSION_CLOSES_NOW ||
                           (session->close == SESSION_CLOSES_FLUSHED && link->is_gone);
         if (link->kind == CONNECTION_PRIMARY)
@@ -275,50 +273,10 @@ static void take_ready(struct node *node, bool is_bounded)
 void clients_take_ready(struct node *node)
 {
     bool is_bounded = client_memory_limit(node) > 0;
+    commit_release_replies(node, clients_close);
     waiting_check(node);
     engine_settle(node->engine);
     close_ended(node);
     take_ready(node, is_bounded);
     if (is_bounded && client_memory_evict(node)) take_ready(node, is_bounded);
-}
-
-/* ---- WAIT -------------------------------------------------------------------------------- */
-
-static unsigned wait_count(const struct node *node, const struct session *session)
-{
-    int64_t offset = (int64_t)session->blocked.offset;
-    bool is_durable = session->blocked.wanted_local >= 0; /* WAITAOF */
-    return is_durable ? primary_count_durable(node->primary, offset)
-                      : primary_count_acked(node->primary, offset);
-}
-
-void clients_answer_wait(struct node *node, struct session *session)
-{
-    unsigned count = wait_count(node, session);
-    if (session->blocked.wanted_local >= 0) {
-        resp_array(&session->writer, 2);
-        resp_integer(&session->writer, aof_is_safe(node, (int64_t)session->blocked.offset));
-    }
-    resp_integer(&session->writer, count);
-    session_has_output(node->engine, session);
-}
-
-void clients_check_wait(struct node *node)
-{
-    LIST_EACH(&node->clients.waiting, struct session, session, blocked.link)
-    {
-        bool needs_log = session->blocked.wanted_local > 0;
-        bool is_in_vain = needs_log && node->aof->state == AOF_OFF;
-        bool is_done = (int64_t)wait_count(node, session) >= session->blocked.wanted &&
-                       (!needs_log || aof_is_safe(node, (int64_t)session->blocked.offset));
-        if (!is_done && !is_in_vain) continue;
-        list_remove(&session->blocked.link);
-        if (is_in_vain) {
-            resp_error(&session->writer, WAITAOF_WITHOUT_LOG);
-            session_has_output(node->engine, session);
-        } else {
-            clients_answer_wait(node, session);
-        }
-        session_unblock(node->engine, session);
-    }
 }

@@ -14,8 +14,7 @@ struct clients {
     struct engine_input *batch; /* owned; the turn's input */
     size_t batch_count;
     size_t batch_capacity;
-    struct list waiting; /* sessions blocked in WAIT */
-    struct list ended;   /* links whose input has ended and whose requests wait; oldest first */
+    struct list ended; /* links whose input has ended and whose requests wait; oldest first */
 };
 
 void clients_fini(struct node *node);
@@ -31,10 +30,5 @@ void clients_turn(struct node *node);
 void clients_propagate(struct node *node); /* what must be replicated, into the backlog */
 bool clients_are_heard(void *host, uint64_t *offset); /* engine_options.is_heard */
 void clients_take_ready(struct node *node);
-void clients_check_wait(struct node *node);
-#define WAITAOF_WITHOUT_LOG                                                                        \
-    "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled."
-/* The reply of WAIT or WAITAOF as things stand now. */
-void clients_answer_wait(struct node *node, struct session *session);
 
 #endif

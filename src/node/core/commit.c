@@ -1,128 +1,501 @@
-/* Replies that are written and must not leave yet.
+/* Commit tracking: the marks that writes reach, and the commands and replies that wait for them.
  *
- * They stay where they are, in the output of their session, with everything that comes behind them,
- * and count as output there. Their connections stand in one list, and each turn asks every
- * condition about each of them. While nobody waits, nothing is looked at but a count and a flag.
+ * A write has two names. Its offset in the replication stream is what replicas acknowledge, but is
+ * known only when the turn's writes are propagated. Replies are written before that, so the engine
+ * also numbers the writes (engine/wait/uncommitted.h). The AOF reports its progress in both.
  *
- * THE LEASE. A write that ran under the lease and took longer than it has happened, but its client
- * must not hear of that while a successor may be at work already. To close the connection would
- * make the client send it again, and run it twice. A new lease proves that nobody has taken over.
- * If the node hears instead that its slots have another owner, the write may be lost with them, and
- * the connection ends without a word.
+ * The offsets of each replica are stored once, in the primary core (repl/primary.h), and counted
+ * here on demand. A copy would go stale whenever a replica disconnects.
  *
- * THE DISK. Under `appendfsync always` a reply that tells of a write leaves when that write is
- * synced (engine/wait/uncommitted.h); those before it do not wait. Under the other policies the
- * reply to a write leaves when the kernel has the record.
- *
- * THE SNAPSHOT. FLUSHALL is answered when the snapshot has lost the keys too (snapshots.c). */
+ * A deferred reply stays in the output of its session, with everything behind it, and counts
+ * against the output limits. Each turn checks the conditions of every link that has one. While
+ * there is none, a turn tests one count. */
 #include "node/core/commit.h"
 
+#include "base/log.h"
+#include "base/memory.h"
+#include "cluster/view.h"
+#include "engine/wait/deferred.h"
 #include "engine/wait/uncommitted.h"
-#include "node/aof/aof.h"
 #include "node/core/state.h"
-#include "node/snapshot/snapshots.h"
+#include "repl/primary.h"
+#include "repl/replica.h"
 
 /* Not MISCONF or TRYAGAIN: clients send a command again after those, and this one has run. */
 #define UNCOMMITTED_TEXT                                                                           \
     "IOERR The command was executed, but the write may not be on disk: the append only file "      \
     "could not be synced in time"
 
-enum verdict { HOLD_STAYS, HOLD_ENDS, HOLD_CLOSES };
+struct commit {
+    /* As the AOF has reported. */
+    enum aof_state aof_state;
+    enum config_fsync policy;
+    time_ms failed_since_ms;     /* TIME_NEVER: it can write */
+    int64_t synced_offset;       /* -1: none */
+    int64_t local_record_offset; /* of the last unsynced record that the stream lacks; -1: none */
 
-static enum verdict judge_lease(struct node *node, struct link *link)
+    uint64_t last_always_write; /* writes up to this one ran under `appendfsync always` */
+    uint64_t last_lost_write;   /* writes up to this one belonged to data that were replaced */
+    bool is_sync_requested;
+    bool are_slots_lost;
+    bool is_flush_unsaved;
+
+    struct list waits;           /* sessions blocked in WAIT or WAITAOF, oldest first */
+    struct list confirmations;   /* sessions given to commit_confirm, oldest first */
+    struct number_list deferred; /* links with `deferred_for`, oldest first */
+};
+
+void commit_create(struct node *node)
 {
-    if (node->withheld_are_lost) return HOLD_CLOSES;
-    if (!permit_has_lease(engine_permit(node->engine), node->clock.now_ms)) return HOLD_STAYS;
-    link->session->write_turn = node->turn; /* this lease may end before they are sent, too */
-    return HOLD_ENDS;
+    struct commit *commit = node->commit = memory_alloc_zero(sizeof(*commit));
+    commit->failed_since_ms = TIME_NEVER;
+    commit->synced_offset = -1;
+    commit->local_record_offset = -1;
+    list_init(&commit->waits);
+    list_init(&commit->confirmations);
 }
 
-static enum verdict judge_disk(struct node *node, struct link *link)
+void commit_destroy(struct node *node)
+{
+    ensure(list_is_empty(&node->commit->waits));
+    ensure(list_is_empty(&node->commit->confirmations));
+    number_list_fini(&node->commit->deferred);
+    memory_free(node->commit);
+    node->commit = NULL;
+}
+
+/* ---- the marks ---------------------------------------------------------------------------- */
+
+static bool is_synced(const struct commit *commit, int64_t offset)
+{
+    /* A record that the stream lacks does not advance the offset. A write that ended exactly at
+     * the synced offset may be such a record, added after the sync. */
+    bool is_in_doubt = offset == commit->synced_offset && offset <= commit->local_record_offset;
+    return commit->aof_state == AOF_ON && offset <= commit->synced_offset && !is_in_doubt;
+}
+
+static unsigned count_replicas(const struct node *node, const struct commit_goal *goal)
+{
+    return goal->needs_replica_sync ? primary_count_durable(node->primary, goal->offset)
+                                    : primary_count_acked(node->primary, goal->offset);
+}
+
+bool commit_is_reached(const struct node *node, const struct commit_goal *goal)
+{
+    if (goal->needs_local_sync && !is_synced(node->commit, goal->offset)) return false;
+    return (int64_t)count_replicas(node, goal) >= goal->replica_count;
+}
+
+int64_t commit_synced_offset(const struct node *node)
+{
+    return node->commit->synced_offset;
+}
+
+static bool has_syncing_aof(const struct commit *commit)
+{
+    return commit->aof_state == AOF_ON && commit->policy != CONFIG_FSYNC_NO;
+}
+
+bool commit_is_synced_by_policy(const struct node *node, int64_t offset)
+{
+    return !has_syncing_aof(node->commit) || is_synced(node->commit, offset);
+}
+
+bool commit_is_write_released(const struct node *node, uint64_t write)
+{
+    return write <= engine_safe_write(node->engine);
+}
+
+bool commit_replica_has(const struct follower_view *replica, int64_t offset)
+{
+    return replica->state == FOLLOWER_ONLINE && replica->offset >= offset;
+}
+
+/* ---- requests for progress ---------------------------------------------------------------- */
+
+void commit_request_acks(struct node *node)
+{
+    primary_ask_acks(node->primary);
+}
+
+void commit_request_sync(struct node *node)
+{
+    node->commit->is_sync_requested = true;
+}
+
+bool commit_is_sync_requested(const struct node *node)
+{
+    return node->commit->is_sync_requested;
+}
+
+void commit_request_copies(struct node *node)
+{
+    if (primary_count_online(node->primary) > 0) commit_request_acks(node);
+    if (has_syncing_aof(node->commit)) commit_request_sync(node);
+}
+
+/* ---- does a write survive a failover? ----------------------------------------------------- */
+
+struct replica_search {
+    const struct node_id *id;
+    int64_t offset;
+    bool is_connected, has_acked;
+    unsigned unnamed_acks; /* by replicas that do not send their node id, as before Valkey 9 */
+};
+
+static void match_replica(void *context, const struct follower_view *view)
+{
+    struct replica_search *search = context;
+    bool has_acked = commit_replica_has(view, search->offset);
+    struct node_id id;
+    if (!node_id_parse(bytes_text(view->node_id), &id)) {
+        search->unnamed_acks += has_acked;
+    } else if (node_id_equal(&id, search->id)) {
+        search->is_connected = true;
+        search->has_acked |= has_acked;
+    }
+}
+
+/* The replicas are taken from the cluster view, because a partitioned one has no connection. One in
+ * its first full sync counts too: it can be elected once it has loaded a possibly older snapshot.
+ */
+const struct node_id *commit_find_lagging_successor(const struct node *node, int64_t offset)
+{
+    unsigned unnamed = 0;
+    for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
+        if (cluster_peer_primary(node->cluster, i) != 0) continue;
+        struct cluster_peer_view replica;
+        cluster_peer_view(node->cluster, i, &replica);
+        if (replica.flags & (NODE_FAIL | NODE_NOFAILOVER)) continue;
+        struct replica_search search = { .id = &replica.id, .offset = offset };
+        primary_each(node->primary, node->clock.now_ms, match_replica, &search);
+        if (search.has_acked || (!search.is_connected && !replica.may_succeed)) continue;
+        if (!search.is_connected && !replica.is_eir && ++unnamed <= search.unnamed_acks) continue;
+        return cluster_peer_id(node->cluster, i);
+    }
+    return NULL;
+}
+
+/* Every replica that could be elected must acknowledge. WAIT does not say which replicas did, so
+ * the others that can be expected to acknowledge are counted as well. */
+unsigned commit_remote_replica_count(const struct node *node, ptrdiff_t primary)
+{
+    unsigned candidates = 0, others = 0;
+    for (size_t i = 0; primary >= 0 && i < cluster_peer_count(node->cluster); i++) {
+        if (cluster_peer_primary(node->cluster, i) != primary) continue;
+        struct cluster_peer_view replica;
+        cluster_peer_view(node->cluster, i, &replica);
+        if (replica.flags & NODE_FAIL) continue;
+        if (replica.may_succeed && (replica.is_eir || !replica.lacks_data))
+            candidates++;
+        else
+            others += !(replica.flags & NODE_PFAIL) && !replica.lacks_data;
+    }
+    return candidates > 0 ? candidates + others : 0;
+}
+
+enum commit_remote commit_judge_remote(const struct node *node, ptrdiff_t primary,
+                                       unsigned asked_count, int64_t acked_count)
+{
+    if (acked_count >= asked_count) return REMOTE_CONFIRMED;
+    if (acked_count >= commit_remote_replica_count(node, primary)) return REMOTE_SUFFICIENT;
+    return REMOTE_SHORT;
+}
+
+/* ---- blocked commands --------------------------------------------------------------------- */
+
+/* The goal of WAIT or WAITAOF is kept in struct blocked, with `wanted_local` -1 for WAIT. */
+static void goal_store(struct session *session, const struct commit_goal *goal)
+{
+    ensure(goal->needs_replica_sync || !goal->needs_local_sync);
+    session->blocked.offset = (uint64_t)goal->offset;
+    session->blocked.wanted = goal->replica_count;
+    session->blocked.wanted_local = goal->needs_replica_sync ? goal->needs_local_sync : -1;
+}
+
+static struct commit_goal goal_of(const struct session *session)
+{
+    return (struct commit_goal){ .offset = (int64_t)session->blocked.offset,
+                                 .replica_count = session->blocked.wanted,
+                                 .needs_replica_sync = session->blocked.wanted_local >= 0,
+                                 .needs_local_sync = session->blocked.wanted_local > 0 };
+}
+
+static void write_wait_reply(const struct node *node, const struct commit_goal *goal,
+                             struct resp_writer *writer)
+{
+    if (goal->needs_replica_sync) {
+        resp_array(writer, 2);
+        resp_integer(writer, is_synced(node->commit, goal->offset));
+    }
+    resp_integer(writer, count_replicas(node, goal));
+}
+
+static void wait_timed_out(struct engine *engine, struct session *session)
+{
+    struct commit_goal goal = goal_of(session);
+    list_remove(&session->blocked.link);
+    write_wait_reply(engine_host(engine), &goal, &session->writer);
+    session_has_output(engine, session);
+}
+
+void commit_wait(struct call *call, const struct commit_goal *goal, time_ms deadline_ms)
+{
+    struct node *node = node_of(call);
+    struct commit *commit = node->commit;
+    bool lacks_sync = goal->needs_local_sync && !is_synced(commit, goal->offset);
+    if (lacks_sync && commit->policy != CONFIG_FSYNC_NO) commit_request_sync(node);
+    if (commit_is_reached(node, goal) ||
+        !call_block(call, BLOCK_WAIT, deadline_ms, wait_timed_out)) {
+        write_wait_reply(node, goal, call->writer);
+        return;
+    }
+    goal_store(call->session, goal);
+    list_append(&commit->waits, &call->session->blocked.link);
+    if (goal->replica_count > 0) commit_request_acks(node);
+}
+
+static void release_waits(struct node *node)
+{
+    LIST_EACH(&node->commit->waits, struct session, session, blocked.link)
+    {
+        struct commit_goal goal = goal_of(session);
+        bool is_unreachable = goal.needs_local_sync && node->commit->aof_state == AOF_OFF;
+        if (!is_unreachable && !commit_is_reached(node, &goal)) continue;
+        list_remove(&session->blocked.link);
+        if (is_unreachable)
+            resp_error(&session->writer, WAITAOF_WITHOUT_AOF_TEXT);
+        else
+            write_wait_reply(node, &goal, &session->writer);
+        session_has_output(node->engine, session);
+        session_unblock(node->engine, session);
+    }
+}
+
+/* `blocked.wanted` holds the deadline. The offset is not known yet: commit_turn reads it. */
+void commit_confirm(struct node *node, struct session *session, time_ms timeout_ms)
+{
+    struct blocked *blocked = &session->blocked;
+    ensure(blocked->reason == BLOCK_HOST);
+    blocked->wanted = timeout_ms > 0 ? node->clock.now_ms + MIN(timeout_ms, INT32_MAX) : TIME_NEVER;
+    list_append(&node->commit->confirmations, &blocked->link);
+    commit_request_acks(node);
+}
+
+/* The change is applied and is in the stream, so a timeout is answered with OK as well. */
+void commit_turn(struct node *node)
+{
+    LIST_EACH(&node->commit->confirmations, struct session, session, blocked.link)
+    {
+        struct commit_goal goal = { .offset = (int64_t)session->write_offset,
+                                    .replica_count = primary_count_online(node->primary) };
+        if (commit_is_reached(node, &goal) || node->clock.now_ms >= session->blocked.wanted)
+            engine_answer_blocked(node->engine, session, "+OK");
+    }
+}
+
+/* ---- reports ------------------------------------------------------------------------------ */
+
+void commit_on_aof_state(struct node *node, enum aof_state state)
+{
+    node->commit->aof_state = state;
+    if (state == AOF_OFF) release_waits(node);
+}
+
+void commit_on_aof_policy(struct node *node, enum config_fsync policy, bool defers_replies)
+{
+    struct commit *commit = node->commit;
+    bool is_always = policy == CONFIG_FSYNC_ALWAYS;
+    enum uncommitted_tracking tracking = UNCOMMITTED_NOTHING;
+    if (defers_replies) tracking = is_always ? UNCOMMITTED_READS_AND_WRITES : UNCOMMITTED_WRITES;
+    commit->policy = policy;
+    engine_track_uncommitted(node->engine, tracking);
+    /* A write that ran under `always` is answered after a sync, even if the policy has changed. */
+    if (!is_always && !commit_is_write_released(node, commit->last_always_write))
+        commit_request_sync(node);
+}
+
+static void release_writes(struct node *node, const struct aof_progress *progress)
+{
+    struct commit *commit = node->commit;
+    if (commit->policy == CONFIG_FSYNC_ALWAYS)
+        commit->last_always_write = engine_last_write(node->engine, false);
+    engine_writes_are_safe(node->engine, progress->synced_write);
+    /* Writes are released in order, so those that need no sync wait behind those that do. */
+    if (commit_is_write_released(node, commit->last_always_write))
+        engine_writes_are_safe(node->engine, progress->written_write);
+}
+
+void commit_on_aof_progress(struct node *node, const struct aof_progress *progress)
+{
+    struct commit *commit = node->commit;
+    ensure(commit->aof_state == AOF_ON || !progress->is_all_synced);
+    release_writes(node, progress);
+    int64_t offset = -1;
+    bool has_synced_local_record = false;
+    if (progress->is_all_synced) {
+        offset = progress->synced_offset;
+        has_synced_local_record = commit->local_record_offset >= 0;
+        commit->local_record_offset = -1;
+        commit->is_sync_requested = false;
+    } else if (commit->aof_state == AOF_ON) {
+        offset = MAX(progress->synced_offset, commit->synced_offset);
+    }
+    if (offset == commit->synced_offset && !has_synced_local_record) return;
+    commit->synced_offset = offset;
+    replica_set_durable(node->replica, offset);
+    release_waits(node);
+}
+
+void commit_on_aof_local_record(struct node *node, int64_t offset)
+{
+    node->commit->local_record_offset = offset;
+}
+
+void commit_on_aof_failure(struct node *node, time_ms since_ms)
+{
+    node->commit->failed_since_ms = since_ms;
+}
+
+void commit_on_aof_sync_started(struct node *node)
+{
+    node->commit->is_sync_requested = false;
+}
+
+void commit_on_data_replaced(struct node *node)
+{
+    node->commit->last_lost_write = engine_last_write(node->engine, false);
+    node->commit->synced_offset = -1;
+    replica_set_durable(node->replica, -1); /* before the first ACK in another stream */
+}
+
+void commit_on_replica_ack(struct node *node)
+{
+    release_waits(node);
+}
+
+void commit_on_slots_lost(struct node *node)
+{
+    node->commit->are_slots_lost = true;
+}
+
+void commit_on_flush_saved(struct node *node)
+{
+    node->commit->is_flush_unsaved = false;
+}
+
+/* ---- the conditions on a reply ------------------------------------------------------------ */
+
+/* Each is a bit of link->deferred_for. A new one needs a name here, a row in `conditions`, and a
+ * commit_defer_for_* function that calls `defer`. */
+enum condition { CONDITION_LEASE, CONDITION_AOF, CONDITION_SNAPSHOT, CONDITION_COUNT };
+
+enum verdict { VERDICT_WAIT, VERDICT_RELEASE, VERDICT_CLOSE };
+
+/* A write that began under the lease and outlasted it is applied, but must not be acknowledged
+ * while a successor may be serving. Closing the connection would make the client retry, and run the
+ * write twice. A new lease proves that no replica has taken over. If the slots have another owner
+ * instead, the write may be lost with them, and the connection is closed without a reply. */
+static enum verdict judge_lease(struct node *node, struct link *link)
+{
+    if (node->commit->are_slots_lost) return VERDICT_CLOSE;
+    if (!permit_has_lease(engine_permit(node->engine), node->clock.now_ms)) return VERDICT_WAIT;
+    link->session->write_turn = node->turn; /* this lease may also end before the send */
+    return VERDICT_RELEASE;
+}
+
+static bool is_overdue(const struct node *node, const struct uncommitted_reply *reply)
+{
+    const struct commit *commit = node->commit;
+    if (reply->write <= commit->last_lost_write) return true;
+    /* If the disk had been failing for the whole timeout already, the client is told at once. */
+    if (commit->failed_since_ms <= reply->since_ms - AOF_TIMEOUT_MS) return true;
+    return node->clock.now_ms - reply->since_ms >= AOF_TIMEOUT_MS;
+}
+
+/* Under `appendfsync always` a reply that depends on a write is sent when that write is synced.
+ * Under the other policies the reply to a write is sent when the kernel has the record. A reply
+ * that is overdue is replaced by an error. */
+static enum verdict judge_aof(struct node *node, struct link *link)
 {
     struct session *session = link->session;
     const struct uncommitted_reply *reply = session_first_uncommitted(node->engine, session);
-    if (reply == NULL) return HOLD_ENDS;
-    /* The output can be changed only while neither the system nor a script has a hand on it. */
+    if (reply == NULL) return VERDICT_RELEASE;
+    /* The output can be rewritten only while neither a send nor a suspended script refers to it. */
     bool is_at_rest = reply->from == session->bytes_out && !session->is_suspended;
-    if (!is_at_rest || !aof_is_overdue(node, reply)) return HOLD_STAYS;
+    if (!is_at_rest || !is_overdue(node, reply)) return VERDICT_WAIT;
     session_fail_uncommitted(node->engine, session, UNCOMMITTED_TEXT);
-    return HOLD_ENDS;
+    return VERDICT_RELEASE;
 }
 
-static enum verdict judge_snapshot(struct node *node, struct link *link)
+static size_t sendable_before_aof(const struct node *node, const struct link *link)
 {
-    (void)link;
-    return node->snapshots->is_flush_unsaved ? HOLD_STAYS : HOLD_ENDS;
-}
-
-static enum verdict (*const judges[HOLD_COUNT])(struct node *node, struct link *link) = {
-    [HOLD_LEASE] = judge_lease,
-    [HOLD_DISK] = judge_disk,
-    [HOLD_SNAPSHOT] = judge_snapshot,
-};
-
-size_t clients_sendable(const struct node *node, const struct link *link)
-{
-    if (link->holds & (1u << HOLD_LEASE | 1u << HOLD_SNAPSHOT)) return 0;
     const struct uncommitted_reply *reply = session_first_uncommitted(node->engine, link->session);
     if (reply == NULL) return link->session->output.size;
     ensure(reply->from >= link->session->bytes_out);
     return reply->from - link->session->bytes_out;
 }
 
-/* False: it has left the list. */
-static bool settle(struct node *node, struct link *link)
+/* FLUSHALL is answered when the snapshot file has lost the keys too (node/snapshot/snapshots.c). */
+static enum verdict judge_snapshot(struct node *node, struct link *link)
 {
-    ensure(link->holds != 0 && link->session != NULL);
-    for (unsigned hold = 0; hold < HOLD_COUNT; hold++) {
-        if (!(link->holds & 1u << hold)) continue;
-        switch (judges[hold](node, link)) {
-        case HOLD_STAYS: break;
-        case HOLD_ENDS: link->holds &= (uint8_t) ~(1u << hold); break;
-        case HOLD_CLOSES: clients_close(node, link); return false;
-        }
-    }
-    if (link->holds == 0 || clients_sendable(node, link) > 0) node_link_wants_send(node, link);
-    return link->holds != 0;
+    (void)link;
+    return node->commit->is_flush_unsaved ? VERDICT_WAIT : VERDICT_RELEASE;
 }
 
-void clients_settle_withheld(struct node *node)
+static const struct {
+    enum verdict (*judge)(struct node *node, struct link *link);
+    bool defers_all_output; /* else the replies before the first uncommitted one are sent */
+} conditions[CONDITION_COUNT] = {
+    [CONDITION_LEASE] = { judge_lease, true },
+    [CONDITION_AOF] = { judge_aof, false },
+    [CONDITION_SNAPSHOT] = { judge_snapshot, true },
+};
+
+/* ---- deferred replies --------------------------------------------------------------------- */
+
+static bool is_deferred(const struct link *link, enum condition condition)
 {
-    size_t kept = 0;
-    for (size_t i = 0; i < node->withheld.count; i++) {
-        struct link *link = node_link_find(node, node->withheld.items[i]);
-        if (link != NULL && settle(node, link)) node->withheld.items[kept++] = link->number;
-    }
-    node->withheld.count = kept;
-    node->withheld_are_lost = false;
+    return (link->deferred_for & 1u << condition) != 0;
 }
 
-void clients_withhold_for_snapshot(struct node *node)
+static void defer(struct node *node, struct link *link, enum condition condition)
 {
+    _Static_assert(CONDITION_COUNT <= 8 * sizeof(link->deferred_for), "a bit for each condition");
+    if (link->deferred_for == 0) number_list_add(&node->commit->deferred, link->number);
+    link->deferred_for |= 1u << condition;
+}
+
+void commit_defer_for_aof(struct node *node, struct link *link)
+{
+    if (session_first_uncommitted(node->engine, link->session) != NULL)
+        defer(node, link, CONDITION_AOF);
+}
+
+void commit_defer_for_snapshot(struct node *node)
+{
+    node->commit->is_flush_unsaved = true;
     struct session *session = NULL;
     while ((session = engine_session_next(node->engine, session)) != NULL) {
         if (session->kind != SESSION_CLIENT || session->active_ms < node->clock.now_ms) continue;
         struct link *link = node_link_find(node, session->connection);
-        if (link != NULL) node_link_hold_back(node, link, HOLD_SNAPSHOT);
+        if (link != NULL) defer(node, link, CONDITION_SNAPSHOT);
     }
 }
 
-/* ---- a lease that ends between the turn and its sends -------------------------------------- */
-
-static bool is_of_withheld(const struct node *node, const struct node_effect *effect)
+static bool is_send_without_lease(const struct node *node, const struct node_effect *effect)
 {
     if (effect->type != NODE_SEND && effect->type != NODE_CLOSE_FLUSHED) return false;
     const struct link *link = node_link_find(node, effect->connection);
-    return link != NULL && link->holds & 1u << HOLD_LEASE;
+    return link != NULL && is_deferred(link, CONDITION_LEASE);
 }
 
-/* What the turn handed out already. */
-static void take_back(struct node *node)
+static void remove_sends_without_lease(struct node *node)
 {
     struct node_effects *effects = node->effects;
     size_t kept = 0;
     for (size_t i = 0; i < effects->count; i++) {
-        if (is_of_withheld(node, &effects->items[i])) continue;
+        if (is_send_without_lease(node, &effects->items[i])) continue;
         if (kept != i) effects->items[kept] = effects->items[i];
         kept++;
     }
@@ -130,19 +503,66 @@ static void take_back(struct node *node)
     effects->count = kept;
 }
 
-void clients_withhold(struct node *node)
+void commit_defer_for_lease(struct node *node)
 {
     struct session *session = NULL;
     size_t count = 0;
     while ((session = engine_session_next(node->engine, session)) != NULL) {
         if (session->kind != SESSION_CLIENT || session->write_turn != node->turn) continue;
         struct link *link = node_link_find(node, session->connection);
-        if (link == NULL || link->holds & 1u << HOLD_LEASE) continue;
-        node_link_hold_back(node, link, HOLD_LEASE);
+        if (link == NULL || is_deferred(link, CONDITION_LEASE)) continue;
+        defer(node, link, CONDITION_LEASE);
         count++;
     }
     if (count == 0) return;
-    node->withheld_are_lost = false; /* what was lost earlier concerns nobody */
+    node->commit->are_slots_lost = false; /* an earlier loss does not concern these writes */
     log_verbose("The lease ended during a turn: %zu clients wait for the next one", count);
-    take_back(node);
+    remove_sends_without_lease(node);
+}
+
+size_t commit_deferred_count(const struct node *node)
+{
+    return node->commit->deferred.count;
+}
+
+size_t commit_sendable(const struct node *node, const struct link *link)
+{
+    for (unsigned i = 0; i < CONDITION_COUNT; i++)
+        if (is_deferred(link, i) && conditions[i].defers_all_output) return 0;
+    return sendable_before_aof(node, link);
+}
+
+static enum verdict judge_link(struct node *node, struct link *link)
+{
+    ensure(link->deferred_for != 0);
+    ensure(link->session != NULL);
+    for (unsigned i = 0; i < CONDITION_COUNT; i++) {
+        if (!is_deferred(link, i)) continue;
+        enum verdict verdict = conditions[i].judge(node, link);
+        if (verdict == VERDICT_CLOSE) return VERDICT_CLOSE;
+        if (verdict == VERDICT_RELEASE) link->deferred_for &= (uint8_t) ~(1u << i);
+    }
+    return link->deferred_for != 0 ? VERDICT_WAIT : VERDICT_RELEASE;
+}
+
+void commit_release_replies(struct node *node,
+                            void (*close_client)(struct node *node, struct link *link))
+{
+    struct number_list *deferred = &node->commit->deferred;
+    if (deferred->count == 0) return;
+    size_t kept = 0;
+    for (size_t i = 0; i < deferred->count; i++) {
+        struct link *link = node_link_find(node, deferred->items[i]);
+        if (link == NULL) continue;
+        switch (judge_link(node, link)) {
+        case VERDICT_CLOSE: close_client(node, link); break;
+        case VERDICT_RELEASE: node_link_wants_send(node, link); break;
+        case VERDICT_WAIT:
+            if (commit_sendable(node, link) > 0) node_link_wants_send(node, link);
+            deferred->items[kept++] = link->number;
+            break;
+        }
+    }
+    deferred->count = kept;
+    node->commit->are_slots_lost = false;
 }

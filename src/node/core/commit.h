@@ -1,20 +1,144 @@
-/* Replies that must not leave yet, and the conditions that they wait for. */
+/* Commit tracking: the one place that decides whether a write is safe, and that waits until it is.
+ *
+ * A write can reach three marks: synced to this node's AOF, acknowledged by n replicas, and synced
+ * by n replicas. The AOF, replication, the snapshots and the bus report to this module by the
+ * commit_on_* functions. It calls none of them.
+ *
+ *     waiter                           waits for                           released by
+ *     WAIT, WAITAOF                    the goal in its arguments           a report
+ *     CLUSTER SETSLOT, MIGRATE         all online replicas                 commit_turn
+ *     a reply in a client's output     lease, AOF, snapshot of FLUSHALL    commit_release_replies
+ *     ASK barrier, import, FAILOVER,   a goal, or certain replicas         their own turn, in which
+ *     shutdown                                                             they ask this module */
 #ifndef EIR_NODE_CORE_COMMIT_H
 #define EIR_NODE_CORE_COMMIT_H
 
 #include "base/units.h"
+#include "config/types.h"
 
+struct call;
+struct follower_view;
 struct link;
 struct node;
+struct node_id;
+struct session;
 
-/* How much of the output of a link with `holds` may leave. */
-size_t clients_sendable(const struct node *node, const struct link *link);
+/* How long a reply waits for the AOF. A disk that makes no progress for so long has failed. */
+#define AOF_TIMEOUT_MS 10000
 
-/* The lease is over: who wrote in this turn is answered when there is a new one. */
-void clients_withhold(struct node *node);
-/* Who has run a command in this turn is answered when the FLUSHALL among them is saved. */
-void clients_withhold_for_snapshot(struct node *node);
-/* In each turn while somebody waits: sends what may leave, and gives up what never will. */
-void clients_settle_withheld(struct node *node);
+#define WAITAOF_WITHOUT_AOF_TEXT                                                                   \
+    "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled."
+
+void commit_create(struct node *node);
+void commit_destroy(struct node *node); /* after all sessions */
+
+/* ---- reports ---- */
+
+enum aof_state {
+    AOF_OFF,
+    AOF_NEEDS_BASE, /* enabled, but the files on disk do not reproduce the data in memory */
+    AOF_ON,
+};
+
+/* Writes are named by the engine's numbers (engine/wait/uncommitted.h). */
+struct aof_progress {
+    int64_t synced_offset;  /* of the replication stream; -1: none */
+    uint64_t synced_write;  /* the last write that is on disk */
+    uint64_t written_write; /* the last write that the kernel has */
+    bool is_all_synced;     /* no record is queued or unsynced */
+};
+
+void commit_on_aof_state(struct node *node, enum aof_state state);
+/* Before the clients of each turn. With `defers_replies`, replies to writes wait for the AOF. */
+void commit_on_aof_policy(struct node *node, enum config_fsync policy, bool defers_replies);
+/* At the end of each turn, when the AOF has taken all writes of the turn. */
+void commit_on_aof_progress(struct node *node, const struct aof_progress *progress);
+/* The AOF has taken a record that replicas do not get, at this offset of the stream. -1: it begins
+ * to record, and has no such record. */
+void commit_on_aof_local_record(struct node *node, int64_t offset);
+/* The AOF has been unable to write since that time. TIME_NEVER: it can write. */
+void commit_on_aof_failure(struct node *node, time_ms since_ms);
+/* The AOF has begun a sync that covers all records so far, or needs none. */
+void commit_on_aof_sync_started(struct node *node);
+/* The data set is replaced: writes that are not in the AOF yet will never be. */
+void commit_on_data_replaced(struct node *node);
+/* A replica has raised its acknowledged or its synced offset. */
+void commit_on_replica_ack(struct node *node);
+/* Slots of this node have another owner: replies that wait for a lease are never sent. */
+void commit_on_slots_lost(struct node *node);
+/* The snapshot file no longer has to be replaced because of a FLUSHALL. */
+void commit_on_flush_saved(struct node *node);
+
+/* ---- requests for progress ---- */
+
+/* Has the replicas acknowledge at once (REPLCONF GETACK), not at their next period. */
+void commit_request_acks(struct node *node);
+/* Has the AOF sync at once, under any appendfsync policy. */
+void commit_request_sync(struct node *node);
+bool commit_is_sync_requested(const struct node *node);
+/* Requests all that commit_is_synced_by_policy and commit_find_lagging_successor depend on. */
+void commit_request_copies(struct node *node);
+
+/* ---- the marks ---- */
+
+struct commit_goal {
+    int64_t offset;          /* of the replication stream, at the end of the write */
+    int64_t replica_count;   /* so many online replicas must have acknowledged it */
+    bool needs_replica_sync; /* they must have synced it, too; the reply has WAITAOF's form */
+    bool needs_local_sync;
+};
+
+bool commit_is_reached(const struct node *node, const struct commit_goal *goal);
+int64_t commit_synced_offset(const struct node *node); /* -1: none */
+/* True if the offset is synced here, or this node has no AOF that it syncs. */
+bool commit_is_synced_by_policy(const struct node *node, int64_t offset);
+/* True if no reply waits for the AOF because of this write or an earlier one. */
+bool commit_is_write_released(const struct node *node, uint64_t write);
+bool commit_replica_has(const struct follower_view *replica, int64_t offset);
+
+/* ---- in a cluster: does a write survive a failover? ---- */
+
+/* A replica of this node that could be elected and lacks the offset; NULL: none. */
+const struct node_id *commit_find_lagging_successor(const struct node *node, int64_t offset);
+/* How many replicas of another primary (an index of the cluster view; -1: none) must acknowledge
+ * a write that this node sends there. */
+unsigned commit_remote_replica_count(const struct node *node, ptrdiff_t primary);
+
+enum commit_remote {
+    REMOTE_CONFIRMED,  /* as many replicas as were asked for have acknowledged */
+    REMOTE_SUFFICIENT, /* fewer, but fewer are required by now */
+    REMOTE_SHORT,
+};
+/* Judges that primary's answer to `WAIT asked_count`. */
+enum commit_remote commit_judge_remote(const struct node *node, ptrdiff_t primary,
+                                       unsigned asked_count, int64_t acked_count);
+
+/* ---- blocked commands; each kind is answered in the order of arrival ---- */
+
+/* WAIT and WAITAOF: answers now if the goal is reached or the caller cannot block, else later. */
+void commit_wait(struct call *call, const struct commit_goal *goal, time_ms deadline_ms);
+/* Answers OK to a session with a deferred reply when all online replicas have its last write, or
+ * when the timeout has passed (0: none). */
+void commit_confirm(struct node *node, struct session *session, time_ms timeout_ms);
+/* In each turn, when the writes of clients are in the stream: answers those of commit_confirm. */
+void commit_turn(struct node *node);
+
+/* ---- deferred replies: written to a client's output, and not to be sent yet ---- */
+
+/* Defers the link's replies that depend on a write which the AOF does not have yet, if any. */
+void commit_defer_for_aof(struct node *node, struct link *link);
+/* Defers the replies of all clients that ran a command in this turn, until commit_on_flush_saved.
+ */
+void commit_defer_for_snapshot(struct node *node);
+/* The lease ended during this turn: defers the replies of all clients that wrote in it until there
+ * is a new lease, and removes their sends from the turn's effects. */
+void commit_defer_for_lease(struct node *node);
+/* At the end of each turn: lets replies go whose conditions hold, and passes the links whose
+ * replies must never be sent to `close_client`. */
+void commit_release_replies(struct node *node,
+                            void (*close_client)(struct node *node, struct link *link));
+size_t commit_deferred_count(const struct node *node); /* of clients */
+/* How many bytes of its output a link with `deferred_for` may send. */
+size_t commit_sendable(const struct node *node, const struct link *link);
 
 #endif

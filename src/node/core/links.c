@@ -39,7 +39,6 @@ void node_links_fini(struct node *node)
         memory_free(node->links.items[place]);
     memory_free(node->links.items);
     number_list_fini(&node->links.sends);
-    number_list_fini(&node->withheld);
     number_list_fini(&node->limits->over_soft);
 }
 
@@ -115,12 +114,6 @@ void node_link_wants_send(struct node *node, struct link *link)
     number_list_add(&node->links.sends, link->number);
 }
 
-void node_link_hold_back(struct node *node, struct link *link, enum hold hold)
-{
-    if (link->holds == 0) number_list_add(&node->withheld, link->number);
-    link->holds |= 1u << hold;
-}
-
 void node_links_flush(struct node *node)
 {
     for (size_t i = 0; i < node->links.sends.count; i++) {
@@ -128,7 +121,7 @@ void node_links_flush(struct node *node)
         if (link == NULL) continue; /* closed later in the same turn */
         link->wants_send = false;
         enum node_effect_type type =
-            link->is_closing && link->holds == 0 ? NODE_CLOSE_FLUSHED : NODE_SEND;
+            link->is_closing && link->deferred_for == 0 ? NODE_CLOSE_FLUSHED : NODE_SEND;
         node_add_effect(node, type)->connection = link->number;
     }
     node->links.sends.count = 0;

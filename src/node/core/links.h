@@ -14,9 +14,6 @@
 struct session;
 struct follower;
 
-/* What output may wait for. Another condition is a name here and a judge in commit.c. */
-enum hold { HOLD_LEASE, HOLD_DISK, HOLD_SNAPSHOT, HOLD_COUNT };
-
 /* One connection. */
 struct link {
     connection_number number; /* 0: the place is free */
@@ -25,7 +22,8 @@ struct link {
     bool is_closing; /* NODE_CLOSE or NODE_CLOSE_FLUSHED was said */
     bool wants_send; /* stands in links.sends */
     bool is_held;
-    uint8_t holds; /* CLIENT: a bit for each enum hold that its output waits for (commit.h) */
+    uint8_t
+        deferred_for; /* CLIENT: a bit for each condition that its replies wait for (commit.c) */
     time_ms created_wall_ms;
     bool is_up;      /* BUS, PRIMARY: a connection that we made is established */
     bool is_secured; /* NODE_SECURED has come */
@@ -105,8 +103,6 @@ void node_link_release(struct node *node, struct link *link);
 /* Says NODE_CLOSE and forgets it, whatever it is; cores are not told. */
 void node_link_close(struct node *node, struct link *link);
 void node_link_close_flushed(struct node *node, struct link *link);
-/* Harmless when it waits for that already. */
-void node_link_hold_back(struct node *node, struct link *link, enum hold hold);
 /* There will be one NODE_SEND for it at the end of the turn. */
 void node_link_wants_send(struct node *node, struct link *link);
 /* "ip:port" of either end, as CLIENT LIST shows it. */

@@ -50,6 +50,7 @@ struct node {
     struct aof *aof;
     struct bus *bus;
     struct client_memory *client_memory;
+    struct commit *commit;             /* owned */
     struct config_change *change;      /* options.h */
     struct conf_writing *conf_writing; /* nodes_conf.h */
     struct data *data;
@@ -83,8 +84,6 @@ struct node {
     bool feed_is_due;
     struct repl_effects *repl_effects; /* of both replication cores, to be performed */
     bool is_performing_repl;
-    struct number_list withheld; /* clients whose output is held back (commit.h) */
-    bool withheld_are_lost;      /* no lease will come for them: the slots have another owner */
 
     struct command *rows_alone; /* owned; see struct node_rows */
 };

@@ -16,17 +16,9 @@ void ask_barrier_raise(struct node *node)
     if (!barrier->is_up) barrier->raised_ms = node->clock.now_ms;
     barrier->is_up = true;
     barrier->has_offset = false;
-    barrier->replicas = replicas;
-    primary_ask_acks(node->primary);
+    barrier->goal.replica_count = replicas;
+    commit_request_acks(node);
     holds_set_asks(&node->moves->holds, node->engine, true);
-}
-
-void ask_barrier_confirm(struct node *node, struct session *session, time_ms timeout_ms)
-{
-    struct blocked *blocked = &session->blocked;
-    blocked->wanted = timeout_ms > 0 ? node->clock.now_ms + MIN(timeout_ms, INT32_MAX) : TIME_NEVER;
-    list_append(&node->moves->confirming, &blocked->link);
-    primary_ask_acks(node->primary);
 }
 
 /* A silent replica is either broken, or on the other side of a cut and about to be elected. A lease
@@ -46,9 +38,9 @@ void ask_barrier_turn(struct node *node)
 {
     struct ask_barrier *barrier = &node->moves->ask_barrier;
     ensure(barrier->is_up);
-    if (!barrier->has_offset) barrier->offset = backlog_lineage(node->backlog)->offset;
+    if (!barrier->has_offset) barrier->goal.offset = backlog_lineage(node->backlog)->offset;
     barrier->has_offset = true;
-    bool is_known = primary_count_acked(node->primary, barrier->offset) >= barrier->replicas;
+    bool is_known = commit_is_reached(node, &barrier->goal);
     if (!is_known && !node_is_replica(node) && !may_give_up(node, barrier)) return;
     *barrier = (struct ask_barrier){ 0 };
     holds_set_asks(&node->moves->holds, node->engine, false);

@@ -8,28 +8,24 @@
 #define EIR_NODE_MIGRATE_ASK_BARRIER_H
 
 #include "base/units.h"
+#include "node/core/commit.h"
 
 /* How long the source waits for a replica of its own, and one WAIT for those of the target. */
 #define REPLICA_PATIENCE_MS 1000
 
 struct node;
-struct session;
 
 /* All zero: it is down. */
 struct ask_barrier {
     bool is_up;
     bool has_offset;
-    int64_t offset;    /* of the stream: what so many replicas */
-    unsigned replicas; /* must have acknowledged */
+    struct commit_goal goal;
     time_ms raised_ms;
     time_ms lease_until_ms; /* as it was when the patience ended */
 };
 
 /* This turn has written something that changes which keys get ASK. */
 void ask_barrier_raise(struct node *node);
-/* The session that wrote it waits for its answer: OK, when the replicas have it or the time is up
- * (migrate.c sees to that). 0: no limit. */
-void ask_barrier_confirm(struct node *node, struct session *session, time_ms timeout_ms);
 /* While it is up, and when all that was written is in the stream. */
 void ask_barrier_turn(struct node *node);
 

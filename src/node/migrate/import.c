@@ -11,7 +11,7 @@
 #include "base/memory.h"
 #include "cluster/view.h"
 #include "engine/import.h"
-#include "node/aof/aof.h"
+#include "node/core/commit.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
@@ -19,7 +19,7 @@
 #include "node/migrate/handover.h"
 #include "node/migrate/migrate.h"
 #include "node/migrate/replica.h"
-#include "repl/primary.h"
+#include "repl/backlog.h"
 
 /* Applied in one turn: about a millisecond of small commands. */
 #define SLICE_BYTES (128 * KIB)
@@ -97,52 +97,11 @@ static void say(struct node *node, struct link *link, const char *word, int64_t 
 
 /* ---- replicas and the append log ---- */
 
-struct replica_search {
-    const struct node_id *id;
-    int64_t offset;
-    bool is_connected, has_acked;
-    unsigned unnamed_acks; /* by replicas that do not say who they are, as before Valkey 9 */
-};
-
-static void match_replica(void *context, const struct follower_view *view)
-{
-    struct replica_search *search = context;
-    bool has_acked = view->state == FOLLOWER_ONLINE && view->offset >= search->offset;
-    struct node_id id;
-    if (!node_id_parse(bytes_text(view->node_id), &id)) {
-        search->unnamed_acks += has_acked;
-    } else if (node_id_equal(&id, search->id)) {
-        search->is_connected = true;
-        search->has_acked |= has_acked;
-    }
-}
-
-/* A replica that could be elected without the stream up to this offset; NULL: none. The cluster's
- * view says which there are, since one that is cut off has no connection. One in its first full
- * sync counts too: it can be elected as soon as it has loaded a snapshot that may be older. */
-static const struct node_id *find_late_replica(const struct node *node, int64_t offset)
-{
-    unsigned unnamed = 0;
-    for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
-        if (cluster_peer_primary(node->cluster, i) != 0) continue;
-        struct cluster_peer_view replica;
-        cluster_peer_view(node->cluster, i, &replica);
-        if (replica.flags & (NODE_FAIL | NODE_NOFAILOVER)) continue;
-        struct replica_search search = { .id = &replica.id, .offset = offset };
-        primary_each(node->primary, node->clock.now_ms, match_replica, &search);
-        if (search.has_acked || (!search.is_connected && !replica.may_succeed)) continue;
-        if (!search.is_connected && !replica.is_eir && ++unnamed <= search.unnamed_acks) continue;
-        return cluster_peer_id(node->cluster, i);
-    }
-    return NULL;
-}
-
 static void ask_copies(struct node *node, struct slot_import *import)
 {
     clients_propagate(node);
     import->offset = backlog_lineage(node->backlog)->offset;
-    if (primary_count_online(node->primary) > 0) primary_ask_acks(node->primary);
-    if (node->aof->state == AOF_ON) aof_hurry(node);
+    commit_request_copies(node);
 }
 
 /* Nobody feels the wait before the pause, so it lasts until a dead replica is marked as failed. */
@@ -156,9 +115,8 @@ static bool copies_are_ready(struct node *node, struct slot_job *job)
 {
     struct slot_import *import = job->import;
     /* nodes.conf will say at once that the slots are here: after a power cut the keys must be. */
-    bool syncs = node->aof->state == AOF_ON && node->aof->policy != CONFIG_FSYNC_NO;
-    if (syncs && !aof_is_safe(node, import->offset)) return false;
-    const struct node_id *late = find_late_replica(node, import->offset);
+    if (!commit_is_synced_by_policy(node, import->offset)) return false;
+    const struct node_id *late = commit_find_lagging_successor(node, import->offset);
     if (late != NULL && node->clock.now_ms - job->changed_ms >= replicas_awaited_ms(node, job))
         slot_job_decide(job, END_REFUSED,
                         "Replica %.40s of the target has not acknowledged the imported keys, and "

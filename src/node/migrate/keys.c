@@ -17,6 +17,7 @@
 #include "base/memory.h"
 #include "cluster/view.h"
 #include "engine/wait/deferred.h"
+#include "node/core/commit.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
 #include "node/migrate/outbound.h"
@@ -180,28 +181,10 @@ static ptrdiff_t target_of(const struct node *node, struct bytes key)
     return slot.state == SLOT_MIGRATING ? cluster_peer_find(node->cluster, &slot.partner) : -1;
 }
 
-/* Those that could be elected. WAIT does not say who has answered, so the others that can be
- * expected to answer are counted with them. */
-static unsigned replica_count(const struct node *node, ptrdiff_t target)
-{
-    unsigned candidates = 0, others = 0;
-    for (size_t i = 0; target >= 0 && i < cluster_peer_count(node->cluster); i++) {
-        if (cluster_peer_primary(node->cluster, i) != target) continue;
-        struct cluster_peer_view replica;
-        cluster_peer_view(node->cluster, i, &replica);
-        if (replica.flags & NODE_FAIL) continue;
-        if (replica.may_succeed && (replica.is_eir || !replica.lacks_data))
-            candidates++;
-        else
-            others += !(replica.flags & NODE_PFAIL) && !replica.lacks_data;
-    }
-    return candidates > 0 ? candidates + others : 0;
-}
-
 static void pack_wait(const struct node *node, struct key_migration *migration, struct output *into)
 {
     ptrdiff_t target = migration->copies ? -1 : target_of(node, migration->keys[0]);
-    unsigned replicas = replica_count(node, target);
+    unsigned replicas = commit_remote_replica_count(node, target);
     if (replicas == 0) return;
     migration->target = *cluster_peer_id(node->cluster, (size_t)target);
     migration->replicas = replicas;
@@ -393,13 +376,15 @@ static enum target_answer take_wait_answer(struct node *node, struct key_migrati
     if (result != RESP_READY || (head.type != RESP_INTEGER && head.type != RESP_ERROR) ||
         bytes_starts_with(head.text, BYTES("UNBLOCKED")))
         return ANSWER_NONSENSE;
-    bool is_confirmed = head.type == RESP_INTEGER && head.number >= migration->replicas;
-    if (!is_confirmed && target_may_be_replaced(node, migration)) return ANSWER_NONSENSE;
+    enum commit_remote verdict = REMOTE_SUFFICIENT;
+    if (head.type == RESP_INTEGER)
+        verdict = commit_judge_remote(node, target_of(node, migration->keys[0]),
+                                      migration->replicas, head.number);
+    if (verdict != REMOTE_CONFIRMED && target_may_be_replaced(node, migration))
+        return ANSWER_NONSENSE;
     *rest = bytes_from(*rest, head.consumed);
     migration->wait_is_due = false;
-    if (!is_confirmed && head.type == RESP_INTEGER &&
-        head.number < replica_count(node, target_of(node, migration->keys[0])))
-        wait_again(node, migration, link);
+    if (verdict == REMOTE_SHORT) wait_again(node, migration, link);
     migration->is_over = !migration->wait_is_due;
     return ANSWER_LINE;
 }
@@ -465,7 +450,7 @@ static void land(struct node *node, struct key_migration *migration)
     hold_keys(node, migration, false);
     /* The next MIGRATE would raise the barrier again before any client had passed it. */
     if (session != NULL && answer[0] == '+' && node->moves->ask_barrier.is_up)
-        ask_barrier_confirm(node, session, REPLICA_PATIENCE_MS);
+        commit_confirm(node, session, REPLICA_PATIENCE_MS);
     else if (session != NULL)
         engine_answer_blocked(node->engine, session, answer);
     migration->route->used_ms = node->clock.now_ms;

@@ -6,6 +6,7 @@
 #include "engine/import.h"
 #include "engine/wait/deferred.h"
 #include "node/bus/nodes_conf.h"
+#include "node/core/commit.h"
 #include "node/core/data.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
@@ -22,7 +23,6 @@ void moves_create(struct node *node)
     slot_jobs_init(&node->moves->jobs);
     list_init(&node->moves->grants);
     request_init(&node->moves->request);
-    list_init(&node->moves->confirming);
 }
 
 void moves_destroy(struct node *node)
@@ -72,19 +72,7 @@ void moves_confirm(struct call *call, time_ms timeout_ms)
         reply_ok(call);
         return;
     }
-    ask_barrier_confirm(node, call->session, timeout_ms);
-}
-
-/* The change is made and stands in the stream, so a replica that is late is no reason to fail. */
-static void confirm_turn(struct node *node)
-{
-    LIST_EACH(&node->moves->confirming, struct session, session, blocked.link)
-    {
-        bool is_everywhere = primary_count_acked(node->primary, (int64_t)session->write_offset) >=
-                             primary_count_online(node->primary);
-        if (is_everywhere || node->clock.now_ms >= session->blocked.wanted)
-            engine_answer_blocked(node->engine, session, "+OK");
-    }
+    commit_confirm(node, call->session, timeout_ms);
 }
 
 /* ---- the turn ---- */
@@ -141,7 +129,6 @@ static void end_doubt(struct node *node)
 
 void moves_turn(struct node *node)
 {
-    confirm_turn(node);
     quiesce_turn(node);
     if (node->moves->has_synced_states) slot_states_take(node);
     if (!may_work(node)) return;

@@ -26,7 +26,6 @@ struct moves {
     bool has_orphans;
     uint32_t orphans_generation; /* of the permit, by which those that are left have no owner */
     struct request request;      /* for whoever parses one, and is done with it at once */
-    struct list confirming;      /* sessions whose SETSLOT or MIGRATE the replicas have not yet */
 };
 
 void moves_create(struct node *node);

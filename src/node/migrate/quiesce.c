@@ -5,6 +5,7 @@
 #include "node/migrate/quiesce.h"
 
 #include "cluster/view.h"
+#include "node/core/commit.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
 #include "node/stop.h"
@@ -22,7 +23,7 @@ bool quiesce_has_unfinished_writes(const struct node *node)
 {
     if (node_is_replica(node)) return false;
     return !list_is_empty(&node->moves->keys.flying) ||
-           (node->withheld.count > 0 && waited_ms(node) < REPLIES_AWAITED_MS);
+           (commit_deferred_count(node) > 0 && waited_ms(node) < REPLIES_AWAITED_MS);
 }
 
 /* The other half of shutdown-timeout is for the replicas. */

@@ -10,6 +10,7 @@
 #include "node/repl/failover.h"
 
 #include "base/log.h"
+#include "node/core/commit.h"
 #include "node/core/effects.h"
 #include "node/core/long_script.h"
 #include "node/core/permit.h"
@@ -88,7 +89,7 @@ static void look_at_replica(void *context, const struct follower_view *view)
     search->is_replica = true;
     if (view->state != FOLLOWER_ONLINE) return;
     search->is_online = true;
-    if (search->is_synced || view->offset < search->offset) return;
+    if (search->is_synced || !commit_replica_has(view, search->offset)) return;
     search->is_synced = true;
     snprintf(search->host, sizeof(search->host), "%s", view->ip);
     search->port = view->port;
@@ -142,7 +143,7 @@ static void hold_writes(struct node *node)
     node->failover->state = FAILOVER_WAITING;
     node->failover->offset = backlog_lineage(node->backlog)->offset;
     /* The question goes into the stream before the pause keeps everything out of it. */
-    primary_ask_acks(node->primary);
+    commit_request_acks(node);
     feed_flush(node);
     permit_pause(node, TIME_NEVER);
 }

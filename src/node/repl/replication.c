@@ -4,6 +4,7 @@
  * and what caused it are over, and before the next input. */
 #include "node/repl/replication.h"
 
+#include "node/core/commit.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
 #include "node/repl/failover.h"
@@ -51,7 +52,7 @@ static void repl_perform_one(struct node *node, const struct repl_effect *effect
     case REPL_LOAD_ABORT: follow_load_drop(node); break;
     case REPL_APPLY: node->follow->has_more_stream = true; break;
     case REPL_DRAINED: break; /* told with the facts */
-    case REPL_ACKED: clients_check_wait(node); break;
+    case REPL_ACKED: commit_on_replica_ack(node); break;
     case REPL_HAND_OVER_REFUSED:
         bytes_to_text(bytes_text(effect->text), node->failover->refusal,
                       sizeof(node->failover->refusal));

@@ -1,6 +1,6 @@
 /* Commands of replication: the handshake of replicas, REPLICAOF, ROLE, WAIT. */
 #include "base/log.h"
-#include "node/aof/aof.h"
+#include "node/core/commit.h"
 #include "node/core/effects.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
@@ -184,27 +184,6 @@ static void run_role(struct call *call)
 
 /* ---- WAIT --------------------------------------------------------------------------------- */
 
-static void wait_timed_out(struct engine *engine, struct session *session)
-{
-    list_remove(&session->blocked.link);
-    clients_answer_wait(engine_host(engine), session);
-}
-
-/* Blocks until the replicas are there; false when nothing may block: the answer is due now. */
-static bool block_for_replicas(struct call *call, int64_t wanted, int64_t wanted_local,
-                               time_ms deadline_ms)
-{
-    struct node *node = node_of(call);
-    struct session *session = call->session;
-    if (!call_block(call, BLOCK_WAIT, deadline_ms, wait_timed_out)) return false;
-    session->blocked.offset = session->write_offset;
-    session->blocked.wanted = wanted;
-    session->blocked.wanted_local = wanted_local; /* -1: WAIT */
-    list_append(&node->clients.waiting, &session->blocked.link);
-    if (wanted > 0) primary_ask_acks(node->primary);
-    return true;
-}
-
 static void run_wait(struct call *call)
 {
     struct node *node = node_of(call);
@@ -218,10 +197,9 @@ static void run_wait(struct call *call)
     }
     if (!call_integer(call, 1, &wanted)) return;
     if (!call_timeout_ms(call, 2, &deadline_ms)) return;
-    struct session *session = call->session;
-    unsigned count = primary_count_acked(node->primary, (int64_t)session->write_offset);
-    if ((int64_t)count < wanted && block_for_replicas(call, wanted, -1, deadline_ms)) return;
-    reply_integer(call, count);
+    struct commit_goal goal = { .offset = (int64_t)call->session->write_offset,
+                                .replica_count = wanted };
+    commit_wait(call, &goal, deadline_ms);
 }
 
 static void run_waitaof(struct call *call)
@@ -248,18 +226,14 @@ static void run_waitaof(struct call *call)
         return;
     }
     if (local > 0 && !node->config->appendonly) {
-        reply_error(call, WAITAOF_WITHOUT_LOG);
+        reply_error(call, WAITAOF_WITHOUT_AOF_TEXT);
         return;
     }
-    int64_t offset = (int64_t)call->session->write_offset;
-    unsigned count = primary_count_durable(node->primary, offset);
-    bool is_safe = aof_is_safe(node, offset);
-    bool is_short = (int64_t)count < wanted || is_safe < local;
-    if (is_safe < local) aof_hurry(node);
-    if (is_short && block_for_replicas(call, wanted, local, deadline_ms)) return;
-    reply_array(call, 2);
-    reply_integer(call, is_safe);
-    reply_integer(call, count);
+    struct commit_goal goal = { .offset = (int64_t)call->session->write_offset,
+                                .replica_count = wanted,
+                                .needs_replica_sync = true,
+                                .needs_local_sync = local > 0 };
+    commit_wait(call, &goal, deadline_ms);
 }
 
 /* clang-format off */

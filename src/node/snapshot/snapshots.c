@@ -294,12 +294,14 @@ static void follow_flush_all(struct node *node)
         snapshots->is_flush_unsaved = node->config->save.count > 0;
         if (snapshots_is_saving(node)) snapshots_cancel(node);
         if (snapshots_is_saving(node) && snapshots->is_flush_unsaved)
-            clients_withhold_for_snapshot(node);
+            commit_defer_for_snapshot(node);
+        if (!snapshots->is_flush_unsaved) commit_on_flush_saved(node);
         *has_flushed = false;
     }
     if (!snapshots->is_flush_unsaved || snapshots_is_saving(node)) return;
     snapshots->is_flush_unsaved = false;
     (void)snapshots_save(node);
+    commit_on_flush_saved(node);
     node_mark(node, "save after FLUSHALL");
 }
 

@@ -135,7 +135,7 @@ END_TEST
 START_TEST(when_the_slots_have_another_owner_the_connection_ends_without_a_word)
 {
     turn(writer, "SET a 1\r\n", 200);
-    node->withheld_are_lost = true;
+    commit_on_slots_lost(node);
     turn(0, "", 1);
     ck_assert_ptr_null(heard(writer));
     ck_assert(has_effect(NODE_CLOSE, writer));
