@@ -3,8 +3,8 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "node/aof/aof.h"
+#include "node/auth/secret.h"
 #include "node/bus/nodes_conf.h"
-#include "node/bus/secret.h"
 #include "node/clients/acl_store.h"
 #include "node/clients/client_memory.h"
 #include "node/core/options.h"
@@ -66,7 +66,7 @@ static void carry_out(struct call *call, struct config_set_result *result)
         return;
     }
     if (!blocks) {
-        users_follow_config(node);
+        services_configure(node, CONFIG_STAGE_FINAL, result->areas);
         config_destroy(result->before);
         reply_ok(call);
         return;

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "node/aof/aof.h"
+#include "node/aof/reload.h"
 #include "node/clients/acl_store.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"

@@ -3,6 +3,7 @@
 #include "engine/acl/acl.h"
 #include "keyspace/hidden.h"
 #include "node/clients/client_memory.h"
+#include "node/core/data.h"
 #include "node/core/defrag.h"
 #include "node/core/state.h"
 #include "node/load.h"
@@ -125,9 +126,9 @@ static void print_snapshots(struct node *node, struct info_sink *sink)
         { "rdb_saves", INT(snapshots->saves), COUNTER("rdb_saves_total", "Snapshots saved") },
         { "rdb_last_cow_size", INT(snapshots->last_memory),
           GAUGE("rdb_last_cow_size_bytes", "Memory copied for the last snapshot") },
-        { "rdb_last_load_keys_expired", INT(snapshots->expired_keys),
+        { "rdb_last_load_keys_expired", INT(node->data->expired_keys),
           GAUGE("rdb_last_load_expired_keys", "Expired keys skipped by the last load") },
-        { "rdb_last_load_keys_loaded", INT(snapshots->loaded_keys),
+        { "rdb_last_load_keys_loaded", INT(node->data->loaded_keys),
           GAUGE("rdb_last_load_loaded_keys", "Keys loaded by the last load") },
     };
     info_add(sink, rows, COUNT_OF(rows));

@@ -1,8 +1,8 @@
 /* INFO's sections about the cluster, the second of which is what CLUSTER INFO answers. */
 #include "admin/info.h"
 #include "cluster/view.h"
+#include "node/auth/secret.h"
 #include "node/bus/bus.h"
-#include "node/bus/secret.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
 #include <stdio.h>

@@ -12,9 +12,12 @@
 #include "node/aof/load.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
+#include "node/core/permit.h"
 #include "node/core/state.h"
 #include "node/node.h"
+#include "node/reconcile.h"
 #include "node/repl/follow.h"
+#include "node/repl/replication.h"
 #include "node/snapshot/snapshots.h"
 #include <stdio.h>
 
@@ -23,7 +26,7 @@
 static void begin_stage(struct node *node, enum load_stage stage, uint64_t size)
 {
     struct load *load = node->load;
-    load->stage = stage;
+    node->load_stage = stage;
     load->size = size;
     load->offset = 0;
     load->started_ms = load->told_ms = node->clock.now_ms;
@@ -49,20 +52,20 @@ static enum err open_snapshot(struct node *node, char *why)
     }
     /* A clustered node does not know yet whether it will be a replica; keys past their time are
      * invisible until the primary that it then is removes them. A log must see them go, too. */
-    rdb_load_init(&load->rdb_load, node, may_follow(config) || load->stage == LOAD_LOG);
+    rdb_load_init(&load->rdb_load, node, may_follow(config) || node->load_stage == LOAD_LOG);
     begin_stage(node, LOAD_SNAPSHOT, size);
     node->has_data_files = true;
     return ERR_NONE;
 }
 
-enum err load_open(struct node *node, char *why)
+static enum err load_open(struct node *node, char *why)
 {
     struct load *load = node->load;
     if (node->config->appendonly) {
         load->log = memory_alloc_zero(sizeof(*load->log));
         enum err err = aof_load_open(load->log, node, why);
         begin_stage(node, load->log->has_data ? LOAD_LOG : LOAD_NOTHING, load->log->replay.size);
-        if (err || load->stage == LOAD_LOG) return err;
+        if (err || node->load_stage == LOAD_LOG) return err;
     } else {
         aof_load_pass_over(node);
     }
@@ -70,7 +73,7 @@ enum err load_open(struct node *node, char *why)
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
-void load_fini(struct node *node)
+static void load_fini(struct node *node)
 {
     struct load *load = node->load;
     if (load->log != NULL) aof_load_fini(load->log, node);
@@ -78,6 +81,8 @@ void load_fini(struct node *node)
     file_close(load->file);
     rdb_load_fini(&load->rdb_load);
     *load = (struct load){ .ended_ms = load->ended_ms };
+    node->load_stage = LOAD_OVER;
+    node->load_resumes_ms = 0;
 }
 
 /* ---- progress ----------------------------------------------------------------------------- */
@@ -95,12 +100,12 @@ struct load_progress load_progress(const struct node *node)
 bool node_describe_loading(const struct node *node, char *text, size_t capacity)
 {
     const struct load *load = node->load;
-    if (load->stage != LOAD_LOG && load->stage != LOAD_SNAPSHOT) return false;
+    if (node->load_stage != LOAD_LOG && node->load_stage != LOAD_SNAPSHOT) return false;
     struct load_progress progress = load_progress(node);
     char size[NUMBER_TEXT_MAX];
     number_print_human(load->size, size);
     snprintf(text, capacity, "Loading the %s: %.0f%% of %s, about %lld s left",
-             load->stage == LOAD_LOG ? "append log" : "snapshot", progress.percent, size,
+             node->load_stage == LOAD_LOG ? "append log" : "snapshot", progress.percent, size,
              (long long)progress.left_s);
     return true;
 }
@@ -129,7 +134,7 @@ static enum err finish(struct node *node, const struct snapshot_lineage *lineage
     enum err err = load->log != NULL ? aof_load_finish(load->log, node) : ERR_NONE;
     if (err) return err;
     load_fini(node);
-    settle_slots(node);
+    reconcile_slots(node);
     node->permit_is_stale = true;
     return ERR_NONE;
 }
@@ -178,18 +183,18 @@ static enum err log_slice(struct node *node)
     return err;
 }
 
-void load_turn(struct node *node)
+static void load_slice(struct node *node)
 {
     struct load *load = node->load;
-    if (node->clock.now_ms < load->next_ms) {
-        node->next_cron_ms = MIN(node->next_cron_ms, load->next_ms);
+    if (node->clock.now_ms < node->load_resumes_ms) {
+        node->next_cron_ms = MIN(node->next_cron_ms, node->load_resumes_ms);
         return;
     }
     /* The time that it waited for the lock says nothing of the time left. */
-    if (load->offset == 0) begin_stage(node, load->stage, load->size);
+    if (load->offset == 0) begin_stage(node, node->load_stage, load->size);
     tell_progress(node);
     enum err err = ERR_NONE;
-    switch (load->stage) {
+    switch (node->load_stage) {
     case LOAD_LOG: err = log_slice(node); break;
     case LOAD_SNAPSHOT: err = snapshot_slice(node); break;
     case LOAD_NOTHING: err = finish(node, NULL); break;
@@ -197,6 +202,39 @@ void load_turn(struct node *node)
     case LOAD_REFUSED: break;
     }
     if (!err) return;
-    load->stage = LOAD_REFUSED;
+    node->load_stage = LOAD_REFUSED;
     node_add_effect(node, NODE_EXIT)->count = 1;
 }
+
+/* ---- the service -------------------------------------------------------------------------- */
+
+void load_begin_services(struct node *node)
+{
+    if (node->has_begun || node_is_loading(node)) return;
+    node->has_begun = true;
+    services_begin(node);
+    repl_perform(node);
+    permit_refresh(node);
+}
+
+static void load_turn(struct node *node)
+{
+    if (!node_is_loading(node)) return;
+    load_slice(node);
+    load_begin_services(node); /* now, or a client would find a replica without its role */
+    node_mark(node, "loading");
+}
+
+static bool load_is_busy(const struct node *node)
+{
+    return node_is_loading(node) && node->load_resumes_ms <= node->clock.now_ms;
+}
+
+const struct service load_service = {
+    .name = "load",
+    SERVICE_FIELD(load),
+    .open = load_open,
+    .destroy = load_fini,
+    .turn[PHASE_BEFORE_CLIENTS] = load_turn,
+    .is_busy = load_is_busy,
+};

@@ -5,16 +5,7 @@
 
 #include "node/snapshot/rdb_load.h"
 
-enum load_stage {
-    LOAD_OVER,
-    LOAD_LOG,
-    LOAD_SNAPSHOT,
-    LOAD_NOTHING, /* but a log is to begin */
-    LOAD_REFUSED, /* the process ends; half of the data are not served until then */
-};
-
 struct load {
-    enum load_stage stage;
     struct aof_load *log; /* owned; NULL: appendonly is off */
     struct file *file;    /* owned: the snapshot */
     struct rdb_load rdb_load;
@@ -23,16 +14,11 @@ struct load {
     time_ms started_ms;
     time_ms started_wall_ms;
     time_ms told_ms;  /* progress, in the server's log */
-    time_ms next_ms;  /* the next slice may wait (snapshot/test_delays.c) */
     time_ms ended_ms; /* 0: there was nothing to load */
-
-    uint64_t reloading_session; /* aof/reload.c; 0: none */
-    time_ms reload_asked_ms;
 };
 
-NODISCARD enum err load_open(struct node *node, char *why);
-void load_fini(struct node *node);
-void load_turn(struct node *node);
+/* Starts the services (their `begin`) if the data are loaded and that has not been done yet. */
+void load_begin_services(struct node *node);
 
 struct load_progress {
     double percent;
@@ -40,10 +26,6 @@ struct load_progress {
 };
 struct load_progress load_progress(const struct node *node);
 
-/* ---- aof/reload.c: DEBUG LOADAOF ---- */
-struct call;
-void aof_reload_command(struct call *call);
-/* At the end of a turn, while somebody waits for it. */
-void aof_reload_turn(struct node *node);
+extern const struct service load_service;
 
 #endif

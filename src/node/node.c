@@ -9,15 +9,19 @@
 #include "base/memory.h"
 #include "commands/commands.h"
 #include "node/aof/aof.h"
+#include "node/aof/reload.h"
+#include "node/auth/login.h"
+#include "node/auth/secret.h"
 #include "node/bus/bus.h"
 #include "node/bus/nodes_conf.h"
 #include "node/bus/position.h"
-#include "node/bus/secret.h"
+#include "node/bus/slot_stats.h"
 #include "node/clients/acl_store.h"
 #include "node/clients/client_memory.h"
+#include "node/clients/clients.h"
 #include "node/clients/limits.h"
+#include "node/clients/long_script_turn.h"
 #include "node/clients/renames.h"
-#include "node/clients/stalled.h"
 #include "node/core/commit.h"
 #include "node/core/data.h"
 #include "node/core/defrag.h"
@@ -26,18 +30,18 @@
 #include "node/core/options.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
-#include "node/core/stream_errors.h"
+#include "node/core/stream.h"
 #include "node/core/switches.h"
 #include "node/load.h"
-#include "node/migrate/import.h"
 #include "node/migrate/migrate.h"
 #include "node/repl/compat.h"
 #include "node/repl/failover.h"
-#include "node/repl/feed.h"
 #include "node/repl/follow.h"
+#include "node/repl/full_sync.h"
 #include "node/repl/lag.h"
-#include "node/repl/login.h"
 #include "node/repl/replication.h"
+#include "node/repl/rows_replication.h"
+#include "node/repl/stream_errors.h"
 #include "node/rows.h"
 #include "node/snapshot/snapshots.h"
 #include "node/stop.h"
@@ -52,60 +56,73 @@
 #define CRON_REST_AFTER_MS  2000
 #define CRON_REST_PERIOD_MS 350
 
-/* A node and its parts are one block of memory. `struct node` only points to them, so that whoever
- * works on one of them need not know the others. */
-struct whole {
-    struct node node; /* first: it stands for all of them */
-    struct aof aof;
-    struct bus bus;
-    struct client_memory client_memory;
+/* The services. Each function of a row is called in this order: within each phase of a turn
+ * (core/service.h), and when the node is created, opened and destroyed. A comment says what the
+ * place of a row depends on. A service that depends on nothing goes last. */
+static const struct service *const services[] = {
+    /* Opened first: ACL rules use the new names of commands, and nothing is loaded or locked for a
+     * configuration that is refused. */
+    &renames_service,
+    &acl_store_service,
+    /* Its last slice starts the AOF, whose policy must then hold for the clients of that turn. */
+    &load_service,
+
+    /* These may write to the stream or change the role, so they precede all that report either. */
+    &migrate_service,
+    &long_script_service, /* before clients, which resume the script, and before failover, which
+                             it may start */
+    &compat_service,      /* begins before the bus and replication connect to a primary */
+    &failover_service,
+    &stop_service,
+    /* Hands the garbage of clients and of the services above to the background. */
+    &data_service,
+    &defrag_service, /* after expiry: it need not move keys that are about to go */
+    /* Appends the epoch to the stream, before the offset is reported and the stream is sent. */
+    &position_service,
+
+    /* Before replication: what the cluster core decides may change the node's role. */
+    &bus_service,
+    /* Sends the stream, which is complete now, and decides which full syncs start. */
+    &replication_service,
+    &aof_reload_service, /* requests a sync that the AOF starts in the same turn */
+    &aof_service,
+    /* Snapshots start last, when the data and the replication offset agree. One file is written at
+     * a time, and an AOF rewrite or a full sync takes that place before a save does. */
+    &full_sync_service,
+    &replication_lag_service,
+    &snapshots_service,
+    &snapshot_jobs_service, /* gives those that have just started their first slice */
+
+    /* These have no work in a phase in which the order matters. */
+    &clients_service,
+    &limits_service,
+    &client_memory_service,
+    &nodes_conf_service,
+    &secret_service,
+    &slot_stats_service,
+};
+
+/* A node and the parts of its core are one block of memory. `struct node` only points to them, so
+ * that a file need not include the headers of parts that it does not use. */
+struct core {
+    struct node node; /* first: freeing the node frees the block */
     struct config_change change;
-    struct conf_writing conf_writing;
-    struct data data;
     struct debug_switches debug;
-    struct defrag defrag;
-    struct replication_lag lag;
-    struct failover failover;
-    struct follow follow;
-    struct limits limits;
-    struct load load;
     struct loans loans;
-    struct long_script long_script;
-    struct secret secret;
-    struct snapshots snapshots;
-    struct stop stop;
     struct trace trace;
-    struct users users;
-    struct slot_set slots_counted;
     struct repl_effects repl_effects;
 };
 
-static struct node *create_whole(void)
+static struct node *allocate_node(void)
 {
-    struct whole *whole = memory_alloc_zero(sizeof(*whole));
-    struct node *node = &whole->node;
-    node->aof = &whole->aof;
-    node->bus = &whole->bus;
-    node->client_memory = &whole->client_memory;
-    node->change = &whole->change;
-    node->conf_writing = &whole->conf_writing;
-    node->data = &whole->data;
-    node->debug = &whole->debug;
-    node->defrag = &whole->defrag;
-    node->lag = &whole->lag;
-    node->failover = &whole->failover;
-    node->follow = &whole->follow;
-    node->limits = &whole->limits;
-    node->load = &whole->load;
-    node->loans = &whole->loans;
-    node->long_script = &whole->long_script;
-    node->secret = &whole->secret;
-    node->snapshots = &whole->snapshots;
-    node->stop = &whole->stop;
-    node->trace = &whole->trace;
-    node->users = &whole->users;
-    node->slots_counted = &whole->slots_counted;
-    node->repl_effects = &whole->repl_effects;
+    struct core *core = memory_alloc_zero(sizeof(*core));
+    struct node *node = &core->node;
+    node->change = &core->change;
+    node->debug = &core->debug;
+    node->loans = &core->loans;
+    node->trace = &core->trace;
+    node->repl_effects = &core->repl_effects;
+    services_init(node, services, COUNT_OF(services));
     return node;
 }
 
@@ -149,8 +166,6 @@ static void create_engine(struct node *node)
     engine_propagation_switch(node->engine, true);
     engine_notify(node->engine, node->config->notify_keyspace_events);
     register_rows(node);
-    struct session_options stream = { .kind = SESSION_PRIMARY, .fd = -1 };
-    node->follow->stream_session = session_create(node->engine, &stream, node->clock.now_ms);
 }
 
 static void create_replication(struct node *node)
@@ -162,7 +177,7 @@ static void create_replication(struct node *node)
     node->primary =
         primary_create(&primary, node->backlog, prng_next(&node->prng), node->clock.now_ms);
     struct replica_options replica;
-    options_replica(node, &replica);
+    follow_options(node, &replica);
     node->replica = replica_create(&replica, node->backlog, prng_next(&node->prng));
     repl_effects_init(node->repl_effects);
 }
@@ -170,7 +185,7 @@ static void create_replication(struct node *node)
 enum err node_create(const struct node_options *options, struct node_clock clock,
                      struct node **created, char *why)
 {
-    struct node *node = create_whole();
+    struct node *node = allocate_node();
     node->magic = NODE_MAGIC;
     node->clock = clock;
     node->options = *options;
@@ -179,29 +194,20 @@ enum err node_create(const struct node_options *options, struct node_clock clock
     if (options->manager == NULL) node->options.manager = "no";
     node->config = options->config;
     node->started = clock;
-    node->bus->next_inbound = 2;
     prng_init(&node->prng, options->seed);
     prng_hex(&node->prng, node->run_id, sizeof(node->run_id));
-    list_init(&node->clients.ended);
     node_links_init(node);
     turns_init(node);
     commit_create(node);
-    snapshot_jobs_init(node);
-    syncs_init(node);
-    moves_create(node);
     node->keyspace = data_create_keyspace(node);
     create_engine(node);
     permit_init(node);
     create_replication(node);
-    aof_init(node);
-    snapshots_init(node);
+    services_create(node);
     node->memory_at_start = memory_used();
-    waiting_warn(node, options->is_contained);
     *created = node;
 
-    enum err err = renames_apply(node, why) && users_open(node, why) ? ERR_NONE : ERR_INVALID;
-    if (!err) err = load_open(node, why);
-    if (!err && node->config->cluster_enabled) err = bus_create(node, why);
+    enum err err = services_open(node, why);
     if (err) {
         node_destroy(node);
         *created = NULL;
@@ -213,32 +219,25 @@ void node_destroy(struct node *node)
 {
     ensure(node->magic == NODE_MAGIC);
     node->effects = NULL;
+    /* Sessions end first: they stand in the lists of services, and a script needs its own. */
     long_script_fini(node);
     clients_fini(node);
-    moves_destroy(node);
+    options_forget_change(node);
+    services_destroy(node);
     node_links_fini(node);
-    session_destroy(node->engine, node->follow->stream_session);
-    bus_destroy(node);
     primary_destroy(node->primary);
     replica_destroy(node->replica);
     repl_effects_fini(node->repl_effects);
-    load_fini(node);
-    aof_fini(node);
     backlog_destroy(node->backlog);
-    options_forget_change(node);
-    snapshots_fini(node);
-    syncs_fini(node);
-    snapshot_jobs_fini(node);
-    stop_fini(node);
     permit_fini(node);
     scripts_destroy(node->scripts);
     engine_destroy(node->engine);
     commit_destroy(node);
     memory_free(node->rows_alone);
     keyspace_destroy(node->keyspace);
-    memory_free(node->clients.batch);
     turns_fini(node);
     for (size_t i = 0; i < TRACE_EVENTS; i++) memory_free(node->trace->events[i].text);
+    services_fini(node);
     config_destroy(node->config);
     node->magic = 0;
     memory_free(node);
@@ -250,49 +249,36 @@ connection_number node_accept(struct node *node, enum connection_kind kind,
     node->clock = clock;
     struct link *link = node_link_create(node, kind);
     link->names = *names;
-    if (kind == CONNECTION_CLIENT)
-        clients_accept(node, link);
-    else
-        bus_accept(node, link);
+    node->services.connections[kind]->accepted(node, link);
     return link->number;
 }
 
 /* ---- the turn --------------------------------------------------------------------------- */
 
-static void input_received(struct node *node, const struct node_input *input, struct link *link)
+static void input_of_link(struct node *node, const struct node_input *input, struct link *link)
 {
-    switch (link->kind) {
-    case CONNECTION_BUS: bus_received(node, link, input->bytes); break;
-    case CONNECTION_PRIMARY: follow_received(node, link, input->bytes); break;
-    case CONNECTION_TARGET: moves_received(node, link, input->bytes); break;
-    case CONNECTION_CLIENT:
-        if (link->session->flags & SESSION_IMPORTS)
-            slot_import_received(node, link, input->bytes);
-        else
-            clients_received(node, link, input->bytes);
+    const struct connection_handler *handler = node->services.connections[link->kind];
+    switch (input->type) {
+    case NODE_RECEIVED:
+        if (!link->is_closing) handler->received(node, link, input->bytes);
+        break;
+    case NODE_CONNECTED:
+        link->names = *input->names;
+        handler->connected(node, link);
+        break;
+    case NODE_SECURED:
+        link->names.is_tls = link->is_secured = true;
+        if (handler->secured != NULL) handler->secured(node, link, input->bytes);
+        break;
+    case NODE_ENDED:
+        ensure(handler->ended != NULL);
+        handler->ended(node, link);
+        break;
+    default:
+        ensure(input->type == NODE_CLOSED);
+        handler->closed(node, link, input->cause);
         break;
     }
-}
-
-static void input_closed(struct node *node, const struct node_input *input, struct link *link)
-{
-    switch (link->kind) {
-    case CONNECTION_BUS: bus_closed(node, link, input->cause); break;
-    case CONNECTION_PRIMARY: follow_closed(node, link, input->cause); break;
-    case CONNECTION_TARGET: moves_closed(node, link); break;
-    case CONNECTION_CLIENT: clients_closed(node, link); break;
-    }
-}
-
-static void input_connected(struct node *node, const struct node_input *input, struct link *link)
-{
-    link->names = *input->names;
-    if (link->kind == CONNECTION_BUS)
-        bus_connected(node, link, input->names);
-    else if (link->kind == CONNECTION_TARGET)
-        moves_connected(node, link);
-    else
-        follow_connected(node, link);
 }
 
 static void input_applied(struct node *node, uint32_t failed_area)
@@ -310,20 +296,11 @@ static void take_one(struct node *node, const struct node_input *input)
     struct link *link = node_link_find(node, input->connection);
     switch (input->type) {
     case NODE_RECEIVED:
-        if (link != NULL && !link->is_closing) input_received(node, input, link);
-        break;
     case NODE_CONNECTED:
-        if (link != NULL) input_connected(node, input, link);
-        break;
     case NODE_SECURED:
-        if (link != NULL) link->names.is_tls = link->is_secured = true;
-        if (link != NULL) users_certified(node, link->session, input->bytes);
-        break;
     case NODE_ENDED:
-        if (link != NULL) clients_ended(node, link);
-        break;
     case NODE_CLOSED:
-        if (link != NULL) input_closed(node, input, link);
+        if (link != NULL) input_of_link(node, input, link);
         break;
     case NODE_RESOLVED: bus_resolved(node, input); break;
     case NODE_SIGNAL: stop_signal(node, (int)input->count); break;
@@ -347,54 +324,21 @@ static bool input_is_of_client(const struct node *node, const struct node_input 
     return link != NULL && link->kind == CONNECTION_CLIENT;
 }
 
-static void node_cron(struct node *node)
+static void run_phase(struct node *node, enum phase phase)
 {
-    turns_cron(node);
-    bus_cron(node);
-    replication_lag_cron(node);
-    snapshots_cron(node);
-    limits_cron(node);
+    for (const service_step *step = node->services.steps[phase]; *step != NULL; step++)
+        (*step)(node);
 }
 
-/* Once, with the data loaded: from here on the node is what its files say. */
-static void begin(struct node *node)
+static void run_cron_if_due(struct node *node)
 {
-    node->has_begun = true;
-    old_release_begin(node);
-    if (node->cluster != NULL)
-        bus_resume_role(node);
-    else if (node->config->replicaof.host[0] != 0)
-        follow_begin(node);
-    repl_perform(node);
-    permit_refresh(node);
-}
-
-static void load_more(struct node *node)
-{
-    load_turn(node);
-    if (!node_is_loading(node)) begin(node); /* before a client finds a replica without its role */
-    node_mark(node, "loading");
-}
-
-static void run_timers(struct node *node)
-{
-    bus_timer(node);
-    repl_perform(node);
-    follow_timer(node);
-    repl_perform(node);
-    feed_timer(node);
     time_ms now_ms = node->clock.now_ms;
     if (now_ms < MIN(node->next_cron_ms, node->cron_ms + CRON_PERIOD_MS)) return;
     node->cron_ms = now_ms;
     node->next_cron_ms = now_ms + CRON_REST_PERIOD_MS;
-    if (!node->debug->pauses_cron) node_cron(node);
-}
-
-/* What the node does to its keys unasked. All of it waits for the end of a script. */
-static void work_on_data(struct node *node)
-{
-    data_expire(node);
-    defrag_turn(node);
+    if (node->debug->pauses_cron) return;
+    turns_cron(node);
+    run_phase(node, PHASE_CRON);
 }
 
 void node_turn(struct node *node, struct node_clock clock, const struct node_input *inputs,
@@ -405,47 +349,30 @@ void node_turn(struct node *node, struct node_clock clock, const struct node_inp
     node->effects = effects;
     node->turn++;
     turns_begin(node);
-    bus_take_accepted(node);
+    run_phase(node, PHASE_START);
     repl_perform(node);
     for (size_t i = 0; i < count; i++)
         if (!input_is_of_client(node, &inputs[i])) take_input(node, &inputs[i]);
-    if (!node->has_begun && !node_is_loading(node)) begin(node);
-    run_timers(node);
-    if (node_keyspace_is_consistent(node)) follow_apply(node);
-    repl_perform(node);
-    if (node_is_loading(node)) load_more(node);
-    aof_before_clients(node);
+    if (!node->has_begun) load_begin_services(node);
+    run_phase(node, PHASE_TIMERS);
+    run_cron_if_due(node);
+    run_phase(node, PHASE_APPLY);
+    run_phase(node, PHASE_BEFORE_CLIENTS);
     if (node->permit_is_stale) permit_refresh(node);
     permit_refresh_cheap(node);
     node_mark(node, "cluster, replication and timers");
 
     for (size_t i = 0; i < count; i++)
         if (input_is_of_client(node, &inputs[i])) take_input(node, &inputs[i]);
-    long_script_before_turn(node);
-    clients_turn(node);
+    run_phase(node, PHASE_CLIENTS);
     turns_mark_commands(node);
-    if (node_keyspace_is_consistent(node)) work_on_data(node);
-    clients_propagate(node);
-    while (engine_run_last(node->engine)) clients_propagate(node);
+    if (node_keyspace_is_consistent(node)) run_phase(node, PHASE_KEYSPACE);
+    propagate_all(node);
+    while (engine_run_last(node->engine)) propagate_all(node);
     commit_turn(node);
-    moves_turn(node);
-    long_script_after_turn(node);
-    old_release_turn(node);
-    if (node->failover->state != FAILOVER_NONE) failover_turn(node);
-    if (node->is_stopping) stop_turn(node);
-    data_sweep(node);
-    position_turn(node);
-    bus_tell_changes(node);
+    run_phase(node, PHASE_AFTER_CLIENTS);
     repl_perform(node);
-    feed_turn(node);
-    repl_perform(node);
-    if (node->load->reloading_session != 0) aof_reload_turn(node);
-    aof_turn(node);
-    syncs_turn(node);
-    snapshots_turn(node);
-    snapshot_jobs_turn(node);
-    repl_perform(node);
-    clients_take_ready(node);
+    run_phase(node, PHASE_REPLIES);
     repl_perform(node);
     node_links_flush(node);
     node_mark(node, "propagation");
@@ -473,16 +400,9 @@ time_ms node_deadline(const struct node *node)
 {
     time_ms due_ms = node->next_cron_ms;
     if (!is_resting(node)) due_ms = MIN(due_ms, node->cron_ms + CRON_PERIOD_MS);
-    due_ms = MIN(due_ms, engine_deadline(node->engine));
-    due_ms = MIN(due_ms, primary_deadline(node->primary));
-    due_ms = MIN(due_ms, replica_deadline(node->replica));
-    due_ms = MIN(due_ms, aof_deadline(node));
-    due_ms = MIN(due_ms, data_deadline(node));
-    due_ms = MIN(due_ms, defrag_deadline(node));
-    due_ms = MIN(due_ms, snapshot_jobs_deadline(node));
-    due_ms = MIN(due_ms, moves_deadline(node));
-    if (node->cluster != NULL) due_ms = MIN(due_ms, cluster_deadline(node->cluster));
-    return due_ms;
+    time_ms engine_ms = engine_deadline(node->engine);
+    time_ms services_ms = services_deadline(node);
+    return MIN(due_ms, MIN(engine_ms, services_ms));
 }
 
 bool node_makes_snapshots(const struct node *node)
@@ -492,9 +412,7 @@ bool node_makes_snapshots(const struct node *node)
 
 bool node_is_busy(const struct node *node)
 {
-    if (snapshot_jobs_are_busy(node) || syncs_are_busy(node)) return true;
-    bool loads = node_is_loading(node) && node->load->next_ms <= node->clock.now_ms;
-    return loads || engine_is_busy(node->engine) || follow_is_busy(node);
+    return engine_is_busy(node->engine) || services_are_busy(node);
 }
 
 const struct output *node_output(const struct node *node, connection_number connection)

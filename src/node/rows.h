@@ -1,4 +1,4 @@
-/* The commands of node/ itself: those that replicate, save and stop. */
+/* The commands of node/ itself: those that save and stop. */
 #ifndef EIR_NODE_ROWS_H
 #define EIR_NODE_ROWS_H
 
@@ -6,8 +6,5 @@
 
 extern const struct command node_server_rows[];
 extern const size_t node_server_row_count;
-extern const struct command node_replication_rows[];
-extern const size_t node_replication_row_count;
-extern const struct command node_migrate_row;
 
 #endif

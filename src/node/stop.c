@@ -115,6 +115,12 @@ static void answer_sessions(struct node *node)
     sessions->count = 0;
 }
 
+static void stop_fini(struct node *node)
+{
+    number_list_fini(&node->stop->sessions);
+    *node->stop = (struct stop){ .is_waiting = false };
+}
+
 /* Everything goes on as if nobody had said a word. */
 static void stop_end(struct node *node)
 {
@@ -123,12 +129,6 @@ static void stop_end(struct node *node)
     node->is_stopping = false;
     permit_pause_refresh(node);
     permit_refresh(node);
-}
-
-void stop_fini(struct node *node)
-{
-    number_list_fini(&node->stop->sessions);
-    *node->stop = (struct stop){ .is_waiting = false };
 }
 
 bool stop_abort(struct node *node)
@@ -193,13 +193,6 @@ static bool stop_must_wait(struct node *node)
 
 /* ---- the last save ------------------------------------------------------------------------ */
 
-bool stop_wants_save(const struct node *node)
-{
-    if (node_is_loading(node)) return false; /* half of the data must not replace all of it */
-    if (node->stop->kind == STOP_NOSAVE) return false;
-    return node->stop->kind == STOP_SAVE || node->config->save.count > 0;
-}
-
 static void save_failed(struct node *node, time_ms took_ms)
 {
     struct stop *stop = node->stop;
@@ -252,8 +245,9 @@ static bool stop_flush_log(struct node *node)
     return false;
 }
 
-void stop_turn(struct node *node)
+static void stop_turn(struct node *node)
 {
+    if (!node->is_stopping) return;
     time_ms now_ms = node->clock.now_ms;
     /* long_script_turn.c and quiesce.c say for how long. */
     if (long_script_is_suspended(node) || quiesce_delays_stop(node)) {
@@ -283,3 +277,10 @@ void stop_turn(struct node *node)
     log_warning("Eir is now ready to exit, bye bye...");
     node_add_effect(node, NODE_EXIT)->count = 0;
 }
+
+const struct service stop_service = {
+    .name = "stop",
+    SERVICE_FIELD(stop),
+    .destroy = stop_fini,
+    .turn[PHASE_AFTER_CLIENTS] = stop_turn,
+};

@@ -42,7 +42,7 @@ LAYERS = {
 # The sub-directories of a directory, from the bottom up: a file may use its own and those before
 # it. "" is the directory itself. Names in one tuple are one layer, and may use each other.
 SUBLAYERS = {
-    "node": ["core", "snapshot", "aof", "repl", "bus", "migrate", "clients", ""],
+    "node": ["core", "snapshot", "aof", "auth", "repl", "bus", "migrate", "clients", ""],
     "cluster": ["codec", "state", "liveness", "gossip", "election", "placement", ""],
     "persist": ["", "aof"],
     "tools": ["common", "client", "cluster", "cli", "benchmark", "check", ""],

@@ -14,6 +14,7 @@
 #include "node/core/effects.h"
 #include "node/core/options.h"
 #include "node/core/state.h"
+#include "node/core/stream.h"
 #include "node/snapshot/snapshots.h"
 #include "repl/primary.h"
 
@@ -32,7 +33,7 @@
 /* A first base of less than this is written before the first client is served. */
 #define FOREGROUND_MAX (64 * MIB)
 
-void aof_init(struct node *node)
+static void aof_init(struct node *node)
 {
     struct aof *aof = node->aof;
     struct aof_location home = { .disk = node->options.disk,
@@ -45,7 +46,7 @@ void aof_init(struct node *node)
     aof->rewrite.last_duration_ms = -1;
 }
 
-void aof_fini(struct node *node)
+static void aof_fini(struct node *node)
 {
     aof_feed_stop(node);
     LIST_EACH(&node->aof->deferred, struct node_job, job, link) job->destroy(job);
@@ -183,7 +184,7 @@ static time_ms line_due_ms(const struct node *node)
     return aof->status.is_unsynced ? TIME_NEVER : aof->handed_ms + IDLE_PERIOD_MS;
 }
 
-time_ms aof_deadline(const struct node *node)
+static time_ms aof_deadline(const struct node *node)
 {
     const struct aof *aof = node->aof;
     if (aof->feed.batch == NULL || aof->jobs > 0) return TIME_NEVER;
@@ -264,7 +265,7 @@ static void follow_option(struct node *node)
     last->then = then_switched_off;
 }
 
-void aof_turn(struct node *node)
+static void aof_turn(struct node *node)
 {
     struct aof *aof = node->aof;
     if (!node->has_begun) return;
@@ -333,3 +334,32 @@ void aof_finish(struct node *node)
 {
     node->aof->has_finished = true;
 }
+
+/* ---- the service -------------------------------------------------------------------------- */
+
+/* What the clients of a replica write goes into its AOF, and not into its primary's stream. */
+static bool aof_append_records(struct node *node)
+{
+    bool is_local = node->aof->state != AOF_OFF && node_is_replica(node);
+    bool is_recording = node->aof->feed.batch != NULL;
+    if (!is_local && !is_recording) return false;
+    propagate_to_backlog(node, is_local, is_recording ? aof_feed_element : NULL);
+    return true;
+}
+
+static bool aof_needs_base(const struct node *node)
+{
+    return node->aof->state == AOF_NEEDS_BASE;
+}
+
+const struct service aof_service = {
+    .name = "aof",
+    SERVICE_FIELD(aof),
+    .create = aof_init,
+    .destroy = aof_fini,
+    .turn[PHASE_BEFORE_CLIENTS] = aof_before_clients,
+    .turn[PHASE_AFTER_CLIENTS] = aof_turn,
+    .deadline = aof_deadline,
+    .append_records = aof_append_records,
+    .awaits_snapshot_file = aof_needs_base,
+};

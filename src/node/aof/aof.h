@@ -78,9 +78,6 @@ struct aof {
     uint64_t waits; /* times that writers began to wait */
 };
 
-void aof_init(struct node *node);
-void aof_fini(struct node *node);
-
 /* One of these when loading is over and `appendonly` is on, in a turn, after the backlog got its
  * lineage. An error is logged, and the server must not start. */
 NODISCARD enum err aof_resume(struct node *node,
@@ -90,9 +87,6 @@ NODISCARD enum err aof_begin(struct node *node, struct file *lock);
 
 /* Before the clients of a turn: who is refused, who waits. */
 void aof_before_clients(struct node *node);
-/* When all writes of the turn are in the stream. */
-void aof_turn(struct node *node);
-time_ms aof_deadline(const struct node *node);
 /* The data are about to change by something that is no record: a full sync, DEBUG RELOAD. */
 void aof_data_replaced(struct node *node);
 
@@ -117,5 +111,7 @@ struct call;
 void aof_rewrite_command(struct call *call);
 bool aof_rewrite_is_running(const struct node *node);
 bool aof_rewrite_is_scheduled(const struct node *node);
+
+extern const struct service aof_service;
 
 #endif

@@ -1,28 +1,34 @@
 /* DEBUG LOADAOF: the data are thrown away and read from the log again, in one turn. The caller
  * waits for a moment at which the log has everything and no thread is changing its files. */
+#include "node/aof/reload.h"
+
 #include "base/log.h"
 #include "node/aof/aof.h"
 #include "node/aof/replay.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
-#include "node/load.h"
 #include "node/snapshot/snapshots.h"
 
 #define FAILED_TEXT "ERR Error trying to load the AOF files, check server logs."
+
+struct aof_reload {
+    uint64_t session_id; /* of the client that waits; 0: none */
+    time_ms asked_ms;
+};
 
 void aof_reload_command(struct call *call)
 {
     struct node *node = node_of(call);
     bool is_muted = call->writer != &call->session->writer;
-    if (node_is_loading(node) || node->load->reloading_session != 0 || is_muted ||
+    if (node_is_loading(node) || node->aof_reload->session_id != 0 || is_muted ||
         !call_block(call, BLOCK_HOST, TIME_NEVER, NULL)) {
         log_warning("DEBUG LOADAOF needs a client that can wait, and no other loading");
         reply_error(call, FAILED_TEXT);
         return;
     }
-    node->load->reloading_session = call->session->id;
-    node->load->reload_asked_ms = node->clock.now_ms;
+    node->aof_reload->session_id = call->session->id;
+    node->aof_reload->asked_ms = node->clock.now_ms;
 }
 
 static enum err replace_data(struct node *node, struct aof_replay *replay)
@@ -32,7 +38,7 @@ static enum err replace_data(struct node *node, struct aof_replay *replay)
     while (!err && !replay->is_done) err = aof_replay_slice(replay, node);
     if (err) {
         log_warning("DEBUG LOADAOF: only a part of the data is loaded. Exiting.");
-        node->load->stage = LOAD_REFUSED;
+        node->load_stage = LOAD_REFUSED;
         node_add_effect(node, NODE_EXIT)->count = 1;
         return err;
     }
@@ -56,17 +62,18 @@ static enum err reload(struct node *node)
     return err;
 }
 
-void aof_reload_turn(struct node *node)
+static void aof_reload_turn(struct node *node)
 {
-    struct load *load = node->load;
+    struct aof_reload *pending = node->aof_reload;
+    if (pending->session_id == 0) return;
     enum aof_flushing flushing = aof_flush(node);
     bool is_ready =
         flushing == AOF_FLUSHED && node->aof->jobs == 0 && node_keyspace_is_consistent(node);
-    bool is_late = node->clock.now_ms - load->reload_asked_ms >= AOF_TIMEOUT_MS;
+    bool is_late = node->clock.now_ms - pending->asked_ms >= AOF_TIMEOUT_MS;
     if (!is_ready && !is_late && flushing != AOF_FLUSH_FAILED) return;
 
-    struct session *session = engine_session_find(node->engine, load->reloading_session);
-    load->reloading_session = 0;
+    struct session *session = engine_session_find(node->engine, pending->session_id);
+    pending->session_id = 0;
     if (session == NULL || session->blocked.reason != BLOCK_HOST) return;
     if (!is_ready) log_warning("DEBUG LOADAOF: the log did not catch up with the writes");
     if (is_ready && !reload(node))
@@ -76,3 +83,9 @@ void aof_reload_turn(struct node *node)
     session_unblock(node->engine, session);
     session_has_output(node->engine, session);
 }
+
+const struct service aof_reload_service = {
+    .name = "aof_reload",
+    SERVICE_FIELD(aof_reload),
+    .turn[PHASE_AFTER_CLIENTS] = aof_reload_turn,
+};

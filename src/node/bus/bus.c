@@ -11,9 +11,9 @@
 #include "cluster/codec/wire.h"
 #include "cluster/view.h"
 #include "node/aof/aof.h"
+#include "node/auth/secret.h"
 #include "node/bus/heartbeat_links.h"
 #include "node/bus/nodes_conf.h"
-#include "node/bus/secret.h"
 #include "node/core/commit.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
@@ -22,13 +22,9 @@
 #include "node/core/permit.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
-#include "node/migrate/migrate.h"
-#include "node/migrate/replica.h"
 #include "node/repl/feed.h"
 #include "node/repl/follow.h"
-#include "node/snapshot/snapshots.h"
-#include "node/stop.h"
-#include "repl/primary.h"
+#include "node/repl/replication.h"
 #include "repl/replica.h"
 #include <stdio.h>
 
@@ -50,7 +46,7 @@ static struct link *bus_link_find(const struct node *node, link_number number)
 static void bus_learn_id(struct node *node)
 {
     /* Ends with the zero of node_create. */
-    memcpy(node->bus->node_id, cluster_peer_id(node->cluster, 0)->hex, NODE_ID_SIZE);
+    memcpy(node->node_id, cluster_peer_id(node->cluster, 0)->hex, NODE_ID_SIZE);
 }
 
 /* ---- effects ----------------------------------------------------------------------------- */
@@ -142,7 +138,7 @@ static void bus_drop_later(struct node *node, const struct slot_set *slots)
     bool has_keys = !node_keyspace_is_consistent(node);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(slots, slot)) continue;
-        slot_follow_note_orphans(node, slot);
+        services_slot_lost(node, slot);
         for (uint32_t db = 0; db < keyspace_database_count(node->keyspace) && !has_keys; db++)
             has_keys = keyspace_slot_count(node->keyspace, db, slot) > 0;
     }
@@ -218,57 +214,14 @@ static void bus_step(struct node *node, const struct cluster_event *event)
 
 /* ---- facts ------------------------------------------------------------------------------- */
 
-/* Not those that a failover or a restart has ended, whose keys are about to be dropped. */
-static bool imports_go_on(const struct node *node)
-{
-    LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
-    {
-        if (node_is_replica(node) || job->import != NULL) return true;
-        if (cluster_slot_is_in_transfer(node->cluster, job->ranges.items[0].first)) return true;
-    }
-    return false;
-}
-
 static void bus_collect_facts(const struct node *node, struct cluster_facts *facts)
 {
-    struct replica_view view;
-    replica_look(node->replica, &view);
-    const struct lineage *lineage = backlog_lineage(node->backlog);
     memset(facts, 0, sizeof(*facts));
-    facts->offset = (uint64_t)lineage->offset;
-    facts->epoch = lineage->epoch;
-    bool is_at_fork = lineage->former_end == lineage->offset + 1;
-    memcpy(facts->history_id, is_at_fork ? lineage->former_id : lineage->id, REPL_ID_SIZE);
-    facts->fork_offset = (uint64_t)MAX(lineage->former_end - 1, 0);
-    facts->is_in_full_sync = view.state == REPLICA_TRANSFER;
-    facts->unchecked_connection = follow_unchecked_connection(node);
-    facts->imports_slots = imports_go_on(node);
-    uint64_t in_snapshot = MAX(node->snapshots->dirty_at_start, node->snapshots->dirty_saved);
-    if (!node->config->appendonly && keyspace_dirty(node->keyspace) > in_snapshot)
-        facts->unsaved_since = in_snapshot + 1;
     facts->has_keys = node_has_keys(node);
-    facts->link_is_up = view.state == REPLICA_CONNECTED;
-    /* What was loaded from disk may lack writes that this node had confirmed. A handshake or the
-     * beginning of a full sync does not make that current. */
-    facts->link_active_ms = view.has_synced || node->follow->has_led ? view.last_io_ms : 0;
-    facts->has_synced = view.has_synced || node->has_lineage;
-    facts->has_diverged = backlog_has_diverged(node->backlog);
-    facts->is_drained = view.is_drained;
     facts->has_data_files = node->has_data_files;
     facts->is_stopping = node->is_stopping;
     facts->disk_alarms = aof_alarms(node);
-    facts->replicas_online = primary_count_online(node->primary);
-    memcpy(facts->replication_id, lineage->id, sizeof(facts->replication_id));
-    facts->gives_slots = slot_jobs_in_state(&node->moves->jobs.exports, EXPORT_GRANTED) != NULL;
-    facts->wants_successor = node->long_script->hands_over;
-    facts->is_in_script = long_script_is_suspended(node);
-    /* What half a script has deleted is not gone yet; and a stop hands over behind it. */
-    if (!node_keyspace_is_consistent(node)) facts->has_keys |= node->bus->facts.has_keys;
-    if (facts->is_in_script || quiesce_delays_stop(node))
-        facts->is_stopping &= node->bus->facts.is_stopping;
-    facts->has_unfinished_writes = quiesce_has_unfinished_writes(node);
-    if (!list_is_empty(&node->moves->keys.flying))
-        facts->disk_alarms = MIN(facts->disk_alarms, node->bus->facts.disk_alarms);
+    services_add_facts(node, facts, &node->bus->facts);
 }
 
 static void bus_tell(struct node *node, const struct cluster_facts *facts)
@@ -291,7 +244,7 @@ void bus_tell_facts(struct node *node)
 /* At the end of a turn. A primary's offset moves with every write, and the core need not be
  * stepped for that alone: it is told before the next step anyway. Who waits for an offset (a
  * replica that takes over, a primary that hands over) hears of it at once. */
-void bus_tell_changes(struct node *node)
+static void bus_tell_changes(struct node *node)
 {
     if (node->cluster == NULL || node_is_loading(node)) return;
     struct cluster_facts facts;
@@ -325,7 +278,7 @@ static void bus_link_up(struct node *node, struct link *link, bool is_inbound)
     bus_step(node, &event);
 }
 
-void bus_accept(struct node *node, struct link *link)
+static void bus_accept(struct node *node, struct link *link)
 {
     link->bus_link = node->bus->next_inbound;
     node->bus->next_inbound += 2;
@@ -334,7 +287,7 @@ void bus_accept(struct node *node, struct link *link)
 }
 
 /* Accepting happens between turns, where effects have nowhere to go: the core hears of it now. */
-void bus_take_accepted(struct node *node)
+static void bus_take_accepted(struct node *node)
 {
     for (size_t i = 0; i < node->bus->accepted.count; i++) {
         struct link *link = node_link_find(node, node->bus->accepted.items[i]);
@@ -343,9 +296,8 @@ void bus_take_accepted(struct node *node)
     node->bus->accepted.count = 0;
 }
 
-void bus_connected(struct node *node, struct link *link, const struct endpoint_names *names)
+static void bus_connected(struct node *node, struct link *link)
 {
-    link->names = *names;
     link->is_up = true;
     (void)secret_tend(node, link); /* nothing is overdue yet */
     bus_link_up(node, link, false);
@@ -364,7 +316,7 @@ static struct cluster_event bus_link_down(const struct node *node, const struct 
     return event;
 }
 
-void bus_closed(struct node *node, struct link *link, enum close_cause cause)
+static void bus_closed(struct node *node, struct link *link, enum close_cause cause)
 {
     bool was_up = link->is_up || (link->bus_link & 1) == 0;
     struct cluster_event event = bus_link_down(node, link, was_up, cause);
@@ -484,7 +436,9 @@ static void bus_cut_backlogs(struct node *node)
     }
 }
 
-void bus_cron(struct node *node)
+/* Closes links over cluster-link-sendbuf-limit. Has links prove the secret, and closes those that
+ * must and do not. */
+static void bus_cron(struct node *node)
 {
     if (node->cluster == NULL) return;
     bus_cut_backlogs(node);
@@ -525,7 +479,7 @@ static size_t bus_decode(struct node *node, connection_number number, struct byt
     }
 }
 
-void bus_received(struct node *node, struct link *link, struct bytes bytes)
+static void bus_received(struct node *node, struct link *link, struct bytes bytes)
 {
     node->bus->bytes_in += bytes.size;
     connection_number number = link->number;
@@ -565,7 +519,7 @@ void bus_gap(struct node *node, time_ms gap_ms)
     bus_step(node, &event);
 }
 
-void bus_timer(struct node *node)
+static void bus_timer(struct node *node)
 {
     if (node->cluster == NULL || node_is_loading(node)) return;
     if (cluster_deadline(node->cluster) > node->clock.now_ms) return;
@@ -593,11 +547,13 @@ void bus_order(struct node *node, const struct cluster_order *order, struct clus
     permit_refresh(node);
 }
 
-void bus_publish(struct node *node, bool is_sharded, struct bytes channel, struct bytes payload)
+static void bus_publish(struct node *node, const struct publication *message)
 {
+    if (node->cluster == NULL) return;
     struct cluster_effects effects;
     cluster_effects_init(&effects);
-    cluster_publish(node->cluster, is_sharded, channel, payload, &effects);
+    cluster_publish(node->cluster, message->is_sharded, message->channel, message->payload,
+                    &effects);
     bus_perform(node, &effects);
 }
 
@@ -634,8 +590,10 @@ static enum err bus_take_secret(struct node *node, bool is_new, char *why)
     return trouble != NULL ? ERR_INVALID : ERR_NONE;
 }
 
-enum err bus_create(struct node *node, char *why)
+static enum err bus_create(struct node *node, char *why)
 {
+    node->bus->next_inbound = 2;
+    if (!node->config->cluster_enabled) return ERR_NONE;
     enum err err = bus_lock(node, why);
     if (err) return err;
     bool was_saving = nodes_conf_tidy(node);
@@ -668,16 +626,75 @@ enum err bus_create(struct node *node, char *why)
     bus_learn_id(node);
     log_notice("%s, I'm %s",
                is_new ? "No cluster configuration found" : "Node configuration loaded",
-               node->bus->node_id);
+               node->node_id);
     options_apply(node, CONFIG_AREA_REPLICATION | CONFIG_AREA_CLUSTER); /* they show the id */
     return ERR_NONE;
 }
 
-void bus_destroy(struct node *node)
+static void bus_destroy(struct node *node)
 {
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        if (link->number != 0 && link->kind == CONNECTION_BUS) node_link_release(node, link);
+    }
     if (node->cluster != NULL) cluster_destroy(node->cluster);
     node->cluster = NULL;
     number_map_fini(&node->bus->bus_links);
     number_list_fini(&node->bus->accepted);
     file_close(node->bus->conf_lock);
 }
+
+/* ---- the service ------------------------------------------------------------------------- */
+
+static void bus_begin(struct node *node)
+{
+    if (node->cluster != NULL) bus_resume_role(node);
+}
+
+/* A step of the cluster core may change the role, which leaves effects of replication. */
+static void bus_timers(struct node *node)
+{
+    bus_timer(node);
+    repl_perform(node);
+}
+
+static void bus_after_clients(struct node *node)
+{
+    bus_tell_changes(node);
+    repl_perform(node);
+}
+
+static time_ms bus_deadline(const struct node *node)
+{
+    return node->cluster != NULL ? cluster_deadline(node->cluster) : TIME_NEVER;
+}
+
+static void bus_released(struct node *node, struct link *link)
+{
+    if (link->bus_link != 0) number_map_remove(&node->bus->bus_links, link->bus_link);
+    secret_forget(link);
+}
+
+static const struct connection_handler bus_connections = {
+    .kind = CONNECTION_BUS,
+    .accepted = bus_accept,
+    .connected = bus_connected,
+    .received = bus_received,
+    .closed = bus_closed,
+    .released = bus_released,
+};
+
+const struct service bus_service = {
+    .name = "bus",
+    SERVICE_FIELD(bus),
+    .open = bus_create,
+    .begin = bus_begin,
+    .destroy = bus_destroy,
+    .turn[PHASE_START] = bus_take_accepted,
+    .turn[PHASE_TIMERS] = bus_timers,
+    .turn[PHASE_CRON] = bus_cron,
+    .turn[PHASE_AFTER_CLIENTS] = bus_after_clients,
+    .deadline = bus_deadline,
+    .connections = &bus_connections,
+    .take_publication = bus_publish,
+};

@@ -2,8 +2,8 @@
 #include "node/bus/heartbeat_links.h"
 
 #include "cluster/codec/wire.h"
+#include "node/auth/secret.h"
 #include "node/bus/bus.h"
-#include "node/bus/secret.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"

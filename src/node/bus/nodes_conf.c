@@ -154,3 +154,8 @@ void nodes_conf_note_port(struct node *node, struct bytes text)
         node->bus->saved_port = conf.nodes[conf.myself].address.bus_port;
     conf_fini(&conf);
 }
+
+const struct service nodes_conf_service = {
+    .name = "nodes_conf",
+    SERVICE_FIELD(conf_writing),
+};

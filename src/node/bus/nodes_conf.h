@@ -26,4 +26,6 @@ bool nodes_conf_tidy(struct node *node);
 /* At start, from the text of the file: see node_saved_bus_port. */
 void nodes_conf_note_port(struct node *node, struct bytes text);
 
+extern const struct service nodes_conf_service;
+
 #endif

@@ -11,19 +11,6 @@
 #include "repl/primary.h"
 #include "repl/replica.h"
 
-/* Data without a shard id come from Valkey or an earlier release. They are taken for this shard's,
- * and remain that if the node changes its shard later. */
-void position_restore(struct node *node, const struct data_epoch *recorded)
-{
-    struct data_epoch epoch = *recorded;
-    if (node->cluster != NULL && epoch.shard_id[0] == 0) {
-        struct cluster_peer_view myself;
-        cluster_peer_view(node->cluster, 0, &myself);
-        memcpy(epoch.shard_id, myself.shard_id.hex, NODE_ID_SIZE);
-    }
-    backlog_set_epoch(node->backlog, &epoch);
-}
-
 static void update_replica(struct node *node, const struct data_epoch *epoch, size_t primary)
 {
     struct replica_view view;
@@ -46,7 +33,7 @@ static void update_primary(struct node *node, const struct data_epoch *epoch)
     node->has_lineage = node->follow->has_led = true;
 }
 
-void position_turn(struct node *node)
+static void position_turn(struct node *node)
 {
     if (node->cluster == NULL || !node->has_begun) return;
     const struct data_epoch *present = &backlog_lineage(node->backlog)->epoch;
@@ -59,3 +46,8 @@ void position_turn(struct node *node)
     else
         update_primary(node, &wanted);
 }
+
+const struct service position_service = {
+    .name = "position",
+    .turn[PHASE_AFTER_CLIENTS] = position_turn,
+};

@@ -12,18 +12,25 @@ ptrdiff_t slot_stats_owner(const struct cluster *cluster)
     return primary < 0 ? 0 : primary;
 }
 
-void slot_stats_refresh(struct node *node)
+static void slot_stats_refresh(struct node *node, struct permit *permit)
 {
     if (!node->config->cluster_slot_stats_enabled) return;
+    struct slot_set *counted = service_state(node, &slot_stats_service);
     const int16_t *owners = cluster_slot_owners(node->cluster);
     ptrdiff_t owner = slot_stats_owner(node->cluster);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         bool is_shown = owners[slot] >= 0 && owners[slot] == owner;
-        if (is_shown == slot_set_has(node->slots_counted, slot)) continue;
+        if (is_shown == slot_set_has(counted, slot)) continue;
         engine_slot_count_reset(node->engine, slot);
         if (is_shown)
-            slot_set_add(node->slots_counted, slot);
+            slot_set_add(counted, slot);
         else
-            slot_set_remove(node->slots_counted, slot);
+            slot_set_remove(counted, slot);
     }
 }
+
+const struct service slot_stats_service = {
+    .name = "slot_stats",
+    .size = sizeof(struct slot_set),
+    .slots_changed = slot_stats_refresh,
+};

@@ -5,10 +5,10 @@
 #include "base/units.h"
 
 struct cluster;
-struct node;
 
 /* Whose slots they are: the place of this node, or of its primary, among the peers. */
 ptrdiff_t slot_stats_owner(const struct cluster *cluster);
-void slot_stats_refresh(struct node *node); /* owners changed */
+
+extern const struct service slot_stats_service;
 
 #endif

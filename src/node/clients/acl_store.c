@@ -11,6 +11,16 @@
 #include "node/core/state.h"
 #include <stdio.h>
 
+struct users {
+    uint64_t requirepass_sets; /* how many of them the default user has followed */
+    bool is_open_to_all;       /* and the log has said so */
+};
+
+static struct users *users_of(const struct node *node)
+{
+    return service_state(node, &acl_store_service);
+}
+
 #define ACL_FILE_MAX (256 * MIB)
 
 static struct bytes requirepass_of(const struct node *node)
@@ -28,7 +38,7 @@ static struct acl_user *create_unnamed_default(const struct node *node)
 
 void users_check_exposure(struct node *node)
 {
-    struct users *users = node->users;
+    struct users *users = users_of(node);
     const struct acl_user *user = engine_acl(node->engine)->default_user;
     bool was_open = users->is_open_to_all;
     users->is_open_to_all = acl_user_is_open(user) && config_is_exposed(node->config);
@@ -39,11 +49,12 @@ void users_check_exposure(struct node *node)
                     user->may_do_all ? "read and destroy the data" : "act as the default user");
 }
 
-void users_follow_config(struct node *node)
+static void users_follow_config(struct node *node, enum config_stage stage, uint32_t areas)
 {
-    if (node->users->requirepass_sets != node->config->requirepass_sets)
+    if (stage != CONFIG_STAGE_FINAL) return;
+    if (users_of(node)->requirepass_sets != node->config->requirepass_sets)
         acl_require_password(node->engine, requirepass_of(node));
-    node->users->requirepass_sets = node->config->requirepass_sets;
+    users_of(node)->requirepass_sets = node->config->requirepass_sets;
     users_check_exposure(node);
 }
 
@@ -204,10 +215,10 @@ static bool lines_load(struct node *node)
     return is_read;
 }
 
-bool users_open(struct node *node, char *why)
+static bool users_open(struct node *node, char *why)
 {
     struct buffer errors = { 0 };
-    node->users->requirepass_sets = node->config->requirepass_sets;
+    users_of(node)->requirepass_sets = node->config->requirepass_sets;
     bool is_read = node->config->aclfile[0] != '\0' ? users_load(node, &errors) : lines_load(node);
     if (errors.size > 0)
         log_warning("Aborting Valkey startup because of ACL errors: %.*s", (int)errors.size,
@@ -248,3 +259,15 @@ enum err users_rewrite_config(struct node *node, bool writes_all)
     config_destroy(config);
     return err;
 }
+
+static enum err acl_store_open(struct node *node, char *why)
+{
+    return users_open(node, why) ? ERR_NONE : ERR_INVALID;
+}
+
+const struct service acl_store_service = {
+    .name = "acl_store",
+    .size = sizeof(struct users),
+    .open = acl_store_open,
+    .configure = users_follow_config,
+};

@@ -16,7 +16,7 @@
 #define PEAK_KEPT_MS  5000
 #define RECENT_LENGTH 1000
 
-void client_memory_init(struct node *node)
+static void client_memory_init(struct node *node)
 {
     for (size_t i = 0; i < COUNT_OF(node->client_memory->buckets); i++)
         list_init(&node->client_memory->buckets[i]);
@@ -148,7 +148,7 @@ static void sample(struct node *node, struct link *link, struct client_peaks *pe
     session->output_peak = shape.more_memory;
 }
 
-void client_memory_cron(struct node *node)
+static void client_memory_cron(struct node *node)
 {
     struct client_memory *all = node->client_memory;
     struct client_peaks *peaks = peaks_now(node);
@@ -173,3 +173,10 @@ struct client_peaks client_memory_peaks(const struct node *node)
     }
     return found;
 }
+
+const struct service client_memory_service = {
+    .name = "client_memory",
+    SERVICE_FIELD(client_memory),
+    .create = client_memory_init,
+    .turn[PHASE_CRON] = client_memory_cron,
+};

@@ -28,7 +28,6 @@ struct client_memory {
     time_ms waiting_due_ms; /* not before then does stalled.c look at anybody again */
 };
 
-void client_memory_init(struct node *node);
 /* maxmemory-clients in bytes; 0: none. */
 size_t client_memory_limit(const struct node *node);
 /* Counts the client as it is now. */
@@ -36,7 +35,8 @@ void client_memory_measure(struct node *node, struct link *link);
 void client_memory_forget(struct node *node, struct link *link);
 /* Ends the largest clients until all of them are within the limit; false: they were. */
 bool client_memory_evict(struct node *node);
-void client_memory_cron(struct node *node);
 struct client_peaks client_memory_peaks(const struct node *node);
+
+extern const struct service client_memory_service;
 
 #endif

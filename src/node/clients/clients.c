@@ -6,14 +6,14 @@
 #include "cluster/view.h"
 #include "engine/acl/acl.h"
 #include "node/aof/aof.h"
-#include "node/bus/bus.h"
+#include "node/clients/acl_store.h"
 #include "node/clients/client_memory.h"
 #include "node/clients/limits.h"
 #include "node/clients/stalled.h"
 #include "node/core/commit.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
-#include "node/core/stream.h"
+#include "node/migrate/import.h"
 #include "node/migrate/migrate.h"
 #include "node/repl/feed.h"
 #include "node/repl/follow.h"
@@ -68,7 +68,7 @@ static bool drop_oldest_ended(struct node *node)
     return true;
 }
 
-void clients_accept(struct node *node, struct link *link)
+static void clients_accept(struct node *node, struct link *link)
 {
     char address[LINK_ADDRESS_SIZE];
     char local[LINK_ADDRESS_SIZE];
@@ -113,8 +113,12 @@ void clients_accept(struct node *node, struct link *link)
         refuse_client(node, link, "-" SESSION_DENIED "\r\n");
 }
 
-void clients_received(struct node *node, struct link *link, struct bytes bytes)
+static void clients_received(struct node *node, struct link *link, struct bytes bytes)
 {
+    if (link->session->flags & SESSION_IMPORTS) {
+        slot_import_received(node, link, bytes);
+        return;
+    }
     /* A replica that loads for long sends nothing but newlines, which are no command. */
     if (link->follower != NULL)
         primary_heard(node->primary, link->follower, node->clock.now_ms);
@@ -161,13 +165,15 @@ static bool is_owed_replies(const struct link *link)
     return !link->is_gone && session->kind == SESSION_CLIENT && session->output.size > 0;
 }
 
-void clients_ended(struct node *node, struct link *link)
+/* The client has closed its side, or the connection is gone. Requests that arrived whole are
+ * executed in both cases, however long they must wait. */
+static void clients_ended(struct node *node, struct link *link)
 {
     ensure(link->kind == CONNECTION_CLIENT);
     if (!stays_for_requests(node, link) && !is_owed_replies(link)) clients_close(node, link);
 }
 
-void clients_closed(struct node *node, struct link *link)
+static void clients_closed(struct node *node, struct link *link, enum close_cause cause)
 {
     link->is_gone = true;
     if (stays_for_requests(node, link))
@@ -212,9 +218,10 @@ void clients_fini(struct node *node)
         struct link *link = node->links.items[place];
         if (link->number != 0 && link->session != NULL) client_forget(node, link);
     }
+    memory_free(node->clients.batch);
 }
 
-void clients_turn(struct node *node)
+static void clients_turn(struct node *node)
 {
     size_t count = node->clients.batch_count;
     node->clients.batch_count = 0;
@@ -234,18 +241,6 @@ bool clients_are_heard(void *host, uint64_t *offset)
     if (node->aof->feed.batch != NULL) return true; /* the log hears a replica, too */
     bool has_reader = backlog_is_started(node->backlog) || slot_jobs_run(&node->moves->jobs);
     return has_reader && !node_is_replica(node);
-}
-
-void clients_propagate(struct node *node)
-{
-    propagate_writes(node);
-    size_t count = engine_publication_count(node->engine);
-    for (size_t i = 0; i < count; i++) {
-        struct publication publication = engine_publication_at(node->engine, i);
-        if (node->cluster != NULL)
-            bus_publish(node, publication.is_sharded, publication.channel, publication.payload);
-    }
-    engine_publications_clear(node->engine);
 }
 
 static void take_ready(struct node *node, bool is_bounded)
@@ -270,7 +265,7 @@ static void take_ready(struct node *node, bool is_bounded)
     }
 }
 
-void clients_take_ready(struct node *node)
+static void clients_take_ready(struct node *node)
 {
     bool is_bounded = client_memory_limit(node) > 0;
     commit_release_replies(node, clients_close);
@@ -280,3 +275,33 @@ void clients_take_ready(struct node *node)
     take_ready(node, is_bounded);
     if (is_bounded && client_memory_evict(node)) take_ready(node, is_bounded);
 }
+
+/* ---- the service -------------------------------------------------------------------------- */
+
+static void clients_create(struct node *node)
+{
+    list_init(&node->clients.ended);
+    waiting_warn(node, node->options.is_contained);
+}
+
+static void clients_secured(struct node *node, struct link *link, struct bytes names)
+{
+    users_certified(node, link->session, names);
+}
+
+static const struct connection_handler client_connections = {
+    .kind = CONNECTION_CLIENT,
+    .accepted = clients_accept,
+    .secured = clients_secured,
+    .received = clients_received,
+    .ended = clients_ended,
+    .closed = clients_closed,
+};
+
+const struct service clients_service = {
+    .name = "clients",
+    .create = clients_create,
+    .turn[PHASE_CLIENTS] = clients_turn,
+    .turn[PHASE_REPLIES] = clients_take_ready,
+    .connections = &client_connections,
+};

@@ -18,17 +18,9 @@ struct clients {
 };
 
 void clients_fini(struct node *node);
-void clients_accept(struct node *node, struct link *link);
-void clients_received(struct node *node, struct link *link, struct bytes bytes);
-/* The client has closed its side, or the connection is gone. Requests that arrived whole are
- * executed in both cases, however long they must wait. */
-void clients_ended(struct node *node, struct link *link);
-void clients_closed(struct node *node, struct link *link);
 void clients_close(struct node *node, struct link *link);
-/* Runs the batch of this turn and hands out what it caused. */
-void clients_turn(struct node *node);
-void clients_propagate(struct node *node); /* what must be replicated, into the backlog */
 bool clients_are_heard(void *host, uint64_t *offset); /* engine_options.is_heard */
-void clients_take_ready(struct node *node);
+
+extern const struct service clients_service;
 
 #endif

@@ -124,9 +124,20 @@ static void check_idle(struct node *node)
     }
 }
 
-void limits_cron(struct node *node)
+static void limits_cron(struct node *node)
 {
     check_soft(node);
     check_idle(node);
-    client_memory_cron(node);
 }
+
+static void limits_fini(struct node *node)
+{
+    number_list_fini(&node->limits->over_soft);
+}
+
+const struct service limits_service = {
+    .name = "limits",
+    SERVICE_FIELD(limits),
+    .destroy = limits_fini,
+    .turn[PHASE_CRON] = limits_cron,
+};

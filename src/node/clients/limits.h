@@ -18,6 +18,7 @@ struct limits {
 bool limits_are_passed(struct node *node, struct link *link);
 /* Tells the log, once, why the engine closed this client. */
 void limits_tell_fault(struct node *node, struct session *session);
-void limits_cron(struct node *node);
+
+extern const struct service limits_service;
 
 #endif

@@ -1,5 +1,7 @@
 /* What a node decides about a long script in each turn: whether it goes on, what comes of KILL
  * FORCE, how long a stop waits for it, and what is made up for behind it. */
+#include "node/clients/long_script_turn.h"
+
 #include "base/log.h"
 #include "engine/slices.h"
 #include "node/aof/aof.h"
@@ -8,8 +10,8 @@
 #include "node/core/effects.h"
 #include "node/core/long_script.h"
 #include "node/core/state.h"
+#include "node/core/stream.h"
 #include "node/repl/failover.h"
-#include "node/stop.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
 #include <stdio.h>
@@ -163,7 +165,7 @@ static void keep_if_leading(struct node *node)
     replica_set_diverged(node->replica, false);
 }
 
-void long_script_before_turn(struct node *node)
+static void long_script_before_turn(struct node *node)
 {
     struct slices *slices = engine_slices(node->engine);
     if (slices->state == SLICES_UNDONE) keep_if_leading(node);
@@ -183,11 +185,11 @@ static void drop_lost_slots(struct node *node)
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (permit->verdicts[slot] != SLOT_ELSEWHERE) slot_set_remove(lost, slot);
     data_drop_slots(node, lost);
-    clients_propagate(node);
+    propagate_all(node);
     memory_free(lost);
 }
 
-void long_script_after_turn(struct node *node)
+static void long_script_after_turn(struct node *node)
 {
     if (node->long_script->hands_over)
         follow_force(node);
@@ -198,3 +200,22 @@ void long_script_after_turn(struct node *node)
     if (node->long_script->lost_slots != NULL && node_keyspace_is_consistent(node))
         drop_lost_slots(node);
 }
+
+static void long_script_add_facts(const struct node *node, struct cluster_facts *facts,
+                                  const struct cluster_facts *told)
+{
+    facts->wants_successor = node->long_script->hands_over;
+    facts->is_in_script = long_script_is_suspended(node);
+    /* Keys that an unfinished script has deleted still count, and the failover of a shutdown
+     * waits for the script's end. */
+    if (!node_keyspace_is_consistent(node)) facts->has_keys |= told->has_keys;
+    if (facts->is_in_script) facts->is_stopping &= told->is_stopping;
+}
+
+const struct service long_script_service = {
+    .name = "long_script",
+    SERVICE_FIELD(long_script),
+    .turn[PHASE_CLIENTS] = long_script_before_turn,
+    .turn[PHASE_AFTER_CLIENTS] = long_script_after_turn,
+    .add_facts = long_script_add_facts,
+};

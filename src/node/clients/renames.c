@@ -38,7 +38,7 @@ static void report(const struct config_rename *rename, enum err err, char *why)
     config_error_fini(&error);
 }
 
-bool renames_apply(struct node *node, char *why)
+static bool renames_apply(struct node *node, char *why)
 {
     const struct config_renames *renames = &node->config->renames;
     for (size_t i = 0; i < renames->count; i++) {
@@ -55,3 +55,13 @@ bool renames_apply(struct node *node, char *why)
     }
     return true;
 }
+
+static enum err renames_open(struct node *node, char *why)
+{
+    return renames_apply(node, why) ? ERR_NONE : ERR_INVALID;
+}
+
+const struct service renames_service = {
+    .name = "renames",
+    .open = renames_open,
+};

@@ -9,7 +9,6 @@
 #include "node/core/options.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
-#include "node/snapshot/snapshots.h"
 #include "persist/snapshot.h"
 #include "repl/primary.h"
 #include "script/scripts.h"
@@ -191,7 +190,7 @@ static void expire_own(struct node *node, struct engine_clock clock)
     engine_expire_own(node->engine, clock, expire_a_turn(node->config));
 }
 
-void data_expire(struct node *node)
+static void data_expire(struct node *node)
 {
     node->data->is_behind_expiry = false;
     struct engine_clock clock = node_engine_clock(node);
@@ -228,12 +227,12 @@ void data_expire_loaded(struct node *node)
         data_sweep(node);
     }
     uint64_t expired = before - count_keys(node);
-    ensure(expired <= node->snapshots->loaded_keys);
-    node->snapshots->loaded_keys -= expired;
-    node->snapshots->expired_keys += expired;
+    ensure(expired <= node->data->loaded_keys);
+    node->data->loaded_keys -= expired;
+    node->data->expired_keys += expired;
 }
 
-time_ms data_deadline(const struct node *node)
+static time_ms data_deadline(const struct node *node)
 {
     if (node->data->has_returned_memory || node->data->is_behind_expiry)
         return node->clock.now_ms + 1;
@@ -248,6 +247,14 @@ time_ms data_deadline(const struct node *node)
 
 void data_note_load(struct node *node, const struct snapshot_result *result)
 {
-    node->snapshots->loaded_keys = result->keys_loaded;
-    node->snapshots->expired_keys = result->keys_expired;
+    node->data->loaded_keys = result->keys_loaded;
+    node->data->expired_keys = result->keys_expired;
 }
+
+const struct service data_service = {
+    .name = "data",
+    SERVICE_FIELD(data),
+    .turn[PHASE_KEYSPACE] = data_expire,
+    .turn[PHASE_AFTER_CLIENTS] = data_sweep,
+    .deadline = data_deadline,
+};

@@ -14,6 +14,8 @@ struct data {
     time_ms own_keys_due_ms;  /* the next look at what clients of this replica wrote */
     bool has_returned_memory; /* of another thread, more than one turn takes in */
     time_ms region_until_ms;  /* one that was made ready is kept; 0: none is */
+    uint64_t loaded_keys;     /* by the last load of a snapshot, */
+    uint64_t expired_keys;    /* and those that it left out */
 };
 
 struct keyspace *data_create_keyspace(struct node *node);
@@ -30,9 +32,9 @@ void data_adopt(struct node *node, struct keyspace *keyspace);
 void data_tell_skipped(struct node *node, const struct snapshot_result *result);
 /* For INFO, after every load: at start, in a full sync, by DEBUG RELOAD. */
 void data_note_load(struct node *node, const struct snapshot_result *result);
-void data_expire(struct node *node);
 /* A primary has loaded a snapshot at its start: what has expired goes, through the stream. */
 void data_expire_loaded(struct node *node);
-time_ms data_deadline(const struct node *node);
+
+extern const struct service data_service;
 
 #endif

@@ -117,7 +117,7 @@ static bool step(struct node *node)
     return true;
 }
 
-void defrag_turn(struct node *node)
+static void defrag_turn(struct node *node)
 {
     struct defrag *defrag = node->defrag;
     if (!node->config->activedefrag && defrag->effort == 0) return;
@@ -140,10 +140,17 @@ void defrag_turn(struct node *node)
     node_mark(node, "defragmentation");
 }
 
-time_ms defrag_deadline(const struct node *node)
+static time_ms defrag_deadline(const struct node *node)
 {
     const struct defrag *defrag = node->defrag;
     if (!node->config->activedefrag && defrag->effort == 0) return TIME_NEVER;
     if (node_is_loading(node)) return TIME_NEVER;
     return defrag->effort > 0 ? defrag->next_ms : defrag->next_look_ms;
 }
+
+const struct service defrag_service = {
+    .name = "defrag",
+    SERVICE_FIELD(defrag),
+    .turn[PHASE_KEYSPACE] = defrag_turn,
+    .deadline = defrag_deadline,
+};

@@ -29,9 +29,9 @@ struct defrag {
     size_t active_before; /* bytes in active pages when the pass began */
 };
 
-void defrag_turn(struct node *node);
-time_ms defrag_deadline(const struct node *node);
 /* As memory_stats_read, but holes in slabs are not allocated. */
 void defrag_measure(struct memory_stats *stats);
+
+extern const struct service defrag_service;
 
 #endif

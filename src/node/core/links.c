@@ -2,29 +2,15 @@
 #include "node/core/links.h"
 
 #include "base/memory.h"
-#include "node/bus/bus.h"
-#include "node/bus/secret.h"
-#include "node/clients/client_memory.h"
-#include "node/clients/limits.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
 #include <stdio.h>
 
 #define PLACE_NONE UINT32_MAX
 
-static void forget_secret(struct link *link)
-{
-    if (link->secret == NULL) return;
-    buffer_fini(&link->secret->early);
-    buffer_fini(&link->secret->late);
-    memory_free(link->secret);
-    link->secret = NULL;
-}
-
 void node_links_init(struct node *node)
 {
     node->links.first_free = PLACE_NONE;
-    client_memory_init(node);
 }
 
 void node_links_fini(struct node *node)
@@ -39,7 +25,6 @@ void node_links_fini(struct node *node)
         memory_free(node->links.items[place]);
     memory_free(node->links.items);
     number_list_fini(&node->links.sends);
-    number_list_fini(&node->limits->over_soft);
 }
 
 static void links_grow(struct node *node)
@@ -82,11 +67,11 @@ void node_link_release(struct node *node, struct link *link)
 {
     ensure(link->number != 0);
     uint32_t place = (uint32_t)(link->number & CONNECTION_PLACE_MASK);
-    if (link->bus_link != 0) number_map_remove(&node->bus->bus_links, link->bus_link);
+    const struct connection_handler *handler = node->services.connections[link->kind];
+    if (handler->released != NULL) handler->released(node, link);
     if (link->kind == CONNECTION_BUS && !link->is_for_heartbeats) node->links.bus_count--;
     output_fini(&link->output);
     buffer_fini(&link->input);
-    forget_secret(link);
     link->number = 0;
     link->session = NULL;
     link->follower = NULL;

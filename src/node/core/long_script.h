@@ -38,8 +38,4 @@ void long_script_forget(struct node *node);
 void long_script_drop_later(struct node *node, const struct slot_set *slots);
 void long_script_fini(struct node *node);
 
-/* long_script_turn.c: before the engine's turn, and behind it, when its records are handed on. */
-void long_script_before_turn(struct node *node);
-void long_script_after_turn(struct node *node);
-
 #endif

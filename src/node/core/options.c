@@ -5,15 +5,10 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "engine/builtin/slot_counts.h"
-#include "node/bus/bus.h"
-#include "node/bus/secret.h"
-#include "node/clients/acl_store.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
-#include "node/repl/follow.h"
 #include "repl/primary.h"
-#include "repl/replica.h"
 #include "script/scripts.h"
 #include <stdio.h>
 
@@ -140,26 +135,6 @@ void options_primary(const struct node *node, struct primary_options *options)
     };
 }
 
-void options_replica(const struct node *node, struct replica_options *options)
-{
-    const struct config *config = node->config;
-    struct credentials credentials = login_credentials(node, &node->follow->login);
-    *options = (struct replica_options){
-        .user = credentials.user,
-        .password = credentials.password,
-        .is_ticket = node->follow->login.has_ticket,
-        .announced_ip = config->replica_announce_ip,
-        .announced_port = (uint16_t)(config->replica_announce_port
-                                         ? config->replica_announce_port
-                                         : config_port(config, config->tls_replication)),
-        .node_id = node->cluster != NULL ? node->bus->node_id : "",
-        .database_count = (int)keyspace_database_count(node->keyspace),
-        .timeout_ms = config->repl_timeout_s * 1000,
-        .ack_period_ms = 1000,
-        .wants_packed = config->repl_compression != CONFIG_COMPRESSION_NO,
-    };
-}
-
 static void copy_text(char *to, size_t capacity, const char *from)
 {
     snprintf(to, capacity, "%s", from);
@@ -241,17 +216,6 @@ static void apply_cluster(struct node *node)
     memory_free(seeds);
 }
 
-static void apply_replication(struct node *node)
-{
-    struct primary_options primary;
-    options_primary(node, &primary);
-    primary_configure(node->primary, &primary);
-    struct replica_options replica;
-    options_replica(node, &replica);
-    replica_configure(node->replica, &replica);
-    backlog_resize(node->backlog, (size_t)node->config->repl_backlog_size_bytes);
-}
-
 static void apply_slot_stats(struct node *node)
 {
     bool is_on = node->cluster != NULL && node->config->cluster_slot_stats_enabled;
@@ -283,8 +247,7 @@ void options_apply(struct node *node, uint32_t areas)
     if (areas & CONFIG_AREA_NOTIFY) engine_notify(node->engine, config->notify_keyspace_events);
     if (areas & CONFIG_AREA_LOG) log_set_level(config->loglevel);
     if (areas & CONFIG_AREA_CLUSTER) apply_slot_stats(node);
-    /* Texts of the replication options are borrowed from the configuration: always again. */
-    apply_replication(node);
+    services_configure(node, CONFIG_STAGE_APPLY, areas);
     if (areas &
         (CONFIG_AREA_CLUSTER | CONFIG_AREA_ANNOUNCE | CONFIG_AREA_REPLICATION | CONFIG_AREA_LISTEN))
         apply_cluster(node);
@@ -350,7 +313,8 @@ static void reply_failure(const struct config_change *change, uint32_t failed_ar
 
 void options_forget_change(struct node *node)
 {
-    if (node->change->before != NULL) users_follow_config(node);
+    if (node->change->before != NULL)
+        services_configure(node, CONFIG_STAGE_FINAL, node->change->areas);
     config_destroy(node->change->before);
     *node->change = (struct config_change){ .before = NULL };
 }
@@ -365,7 +329,7 @@ void options_applied(struct node *node, uint32_t failed_area)
         /* The listeners that were closed for the new ones are opened again. */
         config_swap(node->config, change->before);
         options_apply(node, change->areas);
-        if (change->areas & CONFIG_AREA_SECRET) (void)secret_configure(node);
+        services_configure(node, CONFIG_STAGE_UNDONE, change->areas);
         uint32_t areas = change->areas & AREAS_OF_SHELL;
         if (failed_area == CONFIG_AREA_TLS) areas &= CONFIG_AREA_DIRECTORY; /* the rest stayed */
         if (areas != 0) node_add_effect(node, NODE_APPLY)->count = (int)areas;

@@ -10,7 +10,6 @@ struct config;
 struct engine_settings;
 struct node;
 struct primary_options;
-struct replica_options;
 struct session;
 
 /* A CONFIG SET that waits for the shell, which carries out up to so many kinds of change. */
@@ -25,7 +24,6 @@ struct config_change {
 void options_engine(const struct node *node, struct engine_settings *settings);
 struct value_rules options_value_rules(const struct node *node); /* without the hash key */
 void options_primary(const struct node *node, struct primary_options *options);
-void options_replica(const struct node *node, struct replica_options *options);
 /* `seeds` must hold config->cluster_seeds.count entries. */
 void options_cluster(const struct node *node, struct cluster_options *options,
                      struct cluster_seed *seeds);

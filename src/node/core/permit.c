@@ -10,12 +10,8 @@
 #include "cluster/view.h"
 #include "engine/builtin/slot_counts.h"
 #include "node/aof/aof.h"
-#include "node/bus/slot_stats.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
-#include "node/migrate/replica.h"
-#include "node/migrate/undecided.h"
-#include "node/repl/feed.h"
 #include "node/repl/follow.h"
 #include "node/snapshot/snapshots.h"
 #include "node/stop.h"
@@ -121,7 +117,7 @@ static void note_orphans(struct node *node, const struct permit *permit, unsigne
         return;
     for (unsigned slot = first; slot < end; slot++)
         if (permit->verdicts[slot] == SLOT_SHARD || permit->verdicts[slot] == SLOT_SHARD_MIGRATING)
-            slot_follow_note_orphans(node, slot);
+            services_slot_lost(node, slot);
 }
 
 static void slots_refresh(struct node *node, struct permit *permit)
@@ -178,7 +174,7 @@ static void cluster_refresh(struct node *node, struct permit *permit)
     permit->reads_while_down = node->config->cluster_allow_reads_when_down;
     permit->shard_pubsub_while_down = node->config->cluster_allow_pubsubshard_when_down;
     slots_refresh(node, permit);
-    slot_doubt_apply(node, permit);
+    services_slots_changed(node, permit);
     engine_slots_changed(node->engine);
 }
 
@@ -238,7 +234,7 @@ void permit_pause_refresh(struct node *node)
     permit->pause_until_ms = until_ms;
     permit->handover_until_ms = node->loans->paused_until_ms;
     permit->generation++;
-    feed_facts(node);
+    services_role_changed(node);
 }
 
 void permit_refresh_cheap(struct node *node)
@@ -278,8 +274,7 @@ void permit_refresh(struct node *node)
     if (node->cluster != NULL) {
         cluster_refresh(node, permit);
         permit_refresh_cluster(node);
-        slot_stats_refresh(node);
     }
     permit_refresh_cheap(node);
-    feed_facts(node);
+    services_role_changed(node);
 }

@@ -26,6 +26,7 @@ enum connection_kind {
     CONNECTION_BUS,     /* accepted on the bus port, or made to a peer's */
     CONNECTION_PRIMARY, /* made to our primary's client port */
     CONNECTION_TARGET,  /* made to the client port of a server that keys move to */
+    CONNECTION_KIND_COUNT
 };
 
 struct endpoint_names {

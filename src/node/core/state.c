@@ -2,7 +2,6 @@
 #include "node/core/state.h"
 
 #include "engine/slices.h"
-#include "node/load.h"
 #include "repl/replica.h"
 
 struct engine_clock node_engine_clock(const struct node *node)
@@ -21,7 +20,14 @@ bool node_is_replica(const struct node *node)
 
 bool node_is_loading(const struct node *node)
 {
-    return node->load->stage != LOAD_OVER;
+    return node->load_stage != LOAD_OVER;
+}
+
+bool stop_wants_save(const struct node *node)
+{
+    if (node_is_loading(node)) return false; /* half of the data must not replace all of it */
+    if (node->stop->kind == STOP_NOSAVE) return false;
+    return node->stop->kind == STOP_SAVE || node->config->save.count > 0;
 }
 
 bool node_has_keys(const struct node *node)

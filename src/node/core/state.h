@@ -10,7 +10,9 @@
 #include "base/prng.h"
 #include "engine/call.h"
 #include "node/clients/clients.h"
+#include "node/core/lifecycle.h"
 #include "node/core/links.h"
+#include "node/core/service.h"
 #include "node/core/shell.h"
 #include "node/core/turns.h"
 
@@ -25,6 +27,7 @@ struct node {
     struct config *config;        /* owned */
     struct prng prng;
     char run_id[40];
+    char node_id[NODE_ID_SIZE + 1]; /* in the cluster; empty without one */
     struct node_clock started;
     time_ms well_ms;          /* readiness.c: when the cluster was last ok and heard; 0: not yet */
     time_ms awaited_ms;       /* ... and when a node that runs last owed it a first answer */
@@ -48,6 +51,7 @@ struct node {
 
     /* The other parts; where no header is named, it has the part's name. */
     struct aof *aof;
+    struct aof_reload *aof_reload;
     struct bus *bus;
     struct client_memory *client_memory;
     struct commit *commit;             /* owned */
@@ -56,26 +60,26 @@ struct node {
     struct data *data;
     struct debug_switches *debug; /* switches.h */
     struct defrag *defrag;
-    struct replication_lag *lag;
     struct failover *failover;
     struct follow *follow;
     struct limits *limits;
     struct load *load;
     struct loans *loans; /* permit.h */
-    struct moves *moves; /* owned */
+    struct moves *moves;
     struct long_script *long_script;
     struct secret *secret;
     struct snapshots *snapshots;
     struct stop *stop;
-    struct trace *trace;            /* effects.h */
-    struct slot_set *slots_counted; /* by slot_stats.c */
-    struct users *users;
+    struct syncs *syncs; /* full_sync.h */
+    struct trace *trace; /* effects.h */
 
     /* How far it is, and what is still to be done. */
     time_ms cron_ms;         /* when it last ran */
     time_ms next_cron_ms;    /* at the latest */
     time_ms client_heard_ms; /* replicas do not count */
     bool has_begun;          /* the data are loaded and the role of nodes.conf is taken up */
+    enum load_stage load_stage;
+    time_ms load_resumes_ms; /* loading waits until then (snapshot/test_delays.c) */
     bool is_stopping;
     bool has_lineage;       /* the data at hand have a place in a stream: loaded with it, or led */
     bool has_data_files;    /* at start there was a snapshot or a nodes.conf */
@@ -86,6 +90,7 @@ struct node {
     bool is_performing_repl;
 
     struct command *rows_alone; /* owned; see struct node_rows */
+    struct services services;
 };
 
 static inline struct node *node_of(const struct call *call)
@@ -98,6 +103,8 @@ static inline struct node *node_of(const struct call *call)
 struct engine_clock node_engine_clock(const struct node *node);
 bool node_is_replica(const struct node *node);
 bool node_is_loading(const struct node *node);
+/* The shutdown that is under way ends with a snapshot. */
+bool stop_wants_save(const struct node *node);
 bool node_has_keys(const struct node *node);
 /* False while the data may hold a part of a script: between its slices, and from its undoing until
  * the full sync. Then nothing reads, changes, saves or hands over keys. */

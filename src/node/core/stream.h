@@ -1,10 +1,21 @@
-/* Propagation of the engine's writes. */
+/* Propagation of the engine's writes and published messages. */
 #ifndef EIR_NODE_CORE_STREAM_H
 #define EIR_NODE_CORE_STREAM_H
 
-struct node;
+#include <stdbool.h>
 
-/* Hands on all that the engine has recorded since the last call. */
+struct node;
+struct propagation;
+
+/* Propagates the writes that the engine has recorded since the last call. It does not step the
+ * cluster core, so it may run while that core's effects are performed. */
 void propagate_writes(struct node *node);
+/* The writes, and then the published messages, which do go through the cluster core. */
+void propagate_all(struct node *node);
+
+/* For a service's `append_records`: passes each new record to `append`, which puts it into the
+ * backlog unless it spares replicas. NULL does just that. */
+typedef void (*record_appender)(struct node *node, const struct propagation *element);
+void propagate_to_backlog(struct node *node, bool spares_replicas, record_appender append);
 
 #endif

@@ -5,6 +5,7 @@
 #include "node/bus/bus.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
+#include "node/repl/follow.h"
 
 static bool parse_state(struct bytes text, struct cluster_order *order)
 {
@@ -22,7 +23,7 @@ static bool parse_state(struct bytes text, struct cluster_order *order)
 void slot_states_take(struct node *node)
 {
     struct bytes states = buffer_bytes(&node->moves->synced_states);
-    node->moves->has_synced_states = false;
+    node->follow->has_pending_aux = false;
     struct cluster_answer answer;
     struct cluster_order order = { .type = ORDER_SET_SLOT,
                                    .now_ms = node->clock.now_ms,

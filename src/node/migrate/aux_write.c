@@ -5,6 +5,7 @@
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
 #include "node/migrate/replica.h"
+#include "node/repl/follow.h"
 #include "persist/snapshot.h"
 
 struct bytes slot_aux_of_imports(const struct node *node)
@@ -59,5 +60,5 @@ void slot_aux_keep_states(struct node *node, struct bytes states)
 {
     buffer_clear(&node->moves->synced_states);
     if (states.size > 0) buffer_append(&node->moves->synced_states, states);
-    node->moves->has_synced_states = node->cluster != NULL;
+    node->follow->has_pending_aux = node->cluster != NULL;
 }

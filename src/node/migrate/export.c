@@ -17,6 +17,7 @@
 
 #include "base/memory.h"
 #include "cluster/view.h"
+#include "node/auth/login.h"
 #include "node/bus/nodes_conf.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
@@ -25,7 +26,6 @@
 #include "node/migrate/outbound.h"
 #include "node/migrate/stream.h"
 #include "node/migrate/throttle.h"
-#include "node/repl/login.h"
 
 /* Of the picture in one turn, and what may wait at the connection: half a millisecond of work. */
 #define SLICE_BYTES (256 * KIB)

@@ -15,6 +15,7 @@
 #include "node/core/data.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
+#include "node/core/stream.h"
 #include "node/core/switches.h"
 #include "node/migrate/handover.h"
 #include "node/migrate/migrate.h"
@@ -99,7 +100,7 @@ static void say(struct node *node, struct link *link, const char *word, int64_t 
 
 static void ask_copies(struct node *node, struct slot_import *import)
 {
-    clients_propagate(node);
+    propagate_all(node);
     import->offset = backlog_lineage(node->backlog)->offset;
     commit_request_copies(node);
 }

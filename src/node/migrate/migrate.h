@@ -3,6 +3,7 @@
 #ifndef EIR_NODE_MIGRATE_MIGRATE_H
 #define EIR_NODE_MIGRATE_MIGRATE_H
 
+#include "engine/command.h"
 #include "engine/wait/migration_locks.h"
 #include "node/core/shell.h"
 #include "node/migrate/ask_barrier.h"
@@ -19,8 +20,7 @@ struct moves {
     struct list grants;                  /* of handover.c */
     struct buffer import_aux, state_aux; /* of aux_write.c */
     struct buffer synced_states;         /* of a full sync, for aux_read.c */
-    bool has_synced_states;
-    struct slot_set slots_in_doubt; /* of undecided.c */
+    struct slot_set slots_in_doubt;      /* of undecided.c */
     bool has_doubt;
     struct slot_set orphans; /* of replica.c */
     bool has_orphans;
@@ -28,16 +28,11 @@ struct moves {
     struct request request;      /* for whoever parses one, and is done with it at once */
 };
 
-void moves_create(struct node *node);
-void moves_destroy(struct node *node);
-/* Events of a CONNECTION_TARGET. They change no data: that is left to moves_turn. */
-void moves_connected(struct node *node, struct link *link);
-void moves_received(struct node *node, struct link *link, struct bytes bytes);
-void moves_closed(struct node *node, struct link *link);
-/* When the clients of a turn are served, and all they wrote is in the stream. */
-void moves_turn(struct node *node);
-time_ms moves_deadline(const struct node *node);
 /* Answers OK to a call that is propagated once the replicas have it, or the time is up. */
 void moves_confirm(struct call *call, time_ms timeout_ms);
+
+extern const struct command node_migrate_row;
+
+extern const struct service migrate_service;
 
 #endif

@@ -8,7 +8,6 @@
 #include "node/core/commit.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
-#include "node/stop.h"
 
 /* Replies may wait for a disk that is the very reason for the failover. */
 #define REPLIES_AWAITED_MS 1000

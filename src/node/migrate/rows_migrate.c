@@ -1,7 +1,7 @@
 /* MIGRATE: its arguments and its row. What it sets going is in keys.c. */
 #include "base/number.h"
 #include "node/migrate/keys.h"
-#include "node/rows.h"
+#include "node/migrate/migrate.h"
 
 #define KEY_ARGUMENT     3
 #define OPTIONS_FIRST    6

@@ -41,13 +41,13 @@ static void warn_if_old(void *node, const struct follower_view *view)
                 view->ip, view->port);
 }
 
-void old_release_begin(struct node *node)
+static void old_release_begin(struct node *node)
 {
     node->has_had_libraries = has_libraries(node);
     replica_doubt_libraries(node->replica, node->has_lineage && !node->has_had_libraries);
 }
 
-void old_release_turn(struct node *node)
+static void old_release_turn(struct node *node)
 {
     if (node->has_had_libraries || !node->has_begun || !has_libraries(node)) return;
     node->has_had_libraries = true;
@@ -68,3 +68,9 @@ void old_release_meet(struct node *node, struct follower *follower)
     warn_if_old(node, &view);
     follower_offer_libraries(follower, !is_old(node, &view));
 }
+
+const struct service compat_service = {
+    .name = "compat",
+    .begin = old_release_begin,
+    .turn[PHASE_AFTER_CLIENTS] = old_release_turn,
+};

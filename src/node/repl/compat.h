@@ -5,11 +5,9 @@
 struct follower;
 struct node;
 
-/* Once, with the data loaded. */
-void old_release_begin(struct node *node);
-/* In each turn: says what the first library means for a way back. */
-void old_release_turn(struct node *node);
 /* Before PSYNC is answered. */
 void old_release_meet(struct node *node, struct follower *follower);
+
+extern const struct service compat_service;
 
 #endif

@@ -148,8 +148,9 @@ static void hold_writes(struct node *node)
     permit_pause(node, TIME_NEVER);
 }
 
-void failover_turn(struct node *node)
+static void failover_turn(struct node *node)
 {
+    if (node->failover->state == FAILOVER_NONE) return;
     if (long_script_is_suspended(node) && !node->long_script->hands_over) return;
     if (node->failover->state == FAILOVER_BEGINNING) hold_writes(node);
     if (node->failover->state == FAILOVER_WAITING) wait_for_sync(node);
@@ -280,3 +281,9 @@ void failover_run(struct call *call)
     begin(node, &request);
     reply_ok(call);
 }
+
+const struct service failover_service = {
+    .name = "failover",
+    SERVICE_FIELD(failover),
+    .turn[PHASE_AFTER_CLIENTS] = failover_turn,
+};

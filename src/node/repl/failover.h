@@ -27,8 +27,8 @@ struct failover {
 void failover_run(struct call *call);
 /* As FAILOVER TIMEOUT does. */
 void failover_begin_any(struct node *node, time_ms timeout_ms);
-/* In each turn: goes on when a replica has everything, or does what it has. */
-void failover_turn(struct node *node);
 const char *failover_state_text(const struct node *node);
+
+extern const struct service failover_service;
 
 #endif

@@ -6,7 +6,6 @@
 #include "base/memory.h"
 #include "cluster/view.h"
 #include "node/aof/aof.h"
-#include "node/bus/position.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
 #include "node/core/long_script.h"
@@ -14,8 +13,6 @@
 #include "node/core/state.h"
 #include "node/core/stream.h"
 #include "node/core/switches.h"
-#include "node/migrate/aux_write.h"
-#include "node/migrate/migrate.h"
 #include "node/snapshot/snapshots.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
@@ -39,12 +36,45 @@ static void follow_step(struct node *node, const struct replica_event *event)
     replica_step(node->replica, event, node->repl_effects);
 }
 
+void follow_options(const struct node *node, struct replica_options *options)
+{
+    const struct config *config = node->config;
+    struct credentials credentials = login_credentials(node, &node->follow->login);
+    *options = (struct replica_options){
+        .user = credentials.user,
+        .password = credentials.password,
+        .is_ticket = node->follow->login.has_ticket,
+        .announced_ip = config->replica_announce_ip,
+        .announced_port = (uint16_t)(config->replica_announce_port
+                                         ? config->replica_announce_port
+                                         : config_port(config, config->tls_replication)),
+        .node_id = node->cluster != NULL ? node->node_id : "",
+        .database_count = (int)keyspace_database_count(node->keyspace),
+        .timeout_ms = config->repl_timeout_s * 1000,
+        .ack_period_ms = 1000,
+        .wants_packed = config->repl_compression != CONFIG_COMPRESSION_NO,
+    };
+}
+
+/* Data without a shard id come from Valkey or an earlier release. They are taken for this shard's,
+ * and remain that if the node changes its shard later. */
+static void restore_epoch(struct node *node, const struct data_epoch *recorded)
+{
+    struct data_epoch epoch = *recorded;
+    if (node->cluster != NULL && epoch.shard_id[0] == 0) {
+        struct cluster_peer_view myself;
+        cluster_peer_view(node->cluster, 0, &myself);
+        memcpy(epoch.shard_id, myself.shard_id.hex, NODE_ID_SIZE);
+    }
+    backlog_set_epoch(node->backlog, &epoch);
+}
+
 void follow_take_lineage(struct node *node, const struct snapshot_lineage *lineage)
 {
     if (lineage->offset < 0 || lineage->db < BACKLOG_DB_UNKNOWN) return;
     if (lineage->db >= keyspace_database_count(node->keyspace)) return;
     backlog_restart(node->backlog, lineage->id, lineage->offset, (int)lineage->db);
-    position_restore(node, &lineage->epoch);
+    restore_epoch(node, &lineage->epoch);
     /* A log names an id from its first moment. A replica that ended before its first sync was in
      * the log must not pass for one that has its primary's data, and be elected. */
     node->has_lineage = !node->config->appendonly || lineage->offset > 0 || node_has_keys(node);
@@ -125,7 +155,7 @@ static void begin_handshake(struct node *node, struct link *link)
     node->follow->is_unchecked = false;
     show_stream(node, link);
     struct replica_options options;
-    options_replica(node, &options);
+    follow_options(node, &options);
     replica_configure(node->replica, &options);
     struct replica_event event = follow_event(node, REPLICA_LINK_UP);
     event.link = link->repl_link;
@@ -200,7 +230,7 @@ void follow_timer(struct node *node)
 {
     begin_handshake_if_checked(node);
     if (node->follow->incoming_waits) follow_load_end(node);
-    if (node->moves->has_synced_states) return; /* they are older than the stream */
+    if (node->follow->has_pending_aux) return; /* they are older than the stream */
     if (replica_deadline(node->replica) > node->clock.now_ms) return;
     struct replica_event event = follow_event(node, REPLICA_TIMEOUT);
     follow_step(node, &event);
@@ -366,8 +396,7 @@ void follow_load_end(struct node *node)
     data_adopt(node, node->follow->incoming);
     node->follow->incoming = NULL;
     node->has_lineage = true;
-    slot_aux_take_imports(node, buffer_bytes(&result->imports));
-    slot_aux_keep_states(node, buffer_bytes(&result->slot_states));
+    services_read_aux(node, result, true);
     snapshot_reader_destroy(reader);
     node->follow->incoming_reader = NULL;
     replica_step(node->replica, &event, node->repl_effects);

@@ -3,11 +3,12 @@
 #define EIR_NODE_REPL_FOLLOW_H
 
 #include "cluster/codec/types.h"
+#include "node/auth/login.h"
 #include "node/core/shell.h"
-#include "node/repl/login.h"
 
 struct link;
 struct repl_effect;
+struct replica_options;
 struct snapshot_lineage;
 
 struct follow {
@@ -22,12 +23,14 @@ struct follow {
     struct snapshot_reader *incoming_reader; /* owned */
     bool incoming_waits; /* it is whole, but a script still reads the old data */
     bool incoming_failed;
+    bool has_pending_aux; /* a service has yet to act on the auxiliary fields of the full sync */
     bool has_led;         /* it has taken writes as a cluster's primary in this run */
     time_ms log_error_ms; /* stream_errors.c: not again before */
     bool has_panicked;
     bool has_own_id; /* taken at its start as a primary; it has followed nobody since */
 };
 
+void follow_options(const struct node *node, struct replica_options *options);
 /* The data that were loaded at the start stand at this place of a stream. */
 void follow_take_lineage(struct node *node, const struct snapshot_lineage *lineage);
 void follow_start(struct node *node, const char *host, uint16_t port);

@@ -6,7 +6,6 @@
 #include "node/repl/full_sync.h"
 
 #include "node/core/state.h"
-#include "node/migrate/aux_write.h"
 #include "node/snapshot/snapshots.h"
 
 /* Each open picture costs writers a look, and holds some megabytes. More wait for a place. */
@@ -24,7 +23,7 @@ struct sync {
 
 static struct syncs *syncs_of(const struct node *node)
 {
-    return &node->snapshots->syncs;
+    return node->syncs;
 }
 
 static void sync_destroy(struct sync *sync)
@@ -39,7 +38,7 @@ static void tell(struct node *node, const struct sync *sync, enum primary_event_
     sync_tell(node, (struct primary_event){ .type = type, .job = sync->job });
 }
 
-void syncs_init(struct node *node)
+static void syncs_init(struct node *node)
 {
     struct syncs *syncs = syncs_of(node);
     list_init(&syncs->waiting);
@@ -60,7 +59,7 @@ static void syncs_forget(struct syncs *syncs, uint64_t job)
     }
 }
 
-void syncs_fini(struct node *node)
+static void syncs_fini(struct node *node)
 {
     syncs_forget(syncs_of(node), 0);
 }
@@ -156,8 +155,7 @@ static void stream_begin(struct node *node, struct repl_snapshot wanted)
         sync_destroy(sync);
     }
     struct snapshot_options options;
-    snapshots_describe(node, &options);
-    options.slot_states = slot_aux_of_states(node);
+    snapshots_describe_streamed(node, &options);
     options.version = wanted.rdb_version;
     options.has_keys = wanted.has_keys;
     options.is_packed = wanted.is_packed;
@@ -181,7 +179,7 @@ static const struct sync *next_to_begin(const struct node *node)
     return NULL;
 }
 
-void syncs_turn(struct node *node)
+static void syncs_turn(struct node *node)
 {
     for (const struct sync *sync; (sync = next_to_begin(node)) != NULL;) {
         if (sync->wanted.is_sized)
@@ -203,3 +201,18 @@ bool syncs_are_busy(const struct node *node)
     }
     return false;
 }
+
+static bool syncs_are_waiting(const struct node *node)
+{
+    return !list_is_empty(&syncs_of(node)->waiting);
+}
+
+const struct service full_sync_service = {
+    .name = "full_sync",
+    SERVICE_FIELD(syncs),
+    .create = syncs_init,
+    .destroy = syncs_fini,
+    .turn[PHASE_AFTER_CLIENTS] = syncs_turn,
+    .is_busy = syncs_are_busy,
+    .awaits_snapshot_file = syncs_are_waiting,
+};

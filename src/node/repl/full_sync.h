@@ -15,12 +15,8 @@ struct syncs {
     size_t stream_count;
 };
 
-void syncs_init(struct node *node);
-void syncs_fini(struct node *node);
 void syncs_start(struct node *node, uint64_t job, const struct repl_snapshot *wanted);
 void syncs_stop(struct node *node, uint64_t job);
-/* At the end of a turn, where data and offset agree. */
-void syncs_turn(struct node *node);
 bool syncs_are_busy(const struct node *node);
 
 /* ---- sync_stream.c ---- */
@@ -32,5 +28,7 @@ void sync_stream_begin(struct node *node, const struct snapshot_options *options
                        const uint64_t *jobs, size_t count);
 /* Nothing happens when the job is no stream's. */
 void sync_stream_stop(struct node *node, uint64_t job);
+
+extern const struct service full_sync_service;
 
 #endif

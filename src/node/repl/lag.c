@@ -12,6 +12,20 @@
 #include "repl/backlog.h"
 #include "repl/primary.h"
 
+#define LAG_MARKS 256
+
+/* The last time that the stream ended there. */
+struct replication_lag_mark {
+    int64_t offset;
+    time_ms ms;
+};
+
+struct replication_lag {
+    struct replication_lag_mark marks[LAG_MARKS]; /* both rise */
+    size_t count;
+    int64_t confirmed; /* the offset that some replica has confirmed, or that came from a primary */
+};
+
 static void take_confirmed(void *context, const struct follower_view *view)
 {
     int64_t *confirmed = context;
@@ -33,9 +47,9 @@ static void drop_confirmed(struct replication_lag *lag)
     memmove(lag->marks, lag->marks + gone, lag->count * sizeof(*lag->marks));
 }
 
-void replication_lag_cron(struct node *node)
+static void replication_lag_cron(struct node *node)
 {
-    struct replication_lag *lag = node->lag;
+    struct replication_lag *lag = service_state(node, &replication_lag_service);
     const struct replication_lag_mark mark = { backlog_lineage(node->backlog)->offset,
                                                node->clock.now_ms };
     primary_each(node->primary, node->clock.now_ms, take_confirmed, &lag->confirmed);
@@ -54,8 +68,14 @@ void replication_lag_cron(struct node *node)
 void replication_lag_look(struct node *node, struct replication_lag_view *view)
 {
     replication_lag_cron(node);
-    const struct replication_lag *lag = node->lag;
+    const struct replication_lag *lag = service_state(node, &replication_lag_service);
     int64_t bytes = backlog_lineage(node->backlog)->offset - lag->confirmed;
     *view = (struct replication_lag_view){ .bytes = bytes };
     if (bytes > 0) view->age_ms = node->clock.now_ms - lag->marks[0].ms;
 }
+
+const struct service replication_lag_service = {
+    .name = "replication_lag",
+    .size = sizeof(struct replication_lag),
+    .turn[PHASE_CRON] = replication_lag_cron,
+};

@@ -6,27 +6,13 @@
 
 struct node;
 
-#define LAG_MARKS 256
-
-/* The last time that the stream ended there. */
-struct replication_lag_mark {
-    int64_t offset;
-    time_ms ms;
-};
-
-struct replication_lag {
-    struct replication_lag_mark marks[LAG_MARKS]; /* both rise */
-    size_t count;
-    int64_t confirmed; /* the offset that some replica has confirmed, or that came from a primary */
-};
-
 struct replication_lag_view {
     time_ms age_ms; /* of the oldest byte that no replica has confirmed; 0: there is none */
     int64_t bytes;  /* that none has */
 };
 
-/* Some times a second: late by that much, an age is too high. */
-void replication_lag_cron(struct node *node);
 void replication_lag_look(struct node *node, struct replication_lag_view *view);
+
+extern const struct service replication_lag_service;
 
 #endif

@@ -6,10 +6,15 @@
 
 #include "node/core/commit.h"
 #include "node/core/effects.h"
+#include "node/core/options.h"
 #include "node/core/state.h"
 #include "node/repl/failover.h"
+#include "node/repl/feed.h"
 #include "node/repl/follow.h"
+#include "node/repl/full_sync.h"
 #include "node/snapshot/snapshots.h"
+#include "repl/primary.h"
+#include "repl/replica.h"
 
 /* The connection that a core means: our primary's, or a replica's. */
 static struct link *repl_link_find(const struct node *node, uint64_t number)
@@ -66,7 +71,7 @@ void repl_perform(struct node *node)
 {
     /* Performing one may add more, which stand behind those that are there; a nested call leaves
      * them to the outer one. */
-    if (node->is_performing_repl) return;
+    if (node->repl_effects->count == 0 || node->is_performing_repl) return;
     node->is_performing_repl = true;
     for (size_t i = 0; i < node->repl_effects->count; i++) {
         struct repl_effect effect = node->repl_effects->items[i];
@@ -75,3 +80,110 @@ void repl_perform(struct node *node)
     repl_effects_clear(node->repl_effects);
     node->is_performing_repl = false;
 }
+
+/* ---- the service -------------------------------------------------------------------------- */
+
+static void repl_create(struct node *node)
+{
+    struct session_options stream = { .kind = SESSION_PRIMARY, .fd = -1 };
+    node->follow->stream_session = session_create(node->engine, &stream, node->clock.now_ms);
+}
+
+static void repl_begin(struct node *node)
+{
+    if (node->cluster == NULL && node->config->replicaof.host[0] != 0) follow_begin(node);
+}
+
+static void repl_destroy(struct node *node)
+{
+    session_destroy(node->engine, node->follow->stream_session);
+    snapshot_reader_destroy(node->follow->incoming_reader);
+    if (node->follow->incoming != NULL) keyspace_destroy(node->follow->incoming);
+}
+
+/* The options borrow their texts from the configuration, so every change concerns them. */
+static void repl_configure(struct node *node, enum config_stage stage, uint32_t areas)
+{
+    if (stage != CONFIG_STAGE_APPLY) return;
+    struct primary_options primary;
+    options_primary(node, &primary);
+    primary_configure(node->primary, &primary);
+    struct replica_options replica;
+    follow_options(node, &replica);
+    replica_configure(node->replica, &replica);
+    backlog_resize(node->backlog, (size_t)node->config->repl_backlog_size_bytes);
+}
+
+static void repl_timers(struct node *node)
+{
+    follow_timer(node);
+    repl_perform(node);
+    feed_timer(node);
+}
+
+static void repl_apply(struct node *node)
+{
+    if (node_keyspace_is_consistent(node)) follow_apply(node);
+    repl_perform(node);
+}
+
+static void repl_send_stream(struct node *node)
+{
+    feed_turn(node);
+    repl_perform(node);
+}
+
+static time_ms repl_deadline(const struct node *node)
+{
+    time_ms primary_ms = primary_deadline(node->primary);
+    time_ms replica_ms = replica_deadline(node->replica);
+    return MIN(primary_ms, replica_ms);
+}
+
+static void repl_add_facts(const struct node *node, struct cluster_facts *facts,
+                           const struct cluster_facts *told)
+{
+    struct replica_view view;
+    replica_look(node->replica, &view);
+    const struct lineage *lineage = backlog_lineage(node->backlog);
+    facts->offset = (uint64_t)lineage->offset;
+    facts->epoch = lineage->epoch;
+    bool is_at_fork = lineage->former_end == lineage->offset + 1;
+    memcpy(facts->history_id, is_at_fork ? lineage->former_id : lineage->id, REPL_ID_SIZE);
+    facts->fork_offset = (uint64_t)MAX(lineage->former_end - 1, 0);
+    facts->is_in_full_sync = view.state == REPLICA_TRANSFER;
+    facts->unchecked_connection = follow_unchecked_connection(node);
+    facts->link_is_up = view.state == REPLICA_CONNECTED;
+    /* What was loaded from disk may lack writes that this node had confirmed. A handshake or the
+     * beginning of a full sync does not make that current. */
+    facts->link_active_ms = view.has_synced || node->follow->has_led ? view.last_io_ms : 0;
+    facts->has_synced = view.has_synced || node->has_lineage;
+    facts->has_diverged = backlog_has_diverged(node->backlog);
+    facts->is_drained = view.is_drained;
+    facts->replicas_online = primary_count_online(node->primary);
+    memcpy(facts->replication_id, lineage->id, sizeof(facts->replication_id));
+}
+
+static const struct connection_handler primary_connections = {
+    .kind = CONNECTION_PRIMARY,
+    .connected = follow_connected,
+    .received = follow_received,
+    .closed = follow_closed,
+};
+
+const struct service replication_service = {
+    .name = "replication",
+    SERVICE_FIELD(follow),
+    .create = repl_create,
+    .begin = repl_begin,
+    .destroy = repl_destroy,
+    .configure = repl_configure,
+    .turn[PHASE_TIMERS] = repl_timers,
+    .turn[PHASE_APPLY] = repl_apply,
+    .turn[PHASE_AFTER_CLIENTS] = repl_send_stream,
+    .deadline = repl_deadline,
+    .is_busy = follow_is_busy,
+    .connections = &primary_connections,
+    .role_changed = feed_facts,
+    .add_facts = repl_add_facts,
+};

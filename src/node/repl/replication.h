@@ -7,4 +7,6 @@ struct node;
 /* Whoever stepped a core says so. */
 void repl_perform(struct node *node);
 
+extern const struct service replication_service;
+
 #endif

@@ -9,7 +9,7 @@
 #include "node/repl/feed.h"
 #include "node/repl/follow.h"
 #include "node/repl/replication.h"
-#include "node/rows.h"
+#include "node/repl/rows_replication.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
 #include <stdio.h>

@@ -5,6 +5,7 @@
  * slowest set the pace. */
 #include "base/log.h"
 #include "node/core/state.h"
+#include "node/repl/full_sync.h"
 #include "node/snapshot/snapshots.h"
 #include "persist/spool.h"
 
@@ -195,7 +196,7 @@ static void stream_work(struct node *node, struct snapshot_job *snapshot)
 
 void sync_stream_stop(struct node *node, uint64_t job)
 {
-    LIST_EACH(&node->snapshots->syncs.streams, struct sync_stream, stream, link)
+    LIST_EACH(&node->syncs->streams, struct sync_stream, stream, link)
     {
         bool is_needed = false;
         for (size_t i = 0; i < stream->count; i++) {
@@ -211,7 +212,7 @@ void sync_stream_stop(struct node *node, uint64_t job)
 static void stream_ended(struct node *node, struct snapshot_job *snapshot, enum err err)
 {
     struct sync_stream *stream = STREAM_OF(snapshot);
-    node->snapshots->syncs.stream_count--;
+    node->syncs->stream_count--;
     const char *why = snapshot->error.reason[0] != '\0' ? snapshot->error.reason : err_text(err);
     if (err == ERR_TOO_LARGE) why = "more than 1 GB waits for replicas, and cannot go to the disk";
     if (err != ERR_CLOSED) log_warning("Background transfer error: %s", why);
@@ -270,8 +271,8 @@ void sync_stream_begin(struct node *node, const struct snapshot_options *options
         buffer_reserve(&stream->receivers[i].next, PORTION_BYTES);
     }
     memory_waits_now(MEMORY_SNAPSHOTS, &stream->memory_told, 2 * count * PORTION_BYTES);
-    list_append(&node->snapshots->syncs.streams, &stream->link);
-    node->snapshots->syncs.stream_count++;
+    list_append(&node->syncs->streams, &stream->link);
+    node->syncs->stream_count++;
     log_notice("Background RDB transfer started by pid %ld to %zu replicas",
                node->options.process_id, count);
     snapshot_job_begin(node, &stream->snapshot, &stream_target, &stream->spool.sink, options);

@@ -149,12 +149,12 @@ static bool has_work(const struct node *node, const struct snapshot_job *snapsho
 
 /* ---- All of them ---- */
 
-void snapshot_jobs_init(struct node *node)
+static void snapshot_jobs_init(struct node *node)
 {
     list_init(&snapshot_jobs_of(node)->all);
 }
 
-void snapshot_jobs_fini(struct node *node)
+static void snapshot_jobs_fini(struct node *node)
 {
     LIST_EACH(&snapshot_jobs_of(node)->all, struct snapshot_job, snapshot, link)
     snapshot_job_destroy(snapshot);
@@ -203,7 +203,7 @@ static int64_t credit_now(struct node *node, uint64_t now)
     return job_budget_begin(&snapshot_jobs->pace, shares, now, snapshot_jobs->commands != before);
 }
 
-void snapshot_jobs_turn(struct node *node)
+static void snapshot_jobs_turn(struct node *node)
 {
     struct snapshot_jobs *snapshot_jobs = snapshot_jobs_of(node);
     if (list_is_empty(&snapshot_jobs->all)) return;
@@ -230,7 +230,7 @@ static bool can_step(const struct node *node, const struct snapshot_job *snapsho
     return may_read(node, snapshot) || has_work(node, snapshot);
 }
 
-bool snapshot_jobs_are_busy(const struct node *node)
+static bool snapshot_jobs_are_busy(const struct node *node)
 {
     LIST_EACH(&snapshot_jobs_of(node)->all, const struct snapshot_job, snapshot, link)
     {
@@ -251,7 +251,7 @@ bool snapshot_jobs_are_moving(const struct node *node)
     return false;
 }
 
-time_ms snapshot_jobs_deadline(const struct node *node)
+static time_ms snapshot_jobs_deadline(const struct node *node)
 {
     time_ms due_ms = TIME_NEVER;
     LIST_EACH(&snapshot_jobs_of(node)->all, const struct snapshot_job, snapshot, link)
@@ -279,3 +279,12 @@ struct snapshot_jobs_view snapshot_jobs_look(const struct node *node)
     }
     return view;
 }
+
+const struct service snapshot_jobs_service = {
+    .name = "snapshot_jobs",
+    .create = snapshot_jobs_init,
+    .destroy = snapshot_jobs_fini,
+    .turn[PHASE_AFTER_CLIENTS] = snapshot_jobs_turn,
+    .deadline = snapshot_jobs_deadline,
+    .is_busy = snapshot_jobs_are_busy,
+};

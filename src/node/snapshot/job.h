@@ -73,13 +73,8 @@ void snapshot_job_begin(struct node *node, struct snapshot_job *snapshot,
 /* Its picture is dropped now; `ended` follows in a later turn. May be repeated. */
 void snapshot_job_stop(struct node *node, struct snapshot_job *snapshot);
 
-void snapshot_jobs_init(struct node *node);
-void snapshot_jobs_fini(struct node *node);
-void snapshot_jobs_turn(struct node *node);
-bool snapshot_jobs_are_busy(const struct node *node);
 /* Also while they rest or their threads work; not while all wait for slow replicas. */
 bool snapshot_jobs_are_moving(const struct node *node);
-time_ms snapshot_jobs_deadline(const struct node *node);
 
 /* Of all that are under way. */
 struct snapshot_jobs_view {
@@ -98,5 +93,7 @@ struct snapshot_job *snapshot_job_to_file(struct node *node, const struct snapsh
                                           snapshot_job_ended ended);
 /* The name that it gets in the end; borrowed. */
 const char *snapshot_job_file_name(struct snapshot_job *snapshot);
+
+extern const struct service snapshot_jobs_service;
 
 #endif

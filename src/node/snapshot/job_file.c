@@ -1,7 +1,6 @@
 /* A capture whose target is a file: a snapshot, or the base of an append log. */
 #include "node/snapshot/job.h"
 
-#include "node/aof/aof.h"
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
 
@@ -20,9 +19,8 @@ static struct file_job *file_of(struct snapshot_job *snapshot)
  * disk has failed them; one file is written at a time, so that holds for whichever it is. */
 static bool file_is_urgent(const struct node *node, const struct snapshot_job *snapshot)
 {
-    const struct snapshots *snapshots = node->snapshots;
-    if (snapshots->for_replicas != NULL || !list_is_empty(&snapshots->syncs.waiting)) return true;
-    return node->aof->state == AOF_NEEDS_BASE || engine_permit(node->engine)->misconf != NULL;
+    return node->snapshots->for_replicas != NULL || services_await_snapshot_file(node) ||
+           engine_permit(node->engine)->misconf != NULL;
 }
 
 static enum err file_end(struct snapshot_job *snapshot, enum err err)

@@ -6,7 +6,6 @@
 #include "node/core/data.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
-#include "node/migrate/aux_write.h"
 #include "node/snapshot/snapshots.h"
 #include "script/scripts.h"
 #include <stdio.h>
@@ -63,7 +62,7 @@ static enum err take_result(struct rdb_load *rdb_load, struct node *node)
     if (!scripts_load_libraries(node->scripts, result->libraries, result->library_count,
                                 rdb_load->reason, sizeof(rdb_load->reason)))
         return ERR_MALFORMED;
-    slot_aux_take_imports(node, buffer_bytes(&result->imports));
+    services_read_aux(node, result, false);
     data_note_load(node, result);
     if (result->server_version[0] != 0)
         log_notice("Loading RDB produced by Valkey version %s", result->server_version);

@@ -7,14 +7,13 @@
 #include "base/compatible.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "cluster/cluster.h"
 #include "engine/builtin/latency.h"
 #include "node/core/commit.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
-#include "node/migrate/aux_write.h"
-#include "node/repl/follow.h"
 #include "persist/dump.h"
 #include "repl/backlog.h"
 #include "script/scripts.h"
@@ -29,7 +28,7 @@ static const char *file_name(const struct node *node)
 
 /* ---- what a snapshot says about itself ---------------------------------------------------- */
 
-void snapshots_describe(const struct node *node, struct snapshot_options *options)
+static void describe(const struct node *node, bool is_streamed, struct snapshot_options *options)
 {
     const struct config *config = node->config;
     const struct lineage *lineage = backlog_lineage(node->backlog);
@@ -53,21 +52,25 @@ void snapshots_describe(const struct node *node, struct snapshot_options *option
                      .db = MAX(lineage->db, 0),
                      .epoch = lineage->epoch },
     };
-    options->imports = slot_aux_of_imports(node);
+    services_write_aux(node, options, is_streamed);
     options->libraries = scripts_libraries(node->scripts, &options->library_count);
     memcpy(options->lineage.id, lineage->id, SNAPSHOT_ID_SIZE);
 }
 
-void snapshots_init(struct node *node)
+void snapshots_describe(const struct node *node, struct snapshot_options *options)
+{
+    describe(node, false, options);
+}
+
+void snapshots_describe_streamed(const struct node *node, struct snapshot_options *options)
+{
+    describe(node, true, options);
+}
+
+static void snapshots_init(struct node *node)
 {
     node->snapshots->last_duration_ms = -1;
     node->snapshots->last_save_wall_ms = node->clock.wall_ms;
-}
-
-void snapshots_fini(struct node *node)
-{
-    snapshot_reader_destroy(node->follow->incoming_reader);
-    if (node->follow->incoming != NULL) keyspace_destroy(node->follow->incoming);
 }
 
 /* ---- saving ------------------------------------------------------------------------------- */
@@ -273,7 +276,7 @@ static bool may_begin(const struct node *node)
            node_keyspace_is_consistent(node);
 }
 
-void snapshots_cron(struct node *node)
+static void snapshots_cron(struct node *node)
 {
     struct snapshots *snapshots = node->snapshots;
     if (!may_begin(node) || node->is_stopping) return;
@@ -305,7 +308,7 @@ static void follow_flush_all(struct node *node)
     node_mark(node, "save after FLUSHALL");
 }
 
-void snapshots_turn(struct node *node)
+static void snapshots_turn(struct node *node)
 {
     follow_flush_all(node);
     if (node->snapshots->wants_save && may_begin(node)) save_begin(node, true);
@@ -371,3 +374,22 @@ enum err snapshots_base_now(struct node *node, const char *path, bool is_rdb)
     snapshot_file_fini(&file);
     return err;
 }
+
+/* ---- the service -------------------------------------------------------------------------- */
+
+static void snapshots_add_facts(const struct node *node, struct cluster_facts *facts,
+                                const struct cluster_facts *told)
+{
+    uint64_t in_snapshot = MAX(node->snapshots->dirty_at_start, node->snapshots->dirty_saved);
+    if (!node->config->appendonly && keyspace_dirty(node->keyspace) > in_snapshot)
+        facts->unsaved_since = in_snapshot + 1;
+}
+
+const struct service snapshots_service = {
+    .name = "snapshots",
+    SERVICE_FIELD(snapshots),
+    .create = snapshots_init,
+    .turn[PHASE_CRON] = snapshots_cron,
+    .turn[PHASE_AFTER_CLIENTS] = snapshots_turn,
+    .add_facts = snapshots_add_facts,
+};

@@ -4,10 +4,8 @@
 #define EIR_NODE_SNAPSHOT_SNAPSHOTS_H
 
 #include "node/core/shell.h"
-#include "node/repl/full_sync.h"
 #include "node/snapshot/job.h"
 #include "persist/snapshot.h"
-#include "repl/effects.h"
 
 /* Work that test tools slow down. */
 struct pace {
@@ -22,7 +20,6 @@ typedef void (*snapshots_written)(struct node *node, enum err err);
 
 struct snapshots {
     struct snapshot_jobs snapshot_jobs;
-    struct syncs syncs;
 
     struct snapshot_job *file;      /* borrowed; NULL: no file is being written */
     snapshots_written base_written; /* not NULL: it is a base */
@@ -40,15 +37,10 @@ struct snapshots {
     uint64_t dirty_saved; /* keyspace_dirty when the last snapshot was taken */
     uint64_t saves;
     size_t last_memory, last_base_memory; /* the most that waited to be written, of the last */
-    uint64_t loaded_keys;
-    uint64_t expired_keys;
     struct pace loading_pace;
     struct pace saving_pace;
 };
 
-void snapshots_init(struct node *node);
-void snapshots_fini(struct node *node);
-void snapshots_cron(struct node *node);
 /* In the foreground; false: failed (logged). */
 bool snapshots_save(struct node *node);
 /* Replaces the data by what the file holds; on false they are what they were. */
@@ -65,10 +57,9 @@ bool snapshots_is_saving(const struct node *node);
 void snapshots_cancel(struct node *node);
 /* Before the working directory changes: a save begins anew in the other one. */
 void snapshots_leave_directory(struct node *node);
-/* At the end of a turn, where data and offset agree. */
-void snapshots_turn(struct node *node);
 /* What a snapshot says about where it stands in the stream. */
 void snapshots_describe(const struct node *node, struct snapshot_options *options);
+void snapshots_describe_streamed(const struct node *node, struct snapshot_options *options);
 
 /* ---- bases of the append log ---- */
 /* A snapshot or a base is being written to a file. */
@@ -87,8 +78,6 @@ size_t pace_load_slice(const struct node *node, size_t usual);
 void pace_loaded(struct node *node, uint64_t keys);
 void pace_received(struct node *node, uint64_t keys); /* of a full sync */
 
-/* ---- bus/reconcile.c ---- */
-/* After loading: keys of slots that others own go, and slots that nobody owns are taken. */
-void settle_slots(struct node *node);
+extern const struct service snapshots_service;
 
 #endif

@@ -7,7 +7,6 @@
  * And whoever would end a process that seems to hang hears that it does not: a save in the
  * foreground leaves the loop alone for as long as it takes. */
 #include "node/core/state.h"
-#include "node/load.h"
 #include "node/snapshot/snapshots.h"
 
 /* Shorter waits cost more than they last: they are put together. */
@@ -64,7 +63,7 @@ size_t pace_load_slice(const struct node *node, size_t usual)
 void pace_loaded(struct node *node, uint64_t keys)
 {
     time_us due_us = take_owed(&node->snapshots->loading_pace, load_delay(node), keys);
-    if (due_us > 0) node->load->next_ms = node->clock.now_ms + due_us / 1000;
+    if (due_us > 0) node->load_resumes_ms = node->clock.now_ms + due_us / 1000;
 }
 
 void pace_received(struct node *node, uint64_t keys)

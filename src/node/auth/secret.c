@@ -1,5 +1,5 @@
 /* The values of the cluster's secret: from the option, or from a file that others keep current. */
-#include "node/bus/secret.h"
+#include "node/auth/secret.h"
 
 #include "base/log.h"
 #include "base/memory.h"
@@ -148,3 +148,15 @@ void secret_watch(struct node *node)
     };
     node_submit_job(node, &reading->job);
 }
+
+/* CONFIG SET has taken the new values already, to be able to refuse them. */
+static void restore_if_undone(struct node *node, enum config_stage stage, uint32_t areas)
+{
+    if (stage == CONFIG_STAGE_UNDONE && areas & CONFIG_AREA_SECRET) (void)secret_configure(node);
+}
+
+const struct service secret_service = {
+    .name = "secret",
+    SERVICE_FIELD(secret),
+    .configure = restore_if_undone,
+};

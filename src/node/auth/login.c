@@ -4,11 +4,11 @@
  * when a ticket is needed and only to the node that it is for: a proof lets its receiver guess at
  * the password offline, and passwords are often weak. Each end remembers which password a round
  * was for, so CONFIG SET requirepass needs no message. */
-#include "node/repl/login.h"
+#include "node/auth/login.h"
 
 #include "cluster/view.h"
 #include "engine/acl/acl.h"
-#include "node/bus/secret.h"
+#include "node/auth/secret.h"
 #include "node/core/state.h"
 
 /* After a start, the link of the bus comes up at about the same time as the connection that needs

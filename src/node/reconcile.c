@@ -4,13 +4,14 @@
  * changed or deleted it. One that comes from a server without a cluster brings its slots along;
  * but where a cluster forms by itself (cluster-seeds), it alone gives slots out. A replica obeys
  * its primary in all of this. */
+#include "node/reconcile.h"
+
 #include "cluster/view.h"
 #include "node/bus/bus.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
-#include "node/snapshot/snapshots.h"
 
 static size_t keys_in_slot(const struct node *node, unsigned slot)
 {
@@ -32,7 +33,7 @@ static void take_slots(struct node *node, const struct slot_set *slots)
         node_trace(node, LOG_LEVEL_WARNING, "Can't take the slots of my keys: %s", answer.text);
 }
 
-void settle_slots(struct node *node)
+void reconcile_slots(struct node *node)
 {
     if (node->cluster == NULL || !node_has_keys(node)) return;
     if (cluster_peer_primary(node->cluster, 0) >= 0) return;

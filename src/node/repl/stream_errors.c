@@ -2,7 +2,7 @@
  *
  * If it shows that this server does not understand a write of its primary, the replica no longer
  * has the primary's data, and the replica core is told (replica_refuse). */
-#include "node/core/stream_errors.h"
+#include "node/repl/stream_errors.h"
 
 #include "base/log.h"
 #include "node/core/effects.h"

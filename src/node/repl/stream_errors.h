@@ -1,6 +1,6 @@
 /* Commands of the primary's stream, or of the AOF, that fail here. */
-#ifndef EIR_NODE_CORE_STREAM_ERRORS_H
-#define EIR_NODE_CORE_STREAM_ERRORS_H
+#ifndef EIR_NODE_REPL_STREAM_ERRORS_H
+#define EIR_NODE_REPL_STREAM_ERRORS_H
 
 #include "base/bytes.h"
 

@@ -1,6 +1,6 @@
 /* cluster-secret: its values (secret.c), and what they mean for links (link_auth.c). */
-#ifndef EIR_NODE_BUS_SECRET_H
-#define EIR_NODE_BUS_SECRET_H
+#ifndef EIR_NODE_AUTH_SECRET_H
+#define EIR_NODE_AUTH_SECRET_H
 
 #include "cluster/codec/auth.h"
 #include "node/core/links.h"
@@ -58,6 +58,8 @@ void secret_keep(struct node *node, struct link *link, struct bytes message);
 struct buffer secret_release(struct node *node, struct link *link);
 /* Is the sender of a message another node than the one that has proved itself there? */
 bool secret_is_other(const struct link *link, const struct node_id *sender);
+/* The link is released. */
+void secret_forget(struct link *link);
 size_t secret_count_unproved(const struct node *node);
 
 /* The link's proof of this kind if it holds for the present values, else NULL. */
@@ -67,5 +69,7 @@ struct auth *secret_proved(struct node *node, struct link *link, enum auth_kind 
 bool secret_is_proving(const struct node *node, const struct link *link);
 /* Begins a round for requirepass on such a link, whose peer must have EIR_CAN_LOGIN. */
 void secret_prove_password(struct node *node, struct link *link);
+
+extern const struct service secret_service;
 
 #endif

@@ -1,6 +1,6 @@
 /* How this node logs in at another one, to replicate from it or to move slots to it. */
-#ifndef EIR_NODE_REPL_LOGIN_H
-#define EIR_NODE_REPL_LOGIN_H
+#ifndef EIR_NODE_AUTH_LOGIN_H
+#define EIR_NODE_AUTH_LOGIN_H
 
 #include "cluster/codec/auth.h"
 #include "engine/engine.h"

@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "cluster/view.h"
-#include "node/bus/secret.h"
+#include "node/auth/secret.h"
 #include "node/core/state.h"
 
 #define WARN_PERIOD_MS 10000
@@ -34,6 +34,15 @@ static struct link_secret *secret_of(struct node *node, struct link *link)
     link->secret->password.is_caller = link->secret->proof.is_caller;
     link->secret->password.kind = AUTH_BY_PASSWORD;
     return link->secret;
+}
+
+void secret_forget(struct link *link)
+{
+    if (link->secret == NULL) return;
+    buffer_fini(&link->secret->early);
+    buffer_fini(&link->secret->late);
+    memory_free(link->secret);
+    link->secret = NULL;
 }
 
 static void hand_out(struct node *node, struct link *link, struct buffer *out)

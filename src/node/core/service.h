@@ -1,0 +1,169 @@
+/* Services: the parts of a node that plug into its core, each described by one row.
+ *
+ * A row (`struct service`) stands at the end of the service's source file, and node.c lists all
+ * rows in order. Every function of a row is optional. Where several services have the same one,
+ * they are called in the order of that list. This is also how the core and the lower
+ * sub-directories reach the ones above them without naming them.
+ *
+ * The functions are called a few times a turn, or once for each input, and never once a request.
+ * Those of the turn begin with the test of a flag, so that an idle service costs no more. */
+#ifndef EIR_NODE_CORE_SERVICE_H
+#define EIR_NODE_CORE_SERVICE_H
+
+#include "node/core/shell.h"
+
+struct cluster_facts;
+struct link;
+struct permit;
+struct publication;
+struct snapshot_options;
+struct snapshot_result;
+
+/* The phases of a turn, in their order. node_turn shows what happens between them. */
+enum phase {
+    PHASE_START,          /* before any input */
+    PHASE_TIMERS,         /* all input but the clients' has been handled */
+    PHASE_CRON,           /* only every 100 ms, or every 350 ms while no client speaks */
+    PHASE_APPLY,          /* a replica applies the stream of its primary */
+    PHASE_BEFORE_CLIENTS, /* the last moment to change what clients may do in this turn */
+    PHASE_CLIENTS,        /* the clients' requests run */
+    PHASE_KEYSPACE,       /* background work on keys; skipped while a script is suspended */
+    PHASE_AFTER_CLIENTS,  /* all writes are in the replication stream. The usual choice */
+    PHASE_REPLIES,        /* what may be sent is decided; nothing changes the data any more */
+    PHASE_COUNT
+};
+
+/* How far a CONFIG SET has come. */
+enum config_stage {
+    CONFIG_STAGE_APPLY,  /* node->config has other values: new ones, or the old ones again */
+    CONFIG_STAGE_UNDONE, /* the change has failed, and the old values have been applied */
+    CONFIG_STAGE_FINAL,  /* the command is over, and node->config stays as it is */
+};
+
+/* What happens on the connections of one kind. `received` and `closed` are required. */
+struct connection_handler {
+    enum connection_kind kind;
+    /* Between turns, so it must not add effects. Required if the shell listens for this kind. */
+    void (*accepted)(struct node *node, struct link *link);
+    /* Required if the service opens such connections (NODE_CONNECT). */
+    void (*connected)(struct node *node, struct link *link);
+    /* NODE_SECURED, with the user names of the peer's certificate. */
+    void (*secured)(struct node *node, struct link *link, struct bytes names);
+    void (*received)(struct node *node, struct link *link, struct bytes bytes);
+    /* NODE_ENDED, which only clients get. */
+    void (*ended)(struct node *node, struct link *link);
+    /* The connection is gone: the service releases the link, now or later. */
+    void (*closed)(struct node *node, struct link *link, enum close_cause cause);
+    /* From node_link_release, whoever calls it: frees what the service keeps for the link. */
+    void (*released)(struct node *node, struct link *link);
+};
+
+typedef void (*service_step)(struct node *node);
+
+struct service {
+    const char *name;
+
+    /* ---- State and lifetime ---- */
+    /* The size of its struct, which the node allocates zeroed and frees: see service_state. */
+    size_t size;
+    size_t field; /* set by SERVICE_FIELD; else 0 */
+    /* The engine, the keyspace and the replication cores exist; the cluster core does not yet. */
+    service_step create;
+    /* After every `create`: what may fail, such as opening files. `why` holds 256 bytes. */
+    enum err (*open)(struct node *node, char *why);
+    /* Once, in the turn in which the data have been loaded, before any client is served. */
+    service_step begin;
+    /* Also after a failed `open`. The clients are gone, and no effects can be added. */
+    service_step destroy;
+    /* `areas` is a mask of enum config_area. */
+    void (*configure)(struct node *node, enum config_stage stage, uint32_t areas);
+
+    /* ---- The turn ---- */
+    service_step turn[PHASE_COUNT];
+    /* When it needs a turn at the latest; TIME_NEVER: no need. */
+    time_ms (*deadline)(const struct node *node);
+    /* True while it has work left: the loop does not wait. */
+    bool (*is_busy)(const struct node *node);
+
+    const struct connection_handler *connections; /* one service for each kind */
+
+    /* ---- Propagation (stream.c) ---- */
+    /* Appends the engine's new records to the backlog in place of the core (propagate_to_backlog),
+     * or returns false. At most one service has it. */
+    bool (*append_records)(struct node *node);
+    /* The same records (engine_propagation_at) are in the backlog now. */
+    service_step take_records;
+    /* A client has published a message. */
+    void (*take_publication)(struct node *node, const struct publication *publication);
+
+    /* ---- Role and slots (permit.c) ---- */
+    /* The node's role, or whether its writes are paused, may have changed. */
+    service_step role_changed;
+    /* The verdicts of all slots are new, and may be changed before the engine is told. */
+    void (*slots_changed)(struct node *node, struct permit *permit);
+    /* The slot has gone to another shard, and its keys may still be here. */
+    void (*slot_lost)(struct node *node, unsigned slot);
+
+    /* ---- The cluster core (bus/bus.c) ---- */
+    /* Adds what the service knows. `told` is what the core was last told. */
+    void (*add_facts)(const struct node *node, struct cluster_facts *facts,
+                      const struct cluster_facts *told);
+
+    /* ---- Snapshots ---- */
+    /* Sets its auxiliary fields for a snapshot: one for a file, or one streamed to replicas. */
+    void (*write_aux)(const struct node *node, struct snapshot_options *options, bool is_streamed);
+    /* Reads them from the snapshot whose keys the node now has: at its start, or by a full sync. */
+    void (*read_aux)(struct node *node, const struct snapshot_result *result, bool is_full_sync);
+    /* True while it waits for the file that is being written, which then gets more of the CPU. */
+    bool (*awaits_snapshot_file)(const struct node *node);
+};
+
+/* In place of `.size`, for a struct that `struct node` points to: the node sets that pointer. It is
+ * for state that other files read, or that is needed in every turn. */
+#define SERVICE_FIELD(member)                                                                      \
+    .size = sizeof(*((struct node *)NULL)->member), .field = offsetof(struct node, member)
+
+#define SERVICES_MAX 32
+
+/* The services of a node. Functions that every turn calls are gathered in lists that end with NULL,
+ * so that a service without such a function costs nothing. */
+struct services {
+    const struct service *rows[SERVICES_MAX + 1];
+    void *states[SERVICES_MAX]; /* owned; NULL where the row's size is 0 */
+    const struct connection_handler *connections[CONNECTION_KIND_COUNT];
+    const struct service *appender; /* the one with `append_records`, or NULL */
+    service_step steps[PHASE_COUNT][SERVICES_MAX + 1];
+    const struct service *with_deadline[SERVICES_MAX + 1];
+    const struct service *with_is_busy[SERVICES_MAX + 1];
+    const struct service *with_take_records[SERVICES_MAX + 1];
+    const struct service *with_take_publication[SERVICES_MAX + 1];
+    const struct service *with_add_facts[SERVICES_MAX + 1];
+};
+
+/* Allocates the state of each row. It calls no function of a row. */
+void services_init(struct node *node, const struct service *const *rows, size_t count);
+void services_fini(struct node *node);
+/* The struct of a service whose row has a size. It is found by a search of the list. */
+void *service_state(const struct node *node, const struct service *service);
+
+/* Each of these calls the function of that name in every row that has it. */
+void services_create(struct node *node);
+NODISCARD enum err services_open(struct node *node, char *why); /* up to the first error */
+void services_begin(struct node *node);
+void services_destroy(struct node *node);
+void services_configure(struct node *node, enum config_stage stage, uint32_t areas);
+time_ms services_deadline(const struct node *node); /* the earliest */
+bool services_are_busy(const struct node *node);    /* any of them */
+void services_take_records(struct node *node);
+void services_take_publication(struct node *node, const struct publication *publication);
+void services_role_changed(struct node *node);
+void services_slots_changed(struct node *node, struct permit *permit);
+void services_slot_lost(struct node *node, unsigned slot);
+void services_add_facts(const struct node *node, struct cluster_facts *facts,
+                        const struct cluster_facts *told);
+void services_write_aux(const struct node *node, struct snapshot_options *options,
+                        bool is_streamed);
+void services_read_aux(struct node *node, const struct snapshot_result *result, bool is_full_sync);
+bool services_await_snapshot_file(const struct node *node); /* any of them */
+
+#endif
