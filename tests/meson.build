@@ -15,6 +15,7 @@ test_link_args = whole_program ? ['-fno-lto'] : []
 list_names = ['sh', '-c', 'cd "$MESON_SOURCE_ROOT/$MESON_SUBDIR" && find "$1" -name "$2" | sed "s|^[.]/||" | LC_ALL=C sort', 'sh']
 
 subdir('lib')
+subdir('hooks')
 if check_dep.found()
   subdir('unit')
   subdir('sim')

@@ -338,7 +338,7 @@ static void on_eir(struct cluster *cluster, struct arrival *arrival)
 {
     const struct cluster_message *message = arrival->message;
     ensure(arrival->sender != NULL);
-    if (cluster->options.is_classic || !arrival->sender->is_eir) return;
+    if (IS_CLASSIC(cluster) || !arrival->sender->is_eir) return;
     switch (message->eir_type) {
     case EIR_SUSPECT: failure_on_suspect_message(cluster, arrival->sender, message); break;
     case EIR_NACK:

@@ -70,7 +70,7 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
         .pong_received_wall_ms = wall_of(cluster, peer->pong_received_ms),
         .is_connected = is_me || peer_is_connected(peer),
         .has_answered = is_me || peer->answered_ms != 0,
-        .is_eir = is_me ? !cluster->options.is_classic : peer->is_eir,
+        .is_eir = is_me ? !IS_CLASSIC(cluster) : peer->is_eir,
         .lacks_votes = peer->report_count > 0 && cluster->size > 0 &&
                        peer->report_count + cluster_quorum(cluster) > cluster->size,
         .may_succeed = !is_me && !(peer->flags & NODE_NOFAILOVER) &&

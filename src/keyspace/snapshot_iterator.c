@@ -56,7 +56,7 @@ struct snapshot_iterator {
     struct snapshot_iterator_progress progress; /* without large collections */
     size_t spent;                               /* of the slice */
     bool is_ended;
-    bool misses_changes;
+    bool TEST_FIELD(misses_changes);
 };
 
 static size_t bits_size(size_t count)
@@ -112,7 +112,7 @@ struct snapshot_iterator *snapshot_iterator_open(struct keyspace *keyspace,
         .next = keyspace->iterators,
         .encoder = options->encoder,
         .views_now = memory_alloc_zero(keyspace->database_count * sizeof(struct view *)),
-        .misses_changes = options->misses_changes,
+        .TEST_FIELD(misses_changes) = TEST_HOOK(options->misses_changes),
     };
     kept_init(&iterator->kept, keyspace, options->encoder);
     struct view **last = &iterator->views;
@@ -331,7 +331,7 @@ bool snapshot_iterator_read(struct snapshot_iterator *iterator, size_t bytes)
         } else if (!walk_step(iterator)) {
             /* Rather no picture than one that has lost a key, or holds one twice. */
             ensure(snapshot_iterator_progress(iterator).keys_done == iterator->progress.keys ||
-                   iterator->misses_changes);
+                   TEST_HOOK(iterator->misses_changes));
             snapshot_iterator_end(iterator);
         }
     }
@@ -365,7 +365,7 @@ void snapshot_iterators_save_key(struct keyspace *keyspace, const struct key *ke
         if (view == NULL) continue;
         const struct frame *frame = frame_of(iterator, view, key->slot);
         size_t range = table_bucket_at(&frame->shape, key->hash);
-        if (iterator->misses_changes) continue;
+        if (TEST_HOOK(iterator->misses_changes)) continue;
         uint64_t done = iterator->progress.keys_done;
         uint16_t part = part_of(key->hash, table_depth_at(&frame->shape, range));
         range_encode(iterator, view, key->slot, range, part);

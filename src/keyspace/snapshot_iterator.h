@@ -11,6 +11,7 @@
 #ifndef EIR_KEYSPACE_SNAPSHOT_ITERATOR_H
 #define EIR_KEYSPACE_SNAPSHOT_ITERATOR_H
 
+#include "base/test_hooks.h"
 #include "keyspace/keyspace.h"
 
 struct snapshot_iterator;
@@ -51,8 +52,8 @@ struct snapshot_iterator_encoder {
 
 struct snapshot_iterator_options {
     struct snapshot_iterator_encoder *encoder; /* borrowed until the picture is dropped */
-    const uint8_t *slots; /* bit slot % 8 of byte slot / 8, copied; NULL: all keys */
-    bool misses_changes;  /* a planted bug, for tests of the simulator */
+    const uint8_t *slots;            /* bit slot % 8 of byte slot / 8, copied; NULL: all keys */
+    bool TEST_FIELD(misses_changes); /* a planted bug, for tests of the simulator */
 };
 
 /* Of all databases. Does not call the encoder. */

@@ -11,17 +11,17 @@ sim_world = static_library('sim_world',
     'story.c',
     'world.c',
   ),
-  include_directories: [src_inc, tests_inc], dependencies: [cluster_dep, base_dep])
+  include_directories: [src_inc, tests_inc], dependencies: [hooks_deps['cluster'], base_dep])
 
 sim_program = executable('sim', 'main.c',
   include_directories: [src_inc, tests_inc], link_with: sim_world,
-  dependencies: [cluster_dep, base_dep])
+  dependencies: [hooks_deps['cluster'], base_dep])
 
 foreach name : ['failover', 'formation', 'members', 'owners', 'silence', 'world']
   test('sim/' + name,
     executable('sim_' + name, 'test_' + name + '.c',
       include_directories: [src_inc, tests_inc], link_with: sim_world,
-      dependencies: [cluster_dep, base_dep, check_dep]),
+      dependencies: [hooks_deps['cluster'], base_dep, check_dep]),
     suite: 'sim', env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
 endforeach
 
@@ -55,7 +55,7 @@ test('sim/history-778', sim_program, args: ['--seed', '778', '--histories', '1']
 # the name of the test says so.
 sim_huge = executable('sim_huge', 'test_huge.c',
   include_directories: [src_inc, tests_inc], link_with: sim_world,
-  dependencies: [cluster_dep, base_dep])
+  dependencies: [hooks_deps['cluster'], base_dep])
 huge = get_option('b_sanitize') == 'none' ? ['thousand', '1000'] : ['three-hundred', '300']
 test('sim/' + huge[0] + '-nodes', sim_huge, args: [huge[1]], suite: 'sim', timeout: 900,
   priority: 10)

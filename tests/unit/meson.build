@@ -1,8 +1,8 @@
 # One program a tested file; `meson test --suite unit` runs them all within seconds.
 # Every test_<name>.c is one; a folder stands here with what its tests may link.
 toy_net = static_library('toy_net', 'cluster/toy_net.c',
-  include_directories: [src_inc, tests_inc], dependencies: cluster_dep)
-toy_net_dep = declare_dependency(link_with: toy_net, dependencies: cluster_dep)
+  include_directories: [src_inc, tests_inc], dependencies: hooks_deps['cluster'])
+toy_net_dep = declare_dependency(link_with: toy_net, dependencies: hooks_deps['cluster'])
 unit_folders = {
   'admin': [admin_dep],
   'base': [base_dep],
@@ -11,7 +11,7 @@ unit_folders = {
   'config': [config_dep],
   'engine': [engine_dep],
   'keyspace': [keyspace_dep],
-  'node': [admin_dep], # a whole node has the commands of admin/
+  'node': [hooks_deps['keyspace'], admin_dep], # a whole node has the commands of admin/
   'os': [os_dep],
   'persist': [persist_dep],
   'repl': [repl_dep],

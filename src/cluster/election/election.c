@@ -133,7 +133,7 @@ static bool is_better(const struct cluster *cluster, const struct peer *sibling)
 static bool may_stand(const struct cluster *cluster, const struct peer *sibling)
 {
     if (sibling->flags & NODE_NOFAILOVER) return false;
-    if (cluster->options.is_classic || !sibling->is_eir) return true; /* Valkey: nofailover only */
+    if (IS_CLASSIC(cluster) || !sibling->is_eir) return true; /* Valkey: nofailover only */
     if (!peer_is_connected(sibling) || !peer_is_healthy(sibling)) return false;
     const struct position_report *final = position_report_find(cluster, sibling);
     return final != NULL ? final->is_eligible : (sibling->eir_flags & EIR_ELIGIBLE) != 0;
@@ -144,7 +144,7 @@ static bool may_stand(const struct cluster *cluster, const struct peer *sibling)
  * failover: so a sibling that was attached gets as long as promises may keep it from winning. */
 static bool leaves_it_to_sibling(const struct cluster *cluster)
 {
-    if (cluster->options.is_classic || cluster->options.plant == PLANT_RANK_IGNORED) return false;
+    if (IS_CLASSIC(cluster) || IS_PLANTED(cluster, PLANT_RANK_IGNORED)) return false;
     if (position_is_attached(cluster) && !cluster->facts.has_diverged) return false;
     if (cluster->now_ms - cluster->election.bound_ms >= cluster->options.node_timeout_ms * 5 / 4)
         return false;
@@ -188,7 +188,7 @@ static unsigned primary_rank(const struct cluster *cluster)
 /* Valkey voters are needed: Eir ones that have not failed are too few for a quorum. */
 static bool needs_classic_voters(const struct cluster *cluster)
 {
-    if (cluster->options.is_classic) return true;
+    if (IS_CLASSIC(cluster)) return true;
     unsigned eir_voters = 0;
     unsigned classic_voters = 0;
     VOTERS_EACH(cluster, peer) {
@@ -325,7 +325,7 @@ static void win(struct cluster *cluster, unsigned votes)
           "Failover election won: %u votes of %u needed, now primary of %s", votes,
           lease_quorum(cluster), slots.data);
     buffer_fini(&slots);
-    if (cluster->options.plant == PLANT_EPOCH_NOT_RAISED) {
+    if (IS_PLANTED(cluster, PLANT_EPOCH_NOT_RAISED)) {
         epoch = MAX(cluster->me->config_epoch, cluster->me->primary->config_epoch);
     }
     vote_inherit(cluster, epoch_won);
@@ -385,7 +385,7 @@ static void stand(struct cluster *cluster)
     struct election *election = &cluster->election;
     uint64_t epoch = epochs_highest(cluster) + 1;
     /* From the second attempt on candidates of different shards ask for different epochs. */
-    if (election->attempts > 0 && !cluster->options.is_classic) epoch += primary_rank(cluster);
+    if (election->attempts > 0 && !IS_CLASSIC(cluster)) epoch += primary_rank(cluster);
     ensure(epoch > cluster->current_epoch);
     cluster->current_epoch = epoch;
     election->attempts++;
@@ -451,7 +451,7 @@ static void line_up(struct cluster *cluster)
     time_ms delay_ms = RANK_STEP_MS * rank + COLLISION_STEP_MS * shard_rank;
     bool is_slow = needs_classic_voters(cluster);
     if (is_slow) delay_ms = classic_delay_ms(cluster, rank, shard_rank);
-    if (cluster->options.plant == PLANT_ELECTION_LATE) delay_ms += 2000;
+    if (IS_PLANTED(cluster, PLANT_ELECTION_LATE)) delay_ms += 2000;
     cluster->election.rank_shown = rank;
     if (why_not(cluster, cluster->election.kind) == NULL) {
         if (delay_ms == 0) {
@@ -545,9 +545,9 @@ void election_on_primary_failed(struct cluster *cluster)
     *election = (struct election){ .kind = ELECTION_FAILURE,
                                    .until_ms = TIME_NEVER,
                                    .bound_ms = cluster->now_ms };
-    bool has_order = cluster->options.plant != PLANT_RANK_IGNORED;
+    bool has_order = !IS_PLANTED(cluster, PLANT_RANK_IGNORED);
     if (!has_order) try_to_stand(cluster);
-    else if (cluster->options.is_classic) line_up(cluster);
+    else if (IS_CLASSIC(cluster)) line_up(cluster);
     else drain(cluster);
 }
 
@@ -724,7 +724,7 @@ void election_on_header(struct cluster *cluster, struct peer *sender,
     if (election->state == ELECTION_STANDING) on_equal_epoch(cluster, sender, message);
     if (election->state != ELECTION_WAITING || election->kind != ELECTION_FAILURE) return;
     if (!is_sibling(cluster, sender)) return;
-    bool is_asking = message->type == MESSAGE_AUTH_REQUEST && !cluster->options.is_classic;
+    bool is_asking = message->type == MESSAGE_AUTH_REQUEST && !IS_CLASSIC(cluster);
     if (is_asking && !needs_classic_voters(cluster)) yield_to(cluster, sender);
     if (election->attempts > 0) return;
 

@@ -338,7 +338,7 @@ static void check(struct cluster *cluster)
     cluster->shown.is_data_checked = true;
     cluster_changed(cluster);
     if (!peer_is_owner(cluster->me)) return; /* a replica syncs; who owns nothing loses nothing */
-    if (cluster->options.plant == PLANT_EMPTY_RESTART_ALLOWED) return;
+    if (IS_PLANTED(cluster, PLANT_EMPTY_RESTART_ALLOWED)) return;
     bool is_foreign = cluster->facts.has_synced && !position_exists(cluster);
     if (is_foreign && lineage->record.has_keys) verdict = LINEAGE_BEHIND;
     begin_loss(cluster, !cluster->facts.lost_lineage && verdict == LINEAGE_INTACT);
@@ -371,7 +371,7 @@ void lineage_init(struct cluster *cluster)
         lineage->boot_id = BOOT_IN_DOUBT;
     lineage->is_boot_unsaved = lineage->boot_id != kept.boot_id;
     /* Even without a record: the first writes may be on the replicas and nowhere else. */
-    cluster->shown.is_data_checked = !peer_is_owner(cluster->me) || cluster->options.is_classic;
+    cluster->shown.is_data_checked = !peer_is_owner(cluster->me) || IS_CLASSIC(cluster);
     lineage->recorded_ms = cluster->now_ms - WRONG_MS; /* the first keys are recorded at once */
     cluster->shown.is_data_lost = cluster->shown.is_mute = false;
 }
@@ -379,7 +379,7 @@ void lineage_init(struct cluster *cluster)
 void lineage_on_facts(struct cluster *cluster, const struct cluster_facts *before)
 {
     ensure(before != NULL);
-    if (cluster->options.is_classic) return;
+    if (IS_CLASSIC(cluster)) return;
     if (!cluster->shown.is_data_checked && !cluster->facts.is_loading) check(cluster);
     /* From now on the snapshot is behind the record, and a restart from it waits for replicas. */
     bool has_passed_snapshot =
@@ -466,7 +466,7 @@ void lineage_on_role_changed(struct cluster *cluster)
 void lineage_on_slots_restored(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
-    if (cluster->options.is_classic || cluster->shown.is_data_lost || !peer_is_voter(cluster->me))
+    if (IS_CLASSIC(cluster) || cluster->shown.is_data_lost || !peer_is_voter(cluster->me))
         return;
     ensure(cluster->shown.is_data_checked); /* nothing was to be checked: it owned no slots */
     lineage->loaded_offset = 0;

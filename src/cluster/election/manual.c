@@ -123,7 +123,7 @@ static void start_forced(struct cluster *cluster)
 static bool is_hopeless(const struct cluster *cluster, enum failover_kind kind,
                         struct cluster_answer *answer)
 {
-    if (kind == FAILOVER_TAKEOVER || cluster->options.is_classic) return false;
+    if (kind == FAILOVER_TAKEOVER || IS_CLASSIC(cluster)) return false;
     const char *obstacle =
         election_obstacle(cluster, kind == FAILOVER_FORCE ? ELECTION_FORCED : ELECTION_PAUSED);
     if (obstacle == NULL) return false;
@@ -250,7 +250,7 @@ void manual_on_start(struct cluster *cluster, struct peer *sender)
 void manual_on_request(struct cluster *cluster, struct peer *sender,
                        const struct cluster_message *message)
 {
-    if (cluster->options.is_classic || !vote_is_ordered(cluster, message)) return;
+    if (IS_CLASSIC(cluster) || !vote_is_ordered(cluster, message)) return;
     if (!peer_is_owner(cluster->me) || sender->primary != cluster->me) return;
     if (manual_is_paused(cluster) || message->current_epoch < cluster->current_epoch) return;
     ensure(sender != cluster->me);

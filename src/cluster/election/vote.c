@@ -205,7 +205,7 @@ static time_ms casts_review(struct cluster *cluster)
  * myself. */
 static bool is_promised(const struct cluster *cluster, const struct peer *primary, uint64_t offset)
 {
-    if (cluster->options.is_classic) return false;
+    if (IS_CLASSIC(cluster)) return false;
     if (primary == cluster->me) return true;
     return promise_binds(cluster, primary) || promise_binds_long(cluster, primary, offset);
 }
@@ -215,7 +215,7 @@ static bool is_promised(const struct cluster *cluster, const struct peer *primar
 bool vote_is_ordered(const struct cluster *cluster, const struct cluster_message *message)
 {
     ensure(message->type == MESSAGE_AUTH_REQUEST);
-    if (message->eir.is_present && !cluster->options.is_classic)
+    if (message->eir.is_present && !IS_CLASSIC(cluster))
         return (message->eir.flags & EIR_FORCED) != 0;
     bool has_force = (message->message_flags & MESSAGE_FORCEACK) != 0;
     return has_force && !(message->flags & NODE_PRIMARY_FAILED);
@@ -246,7 +246,7 @@ static struct vote_request request_facts(const struct cluster *cluster,
     facts.is_my_replica = is_me;
     bool is_paused = is_me ? manual_is_paused(cluster) : primary->lease.is_paused;
     bool is_hard = !is_me && failure_is_hard(primary);
-    bool speaks_eir = message->eir.is_present && !cluster->options.is_classic;
+    bool speaks_eir = message->eir.is_present && !IS_CLASSIC(cluster);
     bool has_force = (message->message_flags & MESSAGE_FORCEACK) != 0;
     facts.primary_failed = !is_me && peer_is_failed(primary);
     bool is_ordered = vote_is_ordered(cluster, message);
@@ -263,7 +263,7 @@ static enum vote decide(struct cluster *cluster, const struct peer *candidate,
 {
     ensure(candidate != cluster->me);
     bool is_leaving = cluster->manual.state == MANUAL_PAUSED;
-    bool is_current = cluster->options.is_classic || (lease_holds(cluster) && !is_leaving);
+    bool is_current = IS_CLASSIC(cluster) || (lease_holds(cluster) && !is_leaving);
     struct voter voter = { .is_voter = peer_is_voter(cluster->me),
                            .is_current = is_current,
                            .epoch_current = cluster->current_epoch,
@@ -303,7 +303,7 @@ static void grant(struct cluster *cluster, struct peer *candidate, uint64_t epoc
     cast_add(cluster, &candidate->id, &primary->id, epoch);
     time_ms over_ms = cluster->now_ms + (is_classic ? classic_attempt_ms(cluster) : STANDING_MS);
     primary->voted_against_until_ms = MAX(primary->voted_against_until_ms, over_ms);
-    if (cluster->options.plant != PLANT_VOTE_NOT_SYNCED) cluster_save_first(cluster);
+    if (!IS_PLANTED(cluster, PLANT_VOTE_NOT_SYNCED)) cluster_save_first(cluster);
     struct cluster_message *ack = message_start(cluster, MESSAGE_AUTH_ACK);
     /* A candidate that knows no long promises keeps them if it is told nothing. */
     if (cluster->promises.silence_ms > 0 && (candidate->eir_capabilities & EIR_CAN_SUCCESSOR))
@@ -449,7 +449,7 @@ void vote_on_request(struct cluster *cluster, struct peer *sender,
     if (vote == VOTE_PROMISED && vote_is_ordered(cluster, message))
         promise_withhold(cluster, sender->primary);
     if (vote == VOTE_GRANTED) grant(cluster, sender, message->current_epoch);
-    else if (vote_may_change(vote) && !cluster->options.is_classic) {
+    else if (vote_may_change(vote) && !IS_CLASSIC(cluster)) {
         parked_put(cluster, sender, message);
     } else {
         refuse(cluster, sender, message, vote);
@@ -555,7 +555,7 @@ void vote_on_peer_failed(struct cluster *cluster, struct peer *failed)
 void vote_on_deadline(struct cluster *cluster)
 {
     review(cluster);
-    ensure(!cluster->options.is_classic || cluster->voting.parked_count == 0);
+    ensure(!IS_CLASSIC(cluster) || cluster->voting.parked_count == 0);
 }
 
 void vote_on_peer_removed(struct cluster *cluster, struct peer *peer)

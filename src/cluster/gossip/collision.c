@@ -19,7 +19,7 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
     if (!peer_is_primary(sender) || !peer_is_primary(me)) return;
     if (formation_is_open(cluster)) return; /* the plan gives each its epoch */
     if (sender->config_epoch != me->config_epoch) return;
-    bool is_rival = !cluster->options.is_classic && peers_share_shard(sender, me) &&
+    bool is_rival = !IS_CLASSIC(cluster) && peers_share_shard(sender, me) &&
                     (claims_slots_of_mine(cluster, message) || sender->eir_flags & EIR_IMPORTS);
     bool is_promoted = cluster->transfer.promoted_epoch == me->config_epoch;
     if (is_rival && was_my_replica && !is_promoted) {

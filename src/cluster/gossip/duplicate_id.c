@@ -82,7 +82,7 @@ static void ask_first(struct cluster *cluster, struct peer *peer, struct link *f
 bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct peer *sender,
                              const struct cluster_message *message)
 {
-    if (cluster->options.is_classic || sender == NULL || !message->eir.is_present) return false;
+    if (IS_CLASSIC(cluster) || sender == NULL || !message->eir.is_present) return false;
     ensure(sender != cluster->me);
     uint64_t incarnation = message->eir.incarnation;
     if (sender->incarnation == incarnation && incarnation != 0) {

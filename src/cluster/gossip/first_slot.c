@@ -7,8 +7,7 @@
 
 bool first_slot_is_awaited(const struct cluster *cluster)
 {
-    if (cluster->options.is_classic || peer_shard_primary(cluster->me)->slot_count > 0)
-        return false;
+    if (IS_CLASSIC(cluster) || peer_shard_primary(cluster->me)->slot_count > 0) return false;
     return shard_is_importing(cluster);
 }
 
@@ -38,7 +37,7 @@ static bool has_replaced(const struct peer *successor, const struct peer *former
 void first_slot_on_header(struct cluster *cluster, struct peer *sender)
 {
     ensure(sender != cluster->me);
-    if (cluster->options.is_classic || !peer_is_primary(sender)) return;
+    if (IS_CLASSIC(cluster) || !peer_is_primary(sender)) return;
     /* ASK must name the successor. Once it has slots, slots.c sees to that. */
     for (uint32_t i = 0; sender->slot_count == 0 && i < cluster->move_count; i++) {
         const struct slot_move *move = &cluster->moves[i];

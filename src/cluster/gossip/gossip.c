@@ -77,7 +77,7 @@ static void add_drawn(struct cluster *cluster, const struct peer *receiver, uint
  * the nodes, as far as a PING has room. */
 static uint32_t gossip_least(const struct cluster *cluster, const struct peer *receiver)
 {
-    if (receiver == NULL || !receiver->is_eir || cluster->options.is_classic) return GOSSIP_MIN;
+    if (receiver == NULL || !receiver->is_eir || IS_CLASSIC(cluster)) return GOSSIP_MIN;
     return MAX(MIN(cluster->peer_count / 3, GOSSIP_PING), GOSSIP_MIN);
 }
 
@@ -297,7 +297,7 @@ static void take_pong_time(struct cluster *cluster, struct peer *peer, const str
 static bool is_found_by_sender(const struct cluster *cluster, const struct peer *peer,
                                const struct gossip *entry)
 {
-    if (cluster->options.is_classic || peer->answered_ms != 0) return false;
+    if (IS_CLASSIC(cluster) || peer->answered_ms != 0) return false;
     if (peer->inbound != NULL || peer_is_connected(peer) || peer->ping_sent_ms == 0) return false;
     bool has_tried = peer->outbound == NULL || cluster->now_ms - peer->ping_sent_ms >= TICK_MS;
     return has_tried && entry->ping_sent_s == 0 && entry->pong_received_s != 0;

@@ -158,7 +158,7 @@ bool identity_is_foreign(const struct cluster *cluster, struct peer *sender,
                          const struct cluster_message *message)
 {
     ensure(sender != cluster->me);
-    if (cluster->options.is_classic || !message->eir.is_present) return false;
+    if (IS_CLASSIC(cluster) || !message->eir.is_present) return false;
     uint64_t mine = cluster->cluster_id;
     uint64_t theirs = message->eir.cluster_id;
     if (mine == theirs) return false;
@@ -173,7 +173,7 @@ bool identity_is_foreign(const struct cluster *cluster, struct peer *sender,
 
 void identity_adopt(struct cluster *cluster, const struct cluster_message *message)
 {
-    if (cluster->options.is_classic || !message->eir.is_present) return;
+    if (IS_CLASSIC(cluster) || !message->eir.is_present) return;
     if (cluster->cluster_id != 0 || message->eir.cluster_id == 0) return;
     /* A fresh node that gathers may be bound to a set of its own: formation.c decides there. */
     if (formation_is_open(cluster)) return;

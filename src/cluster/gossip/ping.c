@@ -74,7 +74,7 @@ static time_ms retry_ms(struct cluster *cluster, const struct peer *peer)
 {
     if (evidence_is_young(cluster, peer))
         return YOUNG_RETRY_MS + (time_ms)prng_below(&cluster->prng, 21);
-    if (cluster->options.is_classic) return 1 + (time_ms)prng_below(&cluster->prng, TICK_MS);
+    if (IS_CLASSIC(cluster)) return 1 + (time_ms)prng_below(&cluster->prng, TICK_MS);
     if (!peer_is_failed(peer)) return TICK_MS;
     ensure(peer->failed_ms <= cluster->now_ms);
     return cluster->now_ms - peer->failed_ms > 10 * 1000 ? OLD_RETRY_MS : TICK_MS;
@@ -86,7 +86,7 @@ static time_ms retry_ms(struct cluster *cluster, const struct peer *peer)
  * silence could mean anything. My own shard is greeted at once, and voters are by lease.c. */
 static bool may_greet_later(const struct cluster *cluster, const struct peer *peer)
 {
-    if (cluster->options.is_classic || cluster->peer_count <= CROWD) return false;
+    if (IS_CLASSIC(cluster) || cluster->peer_count <= CROWD) return false;
     if (!peer->may_wait || peer->answered_ms != 0 || peer->flags & NODE_MEET) return false;
     if (!peer_is_healthy(peer) || formation_is_open(cluster)) return false;
     return !peers_share_shard(peer, cluster->me);
@@ -112,7 +112,7 @@ void heartbeat_on_link_lost(struct cluster *cluster, struct peer *peer, time_ms 
 {
     ensure(lived_ms >= 0);
     /* At once; but who accepts and closes again and again must not keep us spinning. */
-    bool is_hasty = lived_ms < TICK_MS || cluster->options.is_classic;
+    bool is_hasty = lived_ms < TICK_MS || IS_CLASSIC(cluster);
     peer->reconnect_ms = cluster->now_ms + (is_hasty ? retry_ms(cluster, peer) : 0);
     heartbeat_schedule(cluster, peer);
 }

@@ -157,7 +157,7 @@ static bool is_from_replaced_target(const struct cluster *cluster, const struct 
                                     unsigned slot)
 {
     const struct slot_move *move = move_find(cluster, slot);
-    if (move == NULL || cluster->options.is_classic) return false;
+    if (move == NULL || IS_CLASSIC(cluster)) return false;
     const struct peer *target = move->state == SLOT_MIGRATING ? move->partner : claim->my_shard;
     return target != claim->claimer && peer_is_primary(target) &&
            peers_share_shard(target, claim->claimer) && target->config_epoch >= claim->epoch;
@@ -232,7 +232,7 @@ static void claim_omits(struct cluster *cluster, const struct claim *claim, unsi
 {
     ensure(slot_owner(cluster, slot) == claim->claimer);
     /* A late header, from before the claimer got the slot, must not open it to stale claims. */
-    if (claim->epoch < claim->claimer->config_epoch && !cluster->options.is_classic) return;
+    if (claim->epoch < claim->claimer->config_epoch && !IS_CLASSIC(cluster)) return;
     const struct slot_move *move = move_find(cluster, slot);
     bool is_mine_to_take = move != NULL && move->state == SLOT_IMPORTING &&
                            move->partner == claim->claimer && peer_is_primary(cluster->me) &&
@@ -281,7 +281,7 @@ static void claim_conclude(struct cluster *cluster, const struct claim *claim)
                          claim->lost_count >= cluster->me->slot_count;
     /* A replica that stayed would be elected for those slots, with older data than its sibling. */
     is_taken_over |= claim->taken_count > 0 && claim->taken_count >= claim->my_shard->slot_count;
-    is_taken_over &= !cluster->options.is_classic;
+    is_taken_over &= !IS_CLASSIC(cluster);
     bool is_replaced = (cluster->transfer.is_in_doubt || is_taken_over) &&
                        peers_share_shard(claim->claimer, cluster->me);
     bool is_last = claim->took_from_my_shard && (claim->my_shard->slot_count == 0 || is_replaced);
@@ -425,7 +425,7 @@ struct peer *slots_newer_owner(const struct cluster *cluster, const struct peer 
     }
     /* A replica that has not heard of its primary's first slots would be elected without them. */
     struct peer *primary = sender->primary;
-    if (cluster->options.is_classic || primary == NULL || !slot_set_is_empty(slots)) return NULL;
+    if (IS_CLASSIC(cluster) || primary == NULL || !slot_set_is_empty(slots)) return NULL;
     return peer_is_voter(primary) && primary->config_epoch > message->config_epoch ? primary : NULL;
 }
 
@@ -450,7 +450,7 @@ static bool is_behind(const struct peer *sender, const struct peer *claimer,
 static bool has_lost_memory(const struct cluster *cluster, const struct peer *sender,
                             const struct cluster_message *message)
 {
-    if (cluster->options.is_classic || !sender->is_eir || !peer_is_primary(sender)) return false;
+    if (IS_CLASSIC(cluster) || !sender->is_eir || !peer_is_primary(sender)) return false;
     ensure(sender != cluster->me);
     return sender->slot_count > 0 && message->slots == NULL &&
            message->config_epoch < sender->config_epoch;
@@ -461,7 +461,7 @@ void slots_on_header(struct cluster *cluster, struct peer *sender,
 {
     struct peer *claimer = peer_shard_primary(sender);
     if (claimer == sender && peer_is_replica(sender)) return; /* of a primary unknown here */
-    if (sender->primary == cluster->me && !cluster->options.is_classic)
+    if (sender->primary == cluster->me && !IS_CLASSIC(cluster))
         take_from_my_replica(cluster, sender);
     if (has_lost_memory(cluster, sender, message)) send_update(cluster, sender, sender);
     bool is_known = claim_is_known(cluster, claimer, message->slots);
@@ -480,7 +480,7 @@ void slots_on_header(struct cluster *cluster, struct peer *sender,
 static void restore_mine(struct cluster *cluster, uint64_t epoch, const struct slot_set *slots)
 {
     struct peer *me = cluster->me;
-    if (cluster->options.is_classic || !peer_is_primary(me) || cluster->had_slots) return;
+    if (IS_CLASSIC(cluster) || !peer_is_primary(me) || cluster->had_slots) return;
     if (epoch <= me->config_epoch || slots == NULL) return;
     ensure(me->slot_count == 0);
     unsigned slot = 0, first, last;

@@ -102,7 +102,7 @@ static void say(struct cluster *cluster, const struct node_id *id, uint64_t coun
 
 void tombstone_put(struct cluster *cluster, const struct node_id *id)
 {
-    if (cluster->options.is_classic) return;
+    if (IS_CLASSIC(cluster)) return;
     const struct eir_tombstone *last = find(cluster, id);
     if (last == NULL || !is_away(last)) say(cluster, id, last == NULL ? 1 : last->count + 1);
 }

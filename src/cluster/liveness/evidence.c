@@ -19,7 +19,7 @@ static void evidence_reset(struct evidence *evidence)
 
 bool evidence_is_young(const struct cluster *cluster, const struct peer *peer)
 {
-    if (cluster->options.is_classic || peer->evidence.closed_ms == 0) return false;
+    if (IS_CLASSIC(cluster) || peer->evidence.closed_ms == 0) return false;
     ensure(peer->evidence.closed_ms <= cluster->now_ms);
     return cluster->now_ms - peer->evidence.closed_ms < YOUNG_MS;
 }
@@ -51,7 +51,7 @@ void evidence_on_message(struct cluster *cluster, struct peer *peer,
 {
     ensure(peer != cluster->me);
     failure_on_life(cluster, peer);
-    if (cluster->options.is_classic || message->is_light) return;
+    if (IS_CLASSIC(cluster) || message->is_light) return;
     if (!message->eir.is_present) {
         if (peer->is_eir) become_valkey(cluster, peer);
         return;
@@ -127,7 +127,7 @@ static void ask_heirs(struct cluster *cluster, const struct peer *primary)
 
 void evidence_on_refused(struct cluster *cluster, struct peer *peer, enum close_cause cause)
 {
-    if (cluster->options.is_classic || cause != CLOSE_REFUSED) return;
+    if (IS_CLASSIC(cluster) || cause != CLOSE_REFUSED) return;
     ensure(cluster->now_ms > 0);
     if (peer->evidence.refused_first_ms == 0) peer->evidence.refused_first_ms = cluster->now_ms;
     ask_heirs(cluster, peer);

@@ -110,7 +110,7 @@ static void tell_one(struct cluster *cluster, struct peer *to, const struct peer
 /* Only a voter's word counts, so only voters speak. */
 static void tell_voters(struct cluster *cluster, struct peer *subject, uint8_t flags)
 {
-    if (cluster->options.is_classic || !peer_is_voter(cluster->me)) return;
+    if (IS_CLASSIC(cluster) || !peer_is_voter(cluster->me)) return;
     struct peer *picked[COLLECTORS_MAX];
     /* All have heard of a failure, and without heartbeats they would be slow to see its end. */
     bool is_for_all = peer_is_failed(subject) && promise_is_short(cluster, subject) &&
@@ -165,7 +165,7 @@ time_ms failure_tell_ms(const struct peer *peer)
 
 static bool leaves_telling(const struct cluster *cluster, const struct peer *subject)
 {
-    if (cluster->options.is_classic || cluster->peer_count <= CROWD) return false;
+    if (IS_CLASSIC(cluster) || cluster->peer_count <= CROWD) return false;
     unsigned before_me = peer_is_voter(cluster->me) ? 0 : TELLERS;
     VOTERS_EACH(cluster, peer)
     {
@@ -231,7 +231,7 @@ static time_ms clearing_ms(const struct cluster *cluster, const struct peer *pee
 {
     if (!peer_is_owner(peer)) return peer->failed_ms;
     time_ms classic_ms = peer->failed_ms + 2 * cluster->options.node_timeout_ms + 1;
-    if (cluster->options.is_classic) return classic_ms;
+    if (IS_CLASSIC(cluster)) return classic_ms;
     bool is_withdrawn = peer->failed_hard || peer->failed_before || is_acquitted(cluster, peer);
     if (!is_withdrawn) return classic_ms;
     /* The evidence was withdrawn by its answer, or is of an earlier run, in which it may have been
@@ -285,7 +285,7 @@ void failure_suspect(struct cluster *cluster, struct peer *peer)
 void failure_on_silence(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer->ping_sent_ms > 0);
-    bool is_deaf = !cluster->options.is_classic && !hears_majority(cluster);
+    bool is_deaf = !IS_CLASSIC(cluster) && !hears_majority(cluster);
     if (is_deaf && cluster->deaf_ms == 0) cluster->deaf_ms = cluster->now_ms;
     failure_suspect(cluster, peer);
 }
@@ -318,7 +318,7 @@ uint16_t failure_flags_told(const struct cluster *cluster, const struct peer *pe
     bool is_back = peer_is_failed(peer) && peer->answered_ms > peer->failed_ms;
     time_ms pending_ms = peer->ping_sent_ms == 0 ? 0 : cluster->now_ms - peer->ping_sent_ms;
     bool is_heard = is_back && pending_ms < cluster->options.node_timeout_ms / 2;
-    if (is_heard && !cluster->options.is_classic) hidden |= NODE_FAIL;
+    if (is_heard && !IS_CLASSIC(cluster)) hidden |= NODE_FAIL;
     return (uint16_t)(peer->flags & ~hidden);
 }
 

@@ -219,7 +219,7 @@ static void excuse_my_absence(struct cluster *cluster)
         if (peer->heartbeat.waiting_ms != 0)
             peer->heartbeat.waiting_ms =
                 MIN(peer->heartbeat.waiting_ms + absent_ms, cluster->now_ms);
-        if (cluster->options.plant == PLANT_BUSY_RENEWS_LEASE && peer->lease.answered_ping_ms > 0)
+        if (IS_PLANTED(cluster, PLANT_BUSY_RENEWS_LEASE) && peer->lease.answered_ping_ms > 0)
             peer->lease.answered_ping_ms = cluster->now_ms;
     }
 }

@@ -99,7 +99,7 @@ unsigned lease_quorum(const struct cluster *cluster)
 {
     unsigned classic = cluster_quorum(cluster);
     ensure(classic > 0);
-    return cluster->options.is_classic ? classic : MAX(classic, cluster->lease.voters / 2 + 1);
+    return IS_CLASSIC(cluster) ? classic : MAX(classic, cluster->lease.voters / 2 + 1);
 }
 
 /* The moment until which this voter is bound, by my clock; 0: it is not. */
@@ -177,8 +177,8 @@ static time_ms compute_until_ms(struct cluster *cluster, const struct lease_fact
 {
     cluster->lease.missing = 0;
     if (!peer_is_owner(cluster->me)) return 0;
-    if (cluster->options.is_classic) return TIME_NEVER;
-    if (cluster->options.plant == PLANT_LEASE_NEVER_EXPIRES) return TIME_NEVER;
+    if (IS_CLASSIC(cluster)) return TIME_NEVER;
+    if (IS_PLANTED(cluster, PLANT_LEASE_NEVER_EXPIRES)) return TIME_NEVER;
     if (cluster->me->lease.is_opposed) return 0;
     unsigned needed = promises_needed(cluster, facts->voters);
     if (needed == 0) return TIME_NEVER;
@@ -485,7 +485,7 @@ enum cluster_guarantee lease_guarantee(const struct cluster *cluster)
 bool epochs_may_rise(struct cluster *cluster)
 {
     const struct peer *me = cluster->me;
-    if (cluster->options.is_classic || me->replica_count == 0) return true;
+    if (IS_CLASSIC(cluster) || me->replica_count == 0) return true;
     if (me->slot_count > 0) return lease_holds(cluster);
     if (peer_is_owner(me) && !lease_holds(cluster)) return false;
     /* A node without slots may need no lease. After a restart it hears its replicas first. */

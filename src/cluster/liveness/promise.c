@@ -45,7 +45,7 @@ static time_ms length_for_ms(const struct cluster *cluster, const struct peer *p
  * stop writes sooner, and bring no successor. */
 static time_ms silence_wanted_ms(const struct cluster *cluster)
 {
-    if (cluster->options.is_classic || cluster->options.silence_timeout_ms == 0) return 0;
+    if (IS_CLASSIC(cluster) || cluster->options.silence_timeout_ms == 0) return 0;
     unsigned slow = 0;
     VOTERS_EACH(cluster, peer)
     {
@@ -119,7 +119,7 @@ void promises_init(struct cluster *cluster)
 {
     struct promises *promises = &cluster->promises;
     promises->silence_ms = silence_wanted_ms(cluster);
-    if (cluster->current_epoch == 0 || cluster->options.plant == PLANT_VOTE_AFTER_RESTART) return;
+    if (cluster->current_epoch == 0 || IS_PLANTED(cluster, PLANT_VOTE_AFTER_RESTART)) return;
     promises->past_until_ms = cluster->now_ms + on_record_ms(cluster);
     promises->past_ms = cluster->now_ms;
 }
@@ -143,7 +143,7 @@ bool promises_read_record(struct cluster *cluster, struct bytes text)
 static bool may_promise(const struct cluster *cluster, const struct peer *peer)
 {
     ensure(peer != cluster->me);
-    if (cluster->options.is_classic || !peer_is_voter(cluster->me)) return false;
+    if (IS_CLASSIC(cluster) || !peer_is_voter(cluster->me)) return false;
     if (!peer_is_owner(peer)) return false;
     if (peer->slot_count == 0 && peer_is_replaced(cluster, peer)) return false;
     if (peer->lease.is_opposed) return false; /* the election that I voted in may win */
@@ -181,8 +181,7 @@ bool promise_binds(const struct cluster *cluster, const struct peer *peer)
     ensure(peer != cluster->me);
     time_ms now_ms = cluster->now_ms;
     if (now_ms < cluster->promises.past_until_ms) return true;
-    if (cluster->options.plant == PLANT_PROMISE_TOO_SHORT)
-        now_ms += length_for_ms(cluster, peer) / 2;
+    if (IS_PLANTED(cluster, PLANT_PROMISE_TOO_SHORT)) now_ms += length_for_ms(cluster, peer) / 2;
     if (now_ms < promise_end_ms(peer)) return true;
     return peer->lease.grant != NULL && now_ms < lease_grant_stop_promising(peer->lease.grant);
 }

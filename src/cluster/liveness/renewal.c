@@ -51,7 +51,7 @@ void renewal_on_message(struct cluster *cluster, struct link *link, struct peer 
                         const struct cluster_message *message)
 {
     struct eir_renewal renewal;
-    if (cluster->options.is_classic) return;
+    if (IS_CLASSIC(cluster)) return;
     if (eir_renewal_read(message->payload, &renewal) != ERR_NONE) return;
     if (!renewal.is_answer) {
         if (lineage_is_mute(cluster)) return;

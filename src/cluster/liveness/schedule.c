@@ -59,7 +59,7 @@ static time_ms stuck_due_ms(const struct cluster *cluster, const struct peer *pe
     if (peer->outbound == NULL || peer->ping_sent_ms == 0) return TIME_NEVER;
     if (is_placeholder(peer)) return greeting_stuck_ms(peer);
     bool is_connecting = peer->outbound->state == LINK_CONNECTING;
-    if (is_connecting && !cluster->options.is_classic)
+    if (is_connecting && !IS_CLASSIC(cluster))
         return peer->outbound->created_ms + CONNECT_MS;
     time_ms half_ms = half_timeout_ms(cluster);
     time_ms silent_ms = MAX(peer->ping_sent_ms, peer->outbound->received_ms) + half_ms;
@@ -81,7 +81,7 @@ static time_ms meet_due_ms(const struct cluster *cluster, const struct peer *pee
     if (is_placeholder(peer) || peer->inbound != NULL || !peer_is_connected(peer))
         return TIME_NEVER;
     /* Until it has answered on this link, a node of another cluster may have its address. */
-    if (peer->outbound->received_ms == 0 && !cluster->options.is_classic) return TIME_NEVER;
+    if (peer->outbound->received_ms == 0 && !IS_CLASSIC(cluster)) return TIME_NEVER;
     /* Of a node that is Eir the flags may not count yet: identity_is_apart. */
     if (!peer->is_eir && !(peer->flags & NODE_LIGHT_MODULE)) return TIME_NEVER;
     bool is_soon = peer->meet_sent_ms == 0 && cluster->peer_count <= CROWD;

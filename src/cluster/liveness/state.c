@@ -37,10 +37,10 @@ static time_ms ok_from_ms(struct cluster *cluster)
 {
     if (!peer_is_primary(cluster->me)) return 0;
     time_ms from_ms = 0;
-    if (cluster->had_slots_at_start || cluster->options.is_classic)
+    if (cluster->had_slots_at_start || IS_CLASSIC(cluster))
         from_ms = cluster->state_started_ms + START_DELAY_MS;
     /* Who holds a lease has heard it: a majority would not promise anything to a former owner. */
-    bool is_sure = !cluster->options.is_classic && lease_holds(cluster) &&
+    bool is_sure = !IS_CLASSIC(cluster) && lease_holds(cluster) &&
                    lease_guarantee(cluster) == GUARANTEE_LEASE;
     if (cluster->minority_ms != 0 && !is_sure) {
         time_ms delay_ms = MAX(cluster->options.node_timeout_ms, REJOIN_MIN_MS);
@@ -67,7 +67,7 @@ void state_update(struct cluster *cluster)
     cluster->state_is_due = false;
     bool has_majority = reachable_voters(cluster) >= cluster_quorum(cluster);
     /* Where there are no voters yet nobody can have been left behind. */
-    bool is_minority = !has_majority && (cluster->size > 0 || cluster->options.is_classic);
+    bool is_minority = !has_majority && (cluster->size > 0 || IS_CLASSIC(cluster));
     if (is_minority || cluster->is_in_minority) cluster->minority_ms = cluster->now_ms;
     cluster->is_in_minority = is_minority;
     time_ms from_ms = ok_from_ms(cluster);

@@ -441,7 +441,7 @@ static unsigned decide_free(struct agreement *agreement, time_ms now_ms)
         news |= AGREEMENT_SAID;
     }
     news |= refuse_rivals(agreement, set);
-    if (agreement->trusts_proposals) {
+    if (TEST_HOOK(agreement->trusts_proposals)) {
         for (uint32_t i = 0; i < set->count; i++) set->members[i].has_locked = true;
         return news | AGREEMENT_SAID; /* found complete in the next round */
     }

@@ -3,6 +3,7 @@
 #ifndef EIR_CLUSTER_PLACEMENT_AGREEMENT_H
 #define EIR_CLUSTER_PLACEMENT_AGREEMENT_H
 
+#include "base/test_hooks.h"
 #include "cluster/placement/plan.h"
 
 #define AGREEMENT_GATHER_MS 500 /* a set is proposed when it was unchanged for so long */
@@ -44,9 +45,9 @@ struct agreement {
     uint64_t gathered;         /* the set that the voices amount to; 0: too few */
     time_ms gathered_since_ms;
     bool is_held;              /* a cluster may exist already: no set is proposed or locked */
-    bool trusts_proposals;     /* a planted bug, for tests of the simulator */
     uint64_t formed_elsewhere; /* a set of this name and shape is formed: without me, or mine,
                                 * whose members the others need no longer remember */
+    bool TEST_FIELD(trusts_proposals); /* a planted bug */
 };
 
 /* What a step asks of the caller. */

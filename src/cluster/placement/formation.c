@@ -324,7 +324,7 @@ static void decide(struct cluster *cluster)
     ensure(formation->has_agreement);
     if (!formation_is_open(cluster) || formation->is_blocked) return;
     show_host(cluster);
-    agreement->trusts_proposals = cluster->options.plant == PLANT_FORMATION_WITHOUT_LOCKS;
+    agreement->TEST_FIELD(trusts_proposals) = IS_PLANTED(cluster, PLANT_FORMATION_WITHOUT_LOCKS);
     agreement->is_held = may_cluster_exist(cluster);
     unsigned news = agreement_step(agreement, cluster->now_ms);
     if (news & AGREEMENT_SAVE) cluster_save_first(cluster);
@@ -420,7 +420,7 @@ static void begin(struct cluster *cluster)
     struct plan_shape shape = shape_of_options(&cluster->options);
     struct agreement *agreement = &formation->agreement;
     bool has_lock = formation->has_agreement && agreement->phase >= FORMATION_LOCKED;
-    bool is_asked = plan_size(&shape) > 0 && !cluster->options.is_classic;
+    bool is_asked = plan_size(&shape) > 0 && !IS_CLASSIC(cluster);
     formation->started_ms = cluster->now_ms;
     cluster->shown.is_formation_wanted = is_asked || has_lock;
     if (has_lock) {
@@ -724,7 +724,7 @@ void formation_on_reset(struct cluster *cluster, bool was_member)
     /* Without seeds or a shape a node seeks nobody by itself. */
     bool would_return = cluster->options.seed_count > 0 || cluster->options.shards > 0;
     bool is_removed = cluster->formation.membership == MEMBERSHIP_REMOVED ||
-                      (was_member && would_return && !cluster->options.is_classic);
+                      (was_member && would_return && !IS_CLASSIC(cluster));
     /* Epochs survive a soft reset, so only a hard one makes a node fresh. */
     begin_again(cluster, is_removed ? MEMBERSHIP_REMOVED : MEMBERSHIP_NONE);
 }

@@ -47,7 +47,7 @@ static bool is_needed(const struct cluster *cluster, const struct peer *sender,
                       const struct cluster_message *ping)
 {
     ensure(ping->type == MESSAGE_PING || ping->type == MESSAGE_MEET);
-    if (cluster->options.is_classic || !ping->eir.is_present) return false;
+    if (IS_CLASSIC(cluster) || !ping->eir.is_present) return false;
     if (!(ping->eir.capabilities & EIR_CAN_INTRODUCTION)) return false;
     /* Nodes that it knows hear the same from its formation messages. */
     if (formation_is_open(cluster)) return sender == NULL;
@@ -96,7 +96,7 @@ void introduction_on_message(struct cluster *cluster, struct link *link,
                              const struct cluster_message *message)
 {
     struct peer *peer = link->peer;
-    if (cluster->options.is_classic) return;
+    if (IS_CLASSIC(cluster)) return;
     if (link->is_inbound) {
         on_announcement(cluster, message);
         return;

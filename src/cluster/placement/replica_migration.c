@@ -59,7 +59,7 @@ static bool leaves_copy_behind(const struct cluster *cluster)
 {
     const struct peer *me = cluster->me;
     ensure(me->primary != NULL);
-    if (cluster->options.is_classic || position_offset_shown(cluster) == 0) return true;
+    if (IS_CLASSIC(cluster) || position_offset_shown(cluster) == 0) return true;
     PEERS_EACH(cluster, peer)
     if (peer != me && peer->primary == me->primary && peer_is_healthy(peer) && peer->offset > 0)
         return true;

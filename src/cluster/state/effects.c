@@ -142,7 +142,7 @@ struct cluster_message *message_start(const struct cluster *cluster, enum messag
     message->flags = me->flags;
     if (manual_is_paused(cluster)) message->message_flags |= MESSAGE_PAUSED;
     message->cluster_is_down = !cluster->is_ok;
-    if (!cluster->options.is_classic) fill_eir_header(cluster, &message->eir);
+    if (!IS_CLASSIC(cluster)) fill_eir_header(cluster, &message->eir);
     return message;
 }
 
@@ -185,7 +185,7 @@ void send_to_all(struct cluster *cluster, struct cluster_message *message)
 bool send_eir(struct cluster *cluster, struct peer *peer, enum eir_type type, struct bytes payload)
 {
     ensure(type != 0);
-    if (cluster->options.is_classic || !peer->is_eir) return false;
+    if (IS_CLASSIC(cluster) || !peer->is_eir) return false;
     struct cluster_message *message = message_start(cluster, MESSAGE_EIR);
     message->eir_type = (uint8_t)type;
     message->body = memory_alloc(payload.size + 1);

@@ -44,7 +44,7 @@ void epochs_on_header(struct cluster *cluster, struct peer *sender,
      * would look current to voters, and be elected without slots that its primary has gained. */
     bool has_claim = message->type == MESSAGE_PING || message->type == MESSAGE_PONG ||
                      message->type == MESSAGE_MEET;
-    if (!has_claim && peer_is_primary(sender) && !cluster->options.is_classic) return;
+    if (!has_claim && peer_is_primary(sender) && !IS_CLASSIC(cluster)) return;
     sender->config_epoch = message->config_epoch;
     if (cluster->current_epoch < message->config_epoch)
         cluster->current_epoch = message->config_epoch;
@@ -54,7 +54,7 @@ void epochs_on_header(struct cluster *cluster, struct peer *sender,
 
 bool epochs_can_be_voted(const struct cluster *cluster)
 {
-    if (cluster->options.is_classic) return false;
+    if (IS_CLASSIC(cluster)) return false;
     unsigned able = 0;
     VOTERS_EACH(cluster, peer)
     {

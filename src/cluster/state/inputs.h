@@ -6,6 +6,7 @@
 #include "base/close_cause.h"
 #include "base/data_epoch.h"
 #include "base/err.h"
+#include "base/test_hooks.h"
 #include "cluster/codec/message.h"
 #include "cluster/state/effects.h"
 
@@ -50,14 +51,15 @@ struct cluster_options {
     bool replica_no_failover;
     bool skips_random_ping;  /* tests: only what is due is pinged, */
     bool skips_reconnection; /* and a link that is down stays down */
-    bool is_classic;         /* simulators: behave as a Valkey node would, without what is ours */
+
+    bool TEST_FIELD(is_classic); /* behave as a Valkey node, without the extensions of Eir */
 
     /* Whether the files may lack acknowledged writes: lineage.c. */
     uint64_t boot_id;            /* of the machine, above 1; 0: unknown */
     bool syncs_every_write;      /* a power loss takes none */
     bool has_interrupted_record; /* no AOF, and the last process died while it saved nodes.conf */
 
-    enum cluster_plant plant; /* tests only */
+    enum cluster_plant TEST_FIELD(plant);
 
     struct address announced; /* ip empty: learnt from peers; ports as in the header */
     char hostname[CLUSTER_TEXT_MAX];
@@ -74,6 +76,10 @@ struct cluster_options {
     const struct cluster_seed *seeds; /* copied by cluster_create and cluster_configure */
     size_t seed_count;
 };
+
+/* The test hooks of a struct cluster. Both are constant false in the product. */
+#define IS_CLASSIC(cluster)      TEST_HOOK((cluster)->options.is_classic)
+#define IS_PLANTED(cluster, bug) TEST_HOOK((cluster)->options.plant == (bug))
 
 /* Links are numbered: outbound ones by the core (odd), accepted ones by the shell (even, never
  * reused). 0 is no link. */

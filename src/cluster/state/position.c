@@ -36,7 +36,7 @@ struct position position_of_me(const struct cluster *cluster)
 {
     const struct cluster_facts *facts = &cluster->facts;
     struct position position = { .exists = position_exists(cluster),
-                                 .is_offset_only = cluster->options.is_classic,
+                                 .is_offset_only = IS_CLASSIC(cluster),
                                  .is_attached = position_is_attached(cluster),
                                  .has_keys = facts->has_keys,
                                  .has_diverged = facts->has_diverged,

@@ -14,7 +14,7 @@ bool position_exists(const struct cluster *cluster)
 bool position_is_attached(const struct cluster *cluster)
 {
     const struct peer *primary = cluster->me->primary;
-    if (cluster->options.is_classic) return true;
+    if (IS_CLASSIC(cluster)) return true;
     if (!position_exists(cluster)) return false;
     if (primary == NULL) return true;
     if (cluster->positions.attachment != ATTACHMENT_AS_LOADED)
@@ -67,6 +67,6 @@ bool shard_is_importing(const struct cluster *cluster)
 
 bool duplicate_id_is_out(const struct cluster *cluster)
 {
-    ensure(!cluster->is_duplicate_id || !cluster->options.is_classic);
+    ensure(!cluster->is_duplicate_id || !IS_CLASSIC(cluster));
     return cluster->is_duplicate_id;
 }

@@ -8,6 +8,7 @@
 #include "base/close_cause.h"
 #include "base/disk.h"
 #include "base/output.h"
+#include "base/test_hooks.h"
 #include "config/config.h"
 #include "node/core/job.h"
 
@@ -170,7 +171,8 @@ struct node_options {
     const char *config_path; /* absolute, or empty */
     size_t memory_total;     /* of the machine, or what its container allows */
     bool is_contained;       /* that is less than the machine has */
-    bool plants_kept_id;     /* for the simulator: a restarted primary continues its old id */
+
+    bool TEST_FIELD(plants_kept_id); /* a restarted primary keeps its replication id */
 };
 
 /* The time since the last mark was spent on this part of the turn; INFO names the longest part of

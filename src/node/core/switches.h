@@ -2,6 +2,7 @@
 #ifndef EIR_NODE_CORE_SWITCHES_H
 #define EIR_NODE_CORE_SWITCHES_H
 
+#include "base/test_hooks.h"
 #include "base/units.h"
 
 /* All zero: nothing. */
@@ -17,7 +18,7 @@ struct debug_switches {
     bool closes_on_drop;
     bool prevents_slot_pause; /* SLOTMIGRATION */
     bool prevents_slot_failover;
-    bool slot_iterators_miss; /* a planted bug: only the simulator sets it */
+    bool TEST_FIELD(slot_iterators_miss); /* a planted bug: only the simulator sets it */
     int64_t dropped_type;
     time_ms peak_kept_ms;  /* of the largest reply; 0: as usual */
     size_t list_plain_min; /* value_rules; 0: none */

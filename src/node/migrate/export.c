@@ -236,8 +236,8 @@ static void open_iterator(struct node *node, struct slot_job *job)
 {
     ensure(engine_propagation_count(node->engine) == 0); /* or it would come twice */
     struct snapshot_iterator_options options = { .slots = job->slots->bits,
-                                                 .misses_changes =
-                                                     node->debug->slot_iterators_miss };
+                                                 .TEST_FIELD(misses_changes) =
+                                                     TEST_HOOK(node->debug->slot_iterators_miss) };
     slot_stream_open(&job->export->stream, node->keyspace, options);
     job->listener = &job->export->stream;
     slot_job_move(node, job, EXPORT_COPYING);

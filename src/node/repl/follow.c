@@ -80,7 +80,7 @@ void follow_take_lineage(struct node *node, const struct snapshot_lineage *linea
     node->has_lineage = !node->config->appendonly || lineage->offset > 0 || node_has_keys(node);
     bool follows = node->cluster != NULL ? cluster_peer_primary(node->cluster, 0) >= 0
                                          : node->config->replicaof.host[0] != 0;
-    if (follows || node->options.plants_kept_id) return;
+    if (follows || TEST_HOOK(node->options.plants_kept_id)) return;
     /* A primary may have sent more than its files hold. Under the old id it would write other bytes
      * at those offsets, and a replica that has the lost ones would go on as if all were well. Those
      * that hold exactly this much still continue. */

@@ -4,7 +4,7 @@ deep_program = executable('deep',
     'members.c', 'moves.c', 'node.c', 'operator.c', 'restarts.c', 'syncs.c', 'trace.c', 'wire.c',
     'world.c'),
   include_directories: [src_inc, tests_inc],
-  dependencies: [admin_dep, os_dep, test_lib_dep, base_dep])
+  dependencies: [hooks_deps['node'], hooks_deps['keyspace'], admin_dep, os_dep, test_lib_dep, base_dep])
 
 deep_runs = {
   'histories': ['--histories', '40'],
@@ -27,3 +27,9 @@ deep_runs = {
 foreach name, arguments : deep_runs
   test('deep ' + name, deep_program, args: arguments, suite: 'sim', timeout: 600)
 endforeach
+
+hooks_env = process_env
+hooks_env.set('EIR_SIM', sim_program.full_path())
+hooks_env.set('EIR_DEEP', deep_program.full_path())
+test('sim/hooks', python, suite: 'sim', env: hooks_env, timeout: 120,
+  args: [files('../../hooks/test_hooks.py')], depends: process_programs + [sim_program, deep_program])

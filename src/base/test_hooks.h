@@ -1,0 +1,30 @@
+/* Test hooks: planted bugs and switches of the simulators, which no shipped program contains.
+ *
+ * The build compiles each source file that uses a hook a second time, with EIR_TEST_HOOKS, for the
+ * tests alone (tests/hooks/meson.build). A hook's field exists in both variants, so that structs
+ * have one layout and all other files are compiled once. Only source files may evaluate a hook: an
+ * inline function in a header would be compiled without it by the files that include it. */
+#ifndef EIR_BASE_TEST_HOOKS_H
+#define EIR_BASE_TEST_HOOKS_H
+
+#include <stdbool.h>
+
+#ifdef EIR_TEST_HOOKS
+
+/* The name of a field that controls a hook, where it is declared or assigned. */
+#define TEST_FIELD(name) name
+/* Whether a hook is on. Constant false in the product. */
+#define TEST_HOOK(condition) (condition)
+
+/* tests/hooks/test_hooks.py searches programs for this text. */
+__attribute__((used)) static const char test_hooks_marker[] = "compiled with EIR_TEST_HOOKS";
+
+#else
+
+/* The field has another name here, so a read outside of TEST_HOOK does not compile. */
+#define TEST_FIELD(name)     unused_##name
+#define TEST_HOOK(condition) false
+
+#endif
+
+#endif
