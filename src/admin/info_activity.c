@@ -27,12 +27,12 @@ static void count_follower(void *context, const struct follower_view *view)
 
 static void print_pause(const struct node *node, struct info_sink *sink)
 {
-    const struct engine_counters *counters = engine_counters(node->engine);
-    const struct permit *permit = engine_permit(node->engine);
-    bool is_by_us = permit->pause != PAUSE_NONE;
-    time_ms until_ms = is_by_us ? permit->pause_until_ms : counters->client_pause_until_ms;
+    const struct engine *engine = node->engine;
+    bool is_by_us = engine_stream_is_paused(engine);
+    time_ms until_ms = is_by_us ? engine_stream_paused_until_ms(engine)
+                                : wait_until_ms(engine, WAIT_CLIENT_PAUSE);
     bool is_paused = until_ms > node->clock.now_ms;
-    bool is_all = !is_by_us && counters->client_pause == PAUSE_ALL;
+    bool is_all = !is_by_us && wait_stops(engine, WAIT_CLIENT_PAUSE) == STOPS_ALL;
     const struct info_row rows[] = {
         { "paused_reason", TEXT(!is_paused                 ? "none"
                                 : node->stop->holds_writes ? "shutdown_in_progress"

@@ -63,7 +63,7 @@ static void print_file(struct node *node, struct info_sink *sink)
           GAUGE("eir_aof_queue_bytes", "AOF bytes queued in memory for the disk") },
         { "eir_aof_queue_limit", INT(node->config->aof_queue_limit_bytes),
           GAUGE("eir_aof_queue_limit_bytes", "AOF queue size at which writes wait") },
-        { "eir_aof_writers_wait", INT(engine_permit(node->engine)->writers_wait),
+        { "eir_aof_writers_wait", INT(wait_is_set(node->engine, WAIT_AOF_BACKLOG)),
           GAUGE("eir_aof_writers_wait", "Whether writes are waiting for the AOF") },
         { "eir_aof_held_clients", INT(commit_deferred_count(node)),
           GAUGE("eir_aof_held_clients", "Clients whose replies wait for the AOF") },

@@ -198,7 +198,7 @@ static void print_ours(const struct node *node, const struct cluster_status *sta
         { "eir_lease_left_ms", INT(left_ms),
           GAUGE(has_lease ? "eir_lease_left_seconds" : NULL,
                 "Time left on this primary's lease"), MILLISECONDS },
-        { "eir_lease_lapses", INT(node->loans->lapses),
+        { "eir_lease_lapses", INT(node->lease.lapses),
           COUNTER("eir_lease_lapses_total",
                   "Times that writes stopped because the lease expired") },
         { "eir_serves", INT(status->serves),

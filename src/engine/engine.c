@@ -42,6 +42,7 @@ struct engine *engine_create(const struct engine_options *options)
     list_init(&engine->ready);
     list_init(&engine->work);
     list_init(&engine->flow);
+    waits_init(&engine->waits);
     list_init(&engine->paused);
     list_init(&engine->last);
     list_init(&engine->slicer.waiting);
@@ -92,6 +93,7 @@ void engine_destroy(struct engine *engine)
     pubsub_fini(&engine->pubsub);
     tracking_fini(&engine->tracking);
     waiting_fini(&engine->waiting);
+    migration_locks_fini(&engine->migration_locks);
     table_destroy(engine->sessions_by_id, NULL, NULL);
     changes_fini(&engine->changes);
     buffer_fini(&engine->notify_channel);
@@ -171,8 +173,6 @@ struct engine_counters *engine_counters(struct engine *engine)
     engine->counters.patterns = engine->pubsub.spaces[PUBSUB_PATTERN].count;
     engine->counters.shard_channels = engine->pubsub.spaces[PUBSUB_SHARD].count;
     engine->counters.own_keys = engine->own_keys != NULL ? set_count(engine->own_keys) : 0;
-    engine->counters.client_pause_until_ms = engine->pause_until_ms;
-    engine->counters.client_pause = engine->pause;
     const struct room *room = &engine->room;
     uint64_t present = room->over_since == 0 ? 0 : engine->ticks() - room->over_since;
     engine->counters.over_memory_ms = (room->over_ticks + present) / 1000000;
@@ -192,6 +192,7 @@ void engine_statistics_reset(struct engine *engine)
     engine->room.over_ticks = 0;
     engine->error_count = 0;
     slot_counts_reset(&engine->slot_counts);
+    wait_statistics_reset(engine);
     for (uint32_t i = 0; i < engine->table.count; i++) {
         struct command_entry *entry = engine->table.entries[i];
         command_statistics_reset(&entry->statistics);

@@ -18,6 +18,7 @@
 #include "engine/command.h"
 #include "engine/permit.h"
 #include "engine/session.h"
+#include "engine/wait/waits.h"
 #include "keyspace/evict.h"
 #include "resp/run.h"
 
@@ -236,8 +237,6 @@ struct engine_counters {
     uint64_t queries_over_limit;   /* clients closed for it */
     uint64_t over_memory_ms;       /* in all, above maxmemory while evicting */
     uint64_t over_memory_now_ms;   /* the present time of it; 0: enough room */
-    time_ms client_pause_until_ms; /* CLIENT PAUSE; 0: none */
-    uint8_t client_pause;          /* enum pause_kind */
 };
 struct engine_counters *engine_counters(struct engine *engine);
 /* Clients whose watched keys have not changed, and different keys that they watch. Looks at every

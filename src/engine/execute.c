@@ -128,6 +128,7 @@ static enum executed wait_for_it(struct engine *engine, struct session *session,
         return MUST_WAIT;
     }
     session_block(engine, session, BLOCK_PAUSED, refusal->until_ms, NULL);
+    wait_statistics_begin(engine, session, refusal->wait);
     return MUST_WAIT;
 }
 
@@ -138,8 +139,8 @@ static bool may_expire(const struct engine *engine)
 {
     const struct permit *permit = &engine->permit;
     if (slices_are_open(&engine->slicer.shown)) return false;
-    return !permit->is_replica && !permit->is_loading && engine->pause == PAUSE_NONE &&
-           permit->pause == PAUSE_NONE && !engine->settings.is_importing;
+    return !permit->is_replica && !permit->is_loading && !engine->waits.has_pause &&
+           !engine->settings.is_importing;
 }
 
 static void prepare_access(struct engine *engine, const struct session *session)
@@ -301,14 +302,15 @@ static enum executed check_call(struct engine *engine, struct call *call, struct
     bool needs_room = call->entry->flags & (CMD_DENY_OOM | CMD_IS_EXEC | CMD_RUNS);
     if (needs_room && engine->settings.memory_max > 0) room_check(engine);
     refusal_find(engine, call, refusal);
-    if (refusal->must_wait && refusal->text[0] == '\0')
+    if (refusal->wait != WAIT_NONE && refusal->text[0] == '\0')
         return wait_for_it(engine, session, refusal);
     if (busy == BUSY_REFUSES && refusal->text[0] == '\0') {
         bytes_to_text(bytes_text(busy_text(engine)), refusal->text, sizeof(refusal->text));
         refusal->slot = -1; /* no redirect: EXEC says that it is aborted */
     }
     if (snapshot_iterators_count(engine->keyspace) > 0 && refusal->text[0] == '\0' &&
-        edits_must_wait(call)) {
+        snapshot_must_wait(call)) {
+        refusal->wait = WAIT_SNAPSHOT;
         refusal->until_ms = engine->clock.now_ms;
         return wait_for_it(engine, session, refusal);
     }
@@ -337,7 +339,7 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
     session->last_command = item->entry;
     struct refusal refusal; /* large: not cleared as a whole */
     refusal.slot = -1;
-    refusal.must_wait = false;
+    refusal.wait = WAIT_NONE;
     refusal.is_crossing = false;
     refusal.is_redirect = false;
     refusal.text[0] = '\0';
@@ -351,6 +353,7 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
         check_call(engine, &call, &refusal) == MUST_WAIT)
         return MUST_WAIT;
     session->active_ms = engine->clock.now_ms;
+    session->blocked.wait.previous = WAIT_NONE;
     call.slot = refusal.slot;
     /* A script's call is run within its caller's: what is pushed to that one comes later. */
     struct session *outer = engine->running;

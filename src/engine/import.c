@@ -115,12 +115,6 @@ bool engine_import_is_allowed(struct engine *engine, struct session *source,
     return false;
 }
 
-bool engine_is_paused(const struct engine *engine)
-{
-    time_ms until_ms;
-    return engine_pause(engine, &until_ms) != PAUSE_NONE;
-}
-
 void engine_take_input(struct engine *engine, struct session *session, struct buffer *into)
 {
     if (session_unread(session) > 0) buffer_append(into, input_unread(session));

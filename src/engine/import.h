@@ -27,8 +27,6 @@ void engine_end_imports(struct engine *engine);
 bool engine_import_is_allowed(struct engine *engine, struct session *source,
                               const struct session *applier, const struct request *request,
                               struct buffer *lack);
-/* Nothing may change now: CLIENT PAUSE, a failover, a stop. */
-bool engine_is_paused(const struct engine *engine);
 /* What a blocked session has received is the caller's; the session is not blocked any more. */
 void engine_take_input(struct engine *engine, struct session *session, struct buffer *into);
 

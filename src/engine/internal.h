@@ -15,6 +15,7 @@
 #include "engine/slicer.h"
 #include "engine/table.h"
 #include "engine/wait/blocking.h"
+#include "engine/wait/migration_locks.h"
 #include "engine/wait/snapshot_wait.h"
 #include "engine/wait/waiters.h"
 
@@ -115,7 +116,7 @@ struct engine {
     uint32_t notified;       /* enum notify_class; 0: nothing is published */
     struct buffer notify_channel;
     struct command_table table;
-    struct edits edits;
+    struct snapshot_wait snapshot_wait;
     struct key_places places; /* reused by every search for keys */
     struct set *own_keys;     /* owned; see own_keys.c; NULL: none */
     struct batch batch;
@@ -143,8 +144,7 @@ struct engine {
     uint32_t observers;   /* enum observer: who wants to know of every call */
     struct heap deadlines;
     uint32_t permit_generation; /* that of the last look at `paused` */
-    uint8_t pause;              /* enum pause_kind of CLIENT PAUSE */
-    time_ms pause_until_ms;
+    struct waits waits;
 
     struct output nowhere; /* replies that nobody shall read */
     struct resp_writer nowhere_writer;
@@ -162,6 +162,8 @@ struct engine {
     struct commandlog commandlogs[COMMANDLOG_KINDS];
     struct latency_track *latencies[LATENCY_EVENTS]; /* owned; NULL: never recorded */
     struct permit permit;
+    struct wait_statistics wait_statistics;
+    struct migration_locks migration_locks;
 };
 
 /* execute.c, run.c */
@@ -229,9 +231,6 @@ void own_keys_expire(struct engine *engine, const struct access *access, size_t 
  * is none. Only called while settings.memory_max is not 0. */
 void room_check(struct engine *engine);
 void room_forget(struct engine *engine); /* the limit was lifted */
-
-/* turn.c: whoever was paused and need not wait any more goes on. */
-void engine_wake_paused(struct engine *engine);
 
 /* monitor.c */
 void monitor_tell(struct engine *engine, const struct call *call);

@@ -9,7 +9,7 @@
 #include "base/bytes.h"
 #include "base/digest.h"
 
-struct holds;
+struct engine;
 
 /* What this node does with the keys of a slot. */
 enum slot_verdict {
@@ -20,7 +20,7 @@ enum slot_verdict {
     SLOT_ARRIVING,        /* elsewhere, but served here after ASKING */
     SLOT_SHARD,           /* my primary's: reads of READONLY connections, else MOVED */
     SLOT_SHARD_MIGRATING, /* the same while it migrates away */
-    SLOT_WAIT,            /* about to change hands: whoever asks waits */
+    SLOT_WAIT,            /* its owner is undecided: requests wait (WAIT_SLOT_UNDECIDED) */
 };
 
 /* How the address of a node is told depends on how the client came: four texts a node. */
@@ -41,31 +41,37 @@ struct slot_route {
     uint16_t target; /* while it migrates */
 };
 
-enum pause_kind { PAUSE_NONE, PAUSE_WRITES, PAUSE_ALL };
+/* Why writes are refused with MISCONF. Clients get the error of the first source that is set. */
+enum misconf_source { MISCONF_AOF, MISCONF_SHUTDOWN, MISCONF_SNAPSHOT, MISCONF_SOURCE_COUNT };
+struct misconf {
+    const char *error; /* borrowed; NULL: not set */
+    bool allows_deletions;
+};
+
+enum loading_source {
+    LOADING_FILES,     /* the AOF or the snapshot, at start-up */
+    LOADING_FULL_SYNC, /* into a second keyspace, while the old data are served */
+};
 
 /* All zero permits everything on a plain primary without a cluster. */
 struct permit {
-    uint32_t generation; /* counted up with every change: who waits is looked at again */
+    uint32_t generation; /* counted up by engine_permit_changed */
     bool is_cluster;
     bool is_replica;
     bool is_replica_read_only; /* READONLY to writes of clients */
-    bool is_loading;           /* LOADING */
-    bool is_loading_beside;    /* the old data are served meanwhile ("async loading") */
     bool is_stale;             /* replica without link and replica-serve-stale-data no */
     bool lacks_replicas;       /* NOREPLICAS: fewer good replicas than min-replicas-to-write */
-    const char *misconf;       /* NULL, or the whole error "MISCONF ..." for writes */
-    bool takes_deletions;      /* in spite of it: writes that are allowed when memory is full */
-    bool writers_wait;         /* the append log is too far behind */
+
+    /* Written by engine_set_loading and engine_set_misconf. */
+    bool is_loading;        /* LOADING */
+    bool is_loading_beside; /* the old data are served meanwhile ("async loading") */
+    const char *misconf;    /* NULL, or the whole error "MISCONF ..." for writes */
+    bool takes_deletions;   /* in spite of it: writes that are allowed when memory is full */
+    struct misconf misconf_sources[MISCONF_SOURCE_COUNT];
 
     /* A replica without a cluster: "REDIRECT host:port", what clients that said CLIENT CAPA
      * redirect hear instead of its data; else empty. */
     char redirect[288];
-
-    /* Pausing for a hand-over; CLIENT PAUSE is the engine's own. Monotonic. */
-    uint8_t pause; /* enum pause_kind */
-    time_ms pause_until_ms;
-
-    const struct holds *holds; /* borrowed; NULL: nothing is on its way to another server */
 
     /* Cluster only. */
     const char *not_serving; /* NULL, or the whole error that refuses every command with keys:
@@ -76,13 +82,19 @@ struct permit {
     bool needs_lease;                 /* to write; false: the classic guarantee, or not asked */
     bool reads_need_lease;            /* without it a successor may have written newer values */
     time_ms writes_until_ms;          /* the lease: monotonic; permit_has_lease */
-    time_ms lease_awaited_until_ms;   /* until then writes wait for a lease instead of failing */
-    time_ms handover_until_ms;        /* until then the lease keeps no successor from writing */
     uint8_t verdicts[SLOT_COUNT];     /* enum slot_verdict */
     const struct slot_route *routes;  /* borrowed; one a slot */
     const struct endpoint *endpoints; /* borrowed; replaced as a whole */
     uint32_t endpoint_count;
 };
+
+/* Call it after writing to the permit: waiting and blocked clients are checked again at the start
+ * of the next turn. The two functions below call it themselves. */
+void engine_permit_changed(struct engine *engine);
+/* Refuses writes with this error, which is borrowed; NULL ends the refusal of this source. */
+void engine_set_misconf(struct engine *engine, enum misconf_source source, const char *error,
+                        bool allows_deletions);
+void engine_set_loading(struct engine *engine, enum loading_source source, bool is_loading);
 
 /* May a primary write, as far as its lease goes: the one place that says so. */
 static inline bool permit_has_lease(const struct permit *permit, time_ms now_ms)

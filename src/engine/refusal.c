@@ -6,7 +6,6 @@
 #include "base/ensure.h"
 #include "engine/internal.h"
 #include "engine/multi.h"
-#include "engine/wait/migration_locks.h"
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -27,6 +26,23 @@ __attribute__((format(printf, 2, 3))) static void refuse_format(struct refusal *
     va_start(list, format);
     vsnprintf(refusal->text, sizeof(refusal->text), format, list);
     va_end(list);
+}
+
+static void delay(struct refusal *refusal, enum wait_reason reason, time_ms until_ms)
+{
+    refusal->wait = reason;
+    refusal->until_ms = until_ms;
+}
+
+/* Waits until the reason's deadline; after it, fails with the error of its row. */
+static void delay_or_refuse(const struct call *call, enum wait_reason reason,
+                            struct refusal *refusal)
+{
+    time_ms until_ms = wait_until_ms(call->engine, reason);
+    if (call->now_ms >= until_ms && wait_row(reason)->timeout == TIMEOUT_FAILS)
+        refuse(refusal, wait_row(reason)->error);
+    else
+        delay(refusal, reason, until_ms);
 }
 
 /* --- the slot of a command's keys -------------------------------------------------------- */
@@ -194,10 +210,7 @@ static void decide_slot(struct engine *engine, const struct call *call, uint32_t
         if (!reads_replica) break;
         decide_migrating(engine, call, keys, refusal);
         return;
-    case SLOT_WAIT:
-        refusal->must_wait = true;
-        refusal->until_ms = TIME_NEVER;
-        return;
+    case SLOT_WAIT: delay(refusal, WAIT_SLOT_UNDECIDED, TIME_NEVER); return;
     case SLOT_ELSEWHERE: break;
     }
     redirect(permit, session, "MOVED", keys->slot, permit->routes[keys->slot].owner, refusal);
@@ -238,33 +251,25 @@ void refusal_of_waiting(struct engine *engine, const struct session *session, ui
 /* A lease that was only just lost, or is only just to be had, is worth waiting for. */
 static void lack_lease(const struct call *call, struct refusal *refusal)
 {
-    time_ms until_ms = call->engine->permit.lease_awaited_until_ms;
-    if (call->now_ms >= until_ms) {
-        refuse(refusal, cluster_down);
-        return;
-    }
-    refusal->must_wait = true;
-    refusal->until_ms = until_ms;
+    delay_or_refuse(call, WAIT_LEASE, refusal);
 }
 
 /* The request is looked at again now and then: the cluster may be down by then. */
 static void delay_ask(const struct call *call, struct refusal *refusal)
 {
-    const struct holds *holds = call->engine->permit.holds;
-    if (holds == NULL || !holds->stops_asks || strncmp(refusal->text, "ASK ", 4) != 0) return;
+    if (!wait_is_set(call->engine, WAIT_ASK_BARRIER) || strncmp(refusal->text, "ASK ", 4) != 0)
+        return;
     refusal->text[0] = '\0';
-    refusal->must_wait = true;
-    refusal->until_ms = call->now_ms + 100;
+    delay(refusal, WAIT_ASK_BARRIER, call->now_ms + 100);
 }
 
 /* A primary that has paused for a planned failover has released its voters, so its successor may
  * write before this node hears of it. Reads wait for the outcome, as writes do. */
 static void await_handover(const struct call *call, struct refusal *refusal)
 {
-    const struct permit *permit = &call->engine->permit;
-    if (!permit->reads_need_lease || call->now_ms >= permit->handover_until_ms) return;
-    refusal->must_wait = true;
-    refusal->until_ms = permit->handover_until_ms;
+    if (!call->engine->permit.reads_need_lease) return;
+    time_ms until_ms = call->engine->waits.until_ms[WAIT_FAILOVER];
+    if (call->now_ms < until_ms) delay(refusal, WAIT_FAILOVER, until_ms);
 }
 
 static void decide_cluster(struct engine *engine, const struct call *call, uint32_t flags,
@@ -278,7 +283,7 @@ static void decide_cluster(struct engine *engine, const struct call *call, uint3
     /* A script that does not say whether it writes cannot wait once it has begun. */
     bool may_write = flags & (CMD_RUNS | CMD_IS_EXEC) && flags & CMD_MAY_REPLICATE;
     if (may_write && !has_lease && !permit->is_replica &&
-        call->now_ms < permit->lease_awaited_until_ms)
+        call->now_ms < wait_until_ms(engine, WAIT_LEASE))
         lack_lease(call, refusal);
 
     if (keys.slot < 0) {
@@ -317,7 +322,7 @@ static void decide_lone_slot(const struct call *call, unsigned slot, struct refu
 {
     struct slot_keys keys = { .slot = (int32_t)slot, .count = 1 };
     refusal->text[0] = '\0';
-    refusal->must_wait = false;
+    refusal->wait = WAIT_NONE;
     if (call->engine->permit.is_cluster)
         decide_slot(call->engine, call, call->entry->flags, &keys, refusal);
 }
@@ -326,7 +331,7 @@ bool refusal_serves(struct engine *engine, const struct call *call, const struct
 {
     struct refusal refusal;
     refusal.text[0] = '\0';
-    refusal.must_wait = false;
+    refusal.wait = WAIT_NONE;
     decide_slot(engine, call, call->entry->flags, keys, &refusal);
     return refusal.text[0] == '\0';
 }
@@ -358,16 +363,13 @@ uint32_t refusal_stops(const struct engine *engine)
 {
     const struct permit *permit = &engine->permit;
     bool is_in_order = !permit->is_loading && !permit->is_stale && permit->not_serving == NULL &&
-                       !permit->is_cluster_down && engine->pause == PAUSE_NONE &&
-                       permit->pause == PAUSE_NONE;
+                       !permit->is_cluster_down;
     if (!is_in_order || slices_are_open(&engine->slicer.shown)) return STOPS_ALL;
-    uint32_t stops = 0;
+    uint32_t stops = engine->waits.mask;
     if (permit->misconf != NULL) stops |= CMD_WRITE | CMD_IN_MISCONF;
     if (permit->is_replica || permit->lacks_replicas) stops |= CMD_WRITE;
     if (!permit_has_lease(permit, engine->clock.now_ms))
         stops |= permit->reads_need_lease ? CMD_WRITE | CMD_READ : CMD_WRITE;
-    if (permit->holds != NULL) stops |= CMD_WRITE;
-    if (permit->writers_wait) stops |= CMD_WRITE | CMD_MAY_REPLICATE;
     if (engine->room.is_lacking) stops |= CMD_DENY_OOM;
     return stops;
 }
@@ -409,40 +411,14 @@ bool call_is_allowed(struct call *call, uint32_t flags)
     return text == NULL;
 }
 
-enum pause_kind engine_pause(const struct engine *engine, time_ms *until_ms)
+static void find_wait(const struct call *call, uint32_t flags, struct refusal *refusal)
 {
-    const struct permit *permit = &engine->permit;
-    time_ms now_ms = engine->clock.now_ms;
-    enum pause_kind kind = PAUSE_NONE;
-    *until_ms = 0;
-    if (engine->pause != PAUSE_NONE && now_ms < engine->pause_until_ms) {
-        kind = engine->pause;
-        *until_ms = engine->pause_until_ms;
-    }
-    if (permit->pause != PAUSE_NONE && now_ms < permit->pause_until_ms) {
-        kind = MAX(kind, (enum pause_kind)permit->pause);
-        *until_ms = MAX(*until_ms, permit->pause_until_ms);
-    }
-    return kind;
-}
-
-static void find_pause(const struct engine *engine, uint32_t flags, struct refusal *refusal)
-{
+    const struct permit *permit = &call->engine->permit;
     /* A script that does not say whether it writes cannot wait once it has begun. */
     bool may_write = flags & (CMD_RUNS | CMD_IS_EXEC) && flags & CMD_MAY_REPLICATE &&
-                     engine->permit.misconf == NULL && !engine->permit.is_replica;
-    if (engine->permit.writers_wait && (flags & CMD_WRITE || may_write)) {
-        refusal->must_wait = true;
-        refusal->until_ms = TIME_NEVER;
-        return;
-    }
-    if (engine->pause == PAUSE_NONE && engine->permit.pause == PAUSE_NONE) return;
-    time_ms until_ms;
-    enum pause_kind kind = engine_pause(engine, &until_ms);
-    if (kind == PAUSE_NONE) return;
-    if (kind == PAUSE_WRITES && !(flags & (CMD_WRITE | CMD_MAY_REPLICATE))) return;
-    refusal->must_wait = true;
-    refusal->until_ms = until_ms;
+                     permit->misconf == NULL && !permit->is_replica;
+    enum wait_reason reason = waits_find(call->engine, may_write ? flags | CMD_WRITE : flags);
+    if (reason != WAIT_NONE) delay_or_refuse(call, reason, refusal);
 }
 
 /* Whoever knows how to go to the primary does so, but for reads of a READONLY connection. */
@@ -487,14 +463,13 @@ void refusal_find(struct engine *engine, const struct call *call, struct refusal
     uint32_t all = flags;
     if (flags & CMD_IS_EXEC && session->queue_count > 0) all &= session->queue_flags_all;
     refusal->text[0] = '\0';
-    refusal->must_wait = false;
+    refusal->wait = WAIT_NONE;
     refusal->slot = -1;
 
     /* Before any redirect: a key that ends on its way must not be written over there first. */
-    if (engine->permit.holds != NULL && holds_stop(engine->permit.holds, call, flags)) {
-        refusal->must_wait = true;
-        refusal->until_ms = TIME_NEVER;
-        return;
+    if (engine->waits.set & MIGRATION_LOCK_REASONS) {
+        delay(refusal, migration_locks_find(call, flags), TIME_NEVER);
+        if (refusal->wait != WAIT_NONE) return;
     }
     if (engine->permit.is_cluster) {
         decide_cluster(engine, call, flags, refusal);
@@ -513,10 +488,10 @@ void refusal_find(struct engine *engine, const struct call *call, struct refusal
     if (is_free && !session_is_listener(session) && !session_is_subscriber(session)) return;
     const char *text = refused_by_state(engine, session, flags, all & CMD_STALE, all & CMD_LOADING);
     if (text == NULL) {
-        if (!refusal->must_wait) find_pause(engine, flags, refusal);
+        if (refusal->wait == WAIT_NONE) find_wait(call, flags, refusal);
         return;
     }
-    refusal->must_wait = false;
+    refusal->wait = WAIT_NONE;
     if (text[0] != '\0') {
         refuse(refusal, text);
         return;

@@ -5,7 +5,7 @@
 #include "engine/call.h"
 
 struct refusal {
-    bool must_wait; /* no error: present it again later */
+    enum wait_reason wait; /* if there is no error: present the request again later */
     time_ms until_ms;
     int32_t slot;
     bool is_crossing; /* of several slots */
@@ -26,10 +26,8 @@ bool refusal_serves(struct engine *engine, const struct call *call, const struct
  * refused by nothing but its slot, whichever way it runs: what is missing here refuses nobody, so
  * no refusal can be forgotten by plain.c alone. */
 uint32_t refusal_stops(const struct engine *engine);
-#define STOPS_ALL UINT32_MAX /* rows without any flag, too */
 /* The same for who waits for keys of this slot: does its command still belong here? */
 void refusal_of_waiting(struct engine *engine, const struct session *session, uint32_t flags,
                         int32_t slot, struct refusal *refusal);
-enum pause_kind engine_pause(const struct engine *engine, time_ms *until_ms);
 
 #endif

@@ -23,8 +23,7 @@ static size_t memory_over(const struct engine *engine)
 /* A hand-over or a paused server must not change: its replicas count offsets. */
 static bool may_evict(const struct engine *engine)
 {
-    time_ms until_ms;
-    return engine_pause(engine, &until_ms) == PAUSE_NONE;
+    return !engine_is_paused(engine);
 }
 
 /* Over the limit, whether something may go or not. */

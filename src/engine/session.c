@@ -17,12 +17,11 @@ void session_close(struct engine *engine, struct session *session, enum session_
 
 void session_end_input(struct engine *engine, struct session *session)
 {
-    time_ms until_ms;
     session->has_ended = true;
     /* A worker that gave up during CLIENT PAUSE or a failover could not tell that from waiting for
      * an element; Valkey pops nothing for it either. */
-    bool is_paused =
-        session->blocked.reason == BLOCK_PAUSED && engine_pause(engine, &until_ms) != PAUSE_NONE;
+    bool is_paused = session->blocked.reason == BLOCK_PAUSED &&
+                     engine->clock.now_ms < engine->waits.paused_until_ms;
     if (is_paused && session->last_command->flags & CMD_BLOCKING)
         session_close(engine, session, SESSION_CLOSES_FLUSHED);
 }
@@ -73,6 +72,14 @@ const char *session_user_name(const struct session *session)
 
 /* --- blocking ---------------------------------------------------------------------------- */
 
+/* With BLOCK_PAUSED and BLOCK_SCRIPT the caller knows the wait reason, and counts it. */
+static const uint8_t wait_of_block[] = {
+    [BLOCK_LAST] = WAIT_END_OF_TURN,
+    [BLOCK_KEYS] = WAIT_KEYS,
+    [BLOCK_WAIT] = WAIT_ACKS,
+    [BLOCK_HOST] = WAIT_DEFERRED_REPLY,
+};
+
 void session_block(struct engine *engine, struct session *session, enum block_reason reason,
                    time_ms deadline_ms,
                    void (*timed_out)(struct engine *engine, struct session *session))
@@ -90,6 +97,8 @@ void session_block(struct engine *engine, struct session *session, enum block_re
     session->blocked.is_timed =
         reason != BLOCK_PAUSED && reason != BLOCK_SCRIPT && deadline_ms != TIME_NEVER;
     engine->counters.clients_timed += session->blocked.is_timed;
+    enum wait_reason wait = wait_of_block[reason];
+    if (wait != WAIT_NONE) wait_statistics_begin(engine, session, wait);
 }
 
 static void stop_waiting(struct engine *engine, struct session *session)
@@ -108,6 +117,7 @@ void session_unblock(struct engine *engine, struct session *session)
     engine->counters.clients_blocked--;
     engine->counters.clients_timed -= session->blocked.is_timed;
     session->blocked.reason = BLOCK_NONE;
+    wait_statistics_end(engine, session);
     if (session->blocked.waiter != NULL) stop_waiting(engine, session);
     session->blocked.timed_out = NULL;
     session->blocked.owner = NULL;

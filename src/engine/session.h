@@ -13,6 +13,7 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "base/output.h"
+#include "engine/wait/statistics.h"
 #include "keyspace/watch.h"
 #include "resp/reply.h"
 #include "resp/request.h"
@@ -89,7 +90,7 @@ enum session_fault {
 
 enum block_reason {
     BLOCK_NONE,
-    BLOCK_PAUSED, /* its next command waits, unparsed, until the pause ends */
+    BLOCK_PAUSED, /* its next command waits, unparsed, for a reason of wait/reasons.h */
     BLOCK_LAST,   /* the same, until the turn ends: CMD_LAST */
     BLOCK_SCRIPT, /* the same, until scripts let it; or its own is midway (slices.h) */
     BLOCK_KEYS,   /* BLPOP and its family */
@@ -112,6 +113,7 @@ struct blocked {
     void *owner;
     struct list_link link; /* in the blocker's own list */
     struct waiter *waiter; /* owned; of BLOCK_KEYS */
+    struct session_wait wait;
 };
 
 struct session {

@@ -135,8 +135,7 @@ static void become_long(struct engine *engine)
     slices->long_count++;
     slicer->has_declared = false;
     slices->started_ms = engine->clock.now_ms;
-    slices->began_paused =
-        engine->permit.pause != PAUSE_NONE && engine->clock.now_ms < engine->permit.pause_until_ms;
+    slices->began_paused = engine->clock.now_ms < engine_stream_paused_until_ms(engine);
     slices->began_leased = permit_has_lease(&engine->permit, engine->clock.now_ms);
     slices->caller->is_suspended = true;
     slicer->other = (struct request_context){ .clock = engine->clock,

@@ -18,14 +18,13 @@
 
 /* --- timers ------------------------------------------------------------------------------ */
 
-void engine_wake_paused(struct engine *engine)
+static void engine_wake_paused(struct engine *engine)
 {
-    time_ms until_ms;
     bool is_changed = engine->permit_generation != engine->permit.generation;
     engine->permit_generation = engine->permit.generation;
     if (is_changed) blocking_permit_changed(engine);
     if (list_is_empty(&engine->paused)) return;
-    if (!is_changed && engine_pause(engine, &until_ms) != PAUSE_NONE) return;
+    if (!is_changed && engine_is_paused(engine)) return;
     /* Whoever must still wait is paused again when its command is looked at. */
     LIST_EACH(&engine->paused, struct session, session, blocked.link)
     {
@@ -37,7 +36,7 @@ void engine_wake_paused(struct engine *engine)
 static void handle_timeouts(struct engine *engine)
 {
     struct heap_node *node;
-    if (engine->clock.now_ms >= engine->pause_until_ms) engine->pause = PAUSE_NONE;
+    if (engine->clock.now_ms >= engine->waits.next_lift_ms) waits_lift_due(engine);
     while ((node = heap_take_due(&engine->deadlines, engine->clock.now_ms)) != NULL) {
         struct session *session = CONTAINER_OF(node, struct session, blocked.deadline);
         ensure(session->magic == SESSION_MAGIC);

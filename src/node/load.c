@@ -27,6 +27,7 @@ static void begin_stage(struct node *node, enum load_stage stage, uint64_t size)
 {
     struct load *load = node->load;
     node->load_stage = stage;
+    engine_set_loading(node->engine, LOADING_FILES, true);
     load->size = size;
     load->offset = 0;
     load->started_ms = load->told_ms = node->clock.now_ms;
@@ -135,6 +136,7 @@ static enum err finish(struct node *node, const struct snapshot_lineage *lineage
     if (err) return err;
     load_fini(node);
     reconcile_slots(node);
+    engine_set_loading(node->engine, LOADING_FILES, false);
     node->permit_is_stale = true;
     return ERR_NONE;
 }

@@ -108,7 +108,6 @@ struct core {
     struct node node; /* first: freeing the node frees the block */
     struct config_change change;
     struct debug_switches debug;
-    struct loans loans;
     struct trace trace;
     struct repl_effects repl_effects;
 };
@@ -119,7 +118,6 @@ static struct node *allocate_node(void)
     struct node *node = &core->node;
     node->change = &core->change;
     node->debug = &core->debug;
-    node->loans = &core->loans;
     node->trace = &core->trace;
     node->repl_effects = &core->repl_effects;
     services_init(node, services, COUNT_OF(services));

@@ -35,6 +35,12 @@
 
 #define FAILED_TEXT "ERR Errors trying to SHUTDOWN. Check logs."
 
+/* Clients know what to do by its first word. */
+#define UNSAVED_TEXT                                                                               \
+    "MISCONF Valkey is shutting down, but it's currently unable to persist to disk. Commands "     \
+    "that may modify the data set are disabled until the last RDB snapshot is saved or the "       \
+    "shutdown is aborted. Please check the Valkey logs for details about the RDB error."
+
 static unsigned stop_words(const struct node *node, int signal)
 {
     return signal == NODE_INTERRUPT ? node->config->shutdown_on_sigint
@@ -71,7 +77,7 @@ static void hold_writes(struct node *node)
     commit_request_acks(node);
     feed_flush(node);
     node->stop->holds_writes = true;
-    permit_pause_refresh(node);
+    permit_pause(node, WAIT_SHUTDOWN, TIME_NEVER);
 }
 
 void stop_begin(struct node *node, enum stop_kind kind, bool is_now, bool is_forced)
@@ -127,8 +133,8 @@ static void stop_end(struct node *node)
     answer_sessions(node);
     stop_fini(node);
     node->is_stopping = false;
-    permit_pause_refresh(node);
-    permit_refresh(node);
+    engine_set_misconf(node->engine, MISCONF_SHUTDOWN, NULL, false);
+    permit_resume(node, WAIT_SHUTDOWN);
 }
 
 bool stop_abort(struct node *node)
@@ -210,8 +216,8 @@ static void save_failed(struct node *node, time_ms took_ms)
     stop->save_again_ms = node->clock.now_ms + SAVE_AGAIN_MS + 2 * took_ms;
     stop->is_unsaved = true;
     stop->holds_writes = false; /* who waits is refused now */
-    permit_pause_refresh(node);
-    permit_refresh(node);
+    engine_set_misconf(node->engine, MISCONF_SHUTDOWN, UNSAVED_TEXT, false);
+    permit_resume(node, WAIT_SHUTDOWN);
 }
 
 static bool stop_save(struct node *node)

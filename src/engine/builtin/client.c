@@ -188,10 +188,10 @@ static void client_pause(struct call *call)
 {
     struct engine *engine = call->engine;
     time_ms until_ms;
-    enum pause_kind kind = PAUSE_ALL;
+    uint32_t stops = STOPS_ALL;
     if (call->argc >= 4) {
         if (call_arg_is(call, 3, "write")) {
-            kind = PAUSE_WRITES;
+            stops = wait_row(WAIT_CLIENT_PAUSE)->stops;
         } else if (!call_arg_is(call, 3, "all")) {
             reply_error(call, "ERR CLIENT PAUSE mode must be WRITE or ALL");
             return;
@@ -199,17 +199,14 @@ static void client_pause(struct call *call)
     }
     if (!call_timeout_ms(call, 2, &until_ms)) return;
     if (until_ms == TIME_NEVER) until_ms = call->now_ms; /* here 0 is no time at all */
-    bool is_paused = engine->pause != PAUSE_NONE && engine->pause_until_ms > call->now_ms;
-    engine->pause = (uint8_t)kind;
-    engine->pause_until_ms = is_paused ? MAX(engine->pause_until_ms, until_ms) : until_ms;
+    until_ms = MAX(until_ms, wait_until_ms(engine, WAIT_CLIENT_PAUSE)); /* it is never shortened */
+    wait_set_for(engine, WAIT_CLIENT_PAUSE, until_ms, stops);
     reply_ok(call);
 }
 
 static void client_unpause(struct call *call)
 {
-    call->engine->pause = PAUSE_NONE;
-    call->engine->pause_until_ms = 0;
-    engine_wake_paused(call->engine);
+    wait_lift(call->engine, WAIT_CLIENT_PAUSE);
     reply_ok(call);
 }
 

@@ -73,5 +73,6 @@ void busy_wait(struct engine *engine, struct session *session)
     if (engine->slicer.shown.state == SLICES_SUSPENDED)
         until_ms = MAX(busy_from_ms(engine), engine->clock.now_ms + 1);
     session_block(engine, session, BLOCK_SCRIPT, until_ms, NULL);
+    wait_statistics_begin(engine, session, WAIT_SCRIPT);
     list_append(&engine->slicer.waiting, &session->blocked.link);
 }

@@ -18,8 +18,7 @@ bool call_defer_reply(struct call *call)
 bool engine_delete_moved(struct engine *engine, struct session *session, uint32_t db, uint32_t argc,
                          const struct bytes *argv)
 {
-    time_ms until_ms;
-    if (engine_pause(engine, &until_ms) != PAUSE_NONE) return false;
+    if (engine_is_paused(engine)) return false;
     struct access access = { .wall_ms = engine->clock.wall_ms,
                              .may_expire = true,
                              .changes = &engine->changes };

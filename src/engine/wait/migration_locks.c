@@ -1,4 +1,4 @@
-/* Which requests must wait for keys and slots that are on their way. */
+/* Migration locks: taking and releasing them, and finding the requests that they stop. */
 #include "engine/wait/migration_locks.h"
 
 #include "engine/internal.h"
@@ -6,109 +6,80 @@
 
 #define CHANGES (CMD_WRITE | CMD_MAY_REPLICATE)
 
-static bool holds_are_firm(const struct holds *holds)
+void migration_locks_fini(struct migration_locks *locks)
 {
-    return holds->keys.count > 0 || holds->slot_counts[HOLD_FIRMLY] > 0 ||
-           holds->has_waiting_slots || holds->stops_all;
+    number_map_fini(&locks->keys);
 }
 
-static void holds_lend(const struct holds *holds, struct engine *engine)
+void migration_lock_key(struct engine *engine, struct bytes key, bool is_locked)
 {
-    bool has_any =
-        holds_are_firm(holds) || holds->slot_counts[HOLD_LOOSELY] > 0 || holds->stops_asks;
-    engine->permit.holds = has_any ? holds : NULL;
-    engine->plain.is_known = false;
-}
-
-/* Whoever must still wait is stopped again when its request is looked at. */
-static void wake_writers(struct engine *engine)
-{
-    engine->waiting.retry_ms = 0;
-    LIST_EACH(&engine->paused, struct session, session, blocked.link)
-    {
-        session_unblock(engine, session);
-    }
-}
-
-void holds_fini(struct holds *holds)
-{
-    number_map_fini(&holds->keys);
-}
-
-void holds_set_key(struct holds *holds, struct engine *engine, struct bytes key, bool is_held)
-{
-    uint64_t number = keyspace_key(engine->keyspace, 0, key).hash;
-    if ((number_map_find(&holds->keys, number) != NULL) == is_held) return; /* named twice */
-    if (is_held)
-        number_map_put(&holds->keys, number, holds);
+    struct migration_locks *locks = &engine->migration_locks;
+    uint64_t hash = keyspace_key(engine->keyspace, 0, key).hash;
+    if ((number_map_find(&locks->keys, hash) != NULL) == is_locked) return; /* named twice */
+    if (is_locked)
+        number_map_put(&locks->keys, hash, locks);
     else
-        number_map_remove(&holds->keys, number);
-    if (holds->keys.count == 0) { /* one MIGRATE may have named millions */
-        number_map_fini(&holds->keys);
-        holds->keys = (struct number_map){ 0 };
+        number_map_remove(&locks->keys, hash);
+    if (locks->keys.count == 0) { /* one MIGRATE may have named millions */
+        number_map_fini(&locks->keys);
+        locks->keys = (struct number_map){ 0 };
     }
-    if (!is_held) wake_writers(engine);
-    holds_lend(holds, engine);
+    wait_switch(engine, WAIT_KEY_MIGRATION, locks->keys.count > 0);
+    if (!is_locked) waits_wake(engine); /* other keys may still be locked */
 }
 
-void holds_set_asks(struct holds *holds, struct engine *engine, bool are_stopped)
+void migration_lock_slot(struct engine *engine, unsigned slot, enum slot_lock lock)
 {
-    holds->stops_asks = are_stopped;
-    if (!are_stopped) wake_writers(engine);
-    holds_lend(holds, engine);
+    struct migration_locks *locks = &engine->migration_locks;
+    locks->slot_counts[locks->slots[slot]]--;
+    locks->slot_counts[lock]++;
+    locks->slots[slot] = (uint8_t)lock;
+    wait_switch(engine, WAIT_SLOT_THROTTLE, locks->slot_counts[SLOT_THROTTLED] > 0);
+    wait_switch(engine, WAIT_SLOT_HANDOVER, locks->slot_counts[SLOT_LOCKED] > 0);
+    if (lock == SLOT_UNLOCKED) waits_wake(engine); /* other slots may still be locked */
 }
 
-void holds_set_slot(struct holds *holds, struct engine *engine, unsigned slot, enum slot_hold hold)
+/* A request with undeclared keys may write to any key. Only throttling can tolerate that. */
+static enum wait_reason find_for_any_key(const struct engine *engine)
 {
-    holds->slot_counts[holds->slots[slot]]--;
-    holds->slot_counts[hold]++;
-    holds->slots[slot] = (uint8_t)hold;
-    if (hold == HOLD_NONE) wake_writers(engine);
-    holds_lend(holds, engine);
+    uint32_t strict = engine->waits.set & MIGRATION_LOCK_REASONS & ~(1u << WAIT_SLOT_THROTTLE);
+    return strict == 0 ? WAIT_NONE : (enum wait_reason)__builtin_ctz(strict);
 }
 
-void holds_set_all(struct holds *holds, struct engine *engine, bool is_held)
+static enum wait_reason find_for_key(const struct engine *engine, struct bytes name)
 {
-    holds->stops_all = is_held;
-    if (!is_held) wake_writers(engine);
-    holds_lend(holds, engine);
+    const struct migration_locks *locks = &engine->migration_locks;
+    struct key key = keyspace_key(engine->keyspace, 0, name);
+    if (locks->slots[key.slot] == SLOT_LOCKED) return WAIT_SLOT_HANDOVER;
+    if (locks->slots[key.slot] == SLOT_THROTTLED) return WAIT_SLOT_THROTTLE;
+    return number_map_find(&locks->keys, key.hash) != NULL ? WAIT_KEY_MIGRATION : WAIT_NONE;
 }
 
-void holds_set_waiting_slots(struct holds *holds, struct engine *engine, bool has_any)
+static enum wait_reason find_for_request(struct engine *engine, const struct command_entry *entry,
+                                         const struct bytes *argv, uint32_t argc)
 {
-    if (holds->has_waiting_slots == has_any) return;
-    holds->has_waiting_slots = has_any;
-    if (!has_any) wake_writers(engine);
-    holds_lend(holds, engine);
-}
-
-static bool stops_request(const struct holds *holds, struct engine *engine,
-                          const struct command_entry *entry, const struct bytes *argv,
-                          uint32_t argc)
-{
-    bool has_unnamed_keys =
+    bool has_undeclared_keys =
         entry->flags & CMD_RUNS || (entry->flags & CMD_WRITE && entry->key_shape == KEYS_ABSENT);
-    if (has_unnamed_keys && holds_are_firm(holds)) return true;
-    if (!(entry->flags & (CHANGES | CMD_RUNS)) || entry->flags & CMD_PUBSUB) return false;
-    if (holds->stops_all && entry->flags & CMD_WRITE) return true;
-    if (!keys_find(entry, argv, argc, &engine->places)) return false;
-    for (uint32_t i = 0; i < engine->places.count; i++) {
-        struct key key = keyspace_key(engine->keyspace, 0, argv[engine->places.items[i].index]);
-        if (holds->slots[key.slot] != HOLD_NONE) return true;
-        if (number_map_find(&holds->keys, key.hash) != NULL) return true;
-    }
-    return false;
+    enum wait_reason reason = has_undeclared_keys ? find_for_any_key(engine) : WAIT_NONE;
+    if (reason != WAIT_NONE) return reason;
+    if (!(entry->flags & (CHANGES | CMD_RUNS)) || entry->flags & CMD_PUBSUB) return WAIT_NONE;
+    if (entry->flags & CMD_WRITE && wait_is_set(engine, WAIT_QUIESCE)) return WAIT_QUIESCE;
+    if (!keys_find(entry, argv, argc, &engine->places)) return WAIT_NONE;
+    for (uint32_t i = 0; i < engine->places.count && reason == WAIT_NONE; i++)
+        reason = find_for_key(engine, argv[engine->places.items[i].index]);
+    return reason;
 }
 
-bool holds_stop(const struct holds *holds, const struct call *call, uint32_t flags)
+enum wait_reason migration_locks_find(const struct call *call, uint32_t flags)
 {
-    if (!(flags & CHANGES)) return false;
-    if (!(flags & CMD_IS_EXEC))
-        return !(call->session->flags & SESSION_MULTI) &&
-               stops_request(holds, call->engine, call->entry, call->argv, call->argc);
-    for (const struct queued_command *queued = call->session->queue_first; queued != NULL;
-         queued = queued->next)
-        if (stops_request(holds, call->engine, queued->entry, queued->argv, queued->argc))
-            return true;
-    return false;
+    if (!(flags & CHANGES)) return WAIT_NONE;
+    if (!(flags & CMD_IS_EXEC)) {
+        if (call->session->flags & SESSION_MULTI) return WAIT_NONE; /* it is only queued */
+        return find_for_request(call->engine, call->entry, call->argv, call->argc);
+    }
+    enum wait_reason reason = WAIT_NONE;
+    for (const struct queued_command *queued = call->session->queue_first;
+         queued != NULL && reason == WAIT_NONE; queued = queued->next)
+        reason = find_for_request(call->engine, queued->entry, queued->argv, queued->argc);
+    return reason;
 }

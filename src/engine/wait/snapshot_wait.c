@@ -1,8 +1,8 @@
-/* Edits of large collections that a picture has yet to read: the request waits, a turn at a time,
- * while the collection is encoded in pieces. Transactions and scripts wait before they begin.
+/* Writes to a large collection that a snapshot has not read yet. The request waits, one turn at a
+ * time, while the collection is encoded in pieces. Transactions and scripts wait before they begin.
  *
- * This only spares other clients a pause. Whoever cannot wait (a primary's stream, a script with a
- * key that it did not declare) has the rest encoded at once by the keyspace. */
+ * The wait only avoids a latency spike for other clients. For a writer that cannot wait (the
+ * replication stream, a script with an undeclared key) the keyspace encodes the rest at once. */
 #include "engine/wait/snapshot_wait.h"
 
 #include "engine/internal.h"
@@ -18,21 +18,22 @@ static bool request_must_wait(struct engine *engine, uint32_t db, const struct c
         const struct key_place *place = &engine->places.items[i];
         if (place->flags & (KEY_RO | KEY_OW)) continue;
         struct key key = keyspace_key(engine->keyspace, db, argv[place->index]);
-        if (!snapshot_iterators_make_way(engine->keyspace, &key, &engine->edits.pieces))
+        if (!snapshot_iterators_make_way(engine->keyspace, &key, &engine->snapshot_wait.pieces))
             return true;
     }
     return false;
 }
 
-bool edits_must_wait(const struct call *call)
+bool snapshot_must_wait(const struct call *call)
 {
     struct engine *engine = call->engine;
     const struct session *session = call->session;
     if (engine->running != NULL || engine->runs_last) return false;
-    /* Who is served after BLPOP and the like must get its element before anybody else does. */
+    /* A client that is unblocked from BLPOP and the like must get its element before others. */
     if (engine->waiting.served != NULL) return false;
-    if (engine->edits.turn != engine->turn)
-        engine->edits = (struct edits){ .turn = engine->turn, .pieces = ITERATOR_PIECES_PER_TURN };
+    struct snapshot_wait *budget = &engine->snapshot_wait;
+    if (budget->turn != engine->turn)
+        *budget = (struct snapshot_wait){ engine->turn, ITERATOR_PIECES_PER_TURN };
     if (!(call->entry->flags & CMD_IS_EXEC))
         return !(session->flags & SESSION_MULTI) &&
                request_must_wait(engine, session->db, call->entry, call->argv, call->argc);

@@ -147,16 +147,13 @@ static bool must_replies_wait(const struct node *node)
 void aof_before_clients(struct node *node)
 {
     struct aof *aof = node->aof;
-    struct permit *permit = engine_permit(node->engine);
     bool is_suspended = node->config->no_appendfsync_on_rewrite && snapshots_use_disk(node);
     aof->policy = is_suspended ? CONFIG_FSYNC_NO : node->config->appendfsync;
     aof_look_for_trouble(node);
     commit_on_aof_policy(node, aof->policy, must_replies_wait(node));
     bool waits = must_writers_wait(node);
-    if (waits == permit->writers_wait) return;
-    aof->waits += waits;
-    permit->writers_wait = waits;
-    permit->generation++;
+    aof->waits += waits && !wait_is_set(node->engine, WAIT_AOF_BACKLOG);
+    wait_switch(node->engine, WAIT_AOF_BACKLOG, waits);
 }
 
 /* ---- the turn ----------------------------------------------------------------------------- */

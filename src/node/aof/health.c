@@ -93,7 +93,8 @@ void aof_look_for_trouble(struct node *node)
     aof->takes_deletions = takes_deletions;
     bool can_write = trouble == NULL || takes_deletions;
     commit_on_aof_failure(node, can_write ? TIME_NEVER : aof->trouble_since_ms);
-    node->permit_is_stale = true;
+    engine_set_misconf(node->engine, MISCONF_AOF, trouble != NULL ? aof->misconf : NULL,
+                       takes_deletions);
 }
 
 unsigned aof_alarms(const struct node *node)

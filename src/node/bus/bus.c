@@ -174,8 +174,8 @@ static void bus_perform_one(struct node *node, const struct cluster_effect *effe
             long_script_drop_later(node, effect->slots);
         break;
     case CLUSTER_FLUSH: bus_flush(node); break;
-    case CLUSTER_PAUSE_WRITES: permit_pause(node, effect->until_ms); break;
-    case CLUSTER_RESUME_WRITES: permit_pause(node, 0); break;
+    case CLUSTER_PAUSE_WRITES: permit_pause(node, WAIT_FAILOVER, effect->until_ms); break;
+    case CLUSTER_RESUME_WRITES: permit_resume(node, WAIT_FAILOVER); break;
     case CLUSTER_CHANGED:
         bus_learn_id(node);
         node->permit_is_stale = true;
@@ -258,7 +258,7 @@ static void bus_tell_changes(struct node *node)
         facts.successor_offset = node->bus->facts.successor_offset;
     }
     bool is_awaited = node->is_stopping || node_is_replica(node) ||
-                      engine_permit(node->engine)->pause != PAUSE_NONE;
+                      engine_stream_is_paused(node->engine);
     if (!is_awaited && !cluster_failover_is_deferred(node->cluster)) {
         facts.offset = node->bus->facts.offset;
         facts.has_unfinished_writes = node->bus->facts.has_unfinished_writes;

@@ -27,7 +27,7 @@ static void update_primary(struct node *node, const struct data_epoch *epoch)
 {
     const struct permit *permit = engine_permit(node->engine);
     if (node_is_replica(node) || !node_keyspace_is_consistent(node)) return;
-    if (permit->not_serving != NULL || permit->pause != PAUSE_NONE) return;
+    if (permit->not_serving != NULL || engine_stream_is_paused(node->engine)) return;
     if (!permit_has_lease(permit, node->clock.now_ms)) return;
     primary_write_epoch(node->primary, epoch);
     node->has_lineage = node->follow->has_led = true;

@@ -23,8 +23,7 @@
 
 static bool is_paused(const struct node *node)
 {
-    const struct permit *permit = engine_permit(node->engine);
-    return permit->pause != PAUSE_NONE && node->clock.now_ms < permit->pause_until_ms;
+    return node->clock.now_ms < engine_stream_paused_until_ms(node->engine);
 }
 
 static bool has_lease(const struct node *node)
@@ -144,11 +143,10 @@ static void tell_slow(struct node *node, const struct slices *slices)
  * none, nothing could take its first half back. Its reply waits for a lease (core/commit.c). */
 static void end_without_right(struct node *node, const struct slices *slices)
 {
-    const struct permit *permit = engine_permit(node->engine);
     const struct slot_set *lost = node->long_script->lost_slots;
     int32_t slot = slices->script->inner->slot;
     bool has_lapsed = slices->began_leased && !has_lease(node) &&
-                      node->clock.now_ms >= permit->lease_awaited_until_ms;
+                      node->clock.now_ms >= wait_until_ms(node->engine, WAIT_LEASE);
     if (lost != NULL && slot >= 0 && slot_set_has(lost, (unsigned)slot))
         slices_cancel(node->engine, "TRYAGAIN Script ended: its slot has another owner now.");
     else if (has_lapsed && slices->write_count == 0)

@@ -200,9 +200,7 @@ static void data_expire(struct node *node)
         return;
     }
     if (keyspace_next_expiry_ms(node->keyspace) > node->clock.wall_ms) return;
-    struct permit *permit = engine_permit(node->engine);
-    if (permit->pause != PAUSE_NONE) return; /* the offset must not move during a hand-over */
-    if (engine_counters(node->engine)->client_pause_until_ms > node->clock.now_ms) return;
+    if (engine_stream_is_paused(node->engine) || engine_is_paused(node->engine)) return;
 
     engine_expire_due(node->engine, clock, expire_a_turn(node->config));
     node->data->is_behind_expiry = keyspace_next_expiry_ms(node->keyspace) <= node->clock.wall_ms;

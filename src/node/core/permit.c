@@ -9,50 +9,32 @@
 #include "base/memory.h"
 #include "cluster/view.h"
 #include "engine/builtin/slot_counts.h"
-#include "node/aof/aof.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
-#include "node/repl/follow.h"
-#include "node/snapshot/snapshots.h"
-#include "node/stop.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
 #include <stdio.h>
 
-#define MISCONF_TEXT                                                                               \
-    "MISCONF Valkey is configured to save RDB snapshots, but it's currently unable to persist to " \
-    "disk. Commands that may modify the data set are disabled, because this instance is "          \
-    "configured to report errors during writes if RDB snapshotting fails "                         \
-    "(stop-writes-on-bgsave-error option). Please check the Valkey logs for details about the "    \
-    "RDB error."
-
-/* Clients know what to do by its first word. */
-#define UNSAVED_TEXT                                                                               \
-    "MISCONF Valkey is shutting down, but it's currently unable to persist to disk. Commands "     \
-    "that may modify the data set are disabled until the last RDB snapshot is saved or the "       \
-    "shutdown is aborted. Please check the Valkey logs for details about the RDB error."
-
 void permit_init(struct node *node)
 {
-    memset(engine_permit(node->engine), 0, sizeof(struct permit));
     node->permit_is_stale = true;
 }
 
-static void endpoints_free(struct node *node)
+/* The engine only borrows the permit's tables and texts, so they are const there. */
+static void endpoints_free(struct permit *permit)
 {
-    for (size_t i = 0; i < node->loans->endpoint_count; i++)
+    for (size_t i = 0; i < permit->endpoint_count; i++)
         for (int kind = 0; kind < ENDPOINT_KIND_COUNT; kind++)
-            memory_free((char *)node->loans->endpoints[i].texts[kind]);
-    memory_free(node->loans->endpoints);
-    node->loans->endpoints = NULL;
-    node->loans->endpoint_count = 0;
+            memory_free((char *)permit->endpoints[i].texts[kind]);
+    memory_free((struct endpoint *)permit->endpoints);
 }
 
 void permit_fini(struct node *node)
 {
-    endpoints_free(node);
-    memory_free(node->loans->routes);
-    memory_free(node->loans->not_serving);
+    struct permit *permit = engine_permit(node->engine);
+    endpoints_free(permit);
+    memory_free((struct slot_route *)permit->routes);
+    memory_free((char *)permit->not_serving);
 }
 
 /* ---- endpoints --------------------------------------------------------------------------- */
@@ -76,12 +58,13 @@ uint16_t permit_endpoint_port(const struct cluster_peer_view *peer, bool is_tls)
     return is_tls ? peer->address.port_other : peer->address.port;
 }
 
-static void endpoints_refresh(struct node *node)
+static void endpoints_refresh(struct node *node, struct permit *permit)
 {
-    endpoints_free(node);
+    endpoints_free(permit);
     size_t count = cluster_peer_count(node->cluster);
-    node->loans->endpoints = memory_alloc_zero(count * sizeof(struct endpoint));
-    node->loans->endpoint_count = count;
+    struct endpoint *endpoints = memory_alloc_zero(count * sizeof(*endpoints));
+    permit->endpoints = endpoints;
+    permit->endpoint_count = (uint32_t)count;
     for (size_t i = 0; i < count; i++) {
         struct cluster_peer_view peer;
         cluster_peer_view(node->cluster, i, &peer);
@@ -91,7 +74,7 @@ static void endpoints_refresh(struct node *node)
             char text[320];
             snprintf(text, sizeof(text), "%s:%u", permit_endpoint_host(node, &peer, is_ip6),
                      permit_endpoint_port(&peer, is_tls));
-            node->loans->endpoints[i].texts[kind] = memory_copy_text(text);
+            endpoints[i].texts[kind] = memory_copy_text(text);
         }
     }
 }
@@ -127,8 +110,8 @@ static void slots_refresh(struct node *node, struct permit *permit)
     ptrdiff_t my_primary = node_id_is_none(&myself.primary_id)
                                ? -1
                                : cluster_peer_find(node->cluster, &myself.primary_id);
-    struct slot_route *routes = node->loans->routes;
-    if (routes == NULL) routes = node->loans->routes = memory_alloc(SLOT_COUNT * sizeof(*routes));
+    struct slot_route *routes = (struct slot_route *)permit->routes;
+    if (routes == NULL) routes = memory_alloc(SLOT_COUNT * sizeof(*routes));
     permit->routes = routes;
     /* Run by run: a reshard comes here several times for each slot, on every node. */
     for (unsigned first = 0, end; first < SLOT_COUNT; first = end) {
@@ -145,19 +128,18 @@ static void slots_refresh(struct node *node, struct permit *permit)
     }
 }
 
-static void set_not_serving(struct node *node, struct permit *permit, const char *why_not)
+static void set_not_serving(struct permit *permit, const char *why_not)
 {
-    const char *old = node->loans->not_serving;
+    const char *old = permit->not_serving;
     if (old != NULL && why_not != NULL && strcmp(old + strlen("CLUSTERDOWN "), why_not) == 0)
         return;
-    memory_free(node->loans->not_serving);
-    node->loans->not_serving = NULL;
+    memory_free((char *)old);
+    permit->not_serving = NULL;
     if (why_not != NULL) {
         char text[512];
         snprintf(text, sizeof(text), "CLUSTERDOWN %s", why_not);
-        node->loans->not_serving = memory_copy_text(text);
+        permit->not_serving = memory_copy_text(text);
     }
-    permit->not_serving = node->loans->not_serving;
 }
 
 static void log_state_change(struct node *node, bool is_down, bool was_down)
@@ -168,9 +150,7 @@ static void log_state_change(struct node *node, bool is_down, bool was_down)
 
 static void cluster_refresh(struct node *node, struct permit *permit)
 {
-    endpoints_refresh(node);
-    permit->endpoints = node->loans->endpoints;
-    permit->endpoint_count = (uint32_t)node->loans->endpoint_count;
+    endpoints_refresh(node, permit);
     permit->reads_while_down = node->config->cluster_allow_reads_when_down;
     permit->shard_pubsub_while_down = node->config->cluster_allow_pubsubshard_when_down;
     slots_refresh(node, permit);
@@ -186,9 +166,9 @@ void permit_refresh_cluster(struct node *node)
     log_state_change(node, !status.is_ok, permit->is_cluster_down);
     permit->is_cluster_down = !status.is_ok;
     /* A shard has got its first slot, or lost its last: other promises count from now on. */
-    if (status.size != node->loans->voters && permit_has_lease(permit, node->clock.now_ms))
+    if (status.size != node->lease.voters && permit_has_lease(permit, node->clock.now_ms))
         permit_await_lease(node);
-    node->loans->voters = status.size;
+    node->lease.voters = status.size;
     /* Who has no keys to serve has nothing that a successor could also write. */
     bool needs_lease = status.is_owner && status.lease_until_ms != TIME_NEVER;
     if (needs_lease && !permit->needs_lease) permit_await_lease(node);
@@ -199,15 +179,15 @@ void permit_refresh_cluster(struct node *node)
     bool had_lease = lease_allows_writes(permit->writes_until_ms, node->clock.now_ms);
     bool has_lease = lease_allows_writes(status.lease_until_ms, node->clock.now_ms);
     if (has_lease && !had_lease) {
-        permit->generation++;
-        if (permit->needs_lease && permit->writes_until_ms != 0) node->loans->lapses++;
+        engine_permit_changed(node->engine);
+        if (permit->needs_lease && permit->writes_until_ms != 0) node->lease.lapses++;
     }
     /* A short lease ends with every long command, and is back after a round trip. */
-    if (node->loans->was_leased && !has_lease && node->config->cluster_silence_timeout_ms > 0)
+    if (node->lease.was_valid && !has_lease && node->config->cluster_silence_timeout_ms > 0)
         permit_await_lease(node);
-    node->loans->was_leased = has_lease;
+    node->lease.was_valid = has_lease;
     permit->writes_until_ms = status.lease_until_ms;
-    set_not_serving(node, permit, status.serves ? NULL : status.why_not);
+    set_not_serving(permit, status.serves ? NULL : status.why_not);
 }
 
 /* The voters answer within a round trip; a node that is cut off gets its error soon enough. */
@@ -215,25 +195,20 @@ void permit_refresh_cluster(struct node *node)
 
 void permit_await_lease(struct node *node)
 {
-    struct permit *permit = engine_permit(node->engine);
     time_ms patience_ms = MIN(node->config->cluster_node_timeout_ms / 5, LEASE_AWAITED_MS);
-    permit->lease_awaited_until_ms = node->clock.now_ms + patience_ms;
+    wait_set(node->engine, WAIT_LEASE, node->clock.now_ms + patience_ms);
 }
 
-void permit_pause(struct node *node, time_ms until_ms)
+void permit_pause(struct node *node, enum wait_reason reason, time_ms until_ms)
 {
-    node->loans->paused_until_ms = until_ms;
-    permit_pause_refresh(node);
+    ensure(wait_row(reason)->pauses == PAUSES_STREAM);
+    wait_set(node->engine, reason, until_ms);
+    services_role_changed(node);
 }
 
-void permit_pause_refresh(struct node *node)
+void permit_resume(struct node *node, enum wait_reason reason)
 {
-    struct permit *permit = engine_permit(node->engine);
-    time_ms until_ms = node->stop->holds_writes ? TIME_NEVER : node->loans->paused_until_ms;
-    permit->pause = until_ms ? PAUSE_WRITES : PAUSE_NONE;
-    permit->pause_until_ms = until_ms;
-    permit->handover_until_ms = node->loans->paused_until_ms;
-    permit->generation++;
+    wait_lift(node->engine, reason);
     services_role_changed(node);
 }
 
@@ -252,7 +227,7 @@ void permit_refresh(struct node *node)
     struct replica_view view;
     replica_look(node->replica, &view);
     node->permit_is_stale = false;
-    permit->generation++; /* whoever waits is looked at again */
+    engine_permit_changed(node->engine);
 
     permit->is_cluster = node->cluster != NULL;
     permit->is_replica = view.state != REPLICA_IDLE;
@@ -261,16 +236,8 @@ void permit_refresh(struct node *node)
         snprintf(permit->redirect, sizeof(permit->redirect), "REDIRECT %s:%u", view.host,
                  (unsigned)view.port);
     permit->is_replica_read_only = config->replica_read_only;
-    permit->is_loading = node_is_loading(node);
-    permit->is_loading_beside = node->follow->incoming != NULL;
     permit->is_stale =
         permit->is_replica && view.state != REPLICA_CONNECTED && !config->replica_serve_stale_data;
-    bool is_unsaved = node->snapshots->last_failed && config->stop_writes_on_bgsave_error &&
-                      config->save.count > 0;
-    permit->misconf = node->stop->is_unsaved ? UNSAVED_TEXT : is_unsaved ? MISCONF_TEXT : NULL;
-    /* The disk that is too full for the log is so for snapshots too: deleting is the way out. */
-    permit->takes_deletions = node->aof->takes_deletions && !node->stop->is_unsaved;
-    if (node->aof->trouble != NULL) permit->misconf = node->aof->misconf;
     if (node->cluster != NULL) {
         cluster_refresh(node, permit);
         permit_refresh_cluster(node);

@@ -3,22 +3,10 @@
 #define EIR_NODE_CORE_PERMIT_H
 
 #include "base/units.h"
+#include "engine/wait/reasons.h"
 
 struct cluster_peer_view;
-struct endpoint;
 struct node;
-
-/* What the engine's `struct permit` borrows, and when writes go on. */
-struct loans {
-    struct slot_route *routes;  /* owned; NULL without a cluster */
-    struct endpoint *endpoints; /* owned */
-    size_t endpoint_count;
-    char *not_serving;       /* owned */
-    unsigned voters;         /* when the lease was last looked at */
-    bool was_leased;         /* then */
-    uint64_t lapses;         /* of the lease: it ran out, and came back */
-    time_ms paused_until_ms; /* by FAILOVER or the cluster core; 0: not */
-};
 
 void permit_init(struct node *node);
 void permit_fini(struct node *node);
@@ -32,10 +20,9 @@ void permit_refresh(struct node *node);
 void permit_refresh_cluster(struct node *node);
 /* After a pause of the process, or a promotion: for a moment writes wait for the lease. */
 void permit_await_lease(struct node *node);
-/* Writes wait until then; 0: they go on. */
-void permit_pause(struct node *node, time_ms until_ms);
-/* After a stop began or ended to hold them. */
-void permit_pause_refresh(struct node *node);
+/* wait_set and wait_lift for a reason with PAUSES_STREAM, of which the services must be told. */
+void permit_pause(struct node *node, enum wait_reason reason, time_ms until_ms);
+void permit_resume(struct node *node, enum wait_reason reason);
 /* What changes without an event: good replicas. */
 void permit_refresh_cheap(struct node *node);
 

@@ -18,6 +18,13 @@
 
 #define NODE_MAGIC 0x6e6f6465u
 
+/* What permit.c remembers of the lease between two steps of the cluster core. */
+struct lease_history {
+    unsigned voters;
+    bool was_valid;
+    uint64_t lapses; /* how often it expired and was renewed */
+};
+
 struct node {
     uint32_t magic; /* first: call_host checks it */
     struct node_clock clock;
@@ -64,7 +71,6 @@ struct node {
     struct follow *follow;
     struct limits *limits;
     struct load *load;
-    struct loans *loans; /* permit.h */
     struct moves *moves;
     struct long_script *long_script;
     struct secret *secret;
@@ -85,6 +91,7 @@ struct node {
     bool has_data_files;    /* at start there was a snapshot or a nodes.conf */
     bool has_had_libraries; /* repl/compat.c */
     bool permit_is_stale;
+    struct lease_history lease;
     bool feed_is_due;
     struct repl_effects *repl_effects; /* of both replication cores, to be performed */
     bool is_performing_repl;

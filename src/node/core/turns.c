@@ -36,6 +36,7 @@ void turns_begin(struct node *node)
     turns->started_at = turns->marked_at = node->options.ticks();
     turns->longest_ns = 0;
     turns->longest_part = "";
+    wait_statistics_set_time(node->engine, node->clock.now_ms);
 }
 
 static uint64_t mark(struct turns *turns, const char *part, uint64_t now)

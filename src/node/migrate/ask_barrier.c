@@ -18,7 +18,7 @@ void ask_barrier_raise(struct node *node)
     barrier->has_offset = false;
     barrier->goal.replica_count = replicas;
     commit_request_acks(node);
-    holds_set_asks(&node->moves->holds, node->engine, true);
+    wait_set(node->engine, WAIT_ASK_BARRIER, TIME_NEVER);
 }
 
 /* A silent replica is either broken, or on the other side of a cut and about to be elected. A lease
@@ -43,5 +43,5 @@ void ask_barrier_turn(struct node *node)
     bool is_known = commit_is_reached(node, &barrier->goal);
     if (!is_known && !node_is_replica(node) && !may_give_up(node, barrier)) return;
     *barrier = (struct ask_barrier){ 0 };
-    holds_set_asks(&node->moves->holds, node->engine, false);
+    wait_lift(node->engine, WAIT_ASK_BARRIER);
 }

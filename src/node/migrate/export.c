@@ -46,7 +46,7 @@ struct slot_export {
     struct login login;
     struct slot_stream stream;
     struct slot_pace pace;
-    enum slot_hold hold;
+    enum slot_lock lock;
     time_ms ack_due_ms;
     time_us read_due_us; /* rdb-key-save-delay */
 };
@@ -78,13 +78,13 @@ static void say(struct slot_export *export, const char *word, int64_t number)
     buffer_fini(&command);
 }
 
-static void hold(struct node *node, struct slot_job *job, enum slot_hold how)
+static void lock_slots(struct node *node, struct slot_job *job, enum slot_lock lock)
 {
-    if (job->export->hold == how) return;
-    job->export->hold = how;
+    if (job->export->lock == lock) return;
+    job->export->lock = lock;
     SLOT_RANGES_EACH(&job->ranges, slot)
     {
-        holds_set_slot(&node->moves->holds, node->engine, slot, how);
+        migration_lock_slot(node->engine, slot, lock);
     }
 }
 
@@ -274,7 +274,7 @@ static bool may_pause(const struct node *node, const struct slot_job *job, uint6
     int64_t allowed = node->config->slot_migration_max_failover_repl_bytes;
     /* A key that MIGRATE takes elsewhere is still to be deleted. */
     return (allowed < 0 || behind <= (uint64_t)allowed + UNAPPLIED_MAX) &&
-           node->moves->holds.keys.count == 0 && job->state == EXPORT_CATCHING_UP &&
+           !wait_is_set(node->engine, WAIT_KEY_MIGRATION) && job->state == EXPORT_CATCHING_UP &&
            !node->debug->prevents_slot_pause && slot_owner_may_give(node);
 }
 
@@ -291,14 +291,14 @@ static void pace(struct node *node, struct slot_job *job, const struct link *lin
         .is_ending = job->state == EXPORT_CATCHING_UP,
     };
     if (may_pause(node, job, facts.behind)) {
-        hold(node, job, HOLD_FIRMLY);
+        lock_slots(node, job, SLOT_LOCKED);
         job->listener = NULL; /* keys may still expire here: the new owner sees to that itself */
         say(export, "PAUSED", -1);
         slot_job_move(node, job, EXPORT_PAUSED);
         return;
     }
     bool waits = slot_pace_step(&export->pace, &facts, node->clock.now_ms);
-    hold(node, job, waits ? HOLD_LOOSELY : HOLD_NONE);
+    lock_slots(node, job, waits ? SLOT_THROTTLED : SLOT_UNLOCKED);
     int64_t limit = node->config->client_output_buffer_limit.of[CONFIG_CLIENT_REPLICA].hard_bytes;
     if (limit > 0 && stream->changes.size > (uint64_t)limit &&
         node->clock.now_ms - export->pace.progress_ms > STOPPED_MS)
@@ -324,7 +324,8 @@ static void advance(struct node *node, struct slot_job *job, struct link *link, 
     uint64_t epoch;
     if (job->state == EXPORT_PAUSED && export->is_asked && slot_owner_give(node, job, &epoch))
         say(export, "FAILOVER-GRANTED", (int64_t)epoch);
-    if (job->state == EXPORT_GRANTED && job->is_voted) hold(node, job, HOLD_NONE); /* undecided.c */
+    if (job->state == EXPORT_GRANTED && job->is_voted)
+        lock_slots(node, job, SLOT_UNLOCKED); /* undecided.c */
     send_slice(node, job, link);
 }
 
@@ -375,7 +376,7 @@ static void watch(struct node *node, struct slot_job *job, const struct link *li
 
 static void export_destroy(struct node *node, struct slot_job *job)
 {
-    hold(node, job, HOLD_NONE);
+    lock_slots(node, job, SLOT_UNLOCKED);
     target_disconnect(node, job->export->connection);
     if (job->export->shown != NULL) session_destroy(node->engine, job->export->shown);
     slot_stream_fini(&job->export->stream);
@@ -397,7 +398,7 @@ void slot_exports_turn(struct node *node)
         if (!slot_job_is_decided(job) && link != NULL) advance(node, job, link, may_copy);
         if (!slot_job_is_decided(job)) continue;
         /* Writers hear MOVED at once; the job is a success when its keys are gone. */
-        hold(node, job, HOLD_NONE);
+        lock_slots(node, job, SLOT_UNLOCKED);
         if (job->end == END_SUCCESS && node->moves->has_orphans && node->conf_writing->is_running)
             continue;
         export_destroy(node, job);

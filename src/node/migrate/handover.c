@@ -45,7 +45,7 @@ static bool is_in_office(const struct node *node)
     if (cluster_transfer_view(node->cluster, &transfer)) return false;
     const struct permit *permit = engine_permit(node->engine);
     return permit_has_lease(permit, node->clock.now_ms) && permit->not_serving == NULL &&
-           permit->pause == PAUSE_NONE && !node_is_replica(node) && !node->is_stopping;
+           !engine_stream_is_paused(node->engine) && !node_is_replica(node) && !node->is_stopping;
 }
 
 static void claim(struct node *node, const struct slot_set *slots, uint64_t above,

@@ -202,7 +202,7 @@ static void hold_keys(struct node *node, const struct key_migration *migration, 
 {
     if (migration->copies) return; /* a later write is simply later than the copy */
     for (uint32_t i = 0; i < migration->key_count; i++)
-        holds_set_key(&node->moves->holds, node->engine, migration->keys[i], is_held);
+        migration_lock_key(node->engine, migration->keys[i], is_held);
 }
 
 static void send_keys(struct node *node, struct key_migration *migration, struct link *link)

@@ -42,8 +42,6 @@ static void moves_destroy(struct node *node)
     buffer_fini(&node->moves->state_aux);
     buffer_fini(&node->moves->synced_states);
     request_fini(&node->moves->request);
-    engine_permit(node->engine)->holds = NULL;
-    holds_fini(&node->moves->holds);
 }
 
 /* ---- connections: their events change no data, which is left to moves_turn ---- */

@@ -12,7 +12,6 @@
 #include "node/migrate/quiesce.h"
 
 struct moves {
-    struct holds holds;
     struct key_migrations keys;
     struct ask_barrier ask_barrier;
     struct slot_jobs jobs;

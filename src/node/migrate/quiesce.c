@@ -41,7 +41,7 @@ void quiesce_turn(struct node *node)
     is_wanted &= !node_is_replica(node) && node_keyspace_is_consistent(node);
     if (is_wanted != (moves->quiesce.since_ms != 0)) {
         moves->quiesce.since_ms = is_wanted ? node->clock.now_ms : 0;
-        holds_set_all(&moves->holds, node->engine, is_wanted);
+        wait_switch(node->engine, WAIT_QUIESCE, is_wanted);
     }
     /* No turn comes of a reply that has left. */
     if (is_wanted) node->next_cron_ms = MIN(node->next_cron_ms, node->clock.now_ms + 1);

@@ -25,5 +25,5 @@ void slot_doubt_apply(struct node *node, struct permit *permit)
         permit->verdicts[slot] = SLOT_WAIT;
         has_waiting = true;
     }
-    holds_set_waiting_slots(&moves->holds, node->engine, has_waiting);
+    wait_switch(node->engine, WAIT_SLOT_UNDECIDED, has_waiting);
 }

@@ -52,7 +52,7 @@ static const char *target_text(const struct failover *failover, char text[280])
 static void finish(struct node *node)
 {
     *node->failover = (struct failover){ .state = FAILOVER_NONE };
-    permit_pause(node, 0);
+    permit_resume(node, WAIT_FAILOVER);
     permit_refresh(node);
 }
 
@@ -145,7 +145,7 @@ static void hold_writes(struct node *node)
     /* The question goes into the stream before the pause keeps everything out of it. */
     commit_request_acks(node);
     feed_flush(node);
-    permit_pause(node, TIME_NEVER);
+    permit_pause(node, WAIT_FAILOVER, TIME_NEVER);
 }
 
 static void failover_turn(struct node *node)

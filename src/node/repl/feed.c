@@ -101,11 +101,10 @@ void feed_facts(struct node *node)
 {
     struct replica_view view;
     replica_look(node->replica, &view);
-    struct permit *permit = engine_permit(node->engine);
     struct primary_facts facts = {
         .is_replica = view.state != REPLICA_IDLE,
         .link_is_up = view.state == REPLICA_CONNECTED,
-        .is_paused = permit->pause != PAUSE_NONE,
+        .is_paused = engine_stream_is_paused(node->engine),
         .is_fresh = node->cluster != NULL && !node_has_keys(node),
         .has_keys = node_has_keys(node),
         .replicas_assigned = replicas_assigned(node),

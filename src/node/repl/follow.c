@@ -266,7 +266,7 @@ static unsigned apply_runs(struct node *node, unsigned most)
  * be in them before the election, or it is lost. */
 static bool is_paused(const struct node *node)
 {
-    if (engine_counters(node->engine)->client_pause_until_ms <= node->clock.now_ms) return false;
+    if (wait_until_ms(node->engine, WAIT_CLIENT_PAUSE) <= node->clock.now_ms) return false;
     struct replica_view view;
     replica_look(node->replica, &view);
     return !view.is_draining;
@@ -313,6 +313,7 @@ bool follow_is_busy(const struct node *node)
 void follow_load_begin(struct node *node)
 {
     node->follow->incoming = data_create_keyspace(node);
+    engine_set_loading(node->engine, LOADING_FULL_SYNC, true);
     struct snapshot_reader_options options = {
         .keyspace = node->follow->incoming,
         .wall_ms = node->clock.wall_ms,
@@ -337,6 +338,7 @@ void follow_load_drop(struct node *node)
     node->follow->incoming_reader = NULL;
     node_free_later(node, node->follow->incoming, destroy_keyspace);
     node->follow->incoming = NULL;
+    engine_set_loading(node->engine, LOADING_FULL_SYNC, false);
 }
 
 /* About 50 microseconds. A turn brings a few milliseconds' worth, and the replica may share its
@@ -395,6 +397,7 @@ void follow_load_end(struct node *node)
     aof_data_replaced(node);
     data_adopt(node, node->follow->incoming);
     node->follow->incoming = NULL;
+    engine_set_loading(node->engine, LOADING_FULL_SYNC, false);
     node->has_lineage = true;
     services_read_aux(node, result, true);
     snapshot_reader_destroy(reader);

@@ -87,6 +87,26 @@ static bool save_to_disk(struct node *node)
     return err == ERR_NONE;
 }
 
+#define MISCONF_TEXT                                                                               \
+    "MISCONF Valkey is configured to save RDB snapshots, but it's currently unable to persist to " \
+    "disk. Commands that may modify the data set are disabled, because this instance is "          \
+    "configured to report errors during writes if RDB snapshotting fails "                         \
+    "(stop-writes-on-bgsave-error option). Please check the Valkey logs for details about the "    \
+    "RDB error."
+
+static void update_misconf(struct node *node)
+{
+    const struct config *config = node->config;
+    bool refuses_writes = node->snapshots->last_failed && config->stop_writes_on_bgsave_error &&
+                          config->save.count > 0;
+    engine_set_misconf(node->engine, MISCONF_SNAPSHOT, refuses_writes ? MISCONF_TEXT : NULL, false);
+}
+
+static void snapshots_configure(struct node *node, enum config_stage stage, uint32_t areas)
+{
+    if (stage == CONFIG_STAGE_APPLY) update_misconf(node);
+}
+
 static void saved(struct node *node, bool is_done, uint64_t dirty)
 {
     struct snapshots *snapshots = node->snapshots;
@@ -96,7 +116,7 @@ static void saved(struct node *node, bool is_done, uint64_t dirty)
         snapshots->saves++;
         node->snapshots->dirty_saved = dirty;
     }
-    node->permit_is_stale = true;
+    update_misconf(node);
 }
 
 bool snapshots_save(struct node *node)
@@ -389,6 +409,7 @@ const struct service snapshots_service = {
     .name = "snapshots",
     SERVICE_FIELD(snapshots),
     .create = snapshots_init,
+    .configure = snapshots_configure,
     .turn[PHASE_CRON] = snapshots_cron,
     .turn[PHASE_AFTER_CLIENTS] = snapshots_turn,
     .add_facts = snapshots_add_facts,

@@ -188,7 +188,7 @@ START_TEST(a_slot_that_changes_hands_lets_commands_wait)
     ck_assert_str_eq(world_ask(world, "PING"), "");
     permit->verdicts[SLOT_A] = SLOT_ELSEWHERE;
     routes[SLOT_A].owner = 1;
-    permit->generation++;
+    engine_permit_changed(world->engine);
     engine_turn(world->engine, world->clock, NULL, 0);
     ck_assert_str_eq(world_heard(world, world->me), "-MOVED 15495 10.0.0.2:7002\r\n+PONG\r\n");
 }
@@ -198,17 +198,15 @@ START_TEST(reads_wait_for_the_outcome_of_a_planned_failover)
 {
     permit->needs_lease = true;
     permit->writes_until_ms = TIME_NEVER;
-    permit->pause = PAUSE_WRITES;
-    permit->pause_until_ms = permit->handover_until_ms = world->clock.now_ms + 10000;
+    wait_set(world->engine, WAIT_FAILOVER, world->clock.now_ms + 10000);
     ASK("one a", ":1"); /* no successor is possible, or stale reads are allowed */
     permit->reads_need_lease = true;
     ASK("PING", "+PONG");
     ck_assert_str_eq(world_ask(world, "one a"), "");
-    permit->pause = PAUSE_NONE;
-    permit->pause_until_ms = permit->handover_until_ms = 0;
+    wait_lift(world->engine, WAIT_FAILOVER);
     permit->verdicts[SLOT_A] = SLOT_ELSEWHERE;
     routes[SLOT_A].owner = 1;
-    permit->generation++;
+    engine_permit_changed(world->engine);
     engine_turn(world->engine, world->clock, NULL, 0);
     ck_assert_str_eq(world_heard(world, world->me), "-MOVED 15495 10.0.0.2:7002\r\n");
 }

@@ -395,16 +395,12 @@ START_TEST(an_end_of_the_pause_lets_the_writes_go)
 }
 END_TEST
 
-START_TEST(a_pause_by_permit_ends_when_the_permit_says_so)
+START_TEST(a_pause_without_a_deadline_ends_when_it_is_lifted)
 {
-    struct permit *permit = engine_permit(world->engine);
-    permit->pause = PAUSE_ALL;
-    permit->pause_until_ms = TIME_NEVER;
-    permit->generation++;
+    wait_set_for(world->engine, WAIT_FAILOVER, TIME_NEVER, STOPS_ALL);
     feed("PING\r\n");
     ck_assert_str_eq(world_heard(world, world->me), "");
-    permit->pause = PAUSE_NONE;
-    permit->generation++;
+    wait_lift(world->engine, WAIT_FAILOVER);
     engine_turn(world->engine, world->clock, NULL, 0);
     engine_turn(world->engine, world->clock, NULL, 0);
     ck_assert_str_eq(world_heard(world, world->me), "+PONG\r\n");
@@ -619,7 +615,7 @@ int main(void)
         client_unblock_ends_a_block_with_a_timeout_or_an_error,
         a_pause_of_writes_holds_writes_and_what_is_behind_them,
         an_end_of_the_pause_lets_the_writes_go,
-        a_pause_by_permit_ends_when_the_permit_says_so,
+        a_pause_without_a_deadline_ends_when_it_is_lifted,
         nobody_has_a_second_slice_before_everybody_had_one,
         a_session_is_full_until_little_of_its_input_is_left,
         half_a_request_takes_little_more_than_twice_what_has_come,

@@ -357,7 +357,7 @@ START_TEST(a_primary_that_becomes_a_replica_sends_everybody_away)
     ASK_AS(first, "take k 0", "");
     struct permit *permit = engine_permit(world->engine);
     permit->is_replica = true;
-    permit->generation++;
+    engine_permit_changed(world->engine);
     engine_turn(world->engine, world->clock, NULL, 0);
     HEARD(first, "-UNBLOCKED force unblock from blocking operation, instance state changed (master "
                  "-> replica?)\r\n");
@@ -386,7 +386,7 @@ static struct permit *clustered(void)
 static void change_verdict(struct permit *permit, const char *key, enum slot_verdict verdict)
 {
     permit->verdicts[key_slot(bytes_text(key))] = (uint8_t)verdict;
-    permit->generation++;
+    engine_permit_changed(world->engine);
     engine_turn(world->engine, world->clock, NULL, 0);
 }
 
@@ -408,7 +408,7 @@ START_TEST(who_waits_in_a_slot_that_leaves_is_redirected)
     change_verdict(permit, "l", SLOT_SERVED);
     ASK_AS(second, "take l 0", "");
     permit->is_cluster_down = true;
-    permit->generation++;
+    engine_permit_changed(world->engine);
     engine_turn(world->engine, world->clock, NULL, 0);
     HEARD(second, "-CLUSTERDOWN The cluster is down\r\n");
     check_waiting(0, 0);

@@ -1,0 +1,42 @@
+/* The refusals that services set in the permit: MISCONF and LOADING.
+ *
+ * Each can have several sources at once, so a service switches only its own, and the permit's
+ * fields are derived from all of them. */
+#include "engine/permit.h"
+
+#include "engine/internal.h"
+
+void engine_permit_changed(struct engine *engine)
+{
+    engine->permit.generation++;
+    engine->plain.is_known = false;
+}
+
+void engine_set_misconf(struct engine *engine, enum misconf_source source, const char *error,
+                        bool allows_deletions)
+{
+    struct permit *permit = &engine->permit;
+    struct misconf *sources = permit->misconf_sources;
+    ensure(error != NULL || !allows_deletions);
+    if (sources[source].error == error && sources[source].allows_deletions == allows_deletions)
+        return;
+    sources[source] = (struct misconf){ error, allows_deletions };
+
+    unsigned first = 0;
+    while (first + 1 < MISCONF_SOURCE_COUNT && sources[first].error == NULL) first++;
+    permit->misconf = sources[first].error;
+    /* A disk that is too full for the AOF is too full for snapshots, and deleting is the way out of
+     * both. During a shutdown a deletion would be lost like any other write. */
+    permit->takes_deletions =
+        sources[first].allows_deletions && sources[MISCONF_SHUTDOWN].error == NULL;
+    engine_permit_changed(engine);
+}
+
+void engine_set_loading(struct engine *engine, enum loading_source source, bool is_loading)
+{
+    struct permit *permit = &engine->permit;
+    bool *flag = source == LOADING_FILES ? &permit->is_loading : &permit->is_loading_beside;
+    if (*flag == is_loading) return;
+    *flag = is_loading;
+    engine_permit_changed(engine);
+}

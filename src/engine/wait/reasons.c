@@ -1,0 +1,81 @@
+/* The table of wait reasons.
+ *
+ * Rows without `decided_by` are checked by waits_find in the order of the enum, and the first one
+ * that stops a request is its reason. A request is checked from the start each time it is woken,
+ * so it can wait for several reasons in succession. */
+#include "engine/wait/reasons.h"
+
+#include "base/ensure.h"
+#include "engine/command.h"
+
+#define CHANGES (CMD_WRITE | CMD_MAY_REPLICATE)
+
+/* clang-format off */
+static const struct wait_row rows[WAIT_REASON_COUNT] = {
+    [WAIT_SCRIPT] = {
+        .name = "script", .decided_by = "busy_judge",
+        .summary = "Scripts of other clients are running; after busy-reply-threshold the reply is "
+                   "BUSY." },
+    [WAIT_END_OF_TURN] = {
+        .name = "end_of_turn", .decided_by = "waits_for_end",
+        .summary = "The command runs after the writes of this event loop iteration were "
+                   "propagated." },
+    [WAIT_QUIESCE] = {
+        .name = "quiesce", .stops = CMD_WRITE, .decided_by = "migration_locks_find",
+        .summary = "Earlier writes and MIGRATE calls are finishing before a planned failover or a "
+                   "shutdown." },
+    [WAIT_KEY_MIGRATION] = {
+        .name = "key_migration", .stops = CMD_WRITE, .decided_by = "migration_locks_find",
+        .summary = "MIGRATE has sent the key, and the target has not answered yet." },
+    [WAIT_SLOT_THROTTLE] = {
+        .name = "slot_throttle", .stops = CMD_WRITE, .decided_by = "migration_locks_find",
+        .summary = "A migrating slot is written faster than its target applies the changes." },
+    [WAIT_SLOT_HANDOVER] = {
+        .name = "slot_handover", .stops = CMD_WRITE, .decided_by = "migration_locks_find",
+        .summary = "The target of a slot migration is applying the last changes." },
+    /* These two also stop reads, which are never on the fast path in the slots concerned. */
+    [WAIT_SLOT_UNDECIDED] = {
+        .name = "slot_undecided", .stops = CMD_WRITE, .decided_by = "decide_slot",
+        .summary = "The voters have not yet decided which node owns a migrated slot." },
+    [WAIT_ASK_BARRIER] = {
+        .name = "ask_barrier", .stops = CMD_WRITE, .decided_by = "delay_ask",
+        .summary = "An ASK redirect is delayed until the replicas have the deletion of migrated "
+                   "keys." },
+    /* The deadline is a grace period: it matters only while the node has no lease. */
+    [WAIT_LEASE] = {
+        .name = "lease", .decided_by = "decide_cluster",
+        .timeout = TIMEOUT_FAILS, .error = "CLUSTERDOWN The cluster is down",
+        .summary = "The primary has no valid lease and expects the voters to renew it." },
+    [WAIT_AOF_BACKLOG] = {
+        .name = "aof_backlog", .stops = CMD_WRITE,
+        .summary = "The AOF is too far behind the writes, or its base file is being written." },
+    [WAIT_SHUTDOWN] = {
+        .name = "shutdown", .stops = CHANGES, .pauses = PAUSES_STREAM,
+        .summary = "The node is shutting down." },
+    /* In a cluster it can stop reads too: see await_handover in refusal.c. */
+    [WAIT_FAILOVER] = {
+        .name = "failover", .stops = CHANGES, .pauses = PAUSES_STREAM, .timeout = TIMEOUT_ADMITS,
+        .summary = "A planned failover is in progress." },
+    [WAIT_CLIENT_PAUSE] = {
+        .name = "client_pause", .stops = CHANGES, .pauses = PAUSES_DATA,
+        .summary = "CLIENT PAUSE is in effect." },
+    [WAIT_SNAPSHOT] = {
+        .name = "snapshot", .decided_by = "snapshot_must_wait",
+        .summary = "A snapshot is encoding the large collection that the command changes." },
+    [WAIT_KEYS] = {
+        .name = "keys", .decided_by = "call_block_on_keys",
+        .summary = "A command such as BLPOP or XREAD is blocked on keys." },
+    [WAIT_ACKS] = {
+        .name = "acks", .decided_by = "call_block",
+        .summary = "WAIT or WAITAOF is waiting for acknowledgements." },
+    [WAIT_DEFERRED_REPLY] = {
+        .name = "deferred_reply", .decided_by = "call_block",
+        .summary = "A command such as MIGRATE, CONFIG SET or SHUTDOWN is waiting for its result." },
+};
+/* clang-format on */
+
+const struct wait_row *wait_row(enum wait_reason reason)
+{
+    ensure(reason > WAIT_NONE && reason < WAIT_REASON_COUNT);
+    return &rows[reason];
+}

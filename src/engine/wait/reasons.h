@@ -1,0 +1,68 @@
+/* Wait reasons: every cause for which a client's request is delayed, as a row in one table.
+ *
+ * To add a reason, add a value here and a row in reasons.c, and call wait_set and wait_lift
+ * (waits.h) from the service that owns it. CLIENT LIST, INFO and /metrics derive from the row. */
+#ifndef EIR_ENGINE_WAIT_REASONS_H
+#define EIR_ENGINE_WAIT_REASONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* In the order in which a request is checked. */
+enum wait_reason {
+    WAIT_NONE,
+    WAIT_SCRIPT,
+    WAIT_END_OF_TURN,
+    WAIT_QUIESCE,
+    WAIT_KEY_MIGRATION,
+    WAIT_SLOT_THROTTLE,
+    WAIT_SLOT_HANDOVER,
+    WAIT_SLOT_UNDECIDED,
+    WAIT_ASK_BARRIER,
+    WAIT_LEASE,
+    WAIT_AOF_BACKLOG,
+    WAIT_SHUTDOWN,
+    WAIT_FAILOVER,
+    WAIT_CLIENT_PAUSE,
+    WAIT_SNAPSHOT,
+    /* The command has run, and blocks its client. */
+    WAIT_KEYS,
+    WAIT_ACKS,
+    WAIT_DEFERRED_REPLY,
+    WAIT_REASON_COUNT
+};
+
+/* In place of command flags: every command, including those that have no flag. */
+#define STOPS_ALL UINT32_MAX
+
+/* What else stands still while a reason is set. Each level includes the one before it. */
+enum wait_pause {
+    PAUSES_NOTHING,
+    PAUSES_DATA,   /* no key is expired, evicted, imported or deleted after a migration */
+    PAUSES_STREAM, /* the replication offset does not move, not even for a PING */
+};
+
+/* What happens at the deadline that was given to wait_set. */
+enum wait_timeout {
+    TIMEOUT_LIFTS,  /* the reason is lifted, and the requests run */
+    TIMEOUT_ADMITS, /* the requests run, but the reason stays set until its owner lifts it */
+    TIMEOUT_FAILS,  /* the requests get the row's error, until its owner lifts the reason */
+};
+
+struct wait_row {
+    const char *name;    /* in CLIENT LIST, INFO and /metrics; never changes once released */
+    const char *summary; /* one sentence for operators */
+    /* While the reason is set, commands with one of these flags leave the fast path and wait.
+     * CMD_WRITE also covers scripts and transactions that may write. */
+    uint32_t stops;
+    /* NULL: `stops` alone decides, after redirects and errors were ruled out. Otherwise the
+     * decision depends on the request's keys or slot, and this function makes it. */
+    const char *decided_by;
+    enum wait_pause pauses;
+    enum wait_timeout timeout;
+    const char *error; /* for TIMEOUT_FAILS */
+};
+
+const struct wait_row *wait_row(enum wait_reason reason);
+
+#endif

@@ -1,0 +1,47 @@
+/* Wait statistics: how many clients wait for each reason, and for how long. */
+#ifndef EIR_ENGINE_WAIT_STATISTICS_H
+#define EIR_ENGINE_WAIT_STATISTICS_H
+
+#include "base/units.h"
+#include "engine/wait/reasons.h"
+
+struct engine;
+struct session;
+
+struct wait_totals {
+    uint64_t clients;  /* waiting now */
+    uint64_t requests; /* that have begun to wait */
+    time_ms waited_ms; /* by all of them together, including those that still wait */
+};
+
+struct wait_totals wait_totals(const struct engine *engine, enum wait_reason reason);
+/* A service may end a wait before the engine's turn begins, when the engine's clock is still that
+ * of the previous turn. The node therefore passes the time in at the start of its own turn. */
+void wait_statistics_set_time(struct engine *engine, time_ms now_ms);
+
+/* --- for the engine ------------------------------------------------------------------------ */
+
+/* A session's current wait. A request that is woken and stopped again for the same reason, as
+ * happens in every turn with some reasons, continues its wait instead of starting another. */
+struct session_wait {
+    uint8_t reason;         /* enum wait_reason; WAIT_NONE while it does not wait */
+    uint8_t previous;       /* of the same request; WAIT_NONE once the slow path has taken one */
+    uint64_t command_count; /* the session's at since_ms: shows a request run on the fast path */
+    time_ms since_ms;
+};
+
+struct wait_statistics {
+    time_ms now_ms;
+    struct wait_count {
+        uint64_t clients;
+        uint64_t requests;
+        time_ms balance_ms; /* the sum of all end times minus the sum of all start times */
+    } of[WAIT_REASON_COUNT];
+};
+
+/* The session has just been blocked. */
+void wait_statistics_begin(struct engine *engine, struct session *session, enum wait_reason reason);
+void wait_statistics_end(struct engine *engine, struct session *session);
+void wait_statistics_reset(struct engine *engine);
+
+#endif

@@ -1,0 +1,61 @@
+/* Setting and lifting wait reasons (reasons.h).
+ *
+ * One call does everything: it updates the fast path's mask and wakes the waiting clients. A
+ * waiting request has not run; it stays in its session's input and is checked again when woken. */
+#ifndef EIR_ENGINE_WAIT_WAITS_H
+#define EIR_ENGINE_WAIT_WAITS_H
+
+#include "base/units.h"
+#include "engine/wait/reasons.h"
+
+struct engine;
+
+/* Requests wait for this reason until it is lifted, or at most until the monotonic deadline
+ * (TIME_NEVER: none). Setting it again replaces the deadline. */
+void wait_set(struct engine *engine, enum wait_reason reason, time_ms until_ms);
+/* The same with other command flags than the row's, as for CLIENT PAUSE ALL. */
+void wait_set_for(struct engine *engine, enum wait_reason reason, time_ms until_ms, uint32_t stops);
+/* Does nothing if the reason is not set. */
+void wait_lift(struct engine *engine, enum wait_reason reason);
+/* Sets the reason without a deadline, or lifts it. Cheap when nothing changes. */
+void wait_switch(struct engine *engine, enum wait_reason reason, bool is_set);
+
+bool wait_is_set(const struct engine *engine, enum wait_reason reason);
+/* Both are 0 if the reason is not set. */
+time_ms wait_until_ms(const struct engine *engine, enum wait_reason reason);
+uint32_t wait_stops(const struct engine *engine, enum wait_reason reason);
+
+/* The data must not change now: a reason with PAUSES_DATA or more is set and not yet due. */
+bool engine_is_paused(const struct engine *engine);
+/* The latest deadline of the set reasons with PAUSES_STREAM, which may have passed; 0: none. */
+time_ms engine_stream_paused_until_ms(const struct engine *engine);
+
+static inline bool engine_stream_is_paused(const struct engine *engine)
+{
+    return engine_stream_paused_until_ms(engine) != 0;
+}
+
+/* --- for the engine ------------------------------------------------------------------------ */
+
+struct waits {
+    uint32_t set; /* one bit for each reason */
+    time_ms until_ms[WAIT_REASON_COUNT];
+    uint32_t stops[WAIT_REASON_COUNT];
+
+    /* Derived from the above after each change, so that no request or turn walks the table. */
+    uint32_t mask;                  /* command flags that leave the fast path, or STOPS_ALL */
+    bool has_pause;                 /* a reason with PAUSES_DATA or more is set */
+    time_ms paused_until_ms;        /* the latest deadline of those */
+    time_ms stream_paused_until_ms; /* the latest deadline of those with PAUSES_STREAM */
+    time_ms next_lift_ms;           /* the earliest deadline with TIMEOUT_LIFTS */
+};
+
+void waits_init(struct waits *waits);
+/* The first reason without `decided_by` that stops a command with these flags, or WAIT_NONE. */
+enum wait_reason waits_find(const struct engine *engine, uint32_t flags);
+/* Lifts the reasons with TIMEOUT_LIFTS whose deadline has come. */
+void waits_lift_due(struct engine *engine);
+/* Has all waiting requests checked again; those that are still stopped wait again. */
+void waits_wake(struct engine *engine);
+
+#endif
