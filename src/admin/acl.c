@@ -1,5 +1,5 @@
-/* ACL and its subcommands. What rules mean stands in engine/acl/acl.h, the files in
- * node/clients/acl_store.h. */
+/* The ACL command and its subcommands. engine/acl/acl.h defines the rules, and
+ * node/clients/acl_store.h handles the ACL file. */
 #include "engine/acl/acl.h"
 
 #include "admin/rows.h"
@@ -57,7 +57,7 @@ static void run_deluser(struct call *call)
     reply_integer(call, (int64_t)acl_delete(call->engine, call->argv + 2, call->argc - 2));
 }
 
-/* False: answered. */
+/* If there is no ACL file, replies with an error and returns false. */
 static bool has_file(struct call *call)
 {
     if (node_of(call)->config->aclfile[0] != '\0') return true;
@@ -95,7 +95,7 @@ static void run_save(struct call *call)
 
 /* --- showing users ----------------------------------------------------------------------- */
 
-/* Four pairs of a map. */
+/* Writes a selector as four pairs of a map. */
 static void reply_selector(struct call *call, const struct acl_selector *selector)
 {
     static const struct {
@@ -179,7 +179,7 @@ static void run_whoami(struct call *call)
         reply_null(call);
 }
 
-/* --- asking ------------------------------------------------------------------------------ */
+/* --- queries ----------------------------------------------------------------------------- */
 
 static void reply_verdict(struct call *call, const struct acl_user *user,
                           const struct acl_request *request)
@@ -197,7 +197,7 @@ static void reply_verdict(struct call *call, const struct acl_user *user,
 
 static void run_dryrun(struct call *call)
 {
-    call_hide_from(call, 4); /* the row that knows which of them are secrets does not run */
+    call_hide_from(call, 4); /* the tested command does not run, so it cannot redact its secrets */
     const struct acl_user *user = acl_users_find(users_of(call), call_arg(call, 2));
     const struct command_entry *entry =
         command_table_find(acl_terms_of(call->engine).table, call_arg(call, 3));
@@ -215,7 +215,7 @@ static void run_dryrun(struct call *call)
         reply_verdict(call, user, &request);
 }
 
-/* False: answered. */
+/* Otherwise replies with an error and returns false. */
 static bool has_one_argument_at_most(struct call *call)
 {
     if (call->argc > 3) reply_subcommand_error(call);
@@ -267,7 +267,7 @@ static void run_log(struct call *call)
     }
 }
 
-/* Every bit is the kernel's. The node's own generator will not do: its ids give its state away. */
+/* Uses only the kernel's entropy. The node's own generator is unsafe: its ids reveal its state. */
 static void run_genpass(struct call *call)
 {
     int64_t bits = 256;

@@ -1,4 +1,4 @@
-/* The commands about a whole node, in the order in which COMMAND lists them. */
+/* The table of administrative commands, in the order in which COMMAND lists them. */
 #include "admin/admin.h"
 
 #include "admin/rows.h"

@@ -1,6 +1,6 @@
-/* Commands and reports about a whole node: INFO, CONFIG, DEBUG, MEMORY, CLUSTER.
+/* Administrative commands and reports: ACL, CONFIG, INFO, MEMORY, DEBUG and CLUSTER.
  *
- * node/ knows nothing of them. Whoever creates a node hands them to it (`rows` in struct
+ * node/ does not depend on them. The creator of a node passes them in (`rows` in struct
  * node_options). */
 #ifndef EIR_ADMIN_ADMIN_H
 #define EIR_ADMIN_ADMIN_H
@@ -9,7 +9,7 @@
 
 extern const struct node_rows admin_rows[];
 
-/* One part of what a report of a crash says of the node; false behind the last one. */
+/* Appends section `part` of the node's crash report. Returns false if there is no such section. */
 bool admin_report(struct node *node, unsigned part, struct buffer *into);
 
 #endif

@@ -1,6 +1,8 @@
-/* Whether a slot migration may begin, in Valkey's order and words, and what is told of it. Of
- * SYNCSLOTS only the first word of a source comes here, and those of a stream: a job reads its
- * connection itself. */
+/* The CLUSTER subcommands for atomic slot migration: validation and status.
+ *
+ * The checks have Valkey's order and error texts. Of CLUSTER SYNCSLOTS, only a source's ESTABLISH
+ * and the subcommands in a replication stream or AOF come here; an import job reads the rest from
+ * its connection itself. */
 #include "admin/cluster_moves.h"
 
 #include "base/memory.h"
@@ -31,7 +33,7 @@ static bool refuse_overlap(struct call *call, const struct slot_ranges *ranges, 
     return false;
 }
 
-/* Pairs from `at` on, up to the first word that is no number. */
+/* Reads pairs of slots from `at` on, up to the first argument that is not a number. */
 static bool read_ranges(struct call *call, uint32_t *at, struct slot_ranges *ranges)
 {
     struct slot_set seen = { { 0 } };
@@ -78,7 +80,7 @@ static bool may_take_part(struct call *call)
     const struct node *node = node_of(call);
     if (node_is_replica(node))
         return refuse(call, "ERR Slot migration can only be used on primary nodes.");
-    /* It would hand on what it has, while a replica has more. */
+    /* A primary that is not serving could migrate stale data while a replica has newer data. */
     const char *not_serving = engine_permit(node->engine)->not_serving;
     if (not_serving != NULL) return refuse(call, not_serving);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
@@ -133,27 +135,28 @@ static bool read_group(struct call *call, uint32_t *at, struct slot_set *named, 
     return read_target(call, at, &group->target);
 }
 
-/* All groups begin, or none. */
+/* Starts a migration for every group, or for none. */
 void cluster_migrateslots(struct call *call)
 {
     if (!may_take_part(call)) return;
-    /* A sound group has five words at least, and a slot of its own. */
+    /* A valid group has at least five arguments, and at least one slot of its own. */
     struct group *groups =
         memory_alloc_zero((MIN(call->argc / 5, SLOT_COUNT) + 1) * sizeof(*groups));
     struct slot_set named = { { 0 } };
     size_t count = 0;
-    bool is_sound = true;
-    for (uint32_t at = 2; is_sound && at < call->argc;)
-        is_sound = read_group(call, &at, &named, &groups[count++]);
+    bool is_valid = true;
+    for (uint32_t at = 2; is_valid && at < call->argc;)
+        is_valid = read_group(call, &at, &named, &groups[count++]);
     for (size_t i = 0; i < count; i++) {
-        if (is_sound) slot_export_start(node_of(call), &groups[i].target, &groups[i].ranges);
+        if (is_valid) slot_export_start(node_of(call), &groups[i].target, &groups[i].ranges);
         memory_free(groups[i].ranges.items);
     }
     memory_free(groups);
-    if (is_sound) reply_ok(call);
+    if (is_valid) reply_ok(call);
 }
 
-/* What was granted cannot be taken back: the target may serve it already. */
+/* A job that has granted the handover cannot be cancelled: the target may already serve the
+ * slots. */
 void cluster_cancelslotmigrations(struct call *call)
 {
     struct list *exports = &node_of(call)->moves->jobs.exports;
@@ -200,7 +203,7 @@ static void reply_job(struct call *call, const struct slot_job *job)
     reply_number(call, "last_ack_time", job->heard_wall_ms / 1000);
     reply_field(call, "state", bytes_text(slot_job_state_text(job)));
     reply_field(call, "message", bytes_text(job->message != NULL ? job->message : ""));
-    reply_number(call, "cow_size", 0); /* nothing forks */
+    reply_number(call, "cow_size", 0); /* Eir does not fork */
     reply_number(call, "remaining_repl_size", job->is_export ? (int64_t)job->waiting_bytes : 0);
     buffer_fini(&ranges);
 }
@@ -226,7 +229,7 @@ static bool is_stream(const struct call *call)
     return call->session->kind == SESSION_PRIMARY || call->session->kind == SESSION_LOADING;
 }
 
-/* The name of a job need not be hexadecimal, but it stands in the log. */
+/* A job's name need not be hexadecimal, but it must be printable because it is logged. */
 static bool read_name(const struct call *call, uint32_t at, struct node_id *name)
 {
     if (at >= call->argc || call_arg(call, at).size != NODE_ID_SIZE) return false;
@@ -249,9 +252,9 @@ static bool read_offer(struct call *call, struct offer *offer)
             return refuse(call, "ERR syntax error");
         }
     }
-    bool is_whole = !node_id_is_none(&offer->name) && !node_id_is_none(&offer->source) &&
-                    offer->ranges.count > 0;
-    return is_whole || refuse(call, "ERR syntax error");
+    bool is_complete = !node_id_is_none(&offer->name) && !node_id_is_none(&offer->source) &&
+                       offer->ranges.count > 0;
+    return is_complete || refuse(call, "ERR syntax error");
 }
 
 static bool may_import(struct call *call, const struct offer *offer)
@@ -293,19 +296,19 @@ static void finish(struct call *call)
     struct node_id name = { { 0 } };
     struct bytes state = BYTES_EMPTY;
     struct bytes message = BYTES_EMPTY;
-    bool is_sound = call->argc % 2 == 1;
-    for (uint32_t at = 3; is_sound && at < call->argc; at += 2) {
+    bool is_valid = call->argc % 2 == 1;
+    for (uint32_t at = 3; is_valid && at < call->argc; at += 2) {
         if (call_arg_is(call, at, "state"))
             state = call_arg(call, at + 1);
         else if (call_arg_is(call, at, "message"))
             message = call_arg(call, at + 1);
         else
-            is_sound = call_arg_is(call, at, "name") && read_name(call, at + 1, &name);
+            is_valid = call_arg_is(call, at, "name") && read_name(call, at + 1, &name);
     }
     enum slot_job_end end = bytes_is_word(state, "success")     ? END_SUCCESS
                             : bytes_is_word(state, "cancelled") ? END_CANCELLED
                                                                 : END_REFUSED;
-    if (!is_sound || state.size == 0 || node_id_is_none(&name))
+    if (!is_valid || state.size == 0 || node_id_is_none(&name))
         reply_syntax_error(call);
     else if (is_stream(call))
         slot_follow_finish(node_of(call), &name, end, message);
@@ -313,7 +316,7 @@ static void finish(struct call *call)
         reply_error(call, "ERR No such slot migration job");
 }
 
-static void refuse_word(struct call *call)
+static void refuse_subcommand(struct call *call)
 {
     static const char *const words[] = { "ACK",    "SNAPSHOT-EOF",     "REQUEST-PAUSE",
                                          "PAUSED", "REQUEST-FAILOVER", "FAILOVER-GRANTED" };
@@ -327,7 +330,8 @@ static void refuse_word(struct call *call)
     reply_syntax_error(call);
 }
 
-/* A Valkey primary hands all words of its source on. CAPA has no answer, where none is owed. */
+/* A Valkey primary forwards every subcommand of its source to its replicas, which ignore most. CAPA
+ * gets no reply, unless it is in a transaction or a script. */
 void cluster_syncslots(struct call *call)
 {
     bool is_alone =
@@ -337,5 +341,5 @@ void cluster_syncslots(struct call *call)
     else if (call_arg_is(call, 2, "finish"))
         finish(call);
     else if (!is_stream(call) && !(is_alone && call_arg_is(call, 2, "capa")))
-        refuse_word(call);
+        refuse_subcommand(call);
 }

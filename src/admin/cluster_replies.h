@@ -1,4 +1,4 @@
-/* What CLUSTER tells of the cluster as this node sees it. */
+/* The replies of the CLUSTER subcommands that describe this node's view of the cluster. */
 #ifndef EIR_ADMIN_CLUSTER_REPLIES_H
 #define EIR_ADMIN_CLUSTER_REPLIES_H
 

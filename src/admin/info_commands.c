@@ -1,4 +1,4 @@
-/* INFO's sections Commandstats, Errorstats and Latencystats: how the commands do. */
+/* The INFO sections Commandstats, Errorstats and Latencystats. */
 #include "admin/info.h"
 #include "base/histogram.h"
 #include "base/memory.h"
@@ -61,8 +61,8 @@ static const struct metric histogram = {
     "commands_latencies_usec", "Histogram of command latency in microseconds", METRIC_HISTOGRAM,
 };
 
-/* The histogram is told in powers of four from a microsecond to a second, always the same: so those
- * of many nodes can be added, and a scrape stays short. */
+/* The histogram's bounds are the powers of four from a microsecond to a second. They are fixed, so
+ * that histograms of many nodes can be added, and few, so that a scrape stays short. */
 #define BOUNDS 11
 
 static uint64_t bound_us(unsigned i)

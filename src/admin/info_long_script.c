@@ -1,10 +1,10 @@
-/* The script that is between two slices, for INFO and /metrics. */
+/* The INFO fields and metrics of long scripts, which run over several time slices. */
 #include "admin/info.h"
 #include "engine/slices.h"
 #include "node/core/state.h"
 #include <stdio.h>
 
-/* Names are labels of one metric alone, so that the others keep their series. */
+/* Only eir_script_info has the names as labels, so that the other metrics keep one series each. */
 static void add_names(struct info_sink *sink, const struct slices *slices)
 {
     const struct sliced_script *script = slices->script;

@@ -1,4 +1,4 @@
-/* Slot migrations in CLUSTER INFO and /metrics: how many run, and how the others ended. */
+/* Slot migrations in CLUSTER INFO and /metrics: running jobs, and finished ones by reason. */
 #include "admin/info.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"

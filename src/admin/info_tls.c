@@ -1,4 +1,4 @@
-/* INFO's section TLS: the certificates in force, and how their renewal went. */
+/* The TLS section of INFO: the loaded certificates, and the status of their reload. */
 #include "admin/info.h"
 #include "node/core/state.h"
 
@@ -14,7 +14,7 @@ static void print_certificate(const struct node *node, struct info_sink *sink,
         { "ca", "tls_ca_cert_serial", "tls_ca_cert_expires_in_seconds" },
     };
     bool is_there = one->serial[0] != 0;
-    /* An alert on "less than a week" must not fire for a certificate that nobody has. */
+    /* No metric for an unused certificate, or an alert on "expires within a week" would fire. */
     if (!is_there && sink->page != NULL) return;
     const struct info_row rows[] = {
         { names[use].serial, TEXT(is_there ? one->serial : "none") },

@@ -1,4 +1,4 @@
-/* The part of INFO's section Stats that tells of the loop: how long its turns take, and why. */
+/* The event loop fields of INFO stats: how long iterations take, and what made them slow. */
 #include "admin/info.h"
 #include "base/histogram.h"
 #include "base/number.h"

@@ -1,4 +1,4 @@
-/* Noting samples, and printing them by their metric. */
+/* A page of metrics: collects samples, groups them by metric, and prints them. */
 #include "admin/metric_text.h"
 
 #include "base/hash.h"
@@ -8,7 +8,7 @@
 
 #define NONE UINT32_MAX
 
-/* A part of the page's text: `name="value",` as often as there are labels. */
+/* A range of the page's label text: `name="value",` for each label. */
 struct slice {
     uint32_t start;
     uint32_t size;
@@ -19,7 +19,7 @@ struct sample {
     struct slice labels;
     struct slice own;
     struct metric_value value;
-    struct metric_points points; /* none: it has one value; else `spread` says where theirs begin */
+    struct metric_points points; /* none: a single value; else its values start at `spread` */
     uint32_t spread;
     uint32_t next; /* of the same family, or NONE */
     bool is_replaced;
@@ -34,17 +34,17 @@ struct metric_page {
     struct buffer text;    /* of labels */
     struct buffer points;  /* struct slice: the label of each */
     struct buffer spreads; /* double */
-    struct slice labels;   /* of what comes next */
+    struct slice labels;   /* for the samples added next */
 
-    /* While it is printed. */
+    /* Used while printing. */
     struct buffer families; /* struct family */
-    uint32_t hint; /* the last one that was found: who repeats some does so in their order */
+    uint32_t hint;          /* the family found last; repeated metrics usually keep their order */
 };
 
 struct metric_page *metric_page_create(void)
 {
     struct metric_page *page = memory_alloc_zero(sizeof(*page));
-    buffer_reserve(&page->samples, 1024 * sizeof(struct sample)); /* of a node in use */
+    buffer_reserve(&page->samples, 1024 * sizeof(struct sample)); /* enough for a typical node */
     return page;
 }
 
@@ -58,10 +58,10 @@ void metric_page_destroy(struct metric_page *page)
     memory_free(page);
 }
 
-/* ---- noting ------------------------------------------------------------------------------- */
+/* ---- collecting -------------------------------------------------------------------------- */
 
-/* How many bytes the character takes that stands here; 0: there is none in UTF-8, or one that
- * steers terminals, on which pages are looked at as well. */
+/* Returns the size of the UTF-8 character at `text`, or 0 if it is invalid or a control character.
+ * Pages are also viewed in terminals. */
 static size_t character_size(const char *text)
 {
     const unsigned char *at = (const unsigned char *)text;
@@ -69,8 +69,9 @@ static size_t character_size(const char *text)
     return text_character_size(bytes_of(text, strnlen(text, 4)));
 }
 
-/* The format wants UTF-8, and one sample that is not loses the whole page. Names of commands, hosts
- * and errors can be any text, though: what is no character is shown by its bytes, as \\xff. */
+/* Escapes a label value. The format requires UTF-8, and one invalid sample makes the whole scrape
+ * fail. Names of commands, hosts and errors can hold any bytes, so invalid ones are written as
+ * \\xff. */
 static void append_value(const char *value, struct buffer *into)
 {
     while (*value != '\0') {
@@ -198,13 +199,13 @@ static uint64_t series_hash(const struct metric_page *page, const struct sample 
     return hash_integer(labels + hash_bytes(&key, bytes_text(sample->metric.name))) + own;
 }
 
-/* A monitor takes one value of a series, and the first. But a replica that has come back has two
- * connections for a while, and the later one counts. */
+/* Keeps only the last sample of each series; Prometheus would take the first. A replica that has
+ * reconnected has two connections for a while, and the newer one matters. */
 static void drop_replaced(struct metric_page *page, uint32_t count)
 {
     uint32_t room = 16;
     while (room < 2 * count) room *= 2;
-    uint32_t *seen = memory_alloc_zero(room * sizeof(*seen)); /* the sample's number, from 1 */
+    uint32_t *seen = memory_alloc_zero(room * sizeof(*seen)); /* sample index plus 1 */
     for (uint32_t at = 0; at < count; at++) {
         struct sample *sample = sample_at(page, at);
         uint32_t place = (uint32_t)series_hash(page, sample) & (room - 1);
@@ -255,7 +256,7 @@ static void print_value(const struct metric_value *value, struct buffer *into)
     buffer_append(into, bytes_of(text, size));
 }
 
-/* One line: the name, labels of both kinds, the value. */
+/* Prints one line: the name, the shared labels, the sample's own label, and the value. */
 static void print_line(const struct metric_page *page, const struct sample *sample,
                        const char *suffix, struct slice own, const struct metric_value *value,
                        struct buffer *into)
@@ -266,15 +267,16 @@ static void print_line(const struct metric_page *page, const struct sample *samp
         buffer_append_byte(into, '{');
         buffer_append(into, slice_bytes(page, sample->labels));
         buffer_append(into, slice_bytes(page, own));
-        into->data[into->size - 1] = '}'; /* the last comma */
+        into->data[into->size - 1] = '}'; /* replaces the last comma */
     }
     buffer_append_byte(into, ' ');
     print_value(value, into);
     buffer_append_byte(into, '\n');
 }
 
-/* Percentiles are configured, and may be the same twice. */
-static bool is_told(const struct metric_page *page, const struct slice *points, uint32_t count)
+/* Whether point `count` repeats an earlier one. The configured percentiles may contain
+ * duplicates. */
+static bool is_duplicate(const struct metric_page *page, const struct slice *points, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)
         if (bytes_equal(slice_bytes(page, points[i]), slice_bytes(page, points[count])))
@@ -291,7 +293,8 @@ static void print_spread(const struct metric_page *page, const struct sample *sa
     uint32_t count = sample->points.count;
     for (uint32_t i = 0; i < count; i++) {
         struct metric_value value = { .real = values[i], .is_real = true };
-        if (!is_told(page, points, i)) print_line(page, sample, suffix, points[i], &value, into);
+        if (!is_duplicate(page, points, i))
+            print_line(page, sample, suffix, points[i], &value, into);
     }
     struct metric_value sum = { .real = values[count], .is_real = true };
     print_line(page, sample, "_sum", (struct slice){ 0 }, &sum, into);

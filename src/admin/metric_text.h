@@ -1,8 +1,8 @@
-/* The text format of Prometheus: metrics, each with its help, its type and all of its samples.
+/* The Prometheus text format: metrics, each with its help text, type and samples.
  *
- * A page is filled by the loop, which must go on, and printed by another thread, which has time: so
- * adding a sample only notes it. Samples may come in any order; the format wants those of a metric
- * together. */
+ * The event loop fills a page, and another thread prints it. So adding a sample only records it,
+ * and all formatting is left to the printing thread. Samples may be added in any order; they are
+ * grouped by metric when printed, as the format requires. */
 #ifndef EIR_ADMIN_METRIC_TEXT_H
 #define EIR_ADMIN_METRIC_TEXT_H
 
@@ -12,7 +12,7 @@ enum metric_type { METRIC_GAUGE, METRIC_COUNTER, METRIC_SUMMARY, METRIC_HISTOGRA
 
 /* All texts are static. */
 struct metric {
-    const char *name; /* "redis_" is put before it, unless it is one of ours: "eir_..." */
+    const char *name; /* gets the prefix "redis_", unless it begins with "eir_" */
     const char *help; /* one line without a full stop */
     enum metric_type type;
     const char *suffix; /* of a sample: "_sum", "_count", "_bucket"; NULL: none */
@@ -28,7 +28,7 @@ struct metric_value {
         int64_t integer;
         double real;
     };
-    uint32_t parts; /* the number is divided by this one; 0: it is not */
+    uint32_t parts; /* divisor of the number; 0: none */
     bool is_real;
 };
 
@@ -36,20 +36,20 @@ struct metric_page;
 
 struct metric_page *metric_page_create(void);
 void metric_page_destroy(struct metric_page *page);
-/* Of all samples that follow, until it is called again. */
+/* Sets the labels of all samples that follow, until it is called again. */
 void metric_label(struct metric_page *page, const struct metric_label *labels, size_t count);
-/* `own` is a label of this sample alone; without a name: none. */
+/* `own` is an additional label for this sample only; none if its name is NULL. */
 void metric_add(struct metric_page *page, const struct metric *metric,
                 const struct metric_label *own, const struct metric_value *value);
 
-/* Where summaries (label "quantile") or histograms (label "le") are told; kept once for all metrics
- * that share it. */
+/* The quantiles of a summary (label "quantile") or the bounds of a histogram (label "le"). They are
+ * stored once for all metrics that share them. */
 struct metric_points {
     uint32_t first, count;
 };
 struct metric_points metric_points(struct metric_page *page, const char *label,
                                    const char *const *texts, size_t count);
-/* A whole summary or histogram: a value for each point, then their sum and count. */
+/* Adds a whole summary or histogram: a value for each point, then the sum and the count. */
 void metric_add_spread(struct metric_page *page, const struct metric *metric,
                        struct metric_points points, const double *values);
 

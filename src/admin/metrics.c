@@ -1,4 +1,4 @@
-/* /metrics: the rows of INFO, and what monitors get from other commands than INFO. */
+/* The /metrics page: the fields of INFO, and values that exporters get from other commands. */
 #include "admin/metrics.h"
 
 #include "admin/info.h"

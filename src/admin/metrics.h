@@ -1,4 +1,4 @@
-/* The figures of a node for Prometheus, as a page that any thread may print. */
+/* A node's metrics for Prometheus, as a page that any thread may print. */
 #ifndef EIR_ADMIN_METRICS_H
 #define EIR_ADMIN_METRICS_H
 
@@ -7,7 +7,7 @@
 struct node;
 
 struct metric_page *metrics_take(struct node *node);
-/* What may be said by who must not touch the node, while it has been busy for so long. */
+/* The page for a node whose event loop has been unresponsive for `silent_ms`. Needs no node. */
 struct metric_page *metrics_of_silence(time_ms silent_ms);
 
 #endif

@@ -1,4 +1,4 @@
-/* The arrays of commands that admin.c hands out; each is closed by a row without a name. */
+/* The command tables that admin.c lists. Each ends with a row without a name. */
 #ifndef EIR_ADMIN_ROWS_H
 #define EIR_ADMIN_ROWS_H
 
@@ -11,7 +11,8 @@ extern const struct command debug_rows[];
 extern const struct command info_rows[];
 extern const struct command memory_rows[];
 
-/* CLUSTER for a server alone, owned by the caller: all but CLUSTER KEYSLOT are refused. */
+/* The CLUSTER table for standalone mode, owned by the caller. It refuses all but CLUSTER
+ * KEYSLOT. */
 struct command *cluster_rows_create_alone(void);
 
 #endif

@@ -1,10 +1,10 @@
-/* CLUSTER SLOT-STATS: what the slots of this node, or of its primary, hold.
+/* CLUSTER SLOT-STATS: statistics for the slots of this node, or of its primary.
  *
  *   SLOT-STATS SLOTSRANGE first last
- *   SLOT-STATS ORDERBY metric [LIMIT count] [ASC | DESC]
+ *   SLOT-STATS ORDERBY metric [LIMIT count] [ASC|DESC]
  *
- * Slots of equal value stand in ascending order, whichever way the values run. What costs time to
- * count is only counted, shown and sorted by while cluster-slot-stats-enabled says so. */
+ * Slots with equal values are listed in ascending order, for both ASC and DESC. CPU time and
+ * network bytes cost time to count, so they exist only while cluster-slot-stats-enabled is set. */
 #include "node/bus/slot_stats.h"
 #include "admin/cluster_replies.h"
 #include "base/memory.h"

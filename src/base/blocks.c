@@ -1,4 +1,5 @@
-/* Which block is long, and what becomes of it when that changes. */
+/* Growable blocks: chooses between pages and the allocator by size, and moves a block when it
+ * crosses that size. */
 #include "base/blocks.h"
 
 #include "base/ensure.h"
@@ -7,7 +8,7 @@
 
 #define LARGE_PAGE     ((size_t)(2 * MIB))
 #define LONG_MIN_BYTES LARGE_PAGE
-#define PAGE_BYTES     ((size_t)(64 * KIB)) /* a multiple of each system's small page */
+#define PAGE_BYTES     ((size_t)(64 * KIB)) /* a multiple of the base page size on every system */
 
 bool block_is_long(size_t size)
 {

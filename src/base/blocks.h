@@ -1,20 +1,20 @@
-/* Blocks that grow, for what is received or built piece by piece.
+/* Growable blocks, for data that is received or built incrementally.
  *
- * A long one is made of pages of its own: growing moves the pages and copies nothing, and the
- * system can back it by large ones, without which the first touch of its memory costs more than
- * all else that happens to a long value. A shorter one comes from the common allocator. Which it
- * is follows from its size alone, so whoever knows the size may free it, on any thread. */
+ * A long block has its own pages. Growing it remaps them and copies nothing, and the kernel can
+ * back it with huge pages; without those, page faults cost more than all other work on a long
+ * value. A shorter block comes from the allocator. The size alone determines which kind a block is,
+ * so any thread that knows the size may free it. */
 #ifndef EIR_BASE_BLOCKS_H
 #define EIR_BASE_BLOCKS_H
 
 #include "base/units.h"
 
-/* Blocks of this size are made of pages of their own. */
+/* Whether a block of this size has its own pages. */
 bool block_is_long(size_t size);
-/* The size that a block for so many bytes has: only such sizes are passed to the others. */
+/* Rounds up to a valid block size. The functions below accept only such sizes. */
 size_t block_size(size_t wanted);
-/* The same for a block that will grow further: what is touched before should be whole large pages,
- * for the part of one that a block ends with is backed by small ones for good. */
+/* Like block_size, for a block that will grow further. Rounds to whole huge pages, because a
+ * partial huge page at the end of a block stays backed by small pages once it is touched. */
 size_t block_size_meanwhile(size_t wanted);
 void *block_resize(void *block, size_t before, size_t after) __attribute__((returns_nonnull));
 void block_free(void *block, size_t size);

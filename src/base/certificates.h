@@ -1,4 +1,4 @@
-/* What is known of the certificates in force: plain data that os/ fills in and INFO prints. */
+/* Summary of the loaded TLS certificates: plain data that os/ fills in and INFO prints. */
 #ifndef EIR_BASE_CERTIFICATES_H
 #define EIR_BASE_CERTIFICATES_H
 
@@ -6,8 +6,8 @@
 
 enum certificate_use {
     CERTIFICATE_SERVER,
-    CERTIFICATE_CLIENT, /* for connections that we make, where it is another one */
-    CERTIFICATE_CA,     /* of all that are trusted, the one that ends first */
+    CERTIFICATE_CLIENT, /* for outgoing connections, if it is a separate one */
+    CERTIFICATE_CA,     /* the trusted certificate that expires first */
     CERTIFICATE_USE_COUNT
 };
 
@@ -19,8 +19,8 @@ struct certificate {
 
 struct certificates {
     struct certificate of[CERTIFICATE_USE_COUNT];
-    uint64_t reloads;  /* how often changed files were taken */
-    char refusal[320]; /* why the files as they are now were not; empty: they are in force */
+    uint64_t reloads;  /* successful reloads of changed files */
+    char refusal[320]; /* why the current files were rejected; empty: they are loaded */
 };
 
 #endif

@@ -1,5 +1,5 @@
-/* The versions that we tell clients, nodes, tools and files to be compatible with: they choose
- * features by them (docs/internals/design.md, 1). */
+/* The Valkey and Redis versions that Eir reports to clients, nodes and tools, and writes to files.
+ * They select features by these numbers (docs/internals/design.md, 1). */
 #ifndef EIR_BASE_COMPATIBLE_H
 #define EIR_BASE_COMPATIBLE_H
 

@@ -1,4 +1,4 @@
-/* CRC-32C by the instruction of x86-64 (since 2008) or ARMv8, else four bits at a step. */
+/* CRC-32C, using the CPU instruction on x86-64 (since 2008) and ARMv8, or else a 4-bit table. */
 #include "base/crc32c.h"
 
 #if defined(__aarch64__)
@@ -7,7 +7,7 @@
 
 uint32_t crc32c_portable(uint32_t crc, struct bytes bytes)
 {
-    /* What four bits do to the remainder; the polynomial, reflected, is the entry of 8. */
+    /* The remainder for each 4-bit value. Entry 8 is the reflected polynomial. */
     static const uint32_t table[16] = {
         0x00000000U, 0x105ec76fU, 0x20bd8edeU, 0x30e349b1U, 0x417b1dbcU, 0x5125dad3U,
         0x61c69362U, 0x7198540dU, 0x82f63b78U, 0x92a8fc17U, 0xa24bb5a6U, 0xb21572c9U,
@@ -22,8 +22,8 @@ uint32_t crc32c_portable(uint32_t crc, struct bytes bytes)
     return ~crc;
 }
 
-/* In assembly, because the compilers' own names for the instruction want the whole file built for
- * processors that have it. */
+/* Inline assembly, because the intrinsics would require compiling the whole file for CPUs that have
+ * the instruction. */
 #if defined(__x86_64__)
 #define HAS_INSTRUCTION()   __builtin_cpu_supports("sse4.2")
 #define ADD_WORD(sum, word) __asm__("crc32q %1, %0" : "+r"(sum) : "r"(word))

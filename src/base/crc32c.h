@@ -1,4 +1,4 @@
-/* CRC-32C (Castagnoli): the checksum that processors compute themselves, for formats of our own. */
+/* CRC-32C (Castagnoli), the checksum of Eir's own formats. Most CPUs compute it in hardware. */
 #ifndef EIR_BASE_CRC32C_H
 #define EIR_BASE_CRC32C_H
 
@@ -6,7 +6,7 @@
 
 /* Chainable: start with 0. "123456789" gives 0xe3069283. */
 uint32_t crc32c(uint32_t crc, struct bytes bytes);
-/* The same without the processor's help: what crc32c does where there is none. */
+/* The software implementation, which crc32c falls back to. */
 uint32_t crc32c_portable(uint32_t crc, struct bytes bytes);
 
 #endif

@@ -1,15 +1,16 @@
-/* New content for a file that belongs to the operator and may hold secrets.
+/* Rewriting a file that belongs to the operator and may hold secrets.
  *
- * The best way is a new file with the old one's owner and mode, renamed over it. That cannot be
- * where the file is mounted by itself, as containers do, where it is a link, where its folder is
- * closed to us or its owner is not ours to give. Then it is written in place; and because a crash
- * could leave half of it, the new text exists as a whole beside it for as long. */
+ * The preferred way is to create a new file with the old one's owner and mode, and rename it over
+ * the old one. That is impossible if the file is a mount point (as in containers) or a link, if its
+ * directory is not writable, or if the process may not set that owner. The file is then written in
+ * place. A crash could leave it half written, so a complete copy of the new content is kept beside
+ * it until the write has succeeded. */
 #include "base/disk.h"
 #include "base/log.h"
 
 static void discard(struct disk *disk, const char *name)
 {
-    enum err ignored = disk_remove(disk, name); /* it may not be there */
+    enum err ignored = disk_remove(disk, name); /* the file may not exist */
     (void)ignored;
 }
 
@@ -21,7 +22,7 @@ static enum err fill_and_close(struct file *file, struct bytes content)
     return err;
 }
 
-/* Writes `stem`.tmp, whole or not at all, and leaves that in `name`. */
+/* Writes `stem`.tmp, or removes it on failure. Stores its path in `name`. */
 static enum err copy_write(struct disk *disk, const char *stem, const char *model,
                            struct bytes content, struct buffer *name)
 {
@@ -42,7 +43,7 @@ static enum err write_in_place(struct disk *disk, const char *name, struct bytes
 {
     const char *slash = strrchr(name, '/');
     enum err err = copy_write(disk, name, NULL, content, spare);
-    /* The working directory is ours, if the file's folder is not. */
+    /* If the file's directory is not writable, use the working directory. */
     if (err && slash != NULL) err = copy_write(disk, slash + 1, NULL, content, spare);
     if (err) return err;
 
@@ -72,11 +73,12 @@ enum err disk_rewrite(struct disk *disk, const char *name, struct bytes content)
 {
     struct buffer copy = { 0 };
     enum err err = replace(disk, name, name, content, &copy);
-    bool is_foreign = err == ERR_PERMISSION;
-    if (err == ERR_BUSY || err == ERR_READ_ONLY || is_foreign)
+    bool has_other_owner = err == ERR_PERMISSION;
+    if (err == ERR_BUSY || err == ERR_READ_ONLY || has_other_owner)
         err = write_in_place(disk, name, content, &copy);
-    /* Root's read-only file in our own directory: it becomes ours, as with Valkey. */
-    if (err == ERR_PERMISSION && is_foreign) err = replace(disk, name, NULL, content, &copy);
+    /* The file is root's and read-only, but the directory is writable. Replace the file, which
+     * changes its owner, as Valkey does. */
+    if (err == ERR_PERMISSION && has_other_owner) err = replace(disk, name, NULL, content, &copy);
     buffer_fini(&copy);
     return err;
 }

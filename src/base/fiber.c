@@ -1,16 +1,15 @@
-/* Stacks and the switch between them.
+/* Fibers: their stacks, and the context switch between them.
  *
- * The switch is a few instructions of our own: swapcontext() asks the kernel for the signal mask
- * each time, which costs more than a short script, and musl does not have it. It keeps only what
- * the calling convention says that functions must keep.
+ * The switch is a few lines of assembly that save only the callee-saved registers. swapcontext()
+ * makes a system call for the signal mask each time, which costs more than a short script, and musl
+ * does not have it.
  *
- * Work starts as a plain call on the other stack. If it never leaves, calls and returns pair up,
- * and the processor predicts them all.
+ * A fiber starts as a plain call on the other stack. If it never yields, calls and returns pair up,
+ * and the CPU predicts all of them.
  *
- * Processors other than x86-64 and aarch64 get swapcontext(); -DFIBER_BY_CONTEXT asks for it. So
- * does a process that runs with a shadow stack: there each stack needs a shadow of its own, which
- * the C library provides, and a return on another stack would end the process.
- */
+ * CPUs other than x86-64 and aarch64 use swapcontext(); -DFIBER_BY_CONTEXT forces it. A process
+ * that runs with a shadow stack uses it too: each stack then needs its own shadow stack, which the
+ * C library provides, and a return on another stack would kill the process. */
 #include "base/fiber.h"
 
 #include "base/ensure.h"
@@ -22,8 +21,8 @@
 #define FIBER_BY_CONTEXT 1
 #endif
 
-/* The compiler marks this file as fit for shadow stacks; whether one is in use shows at run time.
- */
+/* The compiler marks this file as compatible with shadow stacks. Whether one is in use is known
+ * only at run time. */
 #if defined(__GLIBC__) && ((defined(__CET__) && __CET__ & 2) || defined(__ARM_FEATURE_GCS_DEFAULT))
 #define MAY_HAVE_SHADOW_STACK 1
 #endif
@@ -44,12 +43,12 @@
 #define SWITCH_ENDED(fake_stack, bottom, size)  ((void)0)
 #endif
 
-/* More than any frame takes, so that none reaches over it; whole pages of every size in use. */
+/* Larger than any stack frame, so that none can skip the guard; a multiple of every page size. */
 #define GUARD_SIZE ((size_t)256 * 1024)
 
 struct fiber {
-    void *inside;  /* stack pointer where it was left */
-    void *outside; /* where whoever resumed it goes on */
+    void *inside;  /* the fiber's stack pointer when it last yielded */
+    void *outside; /* the stack pointer of the code that resumed it */
     void (*work)(void *context);
     void *context;
     bool is_done;
@@ -57,7 +56,7 @@ struct fiber {
     char *stack; /* owned, with the guard below it */
     size_t size;
 
-    /* The sanitizer's. */
+    /* State of the address sanitizer. */
     void *fake_stack;
     const void *outside_bottom;
     size_t outside_size;
@@ -75,7 +74,7 @@ static void *run_work(struct fiber *fiber)
 #if defined(FIBER_BY_CONTEXT) || defined(MAY_HAVE_SHADOW_STACK)
 #include <ucontext.h>
 
-/* As below, the registers are kept on the stack that is left. */
+/* Like fiber_switch, saves the registers on the stack that it leaves. */
 static void context_switch(void **left, void *to)
 {
     ucontext_t here;
@@ -92,7 +91,8 @@ static void context_enter(unsigned high, unsigned low)
     for (;;) context_switch(&fiber->inside, run_work(fiber));
 }
 
-/* One context serves all work: makecontext() maps a shadow stack that is never given back. */
+/* One context is reused for all runs, because makecontext() maps a shadow stack that is never
+ * freed. */
 static void context_call(struct fiber *fiber)
 {
     if (fiber->inside != NULL) {
@@ -117,13 +117,14 @@ static void context_call(struct fiber *fiber)
 #define fiber_switch(left, to)            ensure_unreachable()
 #define fiber_call(left, top, run, fiber) ensure_unreachable()
 #else
-/* Keeps the registers on the stack, its pointer in *left, and goes on at `to`. */
+/* Saves the registers on the stack and the stack pointer in *left, then continues at `to`. */
 void fiber_switch(void **left, void *to) __asm__("eir_fiber_switch");
-/* The same, but calls `run` on the empty stack `top`, and goes on where that says. */
+/* Like fiber_switch, but calls `run` on the empty stack `top`, and continues at the stack pointer
+ * that `run` returns. */
 void fiber_call(void **left, void *top, void *(*run)(struct fiber *),
                 struct fiber *fiber) __asm__("eir_fiber_call");
 
-/* SAVE: registers, and the change of stacks. CALL: a backtrace ends there. */
+/* SAVE pushes the registers and switches stacks. CALL also marks the end of a backtrace. */
 #if defined(__x86_64__)
 #define SAVE                                                                                       \
     "    pushq %rbp\n"                                                                             \
@@ -202,7 +203,7 @@ FUNCTION("eir_fiber_switch", SAVE RESTORE);
 FUNCTION("eir_fiber_call", SAVE CALL RESTORE);
 #endif
 
-/* Both instructions do nothing where the processor or the process has no shadow stack. */
+/* Detects a shadow stack. Both instructions are no-ops if the CPU or the process has none. */
 static bool needs_context(void)
 {
 #if defined(FIBER_BY_CONTEXT)

@@ -1,8 +1,9 @@
-/* Work on a stack of its own, which can be left in the middle and gone on with later.
+/* Fibers: functions that run on their own stack, and can yield and be resumed later.
  *
- * For interpreters: a script may stand in C functions of its libraries (pcall, sort) when others
- * must be served, and what is on their stack cannot be put aside otherwise. One thread, no
- * scheduler: whoever resumes a fiber gets control back when it leaves or is done. */
+ * They exist for the script interpreter. A script may be inside a C function of its libraries
+ * (pcall, sort) when other clients must be served, and those C frames cannot be suspended in any
+ * other way. There is no scheduler and no extra thread: control returns to the caller of fiber_run
+ * or fiber_resume when the fiber yields or finishes. */
 #ifndef EIR_BASE_FIBER_H
 #define EIR_BASE_FIBER_H
 
@@ -11,17 +12,17 @@
 
 struct fiber;
 
-/* The stack takes memory only as far as it was used. */
+/* Only the used part of the stack takes physical memory. */
 struct fiber *fiber_create(size_t stack_size);
-/* It must be done: what a stack holds can only be given back by whoever took it. */
+/* The fiber must have finished: only its own code can release what its stack refers to. */
 void fiber_destroy(struct fiber *fiber);
 
-/* Starts some work in the fiber, which must be done with what it did before; answers as
- * fiber_resume does. */
+/* Starts `work` in the fiber, whose previous work must have finished. Returns as fiber_resume
+ * does. */
 bool fiber_run(struct fiber *fiber, void (*work)(void *context), void *context);
-/* Goes on where it was left. True: it is done. */
+/* Continues a fiber that has yielded. Returns true if it has finished. */
 bool fiber_resume(struct fiber *fiber);
-/* Called inside: back to whoever resumed it. */
+/* Yields: called inside the fiber, returns control to the code that resumed it. */
 void fiber_leave(struct fiber *fiber);
 
 #endif

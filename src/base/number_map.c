@@ -1,5 +1,5 @@
-/* Finds things by a 64-bit number. Linear probing keeps a look-up on one or two cache lines;
- * removal moves later cells of the run back instead of leaving graves. */
+/* A hash map with 64-bit integer keys. Linear probing keeps a look-up within one or two cache
+ * lines. Removal shifts later cells back instead of leaving tombstones. */
 #include "base/number_map.h"
 
 #include "base/ensure.h"
@@ -44,7 +44,7 @@ void number_map_fini(struct number_map *map)
 void number_map_put(struct number_map *map, uint64_t key, void *value)
 {
     ensure(value != NULL);
-    /* At most two thirds full: runs stay short. */
+    /* A load factor of at most two thirds keeps probe sequences short. */
     if ((map->count + 1) * 3 > map->capacity * 2) grow(map);
     insert(map, key, value);
     map->count++;
@@ -82,7 +82,7 @@ void number_map_remove(struct number_map *map, uint64_t key)
     uint32_t hole = (uint32_t)(cell - map->cells);
     for (uint32_t at = (hole + 1) & mask; map->cells[at].value != NULL; at = (at + 1) & mask) {
         uint32_t home = home_of(map, map->cells[at].key);
-        /* A cell may fill the hole unless its home lies behind the hole on its way here. */
+        /* A cell may move into the hole unless its home lies between the hole and the cell. */
         if (((at - home) & mask) < ((at - hole) & mask)) continue;
         map->cells[hole] = map->cells[at];
         hole = at;

@@ -1,8 +1,8 @@
-/* Finds things by a 64-bit number: open addressing, linear probing, grows by doubling.
+/* A hash map with 64-bit integer keys: open addressing, linear probing, grows by doubling.
  *
- * For numbers that are our own. Whoever looks up what outsiders chose hashes it with a secret first
- * (cluster/state/peers.c does), for a map that is full of collisions is slow. It owns nothing that
- * it points to, and knows no order: types/id_map.h keeps one. */
+ * It is meant for trusted keys. Keys that outsiders choose must first be hashed with a secret, as
+ * in cluster/state/peers.c, because collisions make the map slow. The map does not own its values
+ * and is unordered; types/id_map.h is an ordered map. */
 #ifndef EIR_BASE_NUMBER_MAP_H
 #define EIR_BASE_NUMBER_MAP_H
 
@@ -25,9 +25,9 @@ void number_map_fini(struct number_map *map);
 void number_map_put(struct number_map *map, uint64_t key, void *value);
 /* NULL when absent. */
 void *number_map_find(const struct number_map *map, uint64_t key);
-/* Brings the place of the key near, for a look-up a little later. */
+/* Prefetches the key's cell, for a look-up shortly afterwards. */
 void number_map_prefetch(const struct number_map *map, uint64_t key);
-/* Harmless when absent. */
+/* Does nothing if the key is absent. */
 void number_map_remove(struct number_map *map, uint64_t key);
 
 #endif

@@ -8,8 +8,8 @@ struct bytes text_skip_bom(struct bytes text)
     return text;
 }
 
-/* Windows calls UTF-16 "Unicode" when it offers it. Its letters are two bytes, one of them zero;
- * most such files begin with a mark that no UTF-8 text can. */
+/* Windows editors call UTF-16 "Unicode". An ASCII letter takes two bytes in it, one of them zero.
+ * Most such files begin with a byte-order mark that is invalid in UTF-8. */
 bool text_is_utf16(struct bytes text)
 {
     return bytes_starts_with(text, BYTES("\xff\xfe")) ||
@@ -17,7 +17,7 @@ bool text_is_utf16(struct bytes text)
            (text.size >= 2 && (text.data[0] == '\0') != (text.data[1] == '\0'));
 }
 
-/* Without the lone CR, a file with such line ends could be read as one long comment. */
+/* A lone CR ends a line too, or a file with such line ends could be read as one long comment. */
 bool text_next_line(struct bytes *rest, struct bytes *line)
 {
     if (rest->size == 0) return false;

@@ -1,4 +1,4 @@
-/* Text files as editors save them and shells pipe them. */
+/* Reading text files that users write: byte-order marks, line ends, comments and UTF-8. */
 #ifndef EIR_BASE_TEXT_H
 #define EIR_BASE_TEXT_H
 

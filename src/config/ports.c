@@ -1,4 +1,4 @@
-/* What follows from the options of ports and of TLS together. */
+/* The effective client and cluster bus ports, derived from the port and TLS options. */
 #include "config/config.h"
 
 #define BUS_ABOVE_CLIENTS 10000

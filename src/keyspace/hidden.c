@@ -1,12 +1,14 @@
-/* Hidden slots cost writes nothing: who comes upon one in an index of expiry puts its time off
- * (DUE_PUT_OFF), and showing the slot brings that back. */
+/* Hidden slots: hiding and showing a slot, and key counts without hidden keys.
+ *
+ * Hiding adds no cost to writes. When active expiry finds a hidden slot in an expiry index, it
+ * postpones that slot's deadline (DUE_PUT_OFF). Showing the slot restores the deadline. */
 #include "keyspace/hidden.h"
 
 #include "base/digest.h"
 #include "base/ensure.h"
 #include "keyspace/internal.h"
 
-static void take_up_expiry(struct keyspace *keyspace, uint32_t db, uint32_t slot)
+static void resume_expiry(struct keyspace *keyspace, uint32_t db, uint32_t slot)
 {
     struct database *database = keyspace_database(keyspace, db);
     if (database->count == 0) return;
@@ -23,7 +25,7 @@ void keyspace_hide_slot(struct keyspace *keyspace, uint32_t slot, bool is_hidden
     keyspace->hidden[slot / 8] ^= (uint8_t)(1u << slot % 8);
     keyspace->hidden_count += is_hidden ? 1 : -1;
     for (uint32_t db = 0; db < keyspace->database_count && !is_hidden; db++)
-        take_up_expiry(keyspace, db, slot);
+        resume_expiry(keyspace, db, slot);
 }
 
 bool keyspace_key_is_hidden(const struct keyspace *keyspace, struct bytes key)

@@ -1,7 +1,9 @@
-/* Slots whose keys are here but still another node's, while they are imported.
+/* Hidden slots: slots that are being imported, whose keys are here but still belong to another
+ * node.
  *
- * Their keys are found by name and stand in snapshots, but are not scanned, drawn, expired or
- * evicted: the owner may yet prolong or read one, and its changes must meet what they met there. */
+ * Their keys can be looked up by name and are included in snapshots. They are not scanned, picked
+ * at random, expired or evicted: the owner may still read a key or extend its TTL, and its writes
+ * must find the same data here as they did there. */
 #ifndef EIR_KEYSPACE_HIDDEN_H
 #define EIR_KEYSPACE_HIDDEN_H
 
@@ -9,7 +11,7 @@
 
 void keyspace_hide_slot(struct keyspace *keyspace, uint32_t slot, bool is_hidden);
 bool keyspace_key_is_hidden(const struct keyspace *keyspace, struct bytes key);
-/* keyspace_count and keyspace_database_stats_read, without what is hidden. */
+/* Like keyspace_count and keyspace_database_stats_read, but without hidden keys. */
 size_t keyspace_shown_count(const struct keyspace *keyspace, uint32_t db);
 void keyspace_shown_stats_read(const struct keyspace *keyspace, uint32_t db, time_ms wall_ms,
                                struct keyspace_database_stats *stats);

@@ -1,5 +1,5 @@
-/* Alarms are timerfds: unlike the timeouts of epoll and poll they are not late by the timer slack,
- * 50 us by default, which is more than a request takes. */
+/* Alarms, implemented as timerfds. Unlike the timeouts of epoll and poll, they are not delayed by
+ * the timer slack, which is 50 us by default and so longer than a request takes. */
 #include "os/alarm.h"
 
 #include "base/ensure.h"

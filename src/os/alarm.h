@@ -1,14 +1,14 @@
-/* An alarm: a descriptor that becomes readable at a moment. It is for who waits in a loop and needs
- * it to the microsecond; the loop's own timeouts are milliseconds. */
+/* An alarm: a file descriptor that becomes readable at a given time. It gives an event loop
+ * microsecond timers; the loop's own timeouts are in milliseconds. */
 #ifndef EIR_OS_ALARM_H
 #define EIR_OS_ALARM_H
 
 #include "base/err.h"
 #include "base/units.h"
 
-/* loop_adopt takes the descriptor; what is read from it has no meaning. */
+/* Pass the descriptor to loop_adopt. The bytes read from it have no meaning. */
 NODISCARD enum err alarm_create(int *fd);
-/* `at_ns` is a moment of clock_ticks; it takes the place of the one before. */
+/* `at_ns` is a value of clock_ticks. It replaces the previous alarm time. */
 void alarm_set(int fd, uint64_t at_ns);
 
 #endif

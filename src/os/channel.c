@@ -1,7 +1,8 @@
-/* TLS over a socket that waits.
+/* A blocking connection with optional TLS.
  *
- * A readable socket no longer means a reply: it may be half a record, or a ticket. And a reply may
- * be there while the socket is empty. So all waiting goes through the decrypted bytes. */
+ * With TLS, a readable socket does not imply a reply: it may hold half a record, or a session
+ * ticket. A decrypted reply may also be buffered while the socket is empty. So every wait checks
+ * the decrypted bytes. */
 #include "os/channel.h"
 
 #include "os/terminal.h"
@@ -21,7 +22,7 @@ bool channel_tls_prepare(struct channel_tls *tls, char *why, size_t capacity)
     return tls->setup != NULL;
 }
 
-static void take_in(struct channel *channel, struct bytes bytes)
+static void decrypt(struct channel *channel, struct bytes bytes)
 {
     channel->end = tls_receive(channel->link, bytes, &channel->plain);
     if (channel->end != ERR_MALFORMED) return;
@@ -31,26 +32,26 @@ static void take_in(struct channel *channel, struct bytes bytes)
                    tls_is_ready(channel->link) ? "TLS" : "SSL_connect failed", reason);
 }
 
-static time_ms patience_of(const struct channel *channel)
+static time_ms timeout_of(const struct channel *channel)
 {
     return channel->patience_ms > 0 ? channel->patience_ms : TIME_NEVER;
 }
 
 static enum err receive(struct channel *channel, char *into, size_t capacity, size_t *got)
 {
-    return connect_receive(channel->fd, into, capacity, patience_of(channel), got);
+    return connect_receive(channel->fd, into, capacity, timeout_of(channel), got);
 }
 
-/* Waits for bytes of the socket. */
+/* Blocks until the socket delivers bytes, and decrypts them. */
 static void fill(struct channel *channel)
 {
     char piece[PIECE_SIZE];
     size_t got;
     channel->end = receive(channel, piece, sizeof(piece), &got);
-    if (!channel->end) take_in(channel, bytes_of(piece, got));
+    if (!channel->end) decrypt(channel, bytes_of(piece, got));
 }
 
-/* Reads meanwhile: a server whose replies nobody takes may stop reading, too. */
+/* Also reads while it sends, because a server whose replies are not read may stop reading too. */
 static enum err flush(struct channel *channel)
 {
     struct buffer *wire = tls_wire(channel->link);
@@ -61,7 +62,7 @@ static enum err flush(struct channel *channel)
         buffer_consume(wire, sent);
         if (err || wire->size == 0) return err;
         if (channel->end || terminal_is_interrupted()) return ERR_CLOSED;
-        err = connect_wait(channel->fd, true, patience_of(channel), &ready);
+        err = connect_wait(channel->fd, true, timeout_of(channel), &ready);
         if (err) return err;
         if (!ready.can_read && !ready.can_write)
             return terminal_is_interrupted() ? ERR_CLOSED : ERR_UNREACHABLE;
@@ -74,10 +75,10 @@ enum err channel_secure(struct channel *channel, const struct channel_tls *tls, 
 {
     if (tls == NULL || tls->setup == NULL) return ERR_NONE;
     channel->link = tls_connect(tls->setup, tls->name);
-    take_in(channel, BYTES_EMPTY);
+    decrypt(channel, BYTES_EMPTY);
     for (;;) {
         struct connect_ready ready;
-        enum err err = flush(channel); /* an alert, too */
+        enum err err = flush(channel); /* also sends a TLS alert, if there is one */
         if (tls_is_ready(channel->link)) return err;
         if (channel->end) return channel->end;
         if (!err)
@@ -93,8 +94,8 @@ void channel_close(struct channel *channel)
 {
     if (channel->link != NULL) {
         size_t sent;
-        tls_say_goodbye(channel->link);
-        /* If that does not go, the peer learns it from the socket. */
+        tls_shutdown(channel->link);
+        /* If close_notify cannot be sent, the peer still sees the socket close. */
         channel->end = connect_send_some(channel->fd, buffer_bytes(tls_wire(channel->link)), &sent);
     }
     connect_close(channel->fd);
@@ -116,14 +117,14 @@ enum err channel_send_some(struct channel *channel, struct bytes bytes, size_t *
 
 enum err channel_send(struct channel *channel, struct bytes bytes)
 {
-    if (channel->link == NULL) return connect_send(channel->fd, bytes, patience_of(channel));
+    if (channel->link == NULL) return connect_send(channel->fd, bytes, timeout_of(channel));
     enum err err = ERR_NONE;
     for (size_t sent = 0; !err && bytes.size > 0; bytes = bytes_from(bytes, sent))
         err = channel_send_some(channel, bytes, &sent);
     return err;
 }
 
-static bool has_news(const struct channel *channel)
+static bool is_readable(const struct channel *channel)
 {
     return channel->plain.size > 0 || channel->end != ERR_NONE;
 }
@@ -131,7 +132,7 @@ static bool has_news(const struct channel *channel)
 enum err channel_receive(struct channel *channel, char *into, size_t capacity, size_t *got)
 {
     if (channel->link == NULL) return receive(channel, into, capacity, got);
-    while (!has_news(channel)) fill(channel);
+    while (!is_readable(channel)) fill(channel);
     *got = MIN(capacity, channel->plain.size - channel->taken);
     if (*got == 0) return channel->end;
     memcpy(into, channel->plain.data + channel->taken, *got);
@@ -146,11 +147,11 @@ enum err channel_wait(struct channel *channel, bool wants_write, time_ms timeout
                       struct connect_ready *ready)
 {
     *ready = (struct connect_ready){ 0 };
-    while (!has_news(channel) && !ready->can_write) {
+    while (!is_readable(channel) && !ready->can_write) {
         enum err err = connect_wait(channel->fd, wants_write, timeout_ms, ready);
         if (err || !ready->can_read || channel->link == NULL) return err;
         fill(channel);
     }
-    ready->can_read = has_news(channel);
+    ready->can_read = is_readable(channel);
     return ERR_NONE;
 }

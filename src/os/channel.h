@@ -1,11 +1,11 @@
-/* A connection that waits, plain or encrypted: connect.h's calls for tools that have --tls. */
+/* A blocking connection with optional TLS: the calls of connect.h, for tools that have --tls. */
 #ifndef EIR_OS_CHANNEL_H
 #define EIR_OS_CHANNEL_H
 
 #include "os/connect.h"
 #include "os/tls.h"
 
-/* What a command line says of TLS. All zero: nothing. */
+/* The TLS options of a command line. All zero: no TLS. */
 struct channel_tls {
     bool is_wanted;
     const char *name; /* SNI, or NULL */
@@ -13,26 +13,27 @@ struct channel_tls {
     struct tls_setup *setup; /* owned, by channel_tls_prepare; NULL: connections are plain */
 };
 
-/* Reads the files, if TLS is wanted. False: `why` says what is wrong. */
+/* Loads the certificate files if TLS is wanted. On failure, returns false and fills in `why`. */
 bool channel_tls_prepare(struct channel_tls *tls, char *why, size_t capacity);
 
-/* All zero but `fd` is a plain one. */
+/* All zero except `fd` is a connection without TLS. */
 struct channel {
     int fd;                /* -1: not connected */
     struct tls_link *link; /* owned; NULL: plain */
-    struct buffer plain;   /* decrypted, */
-    size_t taken;          /* and so much of it handed out */
-    enum err end;          /* comes behind that */
-    time_ms patience_ms;   /* a peer that is silent for so long is ERR_UNREACHABLE; 0: no limit */
+    struct buffer plain;   /* decrypted bytes */
+    size_t taken;          /* how many of them were returned to the caller */
+    enum err end;          /* reported once `plain` is drained */
+    time_ms patience_ms;   /* idle timeout, reported as ERR_UNREACHABLE; 0: none */
     char fault[100];       /* why TLS failed, also after channel_close; else empty */
 };
 
-/* The handshake, unless `tls` is NULL or has no setup. `timeout_ms` is for each answer; 0: none. */
+/* Performs the TLS handshake, unless `tls` is NULL or has no setup. `timeout_ms` applies to each
+ * wait for the peer; 0 means none. */
 NODISCARD enum err channel_secure(struct channel *channel, const struct channel_tls *tls,
                                   time_ms timeout_ms);
 void channel_close(struct channel *channel);
 
-/* As their namesakes in connect.h. */
+/* Like the functions of the same names in connect.h. */
 NODISCARD enum err channel_send(struct channel *channel, struct bytes bytes);
 NODISCARD enum err channel_send_some(struct channel *channel, struct bytes bytes, size_t *sent);
 NODISCARD enum err channel_receive(struct channel *channel, char *into, size_t capacity,

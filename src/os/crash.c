@@ -1,12 +1,12 @@
-/* Reports of a crash.
+/* Crash reports, and the watchdog.
  *
- * A signal handler may do little: another function, maybe of the allocator, was interrupted in the
- * middle. So the report begins with what needs nothing but the stack and write(2): the signal, the
- * functions that were being executed, the registers. Then comes what the server knows of itself,
- * which allocates. If that crashes too, or hangs at a lock, the report ends there.
+ * A signal handler can safely do very little, since it may have interrupted any function, including
+ * the allocator. So the report begins with what needs only the stack and write(2): the signal, the
+ * backtrace and the registers. The server's state follows, which allocates memory. If that crashes
+ * too, or blocks on a lock, the report ends there.
  *
- * The process dies of the signal that it got, where it got it: core dumps and supervisors see the
- * crash and not this file. */
+ * The process then dies of the original signal at the original instruction, so that core dumps and
+ * supervisors see the crash and not this handler. */
 #include "os/crash.h"
 
 #include "base/ensure.h"
@@ -26,17 +26,17 @@
 #endif
 
 #define FRAMES_MAX 100
-/* Room for printing INFO on a stack of its own: the usual one may be what overflowed. */
+/* The handler has its own stack, since the normal one may have overflowed. It must fit INFO. */
 #define STACK_SIZE (256 * KIB)
-/* For what may hang. Printing a thousand clients takes a few milliseconds. */
-#define PATIENCE_S 5
+/* Time limit for the part that may hang. Printing a thousand clients takes a few milliseconds. */
+#define REPORT_TIMEOUT_S 5
 
 static const int signals[] = { SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT };
 
-/* Signal handlers are given nothing, so that this must be found by name. */
+/* Global, because a signal handler has no context argument. */
 static struct {
     const struct crash_watcher *watcher;
-    pthread_t thread;   /* that called crash_watch */
+    pthread_t thread;   /* the thread that called crash_watch */
     pthread_t reporter; /* while is_reporting */
     volatile sig_atomic_t is_reporting;
     volatile sig_atomic_t signal; /* of the first crash */
@@ -93,7 +93,7 @@ static void write_text(const char *text)
 /* ---- the stack ---------------------------------------------------------------------------- */
 
 /* path(function+0x12) [0x55d0c0de] */
-static void tell_address(const struct symbols *symbols, uintptr_t address)
+static void print_address(const struct symbols *symbols, uintptr_t address)
 {
     struct line line = { .size = 0 };
     struct symbol symbol = symbols_find(symbols, address);
@@ -112,26 +112,26 @@ static void tell_address(const struct symbols *symbols, uintptr_t address)
 }
 
 #if EIR_HAS_UNWINDER
-/* The compiler's own unwinder, which other C libraries have too; backtrace(3) is of one only. */
+/* Uses the compiler's unwinder, because backtrace(3) exists only in glibc. */
 struct walk {
     const struct symbols *symbols;
     int count;
 };
 
-static _Unwind_Reason_Code tell_frame(struct _Unwind_Context *frame, void *context)
+static _Unwind_Reason_Code print_frame(struct _Unwind_Context *frame, void *context)
 {
     struct walk *walk = context;
     uintptr_t address = (uintptr_t)_Unwind_GetIP(frame);
     if (address == 0 || walk->count++ == FRAMES_MAX) return _URC_END_OF_STACK;
-    tell_address(walk->symbols, address);
+    print_address(walk->symbols, address);
     return _URC_NO_REASON;
 }
 
-static void tell_callers(const struct symbols *symbols)
+static void print_backtrace(const struct symbols *symbols)
 {
     struct walk walk = { .symbols = symbols };
     write_text("\nBacktrace:\n");
-    _Unwind_Backtrace(tell_frame, &walk);
+    _Unwind_Backtrace(print_frame, &walk);
 }
 
 static _Unwind_Reason_Code no_frame(struct _Unwind_Context *frame, void *context)
@@ -141,13 +141,13 @@ static _Unwind_Reason_Code no_frame(struct _Unwind_Context *frame, void *context
     return _URC_END_OF_STACK;
 }
 
-/* Its first use may load a library, which a handler must not. */
+/* The unwinder's first use may load a library, which is not safe in a signal handler. */
 static void load_unwinder(void)
 {
     _Unwind_Backtrace(no_frame, NULL);
 }
 #else
-static void tell_callers(const struct symbols *symbols)
+static void print_backtrace(const struct symbols *symbols)
 {
     (void)symbols;
 }
@@ -168,19 +168,19 @@ static uintptr_t instruction_of(const ucontext_t *at)
 #endif
 }
 
-static void tell_stack(const ucontext_t *at)
+static void print_stack(const ucontext_t *at)
 {
     struct symbols symbols;
     symbols_open(&symbols);
     write_text("\n------ STACK TRACE ------\nEIP:\n");
-    tell_address(&symbols, instruction_of(at));
-    tell_callers(&symbols);
+    print_address(&symbols, instruction_of(at));
+    print_backtrace(&symbols);
     write_text("\n------ STACK TRACE DONE ------\n");
 }
 
 /* ---- registers ---------------------------------------------------------------------------- */
 
-static void tell_register(struct line *line, const char *name, uint64_t value, bool is_last)
+static void print_register(struct line *line, const char *name, uint64_t value, bool is_last)
 {
     line_add(line, name);
     line_add(line, ":");
@@ -191,7 +191,7 @@ static void tell_register(struct line *line, const char *name, uint64_t value, b
         line_add(line, " ");
 }
 
-static void tell_registers(const ucontext_t *at)
+static void print_registers(const ucontext_t *at)
 {
     struct line line = { .size = 0 };
     write_text("\n------ REGISTERS ------\n");
@@ -207,16 +207,16 @@ static void tell_registers(const ucontext_t *at)
         { "RIP", REG_RIP }, { "EFL", REG_EFL },
     };
     for (size_t i = 0; i < COUNT_OF(registers); i++)
-        tell_register(&line, registers[i].name, (uint64_t)at->uc_mcontext.gregs[registers[i].index],
-                      i % 2 == 1);
+        print_register(&line, registers[i].name,
+                       (uint64_t)at->uc_mcontext.gregs[registers[i].index], i % 2 == 1);
 #elif defined(__aarch64__)
     for (int i = 0; i < 31; i++) {
         char name[] = { 'X', (char)('0' + i / 10), (char)('0' + i % 10), 0 };
-        tell_register(&line, name, at->uc_mcontext.regs[i], i % 2 == 1);
+        print_register(&line, name, at->uc_mcontext.regs[i], i % 2 == 1);
     }
-    tell_register(&line, "SP ", at->uc_mcontext.sp, true);
-    tell_register(&line, "PC ", at->uc_mcontext.pc, false);
-    tell_register(&line, "PSR", at->uc_mcontext.pstate, true);
+    print_register(&line, "SP ", at->uc_mcontext.sp, true);
+    print_register(&line, "PC ", at->uc_mcontext.pc, false);
+    print_register(&line, "PSR", at->uc_mcontext.pstate, true);
 #else
     (void)at;
     line_add(&line, "not available on this architecture");
@@ -226,7 +226,7 @@ static void tell_registers(const ucontext_t *at)
 
 /* ---- the crash ---------------------------------------------------------------------------- */
 
-static void tell_signal(const siginfo_t *info)
+static void print_signal(const siginfo_t *info)
 {
     const struct crash_watcher *watcher = crash.watcher;
     struct line line = { .size = 0 };
@@ -257,7 +257,7 @@ static void tell_signal(const siginfo_t *info)
     }
 }
 
-/* Takes effect when the handler returns: blocked until then, and delivered where it came from. */
+/* The signal stays blocked until the handler returns, so it is delivered at the crash site. */
 static void die_of(int signal_number)
 {
     sigset_t set;
@@ -268,7 +268,7 @@ static void die_of(int signal_number)
     raise(signal_number);
 }
 
-/* At once: what lies below on the stack is this file, which crashed itself or waits for ever. */
+/* Dies immediately, because returning would resume the report that crashed or hangs. */
 static void die_now(const char *why)
 {
     write_text(why);
@@ -298,19 +298,19 @@ static void on_crash(int number, siginfo_t *info, void *context)
     }
     crash.reporter = pthread_self();
     crash.is_reporting = 1;
-    tell_signal(info);
-    tell_stack(context);
-    tell_registers(context);
+    print_signal(info);
+    print_stack(context);
+    print_registers(context);
     if (pthread_equal(pthread_self(), crash.thread)) {
-        alarm(PATIENCE_S);
-        watcher->tell_more(watcher->context);
+        alarm(REPORT_TIMEOUT_S);
+        watcher->write_state(watcher->context);
         alarm(0);
     }
     write_text("\n=== EIR BUG REPORT END. Make sure to include from START to END. ===\n\n");
     die_of(number);
 }
 
-/* ---- delays ------------------------------------------------------------------------------- */
+/* ---- watchdog ---------------------------------------------------------------------------- */
 
 static void on_alarm(int number, siginfo_t *info, void *context)
 {
@@ -323,7 +323,7 @@ static void on_alarm(int number, siginfo_t *info, void *context)
         return;
     }
     write_text("\n--- WATCHDOG TIMER EXPIRED ---\n");
-    tell_stack(context);
+    print_stack(context);
     write_text("--------\n");
 }
 
@@ -334,7 +334,7 @@ void crash_watch_for_delay(time_ms period_ms)
     (void)setitimer(ITIMER_REAL, &timer, NULL);
 }
 
-/* ---- watching ----------------------------------------------------------------------------- */
+/* ---- installing the handlers ------------------------------------------------------------- */
 
 static void handle(int number, void (*handler)(int, siginfo_t *, void *))
 {

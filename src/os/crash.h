@@ -1,29 +1,31 @@
-/* When the process crashes: a report in the log, and then the death that the signal means. */
+/* Crash handling: writes a report to the log, then lets the signal kill the process. */
 #ifndef EIR_OS_CRASH_H
 #define EIR_OS_CRASH_H
 
 #include "base/bytes.h"
 
 struct crash_watcher {
-    const char *program;  /* its name and version, as the report says it; borrowed */
+    const char *program;  /* name and version, for the report; borrowed */
     const char *log_path; /* borrowed; empty: standard output */
     /* Whether a report is wanted now; without one the signal just kills. */
     bool (*is_wanted)(void *context);
-    /* Writes what else is known with crash_write. It may do what a signal handler may not, and
-     * crash or hang: what was written before stays, and the process ends all the same. */
-    void (*tell_more)(void *context);
+    /* Adds the program's state to the report with crash_write. It need not be async-signal-safe: if
+     * it crashes or hangs, the earlier output is kept and the process still dies. */
+    void (*write_state)(void *context);
     void *context;
 };
 
-/* SIGSEGV, SIGBUS, SIGFPE, SIGILL and SIGABRT, until crash_watch_end. Borrows the watcher. To be
- * called by the thread that `context` belongs to: a crash of another one leaves that alone. */
+/* Handles SIGSEGV, SIGBUS, SIGFPE, SIGILL and SIGABRT until crash_watch_end. Borrows the watcher.
+ * Call it from the thread that owns `context`; a crash in another thread does not call
+ * write_state. */
 void crash_watch(const struct crash_watcher *watcher);
 void crash_watch_end(void);
-/* To where the report goes. */
+/* Appends text to the report. */
 void crash_write(struct bytes text);
 
-/* The stack of the calling thread goes to the log when it was not called again after so long; 0
- * ends that. For finding out what blocks a server: two system calls each time. */
+/* The watchdog: logs the stack of the calling thread unless it is called again within `period_ms`;
+ * 0 disables it. It is meant for finding out what blocks a server, and costs two system calls each
+ * time. */
 void crash_watch_for_delay(time_ms period_ms);
 
 #endif

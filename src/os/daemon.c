@@ -1,16 +1,16 @@
-/* Becoming a daemon, watched by the parent until it is known how the start went.
+/* Daemonizing, with a parent process that waits for the result of the startup.
  *
- * Whoever starts a daemon sees only the parent's exit status and what stands on the terminal. So
- * the parent stays until the child serves, or has ended, and then says what the child had to say:
+ * The caller of a daemon sees only the parent's exit status and output. So the parent waits until
+ * the child is ready or has exited, and reads the child's standard error through a pipe:
  *
- *     child's standard error  --- pipe --->  parent      text, kept
- *                                                        a zero byte: it serves, exit 0
- *                                                        the end: it failed, print the text
+ *     text           is collected
+ *     a zero byte    the child is ready: exit with 0
+ *     end of file    the child failed: print the collected text
  *
- * A pipe tells of every way to fail, crashes included, without any code in the child that would
- * have to be reached. Data may take longer to load than init systems wait for a daemon (systemd:
- * 90 s), and Valkey's parent does not wait at all, so after PATIENCE_MS the parent leaves a child
- * that still loads to itself. */
+ * The pipe detects every kind of failure, including crashes, without any code in the child. Loading
+ * data may take longer than init systems wait for a daemon (systemd: 90 s), and Valkey's parent
+ * does not wait at all. So after STARTUP_WAIT_MS the parent exits with 0, even if the child is
+ * still loading. */
 #include "os/daemon.h"
 
 #include "base/buffer.h"
@@ -23,12 +23,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define PATIENCE_MS     10000
-#define HEARD_SIZE_MAX  (64 * KIB) /* of text; what comes later is read and dropped */
+#define STARTUP_WAIT_MS 10000
+#define OUTPUT_SIZE_MAX (64 * KIB) /* later text is read and dropped */
 #define STATUS_OF_CRASH 1
 
-/* False when there is nothing more to wait for: the child closed its end, or time is up. */
-static bool hear_more(int pipe_fd, time_ms deadline_ms, struct buffer *heard)
+/* Returns false when the child has closed the pipe. Exits if it is ready or the time is up. */
+static bool read_child(int pipe_fd, time_ms deadline_ms, struct buffer *output)
 {
     struct pollfd waiting = { .fd = pipe_fd, .events = POLLIN };
     time_ms left_ms = deadline_ms - clock_now_ms();
@@ -39,15 +39,15 @@ static bool hear_more(int pipe_fd, time_ms deadline_ms, struct buffer *heard)
     ssize_t got = read(pipe_fd, text, sizeof(text));
     if (got <= 0) return got < 0 && errno == EINTR;
     if (memchr(text, '\0', (size_t)got) != NULL) _exit(0);
-    if (heard->size < HEARD_SIZE_MAX) buffer_append(heard, bytes_of(text, (size_t)got));
+    if (output->size < OUTPUT_SIZE_MAX) buffer_append(output, bytes_of(text, (size_t)got));
     return true;
 }
 
 static _Noreturn void parent_wait(pid_t child, int pipe_fd)
 {
-    struct buffer heard = { 0 };
-    time_ms deadline_ms = clock_now_ms() + PATIENCE_MS;
-    while (hear_more(pipe_fd, deadline_ms, &heard)) continue;
+    struct buffer output = { 0 };
+    time_ms deadline_ms = clock_now_ms() + STARTUP_WAIT_MS;
+    while (read_child(pipe_fd, deadline_ms, &output)) continue;
 
     int status;
     pid_t ended;
@@ -55,10 +55,10 @@ static _Noreturn void parent_wait(pid_t child, int pipe_fd)
     while (ended < 0 && errno == EINTR);
     bool has_status = ended == child && WIFEXITED(status);
     int code = has_status ? WEXITSTATUS(status) : STATUS_OF_CRASH;
-    if (code != 0 && heard.size == 0)
-        buffer_append_text(&heard, "The server exited before it was ready. Check its log.\n");
-    enum err err = process_write_all(STDERR_FILENO, heard.data, heard.size);
-    (void)err; /* there is nobody else to tell */
+    if (code != 0 && output.size == 0)
+        buffer_append_text(&output, "The server exited before it was ready. Check its log.\n");
+    enum err err = process_write_all(STDERR_FILENO, output.data, output.size);
+    (void)err; /* there is nowhere else to report it */
     _exit(code);
 }
 
@@ -66,7 +66,7 @@ enum err daemon_begin(bool keeps_input)
 {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) < 0) return err_from_errno(errno);
-    signal(SIGCHLD, SIG_DFL); /* ignored, as some starters leave it, there is no status to read */
+    signal(SIGCHLD, SIG_DFL); /* if inherited as ignored, waitpid would return no status */
     pid_t pid = fork();
     if (pid < 0) return err_from_errno(errno);
     if (pid > 0) {
@@ -74,7 +74,7 @@ enum err daemon_begin(bool keeps_input)
         parent_wait(pid, ends[0]);
     }
     close(ends[0]);
-    signal(SIGPIPE, SIG_IGN); /* the parent may have left */
+    signal(SIGPIPE, SIG_IGN); /* the parent may have exited */
     if (setsid() < 0) return err_from_errno(errno);
     int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     if (null < 0) return err_from_errno(errno);
@@ -89,6 +89,6 @@ enum err daemon_begin(bool keeps_input)
 void daemon_tell_ready(void)
 {
     enum err err = process_write_all(STDERR_FILENO, "", 1);
-    (void)err; /* it has left already */
+    (void)err; /* the parent has already exited */
     dup2(STDOUT_FILENO, STDERR_FILENO);
 }

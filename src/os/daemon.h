@@ -1,14 +1,14 @@
-/* Becoming a daemon, watched by the parent until it is known how the start went. */
+/* Daemonizing, with a parent process that waits for the result of the startup. */
 #ifndef EIR_OS_DAEMON_H
 #define EIR_OS_DAEMON_H
 
 #include "base/err.h"
 #include <stdbool.h>
 
-/* Goes on in a child without a terminal; its standard error is heard by the parent. The parent
- * never returns: see daemon.c for how it ends. */
+/* Returns in a child without a terminal, whose standard error the parent reads. The parent never
+ * returns; daemon.c describes how it exits. */
 NODISCARD enum err daemon_begin(bool keeps_input); /* standard input is still to be read */
-/* In the child: the start went well, the parent may leave. */
+/* Called in the child: reports a successful startup, so that the parent exits. */
 void daemon_tell_ready(void);
 
 #endif

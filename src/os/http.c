@@ -1,12 +1,12 @@
-/* The thread that hands out pages: a small loop, and a table of those who ask.
+/* The HTTP server: one thread with a small event loop and a table of clients.
  *
- * A connection asks, is answered and closed; what monitors ask comes seldom, so that nothing is won
- * by keeping it. The table is bounded, and so is the time of everybody in it. When it is full,
- * somebody makes room: first who has said nothing yet, and of those who would run out of time
- * first. So whoever opens connections and leaves them cannot keep a probe from being answered.
+ * A connection serves one request and is closed; monitors poll too rarely for keep-alive to matter.
+ * The table has a fixed size, and every client has a deadline. When it is full, a client is
+ * evicted: first by state (enum client_state), then by earliest deadline. So idle connections
+ * cannot keep a probe from being answered.
  *
- * Libraries were measured first. libmicrohttpd brings GnuTLS, which adds 6 ms to every start and
- * 2.7 MB to an idle server; evhttp of libevent 2.1 cannot say how many connections it has. */
+ * Libraries were measured first. libmicrohttpd pulls in GnuTLS, which adds 6 ms to every start and
+ * 2.7 MB to an idle server; evhttp of libevent 2.1 cannot report its number of connections. */
 #include "os/http.h"
 
 #include "base/ensure.h"
@@ -17,30 +17,30 @@
 #include <stdatomic.h>
 #include <unistd.h>
 
-#define HEAD_SIZE_MAX  8192 /* what browsers and proxies keep to as well */
-#define ASKERS_MAX     64
-#define ASKERS_MIN     4 /* the two probes and two monitors */
-#define EVENTS_A_ROUND 64
-#define ASK_MS         5000  /* to send the request */
-#define TAKE_MS        10000 /* to take the answer */
-#define PATIENCE_MS    2000  /* where the asker did not say how long it waits */
-#define TAG_LISTENER   0     /* others: the place of the asker, from 1 */
+#define HEAD_SIZE_MAX      8192 /* the usual limit of browsers and proxies */
+#define CLIENTS_MAX        64
+#define CLIENTS_MIN        4 /* the two probes and two monitors */
+#define EVENTS_MAX         64
+#define REQUEST_TIMEOUT_MS 5000  /* to send the request */
+#define SEND_TIMEOUT_MS    10000 /* to read the response */
+#define PAGE_TIMEOUT_MS    2000  /* for a page, if the client gave no timeout */
+#define TAG_LISTENER       0     /* other tags: the client's index plus 1 */
 
-/* In the order in which they make room. */
-enum asker_state {
-    ASKER_NONE,
-    ASKER_LEAVING, /* has everything; what it still sends is read, or it might lose the answer */
-    ASKER_ASKING,
-    ASKER_TAKING,
-    ASKER_WAITING, /* for http_deliver */
+/* In eviction order. */
+enum client_state {
+    CLIENT_NONE,
+    CLIENT_CLOSING, /* response sent; input is drained, or a reset might discard the response */
+    CLIENT_READING,
+    CLIENT_SENDING,
+    CLIENT_WAITING, /* for http_deliver */
 };
 
-struct asker {
-    enum asker_state state;
+struct client {
+    enum client_state state;
     loop_handle handle;
     time_ms until_ms;
     bool wants_head_only;
-    bool has_more_to_say; /* behind the head of its request */
+    bool has_more_input; /* more input may follow the request head */
     struct buffer input;
     struct buffer output;
     size_t sent;
@@ -50,8 +50,8 @@ struct http {
     struct http_pages pages;
     struct loop *loop;     /* owned */
     struct worker *thread; /* owned; NULL: not started */
-    struct asker askers[ASKERS_MAX];
-    atomic_size_t askers_allowed;
+    struct client clients[CLIENTS_MAX];
+    atomic_size_t clients_allowed;
     atomic_bool is_ending;
     _Atomic(void *) delivered; /* owned; NULL: nothing new */
 };
@@ -70,29 +70,29 @@ static const char *status_text(int status)
     }
 }
 
-static void asker_close(struct http *http, struct asker *asker)
+static void client_close(struct http *http, struct client *client)
 {
-    loop_close(http->loop, asker->handle);
-    buffer_fini(&asker->input);
-    buffer_fini(&asker->output);
-    *asker = (struct asker){ .state = ASKER_NONE };
+    loop_close(http->loop, client->handle);
+    buffer_fini(&client->input);
+    buffer_fini(&client->output);
+    *client = (struct client){ .state = CLIENT_NONE };
 }
 
-static void asker_send(struct http *http, struct asker *asker)
+static void client_send(struct http *http, struct client *client)
 {
-    size_t left = asker->output.size - asker->sent;
-    const struct iovec slice = { .iov_base = asker->output.data + asker->sent, .iov_len = left };
-    asker->sent += loop_send(http->loop, asker->handle, &slice, 1);
-    if (asker->sent < asker->output.size) return;
-    asker->state = ASKER_LEAVING;
-    asker->until_ms = clock_now_ms() + 1000;
-    if (!asker->has_more_to_say) asker_close(http, asker);
+    size_t left = client->output.size - client->sent;
+    const struct iovec slice = { .iov_base = client->output.data + client->sent, .iov_len = left };
+    client->sent += loop_send(http->loop, client->handle, &slice, 1);
+    if (client->sent < client->output.size) return;
+    client->state = CLIENT_CLOSING;
+    client->until_ms = clock_now_ms() + 1000;
+    if (!client->has_more_input) client_close(http, client);
 }
 
-static void asker_answer(struct http *http, struct asker *asker, int status, const char *type,
-                         struct bytes text)
+static void client_answer(struct http *http, struct client *client, int status, const char *type,
+                          struct bytes text)
 {
-    struct buffer *output = &asker->output;
+    struct buffer *output = &client->output;
     char date[CLOCK_HTTP_DATE_SIZE];
     clock_print_http_date(clock_wall_ms(), date);
     buffer_printf(output,
@@ -101,147 +101,148 @@ static void asker_answer(struct http *http, struct asker *asker, int status, con
                   status, status_text(status), date,
                   type != NULL ? type : "text/plain; charset=utf-8", text.size,
                   status == 405 ? "Allow: GET, HEAD\r\n" : "");
-    if (!asker->wants_head_only) buffer_append(output, text);
-    asker->state = ASKER_TAKING;
-    asker->until_ms = clock_now_ms() + TAKE_MS;
-    asker_send(http, asker);
+    if (!client->wants_head_only) buffer_append(output, text);
+    client->state = CLIENT_SENDING;
+    client->until_ms = clock_now_ms() + SEND_TIMEOUT_MS;
+    client_send(http, client);
 }
 
-static void asker_refuse(struct http *http, struct asker *asker, int status)
+static void client_refuse(struct http *http, struct client *client, int status)
 {
     struct buffer text = { 0 };
     buffer_printf(&text, "%s\n", status_text(status));
-    asker->has_more_to_say = true;
-    asker_answer(http, asker, status, NULL, buffer_bytes(&text));
+    client->has_more_input = true;
+    client_answer(http, client, status, NULL, buffer_bytes(&text));
     buffer_fini(&text);
 }
 
 /* ---- requests ----------------------------------------------------------------------------- */
 
-static void take_request(struct http *http, struct asker *asker, const struct http_head *head)
+static void take_request(struct http *http, struct client *client, const struct http_head *head)
 {
-    asker->has_more_to_say = head->size < asker->input.size;
-    asker->wants_head_only = bytes_equal(head->method, BYTES("HEAD"));
-    if (!asker->wants_head_only && !bytes_equal(head->method, BYTES("GET"))) {
-        asker_refuse(http, asker, 405);
+    client->has_more_input = head->size < client->input.size;
+    client->wants_head_only = bytes_equal(head->method, BYTES("HEAD"));
+    if (!client->wants_head_only && !bytes_equal(head->method, BYTES("GET"))) {
+        client_refuse(http, client, 405);
         return;
     }
     struct http_answer answer = { .status = 200 };
     if (http->pages.answer(http->pages.context, head->path, &answer)) {
-        asker_answer(http, asker, answer.status, answer.type, buffer_bytes(&answer.text));
+        client_answer(http, client, answer.status, answer.type, buffer_bytes(&answer.text));
     } else {
-        /* Half of its patience: the answer has to reach it, too. */
-        time_ms patience_ms = head->patience_ms > 0 ? head->patience_ms / 2 : PATIENCE_MS;
-        asker->state = ASKER_WAITING;
-        asker->until_ms = clock_now_ms() + patience_ms;
+        /* Wait half of the client's timeout, so that the response still reaches it in time. */
+        time_ms timeout_ms = head->timeout_ms > 0 ? head->timeout_ms / 2 : PAGE_TIMEOUT_MS;
+        client->state = CLIENT_WAITING;
+        client->until_ms = clock_now_ms() + timeout_ms;
     }
     buffer_fini(&answer.text);
 }
 
-static void take_bytes(struct http *http, struct asker *asker, struct bytes bytes)
+static void take_bytes(struct http *http, struct client *client, struct bytes bytes)
 {
-    if (asker->state != ASKER_ASKING) {
-        asker->has_more_to_say = true;
+    if (client->state != CLIENT_READING) {
+        client->has_more_input = true;
         return;
     }
-    size_t room = HEAD_SIZE_MAX - asker->input.size;
-    buffer_append(&asker->input, bytes_of(bytes.data, MIN(bytes.size, room)));
+    size_t room = HEAD_SIZE_MAX - client->input.size;
+    buffer_append(&client->input, bytes_of(bytes.data, MIN(bytes.size, room)));
     struct http_head head;
-    switch (http_head_parse(buffer_bytes(&asker->input), &head)) {
-    case HTTP_COMPLETE: take_request(http, asker, &head); break;
-    case HTTP_MALFORMED: asker_refuse(http, asker, 400); break;
+    switch (http_head_parse(buffer_bytes(&client->input), &head)) {
+    case HTTP_COMPLETE: take_request(http, client, &head); break;
+    case HTTP_MALFORMED: client_refuse(http, client, 400); break;
     case HTTP_PARTIAL:
-        if (asker->input.size == HEAD_SIZE_MAX) asker_refuse(http, asker, 431);
+        if (client->input.size == HEAD_SIZE_MAX) client_refuse(http, client, 431);
         break;
     }
 }
 
-static bool makes_room_before(const struct asker *a, const struct asker *b)
+static bool is_evicted_before(const struct client *a, const struct client *b)
 {
     return a->state != b->state ? a->state < b->state : a->until_ms < b->until_ms;
 }
 
-static struct asker *find_place(struct http *http)
+static struct client *find_place(struct http *http)
 {
-    struct asker *first = &http->askers[0];
-    size_t allowed = atomic_load(&http->askers_allowed);
+    struct client *first = &http->clients[0];
+    size_t allowed = atomic_load(&http->clients_allowed);
     for (size_t i = 0; i < allowed; i++) {
-        if (http->askers[i].state == ASKER_NONE) return &http->askers[i];
-        if (makes_room_before(&http->askers[i], first)) first = &http->askers[i];
+        if (http->clients[i].state == CLIENT_NONE) return &http->clients[i];
+        if (is_evicted_before(&http->clients[i], first)) first = &http->clients[i];
     }
-    asker_close(http, first);
+    client_close(http, first);
     return first;
 }
 
-static void take_asker(struct http *http, loop_handle handle)
+static void accept_client(struct http *http, loop_handle handle)
 {
-    struct asker *asker = find_place(http);
-    *asker = (struct asker){ .state = ASKER_ASKING, .handle = handle };
-    asker->until_ms = clock_now_ms() + ASK_MS;
-    loop_set_tag(http->loop, handle, (uint64_t)(asker - http->askers) + 1);
+    struct client *client = find_place(http);
+    *client = (struct client){ .state = CLIENT_READING, .handle = handle };
+    client->until_ms = clock_now_ms() + REQUEST_TIMEOUT_MS;
+    loop_set_tag(http->loop, handle, (uint64_t)(client - http->clients) + 1);
     loop_allow_half_close(http->loop, handle);
 }
 
-/* Some clients shut down their sending side behind the request, and wait for the answer. */
-static void take_end(struct http *http, struct asker *asker)
+/* Some clients shut down their sending side after the request, and wait for the response. */
+static void take_end(struct http *http, struct client *client)
 {
-    asker->has_more_to_say = false;
-    if (asker->state == ASKER_ASKING || asker->state == ASKER_LEAVING) asker_close(http, asker);
+    client->has_more_input = false;
+    if (client->state == CLIENT_READING || client->state == CLIENT_CLOSING)
+        client_close(http, client);
 }
 
 /* ---- the thread --------------------------------------------------------------------------- */
 
-static void hand_out(struct http *http, void *what)
+static void answer_waiting(struct http *http, void *what)
 {
     if (what == NULL) return;
     struct http_answer answer = { .status = 200 };
     http->pages.delivered(http->pages.context, what, &answer);
-    for (size_t i = 0; i < ASKERS_MAX; i++)
-        if (http->askers[i].state == ASKER_WAITING)
-            asker_answer(http, &http->askers[i], answer.status, answer.type,
-                         buffer_bytes(&answer.text));
+    for (size_t i = 0; i < CLIENTS_MAX; i++)
+        if (http->clients[i].state == CLIENT_WAITING)
+            client_answer(http, &http->clients[i], answer.status, answer.type,
+                          buffer_bytes(&answer.text));
     buffer_fini(&answer.text);
 }
 
 static void take_event(struct http *http, const struct loop_event *event)
 {
     if (event->type == LOOP_ACCEPTED) {
-        take_asker(http, event->handle);
+        accept_client(http, event->handle);
         return;
     }
     if (event->type == LOOP_WOKEN) {
-        hand_out(http, atomic_exchange(&http->delivered, NULL));
+        answer_waiting(http, atomic_exchange(&http->delivered, NULL));
         return;
     }
-    if (event->tag == TAG_LISTENER) return; /* closed from outside: nobody can ask any more */
-    struct asker *asker = &http->askers[event->tag - 1];
-    /* It made room for another one in this round. */
-    if (asker->state == ASKER_NONE || asker->handle != event->handle) return;
+    if (event->tag == TAG_LISTENER) return; /* the listener was closed from outside */
+    struct client *client = &http->clients[event->tag - 1];
+    /* The client was evicted earlier in this batch of events. */
+    if (client->state == CLIENT_NONE || client->handle != event->handle) return;
     switch (event->type) {
-    case LOOP_RECEIVED: take_bytes(http, asker, event->bytes); break;
-    case LOOP_SENT: asker_send(http, asker); break;
-    case LOOP_ENDED: take_end(http, asker); break;
-    default: asker_close(http, asker); break;
+    case LOOP_RECEIVED: take_bytes(http, client, event->bytes); break;
+    case LOOP_SENT: client_send(http, client); break;
+    case LOOP_ENDED: take_end(http, client); break;
+    default: client_close(http, client); break;
     }
 }
 
-/* Ends what took too long; answers how long there is until the next time. */
+/* Handles expired deadlines. Returns the milliseconds until the next one, or -1. */
 static int end_overdue(struct http *http)
 {
     time_ms now_ms = clock_now_ms();
     time_ms next_ms = TIME_NEVER;
-    for (size_t i = 0; i < ASKERS_MAX; i++) {
-        struct asker *asker = &http->askers[i];
-        if (asker->state == ASKER_NONE) continue;
-        if (asker->until_ms <= now_ms && asker->state == ASKER_WAITING) {
+    for (size_t i = 0; i < CLIENTS_MAX; i++) {
+        struct client *client = &http->clients[i];
+        if (client->state == CLIENT_NONE) continue;
+        if (client->until_ms <= now_ms && client->state == CLIENT_WAITING) {
             struct http_answer answer = { .status = 503 };
             http->pages.overdue(http->pages.context, &answer);
-            asker_answer(http, asker, answer.status, answer.type, buffer_bytes(&answer.text));
+            client_answer(http, client, answer.status, answer.type, buffer_bytes(&answer.text));
             buffer_fini(&answer.text);
-        } else if (asker->until_ms <= now_ms) {
-            asker_close(http, asker);
+        } else if (client->until_ms <= now_ms) {
+            client_close(http, client);
         }
-        if (asker->state != ASKER_NONE) next_ms = MIN(next_ms, asker->until_ms);
+        if (client->state != CLIENT_NONE) next_ms = MIN(next_ms, client->until_ms);
     }
     return next_ms == TIME_NEVER ? -1 : (int)MAX(next_ms - now_ms, 1);
 }
@@ -250,20 +251,20 @@ static void serve(void *context)
 {
     struct http *http = context;
     while (!atomic_load(&http->is_ending)) {
-        struct loop_event events[EVENTS_A_ROUND];
+        struct loop_event events[EVENTS_MAX];
         size_t count = loop_wait(http->loop, end_overdue(http), events, COUNT_OF(events));
         for (size_t i = 0; i < count; i++) take_event(http, &events[i]);
     }
 }
 
-/* ---- from outside ------------------------------------------------------------------------- */
+/* ---- called from other threads ----------------------------------------------------------- */
 
 struct http *http_create(const struct http_pages *pages)
 {
     struct http *http = memory_alloc_zero(sizeof(*http));
     http->pages = *pages;
     http->loop = loop_create_small();
-    http->askers_allowed = ASKERS_MIN;
+    http->clients_allowed = CLIENTS_MIN;
     return http;
 }
 
@@ -273,9 +274,10 @@ void http_destroy(struct http *http)
     atomic_store(&http->is_ending, true);
     loop_wake(http->loop);
     if (http->thread != NULL) worker_destroy(http->thread);
-    for (size_t i = 0; i < ASKERS_MAX; i++)
-        if (http->askers[i].state != ASKER_NONE) asker_close(http, &http->askers[i]);
-    hand_out(http, atomic_exchange(&http->delivered, NULL)); /* to nobody: it is given back */
+    for (size_t i = 0; i < CLIENTS_MAX; i++)
+        if (http->clients[i].state != CLIENT_NONE) client_close(http, &http->clients[i]);
+    /* No client waits; this frees the page. */
+    answer_waiting(http, atomic_exchange(&http->delivered, NULL));
     loop_destroy(http->loop);
     memory_free(http);
 }
@@ -284,7 +286,7 @@ enum err http_listen(struct http *http, const struct socket_address *address)
 {
     ensure(http->thread == NULL);
     loop_handle handle;
-    return loop_listen(http->loop, address, ASKERS_MAX, TAG_LISTENER, &handle);
+    return loop_listen(http->loop, address, CLIENTS_MAX, TAG_LISTENER, &handle);
 }
 
 void http_start(struct http *http)
@@ -295,7 +297,8 @@ void http_start(struct http *http)
 
 void http_set_spare_files(struct http *http, size_t count)
 {
-    atomic_store(&http->askers_allowed, ASKERS_MIN + MIN(count, (size_t)(ASKERS_MAX - ASKERS_MIN)));
+    atomic_store(&http->clients_allowed,
+                 CLIENTS_MIN + MIN(count, (size_t)(CLIENTS_MAX - CLIENTS_MIN)));
 }
 
 void *http_deliver(struct http *http, void *what)

@@ -1,7 +1,7 @@
-/* Reading the head of an HTTP/1.x request (RFC 9112, sections 2 to 5).
+/* The parser for the head of an HTTP/1.x request (RFC 9112, sections 2 to 5).
  *
- * A request gets one answer and its connection is closed, so nothing has to be known of a body, nor
- * where the next request begins: whole families of mistakes in HTTP servers are about that. */
+ * The connection is closed after one response, so the parser needs to know neither the length of a
+ * body nor where the next request begins. That avoids a large class of bugs in HTTP servers. */
 #include "os/http_head.h"
 
 #include "base/number.h"
@@ -31,7 +31,7 @@ static struct bytes before(struct bytes bytes, char end)
     return at < 0 ? bytes : bytes_of(bytes.data, (size_t)at);
 }
 
-/* "/path?query", or "http://host/path?query", which every server must take (section 3.2.2). */
+/* "/path?query", or "http://host/path?query", which every server must accept (section 3.2.2). */
 static struct bytes path_of(struct bytes target)
 {
     static const struct bytes scheme = { .data = "http://", .size = 7 };
@@ -57,8 +57,8 @@ static bool read_first_line(struct bytes line, struct http_head *head)
     return true;
 }
 
-/* "10" or "0.5", in seconds; what is no such number says nothing. */
-static time_ms read_patience(struct bytes text)
+/* Parses seconds such as "10" or "0.5". Returns 0 for anything else. */
+static time_ms read_timeout(struct bytes text)
 {
     double seconds;
     if (!number_parse_double(text, &seconds) || !(seconds > 0 && seconds <= 3600)) return 0;
@@ -71,7 +71,7 @@ static bool read_field(struct bytes line, struct http_head *head)
     struct bytes name = before(line, ':');
     if (name.size == line.size || !is_visible(name)) return false;
     if (bytes_is_word(name, "x-prometheus-scrape-timeout-seconds"))
-        head->patience_ms = read_patience(bytes_trim(bytes_from(line, name.size + 1)));
+        head->timeout_ms = read_timeout(bytes_trim(bytes_from(line, name.size + 1)));
     return true;
 }
 
@@ -81,7 +81,7 @@ enum http_verdict http_head_parse(struct bytes input, struct http_head *head)
     struct bytes line;
     do {
         if (!take_line(input, &head->size, &line)) return HTTP_PARTIAL;
-    } while (line.size == 0); /* empty lines before a request are nothing (section 2.2) */
+    } while (line.size == 0); /* leading empty lines are ignored (section 2.2) */
     if (!read_first_line(line, head)) return HTTP_MALFORMED;
     for (;;) {
         if (!take_line(input, &head->size, &line)) return HTTP_PARTIAL;

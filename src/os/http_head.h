@@ -1,4 +1,4 @@
-/* The head of an HTTP request: as much of it as somebody needs who only hands out pages. */
+/* The head of an HTTP request: only the parts that a server of read-only pages needs. */
 #ifndef EIR_OS_HTTP_HEAD_H
 #define EIR_OS_HTTP_HEAD_H
 
@@ -13,9 +13,9 @@ enum http_verdict {
 struct http_head {
     struct bytes method;
     struct bytes path; /* without host and query */
-    size_t size;       /* up to and with the empty line */
-    /* After how long the asker gives up, as Prometheus says it; 0: not said. */
-    time_ms patience_ms;
+    size_t size;       /* including the final empty line */
+    /* The client's timeout, from Prometheus's scrape timeout header; 0: not given. */
+    time_ms timeout_ms;
 };
 
 /* The slices of `head` point into `input`. */

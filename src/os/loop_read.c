@@ -1,20 +1,21 @@
-/* Who is read by a call of ours, and when.
+/* The read queue: connections that the loop reads with its own system calls, and their order.
  *
- * With epoll that is everybody. With io_uring the kernel reads by itself, into buffers that all
- * share: that is quick, but whoever sends most empties them for the others. So each connection for
- * which none was left stands in line here, and so does each that was held; only when a call has
- * found it empty does the ring read it again. Few who send much are then served as by epoll, where
- * a call costs nothing beside the bytes that it brings; and many who send little never come here.
+ * With epoll, that is every connection. With io_uring, the kernel reads into a shared pool of
+ * buffers. That is fast, but the busiest senders exhaust the pool for the others. So a connection
+ * that found no buffer joins the queue, as does one whose reading was suspended. It returns to the
+ * ring only when a read has drained it. A few heavy senders are then served as with epoll, where
+ * the cost of a call is negligible beside the bytes it returns, and many light senders never enter
+ * the queue.
  *
- * The memory is used again in each round: it bounds how much one can bring. */
+ * The read arena is reused in every loop iteration, and limits the input of one iteration. */
 #include "base/memory.h"
 #include "os/loop_internal.h"
 #include "os/socket.h"
 #include <string.h>
 
-/* More than a pipeline of 64 SETs of 512 bytes, however many others wait: what is read in pieces is
- * also answered in pieces, and each answer costs as much as a dozen commands. Reads of 8 KB doubled
- * the cost of such pipelines. */
+/* Larger than a pipeline of 64 SETs of 512 bytes, however many other connections wait. Input that
+ * is read in pieces is also answered in pieces, and each send costs as much as a dozen commands.
+ * Reads of 8 KB doubled the cost of such pipelines. */
 #define READ_SIZE (64 * KIB)
 
 void read_init(struct loop *loop, bool is_small)
@@ -49,9 +50,9 @@ bool read_is_wanted(const struct loop *loop)
     return line_length(&loop->lines[false]) + line_length(&loop->lines[true]) > 0;
 }
 
-/* Moves what is left to the front, once that is no more than what has gone: so each ticket is
- * moved once on the average. */
-static void line_close_up(struct line *line)
+/* Moves the remaining tickets to the front once they are no more than the consumed ones, so that
+ * each ticket is moved once on average. */
+static void line_compact(struct line *line)
 {
     size_t left = line_length(line);
     if (left > line->next) return;
@@ -67,12 +68,12 @@ static enum err read_now(const struct place *place, char *into, size_t size, siz
                           : socket_read(place->fd, into, size, got);
 }
 
-/* What is to be done after so many bytes. */
+/* Decides how the connection is read next, after a read of `got` bytes. */
 static void read_on(struct loop *loop, loop_handle handle, size_t got)
 {
     struct place *place = &loop->places[handle];
-    /* A short read has emptied a socket, unless something urgent stood in the way, or the end
-     * follows; of a pipe it says nothing. */
+    /* A short read means that a socket is drained, unless it stopped at urgent data or an end of
+     * file follows. For a pipe it means nothing. */
     bool may_have_more = place->has_ended || place->has_urgent || place->is_pipe;
     if (got == 0) place->has_urgent = false;
     if (got == READ_SIZE || (got > 0 && may_have_more && !place->is_ringed))
@@ -81,13 +82,13 @@ static void read_on(struct loop *loop, loop_handle handle, size_t got)
         uring_receive(loop, handle);
 }
 
-/* Answers how many bytes were read; an event is there when it has a handle. */
+/* Returns the number of bytes read. `event` is filled in unless its handle is LOOP_HANDLE_NONE. */
 static size_t place_read(struct loop *loop, loop_handle handle, char *into,
                          struct loop_event *event)
 {
     struct place *place = &loop->places[handle];
     event->handle = LOOP_HANDLE_NONE;
-    if (place->read_in == loop->wait_number) { /* by the ring: once a round, and the end later */
+    if (place->read_in == loop->wait_number) { /* the ring has already read it in this iteration */
         read_later(loop, handle);
         return 0;
     }
@@ -115,20 +116,20 @@ static size_t read_line(struct loop *loop, bool is_preferred, struct loop_event 
     char *into = loop->arena + (is_preferred ? 0 : loop->arena_size[true]);
     const char *end = into + loop->arena_size[is_preferred];
     size_t count = 0;
-    /* Those who join the line meanwhile had their turn. */
+    /* Connections that rejoin the queue during this pass wait for the next one. */
     for (size_t waiting = line_length(line); waiting > 0 && count < capacity; waiting--) {
         if (end - into < (ptrdiff_t)READ_SIZE) break;
         uint64_t ticket = line->tickets.items[line->next++];
         struct place *place = place_of_ticket(loop, ticket);
         if (place == NULL) continue;
         place->is_in_line = false;
-        /* Who is held comes back when that is over. */
+        /* A suspended connection is queued again when it is resumed. */
         if (place->kind != PLACE_STREAM || place->is_held || place->is_receiving) continue;
         if (place->is_half_closed) continue;
         into += place_read(loop, (uint32_t)ticket, into, &events[count]);
         count += events[count].handle != LOOP_HANDLE_NONE;
     }
-    line_close_up(line);
+    line_compact(line);
     return count;
 }
 

@@ -1,13 +1,13 @@
-/* Limits of control groups, both versions.
+/* The memory limit of the process's control group, for cgroup v1 and v2.
  *
- * /proc/self/cgroup names the group of this process, a line for each hierarchy:
+ * /proc/self/cgroup names the group, with one line per hierarchy:
  *
  *   0::/system.slice/eir.service     version 2: memory.max and memory.high
  *   4:memory:/docker/3f2a            version 1: memory.limit_in_bytes
  *
- * Each group above it limits it too. Inside of a container the path may be that of the host, while
- * the container's own group is mounted as the root: then only the last step up finds a file, which
- * is the right one. So what is not there limits nothing. */
+ * The limits of all parent groups apply too. Inside a container the path may be the host's, while
+ * the container's own group is mounted as the root. Then only the root has a limit file, and it is
+ * the right one. So a missing file means no limit. */
 #include "os/memory_limit.h"
 
 #include "base/number.h"
@@ -19,7 +19,7 @@
 #define PATH_SIZE 4096
 #define TEXT_SIZE (4 * PATH_SIZE) /* a dozen hierarchies, of which few have long names */
 
-/* Terminated; empty when there is no such file. */
+/* The result is zero-terminated, and empty if the file does not exist. */
 static void read_text(const char *path, char *text, size_t capacity)
 {
     size_t size = 0;
@@ -33,8 +33,8 @@ static void read_text(const char *path, char *text, size_t capacity)
     text[size] = '\0';
 }
 
-/* "max", nothing and zero are no limit. Version 1 says "none" by a number near 2^63, which is more
- * than any machine has. */
+/* "max", an empty file and 0 mean no limit. Version 1 writes a number near 2^63 instead, which
+ * exceeds any machine's memory. */
 static size_t limit_in(const char *path, size_t limit)
 {
     char text[64];
@@ -44,7 +44,7 @@ static size_t limit_in(const char *path, size_t limit)
     return is_limit ? MIN(limit, (size_t)value) : limit;
 }
 
-/* Of the group and all above it. */
+/* The lowest limit of the group and all its parents. */
 static size_t limit_along(const char *mount, const char *group, const char *file, size_t limit)
 {
     char path[PATH_SIZE];
@@ -61,7 +61,7 @@ static size_t limit_along(const char *mount, const char *group, const char *file
     return limit;
 }
 
-/* "memory" among the names between the colons: "cpu,memory". */
+/* Whether "memory" is in a list of controllers such as "cpu,memory". */
 static bool has_memory(const char *names)
 {
     char list[256];
@@ -83,12 +83,12 @@ size_t memory_limit(const char *root, size_t installed)
         (void)strsep(&line, ":"); /* the number of the hierarchy */
         const char *names = strsep(&line, ":");
         if (line == NULL) continue;
-        bool is_second = names[0] == '\0';
-        if (!is_second && !has_memory(names)) continue;
-        snprintf(mount, sizeof(mount), "%s/sys/fs/cgroup%s", root, is_second ? "" : "/memory");
-        limit = limit_along(mount, line, is_second ? "memory.max" : "memory.limit_in_bytes", limit);
-        /* Above this one nobody is killed, but the process is slowed down to a halt. */
-        if (is_second) limit = limit_along(mount, line, "memory.high", limit);
+        bool is_v2 = names[0] == '\0';
+        if (!is_v2 && !has_memory(names)) continue;
+        snprintf(mount, sizeof(mount), "%s/sys/fs/cgroup%s", root, is_v2 ? "" : "/memory");
+        limit = limit_along(mount, line, is_v2 ? "memory.max" : "memory.limit_in_bytes", limit);
+        /* Above memory.high the process is not killed, but throttled almost to a halt. */
+        if (is_v2) limit = limit_along(mount, line, "memory.high", limit);
     }
     return limit;
 }

@@ -1,11 +1,11 @@
-/* How much memory this process may have: that of the machine, or what its container allows. */
+/* The memory available to this process: that of the host, or the limit of its container. */
 #ifndef EIR_OS_MEMORY_LIMIT_H
 #define EIR_OS_MEMORY_LIMIT_H
 
 #include "base/units.h"
 
-/* The tightest limit of the control groups that this process is in, or `installed` when none is
- * tighter. `root` stands before /proc and /sys: "" but in tests. */
+/* Returns the lowest memory limit of this process's control groups, or `installed` if that is
+ * lower. `root` is a prefix for /proc and /sys; it is "" except in tests. */
 size_t memory_limit(const char *root, size_t installed);
 
 #endif

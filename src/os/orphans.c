@@ -1,11 +1,11 @@
-/* Snapshots that nobody will finish: a process that is killed while it saves (for lack of memory,
- * say, again and again) leaves a file as large as its data each time.
+/* Removal of orphaned temporary snapshots. A process that is killed during a save (repeatedly, for
+ * example by the OOM killer) leaves a file as large as its dataset each time.
  *
- * The name tells whose it was. A process that we cannot see may live in another container, with
- * this folder on a shared volume: whoever writes such a file keeps it locked.
+ * The file name contains the writer's process id. A process that is not visible here may still run
+ * in another container that shares the directory, so a writer also keeps its file locked.
  *
- * The lock is exclusive and on no other file, because SMB enforces locks: a shared one stops the
- * holder's own writes, and an exclusive one everybody else's reads. */
+ * The lock is exclusive, and taken on no other file, because SMB enforces locks: a shared lock
+ * blocks the holder's own writes, and an exclusive one blocks all other readers. */
 #include "os/orphans.h"
 
 #include "base/log.h"
@@ -22,7 +22,7 @@
 #define PREFIX "temp-"
 #define SUFFIX ".rdb"
 
-/* 0: it is no such name. */
+/* Returns the process id in a name of the form temp-<pid>.rdb, or 0. */
 static pid_t writer_of(const char *name)
 {
     struct bytes text = bytes_text(name);
@@ -34,7 +34,8 @@ static pid_t writer_of(const char *name)
     return pid > 0 && pid <= INT32_MAX ? (pid_t)pid : 0;
 }
 
-/* Our own number is that of an earlier process: in a container it is 1 each time. */
+/* A file with this process's own id is from an earlier process: in a container the id is always
+ * 1. */
 static bool is_gone(pid_t pid)
 {
     return pid == getpid() || (kill(pid, 0) < 0 && errno == ESRCH);
@@ -45,15 +46,15 @@ void orphans_protect(int fd, const char *name)
     if (writer_of(name) != 0) (void)flock(fd, LOCK_EX | LOCK_NB);
 }
 
-/* Older releases hold a shared lock, which only an exclusive one detects; and NFS grants that only
- * on a descriptor that is open for writing. */
+/* Older releases hold a shared lock, which only an exclusive lock detects. NFS grants an exclusive
+ * lock only on a descriptor that is open for writing. */
 static bool is_being_written(int directory, const char *name)
 {
     int flags = O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
     int fd = openat(directory, name, O_RDWR | flags);
     int kind = fd >= 0 ? LOCK_EX : LOCK_SH;
     if (fd < 0) fd = openat(directory, name, O_RDONLY | flags);
-    if (fd < 0) return false; /* what may not be read may still be removed */
+    if (fd < 0) return false; /* an unreadable file may still be removable */
     bool is_locked = flock(fd, kind | LOCK_NB) < 0 && (errno == EWOULDBLOCK || errno == EACCES);
     close(fd);
     return is_locked;

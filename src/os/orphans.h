@@ -1,13 +1,14 @@
-/* Snapshots that nobody will finish. */
+/* Removal of temporary snapshot files that killed processes left behind. */
 #ifndef EIR_OS_ORPHANS_H
 #define EIR_OS_ORPHANS_H
 
 #include "base/units.h"
 
-/* Removes temp-<process id>.rdb from the working directory where that process is gone: what killed
- * saves left, ours and Valkey's. Answers how many. Call it before the first save. */
+/* Removes each temp-<pid>.rdb in the working directory whose process is gone, whether Eir or Valkey
+ * wrote it. Returns how many it removed. Call it before the first save. */
 size_t orphans_remove(void);
-/* For every new file: if it has such a name, others leave it alone for as long as it is open. */
+/* Call it for every new file. A temporary snapshot is locked, so that other servers do not remove
+ * it while it is open. */
 void orphans_protect(int fd, const char *name);
 
 #endif

@@ -1,7 +1,7 @@
-/* chown(2) behind a seccomp filter.
+/* chown(2) under a seccomp filter.
  *
- * systemd's `SystemCallFilter=~@privileged` kills the caller with SIGSYS, container runtimes allow
- * the call, and no filter can be asked what it would do. So a child process tries it. */
+ * systemd's `SystemCallFilter=~@privileged` kills the caller with SIGSYS, while container runtimes
+ * allow the call. A filter cannot be queried, so the call is made in a child process. */
 #include "os/owner.h"
 
 #include "os/process.h"

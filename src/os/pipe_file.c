@@ -1,4 +1,4 @@
-/* A pipe is copied into a memory file, which can then be read by offset like any other. */
+/* Reading pipes as files. A pipe is copied into a memory file, which can then be read by offset. */
 #include "os/pipe_file.h"
 
 #include "base/bytes.h"
@@ -14,10 +14,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define COPY_SIZE_MAX (256 * MIB) /* that of the largest text that is read whole, an ACL file */
+#define COPY_SIZE_MAX (256 * MIB) /* the limit of the largest text file, the ACL file */
 
-/* Known by its inode, since a pipe has many names; and by its name, which may come to lead
- * elsewhere: a daemon's standard input becomes /dev/null. */
+/* A pipe that was read. It is identified by its inode, since a pipe has many names, and also by its
+ * name, which may refer to something else later: a daemon's standard input becomes /dev/null. */
 struct read_pipe {
     struct read_pipe *next;
     char *name; /* owned */
@@ -26,7 +26,7 @@ struct read_pipe {
     char copy_name[32]; /* empty: no copy was kept */
 };
 
-/* What was read is a fact about the whole process, whichever `struct disk` did it. */
+/* Global, because a pipe is consumed for the whole process, whichever `struct disk` read it. */
 static struct read_pipe *read_pipes;
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
@@ -46,19 +46,19 @@ static int descriptor_of(const char *name)
 }
 
 /* Standard input may also be a terminal, or a socket if the parent is Node.js or sshd. */
-static bool look_at(const char *name, struct stat *about)
+static bool stat_pipe(const char *name, struct stat *about)
 {
     int fd = descriptor_of(name);
     if ((fd >= 0 ? fstat(fd, about) : stat(name, about)) < 0) return false;
     return S_ISFIFO(about->st_mode) || (fd >= 0 && (S_ISSOCK(about->st_mode) || isatty(fd)));
 }
 
-/* Under the mutex. */
+/* The caller holds the mutex. */
 static struct read_pipe *find(const char *name)
 {
     if (read_pipes == NULL) return NULL;
     struct stat about;
-    bool is_pipe = look_at(name, &about);
+    bool is_pipe = stat_pipe(name, &about);
     for (struct read_pipe *known = read_pipes; known != NULL; known = known->next) {
         if (is_pipe && known->device == about.st_dev && known->inode == about.st_ino) return known;
         if (descriptor_of(name) >= 0 && strcmp(known->name, name) == 0) return known;
@@ -66,13 +66,13 @@ static struct read_pipe *find(const char *name)
     return NULL;
 }
 
-/* NULL: it is known already, or no pipe. */
+/* Records the pipe as read. Returns NULL if it was read before, or is not a pipe. */
 static struct read_pipe *claim(const char *name)
 {
     struct read_pipe *claimed = NULL;
     struct stat about;
     pthread_mutex_lock(&mutex);
-    if (find(name) == NULL && look_at(name, &about)) {
+    if (find(name) == NULL && stat_pipe(name, &about)) {
         claimed = memory_alloc(sizeof(*claimed));
         *claimed = (struct read_pipe){ .next = read_pipes,
                                        .name = memory_copy_text(name),
@@ -87,7 +87,7 @@ static struct read_pipe *claim(const char *name)
 bool pipe_file_is_pipe(const char *name)
 {
     struct stat about;
-    return look_at(name, &about);
+    return stat_pipe(name, &about);
 }
 
 bool pipe_file_is_input(const char *name)
@@ -121,8 +121,8 @@ static enum err copy_all(int from, int to)
     return ERR_TOO_LARGE;
 }
 
-/* An inherited descriptor is used as it is: after a change of the user, as in a container's entry
- * point, its name may not be opened. */
+/* An inherited descriptor is read directly. After a change of user, as in a container's entry
+ * point, opening it by name may be denied. */
 static enum err copy(const char *name, int *fd)
 {
     int inherited = descriptor_of(name);
@@ -149,7 +149,7 @@ const char *pipe_file_lasting_name(const char *name)
     if (is_copied)
         (void)snprintf(claimed->copy_name, sizeof(claimed->copy_name), "/proc/self/fd/%d", fd);
     const struct read_pipe *known = find(name);
-    /* What was read by somebody else is empty, and must not be waited for. */
+    /* A pipe that was consumed without a copy is empty, and opening it could block. */
     if (known != NULL) name = known->copy_name[0] != '\0' ? known->copy_name : "/dev/null";
     pthread_mutex_unlock(&mutex);
     return name;

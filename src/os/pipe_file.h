@@ -1,7 +1,7 @@
 /* Files that are pipes: /dev/stdin, <(command), a FIFO.
  *
- * A pipe gives its content once. A second reader would find it empty or wait for ever, and an empty
- * ACL file means a server without passwords. So the process remembers the pipes it has read. */
+ * A pipe can be read only once. A second reader would find it empty or block for ever, and an empty
+ * ACL file means a server without passwords. So the process remembers which pipes it has read. */
 #ifndef EIR_OS_PIPE_FILE_H
 #define EIR_OS_PIPE_FILE_H
 
@@ -11,16 +11,17 @@
 /* Any thread may call these. */
 
 bool pipe_file_is_pipe(const char *name);
-/* Is it a name of standard input, whatever that is? */
+/* Whether the name refers to standard input, pipe or not. */
 bool pipe_file_is_input(const char *name);
 bool pipe_file_was_read(const char *name);
-/* Reads the pipe to its end, and gives a descriptor of a copy in memory, which the caller closes.
- * ERR_CLOSED: it was read before. */
+/* Reads the pipe to its end and returns a descriptor of an in-memory copy, which the caller closes.
+ * ERR_CLOSED: the pipe was read before. */
 NODISCARD enum err pipe_file_read(const char *name, int *fd);
-/* For a library that opens files itself, and more than once: a name that gives the same content
- * every time. It is `name` itself unless that is a pipe; else it lasts as long as the process. */
+/* Returns a name that yields the same content every time it is opened, for libraries that open a
+ * file more than once. That is `name` itself, unless it is a pipe; the name of a pipe's copy is
+ * valid until the process exits. */
 const char *pipe_file_lasting_name(const char *name);
-/* Standard input was used up in another way. */
+/* Records that other code has consumed standard input. */
 void pipe_file_note_input_read(void);
 
 #endif

@@ -1,7 +1,7 @@
-/* Names of functions: of the program from its table of symbols, of libraries from the linker.
+/* Function names by address: from the symbol table for the program, from dladdr for libraries.
  *
- * The linker knows exported names alone, and a program exports none: its own file is read, which
- * names static functions too, and costs the program nothing while it runs. */
+ * The dynamic linker knows only exported names, and the program exports none. So its own file is
+ * read, which also names static functions and costs nothing until a crash. */
 #include "os/symbols.h"
 
 #include <dlfcn.h>
@@ -33,7 +33,7 @@ void symbols_open(struct symbols *symbols)
     close(fd);
 }
 
-/* A part of the file, or NULL: the file may have been replaced or damaged since we started. */
+/* Returns a range of the file, or NULL: it may have been replaced or damaged since startup. */
 static const void *part_of(const struct symbols *symbols, size_t offset, size_t size)
 {
     if (offset > symbols->size || size > symbols->size - offset) return NULL;
@@ -47,7 +47,7 @@ static const ElfW(Shdr) * section_at(const struct symbols *symbols, size_t index
     return part_of(symbols, header->e_shoff + index * sizeof(ElfW(Shdr)), sizeof(ElfW(Shdr)));
 }
 
-/* The function of this section in which the address lies. */
+/* Finds the function that contains the address, in one symbol table. */
 static void find_in(const struct symbols *symbols, const ElfW(Shdr) * section, size_t at,
                     struct symbol *found)
 {
@@ -80,7 +80,7 @@ struct symbol symbols_find(const struct symbols *symbols, uintptr_t address)
     if ((uintptr_t)info.dli_fbase != symbols->base || symbols->image == NULL) return found;
 
     const ElfW(Ehdr) *header = (const void *)symbols->image;
-    /* A program with a fixed place has addresses in its table, others have offsets. */
+    /* The table of a position-dependent program has addresses; that of a PIE has offsets. */
     size_t at = header->e_type == ET_EXEC ? address : address - symbols->base;
     for (size_t i = 0; i < header->e_shnum; i++) {
         const ElfW(Shdr) *section = section_at(symbols, i);

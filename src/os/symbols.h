@@ -1,10 +1,10 @@
-/* Names of functions by their addresses, for reports of a crash. */
+/* Function names by address, for crash reports. */
 #ifndef EIR_OS_SYMBOLS_H
 #define EIR_OS_SYMBOLS_H
 
 #include "base/units.h"
 
-/* The program's own table of symbols, as its file has it; without one when it was stripped. */
+/* The program's own file, mapped for its symbol table. A stripped program has none. */
 struct symbols {
     const char *image; /* of the file; NULL: it could not be read */
     size_t size;
@@ -13,12 +13,12 @@ struct symbols {
 
 struct symbol {
     const char *module; /* path of the program or library; NULL: the address is in none */
-    const char *name;   /* NULL: not known, and offset is that in the module */
+    const char *name;   /* NULL: unknown, and `offset` is within the module */
     size_t offset;
 };
 
-/* Both may be called by a signal handler: nothing is allocated, and no lock is taken that a crash
- * outside of the dynamic linker could have left locked. */
+/* Both may be called in a signal handler. They allocate nothing, and take no lock that a crash
+ * outside the dynamic linker could have left locked. */
 void symbols_open(struct symbols *symbols);
 struct symbol symbols_find(const struct symbols *symbols, uintptr_t address);
 

@@ -1,7 +1,7 @@
-/* Links of TLS: OpenSSL between two runs of bytes.
+/* TLS links: OpenSSL sessions that read from and write to memory instead of a socket.
  *
- * OpenSSL's own memory BIOs would copy every byte once more and keep their buffers while a link is
- * idle. The one here reads from the caller's slice and appends to the link's buffer. */
+ * OpenSSL's memory BIOs would copy every byte once more, and keep their buffers while a link is
+ * idle. The BIO here reads from the caller's slice and appends to the link's buffer. */
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "os/tls_internal.h"
@@ -9,16 +9,17 @@
 #include <pthread.h>
 #include <stdio.h>
 
-/* A peer can have us answer (alerts, new keys) without ever reading. No handshake is this long. */
-#define UNASKED_WIRE_MAX (1 * MIB)
+/* Limits the output that a peer can provoke (alerts, key updates) without reading it. No handshake
+ * is this long. */
+#define UNSOLICITED_WIRE_MAX (1 * MIB)
 
 struct tls_link {
     SSL *ssl;           /* owned */
-    struct bytes input; /* during tls_receive: what is left of it */
+    struct bytes input; /* during tls_receive: the unread input */
     struct buffer wire;
     bool is_ready;
-    enum err end;        /* ERR_NONE: it goes on */
-    unsigned long fault; /* OpenSSL's code */
+    enum err end;        /* ERR_NONE while the link is open */
+    unsigned long fault; /* OpenSSL's error code */
 };
 
 static pthread_once_t method_once = PTHREAD_ONCE_INIT;
@@ -82,7 +83,8 @@ struct tls_link *tls_accept(const struct tls_setup *setup, enum tls_demand deman
     };
     struct tls_link *link = link_create(setup->accepting);
     openssl.SSL_set_verify(link->ssl, modes[demand], NULL);
-    /* Resuming shows no certificate: a session of the client port must not open the bus. */
+    /* Resumption presents no certificate, so a session of the client port must not be valid on the
+     * bus. */
     const unsigned char realm = (unsigned char)demand;
     openssl.SSL_set_session_id_context(link->ssl, &realm, sizeof(realm));
     openssl.SSL_set_accept_state(link->ssl);
@@ -100,22 +102,23 @@ struct tls_link *tls_connect(const struct tls_setup *setup, const char *name)
 void tls_destroy(struct tls_link *link)
 {
     if (link == NULL) return;
-    /* Most clients just close; OpenSSL would forget their sessions for that. */
+    /* Most clients close without close_notify, which would make OpenSSL discard their sessions. */
     if (link->end != ERR_MALFORMED) openssl.SSL_set_shutdown(link->ssl, SSL_SENT_SHUTDOWN);
     openssl.SSL_free(link->ssl);
     buffer_fini(&link->wire);
     memory_free(link);
 }
 
-/* Asks the link rather than SSL_get_error, which is right only if the thread's queue of errors was
- * emptied before every call: that costs as much as a short record. */
+/* Inspects the link instead of calling SSL_get_error, which is correct only if the thread's error
+ * queue was cleared before every call. Clearing costs as much as a short record. */
 static void note_failure(struct tls_link *link)
 {
     unsigned long fault = openssl.ERR_peek_last_error();
     openssl.ERR_clear_error();
     if (SSL_want_read(link->ssl) && link->input.size == 0) return;
-    bool is_goodbye = fault == 0 && (openssl.SSL_get_shutdown(link->ssl) & SSL_RECEIVED_SHUTDOWN);
-    link->end = is_goodbye ? ERR_CLOSED : ERR_MALFORMED;
+    bool is_close_notify =
+        fault == 0 && (openssl.SSL_get_shutdown(link->ssl) & SSL_RECEIVED_SHUTDOWN);
+    link->end = is_close_notify ? ERR_CLOSED : ERR_MALFORMED;
     link->fault = fault;
 }
 
@@ -128,8 +131,8 @@ enum err tls_receive(struct tls_link *link, struct bytes input, struct buffer *p
         link->is_ready = openssl.SSL_do_handshake(link->ssl) == 1;
         if (!link->is_ready) note_failure(link);
     }
-    /* OpenSSL does not read ahead, and has room for a whole record: so when the input is used up
-     * nothing is left inside, and the call that would only say so is saved. */
+    /* OpenSSL does not read ahead, and the output has room for a whole record. So nothing is
+     * buffered once the input is consumed, and no extra call is needed to find that out. */
     while (!link->end && link->input.size > 0) {
         size_t got = 0;
         if (openssl.SSL_read_ex(link->ssl, buffer_reserve(plain, TLS_RECORD_MAX), TLS_RECORD_MAX,
@@ -139,7 +142,7 @@ enum err tls_receive(struct tls_link *link, struct bytes input, struct buffer *p
             note_failure(link);
     }
     link->input = BYTES_EMPTY;
-    if (link->wire.size > MAX(wire_before, UNASKED_WIRE_MAX)) link->end = ERR_MALFORMED;
+    if (link->wire.size > MAX(wire_before, UNSOLICITED_WIRE_MAX)) link->end = ERR_MALFORMED;
     return link->end;
 }
 
@@ -155,10 +158,10 @@ void tls_send(struct tls_link *link, struct bytes plain)
     if (plain.size == 0 || link->end == ERR_MALFORMED) return;
     if (openssl.SSL_write_ex(link->ssl, plain.data, plain.size, &written)) return;
     note_failure(link);
-    link->end = ERR_MALFORMED; /* whatever it wants: nothing may follow bytes that were lost */
+    link->end = ERR_MALFORMED; /* even if retryable: nothing may follow lost bytes */
 }
 
-void tls_say_goodbye(struct tls_link *link)
+void tls_shutdown(struct tls_link *link)
 {
     if (link->is_ready && link->end != ERR_MALFORMED && openssl.SSL_shutdown(link->ssl) < 0)
         openssl.ERR_clear_error();
@@ -178,7 +181,8 @@ void tls_fault(const struct tls_link *link, bool is_short, char *text, size_t ca
         return;
     }
     openssl.ERR_error_string_n(link->fault, text, capacity);
-    /* "certificate verify failed" does not tell an expired one from a foreign one. */
+    /* "certificate verify failed" does not distinguish an expired certificate from an untrusted
+     * one. */
     long verdict = openssl.SSL_get_verify_result(link->ssl);
     size_t size = strlen(text);
     if (verdict != X509_V_OK)
@@ -186,7 +190,8 @@ void tls_fault(const struct tls_link *link, bool is_short, char *text, size_t ca
                        openssl.X509_verify_cert_error_string(verdict));
 }
 
-/* A name with a zero in it would read as two, one of them somebody else's. */
+/* A name that contains a zero byte is skipped: it would read as two names, and could impersonate
+ * another user. */
 static void append_name(const ASN1_STRING *name, struct buffer *into)
 {
     unsigned char *text = NULL;
@@ -245,7 +250,7 @@ const char *tls_try_handshake(const struct tls_setup *setup, enum tls_demand dem
         pass_wire(server, client);
         pass_wire(client, server);
     } while (server->wire.size > 0 && !server->end && !client->end);
-    /* The first to fail knows the cause; the other has only its alert. */
+    /* The side that fails first knows the cause; the other side only gets an alert. */
     unsigned long fault = client->end ? client->fault : server->fault;
     bool is_made = client->is_ready && server->is_ready && !client->end && !server->end;
     tls_destroy(client);

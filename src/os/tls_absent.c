@@ -1,4 +1,4 @@
-/* A build without OpenSSL: no setup can be made, so there is never a link. */
+/* The TLS interface in a build without OpenSSL. Creating a setup fails, so no link ever exists. */
 #include "base/ensure.h"
 #include "os/tls.h"
 
@@ -58,7 +58,7 @@ void tls_send(struct tls_link *link, struct bytes plain)
     ensure_unreachable();
 }
 
-void tls_say_goodbye(struct tls_link *link)
+void tls_shutdown(struct tls_link *link)
 {
     ensure_unreachable();
 }

@@ -1,12 +1,12 @@
-/* What tls_setup.c makes and tls.c uses. */
+/* TLS internals that tls_setup.c and tls.c share. */
 #ifndef EIR_OS_TLS_INTERNAL_H
 #define EIR_OS_TLS_INTERNAL_H
 
 #include "os/tls.h"
 #include "os/tls_library.h"
 
-/* What OpenSSL's own macros call. Should a later version's call something else, the linker takes
- * the library in after all: that costs memory and breaks nothing. */
+/* Functions that OpenSSL's own macros call. If a later version's macros call another one, the
+ * linker links the library directly, which costs memory but breaks nothing. */
 #define BIO_clear_flags  openssl.BIO_clear_flags
 #define BIO_set_flags    openssl.BIO_set_flags
 #define CRYPTO_free      openssl.CRYPTO_free
@@ -18,14 +18,14 @@
 #define SSL_want         openssl.SSL_want
 
 struct tls_setup {
-    SSL_CTX *accepting;  /* owned; NULL without a server's certificate */
+    SSL_CTX *accepting;  /* owned; NULL without a server certificate */
     SSL_CTX *connecting; /* owned */
     struct certificate certificates[CERTIFICATE_USE_COUNT];
     const char *misfits[TLS_FIT_COUNT];
 };
 
-/* A handshake in memory between the setup's two contexts, whoever signed their certificates.
- * Why it fails (static text), or NULL. */
+/* Runs a handshake in memory between the setup's two contexts, without verifying the issuers.
+ * Returns why it failed (static text), or NULL. */
 const char *tls_try_handshake(const struct tls_setup *setup, enum tls_demand demand);
 
 #endif

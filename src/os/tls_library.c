@@ -1,4 +1,4 @@
-/* Finds OpenSSL where the system's loader would have, under the name that its headers give. */
+/* Loads OpenSSL with dlopen, by the library name that its headers specify. */
 #include "os/tls_library.h"
 
 #include <dlfcn.h>
@@ -22,8 +22,8 @@ static bool load(struct buffer *why)
         void *field;
     } rows[] = { TLS_FUNCTIONS(TLS_ROW) };
 
-    /* Never closed: OpenSSL leaves handlers for the end of threads. dlsym searches libcrypto too,
-     * since libssl needs it. */
+    /* The library is never closed, because OpenSSL registers thread-exit handlers. dlsym also
+     * searches libcrypto, which libssl depends on. */
     void *library = dlopen(LIBRARY, RTLD_NOW);
     if (library == NULL) return refuse(why);
     for (size_t i = 0; i < COUNT_OF(rows); i++) {
@@ -34,7 +34,7 @@ static bool load(struct buffer *why)
     return true;
 }
 
-/* A failure is not remembered: the library may be installed, and CONFIG SET tried again. */
+/* A failure is not cached: the operator may install the library and retry CONFIG SET. */
 bool tls_library_load(struct buffer *why)
 {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;

@@ -1,8 +1,8 @@
-/* OpenSSL's functions, loaded when TLS is first asked for.
+/* The table of OpenSSL functions, loaded when TLS is first needed.
  *
- * Linked in the usual way, its relocations alone cost every process 1.7 MB of resident memory, a
- * quarter of an idle server, whether it encrypts or not. The types are those of OpenSSL's headers,
- * so the compiler checks each call. */
+ * If OpenSSL were linked normally, its relocations alone would cost every process 1.7 MB of
+ * resident memory, a quarter of an idle server, even without TLS. The types come from OpenSSL's
+ * headers, so the compiler checks each call. */
 #ifndef EIR_OS_TLS_LIBRARY_H
 #define EIR_OS_TLS_LIBRARY_H
 
@@ -48,10 +48,10 @@ struct tls_library {
 #undef TLS_FIELD
 };
 
-/* Valid once tls_library_load has succeeded: whoever has a setup or a link may use it. */
+/* Valid once tls_library_load has succeeded, which is always so if a setup or a link exists. */
 extern struct tls_library openssl;
 
-/* From any thread, any number of times. False: `why` says what is missing. */
+/* Thread-safe and idempotent. On failure, returns false and appends the reason to `why`. */
 bool tls_library_load(struct buffer *why);
 
 #endif

@@ -1,7 +1,7 @@
-/* Setups of TLS: from options and files to OpenSSL's contexts.
+/* TLS setups: builds OpenSSL contexts from options and certificate files.
  *
- * Everything is read when a setup is made, a folder of authorities too, which OpenSSL would look
- * into during handshakes: what is in force stays whole while somebody replaces the files. */
+ * All files are read when the setup is created, including a CA directory, which OpenSSL would
+ * otherwise read during handshakes. So a setup stays consistent while its files are replaced. */
 #include "base/digest.h"
 #include "base/ensure.h"
 #include "base/memory.h"
@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <time.h>
 
-/* Bundles of all public authorities have a quarter of a megabyte. */
+/* A bundle of all public CAs is a quarter of a megabyte. */
 #define DIGESTED_MAX (4 * MIB)
 
 static bool is_given(const char *text)
@@ -49,8 +49,9 @@ static struct certificate describe(const X509 *x509)
     return certificate;
 }
 
-/* Bundles keep authorities that have long ended; those say nothing about when trouble comes. */
-static struct certificate first_to_end(X509_STORE *store)
+/* Finds the CA that expires next. Bundles contain long-expired CAs, which are skipped if
+ * possible. */
+static struct certificate first_to_expire(X509_STORE *store)
 {
     struct certificate first = { 0 };
     bool is_alive = false;
@@ -67,7 +68,7 @@ static struct certificate first_to_end(X509_STORE *store)
     return first;
 }
 
-/* As a peer with the same authorities would; a `purpose` of 0 is any. */
+/* Verifies the context's certificate as a peer with the same CAs would. `purpose` 0 means any. */
 static int verify(SSL_CTX *context, int purpose)
 {
     STACK_OF(X509) *chain = NULL;
@@ -90,8 +91,8 @@ static const char *misfit_of(SSL_CTX *context)
     return verdict == X509_V_OK ? NULL : openssl.X509_verify_cert_error_string(verdict);
 }
 
-/* Intermediate authorities restrict the use too. The certificate is also asked by itself, since its
- * chain may end at an authority that only the peers know. */
+/* Intermediate CAs restrict the purpose too. The certificate is also checked on its own, because
+ * its chain may end at a CA that only the peers know. */
 static const char *misuse_of(SSL_CTX *context, int purpose)
 {
     bool fits =
@@ -100,7 +101,7 @@ static const char *misuse_of(SSL_CTX *context, int purpose)
     return fits ? NULL : openssl.X509_verify_cert_error_string(X509_V_ERR_INVALID_PURPOSE);
 }
 
-/* Without this OpenSSL asks at the terminal, and a server waits there for ever. */
+/* Without this callback OpenSSL prompts at the terminal, which would block a server for ever. */
 static int give_pass_phrase(char *into, int capacity, int is_writing, void *phrase)
 {
     int size = snprintf(into, (size_t)capacity, "%s", (const char *)phrase);
@@ -124,7 +125,7 @@ static bool take_identity(SSL_CTX *context, const struct tls_identity *identity,
     openssl.SSL_CTX_set_default_passwd_cb_userdata(context, NULL);
     if (!has_key) return refuse(why, "Failed to load private key", key);
 
-    /* Where the file has no chain, OpenSSL would build and verify one in every handshake. */
+    /* If the file has no chain, OpenSSL would build and verify one in every handshake. */
     STACK_OF(X509) *chain = NULL;
     SSL_CTX_get0_chain_certs(context, &chain);
     if (sk_X509_num(chain) <= 0)
@@ -136,7 +137,7 @@ static bool take_identity(SSL_CTX *context, const struct tls_identity *identity,
 
 /* ---- trust ---- */
 
-/* The files that OpenSSL would trust in such a folder: those that `openssl rehash` named. */
+/* Visits the files that OpenSSL would trust in a CA directory: those named by `openssl rehash`. */
 static void each_authority(const char *directory, void (*visit)(void *context, const char *path),
                            void *context)
 {
@@ -210,9 +211,9 @@ static bool take_protocols(SSL_CTX *context, const char *text, struct buffer *wh
 
 static bool take_common(SSL_CTX *context, const struct tls_options *options, struct buffer *why)
 {
-    /* A second handshake would run in the loop. */
+    /* A renegotiation would run a handshake in the event loop. */
     openssl.SSL_CTX_set_options(context, SSL_OP_NO_COMPRESSION | SSL_OP_NO_RENEGOTIATION);
-    /* An idle link keeps no buffers, 33 KB otherwise. */
+    /* An idle link releases its buffers, which saves 33 KB. */
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
     if (is_given(options->ciphers) && !openssl.SSL_CTX_set_cipher_list(context, options->ciphers))
         return refuse(why, "Failed to configure ciphers", options->ciphers);
@@ -233,7 +234,7 @@ static bool take_dh(SSL_CTX *context, const char *name, struct buffer *why)
     return refuse(why, "Failed to load DH params file", name);
 }
 
-/* ---- the whole ---- */
+/* ---- creating a setup ---- */
 
 static bool make_accepting(struct tls_setup *setup, const struct tls_options *options,
                            struct buffer *why)
@@ -258,7 +259,7 @@ static bool make_accepting(struct tls_setup *setup, const struct tls_options *op
     shown[CERTIFICATE_SERVER] = describe(openssl.SSL_CTX_get0_certificate(context));
     if (is_given(options->client.certificate_file))
         shown[CERTIFICATE_CLIENT] = describe(openssl.SSL_CTX_get0_certificate(setup->connecting));
-    shown[CERTIFICATE_CA] = first_to_end(openssl.SSL_CTX_get_cert_store(context));
+    shown[CERTIFICATE_CA] = first_to_expire(openssl.SSL_CTX_get_cert_store(context));
     const char **misfits = setup->misfits;
     misfits[TLS_FIT_CA] = misfit_of(context);
     if (misfits[TLS_FIT_CA] == NULL) misfits[TLS_FIT_CA] = misfit_of(setup->connecting);
@@ -314,7 +315,7 @@ const char *tls_setup_misfit(const struct tls_setup *setup, enum tls_fit fit)
     return setup->misfits[fit];
 }
 
-/* Added up, since a folder is listed in any order. */
+/* The digests are summed, because a directory is listed in arbitrary order. */
 static void digest_file(void *sum, const char *path)
 {
     FILE *file = is_given(path) ? fopen(pipe_file_lasting_name(path), "re") : NULL;

@@ -1,12 +1,12 @@
-/* Giving way, as long as the others give the core back soon.
+/* Yielding the CPU during long work, within a budget.
  *
- * A thread that wakes on a busy core often has to wait for the scheduler's next tick, up to 4 ms.
- * That befell the loop behind the snapshot thread, and local clients behind either, and was most of
- * the tail of latencies during a snapshot. Priorities alone do not cure it (nice, SCHED_BATCH and
- * SCHED_IDLE were tried), and cannot be changed under a seccomp filter.
+ * A thread that wakes on a busy CPU often waits for the scheduler's next tick, up to 4 ms. This
+ * happened to the event loop behind the snapshot thread, and to local clients behind both, and
+ * caused most of the tail latency during a snapshot. Priorities alone do not fix it (nice,
+ * SCHED_BATCH and SCHED_IDLE were tried), and cannot be changed under a seccomp filter.
  *
- * But a neighbour that computes keeps the core until the tick each time that it is offered, which
- * would leave us a hundredth. So long waits are paid from an allowance that fills with time. */
+ * However, a CPU-bound neighbour keeps the CPU until the next tick after every yield, which would
+ * leave this thread 1 % of it. So long waits are charged to an allowance that refills over time. */
 #include "os/yield.h"
 
 #include "os/clock.h"
@@ -14,11 +14,11 @@
 
 #define WAIT_LONG_NS     1000000
 #define ALLOWANCE_MAX_NS 50000000
-#define ALLOWANCE_PART   4 /* of the time that passes */
+#define ALLOWANCE_PART   4 /* the allowance refills at a quarter of elapsed time */
 
 void thread_yield(void)
 {
-    static _Thread_local uint64_t full_at_ns; /* when the allowance is whole again */
+    static _Thread_local uint64_t full_at_ns; /* when the allowance is full again */
     uint64_t start_ns = clock_ticks();
     if (full_at_ns > start_ns + ALLOWANCE_MAX_NS * ALLOWANCE_PART) return;
     (void)sched_yield();

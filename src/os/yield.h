@@ -1,9 +1,9 @@
-/* Long work beside the clients lets others have the core in between. */
+/* Yielding the CPU, so that long background work does not delay clients. */
 #ifndef EIR_OS_YIELD_H
 #define EIR_OS_YIELD_H
 
-/* From any thread, between short slices of such work. Returns at once on a core that nobody
- * else wants. */
+/* Any thread may call it between short slices of such work. It returns at once if no other thread
+ * wants the CPU. */
 void thread_yield(void);
 
 #endif

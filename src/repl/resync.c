@@ -1,4 +1,4 @@
-/* The back-off of resync.h. */
+/* Exponential back-off for the full syncs that a replica requests after an error. */
 #include "repl/resync.h"
 
 #include "base/ensure.h"

@@ -1,8 +1,9 @@
-/* When a replica that could not apply its primary's stream, or load its snapshot, asks for a full
- * sync.
+/* The back-off before a replica requests a full sync, after it failed to apply its primary's stream
+ * or to load its snapshot.
  *
  * A full sync repairs the data, but not the cause: the primary's clients may send the same unknown
- * command again at once. So the wait doubles each time, and starts anew after a calm period. */
+ * command again at once. So the delay doubles each time, and is reset after a period without
+ * errors. */
 #ifndef EIR_REPL_RESYNC_H
 #define EIR_REPL_RESYNC_H
 
@@ -10,16 +11,16 @@
 
 #define RESYNC_DELAY_FIRST_MS 1000
 #define RESYNC_DELAY_MAX_MS   300000
-#define RESYNC_CALM_MS        600000 /* without a failure, since the last full sync */
+#define RESYNC_CALM_MS        600000 /* this long without an error resets the delay */
 
 /* All zero: nothing has failed yet. */
 struct resync {
     time_ms due_ms;   /* 0: none is planned */
-    time_ms delay_ms; /* of the last one that was */
-    time_ms done_ms;  /* when that ended */
+    time_ms delay_ms; /* of the last planned sync */
+    time_ms done_ms;  /* when that sync ended */
 };
 
-/* Plans one, and returns the wait. */
+/* Schedules a full sync, and returns its delay. */
 time_ms resync_plan(struct resync *resync, time_ms now_ms);
 /* A full sync has ended, planned or not. */
 void resync_done(struct resync *resync, time_ms now_ms);

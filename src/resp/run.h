@@ -1,5 +1,5 @@
-/* Whole requests of the usual shape, one behind the other, as a primary's stream brings them:
- * parsed by replication, which must look at each, and executed by the engine as a batch. */
+/* A run of consecutive, complete requests from a primary's stream. Replication parses them, since
+ * it must inspect each one, and the engine executes them as a batch. */
 #ifndef EIR_RESP_RUN_H
 #define EIR_RESP_RUN_H
 
@@ -11,9 +11,9 @@
 struct request_run {
     uint32_t count;
     uint32_t argc[RUN_REQUESTS];
-    size_t end[RUN_REQUESTS];    /* behind which byte of the run it ends */
-    struct bytes argv[RUN_ARGV]; /* of all of them; borrowed from the input */
-    int db;                      /* where they run */
+    size_t end[RUN_REQUESTS];    /* the offset at which each request ends */
+    struct bytes argv[RUN_ARGV]; /* of all requests; borrowed from the input */
+    int db;                      /* the database in which they run */
 };
 
 #endif

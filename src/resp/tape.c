@@ -1,10 +1,10 @@
-/* Replies as values: written into an output, and taken out again. */
+/* The reply tape: writing typed reply values into an output, and reading them back. */
 #include "resp/tape.h"
 
 #include "base/ensure.h"
 #include <string.h>
 
-#define SHORT_TEXT 1024 /* stands behind its head in one piece */
+#define SHORT_TEXT 1024 /* a text up to this size is stored contiguously with its header */
 
 size_t tape_print(char *at, char type, int64_t value)
 {
@@ -46,7 +46,7 @@ void tape_begin(struct tape_reader *reader, struct output *output)
     *reader = (struct tape_reader){ .output = output };
 }
 
-/* Lets go of the piece at hand and looks at the next one. */
+/* Consumes the current block of the output and moves to the next. */
 static void next_piece(struct tape_reader *reader)
 {
     struct iovec piece;
@@ -65,7 +65,7 @@ static struct bytes take(struct tape_reader *reader, size_t size)
     return taken;
 }
 
-/* So many bytes in one piece, wherever they lie. */
+/* Returns the next `size` bytes contiguously, and copies them if they span blocks. */
 static struct bytes take_whole(struct tape_reader *reader, size_t size)
 {
     if (size == 0) return BYTES_EMPTY;

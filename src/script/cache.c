@@ -1,7 +1,7 @@
-/* Scripts by the digest of their text.
+/* The script cache: compiled scripts by the SHA-1 digest of their source.
  *
- * Clients send EVAL with texts that they make up as they go, so of those that came that way only
- * the last used ones stay. SCRIPT LOAD is a promise that the script will be there. */
+ * Some clients generate a new script for every EVAL, so scripts that came by EVAL are evicted in
+ * LRU order. Scripts that came by SCRIPT LOAD are never evicted. */
 #include "script/internal.h"
 
 #include "base/digest.h"
@@ -9,7 +9,8 @@
 #include "base/memory.h"
 
 #define RECENT_MAX 500 /* as in Valkey */
-/* Of maxmemory-scripts, for their texts. Compiled they take a few times as much again. */
+/* Sources of evictable scripts may use this fraction of maxmemory-scripts. Their compiled form
+ * takes a few times as much again. */
 #define RECENT_PART 16
 
 void script_digest(struct bytes text, char digest[DIGEST_SIZE + 1])

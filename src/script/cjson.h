@@ -1,4 +1,4 @@
-/* JSON for scripts: what its parts share. lib_cjson.c is the library, with its settings. */
+/* Internals of the `cjson` library. lib_cjson.c has its Lua interface and settings. */
 #ifndef EIR_SCRIPT_CJSON_H
 #define EIR_SCRIPT_CJSON_H
 
@@ -7,21 +7,21 @@
 
 enum cjson_invalid { CJSON_REFUSE, CJSON_ALLOW, CJSON_AS_NULL };
 
-/* Each table that cjson.new() makes has its own. */
+/* Settings. Each table that cjson.new() returns has its own. */
 struct cjson_options {
-    int sparse_convert; /* a table with many holes becomes an object, not an error, */
-    int sparse_ratio;   /* if its highest index is above so many times the entries (0: never) */
-    int sparse_safe;    /* and above this */
+    int sparse_convert; /* encode a sparse array as an object instead of failing */
+    int sparse_ratio;   /* sparse: highest index > entries x this (0: never) ... */
+    int sparse_safe;    /* ... and highest index > this */
     int encode_depth, decode_depth;
     int precision;      /* significant digits */
-    int keep_buffer;    /* changes nothing: there is no buffer to keep */
-    int encode_invalid; /* what to do with NaN and infinity: one of the above */
-    int decode_invalid; /* also 0x10, 01, +1 */
+    int keep_buffer;    /* has no effect: there is no buffer to keep */
+    int encode_invalid; /* enum cjson_invalid: how to encode NaN and infinity */
+    int decode_invalid; /* accept those, and also 0x10, 01, +1 */
 };
 
-/* Pushes the text of the value at index 1. */
+/* Pushes the JSON encoding of the value at index 1. */
 void cjson_encode(lua_State *lua, const struct cjson_options *options);
-/* Pushes the value that the text at index 1 describes. */
+/* Pushes the value decoded from the JSON string at index 1. */
 void cjson_decode(lua_State *lua, const struct cjson_options *options);
 
 #endif

@@ -1,9 +1,9 @@
-/* JSON as Lua's values.
+/* The JSON decoder of `cjson`.
  *
- * The text comes from anywhere. It is read once, without recursion: tables that are not complete
- * stay on Lua's stack, an object with the key whose value comes next above it. `levels` says what
- * they are. The text ends at its first zero byte, and Lua puts one behind every string, so no loop
- * here asks for the end. */
+ * The input is untrusted. It is read in one pass, without recursion: incomplete tables stay on the
+ * Lua stack, an object with its pending key above it, and `levels` records their kinds. The input
+ * ends at its first zero byte, and Lua terminates every string with one, so no loop here checks the
+ * length. */
 #include "script/cjson.h"
 #include "script/steps.h"
 #include "script/text.h"
@@ -15,10 +15,10 @@ enum token {
     TOKEN_OBJECT_END,
     TOKEN_ARRAY_BEGIN,
     TOKEN_ARRAY_END,
-    TOKEN_STRING, /* from here on: its value is on the stack */
+    TOKEN_STRING, /* from here to TOKEN_NULL, the value is on the stack */
     TOKEN_NUMBER,
     TOKEN_BOOLEAN,
-    TOKEN_NULL, /* up to here */
+    TOKEN_NULL,
     TOKEN_COLON,
     TOKEN_COMMA,
     TOKEN_END,
@@ -35,9 +35,9 @@ struct decoder {
     const struct cjson_options *options;
     const char *start;   /* the text */
     const char *at;      /* what is not read yet */
-    const char *token;   /* where the last token starts, or what is wrong with it */
+    const char *token;   /* the start of the last token, or the position of an error */
     const char *problem; /* of a TOKEN_WRONG */
-    struct text string;  /* one with escapes */
+    struct text string;  /* buffer for a string with escapes */
     struct text levels;
     struct steps steps;
 };
@@ -80,7 +80,7 @@ static void append_utf8(struct text *string, uint32_t code)
     text_append(string, bytes, size);
 }
 
-/* `\u00e9`, or two of them that are the halves of one character. */
+/* Reads `\u00e9`, or a surrogate pair of two such escapes. */
 static bool read_unicode(struct decoder *decoder)
 {
     const char *at = decoder->at;
@@ -98,7 +98,7 @@ static bool read_unicode(struct decoder *decoder)
     return true;
 }
 
-/* Reads a backslash and what it means; NULL, or what is wrong. */
+/* Reads an escape sequence. Returns NULL, or an error message. */
 static const char *read_escape(struct decoder *decoder)
 {
     static const char letters[] = "\"\\/bfnrt";
@@ -123,7 +123,7 @@ static enum token read_string(struct decoder *decoder)
         while (*at != '"' && *at != '\\' && *at != '\0') ++at;
         decoder->at = at;
         if (*at == '\0') return found_problem(decoder, at, "unexpected end of string");
-        if (*at == '"' && plain == start) { /* no escapes: it is taken from the text */
+        if (*at == '"' && plain == start) { /* no escapes: push it straight from the input */
             lua_pushlstring(decoder->lua, start, (size_t)(at - start));
             break;
         }
@@ -142,7 +142,8 @@ static enum token read_string(struct decoder *decoder)
 
 /* --- Numbers --- */
 
-/* What strtod would read, though JSON has no such number. It may begin with a minus. */
+/* Whether this is a number that strtod accepts but JSON does not. It may begin with a minus
+ * sign. */
 static bool is_invalid_number(const char *at)
 {
     if (*at == '-') ++at;
@@ -154,7 +155,7 @@ static enum token read_number(struct decoder *decoder)
 {
     if (!decoder->options->decode_invalid && is_invalid_number(decoder->at))
         return found_problem(decoder, decoder->at, "invalid number");
-    /* Up to 15 digits are exact in a double; most numbers are such. */
+    /* Fast path for integers of up to 15 digits, which are exact in a double. */
     const char *digits = decoder->at + (*decoder->at == '-');
     const char *at = digits;
     int64_t integer = 0;
@@ -228,7 +229,7 @@ static enum token read_token(struct decoder *decoder)
     }
 }
 
-/* Messages name tokens as they always did; scripts and tests compare them. */
+/* The token names are those of lua-cjson, because scripts and tests compare the messages. */
 static void expected(struct decoder *decoder, const char *what, enum token token)
 {
     static const char *const names[] = {
@@ -270,7 +271,8 @@ static void open_table(struct decoder *decoder, enum token token)
     lua_newtable(decoder->lua);
 }
 
-/* Does this token end the innermost table? Then it is a value like others, on top of the stack. */
+/* Returns true if the token closes the innermost table, which is then a complete value on top of
+ * the stack. */
 static bool closes_table(struct decoder *decoder, enum token token)
 {
     if (token != (innermost(decoder)->is_object ? TOKEN_OBJECT_END : TOKEN_ARRAY_END)) return false;
@@ -278,7 +280,7 @@ static bool closes_table(struct decoder *decoder, enum token token)
     return true;
 }
 
-/* Reads the key if there must be one; returns the first token of the value. */
+/* In an object, reads the key and the colon. Returns the first token of the value. */
 static enum token begin_element(struct decoder *decoder, enum token token)
 {
     if (!innermost(decoder)->is_object) return token;
@@ -288,7 +290,8 @@ static enum token begin_element(struct decoder *decoder, enum token token)
     return read_token(decoder);
 }
 
-/* Puts the value on top into the innermost table, and returns what follows: a comma or its end. */
+/* Stores the top value in the innermost table. Returns the next token: a comma or the table's
+ * end. */
 static enum token store_value(struct decoder *decoder)
 {
     struct level *level = innermost(decoder);
@@ -314,7 +317,7 @@ static void read_value(struct decoder *decoder)
                 continue;
             }
         }
-        do { /* a value is complete, and maybe the tables around it */
+        do { /* a value is complete, which may complete the enclosing tables */
             if (decoder->levels.size == 0) return;
             token = store_value(decoder);
         } while (closes_table(decoder, token));

@@ -1,8 +1,8 @@
-/* Lua's values as JSON.
+/* The JSON encoder of `cjson`.
  *
- * Tables are walked without recursion, since a thousand of them may stand in each other and the
- * interpreter's C stack is small. A table that is being written stays on Lua's stack, an object
- * with the key that it has come to above it; `levels` says how far each one is. */
+ * Tables are walked without recursion, since they may be nested a thousand deep and the
+ * interpreter's C stack is small. A table that is being written stays on the Lua stack, an object
+ * with its current key above it. `levels` records the progress in each. */
 #include "base/number.h"
 #include "script/cjson.h"
 #include "script/steps.h"
@@ -13,7 +13,7 @@
 #include <stdio.h>
 
 struct level {
-    uint32_t count;  /* elements that are written */
+    uint32_t count;  /* elements written so far */
     uint32_t length; /* of an array; 0: it is an object */
 };
 
@@ -25,9 +25,9 @@ struct encoder {
     struct steps steps;
 };
 
-/* --- What is no table --- */
+/* --- Scalars --- */
 
-/* The letter behind the backslash; `u`: four digits follow. */
+/* Returns the escape letter for a byte, or 0 if it needs none. `u` is followed by four digits. */
 static char escape_of(uint8_t byte)
 {
     switch (byte) {
@@ -88,7 +88,7 @@ static void write_number(struct encoder *encoder, int index)
         text_append(&encoder->json, name, strlen(name));
         return;
     }
-    /* An integer with no more digits than that is printed as it is, minus zero apart. */
+    /* Fast path for integers within the precision, except negative zero. */
     if (fabs(number) < powers[precision] && number == trunc(number) &&
         (number != 0 || !signbit(number)))
         size = number_print((int64_t)number, text);
@@ -99,7 +99,7 @@ static void write_number(struct encoder *encoder, int index)
 
 /* --- Tables --- */
 
-/* The highest index of the table on top if all its keys are indexes, else 0. */
+/* Returns the highest index of the top table if it is encoded as an array, else 0. */
 static uint32_t array_length(struct encoder *encoder)
 {
     lua_State *lua = encoder->lua;
@@ -124,7 +124,7 @@ static uint32_t array_length(struct encoder *encoder)
     return (uint32_t)highest;
 }
 
-/* Begins the table on top. */
+/* Starts to write the table on top of the stack. */
 static void open_table(struct encoder *encoder)
 {
     size_t depth = encoder->levels.size / sizeof(struct level) + 1;
@@ -151,8 +151,8 @@ static void write_key(struct encoder *encoder)
     text_append_byte(&encoder->json, ':');
 }
 
-/* Pushes the next value of the innermost table, its key is written. False: there was none, the
- * table has ended. */
+/* Writes the next key of the innermost table and pushes its value. At the end of the table, closes
+ * it and returns false. */
 static bool next_value(struct encoder *encoder)
 {
     lua_State *lua = encoder->lua;
@@ -172,7 +172,7 @@ static bool next_value(struct encoder *encoder)
     return true;
 }
 
-/* Writes the value on top and pops it; a table only begins. */
+/* Writes the top value and pops it. A table is only opened, and stays on the stack. */
 static void write_value(struct encoder *encoder)
 {
     lua_State *lua = encoder->lua;

@@ -1,19 +1,20 @@
-/* The one way from text to a function: for EVAL, for libraries, for load and loadstring.
+/* Compiling Lua source. EVAL, function libraries, load and loadstring all use this file.
  *
- * Bytecode is never loaded, since Lua does not verify it. No code of a script runs while the parser
- * does: it holds the chunk's name where the collector would not see it (CVE-2025-49844). */
+ * Bytecode is never loaded, since Lua does not verify it. No script code runs while the parser
+ * does, because the parser holds the chunk's name where the garbage collector cannot see it
+ * (CVE-2025-49844). */
 #include "script/internal.h"
 
 #include "script/steps.h"
 
 /* The lexer counts in int (CVE-2025-46819). */
 #define CODE_SIZE_MAX (512 * MIB)
-/* A long chain of `or` takes the parser quadratic time, so it is fed in pieces, which count as
- * steps. */
+/* A long chain of `or` takes the parser quadratic time. So the source is fed in pieces, which count
+ * as steps and can be interrupted. */
 #define PIECE_SIZE 256
 
 struct source {
-    bool needs_blank; /* in front of what would be taken for bytecode: as text it fails */
+    bool needs_blank; /* prefixed to bytecode, so that it fails to parse as source */
     struct bytes rest;
 };
 
@@ -42,7 +43,7 @@ static bool compile(lua_State *lua, struct bytes code, const char *name)
     }
     struct source source = { .needs_blank = code.size > 0 && code.data[0] == LUA_SIGNATURE[0],
                              .rest = code };
-    lua_pushstring(lua, name); /* here the collector sees it */
+    lua_pushstring(lua, name); /* keeps the name reachable for the collector */
     int status = lua_load(lua, read_piece, &source, name);
     lua_remove(lua, -2);
     return status == 0;
@@ -66,14 +67,14 @@ static void count_instructions(lua_State *lua, lua_Debug *place)
 }
 
 bool script_prepare(struct interpreter *interpreter, lua_CFunction work, void *context,
-                    time_ms patience_ms)
+                    time_ms timeout_ms)
 {
     struct scripts *scripts = interpreter->scripts;
     lua_State *lua = interpreter->lua;
     lua_Hook hook = lua_gethook(lua);
     int mask = lua_gethookmask(lua), count = lua_gethookcount(lua);
     scripts->steps_untimed = 0;
-    scripts->deadline_ticks = scripts->ticks() + (uint64_t)patience_ms * 1000000;
+    scripts->deadline_ticks = scripts->ticks() + (uint64_t)timeout_ms * 1000000;
     lua_sethook(lua, count_instructions, LUA_MASKCOUNT, 20);
     int status = lua_cpcall(lua, work, context);
     lua_sethook(lua, hook, mask, count);

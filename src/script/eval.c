@@ -1,11 +1,12 @@
-/* EVAL, FCALL and their families: a script is found or compiled, looked at, and run. */
+/* EVAL, EVALSHA, FCALL and their _RO variants: find or compile a script, check its flags, run
+ * it. */
 #include "script/internal.h"
 
 #include "base/memory.h"
 #include "base/number.h"
 
 /* Tens of megabytes of ordinary code are compiled in this time. */
-#define COMPILE_PATIENCE_MS 2000
+#define COMPILE_TIMEOUT_MS 2000
 
 /* --- compiling --------------------------------------------------------------------------- */
 
@@ -28,7 +29,7 @@ static bool compile(struct scripts *scripts, struct compilation *compilation)
 {
     sandbox_start(&scripts->eval);
     script_begin_error(scripts, "ERR Error compiling script (new function): ");
-    return script_prepare(&scripts->eval, compile_in_lua, compilation, COMPILE_PATIENCE_MS);
+    return script_prepare(&scripts->eval, compile_in_lua, compilation, COMPILE_TIMEOUT_MS);
 }
 
 struct script *script_make(struct call *call, struct bytes text, const char *digest, bool is_kept)
@@ -55,8 +56,8 @@ struct script *script_make(struct call *call, struct bytes text, const char *dig
 
 /* --- a script as a command ---------------------------------------------------------------- */
 
-/* One that declares its flags is redirected, refused or paused as a command with such flags would
- * be. Others always start, and each of their calls is looked at. */
+/* A script that declares flags is redirected, refused or paused like a command with those flags.
+ * Other scripts always start, and each command that they call is checked. */
 static uint32_t as_command(uint32_t row_flags, uint32_t declared)
 {
     if (!(declared & SCRIPT_HAS_FIRST_LINE)) return row_flags;
@@ -121,7 +122,8 @@ static bool may_start(struct call *call, uint32_t declared)
         reply_error(call, "ERR Can not execute a script with write flag using *_ro command.");
         return false;
     }
-    /* Once more, since a transaction may have loaded the script after it was let in. */
+    /* Checked again, since a transaction may have loaded the script after the command was
+     * queued. */
     return call_is_allowed(call, as_command(0, declared));
 }
 
@@ -148,8 +150,8 @@ static void start_script(struct scripts *scripts, struct run *run, struct script
 
 static struct run begin(struct call *call)
 {
-    call_show(call);              /* to monitors, before the commands that it calls */
-    call_propagate_nothing(call); /* its effects are */
+    call_show(call);              /* MONITOR shows it before the commands it calls */
+    call_propagate_nothing(call); /* only its effects are replicated */
     return (struct run){ .call = call, .key_at = 3 };
 }
 

@@ -1,4 +1,4 @@
-/* The first line of a script: "#!lua flags=no-writes,allow-oom", or of a library. */
+/* Parses the shebang line of a script ("#!lua flags=no-writes") or a library ("#!lua name=lib"). */
 #include "script/internal.h"
 
 #include "base/text.h"
@@ -50,7 +50,7 @@ static bool read_flags(struct bytes names, uint32_t *flags, struct buffer *error
         if (!read_flag(name, flags, error)) return false;
         if (comma < 0) return true;
         names = bytes_from(names, (size_t)comma + 1);
-        if (names.size == 0) return read_flag(names, flags, error); /* nothing behind the comma */
+        if (names.size == 0) return read_flag(names, flags, error); /* a trailing comma */
     }
     return true;
 }
@@ -63,25 +63,25 @@ bool first_line_read(struct bytes text, uint32_t *flags, struct bytes *code, str
     if (!bytes_starts_with(text, BYTES("#!"))) return true;
     ptrdiff_t end = bytes_index_of(text, '\n');
     if (end < 0) return refuse(error, "ERR Invalid script shebang", BYTES_EMPTY, "");
-    *code = bytes_from(text, (size_t)end); /* the line stays, and is counted */
+    *code = bytes_from(text, (size_t)end); /* keep the newline, so that line numbers match */
 
     struct request words;
     request_init(&words);
-    bool is_right = request_split_line(bytes_of(text.data, (size_t)end), &words) && words.argc > 0;
-    if (!is_right) refuse(error, "ERR Invalid script shebang", BYTES_EMPTY, "");
-    struct bytes engine = is_right ? bytes_from(words.argv[0], 2) : BYTES_EMPTY;
-    for (uint32_t i = 1; i < words.argc && is_right; i++) {
+    bool is_valid = request_split_line(bytes_of(text.data, (size_t)end), &words) && words.argc > 0;
+    if (!is_valid) refuse(error, "ERR Invalid script shebang", BYTES_EMPTY, "");
+    struct bytes engine = is_valid ? bytes_from(words.argv[0], 2) : BYTES_EMPTY;
+    for (uint32_t i = 1; i < words.argc && is_valid; i++) {
         static const struct bytes option = { .data = "flags=", .size = 6 };
         if (bytes_starts_with(words.argv[i], option))
-            is_right = read_flags(bytes_from(words.argv[i], option.size), flags, error);
+            is_valid = read_flags(bytes_from(words.argv[i], option.size), flags, error);
         else
-            is_right = refuse(error, "ERR Unknown lua shebang option: ", words.argv[i], "");
+            is_valid = refuse(error, "ERR Unknown lua shebang option: ", words.argv[i], "");
     }
-    if (is_right && !bytes_is_word(engine, "lua"))
-        is_right = refuse(error, "ERR Could not find scripting engine '", engine, "'");
+    if (is_valid && !bytes_is_word(engine, "lua"))
+        is_valid = refuse(error, "ERR Could not find scripting engine '", engine, "'");
     request_fini(&words);
     *flags |= SCRIPT_HAS_FIRST_LINE;
-    return is_right;
+    return is_valid;
 }
 
 static bool read_library_words(const struct request *words, struct buffer *name,
@@ -115,13 +115,13 @@ bool first_line_read_library(struct bytes text, struct buffer *name, struct byte
     ptrdiff_t end = bytes_index_of(text, '\n');
     struct request words;
     request_init(&words);
-    bool is_right = end >= 0 && request_split_line(bytes_of(text.data, (size_t)end), &words);
-    if (is_right) {
+    bool is_valid = end >= 0 && request_split_line(bytes_of(text.data, (size_t)end), &words);
+    if (is_valid) {
         *code = bytes_from(text, (size_t)end);
-        is_right = read_library_words(&words, name, error);
+        is_valid = read_library_words(&words, name, error);
     } else {
         refuse(error, "ERR Invalid library metadata", BYTES_EMPTY, "");
     }
     request_fini(&words);
-    return is_right;
+    return is_valid;
 }

@@ -1,4 +1,4 @@
-/* FUNCTION: the libraries, changed and shown. A change is replicated as it was sent. */
+/* The FUNCTION command: changes and lists function libraries. A change is replicated verbatim. */
 #include "script/internal.h"
 
 #include "base/glob.h"
@@ -7,13 +7,13 @@
 
 /* --- changes ------------------------------------------------------------------------------- */
 
-/* It counts for the rules of `save` as the change of a key does. */
+/* A change counts towards the save points, like a change of a key. */
 static void note_change(struct call *call)
 {
     keyspace_dirty_add(call->keyspace, 1);
 }
 
-/* False: answered. */
+/* On failure, replies with the error and returns false. */
 static bool load(struct call *call, struct load_request *request)
 {
     struct scripts *scripts = call_scripts(call);

@@ -1,32 +1,33 @@
-/* Functions of Lua's base library, as scripts get them.
+/* Wrappers that replace functions of Lua's standard library in the sandbox.
  *
- * They differ from Lua's own for one of three reasons: they must know views (views.h); they meet
- * the limits on memory and time; or those of Lua 5.1.5, which nobody mends any more, have
- * a defect. Each has Lua's own as its first upvalue and leaves to it what it can, so that results
- * and messages stay the same. */
+ * A function is wrapped for one of three reasons: it must handle read-only views (views.h), it must
+ * obey the memory and time limits, or it has a defect in Lua 5.1.5, which is no longer maintained.
+ * Each wrapper has the stock function as its first upvalue and delegates to it where possible, so
+ * that results and messages stay the same. */
 #include "script/internal.h"
 
 #include "script/steps.h"
 #include "script/text.h"
 #include "script/views.h"
 
-/* In this call's own frame, where errors find the name by which the script called. */
+/* Calls the stock function in the wrapper's frame, so that errors show the name the script used. */
 static int run_stock(lua_State *lua)
 {
     lua_CFunction stock = lua_tocfunction(lua, lua_upvalueindex(1));
     return stock(lua);
 }
 
-/* --- work that grows with a value ---------------------------------------------------------- */
+/* --- functions whose time grows with a value's size ------------------------------------------- */
 
-/* To the hook a call is one instruction, however long it takes; and a result that exists already
- * takes no memory, so the allocator does not hear of it either. */
+/* Counts a value's size as steps. The hook counts a call as one instruction, however long it takes,
+ * and a result that is already interned allocates nothing, so the allocator does not notice it
+ * either. */
 static void count_size(lua_State *lua, int index)
 {
     int type = lua_type(lua, index);
     if (type != LUA_TSTRING && type != LUA_TTABLE) return;
     size_t steps = lua_objlen(lua, index) * (type == LUA_TTABLE ? 16 : 1);
-    if (steps >= STEPS_GATHERED) script_steps(lua, (uint32_t)MIN(steps, UINT32_MAX));
+    if (steps >= STEPS_BATCH) script_steps(lua, (uint32_t)MIN(steps, UINT32_MAX));
 }
 
 static int by_argument(lua_State *lua)
@@ -48,14 +49,14 @@ static int by_both(lua_State *lua)
     return by_result(lua);
 }
 
-/* Nothing tells how many entries a table has. */
+/* Charges a fixed number of steps, since a table's number of entries is unknown. */
 static int by_call(lua_State *lua)
 {
-    script_steps(lua, STEPS_GATHERED);
+    script_steps(lua, STEPS_BATCH);
     return run_stock(lua);
 }
 
-/* --- around metatables --------------------------------------------------------------------- */
+/* --- functions that bypass metatables --------------------------------------------------------- */
 
 static int on_real(lua_State *lua)
 {
@@ -63,10 +64,10 @@ static int on_real(lua_State *lua)
     return run_stock(lua);
 }
 
-/* With a function in C, no instruction of Lua runs meanwhile. */
+/* If the callback is a C function, no Lua instruction runs and the hook never fires. */
 static int for_each(lua_State *lua)
 {
-    script_steps(lua, STEPS_GATHERED);
+    script_steps(lua, STEPS_BATCH);
     return on_real(lua);
 }
 
@@ -76,7 +77,7 @@ static int not_on_view(lua_State *lua)
     return run_stock(lua);
 }
 
-/* Its upvalue is Lua's own `next`, which is quicker where there is no view to look behind. */
+/* The upvalue is the stock `next`, which is faster for a table that is not a view. */
 static int pairs(lua_State *lua)
 {
     luaL_checktype(lua, 1, LUA_TTABLE);
@@ -89,8 +90,8 @@ static int pairs(lua_State *lua)
     return 3;
 }
 
-/* The metatable of strings is shared, and those of views would lead behind them. Scripts see what
- * they would in Valkey. */
+/* The string metatable is shared, and a view's metatable would expose the real table. Scripts get
+ * the same results as in Valkey. */
 static int get_metatable(lua_State *lua)
 {
     if (lua_type(lua, 1) == LUA_TSTRING) {
@@ -106,7 +107,7 @@ static int get_metatable(lua_State *lua)
     return 1;
 }
 
-/* Lua's own overflows when it counts its results (CVE-2025-46817). */
+/* The stock unpack overflows when it counts its results (CVE-2025-46817). */
 static int unpack(lua_State *lua)
 {
     luaL_checktype(lua, 1, LUA_TTABLE);
@@ -116,15 +117,15 @@ static int unpack(lua_State *lua)
     int64_t count = last - first + 1;
     if (count > LUAI_MAXCSTACK || !lua_checkstack(lua, (int)count))
         return luaL_error(lua, "too many results to unpack");
-    if (count >= STEPS_GATHERED / 4) script_steps(lua, (uint32_t)count);
+    if (count >= STEPS_BATCH / 4) script_steps(lua, (uint32_t)count);
     for (int64_t i = first; i <= last; i++) lua_rawgeti(lua, 1, (int)i);
     return (int)count;
 }
 
 /* --- catching errors ----------------------------------------------------------------------- */
 
-/* An error, which is on top, was caught. Lua 5.1 does not collect when memory runs out: without
- * that, a script could do nothing about having caught it. */
+/* Called after an error was caught. Lua 5.1 does not collect garbage when memory runs out, so
+ * without this a script could not recover from a memory error. */
 static void after_error(lua_State *lua)
 {
     struct scripts *scripts = interpreter_of(lua)->scripts;
@@ -134,8 +135,8 @@ static void after_error(lua_State *lua)
     interpreter_collect(lua);
 }
 
-/* Of a command's error it hands over the text, as scripts expect since the time when that was all
- * there was. */
+/* For a command's error, pcall returns the message instead of the error table, as scripts written
+ * for older Redis versions expect. */
 static int protected_call(lua_State *lua)
 {
     int count = run_stock(lua);
@@ -163,10 +164,12 @@ static int resume(lua_State *lua)
     struct scripts *scripts = interpreter_of(lua)->scripts;
     lua_State *coroutine = lua_tothread(lua, 1);
     if (coroutine != NULL) {
-        /* Each coroutine counts instructions by itself: many short ones would never be heard of. */
+        /* Each coroutine has its own instruction count, so many short ones would never reach the
+         * hook. */
         script_steps(lua, (uint32_t)lua_gethookcount(lua));
-        /* Lua would raise a lack of room for the arguments in the coroutine, which does not run:
-         * the end of the process. */
+        /* If the coroutine's stack cannot grow for the arguments, Lua raises the error in that
+         * coroutine, which is not running, and the process exits. So the stack is grown here
+         * first. */
         if (!interpreter_has_room(interpreter_of(lua), 0)) luaL_error(lua, "not enough memory");
         scripts->limit_lifts++;
         lua_checkstack(coroutine, lua_gettop(lua) - 1);
@@ -205,7 +208,7 @@ static int wrap(lua_State *lua)
     return 1;
 }
 
-/* --- code from text ------------------------------------------------------------------------ */
+/* --- loading code ----------------------------------------------------------------------------- */
 
 static int load_failed(lua_State *lua)
 {
@@ -246,12 +249,12 @@ static int load_pieces(lua_State *lua)
     return script_compile(lua, bytes_of(code.data, code.size), name) ? 1 : load_failed(lua);
 }
 
-/* What a script sets holds until it ends. */
+/* Collector settings that a script changes are reset when it ends. */
 static int collect_garbage(lua_State *lua)
 {
     struct interpreter *interpreter = interpreter_of(lua);
     const char *option = luaL_optstring(lua, 1, "collect");
-    script_steps(lua, STEPS_GATHERED);
+    script_steps(lua, STEPS_BATCH);
     if (strcmp(option, "collect") == 0) {
         interpreter_collect(lua);
         lua_pushinteger(lua, 0);
@@ -263,7 +266,7 @@ static int collect_garbage(lua_State *lua)
 
 void guards_install(lua_State *lua)
 {
-    /* A row that needs another's stock function stands before that one's row. */
+    /* A row that uses another row's stock function must come before that row. */
     static const struct {
         const char *library;
         const char *name;

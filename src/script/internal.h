@@ -1,4 +1,4 @@
-/* What the files of this folder share. */
+/* Types and functions that the files of script/ share. */
 #ifndef EIR_SCRIPT_INTERNAL_H
 #define EIR_SCRIPT_INTERNAL_H
 
@@ -15,7 +15,7 @@
 #define DIGEST_SIZE 40 /* hexadecimal digits */
 #define MEMORY_HINT " (see maxmemory-scripts)"
 
-/* --- cache.c: scripts by the digest of their text ----------------------------------------- */
+/* --- cache.c: the script cache --------------------------------------------------------------- */
 
 struct script {
     char digest[DIGEST_SIZE + 1];
@@ -23,7 +23,7 @@ struct script {
     size_t size;
     int function;   /* reference in the interpreter */
     uint32_t flags; /* enum script_flag */
-    bool is_kept;   /* came by SCRIPT LOAD: stays until SCRIPT FLUSH */
+    bool is_kept;   /* from SCRIPT LOAD: stays until SCRIPT FLUSH */
     struct list_link recent;
 };
 
@@ -33,15 +33,15 @@ enum script_flag {
     SCRIPT_ALLOW_STALE = 1 << 2,
     SCRIPT_NO_CLUSTER = 1 << 3,
     SCRIPT_CROSSES_SLOTS = 1 << 4,
-    SCRIPT_HAS_FIRST_LINE = 1 << 5, /* without one it runs as scripts did of old */
+    SCRIPT_HAS_FIRST_LINE = 1 << 5, /* has a shebang; if not, the pre-7.0 rules apply */
 };
 #define SCRIPT_FLAGS_NAMED 5
 
 struct cache {
     struct table *scripts; /* owned; struct script by digest */
     struct table_rules rules;
-    struct script *found_last; /* borrowed; a pipeline mostly repeats one */
-    struct list recent;        /* those that may go, the last used first */
+    struct script *found_last; /* borrowed; pipelines usually repeat one script */
+    struct list recent;        /* evictable scripts, most recently used first */
     size_t recent_count;
     size_t recent_memory;
     size_t memory;
@@ -51,35 +51,35 @@ struct cache {
 void script_digest(struct bytes text, char digest[DIGEST_SIZE + 1]);
 void cache_init(struct cache *cache, struct hash_key hash_key);
 void cache_clear(struct cache *cache);
-/* NULL: not there. Digits may be of either case. */
+/* Returns NULL if absent. The digest is case-insensitive. */
 struct script *cache_find(struct cache *cache, struct bytes digest);
-/* Adopts the script; the one that was used least recently may go for it. */
+/* Takes ownership of the script. May evict the least recently used ones. */
 void cache_add(struct cache *cache, struct interpreter *interpreter, struct script *script);
-/* It runs, or is to be kept from now on. */
+/* cache_use marks a script as recently used; cache_keep exempts it from eviction. */
 void cache_use(struct cache *cache, struct script *script);
 void cache_keep(struct cache *cache, struct script *script);
 
 /* --- first_line.c: "#!lua flags=..." --------------------------------------------------------- */
 
-/* False: `error` says what is wrong. `flags` is 0 where there is no such line; *code is what is to
- * be compiled. */
+/* Parses a script's shebang. `flags` is 0 if there is none; *code is the source to compile. On
+ * failure, returns false and appends to `error`. */
 bool first_line_read(struct bytes text, uint32_t *flags, struct bytes *code, struct buffer *error);
 
-/* The same for "#!lua name=...". */
+/* The same for a library's "#!lua name=...". */
 bool first_line_read_library(struct bytes text, struct buffer *name, struct bytes *code,
                              struct buffer *error);
-extern const char *const script_flag_names[SCRIPT_FLAGS_NAMED]; /* by the number of the bit */
-/* 0: there is none of this name. */
+extern const char *const script_flag_names[SCRIPT_FLAGS_NAMED]; /* by bit number */
+/* Returns 0 for an unknown name. */
 uint32_t script_flag_named(struct bytes name, bool ignores_case);
-/* Of a library or a function. */
+/* Checks the name of a library or a function. */
 bool script_name_is_valid(struct bytes name);
 #define NAME_RULE                                                                                  \
     "names can only contain letters, numbers, or underscores(_) and must be at least one "         \
     "character long"
 
-/* --- the whole ----------------------------------------------------------------------------- */
+/* --- the state of scripting ------------------------------------------------------------------- */
 
-/* The library whose code runs, and the set that it is in. */
+/* The library that is being loaded, and the set that it belongs to. */
 struct loading {
     struct libraries *set;
     struct library *library;
@@ -94,25 +94,25 @@ struct scripts {
     struct libraries libraries;
     struct script_random random;
 
-    size_t memory_max;    /* of both interpreters and all code together */
-    unsigned limit_lifts; /* above 0: code of our own runs, which must not fail */
+    size_t memory_max;    /* for both interpreters and all source together */
+    unsigned limit_lifts; /* above 0: the memory limit is off, for code that must not fail */
     bool has_lacked_memory;
 
-    struct run *run;         /* the one at hand; NULL: none */
-    struct loading *loading; /* NULL: no library loads */
+    struct run *run;         /* the current run; NULL: none */
+    struct loading *loading; /* NULL: no library is loading */
     uint64_t deadline_ticks; /* of script_prepare */
     uint64_t steps_untimed;
 
-    /* What commands run with that a script calls; kept from run to run. */
+    /* State for the commands that scripts call, reused between runs. */
     struct session *session; /* owned by the engine; NULL: no script ran yet */
     struct output replies;
     struct tape_reader reader;
     struct bytes *argv; /* owned */
-    char *digits;       /* owned: places for the arguments that were numbers */
+    char *digits;       /* owned: text of the arguments that were numbers */
     size_t argv_capacity;
 
-    struct buffer text;  /* for whoever puts one together */
-    struct buffer error; /* why a run, a compilation or a load failed: the whole reply */
+    struct buffer text;  /* scratch buffer */
+    struct buffer error; /* the error reply of a failed run, compilation or load */
     bool error_is_counted;
     struct reply_frame *frames; /* owned; of values_out.c */
     size_t frame_capacity;
@@ -129,17 +129,17 @@ static inline void script_begin_error(struct scripts *scripts, const char *text)
     buffer_append_text(&scripts->error, text);
 }
 
-/* In loops that make strings, which is slow when many of them have the same hash. */
+/* Counts steps in a loop that creates strings, which is slow if many have the same hash. */
 static inline void steps_at_item(lua_State *lua, size_t index)
 {
-    if (index % 64 == 63) script_steps(lua, STEPS_GATHERED);
+    if (index % 64 == 63) script_steps(lua, STEPS_BATCH);
 }
 
-/* sandbox.c: makes the interpreter's state if there is none. */
+/* sandbox.c: creates the interpreter's Lua state, unless it exists. */
 void sandbox_start(struct interpreter *interpreter);
-/* guards.c: replaces functions among Lua's own globals. */
+/* guards.c: installs the wrappers in Lua's stock globals. */
 void guards_install(lua_State *lua);
-/* server_table.c: pushes `server`, with the members that it has there. */
+/* server_table.c: pushes the `server` table, with the members available in that context. */
 enum server_use {
     SERVER_IN_EVAL = 1 << 0,
     SERVER_IN_FUNCTION = 1 << 1,
@@ -149,40 +149,41 @@ void server_table_push(lua_State *lua, enum server_use use);
 /* register.c */
 int register_function(lua_State *lua);
 
-/* long_brackets.c: pushes the same code without long brackets of level 0. */
+/* long_brackets.c: pushes the source with its level-0 long brackets raised to a higher level. */
 void long_brackets_push_raised(lua_State *lua, struct bytes code);
-/* compile.c: pushes the function; false: a message instead. */
+/* compile.c: pushes the compiled function, or pushes an error message and returns false. */
 bool script_compile(lua_State *lua, struct bytes code, const char *name);
-/* Does work in Lua that is no run, with a deadline. False: its message was appended to `error`. */
+/* Runs `work` in the interpreter with a timeout, outside of a script run. On failure, appends the
+ * message to `error` and returns false. */
 bool script_prepare(struct interpreter *interpreter, lua_CFunction work, void *context,
-                    time_ms patience_ms);
+                    time_ms timeout_ms);
 
-/* loading.c: all of them or none. False: `error` says why. */
+/* loading.c: loads all libraries or none. On failure, `error` says why. */
 struct load_request {
     const struct bytes *codes;
     size_t count;
-    /* LOAD_NEW is LOAD_APPEND that looks at the name before it looks at the code. */
+    /* LOAD_NEW is like LOAD_APPEND, but checks the name before it compiles the code. */
     enum { LOAD_NEW, LOAD_APPEND, LOAD_REPLACE, LOAD_FLUSH } policy;
     bool was_accepted; /* by a primary, or before a restart */
 };
 bool libraries_load(struct scripts *scripts, const struct load_request *request);
 
-/* invoke.c: all that Lua does for a run, up to the reply. */
+/* invoke.c: the Lua side of a run, including the reply. */
 void script_invoke(struct interpreter *interpreter, struct run *run);
-/* The functions by which it does so, for a new interpreter to keep. */
+/* Its entry point and error handler, which a new interpreter stores in its registry. */
 int run_in_lua(lua_State *lua);
 int run_on_error(lua_State *lua);
 
 /* values_in.c: pushes the next reply. */
 void push_reply(lua_State *lua, struct tape_reader *reader);
-/* Pushes { err = text }. What a command answered is counted already. */
+/* Pushes { err = text }. `is_counted`: the error statistics already include it. */
 void push_error(lua_State *lua, struct bytes text, bool is_counted);
-/* Pushes "ERR " and the value that was raised, which is no table. */
+/* Pushes "ERR " followed by the raised value, which must not be a table. */
 void push_error_text(lua_State *lua, int index);
-/* values_out.c: answers with the value on top, and pops it. */
+/* values_out.c: replies with the top value, and pops it. */
 void reply_value(lua_State *lua, struct run *run);
 
-/* eval.c: compiles a script and puts it into the cache; NULL: answered why not. */
+/* eval.c: compiles a script and caches it. On failure, replies with the error and returns NULL. */
 struct script *script_make(struct call *call, struct bytes text, const char *digest, bool is_kept);
 
 extern const struct command eval_rows[];

@@ -1,22 +1,22 @@
-/* One state of Lua: its memory, and how it is begun and ended.
+/* A Lua interpreter: its allocator, garbage collection, creation and destruction.
  *
- * An error leaves a function of Lua's library wherever memory runs short, so everything that may
- * take some is done inside lua_pcall, or with the limit lifted. */
+ * Any Lua API call that allocates can raise a memory error. So all such calls are made inside
+ * lua_pcall, or with the memory limit lifted. */
 #include "script/internal.h"
 
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "engine/slices.h"
 
-/* Garbage counts as used memory, so keys would be evicted for it. Less than this may wait for the
- * collector's own pace. */
+/* Garbage counts as used memory and could cause keys to be evicted. Up to this much is left to the
+ * incremental collector. */
 #define GARBAGE_TOLERATED (1 * MIB)
 #define GROWTH_NOTABLE    (4 * KIB)
-/* Steps before the first look at the deadline. A small library never gets that far, so that it
- * loads however busy the machine is. */
+/* Steps before the deadline is first checked. A small library never takes that many, so it loads
+ * however busy the machine is. */
 #define STEPS_UNTIMED 100000
-/* The two parts of a table in Lua 5.1, each of which has a power of two of cells: a tagged value;
- * two of them and a link. */
+/* Cell sizes of the array part and the hash part of a Lua 5.1 table: a tagged value, and two tagged
+ * values with a link. Each part has a power of two of cells. */
 #define ARRAY_CELL_SIZE                                                                            \
     (sizeof(struct {                                                                               \
         lua_Number value;                                                                          \
@@ -53,9 +53,10 @@ static bool is_power_of_two_times(size_t size, size_t unit)
     return size % unit == 0 && count > 0 && (count & (count - 1)) == 0;
 }
 
-/* A rehash first enlarges the array part of a table, then makes a new hash part, and only then
- * moves the entries. If the second step fails, empty cells of the array hide entries for good. So
- * it is granted beyond the limit; the old hash part, which is half as large at least, goes next. */
+/* A rehash first enlarges a table's array part, then allocates a new hash part, and only then moves
+ * the entries. If the second step fails, empty array cells hide entries permanently. So that
+ * allocation may exceed the limit; the old hash part, at least half as large, is freed right after
+ * it. */
 static bool completes_rehash(const struct interpreter *interpreter, size_t before, size_t after)
 {
     return interpreter->has_grown_array && before == 0 && after / 2 <= interpreter->memory &&
@@ -71,7 +72,7 @@ static void *allocate(void *context, void *block, size_t before, size_t after)
 {
     struct interpreter *interpreter = context;
     struct scripts *scripts = interpreter->scripts;
-    if (after == before) return block; /* mostly none: the parts of an empty table */
+    if (after == before) return block; /* usually both 0: the parts of an empty table */
     bool is_refused = after > before && !interpreter_has_room(interpreter, after - before) &&
                       !completes_rehash(interpreter, before, after);
     interpreter->has_grown_array =
@@ -83,13 +84,14 @@ static void *allocate(void *context, void *block, size_t before, size_t after)
     interpreter->memory += after - before;
     interpreter->footprint += footprint_of(after) - footprint_of(before);
     block = spares_resize(&interpreter->spares, block, before, after);
-    /* One instruction may copy a hundred megabytes: the hook would come too late. */
+    /* One instruction may copy a hundred megabytes, so the instruction hook would yield too
+     * late. */
     if (after >= before + GROWTH_NOTABLE && scripts->run != NULL && scripts->limit_lifts == 0)
         interpreter_pause(interpreter->lua);
     return block;
 }
 
-/* Without it Lua would end the process with exit(). */
+/* Without a panic handler, Lua would call exit(). */
 static int panic(lua_State *lua)
 {
     ensure_unreachable();
@@ -110,8 +112,8 @@ void interpreter_open(struct interpreter *interpreter)
         [KEPT_STRING] = "string",
         [KEPT_MAP] = "map",
         [KEPT_SET] = "set",
-        /* Lua makes these messages where nothing would catch a lack of memory. A string that
-         * exists already takes none. */
+        /* Lua creates these messages where a memory error could not be caught. Interning them in
+         * advance avoids the allocation. */
         [KEPT_END] = "error in error handling",
         [KEPT_END + 1] = "C stack overflow",
         [KEPT_END + 2] = "cannot resume non-suspended coroutine",
@@ -135,7 +137,7 @@ void interpreter_stop(struct interpreter *interpreter)
     ensure(interpreter->memory == 0);
 }
 
-/* A table of Lua 5.1 that fails to grow may lose entries: the registry never does. */
+/* Lifts the limit, because a Lua 5.1 table that fails to grow may lose entries. */
 int interpreter_keep(lua_State *lua)
 {
     struct scripts *scripts = interpreter_of(lua)->scripts;
@@ -152,7 +154,8 @@ void interpreter_forget(struct interpreter *interpreter, int reference)
     interpreter->scripts->limit_lifts--;
 }
 
-/* The collector allocates too: a smaller table of strings, before it frees the larger. */
+/* Lifts the limit, because the collector allocates a smaller string table before it frees the
+ * old. */
 static int run_collector(lua_State *lua, int what, int amount)
 {
     struct scripts *scripts = interpreter_of(lua)->scripts;
@@ -169,14 +172,14 @@ void interpreter_collect(lua_State *lua)
         run_collector(lua, LUA_GCCOLLECT, 0);
         return;
     }
-    /* A gigabyte takes seconds. Two cycles: the one under way may have marked what is garbage now.
-     */
+    /* A gigabyte takes seconds, so yield between steps. Two cycles are needed, because the current
+     * one may have marked objects that are garbage now. */
     for (int cycles = 0; cycles < 2; slices_pause(interpreter->scripts->engine))
         cycles += run_collector(lua, LUA_GCSTEP, 0);
 }
 
-/* Each cycle only halves Lua's own buffers and stacks. */
-static void settle(struct interpreter *interpreter)
+/* Repeats full collections, because each only halves Lua's internal buffers and stacks. */
+static void collect_fully(struct interpreter *interpreter)
 {
     if (interpreter->lua == NULL) return;
     size_t before;
@@ -192,7 +195,7 @@ static void drop_arguments(lua_State *lua)
     push_kept(lua, KEPT_GLOBALS);
     for (int name = KEPT_KEYS; name <= KEPT_ARGV; name++) {
         push_kept(lua, name);
-        lua_pushboolean(lua, false); /* the entry stays, so nothing is allocated, now or later */
+        lua_pushboolean(lua, false); /* keeps the entry, so that no later store allocates */
         lua_rawset(lua, -3);
     }
     lua_pop(lua, 1);
@@ -209,13 +212,13 @@ void interpreter_tidy(struct interpreter *interpreter)
         lua_gc(lua, LUA_GCRESTART, 0);
         interpreter->is_retuned = false;
     }
-    /* Three times: the collector's own pace lets memory double, and a little more. */
+    /* The factor is 3 because the incremental collector lets memory slightly more than double. */
     bool has_grown = interpreter->memory > 3 * interpreter->memory_settled + GARBAGE_TOLERATED;
     if (!has_grown && !scripts->has_lacked_memory) return;
     if (!interpreter->is_for_functions) drop_arguments(lua);
-    settle(interpreter);
+    collect_fully(interpreter);
     if (scripts->has_lacked_memory)
-        settle(interpreter->is_for_functions ? &scripts->eval : &scripts->functions);
+        collect_fully(interpreter->is_for_functions ? &scripts->eval : &scripts->functions);
     scripts->has_lacked_memory = false;
 }
 

@@ -1,4 +1,4 @@
-/* One state of Lua, its memory counted and limited. EVAL has one, and functions have another. */
+/* A Lua interpreter with counted and limited memory. EVAL uses one, and functions use another. */
 #ifndef EIR_SCRIPT_INTERPRETER_H
 #define EIR_SCRIPT_INTERPRETER_H
 
@@ -7,8 +7,8 @@
 #include <lauxlib.h>
 #include <lua.h>
 
-/* What every interpreter keeps in its registry, under these numbers. A name that is kept need not
- * be hashed again, and pushing it neither allocates nor lets the collector run. */
+/* Values that every interpreter keeps in its registry, at these indexes. A kept string need not be
+ * hashed again, and pushing it neither allocates nor triggers the collector. */
 enum kept {
     KEPT_KEYS = 1,
     KEPT_ARGV,
@@ -22,17 +22,18 @@ enum kept {
     KEPT_STRING,
     KEPT_MAP,
     KEPT_SET,
-    KEPT_GLOBALS,         /* the table behind the view that scripts have as _G */
-    KEPT_LOADING_GLOBALS, /* what stands there while a library loads */
+    KEPT_GLOBALS,         /* the real table behind the view _G */
+    KEPT_LOADING_GLOBALS, /* the same while a library loads */
     KEPT_STRING_METATABLE,
     KEPT_RUN,
     KEPT_ON_ERROR,
     KEPT_END,
 };
 
-/* From so much memory on, one pass over it takes milliseconds. */
+/* Above this much memory, one pass over it takes milliseconds. */
 #define INTERPRETER_LARGE (8 * MIB)
-/* With large values one instruction can take milliseconds and allocate nothing: `a < b`. */
+/* The hook interval in a large interpreter, where one instruction such as `a < b` can take
+ * milliseconds without allocating. */
 #define HOOK_INSTRUCTIONS_LARGE 40
 
 struct interpreter {
@@ -42,29 +43,32 @@ struct interpreter {
     bool is_retuned; /* a script has changed the settings of the collector */
     struct spares spares;
     size_t memory;         /* as Lua counts it */
-    size_t footprint;      /* the same in the allocator's size classes */
+    size_t footprint;      /* the same, rounded up to size classes */
     bool has_grown_array;  /* the last allocation may have been the first half of a rehash */
-    size_t memory_settled; /* after the last whole collection that we asked for */
+    size_t memory_settled; /* after the last full collection */
 };
 
-/* An empty state but for the kept names; sandbox_start makes it fit for scripts. */
+/* Creates a Lua state that holds only the kept strings; sandbox_start prepares it for scripts. */
 void interpreter_open(struct interpreter *interpreter);
 void interpreter_stop(struct interpreter *interpreter);
-/* Would so many more bytes be within maxmemory-scripts? */
+/* Whether `size` more bytes fit within maxmemory-scripts. */
 bool interpreter_has_room(const struct interpreter *interpreter, size_t size);
 
-/* Pops a value into the registry, and lets go of one. Neither fails. */
+/* interpreter_keep pops a value into the registry and returns its reference; interpreter_forget
+ * releases a reference. Neither can fail. */
 int interpreter_keep(lua_State *lua);
 void interpreter_forget(struct interpreter *interpreter, int reference);
-/* Collects all garbage, in slices if it is much and a script runs; never fails. */
+/* Runs a full collection, in time slices if memory is large and a script is running. Never
+ * fails. */
 void interpreter_collect(lua_State *lua);
-/* After foreign code ran: undoes its settings, and collects if it left much. */
+/* Called after user code has run. Resets the collector's settings, and collects if memory grew
+ * much. */
 void interpreter_tidy(struct interpreter *interpreter);
-/* Lets the server serve others, and always returns: a script that must end does so at one of its
- * next instructions. It touches nothing of Lua but the hook's count, so the allocator may call it.
- */
+/* Yields to the event loop if the time slice is used up. It always returns: a killed script ends at
+ * one of its next instructions. It changes only the hook's count, so the allocator may call it. */
 void interpreter_pause(lua_State *lua);
-/* Outside of a run nobody can end what takes too long: raises an error after `deadline_ticks`. */
+/* Raises an error after `deadline_ticks`. It limits work outside of a run, which cannot be
+ * killed. */
 void interpreter_check_deadline(lua_State *lua, uint32_t steps);
 
 static inline struct interpreter *interpreter_of(lua_State *lua)

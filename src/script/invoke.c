@@ -1,10 +1,11 @@
-/* One run of a script: its arguments go in, its value or its error comes out as the reply. */
+/* The Lua side of a script run: passes the arguments in, and turns the result or error into the
+ * reply. */
 #include "script/internal.h"
 
 #include "base/ensure.h"
 
 #define BUFFER_KEPT      (16 * KIB)
-#define REUSED_COUNT_MAX 4 /* with more arguments, looking at a table costs more than a new one */
+#define REUSED_COUNT_MAX 4 /* above this, checking a table costs more than a new one */
 
 static void fill_arguments(lua_State *lua, const struct bytes *argv, uint32_t count)
 {
@@ -21,8 +22,8 @@ static void push_arguments(lua_State *lua, const struct bytes *argv, uint32_t co
     fill_arguments(lua, argv, count);
 }
 
-/* Is the value on top an array of exactly so many, and nothing else? If not, it may leave more on
- * the stack. */
+/* Whether the top value is an array of exactly `count` elements, with no other keys and no
+ * metatable. If not, extra values may be left on the stack. */
 static bool is_plain_array(lua_State *lua, uint32_t count)
 {
     if (!lua_istable(lua, -1) || lua_getmetatable(lua, -1)) return false;
@@ -33,9 +34,9 @@ static bool is_plain_array(lua_State *lua, uint32_t count)
     return seen == count;
 }
 
-/* KEYS or ARGV; the globals are at the bottom of the stack. These two tables are most of the
- * garbage of a short script. Unlike a function, a script has nowhere to keep them, so it cannot
- * tell when it gets those of the run before. */
+/* Sets KEYS or ARGV in the globals, which are at the bottom of the stack. These two tables are most
+ * of a short script's garbage, so those of the previous run are reused. A script cannot notice,
+ * since unlike a function it has nowhere to keep a reference. */
 static void set_arguments(lua_State *lua, enum kept name, const struct bytes *argv, uint32_t count)
 {
     push_kept(lua, name);
@@ -73,8 +74,8 @@ int run_in_lua(lua_State *lua)
 
 /* --- errors ------------------------------------------------------------------------------ */
 
-/* The place in the script where it was raised; functions in C have none. */
-static void append_place(lua_State *lua, struct buffer *error)
+/* Appends the source line that raised the error. C functions have none and are skipped. */
+static void append_location(lua_State *lua, struct buffer *error)
 {
     lua_Debug place;
     for (int level = 1; lua_getstack(lua, level, &place); level++) {
@@ -85,7 +86,7 @@ static void append_place(lua_State *lua, struct buffer *error)
     }
 }
 
-/* What was raised may be a text, an error of a command, or anything else. */
+/* The error handler. The raised value may be a string, an error table, or anything else. */
 int run_on_error(lua_State *lua)
 {
     struct scripts *scripts = interpreter_of(lua)->scripts;
@@ -106,11 +107,11 @@ int run_on_error(lua_State *lua)
         push_error_text(lua, 1);
         buffer_append_text(error, lua_tostring(lua, -1));
     }
-    append_place(lua, error);
+    append_location(lua, error);
     return 0;
 }
 
-/* Lua does not call run_on_error when memory has run out, or the stack. */
+/* Lua does not call run_on_error when it runs out of memory or stack. */
 static void reply_failure(struct scripts *scripts, struct call *call, int status)
 {
     if (status != LUA_ERRRUN) {
@@ -124,7 +125,7 @@ static void reply_failure(struct scripts *scripts, struct call *call, int status
     tape_end(&scripts->reader); /* the error may have left a command's reply half read */
 }
 
-/* The script's calls are made in its caller's database, and may read where the caller may. */
+/* The script's commands run in its caller's database, with its READONLY and NO-TOUCH flags. */
 static void prepare_calls(struct scripts *scripts, struct run *run)
 {
     const uint32_t inherited = SESSION_READONLY | SESSION_NO_TOUCH;
@@ -153,7 +154,7 @@ void script_invoke(struct interpreter *interpreter, struct run *run)
     push_kept(lua, KEPT_RUN);
     int status = lua_pcall(lua, 0, 0, -2);
     if (status != 0) {
-        output_rewind(writer->output, start); /* it may have been at its reply already */
+        output_rewind(writer->output, start); /* discard a partly written reply */
         reply_failure(scripts, run->call, status);
     }
     if (scripts->text.capacity > BUFFER_KEPT) buffer_fini(&scripts->text);

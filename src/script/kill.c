@@ -1,9 +1,9 @@
-/* Commands about the script that runs. They come between its slices, and only those of its own
- * kind get here (engine/wait/busy.c). */
+/* SCRIPT KILL, FUNCTION KILL, and the running script in FUNCTION STATS. They run between the
+ * script's time slices, and only if they match its kind (engine/wait/busy.c). */
 #include "engine/acl/acl.h"
 #include "script/internal.h"
 
-/* Whether it can be undone the node knows, and answers. */
+/* Blocks the caller. The node decides whether the script's writes can be undone, and replies. */
 static void force(struct call *call, struct slices *slices)
 {
     if (slices->forcer_id != 0) {
@@ -18,7 +18,7 @@ static void kill_running(struct call *call, const char *ending)
 {
     struct slices *slices = engine_slices(call->engine);
     bool is_forced = call->argc == 3 && call_arg_is(call, 2, "force");
-    /* It may end in what SHUTDOWN NOSAVE does. */
+    /* FORCE may have the effect of SHUTDOWN NOSAVE, so it needs that permission. */
     if (is_forced && !acl_permit_also(call, "shutdown")) return;
     if (call->argc > 2 && !is_forced) {
         reply_wrong_arity(call);

@@ -1,10 +1,10 @@
-/* `bit` is the library that everybody uses for it. */
+/* The `bit` library: the standard Lua BitOp, with a fix for tohex. */
 #include "script/libs.h"
 
 int luaopen_bit(lua_State *lua); /* only Debian has a header for it */
 
-/* Its tohex negates the number of digits, and with -2^31 of them writes far outside its buffer
- * (CVE-2024-31449). Upvalues: its tohex and its tobit. */
+/* The library's tohex negates the number of digits, and for -2^31 writes far outside its buffer
+ * (CVE-2024-31449). Upvalues: the library's tohex and tobit. */
 static int to_hex(lua_State *lua)
 {
     if (lua_isnumber(lua, 2)) {

@@ -1,4 +1,4 @@
-/* `cjson`: JSON for scripts, with the names, settings and messages of the library of that name. */
+/* The `cjson` library, with the names, settings and error messages of lua-cjson. */
 #include "script/cjson.h"
 #include "script/libs.h"
 #include <lauxlib.h>
@@ -34,7 +34,7 @@ static int decode(lua_State *lua)
     return 1;
 }
 
-/* --- Settings: each function takes new values, or nil, and returns those that hold then --- */
+/* --- Settings: each function takes new values, or nil, and returns the current ones --- */
 
 static struct cjson_options *options_for(lua_State *lua, int arguments_max)
 {
@@ -50,15 +50,14 @@ static void set_integer(lua_State *lua, int argument, int *option, int min, int 
         lua_Integer value = luaL_checkinteger(lua, argument);
         if (value < min || value > max) {
             lua_pushfstring(lua, "expected integer between %d and %d", min, max);
-            luaL_argerror(lua, 1,
-                          lua_tostring(lua, -1)); /* 1 wherever it stands: so the texts are */
+            luaL_argerror(lua, 1, lua_tostring(lua, -1)); /* lua-cjson always reports argument 1 */
         }
         *option = (int)value;
     }
     lua_pushinteger(lua, *option);
 }
 
-/* True, false, or one of the names; the third is for encode_invalid_numbers alone. */
+/* Accepts a boolean, "off" or "on". Only encode_invalid_numbers also accepts "null". */
 static void set_switch(lua_State *lua, int argument, int *option, bool has_null)
 {
     static const char *const names[] = { "off", "on", "null", NULL };

@@ -1,14 +1,12 @@
-/* `cmsgpack`: values of Lua as MessagePack and back, with the names and messages of the library of
- * that name.
+/* The `cmsgpack` library: MessagePack encoding and decoding, with the names and error messages of
+ * lua-cmsgpack.
  *
- * The format: the first byte says the type and, for what is small, the size too. Numbers are
- * big-endian.
+ * The first byte of a value gives its type and, for small values, its size. Numbers are big-endian.
  *
  *   00-7f 0..127    80-8f map        90-9f array    a0-bf string     e0-ff -32..-1
  *   c0 nil          c2 false, c3 true               ca float, cb double
  *   cc cd ce cf unsigned of 1 2 4 8 bytes           d0 d1 d2 d3 signed
- *   d9 da db string with a size of 1 2 4 bytes      dc dd array, de df map, of 2 4 bytes
- */
+ *   d9 da db string with a size of 1 2 4 bytes      dc dd array, de df map, of 2 4 bytes */
 #include "script/libs.h"
 #include "script/steps.h"
 #include "script/text.h"
@@ -17,7 +15,7 @@
 
 /* --- Packing --- */
 
-/* Tables deeper than that become nil, so that one that holds itself has an end. */
+/* Tables nested deeper become nil, so that a cyclic table terminates. */
 #define PACK_DEPTH_MAX 16
 
 struct packer {
@@ -26,7 +24,7 @@ struct packer {
     struct steps steps;
 };
 
-/* A type byte and a number in so many bytes. */
+/* Writes a type byte and a number of `size` bytes. */
 static void pack_head(struct packer *packer, uint8_t type, uint64_t value, size_t size)
 {
     uint8_t *bytes = (uint8_t *)text_reserve(&packer->text, 1 + size);
@@ -35,7 +33,7 @@ static void pack_head(struct packer *packer, uint8_t type, uint64_t value, size_
     packer->text.size += 1 + size;
 }
 
-/* The smallest of the types, which stand behind each other, that holds the value. */
+/* Uses the smallest of the consecutive type codes from `type` on that can hold the value. */
 static void pack_unsigned(struct packer *packer, uint8_t type, uint64_t value)
 {
     int log = value <= UINT8_MAX ? 0 : value <= UINT16_MAX ? 1 : value <= UINT32_MAX ? 2 : 3;
@@ -85,7 +83,7 @@ static void pack_string(struct packer *packer, int index)
     steps_add(&packer->steps, size / 16);
 }
 
-/* How many entries the table on top has, and whether their keys are 1, 2 and so on to the last. */
+/* Counts the entries of the top table, and finds out whether its keys are exactly 1 to n. */
 static size_t count_entries(struct packer *packer, bool *is_array)
 {
     lua_State *lua = packer->lua;
@@ -168,8 +166,7 @@ static int pack(lua_State *lua)
 
 /* --- Unpacking --- */
 
-/* A table that is not complete; it stands on the stack, a map with the key whose value comes next
- * above it. */
+/* An incomplete table. It is on the Lua stack; a map has its pending key above it. */
 struct level {
     uint32_t left; /* elements; of a map, keys and values */
     uint32_t next; /* the index of an array's next element; 0: a map */
@@ -204,7 +201,8 @@ static void push_string(struct unpacker *unpacker, size_t size)
     steps_add(&unpacker->steps, size / 16);
 }
 
-/* Begins a table. Its room comes with its elements: the number says what somebody claims. */
+/* Pushes a table, and returns true if it is complete (empty). Nothing is preallocated, because
+ * `count` is untrusted. */
 static bool push_table(struct unpacker *unpacker, uint32_t count, bool is_array)
 {
     luaL_checkstack(unpacker->lua, 6, "tables are nested too deeply");
@@ -231,22 +229,22 @@ static void push_float(struct unpacker *unpacker, uint8_t type)
     }
 }
 
-/* Pushes a value that starts with this byte; false: it is a table whose elements come next. */
+/* Pushes the value with this type byte. Returns false for a table whose elements follow. */
 static bool push_typed(struct unpacker *unpacker, uint8_t type)
 {
     lua_State *lua = unpacker->lua;
-    size_t size = (size_t)1 << (type & 3); /* of numbers, whose types stand in fours */
+    size_t size = (size_t)1 << (type & 3); /* for integers, whose types come in groups of four */
     switch (type) {
     case 0xC0: lua_pushnil(lua); return true;
     case 0xC2:
     case 0xC3: lua_pushboolean(lua, type & 1); return true;
     case 0xCA:
     case 0xCB: push_float(unpacker, type); return true;
-    case 0xCC ... 0xCF: /* from 2^63 on they come out negative, as they always did */
+    case 0xCC ... 0xCF: /* from 2^63 on the result is negative, as in lua-cmsgpack */
         lua_pushnumber(lua, (double)(int64_t)take_number(unpacker, size));
         return true;
     case 0xD0 ... 0xD3: {
-        unsigned shift = 64 - 8 * (unsigned)size; /* brings the sign to the top */
+        unsigned shift = 64 - 8 * (unsigned)size; /* for sign extension */
         lua_pushnumber(lua, (double)((int64_t)(take_number(unpacker, size) << shift) >> shift));
         return true;
     }
@@ -279,8 +277,7 @@ static bool push_value(struct unpacker *unpacker)
     return true;
 }
 
-/* Puts the value on top into the innermost table. True: that was its last, and it is a value itself
- * now. */
+/* Stores the top value in the innermost table. Returns true if that completes the table. */
 static bool store_value(struct unpacker *unpacker)
 {
     struct level *level =
@@ -307,8 +304,8 @@ static void unpack_value(struct unpacker *unpacker)
     }
 }
 
-/* All values, or as many as `limit` from `offset` on; before these stands the offset of the next
- * one, or -1. */
+/* Unpacks all values, or at most `limit` from `offset` on. In the second case the first result is
+ * the offset of the next value, or -1. */
 static int unpack_values(lua_State *lua, lua_Integer limit, lua_Integer offset, bool is_all)
 {
     size_t size;
@@ -324,7 +321,7 @@ static int unpack_values(lua_State *lua, lua_Integer limit, lua_Integer offset, 
     text_init(&unpacker.levels, lua);
     unpacker.at = (const uint8_t *)data + offset;
     unpacker.end = (const uint8_t *)data + size;
-    if (!is_all) lua_pushnil(lua); /* the place of the offset */
+    if (!is_all) lua_pushnil(lua); /* placeholder for the offset */
     int place = lua_gettop(lua);
     int count = 0;
     for (; unpacker.at < unpacker.end && (is_all || count < limit); ++count) {
@@ -368,6 +365,6 @@ void script_open_cmsgpack(lua_State *lua)
     luaL_register(lua, NULL, functions);
     lua_pushliteral(lua, "cmsgpack");
     lua_setfield(lua, -2, "_NAME");
-    lua_pushliteral(lua, "lua-cmsgpack 0.4.0"); /* whose behaviour this is */
+    lua_pushliteral(lua, "lua-cmsgpack 0.4.0"); /* the version that this file imitates */
     lua_setfield(lua, -2, "_VERSION");
 }

@@ -1,4 +1,4 @@
-/* string.find, match, gmatch and gsub over our own matcher (pattern.h says why). */
+/* string.find, match, gmatch and gsub, built on Eir's own matcher (pattern.h says why). */
 #include "script/libs.h"
 #include "script/pattern.h"
 #include "script/text.h"
@@ -13,7 +13,8 @@ static struct bytes check_bytes(lua_State *lua, int argument)
 
 /* --- find, match --- */
 
-/* memmem takes time in proportion to both, but can take long: so the subject comes in parts. */
+/* memmem is linear, but a large subject still takes long. So it is searched in parts, which count
+ * as steps. */
 static const char *find_plain(lua_State *lua, struct bytes subject, struct bytes word)
 {
     struct steps steps = { .lua = lua };
@@ -29,8 +30,7 @@ static const char *find_plain(lua_State *lua, struct bytes subject, struct bytes
     return NULL;
 }
 
-/* From which byte on to search: from the third argument, which counts from the end when negative.
- */
+/* Returns the start offset from the third argument, which counts from the end if negative. */
 static size_t check_start(lua_State *lua, size_t size)
 {
     lua_Integer start = luaL_optinteger(lua, 3, 1);
@@ -39,7 +39,7 @@ static size_t check_start(lua_State *lua, size_t size)
     return MIN((size_t)start - 1, size);
 }
 
-/* The pattern in `room` if it fits in there, else in a userdata that it leaves on the stack. */
+/* Compiles the pattern into `room` if it fits, else into a userdata that stays on the stack. */
 static struct pattern *read_pattern(lua_State *lua, const char *text, void *room, size_t size)
 {
     size_t needed = pattern_size(text);
@@ -103,12 +103,12 @@ static int iterate(lua_State *lua)
     struct match *match = &iteration->match;
     size_t size;
     const char *subject = lua_tolstring(lua, lua_upvalueindex(1), &size);
-    /* Another coroutine may call this time. */
+    /* The iterator may be called from a different coroutine each time. */
     match_init(match, lua, match->pattern, bytes_of(subject, size));
     for (const char *at = iteration->at; at <= match->end; ++at) {
         const char *end = match_at(match, at);
         if (end == NULL) continue;
-        iteration->at = end == at ? end + 1 : end; /* an empty one is not found again */
+        iteration->at = end == at ? end + 1 : end; /* advance past an empty match */
         return match_push_captures(match, at, end);
     }
     iteration->at = match->end + 1;
@@ -129,8 +129,8 @@ static int string_gmatch(lua_State *lua)
 
 /* --- gsub --- */
 
-/* In a userdata, since the script's function may call gsub again, two hundred times inside each
- * other. */
+/* Kept in a userdata to save C stack: the script's callback may call gsub again, up to two hundred
+ * levels deep. */
 struct substitution {
     struct match match;
     struct text result;
@@ -149,7 +149,7 @@ static void append_replacement(struct substitution *gsub, const char *start, con
         text_append(&gsub->result, text, (size_t)(percent - text));
         if (percent == rest) return;
         text = percent + 2;
-        char what = percent[1]; /* behind the last byte stands a zero byte: it is taken then */
+        char what = percent[1]; /* a trailing % yields the terminating zero byte */
         if (what < '0' || what > '9') {
             text_append_byte(&gsub->result, what);
         } else if (what == '0') {
@@ -164,7 +164,8 @@ static void append_replacement(struct substitution *gsub, const char *start, con
     }
 }
 
-/* What the script's table or function has for the match; false and nil keep it. */
+/* Appends the replacement from the script's table or function. With false or nil, keeps the
+ * match. */
 static void append_answer(struct substitution *gsub, const char *start, const char *end)
 {
     lua_State *lua = gsub->match.steps.lua;

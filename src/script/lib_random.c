@@ -1,14 +1,15 @@
-/* math.random and randomseed with the numbers that Valkey gives: the generator of POSIX's lrand48,
- * whose state of 48 bits goes x = x * 0x5DEECE66D + 0xB. Scripts count on the same numbers after
- * the same seed. */
+/* math.random and math.randomseed, with the same sequence as in Valkey.
+ *
+ * The generator is POSIX's lrand48: x = x * 0x5DEECE66D + 0xB on 48 bits. Scripts rely on getting
+ * the same numbers from the same seed. */
 #include "script/libs.h"
 #include <lauxlib.h>
 #include <math.h>
 
 #define STATE_MASK 0xFFFFFFFFFFFF
-#define VALUE_MAX  2147483647 /* 31 bits come out */
+#define VALUE_MAX  2147483647 /* the output has 31 bits */
 
-/* From 0 to almost 1. */
+/* Returns a number in [0, 1). */
 static double random_fraction(struct script_random *random)
 {
     random->state = (random->state * 0x5DEECE66D + 0xB) & STATE_MASK;

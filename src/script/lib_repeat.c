@@ -1,4 +1,5 @@
-/* string.rep, whose work is to be counted: an empty string may be repeated for ever. */
+/* string.rep, replaced so that its work counts as steps. The stock function can spend a very long
+ * time on repeating an empty string. */
 #include "script/libs.h"
 #include "script/steps.h"
 #include "script/text.h"
@@ -21,7 +22,7 @@ static int string_rep(lua_State *lua)
     text_init(&text, lua);
     char *data = text_reserve(&text, whole);
     memcpy(data, piece, size);
-    for (text.size = size; text.size < whole;) { /* what is there is copied behind itself */
+    for (text.size = size; text.size < whole;) { /* doubles the text each time */
         size_t part = MIN(text.size, whole - text.size);
         memcpy(data + text.size, data, part);
         text.size += part;

@@ -1,12 +1,16 @@
-/* `struct`: numbers and strings as C lays them out in memory, and back.
+/* The `struct` library: packs numbers and strings into binary records, and unpacks them.
  *
- * A format is read from left to right; a letter may be followed by a size:
+ * A format is read from left to right:
  *
- *   b B h H i I l L T  signed and unsigned integers (i and I take a size), f d floats
- *   s  text up to a zero byte, cN  N bytes, c0  as many as the value before says, x  a byte that is
- * skipped < >  byte order from here on, !N  alignment from here on
+ *   b B h H i I l L T   signed and unsigned integers; i and I take a size
+ *   f d                 float, double
+ *   s                   a zero-terminated string
+ *   cN, c0              N bytes; as many bytes as the previous value says
+ *   x                   a padding byte
+ *   < >                 byte order from here on
+ *   !N                  alignment from here on
  *
- * Names, messages and the odd corners are those of the library of that name. */
+ * Names, error messages and corner cases are those of the Lua library of that name. */
 #include "script/libs.h"
 #include "script/steps.h"
 #include "script/text.h"
@@ -81,7 +85,7 @@ static size_t field_size(struct format *format, char letter)
     }
 }
 
-/* How many bytes bring the offset to a place where this may stand. */
+/* Returns the padding that aligns the field at this offset. */
 static size_t padding_for(const struct format *format, const struct field *field, size_t offset)
 {
     size_t size = MIN(field->size, format->alignment);
@@ -89,7 +93,7 @@ static size_t padding_for(const struct format *format, const struct field *field
     return (size - (offset & (size - 1))) & (size - 1);
 }
 
-/* What describes no value. */
+/* Handles a format character that describes no value. */
 static void read_control(struct format *format, char letter)
 {
     if (letter == '<' || letter == '>') {
@@ -105,7 +109,7 @@ static void read_control(struct format *format, char letter)
     }
 }
 
-/* The next value that would stand at this offset; false at the end. */
+/* Reads the next field, to be placed at this offset. Returns false at the end of the format. */
 static bool read_field(struct format *format, size_t offset, struct field *field)
 {
     while (*format->at != '\0') {
@@ -123,8 +127,8 @@ static bool read_field(struct format *format, size_t offset, struct field *field
 
 /* --- Values --- */
 
-/* Cut to 64 bits. A cast would do it for most, and C leaves the rest open: what is above all
- * numbers of 64 bits becomes 0, what is below or no number at all the least one. */
+/* Converts to 64 bits, and defines the cases that a C cast leaves undefined: a number from 2^64 on
+ * becomes 0, and one below -2^63 or NaN becomes INT64_MIN. */
 static uint64_t bits_of(double number)
 {
     if (number >= 0x1p64) return 0;
@@ -143,7 +147,7 @@ static void append_integer(struct text *text, const struct format *format, uint6
     text->size += size;
 }
 
-/* The low 64 bits. */
+/* Returns the low 64 bits. */
 static uint64_t read_integer(const struct format *format, const char *bytes, size_t size)
 {
     uint64_t value = 0;
@@ -168,7 +172,7 @@ static double number_of(const struct format *format, const struct field *field, 
     }
     if (strchr("BHILT", field->letter) != NULL) return (double)value;
     unsigned shift = field->size == 0 || field->size >= 8 ? 0 : 64 - 8 * (unsigned)field->size;
-    return (double)((int64_t)(value << shift) >> shift); /* with its sign */
+    return (double)((int64_t)(value << shift) >> shift); /* sign-extended */
 }
 
 /* --- The functions --- */
@@ -195,7 +199,7 @@ static int pack(lua_State *lua)
     struct text text;
     struct field field;
     int argument = 2;
-    lua_pushnil(lua); /* what is missing is a nil in the messages */
+    lua_pushnil(lua); /* so that errors report a missing argument as nil */
     text_init(&text, lua);
     while (read_field(&format, text.size, &field)) {
         for (; field.padding > 0; --field.padding) text_append_byte(&text, '\0');
@@ -204,7 +208,7 @@ static int pack(lua_State *lua)
         } else if (field.letter == 's' || field.letter == 'c') {
             size_t size;
             const char *data = luaL_checklstring(lua, argument++, &size);
-            /* The number of the argument behind it is what the message always had. */
+            /* Reports the number of the next argument, as the original library does. */
             luaL_argcheck(lua, size >= field.size, argument, "string too short");
             text_append(&text, data, field.size == 0 ? size : field.size);
             if (field.letter == 's') text_append_byte(&text, '\0');
@@ -223,14 +227,15 @@ static void check_data(lua_State *lua, size_t offset, size_t size, size_t data_s
                   "data string too short");
 }
 
-/* The size of a `c0` is the value before it, which it takes away. */
+/* Pops the previous value, which is the size of a `c0`. */
 static size_t take_size(lua_State *lua, int *count)
 {
     if (*count == 0 || !lua_isnumber(lua, -1)) luaL_error(lua, "format 'c0' needs a previous size");
     double size = lua_tonumber(lua, -1);
     lua_pop(lua, 1);
     --*count;
-    return size > -1 && size < 0x1p63 ? (size_t)size : SIZE_MAX; /* which no data has */
+    /* SIZE_MAX fails the bounds check. */
+    return size > -1 && size < 0x1p63 ? (size_t)size : SIZE_MAX;
 }
 
 static int unpack(lua_State *lua)
@@ -240,7 +245,8 @@ static int unpack(lua_State *lua)
     struct field field;
     size_t data_size;
     const char *data = luaL_checklstring(lua, 2, &data_size);
-    size_t offset = (size_t)luaL_optinteger(lua, 3, 1) - 1; /* a negative one is behind all data */
+    /* A negative one fails the bounds check. */
+    size_t offset = (size_t)luaL_optinteger(lua, 3, 1) - 1;
     luaL_argcheck(lua, offset != SIZE_MAX, 3, "offset must be 1 or greater");
     lua_settop(lua, 2);
     int count = 0;

@@ -1,9 +1,9 @@
-/* The functions of `table` whose work has no bound, or that write.
+/* Replacements for the functions of `table` that write, or whose running time is unbounded.
  *
- * Lua's insert moves everything from the given position on, also from minus two thousand million,
- * and leaves an entry for each. Its sort takes n^2 comparisons in a bad order; where they are made
- * in C, its hook never runs. And thirty entries, at the powers of two, make a table whose length
- * is a thousand million to remove and foreachi. */
+ * The stock insert shifts everything from the given position on, even from minus two billion, and
+ * creates an entry for each index. The stock sort takes n^2 comparisons in the worst case, and the
+ * hook never runs if they are made in C. For remove and foreachi, thirty entries at the powers of
+ * two make a table whose length is a billion. */
 #include "script/libs.h"
 #include "script/steps.h"
 #include "script/views.h"
@@ -11,11 +11,10 @@
 
 /* --- insert --- */
 
-/* Moves up by one what stands from `position` to `last`. Where there is nothing, nothing is
- * written. */
+/* Shifts the elements from `position` to `last` up by one. Never writes nil over nil. */
 static void move_up(lua_State *lua, int position, int last)
 {
-    bool is_empty = true; /* at `at` */
+    bool is_empty = true; /* whether the destination is nil */
     for (int64_t at = last; at >= position; --at) {
         lua_rawgeti(lua, 1, (int)at);
         bool is_nil = lua_isnil(lua, -1);
@@ -32,7 +31,7 @@ static int table_insert(lua_State *lua)
 {
     luaL_checktype(lua, 1, LUA_TTABLE);
     view_refuse(lua, 1);
-    int end = (int)MIN(lua_objlen(lua, 1) + 1, INT32_MAX); /* the first that is free */
+    int end = (int)MIN(lua_objlen(lua, 1) + 1, INT32_MAX); /* the first free index */
     int arguments = lua_gettop(lua);
     if (arguments != 2 && arguments != 3)
         return luaL_error(lua, "wrong number of arguments to 'insert'");
@@ -51,7 +50,7 @@ static int table_insert(lua_State *lua)
 static int table_remove_at(lua_State *lua)
 {
     luaL_checktype(lua, 1, LUA_TTABLE);
-    int last = (int)lua_objlen(lua, 1); /* 0 of a view, so none is written to */
+    int last = (int)lua_objlen(lua, 1); /* 0 for a view, so it is never written */
     int at = luaL_optint(lua, 2, last);
     if (at < 1 || at > last) return 0;
     lua_rawgeti(lua, 1, at);
@@ -84,10 +83,10 @@ static int table_for_each(lua_State *lua)
 
 /* --- sort --- */
 
-/* So few are sorted in milliseconds, in the worst order. */
+/* This many elements are sorted in milliseconds, even in the worst case. */
 #define SORT_UNCOUNTED 500
 
-/* Comparing two strings takes as long as they are alike. */
+/* Comparing two strings takes time in proportion to their common prefix. */
 static size_t steps_of_value(lua_State *lua, int index)
 {
     return lua_type(lua, index) == LUA_TSTRING ? lua_objlen(lua, index) / 16 : 0;
@@ -104,10 +103,10 @@ static bool is_quickly_sorted(lua_State *lua)
         lua_pop(lua, 1);
     }
     if (count > 16) script_steps(lua, (uint32_t)count); /* it may be called in a loop */
-    return steps < STEPS_GATHERED;
+    return steps < STEPS_BATCH;
 }
 
-/* In place of `<`, and of a comparison that is a C function (the first upvalue). */
+/* A comparison that counts steps. It replaces `<`, or wraps a C function (the first upvalue). */
 static int compare(lua_State *lua)
 {
     struct steps *steps = lua_touserdata(lua, lua_upvalueindex(2));
@@ -123,8 +122,8 @@ static int compare(lua_State *lua)
     return 1;
 }
 
-/* Lua's own sort does it, called as a C function inside this call, so that equal elements get the
- * order that they always got and its errors say the same. */
+/* Calls the stock sort in this frame, so that the order of equal elements and the error messages
+ * stay the same. */
 static int table_sort(lua_State *lua)
 {
     lua_CFunction sort = lua_tocfunction(lua, lua_upvalueindex(1));
@@ -132,7 +131,7 @@ static int table_sort(lua_State *lua)
     if (is_counted && lua_istable(lua, 1) && !is_quickly_sorted(lua)) {
         lua_settop(lua, 2);
         struct steps *steps = lua_newuserdata(lua, sizeof(*steps));
-        *steps = (struct steps){ .lua = lua, .count = STEPS_GATHERED };
+        *steps = (struct steps){ .lua = lua, .count = STEPS_BATCH };
         lua_pushcclosure(lua, compare, 2);
     }
     return sort(lua);

@@ -1,4 +1,4 @@
-/* Sets of libraries: the bookkeeping, without any Lua code being run. */
+/* Sets of function libraries: their indexes and memory. This file runs no Lua code. */
 #include "script/libraries.h"
 
 #include "base/memory.h"
@@ -108,7 +108,7 @@ static void detach(struct libraries *set, struct library *library)
     forget_codes(set);
 }
 
-/* Texts stand behind their struct, in one block with it, each terminated. */
+/* Copies a string, zero-terminated, into the space that follows its struct in the same block. */
 static struct bytes place_text(char **place, struct bytes text)
 {
     char *copy = *place;

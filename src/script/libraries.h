@@ -1,7 +1,7 @@
-/* Libraries of functions, found by their names.
+/* Function libraries and their functions, indexed by name.
  *
- * A change is all or nothing: new libraries are loaded into a set of their own, which joins the
- * server's only when all of them are sound and no name collides. */
+ * A change is atomic: new libraries are loaded into a separate set, which is merged into the
+ * server's only if all of them are valid and no name collides. */
 #ifndef EIR_SCRIPT_LIBRARIES_H
 #define EIR_SCRIPT_LIBRARIES_H
 
@@ -12,7 +12,7 @@
 
 struct library {
     struct bytes name; /* owned */
-    struct bytes code; /* owned; with its first line */
+    struct bytes code; /* owned; including its shebang */
     struct list functions;
     size_t function_count;
     size_t memory;
@@ -35,7 +35,7 @@ struct libraries {
     struct table *by_name;           /* owned; struct library */
     struct table *functions;         /* owned; struct function by key */
     struct table_rules library_rules, function_rules;
-    struct bytes *codes; /* owned: what libraries_codes made last */
+    struct bytes *codes; /* owned: the cached result of libraries_codes */
     size_t memory;
 };
 
@@ -43,12 +43,12 @@ void libraries_init(struct libraries *set, struct interpreter *interpreter, stru
 void libraries_clear(struct libraries *set);
 
 struct library *libraries_find(const struct libraries *set, struct bytes name);
-/* In any case of its letters. */
+/* The name is case-insensitive. */
 struct function *libraries_find_function(const struct libraries *set, struct bytes name);
-/* The code of each; borrowed until the set changes. */
+/* Returns the source of each library; borrowed until the set changes. */
 const struct bytes *libraries_codes(struct libraries *set);
 
-/* These copy the texts. The names must be new to the set. */
+/* These copy the strings. The names must not be in the set yet. */
 struct library *libraries_add(struct libraries *set, struct bytes name, struct bytes code);
 void libraries_add_function(struct libraries *set, const struct function *model);
 void libraries_remove(struct libraries *set, struct library *library);

@@ -1,15 +1,14 @@
-/* The libraries that scripts find beside Lua's own, and what replaces some of Lua's functions.
+/* The additional libraries of the sandbox, and replacements for some of Lua's functions.
  *
- * Lua's own functions stay wherever their time is in proportion to what they are given and give
- * back, since making that took as long. Replaced are those of which this is not true:
+ * A stock function is kept if its time is proportional to the size of its arguments and results,
+ * since creating those took as long. These are replaced:
  *
- *   string.find match gmatch gfind gsub   patterns can take any time (pattern.h)
- *   string.rep                            an empty string two thousand million times
+ *   string.find match gmatch gfind gsub   a pattern can take unbounded time (pattern.h)
+ *   string.rep                            an empty string, two billion times
  *   table.insert                          at a position far below zero
- *   table.remove foreachi                 a table may be far longer than it is large
- *   table.sort                            without a comparison in Lua; bad orders take n^2
- *   math.random randomseed                the same numbers after a seed as from Valkey
- */
+ *   table.remove foreachi                 a table's length may far exceed its size
+ *   table.sort                            n^2 comparisons that run no Lua instruction
+ *   math.random randomseed                must give the same sequence as in Valkey */
 #ifndef EIR_SCRIPT_LIBS_H
 #define EIR_SCRIPT_LIBS_H
 
@@ -28,16 +27,14 @@ void script_open_patterns(lua_State *lua);
 void script_open_repeat(lua_State *lua);
 void script_open_table(lua_State *lua);
 
-/* The numbers go on when a script or a whole interpreter ends: the caller keeps their state for
- * all. */
+/* The state of math.random. It is shared by all scripts and outlives the interpreters. */
 struct script_random {
     uint64_t state;
 };
 
 #define SCRIPT_RANDOM_START ((struct script_random){ .state = 0x1234ABCD330E })
 
-/* Puts `random` and `randomseed` into Lua's `math`, at the top of the stack. `random` stays the
- * caller's. */
+/* Puts `random` and `randomseed` into Lua's `math`, at the top of the stack. Borrows `random`. */
 void script_open_random(lua_State *lua, struct script_random *random);
 
 #endif

@@ -1,16 +1,16 @@
-/* From the code of libraries to their functions: for FUNCTION LOAD and RESTORE, and for snapshots.
+/* Loading function libraries from source, for FUNCTION LOAD, FUNCTION RESTORE and snapshots.
  *
- * The code runs once, with nothing at hand but server.register_function and a few constants, so it
- * comes to the same on every node that loads it. */
+ * A library's code runs once, with access to little more than server.register_function and a few
+ * constants. So it has the same result on every node that loads it. */
 #include "script/internal.h"
 
 #include "script/views.h"
 
-#define PATIENCE_MS 500 /* as in Valkey */
-/* What a primary or an earlier run has accepted must load here too, on a busier machine and under
- * a lower maxmemory-scripts. These limits are only against files that no server wrote. */
-#define ACCEPTED_PATIENCE_MS 30000
-#define ACCEPTED_MEMORY      (1 * GIB)
+#define LOAD_TIMEOUT_MS 500 /* as in Valkey */
+/* A library that a primary or an earlier process accepted must load here too, even on a busier
+ * machine or with a lower maxmemory-scripts. These limits only guard against crafted files. */
+#define ACCEPTED_TIMEOUT_MS 30000
+#define ACCEPTED_MEMORY     (1 * GIB)
 
 static int load_in_lua(lua_State *lua)
 {
@@ -21,7 +21,7 @@ static int load_in_lua(lua_State *lua)
     return 0;
 }
 
-/* A function keeps the globals under which it was made, so it is the view that changes. */
+/* A Lua function keeps the globals it was created with, so this retargets the view instead. */
 static void show_globals(lua_State *lua, enum kept globals)
 {
     push_kept(lua, globals);
@@ -39,7 +39,7 @@ static bool run_body(struct scripts *scripts, struct loading *loading, struct by
     show_globals(interpreter->lua, KEPT_LOADING_GLOBALS);
     script_begin_error(scripts, "ERR Error compiling function: ");
     bool is_done = script_prepare(interpreter, load_in_lua, &body,
-                                  was_accepted ? ACCEPTED_PATIENCE_MS : PATIENCE_MS);
+                                  was_accepted ? ACCEPTED_TIMEOUT_MS : LOAD_TIMEOUT_MS);
     show_globals(interpreter->lua, KEPT_GLOBALS);
     scripts->loading = NULL;
     scripts->memory_max = memory_max;

@@ -1,13 +1,13 @@
-/* Long strings and comments that hold an opening bracket, like [[a[[b]].
+/* Rewrites long strings and comments that contain an opening bracket, such as [[a[[b]].
  *
- * Valkey's Lua takes them, as the manual of Lua 5.1 says. The system's is usually built with
- * LUA_COMPAT_LSTR, which refuses them. Brackets of a higher level, [=[a[[b]=], mean the same to
- * both, and keep every line where it is. */
+ * Valkey's Lua accepts them, as the Lua 5.1 manual specifies. The system's Lua is usually built
+ * with LUA_COMPAT_LSTR, which rejects them. Brackets of a higher level, [=[a[[b]=], mean the same
+ * to both, and do not change line numbers. */
 #include "script/internal.h"
 
 #include "script/text.h"
 
-/* How many equals signs stand at this place. */
+/* Counts the equals signs that start at `at`. */
 static size_t count_equals(struct bytes code, size_t at)
 {
     size_t end = at;
@@ -15,7 +15,7 @@ static size_t count_equals(struct bytes code, size_t at)
     return end - at;
 }
 
-/* The size of the long bracket at this place; 0: there is none. */
+/* Returns the size of the long bracket at `at`, or 0 if there is none. */
 static size_t bracket_size(struct bytes code, size_t at, char bracket)
 {
     if (at >= code.size || code.data[at] != bracket) return 0;
@@ -30,7 +30,7 @@ static void append_bracket(struct text *into, char bracket, size_t level)
     text_append_byte(into, bracket);
 }
 
-/* Copies the long string that opens at `at` with `size` bytes; returns the place behind it. */
+/* Copies the long string whose opening bracket of `size` bytes is at `at`. Returns its end. */
 static size_t copy_long(struct text *into, struct bytes code, size_t at, size_t size)
 {
     size_t level = 1; /* higher than any that its content could close */
@@ -40,12 +40,12 @@ static size_t copy_long(struct text *into, struct bytes code, size_t at, size_t 
     if (size > 2) level = size - 2;
     append_bracket(into, '[', level);
     text_append(into, code.data + at + size, end - at - size);
-    if (end == code.size) return end; /* unfinished: the parser says so */
+    if (end == code.size) return end; /* unterminated: the parser reports it */
     append_bracket(into, ']', level);
     return end + size;
 }
 
-/* The place behind a quoted string, a short comment, or else the one byte at `at`. */
+/* Returns the end of the quoted string, short comment or single byte at `at`. */
 static size_t skip_short(struct bytes code, size_t at)
 {
     char first = code.data[at];

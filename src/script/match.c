@@ -1,19 +1,19 @@
-/* Matching a pattern without recursion.
+/* The pattern matcher: backtracking without recursion, with memoization.
  *
- * A pattern has no loops over more than one byte, so on one way through it each item is passed
- * once. Hence the choices that are open at a time are no more than the items, and their room is
- * known beforehand.
+ * A Lua pattern repeats only single bytes, so one path through it passes each item once. The number
+ * of open choice points is therefore at most the number of items, and their memory is known in
+ * advance.
  *
- * Whether the rest of a pattern matches depends on the item and the place alone, if no `%1` asks
- * for what was captured. So a pair of both that was tried before in this search, in vain, need not
- * be tried again: instead of n^k ways there are n times k. Marking the pairs costs memory and time,
- * thus it begins when a search has taken so many steps that this no longer counts. */
+ * Unless the pattern has a back-reference (`%1`), whether its rest matches depends only on the item
+ * and the position. A pair of these that has failed once need not be tried again, which turns n^k
+ * paths into n times k. Recording the pairs costs memory and time, so it starts only when a search
+ * has taken enough steps to make that cost negligible. */
 #include "script/pattern.h"
 #include <lauxlib.h>
 
-/* A search that takes fewer steps ends before anybody notices. */
-#define WORK_REMEMBERED 1000
-/* More than that is not spent on marks; the steps are counted all the same. */
+/* A search of fewer steps is fast enough without memoization. */
+#define MEMOIZE_AFTER_STEPS 1000
+/* The largest memoization bitmap. A search that would need more still counts its steps. */
 #define VISITED_BYTES_MAX (4 * MIB)
 
 void match_init(struct match *match, lua_State *lua, const struct pattern *pattern,
@@ -37,9 +37,9 @@ static void add_work(struct match *match, size_t steps)
     steps_add(&match->steps, steps);
 }
 
-/* --- Places that were tried --- */
+/* --- Memoization --- */
 
-static void begin_to_remember(struct match *match)
+static void begin_memoization(struct match *match)
 {
     size_t places = (size_t)(match->end - match->start) + 1;
     if (places > VISITED_BYTES_MAX || match->pattern->item_count > VISITED_BYTES_MAX) return;
@@ -50,12 +50,12 @@ static void begin_to_remember(struct match *match)
     lua_replace(match->steps.lua, match->slot);
 }
 
-/* Was the rest of the pattern from this item on tried at this place? From now on it was. */
+/* Returns whether this item was already tried at this position, and marks it as tried. */
 static bool was_tried(struct match *match, const struct item *item, const char *at)
 {
     if (match->visited == NULL) {
-        if (match->work < WORK_REMEMBERED || !match->pattern->can_remember) return false;
-        begin_to_remember(match);
+        if (match->work < MEMOIZE_AFTER_STEPS || !match->pattern->can_memoize) return false;
+        begin_memoization(match);
         if (match->visited == NULL) return false;
     }
     size_t places = (size_t)(match->end - match->start) + 1;
@@ -74,7 +74,7 @@ static void capture_open(struct match *match, const char *at, ptrdiff_t size)
     match->captures[match->capture_count++] = (struct capture){ .start = at, .size = size };
 }
 
-/* The last one that is still open. */
+/* Returns the last capture that is still open. */
 static struct capture *capture_to_close(struct match *match)
 {
     for (int i = match->capture_count - 1; i >= 0; --i)
@@ -83,8 +83,9 @@ static struct capture *capture_to_close(struct match *match)
     return NULL;
 }
 
-/* Where the bytes of an earlier capture end if they stand here again, or NULL. */
-static const char *match_again(struct match *match, const struct item *item, const char *at)
+/* Matches a back-reference. Returns its end, or NULL. */
+static const char *match_back_reference(struct match *match, const struct item *item,
+                                        const char *at)
 {
     int index = item->byte - '1';
     if (index < 0 || index >= match->capture_count || match->captures[index].size == CAPTURE_OPEN)
@@ -112,7 +113,7 @@ static bool matches_one(const struct match *match, const struct item *item, cons
     return at < match->end && matches_byte(match, item, (uint8_t)*at);
 }
 
-/* Where the closing byte stands that belongs to the opening one here, and one further; or NULL. */
+/* Matches %b. Returns the position after the balancing closing byte, or NULL. */
 static const char *match_balance(struct match *match, const struct item *item, const char *at)
 {
     if (at == match->end || (uint8_t)*at != item->byte) return NULL;
@@ -134,90 +135,91 @@ static bool is_frontier(const struct match *match, const struct item *item, cons
     const struct set *set = &match->pattern->sets[item->number];
     uint8_t before = at == match->start ? '\0' : (uint8_t)at[-1];
     return !pattern_set_has(set, before) &&
-           pattern_set_has(set, (uint8_t)*at); /* a zero byte stands at the end */
+           pattern_set_has(set, (uint8_t)*at); /* the subject is zero-terminated */
 }
 
-/* --- Ways --- */
+/* --- Backtracking --- */
 
-/* The ways through a pattern: the end of the first that leads to the end of the pattern. */
-struct way {
+/* The current path through the pattern. The first path that reaches ITEM_END is the match. */
+struct path {
     const struct item *item; /* the next one */
     const char *at;
-    struct choice *choice; /* behind the last one that is open */
+    struct choice *choice; /* one past the last open choice point */
 };
 
-static void way_choose(struct way *way, const char *at, const char *lowest)
+static void push_choice(struct path *path, const char *at, const char *lowest)
 {
-    *way->choice++ = (struct choice){ .item = way->item, .at = at, .lowest = lowest };
+    *path->choice++ = (struct choice){ .item = path->item, .at = at, .lowest = lowest };
 }
 
-/* An item that may match several bytes, or none: takes the first way and notes the others. */
-static bool take_repeat(struct match *match, struct way *way)
+/* Matches a repeated item: takes its preferred length, and records a choice point for the
+ * others. */
+static bool take_repeat(struct match *match, struct path *path)
 {
-    const struct item *item = way->item;
-    const char *at = way->at;
+    const struct item *item = path->item;
+    const char *at = path->at;
     if (was_tried(match, item, at)) return false;
     if (item->repeat == REPEAT_FEW) {
-        way_choose(way, at, NULL);
+        push_choice(path, at, NULL);
     } else {
         const char *lowest = item->repeat == REPEAT_SOME ? at + 1 : at;
         const char *most = item->repeat == REPEAT_OPTIONAL && at < match->end ? at + 1 : match->end;
         while (at < most && matches_byte(match, item, (uint8_t)*at)) ++at;
-        add_work(match, (size_t)(at - way->at));
+        add_work(match, (size_t)(at - path->at));
         if (at < lowest) return false;
-        if (at > lowest) way_choose(way, at, lowest);
-        way->at = at;
+        if (at > lowest) push_choice(path, at, lowest);
+        path->at = at;
     }
-    ++way->item;
+    ++path->item;
     return true;
 }
 
-/* Items that match in one way. */
-static bool take_special(struct match *match, struct way *way)
+/* Matches an item that has no alternatives. */
+static bool take_special(struct match *match, struct path *path)
 {
-    const struct item *item = way->item;
+    const struct item *item = path->item;
     switch (item->kind) {
     case ITEM_OPEN:
     case ITEM_POSITION:
-        capture_open(match, way->at, item->kind == ITEM_OPEN ? CAPTURE_OPEN : CAPTURE_POSITION);
-        way_choose(way, NULL, NULL);
+        capture_open(match, path->at, item->kind == ITEM_OPEN ? CAPTURE_OPEN : CAPTURE_POSITION);
+        push_choice(path, NULL, NULL);
         break;
     case ITEM_CLOSE: {
         struct capture *capture = capture_to_close(match);
-        capture->size = way->at - capture->start;
-        way_choose(way, way->at, NULL);
-        way->choice[-1].capture = capture;
+        capture->size = path->at - capture->start;
+        push_choice(path, path->at, NULL);
+        path->choice[-1].capture = capture;
         break;
     }
-    case ITEM_AGAIN: way->at = match_again(match, item, way->at); break;
-    case ITEM_BALANCE: way->at = match_balance(match, item, way->at); break;
+    case ITEM_BACK_REFERENCE: path->at = match_back_reference(match, item, path->at); break;
+    case ITEM_BALANCE: path->at = match_balance(match, item, path->at); break;
     case ITEM_FRONTIER:
-        if (!is_frontier(match, item, way->at)) return false;
+        if (!is_frontier(match, item, path->at)) return false;
         break;
     case ITEM_TAIL:
-        if (way->at != match->end) return false;
+        if (path->at != match->end) return false;
         break;
     default: pattern_raise(match->steps.lua, item);
     }
-    ++way->item;
-    return way->at != NULL;
+    ++path->item;
+    return path->at != NULL;
 }
 
-static bool take_item(struct match *match, struct way *way)
+static bool take_item(struct match *match, struct path *path)
 {
-    if (way->item->kind > ITEM_SET) return take_special(match, way);
-    if (way->item->repeat != REPEAT_ONCE) return take_repeat(match, way);
-    if (!matches_one(match, way->item, way->at)) return false;
-    ++way->item;
-    ++way->at;
+    if (path->item->kind > ITEM_SET) return take_special(match, path);
+    if (path->item->repeat != REPEAT_ONCE) return take_repeat(match, path);
+    if (!matches_one(match, path->item, path->at)) return false;
+    ++path->item;
+    ++path->at;
     return true;
 }
 
-/* Back to the last choice that has another way; false when there is none. */
-static bool take_other_way(struct match *match, struct way *way)
+/* Backtracks to the last choice point that has an alternative. Returns false if there is none. */
+static bool backtrack(struct match *match, struct path *path)
 {
-    for (; way->choice > match->pattern->choices; --way->choice) {
-        struct choice *choice = &way->choice[-1];
+    for (; path->choice > match->pattern->choices; --path->choice) {
+        struct choice *choice = &path->choice[-1];
         const struct item *item = choice->item;
         if (item->kind == ITEM_CLOSE) {
             choice->capture->size = CAPTURE_OPEN;
@@ -230,12 +232,12 @@ static bool take_other_way(struct match *match, struct way *way)
         if (item->repeat == REPEAT_FEW) {
             if (!matches_one(match, item, choice->at)) continue;
             ++choice->at;
-            way->at = choice->at;
+            path->at = choice->at;
         } else {
-            way->at = --choice->at;
-            if (choice->at == choice->lowest) --way->choice;
+            path->at = --choice->at;
+            if (choice->at == choice->lowest) --path->choice;
         }
-        way->item = item + 1;
+        path->item = item + 1;
         return true;
     }
     return false;
@@ -243,15 +245,15 @@ static bool take_other_way(struct match *match, struct way *way)
 
 const char *match_at(struct match *match, const char *from)
 {
-    struct way way = { match->pattern->items, from, match->pattern->choices };
+    struct path path = { match->pattern->items, from, match->pattern->choices };
     match->capture_count = 0;
-    while (way.item->kind != ITEM_END) {
+    while (path.item->kind != ITEM_END) {
         add_work(match, 1);
-        if (!take_item(match, &way) && !take_other_way(match, &way)) return NULL;
+        if (!take_item(match, &path) && !backtrack(match, &path)) return NULL;
     }
     match->work = 0;
-    match->visited = NULL; /* the places on this way did not fail */
-    return way.at;
+    match->visited = NULL; /* the marks on the successful path are not failures */
+    return path.at;
 }
 
 /* --- Results --- */

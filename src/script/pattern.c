@@ -1,8 +1,8 @@
-/* Reading patterns of Lua 5.1 into items; pattern.h says what for. */
+/* Compiles Lua 5.1 patterns into items for the matcher; pattern.h says why. */
 #include "script/pattern.h"
 #include <lauxlib.h>
 
-/* --- What a byte is, in the C locale, whatever the locale of the process --- */
+/* --- Character classes, always as in the C locale --- */
 
 #define IS_LETTER  0x01
 #define IS_DIGIT   0x02
@@ -32,7 +32,7 @@ static const uint16_t kinds[256] = {
     [127] = IS_CONTROL,
 };
 
-/* The bits of a class by its lower-case letter; 0: the letter means itself. */
+/* Returns the bits of the class with this letter, or 0 if the letter is a literal. */
 static uint32_t class_of(uint8_t letter)
 {
     switch (letter | 0x20) {
@@ -83,7 +83,7 @@ void pattern_raise(lua_State *lua, const struct item *item)
 
 /* --- Reading --- */
 
-/* The parts of a pattern lie behind each other: choices, sets, items. */
+/* The arrays of a pattern are contiguous in memory: choices, sets, items. */
 struct counts {
     size_t items, choices, sets;
 };
@@ -137,7 +137,7 @@ static void set_add_class(struct set *set, uint8_t letter)
     }
 }
 
-/* Where the set ends that starts after this `[`: at its `]`, or NULL. A `]` that comes first is a
+/* `text` follows a `[`. Returns the set's closing `]`, or NULL. A `]` that comes first is a
  * member. */
 static const char *set_end(const char *text)
 {
@@ -175,7 +175,7 @@ static void read_set(struct reader *reader, struct item *item)
     item->number = reader->set_count++;
 }
 
-/* Behind a `%`. */
+/* Reads what follows a `%`. */
 static void read_escaped(struct reader *reader, struct item *item)
 {
     uint8_t byte = (uint8_t)*reader->text;
@@ -190,7 +190,7 @@ static void read_escaped(struct reader *reader, struct item *item)
     if (item->number != 0) item->kind = ITEM_CLASS;
 }
 
-/* What matches one byte, and how often it may. */
+/* Reads an item that matches one byte, and its quantifier. */
 static void read_single(struct reader *reader, struct item *item)
 {
     char byte = *reader->text++;
@@ -214,7 +214,7 @@ static void read_single(struct reader *reader, struct item *item)
     ++reader->text;
 }
 
-/* `%b()`, `%f[a]` and `%1` cannot repeat: a `*` behind them is itself. */
+/* `%b()`, `%f[a]` and `%1` take no quantifier: a `*` after them is a literal. */
 static bool read_special(struct reader *reader, struct item *item)
 {
     const char *text = reader->text;
@@ -234,7 +234,7 @@ static bool read_special(struct reader *reader, struct item *item)
         else
             item_break(item, ERROR_FRONTIER);
     } else if (text[1] >= '0' && text[1] <= '9') {
-        *item = (struct item){ .kind = ITEM_AGAIN, .byte = (uint8_t)text[1] };
+        *item = (struct item){ .kind = ITEM_BACK_REFERENCE, .byte = (uint8_t)text[1] };
         reader->text += 2;
     } else {
         return false;
@@ -268,18 +268,18 @@ struct pattern *pattern_read(const char *text, void *memory)
     struct item *items = (struct item *)(sets + counts.sets);
     struct reader reader = { .text = text, .sets = sets };
     struct item *item = items;
-    bool has_again = false;
+    bool has_back_reference = false;
 
     while (*reader.text != '\0') {
         read_item(&reader, item);
-        has_again = has_again || item->kind == ITEM_AGAIN;
-        if (item++->kind == ITEM_ERROR) break; /* nothing behind it is ever reached */
+        has_back_reference = has_back_reference || item->kind == ITEM_BACK_REFERENCE;
+        if (item++->kind == ITEM_ERROR) break; /* later items are never reached */
     }
     *item = (struct item){ .kind = ITEM_END };
     *pattern = (struct pattern){ .items = items,
                                  .sets = sets,
                                  .choices = choices,
                                  .item_count = (size_t)(item - items) + 1,
-                                 .can_remember = !has_again };
+                                 .can_memoize = !has_back_reference };
     return pattern;
 }

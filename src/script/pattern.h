@@ -1,10 +1,10 @@
-/* Patterns of Lua 5.1, read once and matched without recursion.
+/* Lua 5.1 patterns, compiled once and matched without recursion.
  *
- * Lua's own matcher calls itself at each `?` and `*`. It cannot be interrupted, and `a*a*a*a*b`
- * tries more ways than anybody can wait for. This one keeps its choices in an array, counts its
- * steps, and when they become many it remembers where it has been (match.c). What it finds and the
- * errors it raises are Lua's, and it raises an error of the pattern only when it gets there, as Lua
- * does: `string.match('x', 'y[')` is nil. */
+ * Lua's own matcher recurses at each `?` and `*`. It cannot be interrupted, and `a*a*a*a*b` can run
+ * practically for ever. This matcher keeps its choice points in an array, counts its steps, and
+ * memoizes failures in long searches (match.c). Its results and errors are the same as Lua's. Like
+ * Lua, it reports an error in the pattern only when matching reaches it: `string.match('x', 'y[')`
+ * is nil. */
 #ifndef EIR_SCRIPT_PATTERN_H
 #define EIR_SCRIPT_PATTERN_H
 
@@ -13,18 +13,18 @@
 
 enum item_kind {
     ITEM_END,
-    ITEM_BYTE,     /* itself */
-    ITEM_ANY,      /* . */
-    ITEM_CLASS,    /* %a */
-    ITEM_SET,      /* [^a-z%d] */
-    ITEM_OPEN,     /* ( */
-    ITEM_POSITION, /* () */
-    ITEM_CLOSE,    /* ) */
-    ITEM_AGAIN,    /* %1 */
-    ITEM_BALANCE,  /* %b() */
-    ITEM_FRONTIER, /* %f[a-z] */
-    ITEM_TAIL,     /* $ at the end */
-    ITEM_ERROR,    /* the pattern breaks here */
+    ITEM_BYTE,           /* a literal */
+    ITEM_ANY,            /* . */
+    ITEM_CLASS,          /* %a */
+    ITEM_SET,            /* [^a-z%d] */
+    ITEM_OPEN,           /* ( */
+    ITEM_POSITION,       /* () */
+    ITEM_CLOSE,          /* ) */
+    ITEM_BACK_REFERENCE, /* %1 */
+    ITEM_BALANCE,        /* %b() */
+    ITEM_FRONTIER,       /* %f[a-z] */
+    ITEM_TAIL,           /* $ at the end */
+    ITEM_ERROR,          /* a syntax error */
 };
 
 enum item_repeat {
@@ -38,31 +38,31 @@ enum item_repeat {
 struct item {
     uint8_t kind;
     uint8_t repeat;
-    uint8_t byte;    /* ITEM_BYTE, the first of ITEM_BALANCE, the digit of ITEM_AGAIN */
-    uint8_t other;   /* the second of ITEM_BALANCE; ITEM_CLASS: is it the opposite? */
-    uint32_t number; /* which set, which error; ITEM_CLASS: bits of the table of bytes */
+    uint8_t byte;    /* ITEM_BYTE, the first of ITEM_BALANCE, the digit of ITEM_BACK_REFERENCE */
+    uint8_t other;   /* the second of ITEM_BALANCE; ITEM_CLASS: negated */
+    uint32_t number; /* index of the set or error; ITEM_CLASS: class bits */
 };
 
 struct set {
-    uint64_t bytes[4]; /* a bit for each */
-    uint32_t class;    /* bits of the table, so that `%w` costs no walk over 256 bytes */
+    uint64_t bytes[4]; /* one bit per byte value */
+    uint32_t class;    /* class bits, so that `%w` needs no loop over 256 bytes */
     bool is_opposite;
 };
 
 struct capture {
     const char *start;
-    ptrdiff_t size; /* or one of these */
+    ptrdiff_t size; /* or CAPTURE_OPEN, CAPTURE_POSITION */
 };
 
 #define CAPTURE_OPEN     (-1)
 #define CAPTURE_POSITION (-2)
 
-/* A way that was not taken yet, or a capture that ends with the way that made it. */
+/* A choice point: an alternative not yet tried, or a capture to undo on backtracking. */
 struct choice {
     const struct item *item;
-    const char *at; /* where the item ends on the way that is taken */
+    const char *at; /* where the item ends on the current path */
     union {
-        const char *lowest;      /* where it must end at least */
+        const char *lowest;      /* its earliest possible end */
         struct capture *capture; /* ITEM_CLOSE */
     };
 };
@@ -72,7 +72,7 @@ struct pattern {
     const struct set *sets;
     struct choice *choices; /* as many as one match can have open at a time */
     size_t item_count;
-    bool can_remember; /* no %1: whether the rest matches depends on item and place alone */
+    bool can_memoize; /* memoization is valid: the pattern has no %1 */
 };
 
 #define CAPTURES_MAX 32
@@ -80,10 +80,10 @@ struct pattern {
 /* A search for a pattern in a subject. */
 struct match {
     const struct pattern *pattern;
-    const char *start, *end; /* the subject; a zero byte stands at the end */
+    const char *start, *end; /* the subject, which is zero-terminated */
     struct steps steps;
     size_t work;      /* steps since the last match */
-    uint8_t *visited; /* see match.c; a userdata in the slot */
+    uint8_t *visited; /* memoization bitmap; a userdata in `slot` */
     int slot;
     int capture_count;
     struct capture captures[CAPTURES_MAX];
@@ -91,24 +91,25 @@ struct match {
 
 /* How many bytes pattern_read needs for this text. The text ends at the first zero byte. */
 size_t pattern_size(const char *text);
-/* Never fails: errors are items. `memory` holds the pattern, which must not move. */
+/* Compiles the pattern into `memory`, which must not move. Never fails: an error becomes an
+ * item. */
 struct pattern *pattern_read(const char *text, void *memory);
 
-/* Is the byte one of an ITEM_CLASS, or of a set? */
+/* Whether the byte belongs to an ITEM_CLASS, or to a set. */
 bool class_has(const struct item *item, uint8_t byte);
 bool pattern_set_has(const struct set *set, uint8_t byte);
 /* Raises the error of an ITEM_ERROR. */
 void pattern_raise(lua_State *lua, const struct item *item);
 
-/* Takes a slot of Lua's stack. */
+/* Uses one slot of the Lua stack. */
 void match_init(struct match *match, lua_State *lua, const struct pattern *pattern,
                 struct bytes subject);
-/* Where the match that starts exactly at `from` ends, or NULL. */
+/* Returns the end of the match that starts exactly at `from`, or NULL. */
 const char *match_at(struct match *match, const char *from);
-/* Pushes a capture, or the whole match (from `start` to `end`) as the first when there are none. */
+/* Pushes a capture. If there are none, capture 0 is the whole match, from `start` to `end`. */
 void match_push_capture(struct match *match, int index, const char *start, const char *end);
-/* Pushes all; returns how many. Without captures it is the whole match, or nothing when `start` is
- * NULL. */
+/* Pushes all captures and returns their number. If there are none, pushes the whole match, or
+ * nothing if `start` is NULL. */
 int match_push_captures(struct match *match, const char *start, const char *end);
 
 #endif

@@ -1,7 +1,7 @@
-/* server.register_function: how the code of a library says what it offers. */
+/* server.register_function, which a library calls to declare its functions. */
 #include "script/internal.h"
 
-/* Where the arguments stand on the stack, in whichever way they were given. */
+/* Stack positions of the arguments, whether they were positional or named. */
 enum { AT_NAME = 1, AT_CALLBACK, AT_DESCRIPTION, AT_TABLE };
 
 static void require(lua_State *lua, bool is_so, const char *text)
@@ -11,7 +11,7 @@ static void require(lua_State *lua, bool is_so, const char *text)
     lua_error(lua);
 }
 
-/* The list of their names is on top. */
+/* Reads the list of flag names on top of the stack. */
 static uint32_t read_flags(lua_State *lua)
 {
     require(lua, lua_istable(lua, -1),
@@ -28,7 +28,7 @@ static uint32_t read_flags(lua_State *lua)
     return flags;
 }
 
-/* Takes the value on top, whose key is below it. */
+/* Reads one named argument: its value is on top of the stack, and its key below. */
 static void read_field(lua_State *lua, uint32_t *flags)
 {
     struct bytes key = lua_type(lua, -2) == LUA_TSTRING ? script_text_at(lua, -2) : BYTES_EMPTY;
@@ -68,7 +68,7 @@ static void read_named(lua_State *lua, uint32_t *flags)
             "server.register_function must get a callback argument");
 }
 
-/* These errors are told without the words that others get in front. */
+/* These errors are reported without the usual "Error registering functions" prefix. */
 static void check_name(lua_State *lua, struct scripts *scripts, struct bytes name)
 {
     const struct function *other = libraries_find_function(scripts->loading->set, name);

@@ -1,11 +1,11 @@
-/* One run of a script, as the server sees it. The engine has put the whole request on a stack of
- * its own (engine/slices.h), so this is straight code however long it takes. */
+/* The server side of a script run. The engine runs the whole request in a fiber (engine/slices.h),
+ * so this code is sequential however often the script yields. */
 #include "script/internal.h"
 
 #include "base/ensure.h"
 #include "base/number.h"
 
-/* Whatever the script made of its end, its client hears the reason. */
+/* The client of a killed script gets the reason, even if the script caught the error. */
 static void reply_ended(const struct run *run, const char *ending, struct output_mark start)
 {
     struct call *call = run->call;
@@ -45,7 +45,7 @@ void script_run(struct interpreter *interpreter, struct run *run)
     slices_script_begin(scripts->engine, &sliced);
     script_invoke(interpreter, run);
     if (sliced.ending != NULL) reply_ended(run, sliced.ending, start);
-    /* For CLUSTER SLOT-STATS: one that declared no key belongs to the slot that it has used. */
+    /* For CLUSTER SLOT-STATS: a script that declared no key is charged to the slot that it used. */
     if (run->call->slot < 0 && !run->inner.has_crossed) run->call->slot = run->inner.slot;
     slices_script_end(scripts->engine);
     scripts->run = NULL;

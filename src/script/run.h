@@ -13,15 +13,15 @@ struct run {
     const char *name; /* borrowed: a script's digest, a function's name */
     bool is_function;
     int function;    /* reference in the interpreter */
-    uint32_t key_at; /* the arguments that are keys; what stands behind them are the others */
+    uint32_t key_at; /* index of the first key; other arguments follow the keys */
     uint32_t key_count;
-    int ended_line; /* where it stood when it was made to end; 0: not known */
+    int ended_line; /* the line at which it was killed; 0: unknown */
 };
 
-/* Runs what `run` describes, and answers its call. */
+/* Runs the script that `run` describes, and replies to its call. */
 void script_run(struct interpreter *interpreter, struct run *run);
 
-/* steps.c: from now on its instructions are counted. */
+/* steps.c: installs the hook that counts instructions. */
 void steps_watch(struct lua_State *lua);
 
 /* kill.c: SCRIPT KILL and FUNCTION KILL. */

@@ -1,7 +1,8 @@
-/* What scripts find as globals: what is named here and nothing else, every table behind a view.
+/* The sandbox: the globals that scripts see. Only listed names exist, and every table is read-only.
  *
- * Left out is all that reaches outside (io, os, require) or inside (debug, getfenv, setfenv), and
- * newproxy: without it no script has a __gc, so none of its code runs inside the collector. */
+ * It omits everything that reaches outside the interpreter (io, require, all of os except clock) or
+ * into its internals (debug, getfenv, setfenv). It also omits newproxy: without it a script cannot
+ * define __gc, so no script code runs inside the collector. */
 #include "script/internal.h"
 
 #include "base/ensure.h"
@@ -17,14 +18,14 @@ static const char *const offered[] = {
 };
 /* clang-format on */
 
-/* Leaves it on the stack. */
+/* Opens a stock library and leaves its table on the stack. */
 static void open_stock(lua_State *lua, lua_CFunction library)
 {
     lua_pushcfunction(lua, library);
     lua_call(lua, 0, 1);
 }
 
-/* Into Lua's own globals, which no script sees. */
+/* Opens all libraries in Lua's stock globals, which no script sees. */
 static void open_libraries(lua_State *lua, struct scripts *scripts)
 {
     open_stock(lua, luaopen_base);
@@ -63,7 +64,7 @@ static void make_strict(lua_State *lua)
     lua_setmetatable(lua, -2);
 }
 
-/* Pushes globals that have only `server` in them, under both of its names. */
+/* Pushes a table of globals that holds only `server` and its alias `redis`. */
 static void push_globals(lua_State *lua, enum server_use use)
 {
     lua_newtable(lua);
@@ -76,7 +77,7 @@ static void push_globals(lua_State *lua, enum server_use use)
     lua_setfield(lua, -2, "server");
 }
 
-/* Valkey's handler of errors is a global, and a script can pass it to xpcall. */
+/* Valkey exposes its error handler as a global, and a script may pass it to xpcall. */
 static int error_as_table(lua_State *lua)
 {
     lua_settop(lua, 1);

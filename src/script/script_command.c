@@ -1,4 +1,4 @@
-/* SCRIPT: the cache of scripts, and the script that runs. */
+/* The SCRIPT command: manages the script cache, and kills the running script. */
 #include "script/internal.h"
 
 static void script_load(struct call *call)
@@ -29,7 +29,7 @@ static void script_show(struct call *call)
         reply_bytes(call, bytes_of(script->text, script->size));
 }
 
-/* The interpreter goes with them: what scripts left in it is gone, too. */
+/* Also destroys the interpreter, and so any state that scripts left in it. */
 static void script_flush(struct call *call)
 {
     struct scripts *scripts = call_scripts(call);

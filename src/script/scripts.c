@@ -1,4 +1,4 @@
-/* All that scripts need, made and taken apart. */
+/* Creates and destroys the state of scripting, and implements scripts.h. */
 #include "script/internal.h"
 
 #include "base/ensure.h"

@@ -1,7 +1,7 @@
-/* Scripts and functions: everything about Lua. The interpreter's only door.
+/* Lua scripts and functions: the only interface to the Lua interpreter.
  *
- * A script is found by the digest of its text, runs in an interpreter that all scripts share, and
- * calls commands through the engine's table. Nothing of it exists before the first script comes. */
+ * A script is identified by the digest of its source, runs in an interpreter that all scripts
+ * share, and calls commands through the engine's table. The interpreter is created on first use. */
 #ifndef EIR_SCRIPT_SCRIPTS_H
 #define EIR_SCRIPT_SCRIPTS_H
 
@@ -10,18 +10,19 @@
 
 struct scripts;
 
-/* Registers the commands, too. */
+/* Also registers the scripting commands with the engine. */
 struct scripts *scripts_create(struct engine *engine, struct hash_key hash_key,
                                uint64_t (*ticks)(void));
 void scripts_destroy(struct scripts *scripts);
 
-/* What interpreters and code may take in all; 0: 1 GiB, or a quarter of `memory_total`. */
+/* Limits the memory of interpreters and sources. 0 means 1 GiB, or a quarter of `memory_total` if
+ * that is less. */
 void scripts_limit_memory(struct scripts *scripts, size_t bytes, size_t memory_total);
 
-/* Libraries of functions belong to the data: they are saved, loaded and dropped with the keys. */
-/* The code of each; borrowed until the next change of a library. */
+/* Function libraries are part of the dataset: they are saved, loaded and dropped with the keys. */
+/* Returns the source of each library; borrowed until a library changes. */
 const struct bytes *scripts_libraries(struct scripts *scripts, size_t *count);
-/* In the place of all that there are. False: those stay, and `reason` says why. */
+/* Replaces all libraries. On failure, keeps the old ones, fills in `reason` and returns false. */
 bool scripts_load_libraries(struct scripts *scripts, const struct bytes *codes, size_t count,
                             char *reason, size_t capacity);
 void scripts_drop_libraries(struct scripts *scripts);
@@ -29,7 +30,7 @@ void scripts_drop_libraries(struct scripts *scripts);
 struct scripts_view {
     size_t eval_memory; /* of the two interpreters */
     size_t functions_memory;
-    size_t texts_memory; /* of the code that is kept beside them */
+    size_t texts_memory; /* of the cached sources */
     size_t libraries_memory;
     size_t memory_max;
     size_t script_count;

@@ -1,4 +1,4 @@
-/* What scripts find as `redis` and as `server`. */
+/* The Lua table `server` and its alias `redis`: call, pcall, log and the rest of the script API. */
 #include "script/internal.h"
 
 #include "base/compatible.h"
@@ -21,7 +21,7 @@ static struct scripts *scripts_of(lua_State *lua)
 
 /* --- calling commands -------------------------------------------------------------------- */
 
-/* An error of the call itself: raised, or returned. */
+/* Reports misuse of the API: raises the error, or returns it as a value. */
 static int refuse(lua_State *lua, const char *text, bool raises)
 {
     push_error(lua, bytes_text(text), false);
@@ -30,7 +30,7 @@ static int refuse(lua_State *lua, const char *text, bool raises)
 
 static size_t print_argument(double number, char *text)
 {
-    /* Counters and times, which most are: quicker so, and without a negative zero. */
+    /* Fast path for integers, such as counters and timestamps. It also avoids a negative zero. */
     if (fabs(number) < 0x1p53 && number == (double)(int64_t)number)
         return number_print((int64_t)number, text);
     size_t sign = isnan(number) && signbit(number);
@@ -38,8 +38,9 @@ static size_t print_argument(double number, char *text)
     return sign + number_print_double(number, text + sign);
 }
 
-/* The arguments as slices: strings where Lua keeps them, numbers as text. False: one is neither. */
-static bool gather(lua_State *lua, struct scripts *scripts, size_t argc)
+/* Builds argv: strings point into Lua's memory, and numbers are printed. Returns false if an
+ * argument is neither. */
+static bool collect_arguments(lua_State *lua, struct scripts *scripts, size_t argc)
 {
     if (argc > scripts->argv_capacity) {
         scripts->argv_capacity = MAX(16, argc * 2);
@@ -68,7 +69,7 @@ static int call_command(lua_State *lua, bool raises)
     size_t argc = (size_t)lua_gettop(lua);
     if (argc == 0)
         return refuse(lua, "ERR Please specify at least one argument for this call", raises);
-    if (!gather(lua, scripts, argc))
+    if (!collect_arguments(lua, scripts, argc))
         return refuse(lua, "ERR Command arguments must be strings or integers", raises);
 
     if (scripts->replies.size > 0) tape_end(&scripts->reader); /* an error left it half read */
@@ -91,7 +92,7 @@ static int pcall(lua_State *lua)
     return call_command(lua, false);
 }
 
-/* --- replies of one's own ---------------------------------------------------------------- */
+/* --- building replies ------------------------------------------------------------------------ */
 
 static bool is_one_string(lua_State *lua)
 {
@@ -100,7 +101,7 @@ static bool is_one_string(lua_State *lua)
     return false;
 }
 
-/* A code and a text; where there is only one word, it is the text. */
+/* The argument is an error code and a message. A single word is the message, with the code ERR. */
 static int error_reply(lua_State *lua)
 {
     if (!is_one_string(lua)) return 1;
@@ -166,7 +167,7 @@ static int log_message(lua_State *lua)
         struct bytes word = script_text_at(lua, i);
         buffer_append(line, bytes_of(word.data, MIN(word.size, LOGGED_MAX)));
     }
-    /* One line of the log, whatever it says. */
+    /* Replaces control characters, so that the message is one log line. */
     for (size_t i = 0; i < line->size; i++)
         if ((unsigned char)line->data[i] < ' ' || line->data[i] == 127) line->data[i] = ' ';
     levels[(int)level]("<lua> %.*s", (int)line->size, line->size > 0 ? line->data : "");
@@ -177,13 +178,13 @@ static int set_repl(lua_State *lua)
 {
     if (lua_gettop(lua) != 1)
         return refuse(lua, "ERR server.set_repl() requires one argument.", true);
-    lua_Number who = lua_tonumber(lua, 1);
-    if (who != 0 && who != 1 && who != 2 && who != 3)
+    lua_Number targets = lua_tonumber(lua, 1);
+    if (targets != 0 && targets != 1 && targets != 2 && targets != 3)
         return refuse(lua,
                       "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or "
                       "REPL_NONE.",
                       true);
-    scripts_of(lua)->run->inner.readers = (uint32_t)who;
+    scripts_of(lua)->run->inner.readers = (uint32_t)targets;
     return 0;
 }
 
@@ -193,7 +194,7 @@ static int replicate_commands(lua_State *lua)
     return 1;
 }
 
-/* Breakpoints are for a debugger, which is not there. */
+/* Does nothing, since there is no debugger. */
 static int breakpoint(lua_State *lua)
 {
     lua_pushboolean(lua, false);
@@ -206,14 +207,14 @@ static int debug(lua_State *lua)
     return 0;
 }
 
-/* Until there are users with rights of their own, everybody may run what exists. */
+/* Returns whether the ACL user who runs the script may run the given command. */
 static int acl_check_cmd(lua_State *lua)
 {
     struct scripts *scripts = scripts_of(lua);
     size_t argc = (size_t)lua_gettop(lua);
     if (argc == 0)
         return refuse(lua, "ERR Please specify at least one argument for this call", true);
-    if (!gather(lua, scripts, argc))
+    if (!collect_arguments(lua, scripts, argc))
         return refuse(lua, "ERR Command arguments must be strings or integers", true);
     if (!inner_knows(scripts->engine, scripts->argv, (uint32_t)argc))
         return refuse(lua, "ERR Invalid command passed to server.acl_check_cmd()", true);

@@ -1,18 +1,18 @@
-/* Small blocks that Lua has freed, kept for its next request.
+/* Free lists of small blocks for the Lua allocator.
  *
- * Each run makes a few tables and strings, and the collector frees them by the thousand: more than
- * the allocator's own cache holds. Going to the allocator each time was a tenth of a short script.
- */
+ * Each run creates a few tables and strings, and the collector frees thousands at once, more than
+ * the allocator's thread cache holds. Calling the allocator for each took a tenth of a short
+ * script's time. */
 #ifndef EIR_SCRIPT_SPARES_H
 #define EIR_SCRIPT_SPARES_H
 
 #include "base/memory.h"
 #include <string.h>
 
-#define SPARE_STEP     16 /* as the allocator's own classes, so rounding wastes nothing */
+#define SPARE_STEP     16 /* equals the allocator's size classes: rounding wastes nothing */
 #define SPARE_SIZE_MAX 128
 #ifdef EIR_SYSTEM_MALLOC
-#define SPARES_BYTES_MAX 0 /* a sanitizer must see every block go */
+#define SPARES_BYTES_MAX 0 /* a sanitizer must see every free */
 #else
 #define SPARES_BYTES_MAX (256 * KIB)
 #endif
@@ -50,7 +50,7 @@ static inline void spares_free(struct spares *spares, void *block, size_t size)
     spares->bytes += size;
 }
 
-/* As Lua wants it of an allocator: a size of 0 stands for no block. */
+/* Follows the contract of lua_Alloc: a size of 0 means no block. */
 static inline void *spares_resize(struct spares *spares, void *block, size_t before, size_t after)
 {
     if (before > SPARE_SIZE_MAX && after > SPARE_SIZE_MAX) return memory_realloc(block, after);

@@ -1,14 +1,14 @@
-/* Where a script's work is counted, where it leaves for the loop, and how it is made to end. */
+/* Counts a script's work, yields to the event loop, and ends a script that was killed. */
 #include "script/steps.h"
 
 #include "script/internal.h"
 
-/* Some microseconds of Lua; the look at the clock costs a hundredth of them. */
+/* This many instructions take a few microseconds; reading the clock adds about 1 %. */
 #define HOOK_INSTRUCTIONS 1000
 
 static void hook(lua_State *lua, lua_Debug *place);
 
-static void note_place(lua_State *lua, struct run *run)
+static void note_line(lua_State *lua, struct run *run)
 {
     lua_Debug place;
     for (int level = 0; run->ended_line == 0 && lua_getstack(lua, level, &place); level++) {
@@ -17,12 +17,12 @@ static void note_place(lua_State *lua, struct run *run)
     }
 }
 
-/* It is raised as a lack of memory, the one error for which Lua calls no handler: a handler of
- * xpcall would run inside the hook, where nothing is counted, for as long as it likes. Whoever
- * catches the error meets it again at the next instruction. */
+/* Ends the script with a memory error, the only error for which Lua calls no handler. An xpcall
+ * handler would run inside the hook, where nothing is counted, for an unlimited time. If the script
+ * catches the error, the next instruction raises it again. */
 static void raise_end(lua_State *lua, struct run *run)
 {
-    note_place(lua, run);
+    note_line(lua, run);
     lua_sethook(lua, hook, LUA_MASKCOUNT, 1);
     lua_sethook(interpreter_of(lua)->lua, hook, LUA_MASKCOUNT, 1);
     lua_newuserdata(lua, SIZE_MAX / 4 * 3);
@@ -45,7 +45,7 @@ void script_moves(lua_State *lua, size_t moves)
     if (moves <= interpreter_of(lua)->memory / sizeof(lua_Number))
         interpreter_pause(lua);
     else
-        script_steps(lua, STEPS_GATHERED);
+        script_steps(lua, STEPS_BATCH);
 }
 
 static void hook(lua_State *lua, lua_Debug *place)

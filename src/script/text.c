@@ -1,4 +1,4 @@
-/* The growing of bytes in Lua's memory; text.h says why they live there. */
+/* A growable byte buffer in Lua's memory; text.h says why it lives there. */
 #include "script/text.h"
 #include <lauxlib.h>
 
@@ -13,8 +13,8 @@ void text_init(struct text *text, lua_State *lua)
     text->slot = lua_gettop(lua);
 }
 
-/* The old bytes become garbage. Each time there are twice as many, so all garbage together is
- * smaller than the last block. */
+/* The old block becomes garbage. The capacity at least doubles, so all garbage together is smaller
+ * than the last block. */
 char *text_grow(struct text *text, size_t size)
 {
     if (size > SIZE_MAX / 4 - text->size) luaL_error(text->lua, "resulting string too large");

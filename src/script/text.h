@@ -1,9 +1,9 @@
-/* A growing run of bytes in Lua's memory, for results of unknown length.
+/* A growable byte buffer in Lua's memory, for results of unknown length.
  *
- * An error leaves a C function by longjmp, at any allocation. What was allocated elsewhere would be
- * lost then, so these bytes live in a userdata that a slot of the function's stack holds.
- * luaL_Buffer would do too, but it takes 8 KiB of the C stack, and gsub calls functions of the
- * script while it has one. */
+ * Any allocation can raise an error, which leaves a C function by longjmp and would leak memory
+ * from another allocator. So the bytes live in a userdata, held by a slot of the function's Lua
+ * stack. luaL_Buffer would work too, but it takes 8 KiB of the C stack, and gsub calls script
+ * functions while it holds a buffer. */
 #ifndef EIR_SCRIPT_TEXT_H
 #define EIR_SCRIPT_TEXT_H
 
@@ -20,9 +20,9 @@ struct text {
     int slot;
 };
 
-/* Takes the next slot of the stack and keeps it; `text` must stay where it is. */
+/* Uses the next slot of the Lua stack. `text` must not move afterwards. */
 void text_init(struct text *text, lua_State *lua);
-/* Room for `size` more bytes behind the last; raises Lua's error when there is no memory. */
+/* Makes room for `size` more bytes and returns it. Raises a Lua error if memory runs out. */
 char *text_grow(struct text *text, size_t size);
 void text_append(struct text *text, const void *data, size_t size);
 /* Pushes a string of all bytes. */

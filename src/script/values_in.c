@@ -1,4 +1,4 @@
-/* From a command's reply to what a script sees of it. */
+/* Converts a command's reply into Lua values. */
 #include "script/internal.h"
 
 #include "base/ensure.h"
@@ -122,7 +122,7 @@ void push_reply(lua_State *lua, struct tape_reader *reader)
         push_reply(lua, reader);
         return;
     case '_':
-        /* An array of the older form shall have no holes. */
+        /* In RESP2 a null becomes false, so that arrays have no holes. */
         if (interpreter_of(lua)->scripts->session->writer.protocol == 2)
             lua_pushboolean(lua, false);
         else

@@ -1,8 +1,9 @@
-/* From what a script returns to the reply of its client.
+/* Converts a script's return value into the reply to its client.
  *
- * Values may be nested as deep as Lua's own stack allows, which is more than ours should bear: the
- * tables at hand stand in a list instead. Fields are read without metatables, so no code of the
- * script runs here; nor does the collector, which could take from a weak table what was counted. */
+ * Values may be nested as deep as the Lua stack allows, which is too deep for the C stack, so open
+ * tables are kept in an explicit list. Fields are read without metatables, so no script code runs
+ * here. The collector does not run either; it could remove entries from a weak table after they
+ * were counted. */
 #include "script/internal.h"
 
 #include "base/memory.h"
@@ -12,12 +13,12 @@
 
 enum frame_kind { FRAME_ARRAY, FRAME_MAP, FRAME_MAP_VALUE, FRAME_SET };
 
-/* A table that is being written. It stands on Lua's stack; above that of a map or a set stands the
- * key at hand, and above this one the value that follows it in a map. */
+/* A table that is being written. It is on the Lua stack. A map or set has its current key above it,
+ * and a map then has that key's value above the key. */
 struct reply_frame {
     enum frame_kind kind;
-    int next;  /* of an array: the item to come */
-    int count; /* items or pairs to come */
+    int next;  /* for an array: the next index */
+    int count; /* remaining items or pairs */
 };
 
 struct reply_writing {
@@ -43,7 +44,7 @@ static bool is_line_break(char byte)
     return byte == '\r' || byte == '\n';
 }
 
-/* --- tables that stand for one value ------------------------------------------------------ */
+/* --- tables that represent one value --------------------------------------------------------- */
 
 static void write_error(struct reply_writing *writing, struct bytes text)
 {
@@ -62,7 +63,7 @@ static void write_double(struct reply_writing *writing, double number)
     resp_double_text(writing->writer, bytes_of(digits, number_print_double(number, digits)));
 }
 
-/* Clients read it as a line. */
+/* A big number is a single line in RESP, so line breaks are replaced. */
 static void write_big_number(struct reply_writing *writing, struct bytes digits)
 {
     struct buffer *line = &writing->scripts->text;
@@ -77,7 +78,7 @@ static void write_big_number(struct reply_writing *writing, struct bytes digits)
 static bool write_verbatim(struct reply_writing *writing)
 {
     lua_State *lua = writing->lua;
-    char format[4] = "   "; /* three characters, whatever the script says */
+    char format[4] = "   "; /* always three characters, padded with spaces */
     if (!push_field(lua, KEPT_STRING, LUA_TSTRING)) return false;
     lua_insert(lua, -2);
     bool has_format = push_field(lua, KEPT_FORMAT, LUA_TSTRING);
@@ -91,7 +92,8 @@ static bool write_verbatim(struct reply_writing *writing)
     return has_format;
 }
 
-/* False: the table on top does not stand for one value. A line ends at a zero byte. */
+/* Writes a table such as { ok = ... }; returns false for any other. An error or status ends at its
+ * first zero byte. */
 static bool write_wrapped(struct reply_writing *writing)
 {
     lua_State *lua = writing->lua;
@@ -112,7 +114,7 @@ static bool write_wrapped(struct reply_writing *writing)
     return is_written;
 }
 
-/* --- tables of many ---------------------------------------------------------------------- */
+/* --- aggregates ------------------------------------------------------------------------------ */
 
 static void frame_push(struct reply_writing *writing, enum frame_kind kind, int count)
 {
@@ -126,7 +128,7 @@ static void frame_push(struct reply_writing *writing, enum frame_kind kind, int 
         (struct reply_frame){ .kind = kind, .next = 1, .count = count };
 }
 
-/* Items up to the first hole. */
+/* Counts the items up to the first nil. */
 static int count_items(lua_State *lua)
 {
     int count = 0;
@@ -150,7 +152,7 @@ static int count_pairs(lua_State *lua)
     return count;
 }
 
-/* The table on top holds the pairs in a field. */
+/* Begins a map or set. Its table is on top, above the table that wraps it. */
 static void begin_pairs(struct reply_writing *writing, enum frame_kind kind)
 {
     lua_State *lua = writing->lua;
@@ -185,7 +187,7 @@ static void write_table(struct reply_writing *writing)
 
 /* --- any value --------------------------------------------------------------------------- */
 
-/* What C makes of it on the usual processors, where the standard leaves it open. */
+/* A number out of range becomes INT64_MIN, as a cast gives on x86-64; C leaves it undefined. */
 static int64_t integer_of(double number)
 {
     bool fits = number >= -9223372036854775808.0 && number < 9223372036854775808.0;
@@ -202,7 +204,7 @@ static void write_boolean(const struct reply_writing *writing, bool value)
         resp_null(writing->writer);
 }
 
-/* The value on top; it is gone afterwards, or stands in a frame. */
+/* Writes the top value and pops it. An aggregate stays on the stack and gets a frame. */
 static void write_top(struct reply_writing *writing)
 {
     lua_State *lua = writing->lua;
@@ -216,7 +218,7 @@ static void write_top(struct reply_writing *writing)
     lua_pop(lua, 1);
 }
 
-/* One step in the innermost table. */
+/* Writes the next element of the innermost table, or ends that table. */
 static void write_next(struct reply_writing *writing)
 {
     lua_State *lua = writing->lua;
@@ -259,7 +261,7 @@ void reply_value(lua_State *lua, struct run *run)
     write_top(&writing);
     while (writing.depth > 0) {
         write_next(&writing);
-        /* A table that holds itself twice is small, and its reply has no end. */
+        /* A small table that contains itself twice would produce a practically endless reply. */
         if (output->size > size_max) luaL_error(lua, "reply is too large" MEMORY_HINT);
         steps_add(&steps, 8);
     }

@@ -1,4 +1,5 @@
-/* A view is known by the __newindex of its metatable, a function that no script can reach. */
+/* Read-only views of tables. A view is recognized by the __newindex of its metatable, a function
+ * that no script can reach. */
 #include "script/views.h"
 
 #include <lauxlib.h>
@@ -47,7 +48,7 @@ void view_set_real(lua_State *lua, int index)
 void view_refuse(lua_State *lua, int index)
 {
     if (!view_push_real(lua, index)) return;
-    lua_pushstring(lua, read_only); /* without a place, as in Valkey */
+    lua_pushstring(lua, read_only); /* without a source location, as in Valkey */
     lua_error(lua);
 }
 

@@ -1,24 +1,24 @@
-/* Read-only tables, which Lua 5.1 does not have.
+/* Views: read-only tables, which Lua 5.1 does not have.
  *
- * Scripts never see the tables that all of them share, but an empty one in the place of each, its
- * view: reading finds the real table by __index, writing finds nothing and ends in __newindex.
- * Every function that goes around metatables (rawset, next, table.insert) must know about views. */
+ * Scripts never see a shared table itself, only its view, an empty proxy table. Reads reach the
+ * real table through __index, and writes fail in __newindex. Every function that bypasses
+ * metatables (rawset, next, table.insert) must handle views. */
 #ifndef EIR_SCRIPT_VIEWS_H
 #define EIR_SCRIPT_VIEWS_H
 
 #include <lua.h>
 #include <stdbool.h>
 
-/* Puts a view in the place of the table on top. */
+/* Replaces the table on top of the stack with a view of it. */
 void view_make(lua_State *lua);
-/* Pushes the real table behind the value at `index`; false, and nothing, if that is no view. No
- * script may get hold of it. */
+/* If the value at `index` is a view, pushes its real table and returns true. That table must never
+ * reach a script. */
 bool view_push_real(lua_State *lua, int index);
-/* Pops a table, which the view at `index` shows from now on. */
+/* Pops a table and makes it the real table of the view at `index`. */
 void view_set_real(lua_State *lua, int index);
 /* Raises an error if the value at `index` is a view. */
 void view_refuse(lua_State *lua, int index);
-/* Pushes a metatable that makes it an error to read what is not there. */
+/* Pushes a metatable that raises an error when a missing key is read. */
 void view_push_strict(lua_State *lua);
 
 #endif

@@ -1,14 +1,15 @@
-/* Which links of the bus are encrypted, while a cluster changes over node by node.
+/* Decides which cluster bus links use TLS while a cluster switches to TLS one node at a time.
  *
- * The bus has one port, and a node with tls-cluster takes nothing plain there. In Valkey the first
- * node that changes is therefore alone. Here a node that has certificates, but no tls-cluster yet,
- * speaks both: it tells a caller's kind by the first byte, and when a peer answers a plain link
- * with an alert of TLS, it calls again encrypted. Nothing ever leads from encrypted to plain. */
+ * The bus has one port, and a node with tls-cluster refuses plaintext on it. In Valkey, the first
+ * node that switches is therefore isolated. In Eir, a node that has certificates but no tls-cluster
+ * yet supports both: it recognizes TLS by the first byte of an incoming link, and reconnects with
+ * TLS when a peer answers a plaintext link with a TLS alert. There is no fallback from TLS to
+ * plaintext. */
 #include "base/digest.h"
 #include "base/log.h"
 #include "server/internal.h"
 
-#define INSISTS_MS     10000 /* longer than the node takes to call again */
+#define INSISTS_MS     10000 /* longer than the node takes to reconnect */
 #define REPLACEMENT_MS 2000  /* a peer that hangs must not keep the plain links open */
 
 struct insisting {
@@ -16,7 +17,7 @@ struct insisting {
     time_ms until_ms;
 };
 
-/* Two that are taken for one only encrypt a link that need not be. */
+/* A hash collision is harmless: it only encrypts a link that did not need it. */
 uint32_t bus_gate_peer(const char *host, uint16_t port)
 {
     return (uint32_t)crc64(port, bytes_text(host));
@@ -24,7 +25,7 @@ uint32_t bus_gate_peer(const char *host, uint16_t port)
 
 bool bus_gate_insists(struct server *server, uint32_t peer)
 {
-    struct buffer *list = &server->encryption.insisting; /* by time */
+    struct buffer *list = &server->encryption.insisting; /* ordered by time */
     const struct insisting *items = (const struct insisting *)list->data;
     size_t ended = 0;
     bool is_found = false;
@@ -67,8 +68,8 @@ static bool awaits_replacements(const struct server *server)
     return false;
 }
 
-/* A few at a time, and the next when those are replaced: a primary that loses the links to most
- * voters at once stops writing. */
+/* Closes plaintext links a few at a time, and the next ones when those are replaced. A primary that
+ * lost its links to most voters at once would lose its lease. */
 void bus_gate_end_plain(struct server *server)
 {
     if (!node_config(server->node)->tls_cluster || !server->may_have_plain_bus) return;

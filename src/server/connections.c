@@ -24,7 +24,7 @@ static void handoff_destroy(struct handoff *handoff)
 static void connection_forget(struct server *server, struct connection *connection)
 {
     if (connection->handle != LOOP_HANDLE_NONE) {
-        if (connection->secure != NULL) secure_say_last(server, connection);
+        if (connection->secure != NULL) secure_shutdown(server, connection);
         loop_close(server->loop, connection->handle);
     }
     secure_destroy(connection->secure);

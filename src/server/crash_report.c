@@ -1,4 +1,4 @@
-/* The server's part in the report of a crash: what its node says of itself. */
+/* The server's part of a crash report: the state of its node. Also arms the watchdog. */
 #include "server/internal.h"
 
 #include "admin/admin.h"
@@ -11,8 +11,8 @@ static bool is_wanted(void *context)
     return server->node == NULL || node_config(server->node)->crash_log_enabled;
 }
 
-/* Part by part, so that what is known stands in the log if the next one crashes. */
-static void tell_more(void *context)
+/* Writes one section at a time, so that earlier ones are in the log if a later one crashes. */
+static void write_state(void *context)
 {
     struct server *server = context;
     struct buffer text = { 0 };
@@ -39,7 +39,7 @@ void crash_report_begin(struct server *server, const char *log_path)
         .program = "Eir " EIR_VERSION,
         .log_path = log_path,
         .is_wanted = is_wanted,
-        .tell_more = tell_more,
+        .write_state = write_state,
         .context = server,
     };
     crash_watch(&server->crash_watcher);

@@ -1,8 +1,8 @@
-/* Outbound connections: to a numeric address at once, to a name by way of all its addresses.
+/* Outbound connections, to an IP address or to a host name.
  *
- * The node asks for a connection and hears once how that ended. What lies between is done here:
- * the name is looked up at each try, since names outlive addresses, and its addresses are tried in
- * turn until one answers. connections.c calls this, and owns the table. */
+ * The node requests a connection and gets one result. A host name is resolved again for each
+ * request, since its addresses may change, and they are tried in order until one accepts.
+ * connections.c calls this file and owns the table of connections. */
 #include "server/internal.h"
 
 #include "base/ensure.h"
@@ -10,13 +10,13 @@
 #include "base/memory.h"
 #include "os/socket.h"
 
-#define SAY_AGAIN_MS 10000
+#define WARN_PERIOD_MS 10000
 
 struct dialing {
     struct resolved resolved;
     size_t next;
     uint16_t port;
-    bool was_silent; /* an address gave no answer, so that the whole cannot count as a refusal */
+    bool was_unreachable; /* an address was unreachable, so the result must not be "refused" */
 };
 
 void dialing_destroy(struct dialing *dialing)
@@ -26,8 +26,8 @@ void dialing_destroy(struct dialing *dialing)
     memory_free(dialing);
 }
 
-/* An address to connect from that does not fit is no reason to stay alone: the system chooses one
- * then. Said once, until it fits again. */
+/* If bind-source-addr is unusable, connects from any address instead of isolating the node. The
+ * warning is logged once, until the address works again. */
 enum err dial(struct server *server, const struct socket_address *address, connection_number number,
               loop_handle *handle)
 {
@@ -47,7 +47,7 @@ enum err dial(struct server *server, const struct socket_address *address, conne
     return err;
 }
 
-/* The next address that can be tried at all; false when none is left. */
+/* Starts to connect to the next usable address. Returns false if none is left. */
 static bool dial_next(struct server *server, struct connection *connection)
 {
     struct dialing *dialing = connection->dialing;
@@ -61,7 +61,7 @@ static bool dial_next(struct server *server, struct connection *connection)
         enum err err = dial(server, &address, connection->number, &connection->handle);
         if (!err) return true;
         connection->handle = LOOP_HANDLE_NONE;
-        dialing->was_silent |= err != ERR_REFUSED;
+        dialing->was_unreachable |= err != ERR_REFUSED;
     }
     return false;
 }
@@ -76,9 +76,9 @@ void dialing_begin(struct server *server, struct connection *connection, const c
 
 void resolved_say_unknown(struct server *server, const struct resolved *resolved)
 {
-    /* Some ask again many times a second: then one line is enough for a while. */
+    /* Some callers retry many times a second, so repeated warnings are rate-limited. */
     bool is_same = strcmp(server->unknown_host, resolved->host) == 0;
-    if (is_same && server->clock.now_ms - server->unknown_said_ms < SAY_AGAIN_MS) return;
+    if (is_same && server->clock.now_ms - server->unknown_said_ms < WARN_PERIOD_MS) return;
     memcpy(server->unknown_host, resolved->host, sizeof(server->unknown_host));
     server->unknown_said_ms = server->clock.now_ms;
     log_warning("Unable to resolve %s: %s", resolved->host, resolved->why);
@@ -88,9 +88,9 @@ bool dialing_goes_on(struct server *server, struct connection *connection, enum 
 {
     struct dialing *dialing = connection->dialing;
     if (dialing == NULL) return false;
-    dialing->was_silent |= *cause != ERR_REFUSED;
+    dialing->was_unreachable |= *cause != ERR_REFUSED;
     if (dial_next(server, connection)) return true;
-    if (dialing->was_silent) *cause = ERR_UNREACHABLE;
+    if (dialing->was_unreachable) *cause = ERR_UNREACHABLE;
     return false;
 }
 
@@ -100,7 +100,7 @@ bool dialing_resolved(struct server *server, struct connection *connection,
     struct dialing *dialing = connection->dialing;
     ensure(dialing->resolved.addresses == NULL);
     dialing->resolved = *resolved;
-    dialing->was_silent = resolved->count == 0;
+    dialing->was_unreachable = resolved->count == 0;
     if (resolved->count == 0) resolved_say_unknown(server, resolved);
     *cause = ERR_REFUSED;
     return dialing_goes_on(server, connection, cause);

@@ -1,13 +1,13 @@
-/* TLS in the turn of a server: what its threads have finished, and what is due. */
+/* TLS work in each iteration of the event loop: collects finished jobs and runs periodic checks. */
 #include "server/internal.h"
 
-/* Also the time in which a link of the bus that was ended for being plain is there again. */
+/* This is also enough time for a bus link that was closed for being plaintext to reconnect. */
 #define WATCH_PERIOD_MS 250
 
 void encryption_init(struct server *server)
 {
-    list_init(&server->encryption.shaking);
-    list_init(&server->encryption.spent);
+    list_init(&server->encryption.handshakes);
+    list_init(&server->encryption.finished);
     server->encryption.queues = worker_queues_create(server->loop);
 }
 
@@ -34,9 +34,9 @@ void encryption_before_turn(struct server *server)
     struct encryption *encryption = &server->encryption;
     for (struct node_job *job; (job = worker_queues_take(encryption->queues)) != NULL;) {
         if (job->queue == QUEUE_CERTIFICATES)
-            keyring_looked(&encryption->keyring, job);
+            keyring_reload_done(&encryption->keyring, job);
         else
-            connection_send(server, secure_shaken(server, job));
+            connection_send(server, secure_handshake_done(server, job));
     }
     secure_lend(server);
 }
@@ -50,7 +50,7 @@ void encryption_after_turn(struct server *server)
         keyring_watch(&encryption->keyring, node_config(server->node), server->clock,
                       encryption->queues);
         secure_end_overdue(server);
-        /* Without a setup, tls-cluster is a CONFIG SET that has failed and is being taken back. */
+        /* Without a setup, tls-cluster comes from a failed CONFIG SET that is being rolled back. */
         if (encryption->keyring.setup != NULL) bus_gate_end_plain(server);
     }
     for (size_t i = 0; i < encryption->ending.count; i++)

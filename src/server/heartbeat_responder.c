@@ -1,7 +1,8 @@
-/* The thread that answers heartbeats, with a small loop of its own.
+/* The thread that answers heartbeats, with its own small event loop.
  *
- * It gets links that the main loop has accepted and checked, and touches nothing of the node but
- * their seats. It keeps no output: a peer that leaves a socket full of answers unread loses it. */
+ * It takes over links that the main loop has accepted and checked, and shares only their lease
+ * grants with the node. It buffers no output: a peer that lets its socket fill with unread replies
+ * is disconnected. */
 #include "server/heartbeat_responder.h"
 
 #include "base/list.h"
@@ -14,16 +15,16 @@
 #include "os/worker.h"
 
 #define EVENTS_MAX 256
-#define SWEEP_MS   5000 /* for links whose asker was forgotten, and says nothing */
+#define SWEEP_MS   5000 /* for idle links of nodes that were forgotten */
 
-struct line {
+struct responder_link {
     struct list_link in_list;
     int fd;
     loop_handle handle;
     uint64_t tag;
     struct tls_link *tls;      /* owned; NULL: plain */
     struct lease_grant *grant; /* owned, shared with the core */
-    struct buffer input;       /* an unfinished question */
+    struct buffer input;       /* an incomplete heartbeat */
     struct buffer output;
 };
 
@@ -31,89 +32,90 @@ struct heartbeat_responder {
     pthread_t thread;
     struct loop *loop; /* owned */
 
-    pthread_mutex_t mutex; /* for these two */
+    pthread_mutex_t mutex; /* protects the next two fields */
     struct list arrivals;  /* owned */
     bool is_ending;
 
-    /* The thread's. */
-    struct list lines; /* owned */
-    struct number_map lines_by_tag;
+    /* Used only by the responder thread. */
+    struct list links; /* owned */
+    struct number_map links_by_tag;
     uint64_t last_tag;
 };
 
-static void line_close(struct heartbeat_responder *responder, struct line *line)
+static void link_close(struct heartbeat_responder *responder, struct responder_link *link)
 {
-    loop_close(responder->loop, line->handle);
-    list_remove(&line->in_list);
-    number_map_remove(&responder->lines_by_tag, line->tag);
-    tls_destroy(line->tls);
-    lease_grant_destroy(line->grant);
-    buffer_fini(&line->input);
-    buffer_fini(&line->output);
-    memory_free(line);
+    loop_close(responder->loop, link->handle);
+    list_remove(&link->in_list);
+    number_map_remove(&responder->links_by_tag, link->tag);
+    tls_destroy(link->tls);
+    lease_grant_destroy(link->grant);
+    buffer_fini(&link->input);
+    buffer_fini(&link->output);
+    memory_free(link);
 }
 
-/* False, here and below: the line is to be closed. */
-static bool line_write(struct heartbeat_responder *responder, struct line *line)
+/* This function and the next return false if the link must be closed. */
+static bool link_write(struct heartbeat_responder *responder, struct responder_link *link)
 {
-    struct buffer *wire = &line->output;
-    if (line->tls != NULL) {
-        if (line->output.size > 0) tls_send(line->tls, buffer_bytes(&line->output));
-        buffer_clear(&line->output);
-        wire = tls_wire(line->tls);
+    struct buffer *wire = &link->output;
+    if (link->tls != NULL) {
+        if (link->output.size > 0) tls_send(link->tls, buffer_bytes(&link->output));
+        buffer_clear(&link->output);
+        wire = tls_wire(link->tls);
     }
     if (wire->size == 0) return true;
     struct iovec slice = { wire->data, wire->size };
-    bool is_gone = loop_send(responder->loop, line->handle, &slice, 1) == wire->size;
+    bool is_sent = loop_send(responder->loop, link->handle, &slice, 1) == wire->size;
     buffer_clear(wire);
-    return is_gone;
+    return is_sent;
 }
 
-static bool line_read(struct line *line, struct bytes bytes)
+static bool link_read(struct responder_link *link, struct bytes bytes)
 {
-    if (line->tls == NULL)
-        buffer_append(&line->input, bytes);
-    else if (tls_receive(line->tls, bytes, &line->input))
+    if (link->tls == NULL)
+        buffer_append(&link->input, bytes);
+    else if (tls_receive(link->tls, bytes, &link->input))
         return false;
-    return heartbeat_link_serve(line->grant, &line->input, clock_now_ms(), &line->output);
+    return heartbeat_link_serve(link->grant, &link->input, clock_now_ms(), &link->output);
 }
 
-/* An asker has one line: the end of its older one may have been lost with the network. */
-static void line_open(struct heartbeat_responder *responder, struct line *line)
+/* Closes the peer's previous link first, whose close may have been lost in a network failure. */
+static void link_open(struct heartbeat_responder *responder, struct responder_link *link)
 {
-    LIST_EACH(&responder->lines, struct line, older, in_list)
+    LIST_EACH(&responder->links, struct responder_link, older, in_list)
     {
-        if (older->grant == line->grant) line_close(responder, older);
+        if (older->grant == link->grant) link_close(responder, older);
     }
-    line->tag = ++responder->last_tag;
-    line->handle = loop_put_socket(responder->loop, line->fd, line->tag);
-    list_append(&responder->lines, &line->in_list);
-    number_map_put(&responder->lines_by_tag, line->tag, line);
-    if (!line_write(responder, line)) line_close(responder, line);
+    link->tag = ++responder->last_tag;
+    link->handle = loop_put_socket(responder->loop, link->fd, link->tag);
+    list_append(&responder->links, &link->in_list);
+    number_map_put(&responder->links_by_tag, link->tag, link);
+    if (!link_write(responder, link)) link_close(responder, link);
 }
 
-/* False: the thread shall end. */
+/* Returns false when the thread must exit. */
 static bool take_arrivals(struct heartbeat_responder *responder)
 {
     for (;;) {
         pthread_mutex_lock(&responder->mutex);
-        struct line *line = LIST_FIRST(&responder->arrivals, struct line, in_list);
-        if (line != NULL) list_remove(&line->in_list);
+        struct responder_link *link =
+            LIST_FIRST(&responder->arrivals, struct responder_link, in_list);
+        if (link != NULL) list_remove(&link->in_list);
         bool is_ending = responder->is_ending;
         pthread_mutex_unlock(&responder->mutex);
-        if (line == NULL) return !is_ending;
-        line_open(responder, line);
+        if (link == NULL) return !is_ending;
+        link_open(responder, link);
     }
 }
 
 static void take_event(struct heartbeat_responder *responder, const struct loop_event *event)
 {
     if (event->type != LOOP_RECEIVED && event->type != LOOP_CLOSED) return;
-    struct line *line = number_map_find(&responder->lines_by_tag, event->tag);
-    if (line == NULL) return; /* closed earlier in this round */
-    if (event->type == LOOP_CLOSED || !line_read(line, event->bytes) ||
-        !line_write(responder, line))
-        line_close(responder, line);
+    struct responder_link *link = number_map_find(&responder->links_by_tag, event->tag);
+    if (link == NULL) return; /* closed earlier in this batch of events */
+    if (event->type == LOOP_CLOSED || !link_read(link, event->bytes) ||
+        !link_write(responder, link))
+        link_close(responder, link);
 }
 
 static void *heartbeat_responder_run(void *context)
@@ -123,12 +125,12 @@ static void *heartbeat_responder_run(void *context)
     while (take_arrivals(responder)) {
         size_t count = loop_wait(responder->loop, SWEEP_MS, events, EVENTS_MAX);
         for (size_t i = 0; i < count; i++) take_event(responder, &events[i]);
-        LIST_EACH(&responder->lines, struct line, line, in_list)
+        LIST_EACH(&responder->links, struct responder_link, link, in_list)
         {
-            if (lease_grant_is_revoked(line->grant)) line_close(responder, line);
+            if (lease_grant_is_revoked(link->grant)) link_close(responder, link);
         }
     }
-    LIST_EACH(&responder->lines, struct line, line, in_list) line_close(responder, line);
+    LIST_EACH(&responder->links, struct responder_link, link, in_list) link_close(responder, link);
     return NULL;
 }
 
@@ -138,7 +140,7 @@ struct heartbeat_responder *heartbeat_responder_create(void)
     responder->loop = loop_create_small();
     pthread_mutex_init(&responder->mutex, NULL);
     list_init(&responder->arrivals);
-    list_init(&responder->lines);
+    list_init(&responder->links);
     responder->thread = worker_thread("eir-heartbeat", heartbeat_responder_run, responder);
     return responder;
 }
@@ -152,7 +154,7 @@ void heartbeat_responder_destroy(struct heartbeat_responder *responder)
     loop_wake(responder->loop);
     pthread_join(responder->thread, NULL);
     pthread_mutex_destroy(&responder->mutex);
-    number_map_fini(&responder->lines_by_tag);
+    number_map_fini(&responder->links_by_tag);
     loop_destroy(responder->loop);
     memory_free(responder);
 }
@@ -160,11 +162,11 @@ void heartbeat_responder_destroy(struct heartbeat_responder *responder)
 void heartbeat_responder_adopt(struct heartbeat_responder *responder, int fd, struct tls_link *tls,
                                struct lease_grant *grant, struct bytes first)
 {
-    struct line *line = memory_alloc(sizeof(*line));
-    *line = (struct line){ .fd = fd, .tls = tls, .grant = grant };
-    buffer_append(&line->output, first);
+    struct responder_link *link = memory_alloc(sizeof(*link));
+    *link = (struct responder_link){ .fd = fd, .tls = tls, .grant = grant };
+    buffer_append(&link->output, first);
     pthread_mutex_lock(&responder->mutex);
-    list_append(&responder->arrivals, &line->in_list);
+    list_append(&responder->arrivals, &link->in_list);
     pthread_mutex_unlock(&responder->mutex);
     loop_wake(responder->loop);
 }

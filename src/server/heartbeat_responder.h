@@ -11,7 +11,8 @@ struct tls_link;
 struct heartbeat_responder *heartbeat_responder_create(void);
 void heartbeat_responder_destroy(
     struct heartbeat_responder *responder); /* closes its links; NULL is allowed */
-/* Adopts a socket, its TLS (NULL: plain) and its seat. `first` is sent at once. */
+/* Takes over a socket, its TLS link (NULL: plaintext) and its lease grant. Sends `first` at
+ * once. */
 void heartbeat_responder_adopt(struct heartbeat_responder *responder, int fd, struct tls_link *tls,
                                struct lease_grant *grant, struct bytes first);
 

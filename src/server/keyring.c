@@ -1,9 +1,9 @@
-/* Certificates are renewed while the server runs, by programs that tell it nothing.
+/* Loading TLS certificates, and reloading them when their files change.
  *
- * So a thread reads the files every few seconds. Their content decides, not their dates: Kubernetes
- * turns a link above them, and copies keep old dates. Whoever writes three files one after the
- * other is seen half way, so new ones count only when they fit together. Open connections never
- * notice. */
+ * Certificates are renewed by programs that do not notify the server, so a thread reads the files
+ * every few seconds. It compares their content, not their timestamps: Kubernetes swaps a symbolic
+ * link above them, and copies keep old timestamps. An update of several files may be seen half
+ * done, so new files are used only if they match each other. Open connections are not affected. */
 #include "server/keyring.h"
 
 #include "base/log.h"
@@ -12,8 +12,8 @@
 
 #include <stdio.h>
 
-#define LOOK_PERIOD_MS 5000 /* without tls-auto-reload-interval */
-#define WARN_PERIOD_MS (3600 * INT64_C(1000))
+#define RELOAD_PERIOD_MS 5000 /* without tls-auto-reload-interval */
+#define WARN_PERIOD_MS   (3600 * INT64_C(1000))
 
 static const char *const use_names[CERTIFICATE_USE_COUNT] = { "Server", "Client", "CA" };
 
@@ -48,27 +48,27 @@ static const char *what_is_missing(const struct config *config)
            "tls-replication or tls-auth-clients are enabled!";
 }
 
-/* One reading of the files. */
-struct look {
+/* One attempt to load the files. */
+struct reload {
     struct node_job job;
-    struct config *config; /* owned: the loop may change its own meanwhile */
+    struct config *config; /* owned; a copy, since the loop may change the original */
     uint64_t generation;
     int64_t now_s;
     bool must_fit[TLS_FIT_COUNT];
-    uint64_t digest; /* before: of what is in force, 0 to read in any case; then: as found */
+    uint64_t digest;         /* in: of the loaded files, or 0 to force a load; out: as found */
     struct tls_setup *setup; /* owned; NULL: nothing has changed, or see `why` */
     struct buffer why;
 };
 
-static bool is_acceptable(struct look *look)
+static bool is_acceptable(struct reload *reload)
 {
     for (enum certificate_use use = 0; use < CERTIFICATE_USE_COUNT; use++) {
-        struct certificate one = tls_setup_certificate(look->setup, use);
-        if (one.serial[0] == 0 || (one.begins_s <= look->now_s && look->now_s < one.ends_s))
+        struct certificate one = tls_setup_certificate(reload->setup, use);
+        if (one.serial[0] == 0 || (one.begins_s <= reload->now_s && reload->now_s < one.ends_s))
             continue;
-        buffer_printf(&look->why, "%s TLS certificate is invalid: it %s (serial %s)",
-                      use_names[use],
-                      look->now_s < one.begins_s ? "is not yet valid" : "has expired", one.serial);
+        buffer_printf(
+            &reload->why, "%s TLS certificate is invalid: it %s (serial %s)", use_names[use],
+            reload->now_s < one.begins_s ? "is not yet valid" : "has expired", one.serial);
         return false;
     }
     static const char *const faults[TLS_FIT_COUNT] = {
@@ -80,43 +80,44 @@ static bool is_acceptable(struct look *look)
         [TLS_FIT_CLIENT_HANDSHAKE] = "fails a trial handshake as a client",
     };
     for (enum tls_fit fit = 0; fit < TLS_FIT_COUNT; fit++) {
-        const char *misfit = look->must_fit[fit] ? tls_setup_misfit(look->setup, fit) : NULL;
+        const char *misfit = reload->must_fit[fit] ? tls_setup_misfit(reload->setup, fit) : NULL;
         if (misfit == NULL) continue;
-        buffer_printf(&look->why, "The certificate %s: %s", faults[fit], misfit);
+        buffer_printf(&reload->why, "The certificate %s: %s", faults[fit], misfit);
         return false;
     }
     return true;
 }
 
-static void look_run(struct node_job *job)
+static void reload_run(struct node_job *job)
 {
-    struct look *look = CONTAINER_OF(job, struct look, job);
-    struct tls_options options = options_of(look->config);
-    /* First: files that change while they are read are read again the next time. */
+    struct reload *reload = CONTAINER_OF(job, struct reload, job);
+    struct tls_options options = options_of(reload->config);
+    /* The digest comes first, so that files which change during the load are loaded again next
+     * time. */
     uint64_t digest = tls_files_digest(&options);
-    if (look->digest != 0 && digest == look->digest) return;
-    look->digest = digest;
-    const char *missing = what_is_missing(look->config);
+    if (reload->digest != 0 && digest == reload->digest) return;
+    reload->digest = digest;
+    const char *missing = what_is_missing(reload->config);
     if (missing != NULL)
-        buffer_append_text(&look->why, missing);
+        buffer_append_text(&reload->why, missing);
     else
-        look->setup = tls_setup_create(&options, &look->why);
-    if (look->setup == NULL || is_acceptable(look)) return;
-    tls_setup_destroy(look->setup);
-    look->setup = NULL;
+        reload->setup = tls_setup_create(&options, &reload->why);
+    if (reload->setup == NULL || is_acceptable(reload)) return;
+    tls_setup_destroy(reload->setup);
+    reload->setup = NULL;
 }
 
-static void look_destroy(struct node_job *job)
+static void reload_destroy(struct node_job *job)
 {
-    struct look *look = CONTAINER_OF(job, struct look, job);
-    config_destroy(look->config);
-    tls_setup_destroy(look->setup);
-    buffer_fini(&look->why);
-    memory_free(look);
+    struct reload *reload = CONTAINER_OF(job, struct reload, job);
+    config_destroy(reload->config);
+    tls_setup_destroy(reload->setup);
+    buffer_fini(&reload->why);
+    memory_free(reload);
 }
 
-/* The bus always verifies both ends. A primary is taken to have the tls-auth-clients of its
- * replicas, since they change places. */
+/* The bus always verifies both ends. A primary is assumed to have the same tls-auth-clients as its
+ * replicas, since they swap roles. */
 static bool is_verified_as_client(const struct config *config)
 {
     return config->tls_client_cert_file[0] != 0 ||
@@ -124,40 +125,41 @@ static bool is_verified_as_client(const struct config *config)
            (config->tls_replication && config->tls_auth_clients != CONFIG_TLS_AUTH_NO);
 }
 
-static struct look *look_create(const struct keyring *keyring, const struct config *config,
-                                struct node_clock clock)
+static struct reload *reload_create(const struct keyring *keyring, const struct config *config,
+                                    struct node_clock clock)
 {
-    struct look *look = memory_alloc(sizeof(*look));
-    *look = (struct look){
-        .job = { .queue = QUEUE_CERTIFICATES, .run = look_run, .destroy = look_destroy },
+    struct reload *reload = memory_alloc(sizeof(*reload));
+    *reload = (struct reload){
+        .job = { .queue = QUEUE_CERTIFICATES, .run = reload_run, .destroy = reload_destroy },
         .config = config_copy(config),
         .generation = keyring->generation,
         .now_s = clock.wall_ms / 1000,
     };
-    /* Some have a public certificate and a CA for their clients alone: those never fitted. */
+    /* Only checks that the current setup passes are required. Some servers have a public
+     * certificate and a CA only for their clients, and never pass the CA check. */
     for (enum tls_fit fit = 0; fit < TLS_FIT_COUNT; fit++)
-        look->must_fit[fit] =
+        reload->must_fit[fit] =
             keyring->setup != NULL && tls_setup_misfit(keyring->setup, fit) == NULL;
-    look->must_fit[TLS_FIT_CLIENT] &= is_verified_as_client(config);
-    look->must_fit[TLS_FIT_CLIENT_HANDSHAKE] &= is_verified_as_client(config);
-    return look;
+    reload->must_fit[TLS_FIT_CLIENT] &= is_verified_as_client(config);
+    reload->must_fit[TLS_FIT_CLIENT_HANDSHAKE] &= is_verified_as_client(config);
+    return reload;
 }
 
-/* As one line of INFO or of the log, whatever the files are called. */
-static void print_why(const struct look *look, char *text, size_t capacity)
+/* Replaces control characters, so that no file name can break a line of INFO or of the log. */
+static void print_why(const struct reload *reload, char *text, size_t capacity)
 {
-    size_t size = MIN(look->why.size, capacity - 1);
+    size_t size = MIN(reload->why.size, capacity - 1);
     for (size_t i = 0; i < size; i++)
-        text[i] = (char)((unsigned char)look->why.data[i] < ' ' ? ' ' : look->why.data[i]);
+        text[i] = (char)((unsigned char)reload->why.data[i] < ' ' ? ' ' : reload->why.data[i]);
     text[size] = 0;
 }
 
-static void take_setup(struct keyring *keyring, struct look *look)
+static void take_setup(struct keyring *keyring, struct reload *reload)
 {
     tls_setup_destroy(keyring->setup);
-    keyring->setup = look->setup;
-    look->setup = NULL;
-    keyring->digest = look->digest;
+    keyring->setup = reload->setup;
+    reload->setup = NULL;
+    keyring->digest = reload->digest;
     keyring->shown.refusal[0] = 0;
     for (enum certificate_use use = 0; use < CERTIFICATE_USE_COUNT; use++) {
         keyring->shown.of[use] = tls_setup_certificate(keyring->setup, use);
@@ -173,27 +175,30 @@ bool keyring_configure(struct keyring *keyring, const struct config *config,
         keyring_fini(keyring);
         return true;
     }
-    struct look *look = look_create(keyring, config, clock);
-    /* An operator may mean it, unless the other nodes would shut this one out. */
-    look->must_fit[TLS_FIT_CA] &= config->cluster_enabled && config->tls_cluster;
-    /* Ciphers may be set before the certificate that goes with them: only new files are tried. */
+    struct reload *reload = reload_create(keyring, config, clock);
+    /* A certificate from another CA may be intended, unless the cluster bus would reject it. */
+    reload->must_fit[TLS_FIT_CA] &= config->cluster_enabled && config->tls_cluster;
+    /* Ciphers may be set before the matching certificate, so only new files get a trial
+     * handshake. */
     struct tls_options options = options_of(config);
     if (keyring->setup != NULL && tls_files_digest(&options) == keyring->digest)
-        look->must_fit[TLS_FIT_SERVER_HANDSHAKE] = look->must_fit[TLS_FIT_CLIENT_HANDSHAKE] = false;
-    look_run(&look->job);
-    bool is_taken = look->setup != NULL;
+        reload->must_fit[TLS_FIT_SERVER_HANDSHAKE] = reload->must_fit[TLS_FIT_CLIENT_HANDSHAKE] =
+            false;
+    reload_run(&reload->job);
+    bool is_taken = reload->setup != NULL;
     char why[sizeof(keyring->shown.refusal)];
-    print_why(look, why, sizeof(why));
+    print_why(reload, why, sizeof(why));
     if (is_taken)
-        take_setup(keyring, look);
+        take_setup(keyring, reload);
     else
         log_warning("%s", why);
-    look_destroy(&look->job);
+    reload_destroy(&reload->job);
     return is_taken;
 }
 
-/* Renewal is usual at two thirds of a life; at five sixths it has not worked. */
-static void warn_of_end(struct keyring *keyring, enum certificate_use use, struct node_clock clock)
+/* Certificates are usually renewed at two thirds of their lifetime. Warns at five sixths. */
+static void warn_of_expiry(struct keyring *keyring, enum certificate_use use,
+                           struct node_clock clock)
 {
     const struct certificate *one = &keyring->shown.of[use];
     int64_t left_s = one->ends_s - clock.wall_ms / 1000;
@@ -216,40 +221,40 @@ void keyring_watch(struct keyring *keyring, const struct config *config, struct 
 {
     if (keyring->setup == NULL) return;
     for (enum certificate_use use = 0; use < CERTIFICATE_USE_COUNT; use++)
-        warn_of_end(keyring, use, clock);
+        warn_of_expiry(keyring, use, clock);
     time_ms period_ms = config->tls_auto_reload_interval_s * 1000;
-    if (period_ms == 0) period_ms = LOOK_PERIOD_MS;
-    if (keyring->is_looking || clock.now_ms - keyring->looked_ms < period_ms) return;
-    keyring->is_looking = true;
-    keyring->looked_ms = clock.now_ms;
-    struct look *look = look_create(keyring, config, clock);
-    look->digest = keyring->digest;
-    worker_queues_submit(queues, &look->job);
+    if (period_ms == 0) period_ms = RELOAD_PERIOD_MS;
+    if (keyring->is_reloading || clock.now_ms - keyring->reloaded_ms < period_ms) return;
+    keyring->is_reloading = true;
+    keyring->reloaded_ms = clock.now_ms;
+    struct reload *reload = reload_create(keyring, config, clock);
+    reload->digest = keyring->digest;
+    worker_queues_submit(queues, &reload->job);
 }
 
-static void take_result(struct keyring *keyring, struct look *look)
+static void take_result(struct keyring *keyring, struct reload *reload)
 {
-    if (look->setup != NULL) {
-        take_setup(keyring, look);
+    if (reload->setup != NULL) {
+        take_setup(keyring, reload);
         keyring->shown.reloads++;
         log_notice("TLS materials reloaded successfully: serial %s",
                    keyring->shown.of[CERTIFICATE_SERVER].serial);
         return;
     }
-    /* Refused files are tried at every look, since time alone may make them valid; told once. */
+    /* Rejected files are retried every time, since they may become valid later, but logged once. */
     char why[sizeof(keyring->shown.refusal)] = "";
-    print_why(look, why, sizeof(why));
+    print_why(reload, why, sizeof(why));
     if (why[0] != 0 && strcmp(why, keyring->shown.refusal) != 0)
         log_warning("Background TLS reload failed, keeping the old certificates: %s", why);
     memcpy(keyring->shown.refusal, why, sizeof(why));
 }
 
-void keyring_looked(struct keyring *keyring, struct node_job *job)
+void keyring_reload_done(struct keyring *keyring, struct node_job *job)
 {
-    struct look *look = CONTAINER_OF(job, struct look, job);
-    keyring->is_looking = false;
-    if (look->generation == keyring->generation) take_result(keyring, look);
-    look_destroy(job);
+    struct reload *reload = CONTAINER_OF(job, struct reload, job);
+    keyring->is_reloading = false;
+    if (reload->generation == keyring->generation) take_result(keyring, reload);
+    reload_destroy(job);
 }
 
 void keyring_fini(struct keyring *keyring)

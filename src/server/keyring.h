@@ -1,4 +1,4 @@
-/* The certificates in force, and their renewal. */
+/* The keyring: the loaded TLS certificates, and their automatic reload. */
 #ifndef EIR_SERVER_KEYRING_H
 #define EIR_SERVER_KEYRING_H
 
@@ -12,20 +12,21 @@ struct keyring {
     struct tls_setup *setup;   /* owned; NULL: TLS is off */
     struct certificates shown; /* the node reads it for INFO */
     uint64_t digest;           /* of the files that the setup was made from */
-    uint64_t generation;       /* counts configurations: a look at an older one is void */
-    bool is_looking;
-    time_ms looked_ms;
-    time_ms warns_ms[CERTIFICATE_USE_COUNT]; /* not before */
+    uint64_t generation;       /* counts reconfigurations; older reloads are discarded */
+    bool is_reloading;
+    time_ms reloaded_ms;
+    time_ms warns_ms[CERTIFICATE_USE_COUNT]; /* earliest time of the next warning */
 };
 
-/* At the start and for CONFIG SET. False: logged, and what was in force stays. */
+/* Called at startup and by CONFIG SET. On failure, logs why and keeps the current setup. */
 bool keyring_configure(struct keyring *keyring, const struct config *config,
                        struct node_clock clock);
-/* Now and then: has the files looked at on QUEUE_CERTIFICATES, and warns of what ends soon. */
+/* Called periodically. Submits a reload to QUEUE_CERTIFICATES, and warns of expiring
+ * certificates. */
 void keyring_watch(struct keyring *keyring, const struct config *config, struct node_clock clock,
                    struct worker_queues *queues);
-/* Such a job is back; it is adopted. */
-void keyring_looked(struct keyring *keyring, struct node_job *job);
+/* Takes the result of a finished reload, and frees the job. */
+void keyring_reload_done(struct keyring *keyring, struct node_job *job);
 void keyring_fini(struct keyring *keyring);
 
 #endif

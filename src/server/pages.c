@@ -1,12 +1,12 @@
-/* The pages for monitors and probes: what the loop knows, told by a thread that always answers.
+/* The HTTP pages for metrics and health probes, served by a thread that always responds.
  *
- *   /live     the process runs; nothing else, since whoever asks restarts it if not
- *   /ready    the node can do its part; the loop says so whenever that changes
- *   /metrics  the figures of INFO; only the loop may read them, so it is asked for the page
+ *   /live     the process runs; it checks nothing else, since a failure causes a restart
+ *   /ready    the node is ready to serve; the event loop publishes this periodically
+ *   /metrics  the values of INFO; only the event loop may read them, so it builds the page
  *
- * A loop that is busy with one long command does not answer. The page says then that the server is
- * down, as exporters do, and for how long: a monitor that got no page could not tell that from a
- * broken network. */
+ * An event loop that is busy with one long command cannot build the page. /metrics then reports
+ * that the server is down, as exporters do, and for how long. A monitor that got no page at all
+ * could not tell this from a network failure. */
 #include "server/internal.h"
 
 #include "admin/metrics.h"
@@ -18,12 +18,12 @@
 #include <stdio.h>
 
 #define FACTS_PERIOD_MS 100
-/* The loop turns at least once a second: after this long it is stuck in something. */
-#define SILENCE_MS 5000
+/* The loop runs at least once a second, so after this long it is blocked. */
+#define BLOCKED_MS 5000
 
 struct readiness {
     bool is_ready;
-    char reason[512]; /* why not; of a ready node, what it waits for before it serves */
+    char reason[512]; /* why it is not ready, or what a ready node waits for before it serves */
 };
 
 struct pages {
@@ -32,12 +32,12 @@ struct pages {
     atomic_bool wants_metrics;
     pthread_mutex_t mutex; /* for readiness; held only to copy it */
     struct readiness readiness;
-    _Atomic time_ms turned_ms; /* when the loop last came by */
-    time_ms facts_due_ms;      /* the loop's own */
-    int64_t maxclients;        /* that the spare files were counted for */
+    _Atomic time_ms turned_ms; /* when the loop last ran */
+    time_ms facts_due_ms;      /* used only by the loop */
+    int64_t maxclients;        /* the value for which spare files were counted */
 };
 
-/* ---- on the thread of the pages ----------------------------------------------------------- */
+/* ---- on the HTTP thread ------------------------------------------------------------------ */
 
 static time_ms silent_ms(const struct pages *pages)
 {
@@ -49,7 +49,7 @@ static void answer_ready(struct pages *pages, struct http_answer *answer)
     pthread_mutex_lock(&pages->mutex);
     struct readiness readiness = pages->readiness;
     pthread_mutex_unlock(&pages->mutex);
-    if (readiness.is_ready && silent_ms(pages) > SILENCE_MS)
+    if (readiness.is_ready && silent_ms(pages) > BLOCKED_MS)
         readiness = (struct readiness){ .reason = "a long command is running" };
     answer->status = readiness.is_ready ? 200 : 503;
     buffer_append_text(&answer->text, readiness.is_ready ? "ready\n" : "not ready: ");
@@ -90,11 +90,11 @@ static void answer_metrics(void *context, void *what, struct http_answer *answer
 
 static void answer_overdue(void *context, struct http_answer *answer)
 {
-    answer->status = 200; /* a monitor reads nothing else */
+    answer->status = 200; /* Prometheus ignores the body of any other status */
     answer_metrics(context, metrics_of_silence(silent_ms(context)), answer);
 }
 
-/* ---- on the loop's ------------------------------------------------------------------------ */
+/* ---- on the event loop's thread ---------------------------------------------------------- */
 
 struct pages *pages_create(struct server *server)
 {
@@ -125,7 +125,8 @@ struct http *pages_http(struct pages *pages)
     return pages->http;
 }
 
-/* Clients and the node's own files come first. Whoever raises maxclients raises the limit. */
+/* Gives HTTP only the descriptors that clients and the node's files do not need. Raising maxclients
+ * also raises the process's limit. */
 static void share_files(struct pages *pages, int64_t maxclients)
 {
     if (maxclients == pages->maxclients) return;
@@ -149,7 +150,7 @@ static void publish_readiness(struct pages *pages, struct node *node)
 void pages_turn(struct pages *pages, struct node *node, time_ms now_ms)
 {
     bool wants_metrics = atomic_load_explicit(&pages->wants_metrics, memory_order_relaxed);
-    if (now_ms >= pages->facts_due_ms || wants_metrics) { /* so all pages tell of one moment */
+    if (now_ms >= pages->facts_due_ms || wants_metrics) { /* keeps /ready and /metrics consistent */
         pages->facts_due_ms = now_ms + FACTS_PERIOD_MS;
         publish_readiness(pages, node);
         atomic_store(&pages->turned_ms, now_ms);

@@ -1,9 +1,10 @@
-/* Encrypted connections: handshakes on a thread, records in the loop.
+/* TLS connections: handshakes run on a worker thread, and records are processed in the event loop.
  *
- * A handshake takes a millisecond, a thousand times a request, so the link goes to a thread with
- * each part of it that arrives; the socket stays with the loop. The cluster's links have a thread
- * of their own, and never stand behind a storm of clients. The node knows an accepted connection
- * from the start, so that maxclients counts it. What it writes meanwhile waits in its output. */
+ * A handshake takes a millisecond, a thousand times as long as a request. So the TLS link is passed
+ * to a worker with each part of the handshake that arrives, while the socket stays in the loop.
+ * Cluster links have their own worker, so that they never queue behind a burst of clients. The node
+ * knows an accepted connection from the start, so that it counts towards maxclients. Its output is
+ * buffered until the handshake is done. */
 #include "server/secure.h"
 
 #include "base/ensure.h"
@@ -11,36 +12,36 @@
 #include "base/memory.h"
 #include "server/internal.h"
 
-/* Ten thousand clients that come at once are through in a third of it. */
-#define HANDSHAKE_MS      30000
-#define FAILURES_A_SECOND 20
-/* Encrypted ahead of the socket, and read ahead of a handshake. The rest stays in the node's output
- * or in the kernel, where limits are kept. */
+/* Ten thousand simultaneous handshakes finish in a third of this time. */
+#define HANDSHAKE_MS        30000
+#define FAILURES_PER_SECOND 20
+/* Limits the bytes encrypted ahead of the socket, and those read ahead of a handshake. The rest
+ * stays in the node's output or in the kernel, where limits are enforced. */
 #define AHEAD_MAX      (64 * KIB)
 #define PLAIN_KEPT_MAX (2 * MIB)
 
 struct handshake {
-    /* The thread's, while it is away. */
+    /* Owned by the worker while is_on_worker is set. */
     struct node_job job;
     struct tls_link *link; /* owned */
     struct buffer input;
-    struct buffer plain; /* came right behind the handshake */
+    struct buffer plain; /* data that arrived right after the handshake */
     enum err err;
 
-    bool is_away;
-    connection_number number; /* 0: the connection went meanwhile */
-    struct buffer later;      /* came while it was away */
-    bool is_held;
-    struct list_link in_list; /* shaking, then spent */
+    bool is_on_worker;
+    connection_number number; /* 0: the connection was closed meanwhile */
+    struct buffer pending;    /* input that arrived while the worker ran */
+    bool is_suspended;
+    struct list_link in_list; /* in `handshakes`, then in `finished` */
     time_ms begun_ms;
     struct endpoint_names names;
     struct buffer users;
 };
 
 struct secure {
-    struct handshake *handshake; /* owned, unless it is away; NULL: done */
-    struct tls_link *link;       /* owned; NULL until then */
-    struct buffer sending;       /* stays in place until it is gone, for io_uring reads it later */
+    struct handshake *handshake; /* owned, unless a worker has it; NULL: done */
+    struct tls_link *link;       /* owned; NULL until the handshake is done */
+    struct buffer sending;       /* must not move until sent: io_uring reads it later */
     size_t sent;
 };
 
@@ -58,7 +59,7 @@ static void handshake_destroy(struct node_job *job)
     tls_destroy(handshake->link);
     buffer_fini(&handshake->input);
     buffer_fini(&handshake->plain);
-    buffer_fini(&handshake->later);
+    buffer_fini(&handshake->pending);
     buffer_fini(&handshake->users);
     memory_free(handshake);
 }
@@ -76,7 +77,7 @@ void secure_attach(struct server *server, struct connection *connection, struct 
         .number = connection->number,
         .begun_ms = server->clock.now_ms,
     };
-    list_append(&server->encryption.shaking, &handshake->in_list);
+    list_append(&server->encryption.handshakes, &handshake->in_list);
     connection->secure = memory_alloc_zero(sizeof(*connection->secure));
     connection->secure->handshake = handshake;
     connection->is_up = false;
@@ -89,7 +90,7 @@ void secure_destroy(struct secure *secure)
     if (handshake != NULL) {
         list_remove(&handshake->in_list);
         handshake->number = 0;
-        if (!handshake->is_away) handshake_destroy(&handshake->job);
+        if (!handshake->is_on_worker) handshake_destroy(&handshake->job);
     }
     tls_destroy(secure->link);
     buffer_fini(&secure->sending);
@@ -104,21 +105,21 @@ struct tls_link *secure_take_link(struct secure *secure)
     return link;
 }
 
-/* NULL while a thread has it. */
-static struct tls_link *link_at_hand(const struct secure *secure)
+/* Returns NULL while a worker has the link. */
+static struct tls_link *link_if_local(const struct secure *secure)
 {
     if (secure->handshake == NULL) return secure->link;
-    return secure->handshake->is_away ? NULL : secure->handshake->link;
+    return secure->handshake->is_on_worker ? NULL : secure->handshake->link;
 }
 
 /* ---- receiving ---- */
 
-static void go_away(struct server *server, struct handshake *handshake)
+static void submit_handshake(struct server *server, struct handshake *handshake)
 {
-    ensure(!handshake->is_away);
-    handshake->input = handshake->later;
-    buffer_init(&handshake->later);
-    handshake->is_away = true;
+    ensure(!handshake->is_on_worker);
+    handshake->input = handshake->pending;
+    buffer_init(&handshake->pending);
+    handshake->is_on_worker = true;
     worker_queues_submit(server->encryption.queues, &handshake->job);
 }
 
@@ -128,12 +129,12 @@ void secure_begin(struct server *server, struct connection *connection,
     struct handshake *handshake = connection->secure->handshake;
     handshake->names = *names;
     handshake->names.is_tls = true;
-    if (connection->is_ours) go_away(server, handshake);
+    if (connection->is_ours) submit_handshake(server, handshake);
 }
 
-/* The cluster gives a connect only the time that a kernel needs to answer, 200 ms at the least. A
- * handshake needs the peer's process, like any answer on a link, and must be given as long: else
- * slow nodes abandon every handshake, and are slower still for the new ones. */
+/* The cluster allows a connect only the time that a kernel needs to answer, at least 200 ms. A
+ * handshake needs the peer's process, like any reply on a link, and must get as long as a reply.
+ * Otherwise slow nodes would abandon every handshake, and the retries would slow them further. */
 bool secure_delays_connected(const struct connection *connection)
 {
     return connection->secure != NULL && connection->is_ours && connection->kind != CONNECTION_BUS;
@@ -145,7 +146,7 @@ bool secure_is_in_handshake(const struct connection *connection)
     return secure != NULL && secure->handshake != NULL && secure->handshake->names.is_tls;
 }
 
-/* `first`: plain bytes that come before these. */
+/* `first` is plaintext that precedes `bytes`. */
 static void decrypt(struct server *server, struct connection *connection, struct bytes first,
                     struct bytes bytes)
 {
@@ -156,7 +157,7 @@ static void decrypt(struct server *server, struct connection *connection, struct
     if (err) number_list_add(&server->encryption.ending, connection->number);
     connection->has_said_goodbye = err == ERR_CLOSED;
     if (plain->size == start || connection->closes_when_sent) return;
-    /* Where they stand is known when the buffer has stopped growing: secure_lend. */
+    /* The buffer may still move, so this stores an offset; secure_lend makes it a pointer. */
     struct node_input *input = server_add_input(server, NODE_RECEIVED);
     input->connection = connection->number;
     input->count = start;
@@ -170,11 +171,11 @@ void secure_received(struct server *server, struct connection *connection, struc
         decrypt(server, connection, BYTES_EMPTY, bytes);
         return;
     }
-    buffer_append(&handshake->later, bytes);
-    if (!handshake->is_away) {
-        go_away(server, handshake);
-    } else if (handshake->later.size > AHEAD_MAX) {
-        handshake->is_held = true;
+    buffer_append(&handshake->pending, bytes);
+    if (!handshake->is_on_worker) {
+        submit_handshake(server, handshake);
+    } else if (handshake->pending.size > AHEAD_MAX) {
+        handshake->is_suspended = true;
         loop_hold(server->loop, connection->handle, true);
     }
 }
@@ -192,7 +193,7 @@ void secure_lend(struct server *server)
 void secure_take_back(struct encryption *encryption)
 {
     buffer_trim(&encryption->plain, PLAIN_KEPT_MAX);
-    LIST_EACH(&encryption->spent, struct handshake, handshake, in_list)
+    LIST_EACH(&encryption->finished, struct handshake, handshake, in_list)
     {
         list_remove(&handshake->in_list);
         handshake_destroy(&handshake->job);
@@ -209,9 +210,9 @@ static void fail(struct server *server, const struct connection *connection, con
         encryption->failures_since_ms = server->clock.now_ms;
         encryption->failure_count = 0;
     }
-    /* Our own are tried again many times a second, and say nothing new. */
+    /* Connections between nodes are retried many times a second, so fewer of them are logged. */
     if (encryption->failure_count >=
-        (connection->kind == CONNECTION_CLIENT ? FAILURES_A_SECOND : 1))
+        (connection->kind == CONNECTION_CLIENT ? FAILURES_PER_SECOND : 1))
         return;
     encryption->failure_count++;
     const struct endpoint_names *names = &connection->secure->handshake->names;
@@ -230,7 +231,7 @@ static void succeed(struct server *server, struct connection *connection)
     secure->link = handshake->link;
     handshake->link = NULL;
     list_remove(&handshake->in_list);
-    list_append(&server->encryption.spent, &handshake->in_list);
+    list_append(&server->encryption.finished, &handshake->in_list);
     connection->is_up = connection->handle != LOOP_HANDLE_NONE;
     if (connection->is_up && connection->kind == CONNECTION_CLIENT)
         loop_allow_half_close(server->loop, connection->handle);
@@ -239,50 +240,50 @@ static void succeed(struct server *server, struct connection *connection)
     if (connection->kind == CONNECTION_CLIENT && field != CONFIG_TLS_USER_OFF)
         tls_peer_names(secure->link, field == CONFIG_TLS_USER_CN ? TLS_COMMON_NAME : TLS_URI,
                        &handshake->users);
-    bool is_news = secure_delays_connected(connection);
-    struct node_input *input = server_add_input(server, is_news ? NODE_CONNECTED : NODE_SECURED);
+    bool is_connect = secure_delays_connected(connection);
+    struct node_input *input = server_add_input(server, is_connect ? NODE_CONNECTED : NODE_SECURED);
     input->connection = connection->number;
     input->names = &handshake->names;
     input->bytes = buffer_bytes(&handshake->users);
-    decrypt(server, connection, buffer_bytes(&handshake->plain), buffer_bytes(&handshake->later));
+    decrypt(server, connection, buffer_bytes(&handshake->plain), buffer_bytes(&handshake->pending));
 }
 
-connection_number secure_shaken(struct server *server, struct node_job *job)
+connection_number secure_handshake_done(struct server *server, struct node_job *job)
 {
     struct handshake *handshake = CONTAINER_OF(job, struct handshake, job);
-    handshake->is_away = false;
+    handshake->is_on_worker = false;
     struct connection *connection = connection_find(server, handshake->number);
     if (connection == NULL) {
         handshake_destroy(job);
         return 0;
     }
     bool is_open = connection->handle != LOOP_HANDLE_NONE;
-    if (is_open && handshake->is_held) loop_hold(server->loop, connection->handle, false);
-    handshake->is_held = false;
+    if (is_open && handshake->is_suspended) loop_hold(server->loop, connection->handle, false);
+    handshake->is_suspended = false;
     if (tls_is_ready(handshake->link)) {
         succeed(server, connection);
     } else if (handshake->err) {
         char why[256];
         tls_fault(handshake->link, false, why, sizeof(why));
         fail(server, connection, why);
-    } else if (handshake->later.size > 0) {
-        go_away(server, handshake);
+    } else if (handshake->pending.size > 0) {
+        submit_handshake(server, handshake);
         return 0;
     }
     if (!is_open) number_list_add(&server->encryption.ending, connection->number);
     return connection->number;
 }
 
-/* A client may send its last word of the handshake, a command and the end in one go; and a peer
- * that refuses us says why just before it closes. */
+/* A client may send the end of its handshake, a command and a close together. A peer that rejects a
+ * handshake sends the reason just before it closes. */
 bool secure_lingers(struct connection *connection)
 {
-    return link_at_hand(connection->secure) == NULL;
+    return link_if_local(connection->secure) == NULL;
 }
 
 void secure_end_overdue(struct server *server)
 {
-    LIST_EACH(&server->encryption.shaking, struct handshake, handshake, in_list)
+    LIST_EACH(&server->encryption.handshakes, struct handshake, handshake, in_list)
     {
         if (server->clock.now_ms - handshake->begun_ms < HANDSHAKE_MS) return;
         fail(server, connection_find(server, handshake->number), "the handshake timed out");
@@ -291,7 +292,8 @@ void secure_end_overdue(struct server *server)
 
 /* ---- sending ---- */
 
-/* Records are filled, since each costs as much as a kilobyte in it. False: nothing waits. */
+/* Fills each record, since its fixed cost equals that of a kilobyte of payload. Returns false if
+ * there is nothing to send. */
 static bool encrypt_record(struct server *server, struct connection *connection)
 {
     const struct output *output = node_output(server->node, connection->number);
@@ -320,7 +322,7 @@ bool secure_send(struct server *server, struct connection *connection)
     struct secure *secure = connection->secure;
     for (;;) {
         if (secure->sending.size == 0) {
-            struct tls_link *link = link_at_hand(secure);
+            struct tls_link *link = link_if_local(secure);
             if (link == NULL) return false;
             struct buffer *wire = tls_wire(link);
             while (connection->is_up && wire->size < AHEAD_MAX &&
@@ -343,14 +345,14 @@ void secure_sent(struct secure *secure, size_t count)
     secure->sent += count;
     ensure(secure->sent <= secure->sending.size);
     if (secure->sent < secure->sending.size) return;
-    buffer_fini(&secure->sending); /* an idle connection keeps nothing */
+    buffer_fini(&secure->sending); /* an idle connection keeps no buffer */
     secure->sent = 0;
 }
 
-void secure_say_last(struct server *server, struct connection *connection)
+void secure_shutdown(struct server *server, struct connection *connection)
 {
-    struct tls_link *link = link_at_hand(connection->secure);
+    struct tls_link *link = link_if_local(connection->secure);
     if (link == NULL || connection->is_sending) return;
-    tls_say_goodbye(link);
+    tls_shutdown(link);
     loop_send_last(server->loop, connection->handle, buffer_bytes(tls_wire(link)));
 }

@@ -1,4 +1,4 @@
-/* The TLS of one connection, between the loop and the node, which sees plain bytes only. */
+/* TLS for one connection, between the event loop and the node, which sees only plaintext. */
 #ifndef EIR_SERVER_SECURE_H
 #define EIR_SERVER_SECURE_H
 
@@ -12,46 +12,49 @@ struct secure;
 /* What all encrypted connections of a server share. */
 struct encryption {
     struct keyring keyring;
-    struct worker_queues *queues; /* owned; the shell's own jobs, which the node never sees */
-    bool is_used;                 /* now or earlier; until then no turn spends anything on TLS */
-    struct list shaking;          /* handshakes, the oldest first */
-    struct list spent;            /* owned: finished ones, from which this turn's inputs borrow */
-    struct buffer plain;          /* all that was decrypted for this turn */
-    struct number_list ending;    /* connections to close when the node has had their last bytes */
+    struct worker_queues *queues; /* owned; for TLS jobs, which the node never sees */
+    bool is_used;                 /* TLS is or was enabled; if not, the loop skips all TLS work */
+    struct list handshakes;       /* in progress, the oldest first */
+    struct list finished;         /* owned; this iteration's inputs borrow from them */
+    struct buffer plain;          /* all bytes decrypted in this iteration */
+    struct number_list ending;    /* connections to close once the node has their last bytes */
     struct buffer insisting;      /* bus_gate.c: peers that have refused a plain link */
     time_ms plain_ended_ms;       /* bus_gate.c: when plain links were last closed */
     time_ms next_watch_ms;
-    time_ms failures_since_ms; /* failed handshakes are logged, but not a storm of them */
+    time_ms failures_since_ms; /* for rate-limiting the log of failed handshakes */
     unsigned failure_count;
 };
 
-/* The connection will speak through `link`, which is adopted; it is not up until that is ready. */
+/* Makes the connection use `link`, and takes ownership. It is not up until the handshake is
+ * done. */
 void secure_attach(struct server *server, struct connection *connection, struct tls_link *link);
-/* Its socket is there, between these ends: the handshake begins. */
+/* Starts the handshake, once the socket is connected between these endpoints. */
 void secure_begin(struct server *server, struct connection *connection,
                   const struct endpoint_names *names);
-/* Whether the node hears NODE_CONNECTED only after the handshake. */
+/* Whether the node gets NODE_CONNECTED only after the handshake. */
 bool secure_delays_connected(const struct connection *connection);
-/* From secure_begin until the handshake has succeeded. */
+/* True from secure_begin until the handshake has succeeded. */
 bool secure_is_in_handshake(const struct connection *connection);
 void secure_received(struct server *server, struct connection *connection, struct bytes bytes);
-/* A job of a handshake is back, and adopted. Its connection, if that may have bytes to send. */
-connection_number secure_shaken(struct server *server, struct node_job *job);
-/* Encrypts and sends what the node has for it; true when all is gone. */
+/* Takes back a finished handshake job. Returns its connection if that may have bytes to send. */
+connection_number secure_handshake_done(struct server *server, struct node_job *job);
+/* Encrypts and sends the node's output for the connection. Returns true when all is sent. */
 bool secure_send(struct server *server, struct connection *connection);
 void secure_sent(struct secure *secure, size_t count);
-/* The peer has closed. True: a thread still has its last bytes, and it ends behind those. */
+/* Called when the peer has closed. Returns true if a worker still has its last bytes; the
+ * connection then ends after those. */
 bool secure_lingers(struct connection *connection);
-/* Before its socket is closed: an alert or a goodbye, if that goes at once. */
-void secure_say_last(struct server *server, struct connection *connection);
-/* Of a connection that is up and has sent everything. */
+/* Called before the socket is closed. Sends an alert or close_notify if that does not block. */
+void secure_shutdown(struct server *server, struct connection *connection);
+/* Detaches the link of a connection that is up and has sent all its output. */
 struct tls_link *secure_take_link(struct secure *secure);
 void secure_destroy(struct secure *secure); /* NULL is allowed */
 
-/* Before the node's turn: its inputs get the bytes that were decrypted; and after it. */
+/* secure_lend points the node's inputs at the decrypted bytes before node_turn; secure_take_back
+ * releases them afterwards. */
 void secure_lend(struct server *server);
 void secure_take_back(struct encryption *encryption);
-/* Puts connections whose handshake takes too long among the ending ones. */
+/* Adds connections whose handshake has timed out to `ending`. */
 void secure_end_overdue(struct server *server);
 
 #endif

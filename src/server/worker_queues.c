@@ -1,4 +1,4 @@
-/* The threads that run the node's jobs: one a lane, started by its first job. */
+/* The worker threads that run the node's jobs: one per queue, started by its first job. */
 #include "base/log.h"
 #include "base/memory.h"
 #include "server/internal.h"
@@ -7,7 +7,7 @@ struct worker_queues {
     struct loop *loop;                   /* borrowed */
     struct worker *workers[QUEUE_COUNT]; /* owned */
     pthread_mutex_t mutex;
-    struct list ran; /* owned: jobs on their way back; under the mutex */
+    struct list ran; /* owned: finished jobs; protected by the mutex */
     bool has_warned;
 };
 
@@ -70,7 +70,7 @@ void worker_queues_submit(struct worker_queues *queues, struct node_job *job)
         worker_submit(*worker, run_and_return, job);
         return;
     }
-    /* A limit on processes must cost neither the data nor their saving. */
+    /* Run the job inline: a limit on threads must not crash the server or prevent saving. */
     if (!queues->has_warned)
         log_warning("Failed to start a worker thread: disk I/O will block "
                     "clients. Check the limits on threads and memory");

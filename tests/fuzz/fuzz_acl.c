@@ -1,6 +1,7 @@
-/* ACL files and rules: what is accepted is saved as a file that loads and grants the same.
+/* Fuzzes ACL files and rules: any accepted input is saved as a file that loads again and grants the
+ * same permissions.
  *
- * The input is read as a file, and again as the arguments of ACL SETUSER, one a line. */
+ * The input is read as a file, and again as the arguments of ACL SETUSER, one per line. */
 #include "base/ensure.h"
 #include "commands/commands.h"
 #include "engine/acl/acl.h"
@@ -13,7 +14,7 @@ static uint64_t no_ticks(void)
     return 0;
 }
 
-/* Only its table of commands is used, so one serves all inputs. */
+/* Only its command table is used, so one engine serves all inputs. */
 static struct engine *the_engine(void)
 {
     static struct engine *engine;
@@ -24,7 +25,7 @@ static struct engine *the_engine(void)
     return engine;
 }
 
-static void expect_same_rights(const struct acl_user *a, const struct acl_user *b)
+static void expect_same_permissions(const struct acl_user *a, const struct acl_user *b)
 {
     ensure(b != NULL);
     ensure(a->is_on == b->is_on && a->takes_any_password == b->takes_any_password);
@@ -50,7 +51,7 @@ static void check_saving(const struct acl_users *users, struct acl_terms terms)
     ensure(acl_users_count(&again) == acl_users_count(users));
     const struct acl_user **sorted = acl_users_sorted(users);
     for (size_t i = 0; sorted[i] != NULL; i++)
-        expect_same_rights(sorted[i], acl_users_find(&again, bytes_text(sorted[i]->name)));
+        expect_same_permissions(sorted[i], acl_users_find(&again, bytes_text(sorted[i]->name)));
     memory_free(sorted);
     acl_users_fini(&again);
     buffer_fini(&text);
@@ -68,7 +69,7 @@ static void check_file(struct bytes text, struct acl_terms terms)
     buffer_fini(&errors);
 }
 
-/* Call after call of up to three rules; one that is refused changes nothing. */
+/* Applies the rules in calls of up to three. A rejected call must change nothing. */
 static void check_rules(struct bytes text, struct acl_terms terms)
 {
     struct acl_users users = { 0 };

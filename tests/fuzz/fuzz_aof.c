@@ -1,4 +1,5 @@
-/* Files of commands: reading ends, and cutting leads to a file that is sound. */
+/* Fuzzes the AOF reader: it terminates, and truncating at the reported size leads to a valid
+ * file. */
 #include "base/ensure.h"
 #include "lib/memory_disk.h"
 #include "persist/aof/reader.h"
@@ -13,11 +14,11 @@ static uint64_t valid_size(struct file *file, uint64_t size)
     while ((step = aof_reader_next(reader)) < AOF_READ_END) ensure(reader->at > reader->step_at);
     ensure(step != AOF_READ_ERROR);
     ensure(reader->tail.size == reader->at);
-    uint64_t sound = step == AOF_READ_END ? reader->at : reader->damage.valid_size;
-    ensure(sound <= reader->at);
-    ensure((step == AOF_READ_END) == (sound == size));
+    uint64_t valid = step == AOF_READ_END ? reader->at : reader->damage.valid_size;
+    ensure(valid <= reader->at);
+    ensure((step == AOF_READ_END) == (valid == size));
     aof_reader_destroy(reader);
-    return sound;
+    return valid;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -26,8 +27,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct file *file;
     memory_disk_put(disk, "log", bytes_of(data, size));
     ensure(!disk_open(memory_disk_disk(disk), "log", DISK_READ, &file));
-    /* A sync line of another file may name any place, so it can take more than one cut. */
-    for (uint64_t sound; (sound = valid_size(file, size)) < size;) size = sound;
+    /* A sync line from another file may name any offset, so several truncations may be needed. */
+    for (uint64_t valid; (valid = valid_size(file, size)) < size;) size = valid;
     file_close(file);
     memory_disk_destroy(disk);
     return 0;

@@ -1,4 +1,5 @@
-/* Manifests: what is accepted names no path, and reads back from its print as it was. */
+/* Fuzzes the AOF manifest parser: an accepted manifest contains no path, and survives a round
+ * trip. */
 #include "base/ensure.h"
 #include "persist/aof/manifest.h"
 

@@ -1,6 +1,6 @@
-/* Packets of the bus from anywhere, as the loop reads them and as the thread for heartbeats does.
- * What is understood can be written and is understood again; a question is the only thing that the
- * thread answers, however the bytes are cut. */
+/* Fuzzes cluster bus packets, as the event loop and the heartbeat responder read them. Every
+ * decoded message survives a round trip. The responder answers only heartbeats, however the input
+ * is split. */
 #include "base/ensure.h"
 #include "cluster/codec/wire.h"
 #include "cluster/state/lease_grant.h"
@@ -23,7 +23,7 @@ static void check_written(const struct cluster_message *message)
     buffer_fini(&bytes);
 }
 
-/* Answers how many heartbeats there were. */
+/* Returns the number of heartbeats. */
 static size_t read_all(struct bytes input)
 {
     size_t heartbeats = 0;
@@ -45,17 +45,17 @@ static size_t read_all(struct bytes input)
 static size_t count_answers(struct bytes input, size_t piece_size)
 {
     struct lease_grant *grant = lease_grant_create();
-    struct buffer unread = { 0 }, said = { 0 };
+    struct buffer unread = { 0 }, output = { 0 };
     lease_grant_instruct(grant, 2000, NOW_MS);
     for (size_t at = 0; at < input.size; at += piece_size) {
         buffer_append(&unread, bytes_of(input.data + at, MIN(piece_size, input.size - at)));
-        if (!heartbeat_link_serve(grant, &unread, NOW_MS, &said)) break;
+        if (!heartbeat_link_serve(grant, &unread, NOW_MS, &output)) break;
         ensure(unread.size < WIRE_QUESTION_MAX);
     }
-    size_t count = read_all(buffer_bytes(&said));
+    size_t count = read_all(buffer_bytes(&output));
     ensure(lease_grant_promised_until_ms(grant) == (count > 0 ? NOW_MS + 2000 : 0));
     buffer_fini(&unread);
-    buffer_fini(&said);
+    buffer_fini(&output);
     lease_grant_destroy(grant);
     return count;
 }

@@ -1,5 +1,5 @@
-/* JSON from anywhere: it is refused, or what it means can be written and read again without a
- * change; also when memory runs out on the way. */
+/* Fuzzes cjson: the input is rejected, or its value survives a round trip, also when memory runs
+ * out. */
 #include "lib/interpreter.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

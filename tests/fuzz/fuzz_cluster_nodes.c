@@ -1,5 +1,5 @@
-/* CLUSTER NODES of a server that nobody vouches for: what is read keeps its promises, and nothing
- * in it could talk to a terminal. */
+/* Fuzzes the tools' parser of CLUSTER NODES: the result satisfies its invariants, and no host name
+ * contains a control character. */
 #include "base/ensure.h"
 #include "tools/client/members.h"
 

@@ -1,5 +1,5 @@
-/* FUNCTION RESTORE on any payload: a refusal changes nothing, and what is taken can be dumped and
- * restored. The input is a byte for the policy and a payload without its footer. */
+/* Fuzzes FUNCTION RESTORE: a rejected payload changes nothing, and an accepted one can be dumped
+ * and restored. The input is one byte for the policy, then a payload without its footer. */
 #include "fuzz/scripted.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,5 +1,5 @@
-/* The head of an HTTP request on hostile input: every slice lies within it, and more bytes never
- * change what was said of a complete head. */
+/* Fuzzes the HTTP head parser: every slice lies within the input, and the bytes after a complete
+ * head do not change the result. */
 #include "base/ensure.h"
 #include "os/http_head.h"
 
@@ -21,7 +21,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ensure(whole.size <= size);
     expect_inside(whole.method, data, size);
     expect_inside(whole.path, data, size);
-    ensure(whole.patience_ms >= 0);
+    ensure(whole.timeout_ms >= 0);
 
     struct http_head head;
     ensure(http_head_parse(bytes_of(data, whole.size), &head) == HTTP_COMPLETE);

@@ -1,5 +1,5 @@
-/* What the source of a slot migration sends: whatever it is, keys arise only in the slots that it
- * brings, and those that were here stay as they are. */
+/* Fuzzes the stream that the source of a slot migration sends: keys are created only in the
+ * imported slots, and existing keys do not change. */
 #include "commands/commands.h"
 #include "engine/import.h"
 #include "unit/engine/world.h"
@@ -15,7 +15,7 @@ static void import_all(struct world *world, struct bytes input, const uint8_t *s
     struct buffer error = { 0 };
     request_init(&request);
     engine_begin(world->engine, world->clock);
-    /* A job ends with the first refusal; here what follows is tried too. */
+    /* A real job ends at the first error; here the rest of the input is tried too. */
     while (input.size > 0) {
         enum request_result result = request_parse(&parser, input, &limits, &request);
         if (result != REQUEST_READY && result != REQUEST_SKIP) break;
@@ -33,9 +33,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct world *world = world_create_with(true);
     commands_register(world->engine);
-    unsigned brought = key_slot(BYTES("a"));
+    unsigned imported = key_slot(BYTES("a"));
     uint8_t slots[SLOT_COUNT / 8] = { 0 };
-    slots[brought / 8] = (uint8_t)(1 << brought % 8);
+    slots[imported / 8] = (uint8_t)(1 << imported % 8);
     engine_permit(world->engine)->verdicts[key_slot(BYTES("b"))] = SLOT_SERVED;
     ensure(strcmp(world_ask(world, "SET b mine"), "+OK\r\n") == 0);
 
@@ -45,7 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ensure(strcmp(world_ask(world, "TTL b"), ":-1\r\n") == 0);
     for (uint32_t db = 0; db < keyspace_database_count(world->keyspace); db++)
         ensure(keyspace_count(world->keyspace, db) ==
-               keyspace_slot_count(world->keyspace, db, brought) + (db == 0));
+               keyspace_slot_count(world->keyspace, db, imported) + (db == 0));
     world_destroy(world);
     return 0;
 }

@@ -1,5 +1,5 @@
-/* MessagePack from anywhere: it is refused, or its values can be packed and unpacked without a
- * change; also when memory runs out on the way. */
+/* Fuzzes cmsgpack: the input is rejected, or its values survive a round trip, also when memory runs
+ * out. */
 #include "lib/interpreter.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,4 +1,5 @@
-/* LZ4 on hostile input: where the input is cut changes nothing, and what is packed comes back. */
+/* Fuzzes LZ4 streams: the result does not depend on how the input is split, and compressed data
+ * survives a round trip. */
 #include "base/buffer.h"
 #include "base/compress.h"
 #include "base/ensure.h"

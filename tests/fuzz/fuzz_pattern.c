@@ -1,4 +1,5 @@
-/* Patterns against Lua's own functions: the same results, the same errors, and in few steps. */
+/* Fuzzes the pattern matcher against Lua's own: the same results and errors, within a step
+ * limit. */
 #include "base/ensure.h"
 #include "lib/interpreter.h"
 
@@ -38,7 +39,8 @@ static const char check[] =
     "       line(pcall(stock.gsub, subject, pattern, r, start)))\n"
     "end\n";
 
-/* The next part, which ends with a line break. Lua's own matcher needs short ones. */
+/* Takes the next line of the input. It is truncated, because Lua's own matcher is slow on long
+ * ones. */
 static struct bytes take_part(struct bytes *input, size_t size_max)
 {
     ptrdiff_t at = bytes_index_of(*input, '\n');
@@ -60,10 +62,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     parts[3] = take_part(&input, 8);
     interpreter->steps = 0;
     ensure(interpreter_check(interpreter, check, parts, COUNT_OF(parts)));
-    bool has_again = false; /* a %1: then every way must be tried */
+    bool has_back_reference = false; /* a %1 disables memoization */
     for (size_t i = 1; i < parts[1].size; ++i)
-        has_again = has_again || (parts[1].data[i - 1] == '%' && parts[1].data[i] >= '0' &&
-                                  parts[1].data[i] <= '9');
-    ensure(has_again || interpreter->steps < 200000);
+        has_back_reference =
+            has_back_reference ||
+            (parts[1].data[i - 1] == '%' && parts[1].data[i] >= '0' && parts[1].data[i] <= '9');
+    ensure(has_back_reference || interpreter->steps < 200000);
     return 0;
 }

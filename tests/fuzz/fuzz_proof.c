@@ -1,5 +1,5 @@
-/* Proofs of the secret on hostile input: without it nobody is believed, whatever is said or sent
- * back, in any order. Each step of the input is one message, without the bus's header. */
+/* Fuzzes authentication with the cluster secret: without the secret, no sequence of forged or
+ * reflected messages is accepted. Each step of the input is one message, without the bus header. */
 #include "base/ensure.h"
 #include "cluster/codec/auth.h"
 
@@ -14,18 +14,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct authenticator authenticator = { .count = 2, .secrets = { "one", "two" } };
         struct auth proof = { .is_caller = variant & 1,
                               .kind = variant & 2 ? AUTH_BY_PASSWORD : AUTH_BY_SECRET };
-        struct buffer said = { 0 };
-        auth_begin(&proof, &authenticator, &said);
+        struct buffer output = { 0 };
+        auth_begin(&proof, &authenticator, &output);
         for (size_t at = 0; at + BODY_SIZE <= size; at += BODY_SIZE) {
             char message[PROOF_SIZE];
-            memcpy(message, said.data + said.size - PROOF_SIZE, PROOF_SIZE);
+            memcpy(message, output.data + output.size - PROOF_SIZE, PROOF_SIZE);
             if (data[at] & 8) memcpy(message + HEADER_SIZE, data + at, BODY_SIZE);
             message[HEADER_SIZE] = (char)((data[at] & 7) | (variant & 2 ? 16 : 0));
-            ensure(auth_receive(&proof, &authenticator, bytes_of(message, PROOF_SIZE), &said) !=
+            ensure(auth_receive(&proof, &authenticator, bytes_of(message, PROOF_SIZE), &output) !=
                    AUTH_ACCEPTED);
             ensure(!proof.is_proved);
         }
-        buffer_fini(&said);
+        buffer_fini(&output);
     }
     struct auth proved = { .is_proved = true, .key = "unknown" };
     ensure(!auth_take_ticket(&proved, bytes_of(data, MIN(size, AUTH_TICKET_SIZE))));

@@ -1,6 +1,6 @@
-/* Replies become values of Lua, and values replies: whatever a script returns or raises, its client
- * gets exactly one reply. The input chooses the two protocols, then describes a value byte by byte;
- * parts of it are what commands answer. */
+/* Fuzzes the conversion between replies and Lua values: whatever a script returns or raises, its
+ * client gets exactly one reply. The input selects the two protocol versions, then describes a
+ * value byte by byte; parts of the value are replies of commands. */
 #include "fuzz/scripted.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

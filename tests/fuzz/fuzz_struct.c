@@ -1,4 +1,5 @@
-/* Formats and data for `struct`: what was unpacked and can be packed gives the same bytes again. */
+/* Fuzzes the `struct` library: unpacking packed values and packing them again gives the same
+ * bytes. */
 #include "lib/interpreter.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,5 +1,6 @@
-/* Two links of TLS, with the input as the network between them: it says where handshake and records
- * are cut, and which byte is damaged. Cuts change nothing; after damage no wrong byte comes out. */
+/* Fuzzes a pair of TLS links. The input decides where the handshake and the records are split, and
+ * which byte is corrupted. Splits change nothing, and corruption never yields a wrong plaintext
+ * byte. */
 #include "base/ensure.h"
 #include "os/tls.h"
 

@@ -1,5 +1,5 @@
-/* What the tools read without a server, on hostile input: a URI, lines of text, and the input of
- * --pipe, which must come out the same however it is cut into pieces. */
+/* Fuzzes the tools' local input: a URI, lines of text, and the input of --pipe, whose result must
+ * not depend on how it is split. */
 #include "base/ensure.h"
 #include "base/text.h"
 #include "tools/cli/requests.h"
@@ -7,7 +7,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* False: it is no RESP. */
+/* Returns false if the input is not RESP. */
 static bool pass_through(struct bytes input, size_t piece_size, struct buffer *into)
 {
     struct resp_value done = { .type = RESP_SIMPLE, .text = BYTES("OK") };

@@ -17,8 +17,8 @@ struct scripted {
     struct buffer reply;
 };
 
-/* A second at each look, so that a library which loops meets its deadline at once. */
-static uint64_t hasty_ticks(void)
+/* Advances a second per call, so that a library which loops reaches its deadline at once. */
+static uint64_t fast_ticks(void)
 {
     static uint64_t ticks;
     return ticks += 1000000000;
@@ -26,7 +26,7 @@ static uint64_t hasty_ticks(void)
 
 static struct scripted *scripted_world(void);
 
-/* Tables keep tags in their pointers, so a leak checker cannot follow them to what is alive. */
+/* Frees everything at exit: tables use tagged pointers, which a leak checker cannot follow. */
 static void scripted_end(void)
 {
     struct scripted *world = scripted_world();
@@ -36,7 +36,8 @@ static void scripted_end(void)
     keyspace_destroy(world->keyspace);
 }
 
-/* One for all inputs: an interpreter takes longer to make than they take to run. */
+/* One world serves all inputs, because creating an interpreter takes longer than running one
+ * input. */
 static struct scripted *scripted_world(void)
 {
     static struct scripted world;
@@ -45,18 +46,19 @@ static struct scripted *scripted_world(void)
     world.engine = engine_create(&(struct engine_options){
         .keyspace = world.keyspace,
         .settings = { .database_count = 1, .bulk_size_max = MIB, .dump_is_unchecked = true },
-        .ticks = hasty_ticks,
+        .ticks = fast_ticks,
     });
     ensure(atexit(scripted_end) == 0);
     commands_register(world.engine);
-    world.scripts = scripts_create(world.engine, (struct hash_key){ { 1, 2 } }, hasty_ticks);
+    world.scripts = scripts_create(world.engine, (struct hash_key){ { 1, 2 } }, fast_ticks);
     scripts_limit_memory(world.scripts, MIB, 0);
     world.session =
         session_create(world.engine, &(struct session_options){ .kind = SESSION_CLIENT }, 0);
     return &world;
 }
 
-/* The reply, which must be exactly one value of RESP; borrowed until the next. */
+/* Runs a command and returns its reply, which must be exactly one RESP value. It is borrowed until
+ * the next call. */
 static struct bytes scripted_ask(struct scripted *world, const struct bytes *argv, uint32_t argc)
 {
     struct output *output = &world->session->output;

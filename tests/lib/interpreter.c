@@ -1,4 +1,4 @@
-/* A bare interpreter for tests; it also is what the libraries' steps are told to. */
+/* A bare Lua interpreter for tests. It also implements script_steps for the libraries. */
 #include "lib/interpreter.h"
 #include "base/ensure.h"
 #include "script/steps.h"
@@ -15,7 +15,7 @@ static void *allocate(void *data, void *block, size_t size_before, size_t size)
         return NULL;
     }
     size_t used = interpreter->used - size_before + size;
-    /* Lua counts on a block that shrinks. */
+    /* Lua assumes that shrinking a block never fails. */
     if (size > size_before && interpreter->used_max > 0 && used > interpreter->used_max) {
         ++interpreter->failures;
         return NULL;
@@ -42,7 +42,7 @@ void script_steps(lua_State *lua, uint32_t count)
 
 void script_moves(lua_State *lua, size_t moves)
 {
-    script_steps(lua, STEPS_GATHERED);
+    script_steps(lua, STEPS_BATCH);
 }
 
 static void open_string_and_table(lua_State *lua)

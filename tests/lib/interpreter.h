@@ -1,4 +1,4 @@
-/* A bare interpreter with the libraries of src/script, whose memory and steps have limits. */
+/* A bare Lua interpreter with the libraries of src/script, and limits on memory and steps. */
 #ifndef EIR_TESTS_LIB_INTERPRETER_H
 #define EIR_TESTS_LIB_INTERPRETER_H
 
@@ -15,17 +15,17 @@ struct interpreter {
     struct script_random random;
 };
 
-/* With Lua's own functions too; those of `string` that ours replace are in a table `stock`. */
+/* It has Lua's stock libraries too. The replaced functions of `string` are in the table `stock`. */
 struct interpreter *interpreter_create(void);
-/* Fails unless every byte was given back. */
+/* Fails unless all memory was freed. */
 void interpreter_destroy(struct interpreter *interpreter);
-/* Runs a script and appends what a client would get for its result, in RESP2: errors too. */
+/* Runs a script and appends the RESP2 reply that a client would get for its result or error. */
 void interpreter_run(struct interpreter *interpreter, struct bytes script, struct buffer *reply);
-/* Calls a chunk of code that checks something, with arguments; fails if it raises an error. False:
+/* Calls a chunk of checking code with arguments, and fails if it raises an error. Returns false if
  * memory ran out. */
 bool interpreter_check(struct interpreter *interpreter, const char *code,
                        const struct bytes *arguments, size_t count);
-/* interpreter_check of one input, and once more with so little memory that it may run out. */
+/* Runs interpreter_check on one input, and again with so little memory that it may run out. */
 void interpreter_fuzz(const char *code, struct bytes input);
 
 #endif

@@ -1,17 +1,18 @@
-/* The lanes of a test's shell: jobs wait here until the test lets them run. */
+/* Worker queues for tests: a node's jobs wait here until the test runs them. */
 #ifndef EIR_TESTS_LIB_JOBS_H
 #define EIR_TESTS_LIB_JOBS_H
 
 #include "node/node.h"
 
-/* Once behind each turn: adopts the jobs that it handed out. */
+/* Call it after each node_turn. Takes ownership of the jobs that the node submitted. */
 static inline void jobs_gather(struct list *jobs, const struct node_effects *effects)
 {
     for (size_t i = 0; i < effects->count; i++)
         if (effects->items[i].type == NODE_RUN) list_append(jobs, &effects->items[i].work->link);
 }
 
-/* Runs the oldest one; `input` must go into the next turn. False: none waits. */
+/* Runs the oldest job; `input` must be passed to the next node_turn. Returns false if there is
+ * none. */
 static inline bool jobs_run_next(struct list *jobs, struct node_input *input)
 {
     struct node_job *job = LIST_FIRST(jobs, struct node_job, link);
@@ -22,7 +23,7 @@ static inline bool jobs_run_next(struct list *jobs, struct node_input *input)
     return true;
 }
 
-/* The process is killed. Before node_destroy. */
+/* Drops all jobs, as if the process were killed. Call it before node_destroy. */
 static inline void jobs_drop(struct list *jobs)
 {
     for (struct node_job *job; (job = LIST_FIRST(jobs, struct node_job, link)) != NULL;) {

@@ -1,5 +1,5 @@
-/* The shell of one node with an append log, in virtual time: the test says when time passes, and
- * the jobs of all lanes run unless the memory disk is stalled. */
+/* A test shell for one node with an AOF, in virtual time. The test advances the clock, and the jobs
+ * of all worker queues run unless the memory disk is stalled. */
 #ifndef EIR_TESTS_LIB_LOG_SHELL_H
 #define EIR_TESTS_LIB_LOG_SHELL_H
 
@@ -21,7 +21,7 @@ struct shell {
     time_ms now_ms;
     connection_number clients[SHELL_CLIENTS];
     struct buffer heard[SHELL_CLIENTS];
-    struct list stalled;    /* jobs of the lane of background syncs, */
+    struct list stalled;    /* background syncs that are held back */
     bool are_syncs_stalled; /* while this is set */
     bool is_in_turn;
     bool has_exited;
@@ -71,7 +71,7 @@ static inline void shell_turn(struct shell *shell, const struct node_input *inpu
     shell_turn_of(shell, input, input != NULL);
 }
 
-/* One job, stalled or not; false: there is none. */
+/* Runs one job, even if the disk is stalled. Returns false if there is none. */
 static inline bool shell_step(struct shell *shell)
 {
     struct node_input input;
@@ -87,7 +87,7 @@ static inline bool shell_step(struct shell *shell)
     return true;
 }
 
-/* The node is woken when it has asked for it, and not otherwise. */
+/* Advances the clock. The node runs only at the deadlines that it asks for. */
 static inline void shell_pass(struct shell *shell, time_ms duration_ms)
 {
     time_ms end_ms = shell->now_ms + duration_ms;
@@ -109,7 +109,7 @@ static inline void shell_say(struct shell *shell, int who, const char *lines)
     shell_turn(shell, &input);
 }
 
-/* What came since the last call; valid until the next turn. */
+/* Returns the replies since the last call; valid until the next node_turn. */
 static inline const char *shell_heard(struct shell *shell, int who)
 {
     buffer_append_byte(&shell->heard[who], '\0');
@@ -124,7 +124,7 @@ static inline const char *shell_ask(struct shell *shell, int who, const char *li
     return shell_heard(shell, who);
 }
 
-/* Until it has loaded, or has exited. */
+/* Starts the node, and runs it until it has loaded its data or has exited. */
 static inline void shell_start(struct shell *shell, struct memory_disk *disk, const char *lines)
 {
     *shell = (struct shell){ .disk = disk, .now_ms = 100000 };

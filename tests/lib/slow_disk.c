@@ -1,5 +1,5 @@
-/* For LD_PRELOAD: an fdatasync of the append log's increments that takes as long as the test says,
- * or fails. It syncs nothing, so the machine's own disk has no say. See slow_disk.py. */
+/* An LD_PRELOAD library that makes fdatasync of incremental AOF files slow or failing, as the test
+ * decides. It does not really sync them, so the host's disk has no influence. See slow_disk.py. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdint.h>
@@ -12,13 +12,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#define STEP_US 10000 /* a long sync ends early when the test changes its mind */
+#define STEP_US 10000 /* a long sync ends early if the test lowers the delay */
 
 /* Shared with the test. */
 static volatile struct {
     int64_t delay_us;
     int64_t failures;    /* still to come */
-    int64_t synced_size; /* of the file, when the last sync that is over began */
+    int64_t synced_size; /* the file's size when the last completed sync began */
 } * knobs;
 
 __attribute__((constructor)) static void map_knobs(void)

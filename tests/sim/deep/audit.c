@@ -1,4 +1,4 @@
-/* The audit: the ledger against what the nodes hold, while the cluster is at rest. */
+/* The audit: compares the ledger with the nodes' data while the cluster is at rest. */
 #include "ledger.h"
 
 #include "keyspace/hidden.h"
@@ -18,7 +18,7 @@ static unsigned owner_of_key(struct deep *deep, unsigned key)
 
 /* ---- copies ---- */
 
-/* It has the values of its shard's primary, and no key of another shard. */
+/* Checks that a node has the values of its shard's primary, and no key of another shard. */
 static void audit_node(struct deep *deep, unsigned who)
 {
     const struct keyspace *keyspace = deep->nodes[who].node->keyspace;
@@ -40,8 +40,8 @@ static void audit_node(struct deep *deep, unsigned who)
 
 /* ---- values ---- */
 
-/* Each write stands once, where its reply said, and behind all that were acknowledged before it
- * was sent. Sets `found` to the nodes of the shard. */
+/* Checks that each write appears once, at the position that its reply gave, and after all writes
+ * that were acknowledged before it was sent. Sets `found` to the nodes of the shard. */
 static void audit_value(struct deep *deep, unsigned key)
 {
     struct ledger *ledger = deep->ledger;
@@ -75,7 +75,7 @@ static bool may_be_lost(const struct ledger *ledger, const struct write *write)
     return write->state == WRITE_ACKNOWLEDGED && ledger->failed & NODE_BIT(write->author.who);
 }
 
-/* A read has seen each lasting write that was acknowledged before it was sent. */
+/* Checks that a read saw every surviving write that was acknowledged before the read was sent. */
 static void audit_read(struct deep *deep, const struct read *read)
 {
     struct ledger *ledger = deep->ledger;
@@ -90,7 +90,7 @@ static void audit_read(struct deep *deep, const struct read *read)
         const struct write *write = ledger_write_at(ledger, number);
         if (write->end == 0 || write->state == WRITE_GONE) continue;
         if (write->acknowledged_ms >= read->sent_ms) continue;
-        /* Lost in one failover, as it may be, and brought back by the next. */
+        /* A write may be lost in one failover, which is allowed, and restored by the next. */
         if (may_be_lost(ledger, write) && write->author.config_epoch < read->author.config_epoch)
             continue;
         deep_violate(deep, "stale read: %s at n%u at %lld ms lacks write %u, by n%u at %lld ms",
@@ -154,7 +154,8 @@ static void audit_writes(struct deep *deep)
     }
 }
 
-/* What is on every node of its shard now is older data to the faults that follow. */
+/* Marks the writes that are on every node of their shard as old: later faults must not lose
+ * them. */
 static void close_period(struct ledger *ledger)
 {
     for (unsigned i = 0; i < ledger_write_count(ledger); i++) {

@@ -1,4 +1,4 @@
-/* The clients: see client.h. Each has one request at a time, and keeps its connections. */
+/* The simulated clients (client.h). Each has one request in flight, and keeps its connections. */
 #include "client.h"
 
 #include "ledger.h"
@@ -13,8 +13,8 @@
 
 #define SCRIPT "return {redis.call('append',KEYS[1],ARGV[1]),redis.call('append',KEYS[2],ARGV[2])}"
 
-/* One that only reads is never held up by a write, and so stays with a primary that was replaced.
- * One that does not wait goes on writing while a replica is away. */
+/* A client that only reads never blocks on a write, so it stays with a replaced primary. A client
+ * that does not use WAIT keeps writing while a replica is away. */
 enum habit { READS, WRITES, WRITES_AND_WAITS };
 static const enum habit habits[DEEP_CLIENTS] = {
     READS, WRITES, WRITES, WRITES_AND_WAITS, WRITES_AND_WAITS, WRITES_AND_WAITS,
@@ -26,18 +26,18 @@ enum phase { IDLE, CONNECTING, ASKED };
 struct client {
     unsigned number;
     uint64_t wires[DEEP_NODES_MAX]; /* 0: none */
-    unsigned routes[GROUP_COUNT];   /* whom it takes for the owner */
+    unsigned routes[GROUP_COUNT];   /* the node that it believes owns each group */
     struct buffer input;
 
-    /* The request at hand. */
+    /* The current request. */
     enum phase phase;
     enum request_type type;
     unsigned key, target;
     bool is_asking;       /* it follows an ASK */
-    unsigned ask_target;  /* the next request will; or DEEP_NOBODY */
-    unsigned ask_count;   /* of its replies so far */
+    unsigned ask_target;  /* where the next request must go, or DEEP_NOBODY */
+    unsigned ask_count;   /* ASK redirects among its replies so far */
     unsigned write;       /* the number of its first write */
-    unsigned replies_due; /* up to that of the command itself */
+    unsigned replies_due; /* up to and including the command's own */
     bool waits;           /* the reply of WAIT follows those */
     node_set shard;       /* of the target, when it was sent */
     time_ms since_ms;
@@ -195,7 +195,7 @@ void client_turn(struct deep *deep, unsigned who)
     } else if (!is_open || deep->now_ms - client->since_ms > ANSWER_TIMEOUT_MS) {
         give_up(deep, client, wire);
     } else if (client->phase == CONNECTING && wire->ends[1].is_open) {
-        /* Another cluster has keys of its own, which the ledger would take for ours. */
+        /* Another cluster has its own keys, which the ledger would confuse with this cluster's. */
         if (deep->nodes[wire->ends[1].who].membership == FOREIGNER)
             give_up(deep, client, wire);
         else
@@ -226,7 +226,7 @@ static void take_result(struct deep *deep, struct client *client, struct author 
 {
     unsigned writes = write_count(client);
     if (head.type == RESP_ERROR) {
-        /* This one says that the command ran, and may not be on disk. */
+        /* IOERR means that the command ran, but may not be on disk. */
         if (bytes_starts_with(head.text, BYTES("IOERR"))) return;
         for (unsigned i = 0; i < writes; i++)
             ledger_write_at(deep->ledger, client->write + i)->state = WRITE_REFUSED;
@@ -249,7 +249,7 @@ static void take_result(struct deep *deep, struct client *client, struct author 
     }
 }
 
-/* A replica that joined or left the shard meanwhile must have been counted too. */
+/* WAIT must also have counted any replica that joined or left the shard meanwhile. */
 static void take_wait(struct deep *deep, struct client *client, unsigned who, struct resp_head head)
 {
     node_set shard = look_shard(deep, who);

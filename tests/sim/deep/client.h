@@ -1,5 +1,6 @@
-/* The clients: they append, alone, in transactions and in scripts, ask WAIT, read, and follow
- * redirects. All that they see goes into the ledger. They never send a write twice. */
+/* The clients of the deep simulator. They append to keys (directly, in transactions and in
+ * scripts), use WAIT, read, and follow redirects. They record every result in the ledger, and never
+ * send a write twice. */
 #ifndef EIR_TESTS_DEEP_CLIENT_H
 #define EIR_TESTS_DEEP_CLIENT_H
 
@@ -12,7 +13,8 @@ void clients_pause(struct deep *deep, bool is_paused);
 bool clients_are_idle(struct deep *deep);
 /* Most requests go to this group of keys from now on. */
 void clients_focus(struct deep *deep, unsigned group);
-/* For so long they hardly wait between requests: a moment of milliseconds is to meet some. */
+/* Sends requests almost back to back for a while, so that some hit a window of a few
+ * milliseconds. */
 void clients_hurry(struct deep *deep, time_ms duration_ms);
 
 void client_received(struct deep *deep, unsigned who, const struct deep_event *event);

@@ -1,8 +1,8 @@
-/* The deep simulation: whole nodes, bytes on virtual wires, virtual disks, writing clients.
+/* The deep simulator: whole nodes with a virtual network, virtual disks and writing clients.
  *
- * The nodes are what production runs, `struct node`, behind a shell of virtual time. One seed
- * gives one run, byte for byte. What the wide simulation (../sim.h) models, the data, is real
- * here: snapshots, the stream, full and partial syncs, files that a crash tears. */
+ * The nodes are the production `struct node`, in a shell with virtual time. A seed determines a run
+ * byte for byte. The wide simulator (../sim.h) only models the data; here it is real: snapshots,
+ * the replication stream, full and partial syncs, and files torn by a crash. */
 #ifndef EIR_TESTS_DEEP_H
 #define EIR_TESTS_DEEP_H
 
@@ -34,11 +34,11 @@ enum deep_trace {
 struct deep_options {
     uint64_t seed;
     unsigned shards;
-    unsigned replicas; /* of each */
+    unsigned replicas; /* per shard */
     time_ms node_timeout_ms;
     time_ms silence_timeout_ms;
     bool has_seeds;       /* the cluster forms by itself; otherwise the operator builds it */
-    bool saves;           /* nodes have a save point, and save at their end */
+    bool saves;           /* nodes have a save point, and save at shutdown */
     bool has_aof;         /* appendonly yes, with a rewrite every few seconds */
     bool reads_when_down; /* cluster-allow-reads-when-down: reads may be stale */
     bool snapshot_iterators_miss; /* a planted bug: the snapshots of migrations miss changes */
@@ -53,12 +53,12 @@ struct deep *deep_create(const struct deep_options *options);
 void deep_destroy(struct deep *deep);
 /* These return early once there is a violation. */
 void deep_run(struct deep *deep, time_ms duration_ms);
-/* Until it holds; false when it does not within the time. */
+/* Runs until the condition holds; returns false on a timeout. */
 bool deep_run_until(struct deep *deep, bool (*holds)(struct deep *deep), time_ms duration_ms);
 /* The same for a condition on one node or slot. */
 bool deep_await(struct deep *deep, bool (*holds)(struct deep *deep, unsigned which), unsigned which,
                 time_ms duration_ms);
-/* NULL: every promise was kept. */
+/* NULL: no invariant was violated. */
 const char *deep_violation(const struct deep *deep);
 
 /* ---- nodes and their faults (node.c, wire.c) ---- */
@@ -67,17 +67,19 @@ const char *deep_violation(const struct deep *deep);
 unsigned deep_add_node(struct deep *deep, const char *config);
 bool deep_is_up(const struct deep *deep, unsigned who);
 void deep_kill(struct deep *deep, unsigned who); /* kill -9: the host closes its sockets */
-/* The same within its last turn: what that saved is on the disk, what it sent never arrives. */
+/* The same, during its last iteration: that iteration's saves are on disk, but its packets are
+ * lost. */
 void deep_crash(struct deep *deep, unsigned who);
 void deep_power_off(struct deep *deep, unsigned who); /* and the disk loses what was not synced */
 void deep_terminate(struct deep *deep, unsigned who); /* SIGTERM */
 void deep_start(struct deep *deep, unsigned who);
 void deep_start_later(struct deep *deep, unsigned who, time_ms in_ms);
 void deep_stop(struct deep *deep, unsigned who, time_ms duration_ms); /* SIGSTOP, SIGCONT */
-void deep_slow(struct deep *deep, unsigned who, time_ms duration_ms); /* a turn takes so long */
+/* One iteration takes this long. */
+void deep_slow(struct deep *deep, unsigned who, time_ms duration_ms);
 struct memory_disk *deep_disk(struct deep *deep, unsigned who);
 
-/* What a cut from one node to another stops. Clients reach every node, on both sides of it. */
+/* The traffic that a cut from one node to another blocks. Clients always reach every node. */
 enum deep_cut {
     CUT_BUS = 1,   /* bytes in this direction on the cluster bus */
     CUT_DATA = 2,  /* bytes in this direction on the client port: replication, migration */

@@ -1,11 +1,11 @@
-/* The table of kinds, and those kinds that need no preparation. */
+/* The table of fault kinds, and the kinds that need no preparation. */
 #include "faults.h"
 
 #include "ledger.h"
 #include "look.h"
 #include "operator.h"
 
-/* Beyond the timeouts: a few saves of nodes.conf on disks that may take two seconds each. */
+/* Allowed on top of the timeouts: a few saves of nodes.conf, which may take two seconds each. */
 #define ELECTION_MS 10000
 
 void fault_expect_service(struct deep *deep, unsigned slot)
@@ -43,7 +43,7 @@ static void force_failover(struct deep *deep, struct episode *episode)
     deep_run(deep, harm_draw_duration(deep));
 }
 
-/* A command that takes long, maybe longer than the lease. */
+/* A slow command, possibly longer than the lease. */
 static void slow_command(struct deep *deep, struct episode *episode)
 {
     time_ms duration_ms = harm_draw_duration(deep);
@@ -65,10 +65,10 @@ static void lag(struct deep *deep, struct episode *episode)
     deep_run(deep, harm_draw_duration(deep));
     time_ms lag_ms = deep->lag_ms;
     deep->lag_ms = 0;
-    deep_run(deep, lag_ms); /* what is on its way */
+    deep_run(deep, lag_ms); /* let packets in flight arrive */
 }
 
-/* Any two sets of nodes lose each other. */
+/* Partitions the nodes into two random sets. */
 static void partition(struct deep *deep, struct episode *episode)
 {
     node_set side = NODE_BIT(episode->primary);
@@ -80,7 +80,7 @@ static void partition(struct deep *deep, struct episode *episode)
     deep_run(deep, harm_draw_duration(deep));
 }
 
-/* All nodes of a shard end together, and return one by one. */
+/* All nodes of a shard stop together, and return one by one. */
 static void restart_shard(struct deep *deep, struct episode *episode)
 {
     static const enum harm ends[] = { HARM_KILL, HARM_POWER_OFF, HARM_SHUTDOWN };
@@ -94,7 +94,7 @@ static void restart_shard(struct deep *deep, struct episode *episode)
     deep_run(deep, harm_draw_duration(deep));
 }
 
-/* The next harm comes before the last one is overcome, mostly in the same shard. */
+/* A new harm strikes before the cluster has recovered from the last, mostly in the same shard. */
 static void overlap(struct deep *deep, struct episode *episode)
 {
     node_set shard = look_shard(deep, episode->primary);

@@ -1,7 +1,8 @@
-/* The kinds of fault, as rows. A history is a few episodes, each of one kind.
+/* The kinds of fault that the deep simulator injects. A history is a few episodes, each of one
+ * kind.
  *
- * An episode begins with the cluster at rest and the clients at work. It does its harm and lets
- * time pass; the history then heals what is left, and audits. */
+ * An episode begins with the cluster at rest and the clients running. It injects its fault and lets
+ * time pass. The history then heals the cluster and audits it. */
 #ifndef EIR_TESTS_DEEP_FAULTS_H
 #define EIR_TESTS_DEEP_FAULTS_H
 
@@ -13,12 +14,12 @@ struct episode {
     const struct fault *fault;
     unsigned group, slot; /* the clients' focus */
     unsigned primary;     /* its owner at the beginning */
-    /* Of a move: which harm hits which node at which step. POINT_ANY: drawn by chance. */
+    /* For a slot move: which harm hits which node at which step. POINT_ANY: chosen at random. */
     unsigned point;
     bool is_past_last_step; /* set by the episode: the move ended before that step */
 };
 
-/* What a kind asks of its history. */
+/* What a kind requires of its history. */
 enum fault_need {
     NEEDS_AOF = 1,
     NEEDS_TWO_REPLICAS = 2,
@@ -33,15 +34,15 @@ struct fault {
     unsigned weight; /* its share among the episodes */
     unsigned needs;
     enum harm harm;  /* for kinds that are one harm to a primary */
-    bool has_points; /* it can be swept */
+    bool has_points; /* it supports --sweep */
 };
 
-extern const struct fault faults[]; /* closed by a row without a name */
+extern const struct fault faults[]; /* ends with a row without a name */
 
-/* A violation unless the slot is served again within the time that an election may take. */
+/* Reports a violation unless the slot is served again within the time that an election may take. */
 void fault_expect_service(struct deep *deep, unsigned slot);
 
-/* node/repl/full_sync.c */
+/* syncs.c */
 void fault_change_shard(struct deep *deep, struct episode *episode);
 void fault_slow_sync(struct deep *deep, struct episode *episode);
 void fault_old_history(struct deep *deep, struct episode *episode);
@@ -51,7 +52,7 @@ void fault_wipe(struct deep *deep, struct episode *episode);
 void fault_reused_address(struct deep *deep, struct episode *episode);
 void fault_fresh_nodes(struct deep *deep, struct episode *episode);
 void fault_foreign_cluster(struct deep *deep, struct episode *episode);
-/* node/migrate/migrate.c */
+/* moves.c */
 void fault_move_slots(struct deep *deep, struct episode *episode);
 void fault_move_keys(struct deep *deep, struct episode *episode);
 void fault_crossing_moves(struct deep *deep, struct episode *episode);

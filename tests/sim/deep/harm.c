@@ -1,4 +1,4 @@
-/* The harms: see harm.h. */
+/* The harms of the deep simulator (harm.h): how each is applied, and which may lose writes. */
 #include "harm.h"
 
 #include "ledger.h"
@@ -95,7 +95,7 @@ const char *harm_name(enum harm harm)
     return harms[harm].name;
 }
 
-/* A planned failover loses nothing. Nor does a shutdown, if a replica or a file takes the data. */
+/* A planned failover loses nothing. Nor does a shutdown, if a replica or a file keeps the data. */
 static bool is_lossless(struct deep *deep, enum harm harm, unsigned who)
 {
     if (!look_is_primary(deep, who) || harm == HARM_FAILOVER) return true;

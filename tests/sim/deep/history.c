@@ -1,4 +1,5 @@
-/* One history: a cluster, its first keys, and then episodes of fault, healing and audit. */
+/* Runs one history: creates a cluster, writes its first keys, then repeats fault, healing and
+ * audit. */
 #include "history.h"
 
 #include "client.h"
@@ -63,7 +64,8 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
     return options;
 }
 
-/* The last key of each group is left to the clients, so that some keys are born during a fault. */
+/* The last key of each group is left to the clients, so that some keys are created during a
+ * fault. */
 static void write_first_keys(struct deep *deep)
 {
     for (unsigned key = 0; key < KEY_COUNT; key++) {

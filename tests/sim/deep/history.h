@@ -1,4 +1,5 @@
-/* Histories of the deep world: a cluster and faults drawn from a seed, and an audit after each. */
+/* Histories of the deep simulator: a cluster and faults chosen by a seed, with an audit after each
+ * fault. */
 #ifndef EIR_TESTS_DEEP_HISTORY_H
 #define EIR_TESTS_DEEP_HISTORY_H
 
@@ -7,7 +8,7 @@
 
 struct history_plan {
     uint64_t seed;
-    uint64_t kinds;       /* bits by the rows of `faults`: those to draw from */
+    uint64_t kinds;       /* a bit for each row of `faults` that may be chosen */
     unsigned point;       /* unless POINT_ANY, there is one episode, with this point */
     bool reads_when_down; /* from here on: see deep_options */
     bool snapshot_iterators_miss;

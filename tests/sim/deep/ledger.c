@@ -1,4 +1,4 @@
-/* Keeping the ledger: see ledger.h. */
+/* Records writes, reads and node restarts in the ledger (ledger.h). */
 #include "ledger.h"
 
 #include "look.h"

@@ -15,8 +15,8 @@
 #define TOKEN_SIZE   7
 
 enum write_state {
-    WRITE_SENT,         /* no answer: it may be there or not */
-    WRITE_REFUSED,      /* it must not be there */
+    WRITE_SENT,         /* no reply: it may or may not be applied */
+    WRITE_REFUSED,      /* it must not be applied */
     WRITE_ACKNOWLEDGED, /* it may be lost with its primary */
     WRITE_CONFIRMED,    /* WAIT counted every replica of its shard */
     WRITE_OLD,          /* an earlier audit found it on every node of its shard */
@@ -28,9 +28,9 @@ struct write {
     unsigned key;
     bool has_partner;     /* the next write is of the same transaction or script */
     struct author author; /* the node that acknowledged it */
-    size_t end;           /* the size of the value behind it, by the reply; 0: unknown */
+    size_t end;           /* the value's size after it, from the reply; 0: unknown */
     time_ms sent_ms, acknowledged_ms;
-    node_set holders; /* who had it, and has neither restarted without it nor given the slot up */
+    node_set holders; /* nodes that had it, unless they restarted without it or lost the slot */
     node_set found;   /* scratch of a search */
 };
 
@@ -43,7 +43,7 @@ struct read {
 
 struct ledger_counts {
     uint64_t acknowledged, confirmed, reads;
-    uint64_t lost_unconfirmed; /* with a primary that failed */
+    uint64_t lost_unconfirmed; /* lost with a primary that failed */
     uint64_t lost_in_restarts; /* every holder restarted without them */
 };
 
@@ -65,7 +65,8 @@ void ledger_destroy(struct ledger *ledger);
 unsigned ledger_write_count(const struct ledger *ledger);
 /* Borrowed until the next write is added. */
 struct write *ledger_write_at(const struct ledger *ledger, unsigned number);
-/* The number in the token at this place of a value; UINT32_MAX: that is no write to this key. */
+/* Returns the number of the write at this offset of a value, or UINT32_MAX if it is not a write to
+ * this key. */
 unsigned ledger_token(const struct ledger *ledger, unsigned key, struct bytes value, size_t at);
 
 /* ---- what clients see ---- */
@@ -83,13 +84,13 @@ void ledger_served(struct deep *deep, unsigned group, struct author author, time
 
 /* ---- what happens to nodes ---- */
 
-/* These nodes fail in a way that may lose what they acknowledged without confirmation. */
+/* Allows these nodes to lose writes that they acknowledged but that were not confirmed. */
 void ledger_excuse(struct deep *deep, node_set nodes);
 /* What all of these nodes hold now counts as confirmed, though other replicas are away. */
 void ledger_protect(struct deep *deep, node_set nodes);
-/* Before a process ends. */
+/* Called before a process ends. */
 void ledger_note_holders(struct deep *deep);
-/* A process has read its files. */
+/* Called when a process has loaded its files. */
 void ledger_node_loaded(struct deep *deep, unsigned who);
 
 /* With the cluster at rest: checks all that happened since the last audit (audit.c). */

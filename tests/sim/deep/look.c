@@ -1,4 +1,4 @@
-/* Looking into the nodes: see look.h. */
+/* Queries on the state of simulated nodes (look.h). */
 #include "look.h"
 
 #include "cluster/view.h"
@@ -166,7 +166,7 @@ static bool agree_on_owners(const struct cluster *one, const struct cluster *oth
     return true;
 }
 
-/* It knows every other member as running, and in the role which that one has. */
+/* Whether the node sees every other member as running, and in its actual role. */
 static bool knows_the_members(struct deep *deep, unsigned who)
 {
     const struct cluster *cluster = cluster_of(deep, who);
@@ -228,7 +228,7 @@ static const char *why_not_agreeing(struct deep *deep, unsigned who)
 
 const char *look_why_unhealthy(struct deep *deep, unsigned *who)
 {
-    /* Each may rely on those before it, for all nodes. */
+    /* Each check may assume that the earlier ones passed for all nodes. */
     static const char *(*const checks[])(struct deep *, unsigned) = {
         why_not_running,
         why_not_serving,

@@ -1,5 +1,5 @@
-/* What the nodes are and hold, read from their memory: that takes no turn, and also works for a
- * process that is paused. */
+/* Queries on the roles and data of simulated nodes. They read the nodes' memory directly, so they
+ * do not run a node, and also work for a paused process. */
 #ifndef EIR_TESTS_DEEP_LOOK_H
 #define EIR_TESTS_DEEP_LOOK_H
 
@@ -10,15 +10,15 @@ void look_refresh(struct deep *deep, unsigned who);
 struct author look_author(struct deep *deep, unsigned who);
 
 bool look_is_primary(struct deep *deep, unsigned who);
-/* Whom it follows, or DEEP_NOBODY. */
+/* Its primary, or DEEP_NOBODY. */
 unsigned look_primary_of(struct deep *deep, unsigned who);
-/* The nodes of its shard, each by its own account; one that is down, by its last. */
+/* The nodes of its shard, each by its own view; a node that is down counts by its last view. */
 node_set look_shard(struct deep *deep, unsigned who);
-/* The running nodes that follow it. */
+/* The running nodes that replicate from it. */
 node_set look_replicas(struct deep *deep, unsigned who);
-/* A replica whose stream flows. */
+/* Whether it is a replica with a working replication link. */
 bool look_is_attached(struct deep *deep, unsigned who);
-/* A replica whose data are still those of another shard. */
+/* Whether it is a replica that still has another shard's data. */
 bool look_has_foreign_data(struct deep *deep, unsigned who);
 /* The running members that claim slots. */
 node_set look_owners(struct deep *deep);

@@ -1,4 +1,5 @@
-/* The deep simulator as a program: histories by number or by time, or a sweep over a move. */
+/* The deep simulator's program: runs a number of histories, runs for a time, or sweeps a slot
+ * move. */
 #include "history.h"
 
 #include "os/clock.h"
@@ -55,7 +56,7 @@ struct run {
     struct ledger_counts counts;
 };
 
-/* The options that repeat the history at hand. A failed assertion ends the program with them. */
+/* The options that reproduce the current history. They are printed if an assertion fails. */
 static char current[640];
 
 static void on_crash(int signal_number)
@@ -201,7 +202,8 @@ static void run_history(struct run *run, struct history_result *result)
     fflush(stdout);
 }
 
-/* Up to the first step that the move does not reach. Seeds in a row begin at different points. */
+/* Sweeps up to the first step that the move does not reach. Consecutive seeds start at different
+ * points. */
 static void run_sweep(struct run *run)
 {
     struct history_result result = { .is_past_last_step = false };
@@ -226,8 +228,8 @@ static void print_totals(const struct run *run)
 
 static void run_seeds(struct run *run)
 {
-    time_ms told_ms = clock_now_ms();
-    time_ms until_ms = told_ms + (time_ms)(run->minutes * 60000);
+    time_ms reported_ms = clock_now_ms();
+    time_ms until_ms = reported_ms + (time_ms)(run->minutes * 60000);
     for (uint64_t done = 0; !run->has_found_expected; done++, run->plan.seed++) {
         if (run->minutes > 0 ? clock_now_ms() >= until_ms : done >= run->histories_wanted) break;
         struct history_result result;
@@ -235,8 +237,8 @@ static void run_seeds(struct run *run)
             run_sweep(run);
         else
             run_history(run, &result);
-        if (clock_now_ms() - told_ms < PROGRESS_MS) continue;
-        told_ms = clock_now_ms();
+        if (clock_now_ms() - reported_ms < PROGRESS_MS) continue;
+        reported_ms = clock_now_ms();
         print_totals(run);
     }
 }

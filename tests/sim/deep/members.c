@@ -1,4 +1,5 @@
-/* Faults of identity: an address or a seed leads to somebody else than it did, or should. */
+/* Faults of identity: an address or a seed leads to a different node than before, or than
+ * intended. */
 #include "faults.h"
 
 #include "cluster/view.h"
@@ -52,7 +53,7 @@ void fault_reused_address(struct deep *deep, struct episode *episode)
     deep_run(deep, harm_draw_duration(deep) + 2000);
 }
 
-/* Enough empty nodes for a cluster of their own, whose seeds are one of them and a member. */
+/* Starts enough empty nodes to form their own cluster. Their seeds are one of them and a member. */
 static node_set start_strangers(struct deep *deep, unsigned seed, unsigned shards,
                                 enum membership membership)
 {
@@ -79,7 +80,8 @@ static void retire(struct deep *deep, node_set nodes)
     }
 }
 
-/* They join or stay out, but never form beside the cluster, even if their seed is slow. */
+/* New nodes may join or stay out, but must never form a second cluster, even if their seed is
+ * slow. */
 void fault_fresh_nodes(struct deep *deep, struct episode *episode)
 {
     unsigned seed = harm_draw_node(deep, look_shard(deep, episode->primary));

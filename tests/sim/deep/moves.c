@@ -1,8 +1,8 @@
-/* Slots move, and a harm hits one of the nodes concerned at one step of the move.
+/* Faults during slot migration: a harm hits one of the nodes involved at one step of the move.
  *
- * A step is any change in what some node knows or holds of the move: the state of a job, the slot's
- * owner, its keys, an epoch. So the steps need no list, and a new phase of the protocol is tried as
- * soon as it exists. A *point* numbers a step, a victim and a harm; a sweep tries them all. */
+ * A step is any change in a node's state that concerns the move: the state of a job, the slot's
+ * owner, its keys, an epoch. So no list of steps is needed, and a new phase of the protocol is
+ * tested automatically. A *point* encodes a step, a victim and a harm; a sweep tries all points. */
 #include "faults.h"
 
 #include "base/hash.h"
@@ -19,7 +19,7 @@
 
 #define SLOTS_MOVED_MAX 1500
 #define MOVE_MS         30000
-#define STEPS_DRAWN     36 /* about as many as a move has; the rest are moves without a harm */
+#define STEPS_DRAWN     36 /* about as many as a move has; a later step means no harm */
 
 enum victim { SOURCE, TARGET, SOURCE_REPLICA, TARGET_REPLICA, VICTIM_COUNT };
 
@@ -28,7 +28,7 @@ struct move {
     unsigned nodes[VICTIM_COUNT];
     bool is_by_keys;
     bool takes_all; /* every slot of the source */
-    /* The trap. */
+    /* The pending harm. */
     unsigned steps_left;
     enum victim victim;
     enum harm harm;
@@ -72,7 +72,7 @@ static void watch_steps(struct deep *deep, void *context)
     deep->watch = NULL;
     move->has_struck = true;
     harm_apply(deep, move->harm, move->nodes[move->victim]);
-    /* What one end has acknowledged may be with the other end alone by now. */
+    /* A write that one end acknowledged may exist only at the other end by now. */
     node_set ends = NODE_BIT(move->nodes[SOURCE]) | NODE_BIT(move->nodes[TARGET]);
     if (deep->ledger->failed & ends) ledger_excuse(deep, ends);
 }
@@ -132,7 +132,7 @@ static void migrate_slots(struct deep *deep, struct move *move)
 
 /* ---- key by key ---- */
 
-/* As `--cluster reshard` does it: any error ends it. `--cluster fix` replaces keys. */
+/* Moves keys like `--cluster reshard`, which stops at any error. `--cluster fix` adds REPLACE. */
 static bool migrate_keys(struct deep *deep, const struct move *move, unsigned source,
                          unsigned target, bool is_repair)
 {
@@ -238,7 +238,7 @@ static void play_move(struct deep *deep, struct episode *episode, struct move mo
     if (move.is_by_keys) repair_open_slot(deep, &move);
 }
 
-/* Another owner; nobody if the cluster could be left with too few voters for an election. */
+/* Picks another owner, or DEEP_NOBODY if the move could leave too few voters for an election. */
 static unsigned draw_target(struct deep *deep, unsigned source, bool takes_all)
 {
     node_set others = look_owners(deep) & ~NODE_BIT(source);

@@ -1,5 +1,5 @@
-/* The operator: see operator.h. Its connections have no wire: the reply stays in the node's output,
- * and is taken from there. */
+/* The simulated operator (operator.h). Its connections bypass the virtual network: a reply is read
+ * directly from the node's output. */
 #include "operator.h"
 
 #include "look.h"
@@ -11,7 +11,7 @@
 #define JOIN_MS 30000
 #define HEAL_MS 90000 /* above repl-timeout, which ends the links to a host without power */
 
-static void converse(struct deep *deep, unsigned who, const char *command, time_ms patience_ms,
+static void converse(struct deep *deep, unsigned who, const char *command, time_ms timeout_ms,
                      struct buffer *reply)
 {
     struct deep_node *shell = &deep->nodes[who];
@@ -28,14 +28,14 @@ static void converse(struct deep *deep, unsigned who, const char *command, time_
         if (shell->node == NULL || shell->incarnation != incarnation) return;
         const struct output *output = node_output(shell->node, input.connection);
         if (output != NULL && node_shell_runs(shell)) output_copy(output, reply);
-        if (reply->size > 0 || waited_ms >= patience_ms) break;
+        if (reply->size > 0 || waited_ms >= timeout_ms) break;
         deep_run(deep, 1);
     }
     input = (struct node_input){ .type = NODE_CLOSED, .connection = input.connection };
     if (node_shell_runs(shell)) node_shell_turn(deep, shell, &input, 1);
 }
 
-static const char *ask(struct deep *deep, unsigned who, time_ms patience_ms, const char *format,
+static const char *ask(struct deep *deep, unsigned who, time_ms timeout_ms, const char *format,
                        va_list arguments)
 {
     char command[1024];
@@ -44,7 +44,7 @@ static const char *ask(struct deep *deep, unsigned who, time_ms patience_ms, con
     memcpy(command + size, "\r\n", 3);
     struct buffer reply = { 0 };
     if (who != DEEP_NOBODY && node_shell_runs(&deep->nodes[who]))
-        converse(deep, who, command, patience_ms, &reply);
+        converse(deep, who, command, timeout_ms, &reply);
     buffer_append_byte(&reply, 0);
     bool is_data = strncmp(command, "APPEND", 6) == 0 || strncmp(command, "SET ", 4) == 0;
     if (!is_data || reply.data[0] == '-')
@@ -139,7 +139,7 @@ void operator_create_cluster(struct deep *deep)
             deep_violate(deep, "no join: n%u does not become a replica", who);
 }
 
-/* A node that was told to stop may take its time, so starting is repeated. */
+/* A node may take a while to shut down, so the start is retried. */
 static bool is_healthy_once_started(struct deep *deep)
 {
     for (unsigned who = 0; who < deep->node_count; who++) deep_start(deep, who);

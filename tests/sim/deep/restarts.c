@@ -1,6 +1,7 @@
-/* Three restarts in one shard, each after a power cut. The test writes itself here, records of one
- * size: a replica that continued in a wrong history would then find whole commands, and only its
- * data would show it. */
+/* The fault aof-restarts: three restarts in one shard, each after a power cut.
+ *
+ * This file makes its own writes, all of the same size. A replica that resumed in the wrong history
+ * would then still find whole commands, and only its data would reveal the error. */
 #include "base/digest.h"
 #include "client.h"
 #include "faults.h"
@@ -43,7 +44,7 @@ static bool had_stream_errors(struct deep *deep, unsigned who)
     return strstr(operator_ask(deep, who, "INFO stats"), "unexpected_error_replies:0\r") == NULL;
 }
 
-/* All nodes run again, and replicas must have what their primary has. */
+/* Restarts all nodes, and checks that replicas have the same data as their primary. */
 static bool settle(struct deep *deep)
 {
     for (unsigned who = 0; who < deep->node_count; who++) deep_start(deep, who);
@@ -63,7 +64,7 @@ static bool settle(struct deep *deep)
     return deep_violation(deep) == NULL;
 }
 
-/* Writes that reach the replicas, and not the primary's disk. */
+/* Makes writes that reach the replicas but not the primary's disk, then cuts its power. */
 static void lose_tail(struct deep *deep, unsigned primary, char name)
 {
     memory_disk_set_stalled(deep_disk(deep, primary), true);
@@ -91,14 +92,14 @@ static void a_replica_with_more_takes_over(struct deep *deep)
     for (unsigned who = 0; who < deep->node_count; who++) before[who] = full_syncs(deep, who);
     lose_tail(deep, primary, 'd');
     if (!settle(deep)) return;
-    unsigned heir = owner(deep);
-    if (operator_ask(deep, heir, "EXISTS {tail}d00")[1] != '1')
+    unsigned successor = owner(deep);
+    if (operator_ask(deep, successor, "EXISTS {tail}d00")[1] != '1')
         deep_violate(deep, "a tail is lost that a replica had");
-    else if (full_syncs(deep, heir) != before[heir])
+    else if (full_syncs(deep, successor) != before[successor])
         deep_violate(deep, "a deposed primary did not continue from its log");
 }
 
-/* Nobody is there to take over, so the primary writes another tail in the place of the lost one. */
+/* No replica is up to take over, so the primary writes a new tail in place of the lost one. */
 static void a_lost_tail_ends_the_id(struct deep *deep)
 {
     unsigned primary = owner(deep);

@@ -1,5 +1,5 @@
-/* Faults around a full sync that takes long: meanwhile the replica holds data, and an offset, that
- * say nothing about its shard. */
+/* Faults during a slow full sync. Until it ends, the replica's data and offset are unrelated to the
+ * state of its shard. */
 #include "faults.h"
 
 #include "cluster/view.h"
@@ -37,7 +37,7 @@ static void leave_behind(struct deep *deep, const struct episode *episode, node_
     deep_run(deep, 100);
 }
 
-/* A replica that is in sync must win over one that is not, so what it holds is safe. */
+/* A replica that is in sync must win over one that is not, so its data counts as confirmed. */
 static void harm_during_sync(struct deep *deep, unsigned primary, node_set slowed)
 {
     deep_run(deep, prng_between(&deep->prng, 0, prng_chance(&deep->prng, 1, 4) ? 20 : 3000));
@@ -50,7 +50,7 @@ static void harm_during_sync(struct deep *deep, unsigned primary, node_set slowe
     set_sync_speed(deep, slowed, false);
 }
 
-/* The newcomer's offset is mostly the higher one, as if its old shard had been the busier. */
+/* The newcomer usually has the higher offset, as if its old shard had been busier. */
 void fault_change_shard(struct deep *deep, struct episode *episode)
 {
     unsigned group = (unsigned)prng_below(&deep->prng, GROUP_COUNT);
@@ -102,8 +102,9 @@ void fault_old_history(struct deep *deep, struct episode *episode)
     harm_during_sync(deep, successor, behind);
 }
 
-/* No replica is current, and the primary pauses for longer than the silence timeout but not the
- * node timeout. Valkey would sit that out, so nothing is lost and the other shards serve. */
+/* No replica is current, and the primary pauses for longer than cluster-silence-timeout but less
+ * than the node timeout. Valkey would wait, so nothing may be lost and the other shards must
+ * serve. */
 void fault_short_pause(struct deep *deep, struct episode *episode)
 {
     node_set replicas = look_replicas(deep, episode->primary);

@@ -29,11 +29,11 @@ static void nothing(void *context)
     (void)context;
 }
 
-static void watch(void (*tell_more)(void *context))
+static void watch(void (*write_state)(void *context))
 {
     static struct crash_watcher watcher = { .program = "a test", .log_path = "/dev/null" };
     watcher.is_wanted = yes;
-    watcher.tell_more = tell_more;
+    watcher.write_state = write_state;
     crash_watch(&watcher);
 }
 

@@ -68,7 +68,7 @@ static time_ms patience(const char *value)
     snprintf(request, sizeof(request),
              "GET / HTTP/1.1\r\nX-Prometheus-Scrape-Timeout-Seconds: %s\r\n\r\n", value);
     ck_assert_int_eq(parse(request), HTTP_COMPLETE);
-    return head.patience_ms;
+    return head.timeout_ms;
 }
 
 START_TEST(prometheus_says_how_long_it_waits)
