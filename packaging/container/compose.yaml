@@ -4,9 +4,8 @@
 #   docker compose -f packaging/container/compose.yaml up --detach --wait
 #   docker compose -f packaging/container/compose.yaml exec node-1 valkey-cli -c
 #
-# Clients are in the same network and connect to node-1:6379, or any other node; monitors find /metrics,
-# /live and /ready on port 9121 of each. No port is open to the machine or to the world, and nothing asks
-# for a password.
+# Clients in the same network connect to node-1:6379 or any other node. Each node serves /metrics, /live
+# and /ready on port 9121. No port is published on the host, and no password is set.
 name: eir
 
 x-node: &node
@@ -15,17 +14,17 @@ x-node: &node
     valkey-server --cluster-enabled yes
     --cluster-seeds node-1:6379 node-2:6379 node-3:6379
     --cluster-shards 3 --cluster-replicas-per-shard 1
-  # Lets `up --wait` end when the cluster serves.
+  # Makes `up --wait` return once the cluster is up.
   healthcheck:
     test: valkey-cli cluster info | grep -q cluster_state:ok
     interval: 2s
     timeout: 5s
     retries: 15
   restart: unless-stopped
-  # A server that is stopped saves its data first.
+  # The server saves its data before it exits.
   stop_grace_period: 5m
 
-# Each node needs a folder of its own: it remembers there who it is.
+# Each node needs its own volume, which holds its data and its node id.
 services:
   node-1: { <<: *node, volumes: ["data-1:/data"] }
   node-2: { <<: *node, volumes: ["data-2:/data"] }

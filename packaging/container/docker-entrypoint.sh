@@ -1,9 +1,8 @@
 #!/bin/sh
-# What a container starts: docker-entrypoint.sh [COMMAND] [ARGUMENT]...
+# The container's entry point: docker-entrypoint.sh [COMMAND] [ARGUMENT]...
 #
-# Arguments mean what they mean to Valkey's image, and so do this script's name and place, for scripts
-# of other people end with a call of it. It becomes what it starts (exec), so that the signals of
-# whoever manages the container reach the server.
+# The arguments, name and path of this script match Valkey's image, because users' scripts end by
+# calling it. It uses exec, so that signals from the container runtime reach the server.
 set -eu
 
 user=valkey
@@ -13,7 +12,7 @@ tell() {
     echo "docker-entrypoint.sh: $*" >&2
 }
 
-# Options alone, a configuration file or nothing at all: the server is meant.
+# Run the server if there are no arguments, or the first one is an option or a configuration file.
 case ${1-} in
     '' | -* | *.conf) set -- valkey-server "$@" ;;
 esac
@@ -23,20 +22,20 @@ case ${1##*/} in
     *) is_server=no ;;
 esac
 
-# A configuration that was put into its place counts, though no argument names it.
+# Without arguments, use the configuration file at the standard path if there is one.
 if [ $is_server = yes ] && [ $# = 1 ] && [ -f "$configuration" ]; then
     set -- "$1" "$configuration"
 fi
 
-# Data is for the server's user alone, unless the container came with a mask of its own.
+# Make data files private to the server's user, unless the container was given its own umask.
 if [ "$(umask)" = 0022 ]; then umask 0077; fi
 
 [ $is_server = yes ] || exec "$@"
 
-# Below, words are cut at spaces and nothing else: a * is no file name.
+# Disable globbing: the unquoted variables below are only split at spaces.
 set -f
 
-# Each program that is started here delays the server, so the usual case needs few of them.
+# Every program run here delays the server's start, so the usual case runs as few as possible.
 as_user="setpriv --reuid=$user --regid=$user --clear-groups --"
 may_write=no
 if [ "$(id -u)" != 0 ]; then
@@ -44,25 +43,25 @@ if [ "$(id -u)" != 0 ]; then
 elif $as_user test -w . 2> /dev/null; then
     may_write=yes
 elif ! $as_user true 2> /dev/null; then
-    # Without capabilities, or in a user namespace that lacks this user, nobody can be changed to. Root
-    # is no more than another user then, and may serve.
-    tell "cannot become the user $user here; goes on as root"
+    # Changing the user fails without capabilities, or in a user namespace that lacks this user. Root
+    # has no special privileges then, so it may run the server.
+    tell "cannot switch to the user $user; continuing as root"
     as_user=
 fi
 
-# A volume comes with the files of whoever filled it. Links themselves, not what they point to, which may
-# be outside (-h); and never the whole system, if that is the working folder.
+# Files in a volume may belong to another user. Change links themselves (-h), because their targets may
+# be outside the volume. Skip this if the working directory is /.
 if [ -n "$as_user" ] && [ "$(pwd)" != / ] &&
     ! find . ! -user "$user" -exec chown -h "$user" {} + 2> /dev/null; then
-    tell "some files in $(pwd) cannot be given to the user $user"
+    tell "cannot change the owner of some files in $(pwd) to $user"
 fi
 
-# A cache that saves nothing runs well without a folder to write to, so this is no reason to stop.
+# Only warn: a cache without persistence needs no writable directory.
 if [ $may_write = no ] && ! $as_user test -w .; then
     tell "$(pwd) is not writable for ${as_user:+the user $user, }uid $($as_user id -u):" \
-        "the server can save nothing there"
+        "the server cannot save there"
 fi
 
-# A $ in a password stays, and '' is understood by the server.
+# The flags are not evaluated: a $ in a password is kept, and the server itself parses ''.
 # shellcheck disable=SC2086
 exec $as_user "$@" ${VALKEY_EXTRA_FLAGS-}

@@ -1,29 +1,35 @@
 #!/usr/bin/python3
-"""Prints a page of the manual, made of what the product says about itself.
+"""Generates a manual page from a program's help or from the option reference.
 
     manual.py PROGRAM PURPOSE     its --help, as NAME.1
     manual.py valkey.conf         the options, as eir.conf.5
 
-So a page is as true as the help and the reference are, and nobody has to keep it up."""
+The pages therefore always match the programs and need no maintenance."""
 import os
 import re
 import subprocess
 import sys
 from collections.abc import Iterable, Iterator
 
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PROGRAMS = ("eir-server", "eir-cli", "eir-benchmark", "eir-check")
 
 # "  -h, --help     text", "  -p   <port>   text", "  --format FORMAT  text"
 OPTION = re.compile(r" {1,3}(-[\w-]+(?:, --[\w-]+)?(?: [A-Z]+)?) *(<[^>]+>)? +(.*)")
 
 
+def project_version() -> str:
+    with open(os.path.join(ROOT, "meson.build"), encoding="utf-8") as file:
+        return re.findall(r"^ *version: '(.*)',", file.read(), re.M)[0]
+
+
 def escape(text: str) -> str:
-    """For roff: its own signs, and hyphens that shall be found and copied as such."""
+    """Escapes roff's control characters, and hyphens so that they can be searched and copied."""
     text = text.replace("\\", "\\e").replace("-", "\\-")
     return "\\&" + text if text[:1] in (".", "'") else text
 
 
-def as_it_is(lines: Iterable[str]) -> Iterator[str]:
+def verbatim(lines: Iterable[str]) -> Iterator[str]:
     yield from (".PP", ".nf", *(escape(line) for line in lines), ".fi")
 
 
@@ -32,14 +38,15 @@ def see_also(name: str) -> Iterator[str]:
              (("eir.conf", 5), *((program, 1) for program in PROGRAMS)) if page != name]
     yield ".SH SEE ALSO"
     yield from (".BR %s%s" % (escape(page), "," if page != pages[-1] else "") for page in pages)
+    yield from (".PP", "The full manual (docs/) is in /usr/share/doc/eir on Debian.")
 
 
 # --- Programs ---
 
 
 def print_block(block: list[str]) -> Iterator[str]:
-    """Lines of the help between two empty ones: options, a text, or what is laid out already."""
-    laid_out = []
+    """Formats one paragraph of the help: options, prose, or preformatted lines."""
+    preformatted = []
     heading = block[0] if block[0].endswith(":") else None
     if heading and heading.split()[0] in ("Examples:", "Scenarios"):
         yield ".SH " + heading.split()[0].rstrip(":").upper()
@@ -53,9 +60,9 @@ def print_block(block: list[str]) -> Iterator[str]:
             yield from (".TP", "\\fB%s\\fR %s" % (escape(option[1]), escape(option[2] or "")),
                         escape(option[3]))
         else:
-            laid_out.append(line)
-    if laid_out:
-        yield from as_it_is(laid_out)
+            preformatted.append(line)
+    if preformatted:
+        yield from verbatim(preformatted)
 
 
 def program_page(program: str, purpose: str) -> Iterator[str]:
@@ -64,10 +71,10 @@ def program_page(program: str, purpose: str) -> Iterator[str]:
     blocks = [block.splitlines() for block in done.stdout.strip("\n").split("\n\n")]
     first = next(index for index, block in enumerate(blocks) if block[0].startswith("Usage: "))
     usage = [line for line in blocks[first] if not OPTION.fullmatch(line)]
-    blocks[first] = blocks[first][len(usage):]  # some list their options right below
-    yield '.TH %s 1 "" "Eir" "User Commands"' % escape(name.upper())
+    blocks[first] = blocks[first][len(usage):]  # options may follow without an empty line
+    yield '.TH %s 1 "" "Eir %s" "User Commands"' % (escape(name.upper()), project_version())
     yield from (".SH NAME", "%s \\- %s" % (escape(name), escape(purpose)), ".SH SYNOPSIS")
-    yield from as_it_is(line.removeprefix("Usage: ").removeprefix("       ")
+    yield from verbatim(line.removeprefix("Usage: ").removeprefix("       ")
                         for line in usage)
     yield ".SH DESCRIPTION"
     for block in filter(None, blocks[first:]):
@@ -79,7 +86,7 @@ def program_page(program: str, purpose: str) -> Iterator[str]:
 
 
 def print_option(lines: list[str]) -> Iterator[str]:
-    """Above the bare "#" stands what an option is about, below it how its line is written."""
+    """Formats one option. Its description precedes the bare "#", and its syntax follows."""
     border = lines.index("#")
     yield ".TP"
     for number, line in enumerate(lines[border + 1:]):
@@ -92,7 +99,7 @@ def print_option(lines: list[str]) -> Iterator[str]:
 def options_page(path: str) -> Iterator[str]:
     with open(path, encoding="utf-8") as file:
         blocks = [block.splitlines() for block in file.read().strip("\n").split("\n\n")]
-    yield '.TH EIR.CONF 5 "" "Eir" "File Formats"'
+    yield '.TH EIR.CONF 5 "" "Eir %s" "File Formats"' % project_version()
     yield from (".SH NAME", "eir.conf, valkey.conf \\- configuration of eir\\-server")
     yield from (".SH DESCRIPTION", "The server reads the file that is its first argument; options",
                 "on the command line override it:")
@@ -104,18 +111,18 @@ def options_page(path: str) -> Iterator[str]:
         if "#" in block:
             yield from print_option(block)
         elif block and block[0].startswith("#     "):
-            yield from as_it_is(line.removeprefix("# ") for line in block)
+            yield from verbatim(line.removeprefix("# ") for line in block)
         elif block:
             yield from (".PP", *(escape(line.removeprefix("# ")) for line in block))
     yield from see_also("eir.conf")
 
 
 def main() -> int:
-    words = sys.argv[1:]
-    if len(words) == 2:
-        page = program_page(*words)
-    elif len(words) == 1:
-        page = options_page(words[0])
+    arguments = sys.argv[1:]
+    if len(arguments) == 2:
+        page = program_page(*arguments)
+    elif len(arguments) == 1:
+        page = options_page(arguments[0])
     else:
         print(__doc__, file=sys.stderr)
         return 2

@@ -1,15 +1,15 @@
-# Pages of the manual, printed from what the programs say of themselves. When they are built for
-# another machine, they cannot be asked, and there are none; under sanitizers nobody needs them.
+# Manual pages, generated from the programs' --help. A cross build cannot run the programs and has no
+# pages; sanitizer builds skip them.
 manual = find_program('manual.py')
 man1 = get_option('mandir') / 'man1'
 
 pages = {
-  'eir-benchmark': [eir_benchmark, 'measures servers that speak the protocol of Valkey'],
-  'eir-check': [eir_check, 'examines and mends snapshots and append logs'],
-  'eir-server': [eir_server, 'keeps data in memory, alone or as one of a cluster'],
+  'eir-benchmark': [eir_benchmark, 'benchmark for Eir and Valkey servers'],
+  'eir-check': [eir_check, 'check and repair RDB snapshots and append-only files'],
+  'eir-server': [eir_server, 'in-memory data store, standalone or as a cluster node'],
 }
 if edit_dep.found()
-  pages += {'eir-cli': [eir_cli, 'asks a server, or all of a cluster']}
+  pages += {'eir-cli': [eir_cli, 'command-line client and cluster manager']}
 endif
 
 if meson.can_run_host_binaries() and not sanitized
@@ -18,6 +18,6 @@ if meson.can_run_host_binaries() and not sanitized
       install: true, install_dir: man1)
   endforeach
   custom_target('eir.conf.5', output: 'eir.conf.5', capture: true,
-    command: [manual, files('../../valkey.conf')],
+    command: [manual, files('../../valkey.conf')], depend_files: files('../../meson.build'),
     install: true, install_dir: get_option('mandir') / 'man5')
 endif

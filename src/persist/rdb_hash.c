@@ -34,7 +34,7 @@ static enum rdb_token take_fields(struct rdb_decoder *decoder, struct rdb_cursor
     if (token != RDB_OK) return token;
     time_ms expiry_ms = (time_ms)time;
     if (expiry_ms < HASH_EXPIRY_NONE)
-        return rdb_bad(cursor, ERR_MALFORMED, "a field that ends before the beginning of time");
+        return rdb_bad(cursor, ERR_MALFORMED, "a hash field with a negative expiry time");
 
     struct hash *hash = decoder->value.object;
     if (hash == NULL) {
@@ -65,7 +65,7 @@ enum rdb_token rdb_hash_times_step(struct rdb_decoder *decoder, struct rdb_curso
 static enum rdb_token finish_packed(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
                                     struct bytes body, size_t count)
 {
-    if (count % 2 != 0) return rdb_bad(cursor, ERR_MALFORMED, "a hash with half a field");
+    if (count % 2 != 0) return rdb_bad(cursor, ERR_MALFORMED, "a hash field without a value");
     decoder->value.type = VALUE_HASH;
     decoder->is_done = true;
     if (count == 0) return RDB_OK;
@@ -81,7 +81,7 @@ enum rdb_token rdb_hash_listpack_step(struct rdb_decoder *decoder, struct rdb_cu
     enum rdb_token token = rdb_take_string(cursor, &decoder->room, &framed);
     if (token != RDB_OK) return token;
     if (!listpack_open(framed, &body, &count))
-        return rdb_bad(cursor, ERR_MALFORMED, "a hash whose listpack is none");
+        return rdb_bad(cursor, ERR_MALFORMED, "a hash with an invalid listpack");
     return finish_packed(decoder, cursor, body, count);
 }
 
@@ -93,7 +93,7 @@ enum rdb_token rdb_hash_ziplist_step(struct rdb_decoder *decoder, struct rdb_cur
     if (token != RDB_OK) return token;
     buffer_clear(&decoder->second);
     if (!ziplist_open(ziplist, &decoder->second, &count))
-        return rdb_bad(cursor, ERR_MALFORMED, "a hash whose ziplist is none");
+        return rdb_bad(cursor, ERR_MALFORMED, "a hash with an invalid ziplist");
     return finish_packed(decoder, cursor, buffer_bytes(&decoder->second), count);
 }
 
@@ -163,7 +163,7 @@ enum rdb_token rdb_hash_zipmap_step(struct rdb_decoder *decoder, struct rdb_curs
     if (token != RDB_OK) return token;
     buffer_clear(&decoder->second);
     if (!zipmap_open(map, &decoder->second, &count))
-        return rdb_bad(cursor, ERR_MALFORMED, "a hash whose zipmap is none");
+        return rdb_bad(cursor, ERR_MALFORMED, "a hash with an invalid zipmap");
     return finish_packed(decoder, cursor, buffer_bytes(&decoder->second), count);
 }
 

@@ -70,7 +70,7 @@ static enum rdb_token take_ziplist(struct rdb_decoder *decoder, struct rdb_curso
     if (token != RDB_OK) return token;
     buffer_clear(&decoder->second);
     if (!ziplist_open(ziplist, &decoder->second, &count))
-        return rdb_bad(cursor, ERR_MALFORMED, "a list whose ziplist is none");
+        return rdb_bad(cursor, ERR_MALFORMED, "a list with an invalid ziplist");
     return take_body(decoder, cursor, buffer_bytes(&decoder->second), count);
 }
 
@@ -107,7 +107,7 @@ enum rdb_token rdb_list_nodes_step(struct rdb_decoder *decoder, struct rdb_curso
         return go_on(decoder);
     }
     if (!listpack_open(text, &body, &count))
-        return rdb_bad(cursor, ERR_MALFORMED, "a list whose listpack is none");
+        return rdb_bad(cursor, ERR_MALFORMED, "a list with an invalid listpack");
     return take_body(decoder, cursor, body, count);
 }
 

@@ -131,7 +131,7 @@ static enum rdb_token take_compressed(struct rdb_cursor *cursor, struct buffer *
     buffer_trim(room, 64 * KIB);
     char *into = buffer_reserve(room, (size_t)size);
     if (!lzf_unpack(packed, into, (size_t)size))
-        return rdb_bad(cursor, ERR_MALFORMED, "a compressed string that does not unpack");
+        return rdb_bad(cursor, ERR_MALFORMED, "a compressed string that fails to decompress");
     *text = bytes_of(into, (size_t)size);
     return RDB_OK;
 }

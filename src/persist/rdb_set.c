@@ -61,12 +61,12 @@ static enum rdb_token take_packed(struct rdb_decoder *decoder, struct rdb_cursor
 
 enum rdb_token rdb_set_intset_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
 {
-    return take_packed(decoder, cursor, set_create_from_intset, "an integer set that is none");
+    return take_packed(decoder, cursor, set_create_from_intset, "an invalid intset");
 }
 
 enum rdb_token rdb_set_listpack_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
 {
-    return take_packed(decoder, cursor, set_create_from_listpack, "a set whose listpack is none");
+    return take_packed(decoder, cursor, set_create_from_listpack, "a set with an invalid listpack");
 }
 
 /* ---- writing ---- */

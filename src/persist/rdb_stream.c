@@ -87,9 +87,9 @@ static enum rdb_token take_node(struct rdb_decoder *decoder, struct rdb_cursor *
     enum rdb_token token = rdb_take_string(cursor, &decoder->room, &key);
     if (token == RDB_OK) token = rdb_take_string(cursor, &decoder->second, &framed);
     if (token != RDB_OK) return token;
-    if (key.size != ID_SIZE) return bad(cursor, "a stream's node under no id");
+    if (key.size != ID_SIZE) return bad(cursor, "a stream node with an invalid id");
     if (!stream_node_put(decoder->value.object, id_of(key), framed))
-        return bad(cursor, "an unsound node of a stream");
+        return bad(cursor, "an invalid stream node");
     decoder->left--;
     return RDB_OK;
 }
@@ -112,9 +112,10 @@ static enum rdb_token take_figures(struct rdb_decoder *decoder, struct rdb_curso
     }
     if (token == RDB_OK) token = rdb_take_length(cursor, &decoder->outer_left);
     if (token != RDB_OK) return token;
-    if (length != stream_length(stream)) return bad(cursor, "a stream of another length");
+    if (length != stream_length(stream))
+        return bad(cursor, "a stream whose length does not match its entries");
     if (stream_id_compare(figures.last_id, last_entry) < 0)
-        return bad(cursor, "a stream whose last id is not the last one");
+        return bad(cursor, "a stream with an entry beyond its last id");
     stream_figures_set(stream, &figures);
     decoder->phase = PHASE_GROUP;
     return RDB_OK;
@@ -183,7 +184,7 @@ static enum rdb_token end_group(struct rdb_decoder *decoder, struct rdb_cursor *
     const struct stream_group *group = decoder->parts[0];
     size_t count = 0;
     for (size_t i = 0; i < group->consumer_count; i++) count += group->consumers[i]->pending.count;
-    if (count != group->pending.count) return bad(cursor, "an entry pending for nobody");
+    if (count != group->pending.count) return bad(cursor, "a pending entry without a consumer");
     decoder->phase = PHASE_GROUP;
     return RDB_OK;
 }

@@ -36,7 +36,7 @@ static enum rdb_token take_score_text(struct rdb_cursor *cursor, double *score)
     }
     token = rdb_take_bytes(cursor, size, &text);
     if (token == RDB_OK && !number_parse_double(text, score))
-        return rdb_bad(cursor, ERR_MALFORMED, "a score that is no number");
+        return rdb_bad(cursor, ERR_MALFORMED, "a score that is not a number");
     return token;
 }
 
@@ -58,7 +58,7 @@ static enum rdb_token pair_step(struct rdb_decoder *decoder, struct rdb_cursor *
     enum rdb_token token = rdb_take_string(cursor, &decoder->room, &member);
     if (token == RDB_OK) token = score_of(cursor, &score);
     if (token != RDB_OK) return token;
-    if (isnan(score)) return rdb_bad(cursor, ERR_MALFORMED, "a score that is no number");
+    if (isnan(score)) return rdb_bad(cursor, ERR_MALFORMED, "a score that is not a number");
 
     struct zset *zset = decoder->value.object;
     if (zset_find(zset, member, &place))
@@ -87,7 +87,8 @@ static enum rdb_token adopt_body(struct rdb_decoder *decoder, struct rdb_cursor 
     decoder->is_done = count == 0;
     if (decoder->is_done) return RDB_OK;
     struct zset *zset = zset_create_from(body, count, decoder->rules);
-    if (zset == NULL) return rdb_bad(cursor, ERR_MALFORMED, "a list that is no sorted set");
+    if (zset == NULL)
+        return rdb_bad(cursor, ERR_MALFORMED, "a packed list that is not a valid sorted set");
     decoder->value.object = zset;
     decoder->is_done = true;
     return RDB_OK;
@@ -100,7 +101,7 @@ enum rdb_token rdb_zset_listpack_step(struct rdb_decoder *decoder, struct rdb_cu
     enum rdb_token token = rdb_take_string(cursor, &decoder->room, &packed);
     if (token != RDB_OK) return token;
     if (!listpack_open(packed, &body, &count))
-        return rdb_bad(cursor, ERR_MALFORMED, "a listpack that is none");
+        return rdb_bad(cursor, ERR_MALFORMED, "an invalid listpack");
     return adopt_body(decoder, cursor, body, count);
 }
 
@@ -112,7 +113,7 @@ enum rdb_token rdb_zset_ziplist_step(struct rdb_decoder *decoder, struct rdb_cur
     if (token != RDB_OK) return token;
     buffer_clear(&decoder->second);
     if (!ziplist_open(packed, &decoder->second, &count))
-        return rdb_bad(cursor, ERR_MALFORMED, "a ziplist that is none");
+        return rdb_bad(cursor, ERR_MALFORMED, "an invalid ziplist");
     return adopt_body(decoder, cursor, buffer_bytes(&decoder->second), count);
 }
 

@@ -126,7 +126,7 @@ static void refuse(struct snapshot_encoder *encoder, const struct entry *entry, 
     struct bytes key = entry_key(entry);
     encoder->err = err;
     (void)snprintf(encoder->error.reason, sizeof(encoder->error.reason),
-                   "key %.*s: its type %s has no form in version %d",
+                   "key %.*s: its type %s cannot be stored in RDB version %d",
                    (int)MIN(key.size, (size_t)100), key.data, value_type_name(entry_type(entry)),
                    encoder->version);
 }

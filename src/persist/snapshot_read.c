@@ -166,12 +166,13 @@ static enum rdb_token step_header(struct snapshot_reader *reader, struct rdb_cur
     if (token != RDB_OK) return token;
     bool is_new = bytes_starts_with(header, new_magic);
     if (!is_new && !bytes_starts_with(header, old_magic))
-        return rdb_bad(cursor, ERR_MALFORMED, "no snapshot: neither VALKEY nor REDIS stands there");
+        return rdb_bad(cursor, ERR_MALFORMED,
+                       "not a snapshot: it starts with neither VALKEY nor REDIS");
     if (!digits_parse(bytes_from(header, is_new ? new_magic.size : old_magic.size), &version))
-        return rdb_bad(cursor, ERR_MALFORMED, "the version is no number");
+        return rdb_bad(cursor, ERR_MALFORMED, "the version is not a number");
     if (is_new != (version >= SNAPSHOT_VERSION))
         return reader_refuse(reader, cursor, ERR_MALFORMED,
-                             "version %d does not go with the magic %s", version,
+                             "version %d does not match the magic %s", version,
                              is_new ? "VALKEY" : "REDIS");
     if (!rdb_version_is_readable(version, reader->options.is_relaxed))
         return reader_refuse(reader, cursor, ERR_UNSUPPORTED, "version %d is not supported%s",
@@ -197,8 +198,8 @@ static enum rdb_token step_checksum(struct snapshot_reader *reader, struct rdb_c
     /* Zero says that the writer did not compute it. */
     if (stored != 0 && stored != reader->crc && !reader->options.ignores_checksum)
         return reader_refuse(reader, cursor, ERR_CHECKSUM,
-                             "checksum %016" PRIx64 " where the bytes give %016" PRIx64, stored,
-                             reader->crc);
+                             "checksum %016" PRIx64 " differs from the computed %016" PRIx64,
+                             stored, reader->crc);
     reader->result.has_checksum = stored != 0;
     reader->state = READER_COMPLETE;
     return RDB_OK;
@@ -210,7 +211,7 @@ static enum rdb_token aux_integer(struct snapshot_reader *reader, struct rdb_cur
                                   const char *name, struct bytes value, int64_t *number)
 {
     if (number_parse(value, number)) return RDB_OK;
-    return reader_refuse(reader, cursor, ERR_MALFORMED, "field %s is no number", name);
+    return reader_refuse(reader, cursor, ERR_MALFORMED, "field %s is not a number", name);
 }
 
 static enum rdb_token aux_lineage(struct snapshot_reader *reader, struct rdb_cursor *cursor,
@@ -222,7 +223,7 @@ static enum rdb_token aux_lineage(struct snapshot_reader *reader, struct rdb_cur
     if (bytes_equal(name, BYTES("repl-offset")))
         return aux_integer(reader, cursor, "repl-offset", value, &lineage->offset);
     if (value.size != SNAPSHOT_ID_SIZE)
-        return rdb_bad(cursor, ERR_MALFORMED, "field repl-id has not 40 characters");
+        return rdb_bad(cursor, ERR_MALFORMED, "field repl-id is not 40 characters long");
     memcpy(lineage->id, value.data, SNAPSHOT_ID_SIZE);
     lineage->is_known = true;
     return RDB_OK;
@@ -284,7 +285,7 @@ static enum rdb_token step_select(struct snapshot_reader *reader, struct rdb_cur
     if (reader->options.visit != NULL) return RDB_OK; /* how many there are is the node's choice */
     if (db >= count)
         return reader_refuse(reader, cursor, ERR_INVALID,
-                             "database %" PRIu64 " where only %" PRIu32 " are configured", db,
+                             "database %" PRIu64 ", but only %" PRIu32 " are configured", db,
                              count);
     reader->db = (uint32_t)db;
     return RDB_OK;
@@ -403,7 +404,7 @@ static enum rdb_token step_module_aux(struct snapshot_reader *reader, struct rdb
     module_name(id, name);
     if (item != 2 || when < 1 || when > 2) {
         return reader_refuse(reader, cursor, ERR_MALFORMED,
-                             "the data of module %s do not say when they belong", name);
+                             "the data of module %s have no valid load phase", name);
     }
     reader_tell(
         reader, cursor,
@@ -527,7 +528,7 @@ static enum rdb_token put_key(struct snapshot_reader *reader, struct rdb_cursor 
 
     struct entry *entry = rdb_value_put(&reader->decoder.value, keyspace, &access, &key, &put);
     if (keyspace_count(keyspace, reader->db) == count)
-        return reader_refuse(reader, cursor, ERR_MALFORMED, "key %.*s is there twice",
+        return reader_refuse(reader, cursor, ERR_MALFORMED, "key %.*s appears twice",
                              (int)MIN(key.bytes.size, (size_t)100), key.bytes.data);
     if (reader->idle_s >= 0)
         keyspace_set_idle_seconds(keyspace, entry, (uint64_t)reader->idle_s, access.wall_ms);
@@ -728,7 +729,7 @@ enum err snapshot_reader_feed(struct snapshot_reader *reader, struct bytes bytes
         unused = piece.size - used;
         if (unused > 0 && unpacker_state(reader->unpacker) != UNPACKER_PLAIN)
             return reader_fail(reader, ERR_MALFORMED, reader->offset,
-                               "more than a snapshot was compressed");
+                               "extra data follow the compressed snapshot");
     }
     *consumed = bytes.size - rest.size - unused;
     reader->result.bytes += *consumed;
@@ -742,7 +743,7 @@ enum err snapshot_reader_end(struct snapshot_reader *reader)
     if (reader->state == READER_FAILED) return reader->err;
     uint64_t end = reader->offset + reader->waiting.size;
     char why[64];
-    (void)snprintf(why, sizeof(why), "it ends in the middle, at %" PRIu64 " bytes", end);
+    (void)snprintf(why, sizeof(why), "unexpected end of file after %" PRIu64 " bytes", end);
     return reader_fail(reader, ERR_TRUNCATED, reader->offset, why);
 }
 

@@ -248,7 +248,7 @@ class Interruptions(TestCase):
         target.kill()
         done = tool.end()
         self.assertEqual(done.status, 1)
-        self.assertIn("Finish that with '--cluster fix", done.out + done.err)
+        self.assertIn("Finish with '--cluster fix", done.out + done.err)
         return target
 
     def test_the_target_dies(self):
@@ -461,7 +461,7 @@ class Functions(TestCase):
         self.assertEqual(nodes[3].call("FCALL", "one", 0), 1)
 
         nodes[4].call("FUNCTION", "LOAD", self.LIBRARY.replace("one", "another"))
-        self.assertIn("has functions of its own",
+        self.assertIn("already has functions",
                       eir("add-node", place(nodes[4]), self.first, status=1))
         self.assertEqual(nodes[4].client().cluster_info()["cluster_known_nodes"], "1")
 

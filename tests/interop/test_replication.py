@@ -47,7 +47,7 @@ class Snapshots(eirtest.TestCase):
             before = file.read()
         ours.start(wait=False)
         self.assertEqual(ours.process.wait(80), 1)
-        self.assertIn("database 99 where only 16", ours.log())
+        self.assertIn("database 99, but only 16", ours.log())
         with open(path, "rb") as file:
             self.assertEqual(file.read(), before)
 
@@ -77,7 +77,7 @@ class WeFollow(Replication, eirtest.TestCase):
         other = self.start_peer(repl_diskless_sync_delay=0, databases=100)
         other.call(*FAR_WRITE)
         replica.call("REPLICAOF", "127.0.0.1", other.port)
-        wait_until(lambda: "database 99 where only 16" in replica.log(), 15)
+        wait_until(lambda: "database 99, but only 16" in replica.log(), 15)
         self.assertFalse(is_following(replica))
         self.assertEqual(content(replica), before)
 

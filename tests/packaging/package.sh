@@ -107,6 +107,12 @@ SHELL
 
 echo '# a line of the administrator' >> "$system/etc/valkey/valkey.conf"
 fetch install /tmp/eir.deb
+# In the package itself: a minimal system does not unpack documentation.
+contents=$(dpkg-deb --contents "$deb")
+for page in $(grep -o 'docs/[a-z/-]*\.md' "$root/valkey.conf" | sort -u) valkey.conf.gz; do
+    grep -q "/usr/share/doc/eir/$page\$" <<< "$contents" || { echo "FAILED: no $page" && exit 1; }
+done
+echo "ok: the package has the pages that its configuration cites"
 if command -v systemd-analyze > /dev/null; then
     for unit in eir-server eir-valkey; do
         file=$system/tmp/$unit.service
@@ -119,6 +125,8 @@ fi
 inside << 'SHELL'
 is 'eir is installed beside valkey-server' 'install ok installed' \
     dpkg-query -W -f '${Status}' valkey-server
+is 'the package has the version of its programs' "eir-cli $(dpkg-query -W -f '${Version}' eir)" \
+    eir-cli --version
 serve eir-server
 is 'eir-server has data of its own' /var/lib/eir sh -c 'eir-cli config get dir | tail -1'
 is 'it serves this machine alone' '127.0.0.1 -::1' sh -c 'eir-cli config get bind | tail -1'

@@ -187,7 +187,7 @@ void aof_damage_describe(const struct aof_damage *damage, char *text)
     static const char *const verdicts[] = {
         [AOF_TORN] = "",
         [AOF_WAS_SYNCED] = ", in a part that was synced to the disk",
-        [AOF_IN_MIDDLE] = ", and whole records follow it",
+        [AOF_IN_MIDDLE] = ", and valid records follow it",
         [AOF_FOREIGN] = ", which no interrupted write explains",
     };
     uint64_t at = damage->fault == AOF_FAULT_TRANSACTION ? damage->valid_size : damage->at;

@@ -55,7 +55,7 @@ bool cluster_map_read(struct cluster_map *map, struct benchmark_link *link,
     else if (!resp_value_is_aggregate(slots) || slots->count == 0)
         why = "no slot is served";
     for (size_t i = 0; why == NULL && i < slots->count; i++)
-        if (!read_range(map, &slots->items[i], asked)) why = "CLUSTER SLOTS cannot be understood";
+        if (!read_range(map, &slots->items[i], asked)) why = "invalid reply to CLUSTER SLOTS";
     if (why != NULL) {
         snprintf(failure, failure_size, "%s", why);
         cluster_map_fini(map);

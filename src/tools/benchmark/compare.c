@@ -79,7 +79,7 @@ static bool choose_cores(struct comparison *comparison)
         if (cores[i] != comparison->server_core && cores[i] != comparison->client_core)
             comparison->replica_core = cores[i];
     if (comparison->server_core == comparison->client_core)
-        fprintf(stderr, "Servers and clients share core %d: rates and latencies mean little\n",
+        fprintf(stderr, "Servers and clients share core %d: rates and latencies are unreliable\n",
                 comparison->server_core);
     if (probe_pin(comparison->client_core) == ERR_NONE) return true;
     fprintf(stderr, "Can't run on core %d\n", comparison->client_core);
@@ -182,7 +182,7 @@ static void print_open_load(const struct comparison *comparison, const struct co
         printf("  %-50s late by %.3f ms (p50), %.3f ms (p99)%s\n", "    requests left the client",
                median(comparison, contestant, FIGURE_LATE_P50),
                median(comparison, contestant, FIGURE_LATE_P99),
-               is_carried(comparison, row, contestant) ? "" : "; the rate was NOT carried");
+               is_carried(comparison, row, contestant) ? "" : "; the rate was NOT sustained");
     }
 }
 
@@ -266,7 +266,7 @@ static void print_row(struct comparison *comparison, const struct comparison_row
     }
     char load[60];
     if (row->rate > 0)
-        snprintf(load, sizeof(load), "%lld a second", (long long)row->rate);
+        snprintf(load, sizeof(load), "%lld per second", (long long)row->rate);
     else
         snprintf(load, sizeof(load), "pipeline %lld", (long long)row->pipeline);
     printf("%s, %lld bytes, %lld clients, %s: %zu rounds of %llu requests\n", row->test->title,
@@ -299,7 +299,7 @@ static void print_memory(struct comparison *comparison, int64_t value_size)
            (unsigned long long)comparison->keyspace, (long long)value_size);
     for (size_t i = 0; i < comparison->count; i++) {
         const struct contestant *contestant = &comparison->contestants[i];
-        printf("  %-50s %8.1f bytes a key (used_memory), %.1f (RSS)\n", contestant->label,
+        printf("  %-50s %8.1f bytes per key (used_memory), %.1f (RSS)\n", contestant->label,
                contestant->used_per_key, contestant->resident_per_key);
     }
     printf("\n");

@@ -90,7 +90,7 @@ static bool fill(struct comparison *comparison, struct contestant *contestant,
 bool benchmark_elements(struct comparison *comparison)
 {
     if (!comparison->options->is_json)
-        printf("%llu elements: bytes beyond payload\n", (unsigned long long)comparison->keyspace);
+        printf("%llu elements: overhead in bytes\n", (unsigned long long)comparison->keyspace);
     for (size_t i = 0; i < COUNT_OF(rows); i++) {
         const struct element_row *row = &rows[i];
         uint64_t count = MAX(comparison->keyspace / row->divisor, (uint64_t)1);

@@ -107,8 +107,8 @@ bool benchmark_fairness(struct comparison *comparison)
 
     bool is_good = comparison_start(comparison, false);
     if (is_good && !options->is_json)
-        printf("  %-24s %9s %9s %9s %14s\n", "PING beside loaders", "p50 ms", "p99 ms", "max ms",
-               "loaded a second");
+        printf("  %-24s %9s %9s %9s %14s\n", "PING under load", "p50 ms", "p99 ms", "max ms",
+               "load per sec");
     for (size_t i = 0; is_good && i < comparison->count; i++) {
         struct contestant *contestant = &comparison->contestants[i];
         histogram_reset(asker.latency_us);

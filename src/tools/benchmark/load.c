@@ -492,7 +492,7 @@ static void begin(struct load *load, const struct load_work *work, struct load_t
     loop_handle handle;
     enum err err = alarm_create(&load->alarm_fd);
     if (!err) err = loop_adopt(load->loop, load->alarm_fd, ALARM_TAG, &handle);
-    if (err) fail(load, "Can't make an alarm: ", bytes_text(err_text(err)));
+    if (err) fail(load, "Can't create a timer: ", bytes_text(err_text(err)));
 }
 
 /* A turn that ends at this moment at the latest, or after timeout_ms. */

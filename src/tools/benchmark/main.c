@@ -24,7 +24,7 @@ int main(int argc, char **argv)
     struct benchmark_options options;
     int status = benchmark_options_read(&options, argc, argv) ? run(&options) : 1;
     if (fflush(stdout) != 0 || ferror(stdout)) {
-        fprintf(stderr, "Not everything could be written to standard output\n");
+        fprintf(stderr, "Error writing to standard output: the output is incomplete\n");
         status = 1;
     }
     benchmark_options_fini(&options);

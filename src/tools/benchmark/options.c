@@ -39,91 +39,93 @@ static const struct option_row rows[] = {
     { "-s", OPTION_TEXT, PLACE(socket_path), "<socket>", 0, 0,
       "Server socket (overrides host and port)" },
     { "-a", OPTION_OWN_TEXT, PLACE(password), "<password>", 0, 0, "Password" },
-    { "--user", OPTION_OWN_TEXT, PLACE(user), "<username>", 0, 0, "User of AUTH; needs -a" },
-    { "-u", OPTION_URI, 0, "<uri>", 0, 0, "valkey://user:password@host:port/dbnum" },
+    { "--user", OPTION_OWN_TEXT, PLACE(user), "<username>", 0, 0,
+      "ACL user name for AUTH; needs -a" },
+    { "-u", OPTION_URI, 0, "<uri>", 0, 0, "Server URI: valkey://user:password@host:port/dbnum" },
     { "-c", OPTION_NUMBERS, PLACE(clients), "<clients>", 1, 1000000,
       "Parallel connections (default 50)" },
     { "-n", OPTION_NUMBER, PLACE(request_count), "<requests>", 1, INT64_MAX,
       "Total number of requests (default 100000)" },
     { "--duration", OPTION_NUMBER, PLACE(duration_s), "<seconds>", 1, 1000000,
-      "Run for so long instead (not with -n)" },
+      "Run each test for this long (not with -n)" },
     { "--warmup", OPTION_NUMBER, PLACE(warmup_s), "<seconds>", 1, 1000000,
-      "Run for so long before anything is recorded" },
+      "Run for this long before recording results" },
     { "-d", OPTION_NUMBERS, PLACE(sizes), "<size>", 1, 1 << 30,
       "Size of values in bytes (default 3)" },
     { "--dbnum", OPTION_NUMBER, PLACE(database), "<db>", 0, INT32_MAX,
       "SELECT this database (default 0)" },
-    { "-3", OPTION_FLAG, PLACE(speaks_resp3), NULL, 0, 0, "Speak RESP3" },
+    { "-3", OPTION_FLAG, PLACE(speaks_resp3), NULL, 0, 0, "Use RESP3" },
     { "--threads", OPTION_NUMBER, PLACE(thread_count), "<num>", 1, 500,
-      "Threads that share the clients" },
+      "Number of client threads" },
     { "--cluster", OPTION_FLAG, PLACE(is_cluster), NULL, 0, 0,
-      "Go to all nodes of a cluster; keys of own commands need \"{tag}\"" },
+      "Cluster mode; keys in custom commands must contain \"{tag}\"" },
     { "--rfr", OPTION_TEXT, PLACE(replica_mode), "<mode>", 0, 0,
-      "Read from replicas: no (default), yes: only from them, all: from all nodes" },
+      "Read from replicas: no (default), yes (replicas only), all (all nodes)" },
     { "--enable-tracking", OPTION_FLAG, PLACE(is_tracking), NULL, 0, 0,
-      "CLIENT TRACKING on first" },
+      "Send CLIENT TRACKING on before the tests" },
     { "-k", OPTION_NUMBER, PLACE(keep_alive), "<boolean>", 0, 1,
       "1=keep alive 0=reconnect (default 1)" },
     { "-r", OPTION_NUMBER, PLACE(keyspace), "<keyspacelen>", 1, INT64_C(1000000000000),
       "Random keys, members and scores: __rand_int__ is 0 to keyspacelen-1" },
     { "--sequential", OPTION_FLAG, PLACE(is_sequential), NULL, 0, 0,
-      "One number after the other instead" },
+      "With -r, use sequential instead of random numbers" },
     { "-P", OPTION_NUMBERS, PLACE(pipelines), "<numreq>", 1, 100000,
       "Pipeline <numreq> requests (default 1)" },
-    { "-q", OPTION_FLAG, PLACE(is_quiet), NULL, 0, 0, "Just one line a test" },
+    { "-q", OPTION_FLAG, PLACE(is_quiet), NULL, 0, 0, "Quiet: print one line per test" },
     { "--precision", OPTION_NUMBER, PLACE(precision), "<num>", 0, 3,
-      "Accepted; latencies always have three decimals" },
-    { "--csv", OPTION_FLAG, PLACE(is_csv), NULL, 0, 0, "CSV" },
-    { "--json", OPTION_FLAG, PLACE(is_json), NULL, 0, 0, "JSON, one object" },
-    { "-l", OPTION_FLAG, PLACE(is_endless), NULL, 0, 0, "Run the tests for ever" },
+      "Ignored; latencies always have three decimals" },
+    { "--csv", OPTION_FLAG, PLACE(is_csv), NULL, 0, 0, "Print results as CSV" },
+    { "--json", OPTION_FLAG, PLACE(is_json), NULL, 0, 0, "Print results as one JSON object" },
+    { "-l", OPTION_FLAG, PLACE(is_endless), NULL, 0, 0, "Run the tests forever" },
     { "-t", OPTION_TEXT, PLACE(tests), "<tests>", 0, 0,
-      "Only these tests, with commas between them" },
-    { "-I", OPTION_FLAG, PLACE(is_idle), NULL, 0, 0, "Just open the connections and wait" },
+      "Run only these tests (comma-separated)" },
+    { "-I", OPTION_FLAG, PLACE(is_idle), NULL, 0, 0, "Idle mode: open the connections and wait" },
     { "-x", OPTION_FLAG, PLACE(reads_last_argument), NULL, 0, 0,
       "Read the last argument from standard input" },
     { "--rps", OPTION_NUMBER, PLACE(rate), "<requests>", 0, INT64_C(1000000000),
-      "Requests per second, no more (default 0: no limit)" },
-    { "--seed", OPTION_NUMBER, PLACE(seed), "<num>", 0, INT64_MAX, "Of the random numbers" },
+      "Limit on requests per second (default 0: no limit)" },
+    { "--seed", OPTION_NUMBER, PLACE(seed), "<num>", 0, INT64_MAX,
+      "Seed of the random number generator" },
     { "--num-functions", OPTION_NUMBER, PLACE(function_count), "<num>", 1, 100000,
-      "Functions in the library of function_load (default 10)" },
+      "Functions per library in the function_load test (default 10)" },
     { "--num-keys-in-fcall", OPTION_NUMBER, PLACE(function_keys), "<num>", 1, 100000,
-      "Keys of fcall (default 1)" },
-    { "--help", OPTION_FLAG, PLACE(shows_help), NULL, 0, 0, "This text" },
-    { "--version", OPTION_FLAG, PLACE(shows_version), NULL, 0, 0, "The version" },
+      "Keys per call in the fcall test (default 1)" },
+    { "--help", OPTION_FLAG, PLACE(shows_help), NULL, 0, 0, "Print this help" },
+    { "--version", OPTION_FLAG, PLACE(shows_version), NULL, 0, 0, "Print the version" },
     { "--compare", OPTION_TEXT, PLACE(other), "<path>", 0, 0,
-      "Start this server and ours, measure both in turns. -c, -d and -P may be lists" },
+      "Start this server and Eir, and measure them alternately; -c, -d and -P may be lists" },
     { "--server", OPTION_TEXT, PLACE(server), "<path>", 0, 0,
-      "Ours (default: eir-server beside this program)" },
-    { "--server-args", OPTION_TEXT, PLACE(server_arguments), "<words>", 0, 0,
-      "More options for ours" },
-    { "--compare-args", OPTION_TEXT, PLACE(other_arguments), "<words>", 0, 0,
-      "More options for the other" },
+      "Eir's server for --compare (default: eir-server next to this program)" },
+    { "--server-args", OPTION_TEXT, PLACE(server_arguments), "<options>", 0, 0,
+      "Extra options for Eir's server" },
+    { "--compare-args", OPTION_TEXT, PLACE(other_arguments), "<options>", 0, 0,
+      "Extra options for the other server" },
     { "--rounds", OPTION_NUMBER, PLACE(rounds), "<num>", 1, 1000,
       "Rounds of a comparison (default 15)" },
     { "--scenario", OPTION_TEXT, PLACE(scenario), "<name>", 0, 0,
-      "cpu, latency, memory, growth and so on: see below" },
+      "Scenario for --compare (listed below)" },
     { "--server-core", OPTION_NUMBER, PLACE(server_core), "<core>", 0, 1023,
-      "Core of the servers (default: the first)" },
+      "CPU core for the servers (default: the first)" },
     { "--client-core", OPTION_NUMBER, PLACE(client_core), "<core>", 0, 1023,
-      "Core of the clients (default: the last)" },
+      "CPU core for the clients (default: the last)" },
     { "--tls", OPTION_FLAG, PLACE(tls.is_wanted), NULL, 0, 0,
-      "Connect with TLS; --compare gives its servers --cert, --key and --cacert too" },
+      "Connect with TLS; --compare also passes --cert, --key and --cacert to its servers" },
     { "--sni", OPTION_TEXT, PLACE(tls.name), "<host>", 0, 0,
-      "The name of the server that TLS asks for" },
+      "Server name for TLS (SNI)" },
     { "--cacert", OPTION_TEXT, PLACE(tls.options.ca_file), "<file>", 0, 0,
-      "Authorities to trust (default: the system's)" },
+      "CA certificates to trust (default: the system's)" },
     { "--cacertdir", OPTION_TEXT, PLACE(tls.options.ca_directory), "<dir>", 0, 0,
-      "A folder of them" },
+      "Directory of CA certificates to trust" },
     { "--insecure", OPTION_FLAG, PLACE(tls.options.trusts_all), NULL, 0, 0,
-      "Do not check the server's certificate" },
+      "Do not verify the server's certificate" },
     { "--cert", OPTION_TEXT, PLACE(tls.options.client.certificate_file), "<file>", 0, 0,
-      "Certificate to show" },
+      "Client certificate" },
     { "--key", OPTION_TEXT, PLACE(tls.options.client.key_file), "<file>", 0, 0,
-      "Its private key" },
+      "Private key of the client certificate" },
     { "--tls-ciphers", OPTION_TEXT, PLACE(tls.options.ciphers), "<list>", 0, 0,
-      "Ciphers up to TLS 1.2" },
+      "Ciphers for TLS 1.2 and earlier" },
     { "--tls-ciphersuites", OPTION_TEXT, PLACE(tls.options.ciphersuites), "<list>", 0, 0,
-      "Cipher suites of TLS 1.3" },
+      "Cipher suites for TLS 1.3" },
     { "--mptcp", OPTION_UNSUPPORTED, 0, NULL, 0, 0, NULL },
     { "--fuzz", OPTION_UNSUPPORTED, 0, NULL, 0, 0, NULL },
     { "--fuzz-mode", OPTION_UNSUPPORTED, 0, "<modes>", 0, 0, NULL },
@@ -149,7 +151,7 @@ static void replace_text(char **text, struct bytes with)
 static bool read_number(const struct option_row *row, struct bytes text, int64_t *number)
 {
     if (number_parse(text, number) && *number >= row->low && *number <= row->high) return true;
-    fprintf(stderr, "Invalid value \"%.*s\" of option %s: a number from %lld to %lld\n",
+    fprintf(stderr, "Invalid value \"%.*s\" of option %s: expected a number from %lld to %lld\n",
             (int)MIN(text.size, 100), text.data, row->name, (long long)row->low,
             (long long)row->high);
     return false;
@@ -215,7 +217,7 @@ void benchmark_options_print_help(void)
            "Several commands are separated by ';' as in `SET foo bar ';' GET foo`; a number N in\n"
            "front of one repeats it N times. In arguments __rand_int__ is a random number of 12\n"
            "digits (-r), __rand_1st__ to __rand_9th__ are the same within one sequence, __data__\n"
-           "is a value of -d bytes, {tag} leads to each node of a cluster.\n\n",
+           "is a value of -d bytes, and {tag} becomes a hash tag of each cluster node.\n\n",
            EIR_VERSION);
     for (size_t i = 0; i < COUNT_OF(rows); i++)
         if (rows[i].help != NULL)
@@ -223,25 +225,25 @@ void benchmark_options_print_help(void)
                    rows[i].argument != NULL ? rows[i].argument : "", rows[i].help);
     printf("\n"
            "Scenarios of --compare, each a fixed set of measurements:\n"
-           "  cpu      SET and GET, 3 and 512 bytes, 50, 500 and 5000 clients, pipelines of 1, 16\n"
-           "           and 64, over a million random keys: CPU time of the server a request\n"
-           "  latency  SET and GET of 3 bytes, 1, 50 and 500 clients, 1000, 10000 and 30000\n"
-           "           requests a second (--rps), each sent when it is due, whatever is\n"
-           "           unanswered: latencies from that moment on; five minutes\n"
-           "  memory   a million keys of 16 bytes: bytes a key beyond key and value, RSS\n"
-           "  growth   latencies of SET while the table grows from one to twenty million keys,\n"
-           "           against the same load on keys that exist\n"
-           "  idle     CPU time of a server with 10,000 keys and nothing to do; start-up time\n"
-           "  cluster  CPU time and memory of a node of a cluster against a server alone\n"
+           "  cpu      server CPU time per request: SET and GET, 3 and 512 bytes, 50, 500 and\n"
+           "           5000 clients, pipelines of 1, 16 and 64, a million random keys\n"
+           "  latency  SET and GET of 3 bytes, 1, 50 and 500 clients, at 1000, 10000 and 30000\n"
+           "           requests per second (--rps). Open loop: latency counts from the time a\n"
+           "           request is due, even if earlier ones are unanswered. Takes five minutes\n"
+           "  memory   overhead per key, and RSS, with a million keys of 16 bytes\n"
+           "  growth   SET latency while the table grows from one to twenty million keys,\n"
+           "           compared with the same load on existing keys\n"
+           "  idle     CPU time of an idle server with 10,000 keys; start-up time\n"
+           "  cluster  CPU time and memory of a cluster node compared with a standalone server\n"
            "  types    CPU time of commands on collections of a thousand and a million elements\n"
-           "  elements a million elements in one key, ten in each of many: bytes beyond payload\n"
-           "  fairness how long a PING waits beside 256 clients with pipelines of 1000 ZADDs\n"
-           "  replica  ten seconds of SETs at full speed, pipeline 16, a million keys: CPU time\n"
-           "           of the replica a SET, and how long it needs to catch up at the end\n"
-           "  scripts  CPU time of EVALSHA; -t return,get,limiter,ten,loop chooses the scripts\n"
-           "Options given besides narrow a scenario: --scenario cpu -c 50 -P 1,16 -r 100000\n\n"
-           "CPU time a request stays right on a machine with other work; rates and latencies do\n"
-           "not. There, as root: chrt -r 1 eir-benchmark --compare ...\n\n"
+           "  elements memory overhead of a million elements in one key, and of ten per key\n"
+           "  fairness PING latency while 256 clients send pipelines of 1000 ZADDs\n"
+           "  replica  a replica's CPU time per SET and its time to catch up, after ten seconds\n"
+           "           of SETs at full speed with pipeline 16 on a million keys\n"
+           "  scripts  CPU time of EVALSHA; -t return,get,limiter,ten,loop selects the scripts\n"
+           "Further options narrow a scenario: --scenario cpu -c 50 -P 1,16 -r 100000\n\n"
+           "On a busy machine, CPU time per request stays accurate, but rates and latencies do\n"
+           "not. To measure those, run as root: chrt -r 1 eir-benchmark --compare ...\n\n"
            "Examples:\n"
            "  $ eir-benchmark -t set,get -n 1000000 -r 100000 -P 16 -q\n"
            "  $ eir-benchmark --compare /usr/bin/valkey-server -t get -c 50 -P 1,16 -d 3\n"
@@ -263,7 +265,7 @@ static bool check(const struct benchmark_options *options)
         return refuse("Option %s needs %s", "--user", "-a");
     const char *mode = options->replica_mode;
     if (strcmp(mode, "no") != 0 && strcmp(mode, "yes") != 0 && strcmp(mode, "all") != 0)
-        return refuse("Invalid value \"%s\" of option %s: no, yes or all", mode, "--rfr");
+        return refuse("Invalid value \"%s\" of option %s: expected no, yes or all", mode, "--rfr");
     if (strcmp(mode, "no") != 0 && !options->is_cluster)
         return refuse("Option %s needs %s", "--rfr", "--cluster");
     if (options->is_json && (options->is_idle || options->is_endless))
@@ -273,9 +275,10 @@ static bool check(const struct benchmark_options *options)
     bool has_lists =
         options->clients.count > 1 || options->sizes.count > 1 || options->pipelines.count > 1;
     if (has_lists && !is_comparison)
-        return refuse("Lists of numbers are for %s%s", "--compare", "");
+        return refuse("Lists of numbers need %s%s", "--compare", "");
     if (is_comparison && options->argc > 0)
-        return refuse("%s runs the tests of -t, no command: %s", "--compare", options->argv[0]);
+        return refuse("%s runs only the tests of -t, not a custom command: %s", "--compare",
+                      options->argv[0]);
     return true;
 }
 

@@ -28,10 +28,10 @@ static const struct {
     const char *field;
     const char *title;
 } figures[REPLICA_FIGURES] = {
-    [REPLICA_CPU] = { "replica_cpu_us_per_set", "replica's CPU, us a SET" },
-    [REPLICA_BEHIND] = { "behind_ms", "behind at the end, ms" },
-    [PRIMARY_CPU] = { "primary_cpu_us_per_set", "primary's CPU, us a SET" },
-    [PRIMARY_RATE] = { "sets_per_second", "SETs a second" },
+    [REPLICA_CPU] = { "replica_cpu_us_per_set", "replica's CPU, us per SET" },
+    [REPLICA_BEHIND] = { "behind_ms", "lag at the end, ms" },
+    [PRIMARY_CPU] = { "primary_cpu_us_per_set", "primary's CPU, us per SET" },
+    [PRIMARY_RATE] = { "sets_per_second", "SETs per second" },
 };
 
 struct follower {
@@ -75,12 +75,13 @@ static bool start_replica(struct comparison *comparison, struct follower *follow
                               bytes_text(port) };
     if (!benchmark_link_order(&primary->link, COUNT_OF(at_once), at_once) ||
         !benchmark_link_order(&follower->replica.link, COUNT_OF(follow), follow))
-        return fail(follower, "the replica can't follow");
+        return fail(follower, "replication could not be set up");
     time_ms deadline_ms = clock_now_ms() + SYNC_MS;
     /* An offset tells that the sync is over: it is 0, or not there, before. */
     while (measured_server_info(&follower->replica, "slave_repl_offset") == 0 ||
            measured_server_info(&follower->replica, "master_sync_in_progress") != 0) {
-        if (clock_now_ms() > deadline_ms) return fail(follower, "the replica gets no data");
+        if (clock_now_ms() > deadline_ms)
+            return fail(follower, "the replica's full sync timed out");
         process_stall(20);
     }
     return catch_up(follower);
@@ -172,8 +173,8 @@ static void print_all(const struct comparison *comparison, const struct follower
     }
     for (size_t i = 0; i < comparison->count; i++)
         if (followers[i].full_syncs > 0)
-            printf("  %s: the replica lost its place and was filled anew %llu times\n",
-                   followers[i].primary->label, (unsigned long long)followers[i].full_syncs);
+            printf("  %s: the replica needed %llu more full syncs\n", followers[i].primary->label,
+                   (unsigned long long)followers[i].full_syncs);
 }
 
 /* --- All of it --- */

@@ -108,7 +108,7 @@ static bool run_memory(struct comparison *comparison)
         { .value_size = 8, .expires_ms = DISTANT_MS },
     };
     if (!comparison->options->is_json)
-        printf("%llu keys of %d bytes: bytes a key beyond key and value\n",
+        printf("%llu keys of %d bytes: overhead in bytes per key\n",
                (unsigned long long)comparison->keyspace, KEY_SIZE);
     for (size_t i = 0; i < COUNT_OF(fills); i++) {
         struct fill fill = fills[i];
@@ -257,7 +257,7 @@ static void say_idle(struct comparison *comparison, const struct contestant *con
     double start_ms = quantile(figures->start_ms, comparison->rounds, 50);
     double cpu_us = quantile(figures->cpu_us, seconds, 50);
     if (!comparison->options->is_json) {
-        printf("  %-24s  CPU time %8.1f us a second (%.1f-%.1f)   start to first PONG %7.2f ms "
+        printf("  %-24s  CPU time %8.1f us per second (%.1f-%.1f)   start to first PONG %7.2f ms "
                "(%.2f-%.2f)\n",
                contestant->label, cpu_us, quantile(figures->cpu_us, seconds, 25),
                quantile(figures->cpu_us, seconds, 75), start_ms,
@@ -351,7 +351,7 @@ static const struct scenario *scenario_find(const char *name)
 {
     for (size_t i = 0; i < COUNT_OF(scenarios); i++)
         if (strcmp(scenarios[i].name, name) == 0) return &scenarios[i];
-    fprintf(stderr, "Unknown scenario \"%s\"; there are:", name);
+    fprintf(stderr, "Unknown scenario \"%s\"; available:", name);
     for (size_t i = 1; i < COUNT_OF(scenarios); i++) fprintf(stderr, " %s", scenarios[i].name);
     fprintf(stderr, "\n");
     return NULL;

@@ -39,7 +39,7 @@ static bool load_script(struct comparison *comparison, const struct measured_scr
         if (is_loaded)
             (void)snprintf(words, capacity, "EVALSHA %s %s", digest->text.data, script->arguments);
         else
-            (void)fprintf(stderr, "%s does not load scripts\n", contestant->label);
+            (void)fprintf(stderr, "%s failed SCRIPT LOAD\n", contestant->label);
         if (digest != NULL) resp_value_destroy(digest);
         if (!is_loaded) return false;
     }

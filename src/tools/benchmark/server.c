@@ -100,7 +100,7 @@ static bool form(struct measured_server *server)
 
 static void say_ended(const struct measured_server *server, int code)
 {
-    fprintf(stderr, "%s ended with %d; it said:\n", server->setup.program, code);
+    fprintf(stderr, "%s exited with status %d; its output:\n", server->setup.program, code);
     struct disk *disk = os_disk_create();
     struct buffer log = { 0 };
     char path[300];
@@ -178,7 +178,7 @@ bool measured_server_start(struct measured_server *server, const struct server_s
     *server = (struct measured_server){ .setup = *setup, .pid = -1, .link.channel.fd = -1 };
     snprintf(server->address.ip, sizeof(server->address.ip), "127.0.0.1");
     if (!probe_find_program(setup->program, server->program, sizeof(server->program))) {
-        fprintf(stderr, "There is no program %s\n", setup->program);
+        fprintf(stderr, "Program not found: %s\n", setup->program);
         return false;
     }
     struct request extra;
@@ -186,7 +186,7 @@ bool measured_server_start(struct measured_server *server, const struct server_s
     bool is_good = request_split_line(bytes_text(setup->arguments), &extra);
     if (!is_good) fprintf(stderr, "Unbalanced quotes in \"%s\"\n", setup->arguments);
     if (is_good && probe_make_directory(server->directory, sizeof(server->directory))) {
-        fprintf(stderr, "Can't make a directory for %s\n", setup->program);
+        fprintf(stderr, "Can't create a directory for %s\n", setup->program);
         server->directory[0] = 0;
         is_good = false;
     }

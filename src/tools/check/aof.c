@@ -73,7 +73,7 @@ static bool may_cut(const struct subject *subject)
 {
     if (subject->is_last) return true;
     printf("Failed to truncate AOF %s because it is not the last file\n"
-           "To give up all that was written later, first remove the later files from the manifest\n"
+           "To discard everything written later, first remove the later files from the manifest\n"
            "and move them away.\n",
            subject->name);
     return false;
@@ -113,11 +113,11 @@ static bool meet_damage(struct examination *exam, const struct subject *subject,
     json_text(&exam->json, "error", what);
     json_integer(&exam->json, "error_offset", (int64_t)damage->at);
     SAY(exam, "0x%16" PRIx64 ": Found: %s%s\n", damage->at, what,
-        exam->is_torn ? " (a torn end: eir-server cuts it by itself)" : "");
+        exam->is_torn ? " (a torn tail, which eir-server truncates by itself)" : "");
     if (damage->fault == AOF_FAULT_FORMAT) SAY(exam, "AOF %s format error\n", subject->name);
     tell_analyzed(exam, subject, damage->valid_size);
     if (damage->conversion != NULL) {
-        SAY(exam, "AOF %s is not valid. Convert it back: cutting would lose its data.\n",
+        SAY(exam, "AOF %s is not valid. Convert it back: truncating would lose its data.\n",
             subject->name);
         return false;
     }
@@ -170,9 +170,8 @@ static bool check_preamble(struct examination *exam, const struct subject *subje
     aof_summary_set_time(&exam->summary, outcome.created_s);
     if (outcome.err) {
         json_text(&exam->json, "error", outcome.error.reason);
-        SAY(exam,
-            "RDB preamble of AOF file is not sane, aborting.\n"
-            "'eir-check --rdb --fix' on that file saves the keys that stand before the damage.\n");
+        SAY(exam, "RDB preamble of AOF file is not sane, aborting.\n"
+                  "'eir-check --rdb --fix' on that file recovers the keys before the damage.\n");
         return false;
     }
     const struct check_options *options = exam->options;

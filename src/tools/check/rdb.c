@@ -108,14 +108,14 @@ static bool fix(struct disk *disk, const struct check_options *options,
                 const struct check_report *report, const struct check_outcome *outcome)
 {
     if (report->valid_size == 0) {
-        printf("Nothing of %s can be saved\n", options->file);
+        printf("Nothing can be recovered from %s\n", options->file);
         return false;
     }
-    printf("This will keep the %llu keys before offset %llu of %s, under a new checksum.\n%s\n",
+    printf("This will keep the %llu keys before offset %llu of %s, with a new checksum.\n%s\n",
            (unsigned long long)report->whole_keys, (unsigned long long)report->valid_size,
            options->file,
-           outcome->err == ERR_CHECKSUM ? "The old one says that some byte is wrong, and not which."
-                                        : "No checksum vouches for them.");
+           outcome->err == ERR_CHECKSUM ? "The old checksum is wrong: any of them may be corrupt."
+                                        : "No checksum confirms that they are intact.");
     return repair_is_wanted(options) &&
            repair_snapshot(disk, options->file, report->valid_size, outcome->version);
 }

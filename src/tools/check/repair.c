@@ -37,9 +37,9 @@ bool repair_lock(struct disk *disk, const char *path, struct file **lock)
     char holder[AOF_HOLDER_SIZE];
     enum err err = aof_lock(&location, process_id(), lock, holder);
     if (err == ERR_LOCKED)
-        printf("The log is in use by %s: stop that server first\n", holder);
+        printf("The AOF is in use by %s: stop that server first\n", holder);
     else if (err)
-        printf("Cannot lock the log: %s\n", err_text(err));
+        printf("Cannot lock the AOF: %s\n", err_text(err));
     return !err;
 }
 
@@ -61,9 +61,9 @@ bool repair_cut(struct disk *disk, const char *path, uint64_t size)
     if (err)
         printf("Failed to truncate AOF %s: %s\n", path, err_text(err));
     else
-        fprintf(stderr, "The %llu bytes that were cut (CRC-32C %08x) are %s%s\n",
+        fprintf(stderr, "The %llu truncated bytes (CRC-32C %08x) are %s%s\n",
                 (unsigned long long)cut.size, cut.checksum,
-                cut.kept.text[0] ? "kept in " : "not kept: there is no room", cut.kept.text);
+                cut.kept.text[0] ? "kept in " : "not kept: the disk is full", cut.kept.text);
     return !err;
 }
 
@@ -171,7 +171,7 @@ static bool replace(struct disk *disk, const char *path, struct copy copy, copy_
 {
     char repaired[AOF_PATH_SIZE];
     char original[AOF_PATH_SIZE];
-    snprintf(repaired, sizeof(repaired), "%s.mending", path);
+    snprintf(repaired, sizeof(repaired), "%s.repairing", path);
     snprintf(original, sizeof(original), "%s.original", path);
     for (unsigned number = 2; exists(disk, original); number++)
         snprintf(original, sizeof(original), "%s.original.%u", path, number);
@@ -180,10 +180,10 @@ static bool replace(struct disk *disk, const char *path, struct copy copy, copy_
     if (!err) err = disk_rename(disk, repaired, path);
     if (err) {
         discard(disk, repaired);
-        printf("Failed to mend %s: %s\n", path, err_text(err));
+        printf("Failed to repair %s: %s\n", path, err_text(err));
         return false;
     }
-    printf("Successfully mended %s; the original is kept as %s\n", path, original);
+    printf("Successfully repaired %s; the original is kept as %s\n", path, original);
     return true;
 }
 

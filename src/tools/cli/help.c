@@ -66,9 +66,9 @@ static void print_introduction(FILE *to)
             "      \"help @<group>\" lists the commands of a group\n"
             "      \"help <command>\" explains a command\n"
             "      <tab> completes the name of a command or a group\n"
-            "      \"connect <host> <port>\" goes to another server\n"
-            "      \":set nohints\" and \":set hints\" hide and show hints; a line in ~/.eirclirc\n"
-            "      \"quit\" ends\n",
+            "      \"connect <host> <port>\" connects to another server\n"
+            "      \":set nohints\" and \":set hints\" hide and show hints (also in ~/.eirclirc)\n"
+            "      \"quit\" exits\n",
             EIR_VERSION);
 }
 
@@ -119,7 +119,7 @@ bool cli_help_print(struct cli_link *link, size_t argc, const struct bytes *argv
     if (link->channel.fd < 0 && cli_link_open(link)) return false;
     struct resp_value *docs = cli_help_fetch(link);
     if (docs == NULL) {
-        fprintf(stderr, "The server has no COMMAND DOCS.\n");
+        fprintf(stderr, "The server does not support COMMAND DOCS.\n");
         return false;
     }
     print_matches(to, docs, argc - 1, argv + 1);

@@ -114,7 +114,7 @@ int main(int argc, char **argv)
         cli_link_init(&link, &options);
         status = run(&link);
         if (fflush(stdout) != 0 || ferror(stdout)) {
-            fprintf(stderr, "Not everything could be written to standard output\n");
+            fprintf(stderr, "Error writing to standard output: the output is incomplete\n");
             status = 1;
         }
         cli_link_fini(&link);

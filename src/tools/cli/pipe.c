@@ -129,7 +129,7 @@ static const char *why_unreadable(struct bytes start)
 {
     if (text_is_utf16(start)) return TEXT_IS_UTF16;
     if (bytes_starts_with(start, BYTES("REDIS0")) || bytes_starts_with(start, BYTES("VALKEY0")))
-        return "is a snapshot (RDB), which holds no requests";
+        return "is an RDB snapshot, not a stream of requests";
     return NULL;
 }
 

@@ -85,7 +85,7 @@ int cli_stat(struct cli_link *link)
             fprintf(stderr, "ERROR: %s\n",
                     err          ? cli_link_reason(link, err)
                     : is_refused ? value->text.data
-                                 : "not an answer to INFO");
+                                 : "unexpected reply to INFO");
             if (!err) resp_value_destroy(value);
             return 1;
         }

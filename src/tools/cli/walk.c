@@ -34,7 +34,7 @@ static bool read_total(struct cli_walk *walk)
         walk->total = (uint64_t)value->integer;
     else
         fprintf(stderr, "Couldn't determine DBSIZE: %s\n",
-                value->type == RESP_ERROR ? value->text.data : "not an answer to DBSIZE");
+                value->type == RESP_ERROR ? value->text.data : "unexpected reply to DBSIZE");
     resp_value_destroy(value);
     return is_known;
 }
@@ -80,7 +80,7 @@ static bool take_page(struct cli_walk *walk)
     const struct resp_value *page = walk->page;
     if (page->count != 2 || !resp_value_is_aggregate(&page->items[1])) {
         fprintf(stderr, "SCAN error: %s\n",
-                page->type == RESP_ERROR ? page->text.data : "not an answer to SCAN");
+                page->type == RESP_ERROR ? page->text.data : "unexpected reply to SCAN");
         walk->has_failed = true;
         return false;
     }

@@ -120,7 +120,7 @@ static void target_close(struct target *target)
     file_close(target->foreign);
     if (target->first_name != NULL) {
         enum err err = disk_remove(target->disk, target->first_name);
-        if (err) fprintf(stderr, "%s is left: %s\n", target->first_name, err_text(err));
+        if (err) fprintf(stderr, "Failed to remove %s: %s\n", target->first_name, err_text(err));
     }
     memory_free(target->first_name);
     memory_free(target->name);

@@ -154,11 +154,11 @@ bool check_orphaned_keys(struct view *view, struct findings *findings)
     /* A user who may not count keys can still check everything else. */
     if (!is_complete)
         console_say(view->console, CONSOLE_WARNING,
-                    "[WARNING] Not every primary could be searched for stray keys.\n");
+                    "[WARNING] Not every primary could be searched for orphaned keys.\n");
     if (findings->contested.count == 0) return true;
     ++findings->error_count;
     console_say(view->console, CONSOLE_BAD,
-                "[ERR] No client finds these keys. '--cluster fix %s "
+                "[ERR] Clients cannot reach these keys. '--cluster fix %s "
                 "--cluster-search-multiple-owners' moves them to the owners.\n",
                 view->servers[0]->address);
     return false;

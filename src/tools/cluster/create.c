@@ -46,7 +46,7 @@ static bool accept_count(struct cluster_run *run)
                                "Valkey cluster requires at least 3 primary nodes for automatic "
                                "failover. Are you sure?",
                                false);
-    console_say(run->view.console, CONSOLE_BAD, "[ERR] That takes %zu nodes at least.\n",
+    console_say(run->view.console, CONSOLE_BAD, "[ERR] At least %zu nodes are required.\n",
                 replicas + 1);
     return false;
 }
@@ -151,7 +151,7 @@ static void undo(struct view *view)
         if (view->servers[i]->link.channel.fd >= 0)
             (void)server_order(view->servers[i], "CLUSTER", "RESET", "SOFT", NULL);
     console_say(view->console, CONSOLE_BAD,
-                "[ERR] No cluster was created; the nodes are as empty as before.\n");
+                "[ERR] No cluster was created; the nodes were reset to empty.\n");
 }
 
 static bool build(struct view *view, const struct layout *layout, time_ms patience_ms)
@@ -167,7 +167,7 @@ static bool build(struct view *view, const struct layout *layout, time_ms patien
         const char *primary_id = view->servers[layout->nodes[replica].primary]->self.id;
         if (join_replicate(view->servers[replica], primary_id)) continue;
         console_say(view->console, CONSOLE_BAD,
-                    "[ERR] %s is no replica yet: CLUSTER REPLICATE %s\n",
+                    "[ERR] %s is not a replica yet. Run on it: CLUSTER REPLICATE %s\n",
                     view->servers[replica]->address, primary_id);
         is_good = false;
     }

@@ -79,7 +79,7 @@ static struct server *choose_end(struct mover *mover, const struct journey *jour
         has_left |= view->servers[i] != journey->owner && keys[i] > 0;
     if (!has_left && !server_knows(journey->owner, "MIGRATE")) {
         console_say(view->console, CONSOLE_TITLE,
-                    ">>> Closing slot %zu, no key of which has left %s\n", slot,
+                    ">>> Closing slot %zu on %s: no key has migrated yet\n", slot,
                     journey->owner->address);
         return journey->owner;
     }
@@ -265,8 +265,8 @@ static bool has_primary(const struct view *view)
         if (!view->servers[i]->self.is_replica) return true;
     console_say(
         view->console, CONSOLE_BAD,
-        "[ERR] No primary can be reached, and replicas cannot own slots: have one of them take "
-        "over first, with CLUSTER FAILOVER TAKEOVER.\n");
+        "[ERR] No primary can be reached, and replicas cannot own slots: promote one first with "
+        "CLUSTER FAILOVER TAKEOVER.\n");
     return false;
 }
 

@@ -121,8 +121,8 @@ static bool import_all(struct import *import)
     if (!is_good)
         console_say(
             import->run->view.console, CONSOLE_BAD,
-            "[ERR] %zu keys were imported, the others are still at %s. Run the same again to go "
-            "on%s.\n",
+            "[ERR] %zu keys were imported, the others are still at %s. Run the command again to "
+            "continue%s.\n",
             import->moved_count, import->source->address,
             import->run->options->replaces
                 ? ""

@@ -32,7 +32,7 @@ bool join_meet(struct server *member, struct server *newcomer)
     char bus_port[NUMBER_TEXT_MAX];
     enum err err = connect_resolve(newcomer->link.host, ip, sizeof(ip));
     if (err) {
-        console_say(member->console, CONSOLE_BAD, "[ERR] No address for %s: %s\n",
+        console_say(member->console, CONSOLE_BAD, "[ERR] Cannot resolve %s: %s\n",
                     newcomer->link.host, err_text(err));
         return false;
     }
@@ -101,8 +101,8 @@ bool join_wait(struct view *view, size_t count, time_ms patience_ms, bool is_qui
         if (waited > JOIN_HINT_MS && !has_hint) {
             console_say(
                 view->console, CONSOLE_WARNING,
-                "\n[WARNING] Some nodes do not hear each other yet. They talk by ports of "
-                "their own (client port + 10000, or cluster-port): these must be open, too.\n");
+                "\n[WARNING] Some nodes cannot reach each other yet. Check that their cluster "
+                "bus ports (client port + 10000, or cluster-port) are open.\n");
             has_hint = true;
         }
         for (; dots < waited / 1000 && !is_quiet; ++dots)
@@ -110,7 +110,7 @@ bool join_wait(struct view *view, size_t count, time_ms patience_ms, bool is_qui
         terminal_pause(JOIN_PAUSE_US);
     }
     console_say(view->console, CONSOLE_BAD,
-                "\n[ERR] The nodes did not all join. Look at them with '--cluster check %s'.\n",
+                "\n[ERR] Not all nodes joined. Inspect them with '--cluster check %s'.\n",
                 view->servers[0]->address);
     return false;
 }

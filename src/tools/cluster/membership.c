@@ -54,7 +54,7 @@ static bool copy_functions(struct server *from, struct server *to)
     bool is_good = list != NULL && list->count == 0;
     if (list != NULL && !is_good)
         console_say(to->console, CONSOLE_BAD,
-                    "[ERR] Node %s has functions of its own: FUNCTION FLUSH removes them.\n",
+                    "[ERR] Node %s already has functions. Remove them with FUNCTION FLUSH.\n",
                     to->address);
     resp_value_destroy(list);
     if (is_good) {

@@ -137,8 +137,8 @@ static void say_conflict(struct mover *mover, const struct parcel *parcel, struc
     console_write_key(&name, key);
     console_say(
         mover->view->console, CONSOLE_BAD,
-        "\n[ERR] Key '%s' exists at %s and at %s, with two values. --cluster-replace keeps the "
-        "one of %s.\n",
+        "\n[ERR] Key '%s' exists at %s and at %s, with different values. --cluster-replace keeps "
+        "the value from %s.\n",
         name.data, parcel->from->address, parcel->to->address, parcel->from->address);
     buffer_fini(&name);
 }
@@ -296,18 +296,18 @@ static void abandon(struct mover *mover, struct server *from, struct server *to,
     } else {
         console_say(
             console, CONSOLE_BAD,
-            "[ERR] Slot %zu is between %s and %s, which serve it together. Finish that with "
+            "[ERR] Slot %zu is partly migrated from %s to %s, and both serve it. Finish with "
             "'--cluster fix %s'.",
             slot, from->address, to->address, mover->view->servers[0]->address);
     }
-    console_say(console, CONSOLE_BAD, " %zu slots were moved before.\n", mover->moved_count);
+    console_say(console, CONSOLE_BAD, " %zu slots had already been moved.\n", mover->moved_count);
 }
 
 bool mover_move_slot(struct mover *mover, struct server *from, struct server *to, size_t slot)
 {
     if (!open_slot(from, to, slot)) {
         console_say(mover->view->console, CONSOLE_BAD,
-                    "[ERR] Slot %zu stays at %s. %zu slots were moved before.\n", slot,
+                    "[ERR] Slot %zu stays at %s. %zu slots had already been moved.\n", slot,
                     from->address, mover->moved_count);
         return false;
     }

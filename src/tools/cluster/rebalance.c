@@ -50,7 +50,7 @@ static bool read_weight(const struct cluster_run *run, const char *text, struct 
     if (equals < 1 || !number_parse_double(bytes_from(name, (size_t)equals + 1), weight) ||
         *weight < 0 || *weight > 1e9) {
         console_say(run->view.console, CONSOLE_BAD,
-                    "*** Invalid weight '%s': it has the form node=number\n", text);
+                    "*** Invalid weight '%s': expected node=number\n", text);
         return false;
     }
     name.size = (size_t)equals;
@@ -85,8 +85,7 @@ static bool add_participants(struct cluster_run *run, struct balance *balance)
     for (size_t i = 0; i < balance->count; ++i) balance->total_weight += balance->shares[i].weight;
     if (balance->total_weight > 0) return true;
     console_say(view->console, CONSOLE_BAD,
-                "*** No primary has a weight above 0: nobody could take the "
-                "slots\n");
+                "*** No primary has a weight above 0, so none can take the slots\n");
     return false;
 }
 

@@ -190,7 +190,7 @@ bool server_look(struct server *server, struct members *others)
     if (myself == NULL) {
         if (is_read) members_fini(&members);
         console_say(server->console, CONSOLE_BAD,
-                    "[ERR] Node %s does not say who is in its cluster.\n", server->address);
+                    "[ERR] Node %s sent an invalid CLUSTER NODES reply.\n", server->address);
         return false;
     }
     member_fini(&server->self);

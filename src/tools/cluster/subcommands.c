@@ -21,33 +21,33 @@ struct subcommand_row {
 /* clang-format off */
 static const struct subcommand_row rows[] = {
     { "create", subcommand_create, 1, ANY, false, "host1:port1 ... hostN:portN",
-      "--cluster-replicas <number of each primary>\n"
-      "--cluster-timeout <milliseconds without progress in joining>\n" },
+      "--cluster-replicas <replicas per primary>\n"
+      "--cluster-timeout <milliseconds to wait for progress while nodes join>\n" },
     { "check", subcommand_check, 1, 2, true, NODE, "--cluster-search-multiple-owners\n" },
     { "info", subcommand_info, 1, 2, true, NODE, "" },
     { "fix", subcommand_fix, 1, 2, true, NODE,
       "--cluster-search-multiple-owners\n"
       "--cluster-fix-with-unreachable-primaries\n" },
     { "reshard", subcommand_reshard, 1, 2, true, NODE,
-      "--cluster-from <ids with commas, or all>\n"
+      "--cluster-from <comma-separated node ids, or all>\n"
       "--cluster-to <id>\n"
       "--cluster-slots <number>\n"
       "--cluster-yes\n"
-      "--cluster-timeout <milliseconds of a MIGRATE>\n"
-      "--cluster-pipeline <keys a MIGRATE>\n"
+      "--cluster-timeout <milliseconds per MIGRATE>\n"
+      "--cluster-pipeline <keys per MIGRATE>\n"
       "--cluster-replace\n" },
     { "rebalance", subcommand_rebalance, 1, 2, true, NODE,
       "--cluster-weight <id=weight ...>\n"
       "--cluster-use-empty-primaries\n"
-      "--cluster-timeout <milliseconds of a MIGRATE>\n"
+      "--cluster-timeout <milliseconds per MIGRATE>\n"
       "--cluster-simulate\n"
-      "--cluster-pipeline <keys a MIGRATE>\n"
+      "--cluster-pipeline <keys per MIGRATE>\n"
       "--cluster-threshold <percent>\n"
       "--cluster-replace\n" },
     { "add-node", subcommand_add_node, 2, 2, false, "new_host:new_port existing_host:existing_port",
       "--cluster-replica\n"
       "--cluster-primary-id <id>\n"
-      "--cluster-timeout <milliseconds without progress in joining>\n" },
+      "--cluster-timeout <milliseconds to wait for progress while nodes join>\n" },
     { "del-node", subcommand_del_node, 2, 2, false, "host:port node_id", "" },
     { "call", subcommand_call, 2, ANY, false, "host:port command argument ...",
       "--cluster-only-primaries\n"
@@ -55,7 +55,7 @@ static const struct subcommand_row rows[] = {
       "--cluster-timeout <milliseconds that the command may take>\n" },
     { "set-timeout", subcommand_set_timeout, 2, 2, false, "host:port milliseconds", "" },
     { "import", subcommand_import, 1, 2, true, NODE,
-      "--cluster-from <host:port of a lone server>\n"
+      "--cluster-from <host:port of a standalone server>\n"
       "--cluster-from-user <name>\n"
       "--cluster-from-pass <password>\n"
       "--cluster-from-askpass\n"
@@ -68,7 +68,7 @@ static const struct subcommand_row rows[] = {
 
 static void print_help(void)
 {
-    printf("Verbs of --cluster:\n");
+    printf("Subcommands of --cluster:\n");
     for (size_t i = 0; i < COUNT_OF(rows); ++i) {
         printf("  %-14s %s\n", rows[i].name, rows[i].words);
         for (struct bytes rest = bytes_text(rows[i].options); rest.size > 0;) {
@@ -77,9 +77,9 @@ static void print_help(void)
             rest = bytes_from(rest, size);
         }
     }
-    printf("\nWhere one host and port are named, any node of the cluster will do.\n"
-           "--cluster-yes answers the questions with yes. --json makes check, info, call and\n"
-           "rebalance --cluster-simulate print one document.\n");
+    printf("\nWhere a subcommand takes one address, it may be any node of the cluster.\n"
+           "--cluster-yes answers yes to confirmation prompts. --json makes check, info, call and\n"
+           "rebalance --cluster-simulate print one JSON document.\n");
 }
 
 static bool read_node(struct cluster_run *run, const struct subcommand_row *row)

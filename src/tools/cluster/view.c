@@ -116,8 +116,8 @@ bool view_settle(struct view *view)
         terminal_pause(SETTLE_PAUSE_US);
     }
     console_say(view->console, CONSOLE_WARNING,
-                "[WARNING] The nodes do not agree about the slots yet: look again with --cluster "
-                "check.\n");
+                "[WARNING] The nodes do not agree about the slots yet. Run '--cluster "
+                "check' again later.\n");
     return false;
 }
 

@@ -103,7 +103,7 @@ class EntryPoint(unittest.TestCase):
         words, uid, _, warnings = self.start("--port", "1", before=without)
         self.assertEqual((words, uid), (["valkey-server", "<--port>", "<1>"], 0))
         self.assertEqual(len(warnings), 1)
-        self.assertIn("goes on as root", warnings[0])
+        self.assertIn("continuing as root", warnings[0])
 
     @is_root
     def test_a_folder_that_cannot_be_written_to_is_told_and_no_reason_to_stop(self):

@@ -169,7 +169,7 @@ class Plain(eirtest.TestCase):
                             (["-n"], 'Invalid option "-n" or option argument missing'),
                             (["-P", "0"], 'Invalid value "0" of option -P'),
                             (["-n", "5", "--duration", "5"], "mutually exclusive"),
-                            (["-c", "1,2"], "Lists of numbers are for --compare"),
+                            (["-c", "1,2"], "Lists of numbers need --compare"),
                             (["--rfr", "yes"], "needs --cluster"),
                             (["--fuzz"], "does not support '--fuzz' yet"),
                             (["--scenario", "nosuch"], 'Unknown scenario "nosuch"')):
@@ -315,7 +315,7 @@ class Comparison(eirtest.TestCase):
         self.assertEqual(status, 1)
         self.assertIn("bogus", err)
         status, _, err = benchmark("--server", "/nonexistent/server", "--scenario", "cpu")
-        self.assertEqual((status, err), (1, "There is no program /nonexistent/server\n"))
+        self.assertEqual((status, err), (1, "Program not found: /nonexistent/server\n"))
 
     def test_nothing_is_left_behind(self):
         with tempfile.TemporaryDirectory() as folder:

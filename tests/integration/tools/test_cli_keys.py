@@ -151,7 +151,7 @@ class Walks(cli.TestCase):
                 done = subprocess.run([eirtest.eir_cli(), "-p", str(server.port), *words],
                                       stdout=full, stderr=subprocess.PIPE, timeout=60, check=False)
                 self.assertEqual(done.returncode, 1)
-                self.assertIn(b"Not everything could be written", done.stderr)
+                self.assertIn(b"Error writing to standard output", done.stderr)
 
 
 class Failures(cli.TestCase):
@@ -173,7 +173,7 @@ class Failures(cli.TestCase):
                     with cli.Mock(reply, reply, reply) as mock:
                         done = self.ours(mock, mode)
                         self.assertEqual(done.status, 1)
-                        self.assertRegex(done.err, rb"Protocol error|not an answer")
+                        self.assertRegex(done.err, rb"Protocol error|unexpected reply")
 
     def test_an_interrupt_ends_the_walk_of_a_silent_server(self):
         replies = [b"+OK\r\n", b":5\r\n", b"*2\r\n$1\r\n7\r\n*0\r\n", cli.stay_silent]

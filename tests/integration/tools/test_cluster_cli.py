@@ -242,7 +242,7 @@ class Creating(TestCase):
         self.assertIn("not configured as a cluster node",
                       self.refuse(*places, place(lone), "--cluster-yes"))
         self.assertIn("Invalid address", self.refuse(*places, "127.0.0.1:port", "--cluster-yes"))
-        self.assertIn("takes 4 nodes at least",
+        self.assertIn("At least 4 nodes are required",
                       self.refuse(*places, "--cluster-replicas", 3, "--cluster-yes"))
 
     def test_a_node_with_data_or_with_company(self):

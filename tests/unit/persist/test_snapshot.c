@@ -328,11 +328,11 @@ START_TEST(foreign_versions_are_read_on_request_only)
     ck_assert_int_eq(load_with(foreign, 12, &relaxed), ERR_UNSUPPORTED);
     static const struct bytes path_hash = { "REDIS0012\x17\x01k", 12 };
     ck_assert_int_eq(load_with(path_hash, 12, &relaxed), ERR_UNSUPPORTED);
-    expect_refused(BYTES("REDIS0080\xff"), ERR_MALFORMED, "does not go with");
-    expect_refused(BYTES("VALKEY011\xff"), ERR_MALFORMED, "does not go with");
+    expect_refused(BYTES("REDIS0080\xff"), ERR_MALFORMED, "does not match");
+    expect_refused(BYTES("VALKEY011\xff"), ERR_MALFORMED, "does not match");
     expect_refused(BYTES("REDIS0000\xff"), ERR_UNSUPPORTED, "version 0");
-    expect_refused(BYTES("REDIS00x1\xff"), ERR_MALFORMED, "no number");
-    expect_refused(BYTES("GARBAGE!!"), ERR_MALFORMED, "offset 0: no snapshot");
+    expect_refused(BYTES("REDIS00x1\xff"), ERR_MALFORMED, "not a number");
+    expect_refused(BYTES("GARBAGE!!"), ERR_MALFORMED, "offset 0: not a snapshot");
 }
 END_TEST
 
@@ -367,7 +367,7 @@ START_TEST(wrong_files_are_refused_with_what_and_where)
 #define V80 "VALKEY080"
     expect_refused(BYTES(V80 "\x08\x01k"), ERR_UNSUPPORTED, "offset 9: value type or opcode 8");
     expect_refused(BYTES(V80 "\xf2"), ERR_UNSUPPORTED, "opcode 242");
-    expect_refused(BYTES(V80 "\xfe\x10"), ERR_INVALID, "database 16 where only 16");
+    expect_refused(BYTES(V80 "\xfe\x10"), ERR_INVALID, "database 16, but only 16");
     expect_refused(BYTES(V80 "\xfe\xc0\x01"), ERR_MALFORMED, "a string where a length");
     expect_refused(BYTES(V80 "\xfe\x82"), ERR_MALFORMED, "a length of unknown form");
     expect_refused(BYTES(V80 "\x00\xc4"), ERR_MALFORMED, "a string of unknown form");
@@ -375,12 +375,12 @@ START_TEST(wrong_files_are_refused_with_what_and_where)
                    "over 4 GiB");
     expect_refused(BYTES(V80 "\x00\x01k\xc3\x02\x80\x10\x00\x00\x00xx"), ERR_MALFORMED,
                    "impossible size");
-    expect_refused(BYTES(V80 "\x00\x01k\xc3\x02\x05xxyy"), ERR_MALFORMED, "does not unpack");
+    expect_refused(BYTES(V80 "\x00\x01k\xc3\x02\x05xxyy"), ERR_MALFORMED, "fails to decompress");
     expect_refused(BYTES(V80 "\x00\x01k\x01v\x00\x01k\x01w"), ERR_MALFORMED,
-                   "key k is there twice");
+                   "key k appears twice");
     empty_keyspace();
     expect_refused(BYTES(V80 "\xfa\x07repl-id\x03xyz"), ERR_MALFORMED, "40 characters");
-    expect_refused(BYTES(V80 "\xfa\x0brepl-offset\x03xyz"), ERR_MALFORMED, "no number");
+    expect_refused(BYTES(V80 "\xfa\x0brepl-offset\x03xyz"), ERR_MALFORMED, "not a number");
 #undef V80
 }
 END_TEST
@@ -426,7 +426,8 @@ END_TEST
 
 START_TEST(a_huge_length_takes_no_memory)
 {
-    expect_refused(BYTES("VALKEY080\x00\x80\xff\xff\xff\xff"), ERR_TRUNCATED, "ends in the middle");
+    expect_refused(BYTES("VALKEY080\x00\x80\xff\xff\xff\xff"), ERR_TRUNCATED,
+                   "unexpected end of file");
     size_t before = memory_used();
     ck_assert_int_eq(load(BYTES("VALKEY080\x00\x01k\x80\xff\xff\xff\xff")), ERR_TRUNCATED);
     ck_assert_uint_lt(memory_used(), before + 64 * KIB);
