@@ -1,7 +1,7 @@
-/* Drafts: a chain of sheets, each with bytes from its front and marks from its end.
+/* Encoded chunks, stored as a chain of blocks. Each block has bytes growing from its front, and
+ * marks, which locate strings and references, growing from its end.
  *
- *   | head | bytes ... ->            <- ... mark 1 | mark 0 |
- */
+ *   | head | bytes ... ->            <- ... mark 1 | mark 0 | */
 #include "persist/chunks.h"
 
 #include "base/ensure.h"
@@ -10,9 +10,9 @@
 
 struct mark {
     size_t size;
-    uint32_t at; /* a part that would begin beyond BLOCK_SIZE opens a sheet */
+    uint32_t at; /* a part that would start beyond BLOCK_SIZE opens a new block */
     uint8_t part;
-    bool is_reference; /* what stands there is a struct reference */
+    bool is_reference; /* the bytes at `at` are a struct reference */
 };
 
 struct reference {
@@ -23,8 +23,8 @@ struct reference {
 struct chunk_block {
     struct chunk_block *next;
     size_t capacity;
-    size_t used;     /* of the last sheet: not before block_close */
-    size_t referred; /* what references stand for, beyond their own size */
+    size_t used;     /* for the last block, valid only after block_close */
+    size_t referred; /* referenced bytes, minus the size of the references */
     size_t mark_count;
     char data[];
 };
@@ -86,7 +86,7 @@ void chunks_append_shared(struct chunks *chunks, enum chunk_kind part, struct sh
                   (struct mark){ .part = (uint8_t)part, .is_reference = true });
     chunks->last->referred += bytes.size - sizeof(reference);
     chunks->size += bytes.size - sizeof(reference);
-    /* Sheets move as wholes: none should stand for much more than it has room for. */
+    /* Blocks are moved as units, so none should represent much more than its own size. */
     if (chunks->last->referred >= 16 * BLOCK_SIZE) block_close(chunks);
 }
 

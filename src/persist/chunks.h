@@ -1,8 +1,8 @@
-/* A draft: bytes of a snapshot on their way from the keyspace to the thread that finishes them.
+/* Encoded chunks: snapshot bytes passed from the main thread to the snapshot writer's thread.
  *
- * The loop's thread only copies. Strings that may be compressed are marked, long ones are not even
- * copied; a draft refers to nothing that can change, so any one thread may read and free it. Its
- * memory is no data, and does not count for maxmemory. */
+ * The main thread only copies. It marks strings that may be compressed, and references long ones
+ * instead of copying them. Chunks refer to nothing mutable, so any one thread may read and free
+ * them. Their memory does not count toward maxmemory. */
 #ifndef EIR_PERSIST_CHUNKS_H
 #define EIR_PERSIST_CHUNKS_H
 
@@ -10,17 +10,17 @@
 
 struct chunk_block;
 
-/* All zero is an empty one. */
+/* All zero is empty. */
 struct chunks {
     struct chunk_block *first; /* owned */
     struct chunk_block *last;
-    char *write; /* the room that is left in the last sheet */
+    char *write; /* free space in the last block */
     char *write_end;
-    size_t size; /* of all bytes, those referred to as well */
+    size_t size; /* total bytes, including referenced ones */
 };
 
 enum chunk_kind {
-    CHUNK_BYTES,  /* final */
+    CHUNK_BYTES,  /* written as they are */
     CHUNK_STRING, /* the text of an RDB string, without its length */
 };
 
@@ -42,11 +42,11 @@ void chunks_append_string(struct chunks *chunks, struct bytes text);
 /* Takes a reference. */
 void chunks_append_shared(struct chunks *chunks, enum chunk_kind part, struct shared *shared,
                           struct bytes bytes);
-/* The front of `from`, at least `size` bytes if it has so many, goes to the end of `to`. */
+/* Moves at least `size` bytes (or all) from the front of `from` to the end of `to`. */
 void chunks_move(struct chunks *to, struct chunks *from, size_t size);
 
 typedef void (*chunks_visit)(void *context, enum chunk_kind part, struct bytes bytes);
-/* Shows all parts in their order, and frees them. */
+/* Visits all parts in order and frees them. */
 void chunks_consume(struct chunks *chunks, chunks_visit visit, void *context);
 
 #endif

@@ -1,7 +1,7 @@
-/* A key as commands, in the forms and the order that Valkey writes.
+/* Encoding a key as commands, in the same forms and order as Valkey.
  *
- * A cursor goes through steps. Each puts the words of at most one command together and names the
- * step that follows, which is itself as long as there are more elements. */
+ * The cursor is a state machine. Each step builds the arguments of at most one command and sets the
+ * next step, which stays the same while elements remain. */
 #include "persist/entry_commands.h"
 
 #include "base/ensure.h"
@@ -21,7 +21,7 @@ struct entry_commands {
     time_ms expiry_ms;
     unsigned items_max;
     bool omits_unlogged;
-    struct buffer words; /* of the command at hand, as bulk strings */
+    struct buffer words; /* arguments of the current command, as bulk strings */
     size_t word_count;
     union {
         struct quicklist_cursor list;
@@ -38,7 +38,7 @@ struct entry_commands {
     char key[];
 };
 
-/* ---- words -------------------------------------------------------------------------------- */
+/* ---- arguments ------------------------------------------------------------------------------- */
 
 static void put_head(struct buffer *into, char kind, size_t count)
 {
@@ -55,7 +55,7 @@ static void put(struct entry_commands *cursor, struct bytes word)
     cursor->word_count++;
 }
 
-/* A word, and the key behind it. */
+/* Appends `word`, then the key. */
 static void put_keyed(struct entry_commands *cursor, const char *word)
 {
     put(cursor, bytes_text(word));
@@ -129,7 +129,7 @@ static bool next_field(struct entry_commands *cursor, bool expires, struct hash_
     return false;
 }
 
-static bool put_lasting_field(struct entry_commands *cursor)
+static bool put_persistent_field(struct entry_commands *cursor)
 {
     struct hash_item item;
     if (!next_field(cursor, false, &item)) return false;
@@ -147,7 +147,7 @@ static void step_elements(struct entry_commands *cursor)
         [VALUE_LIST] = { "RPUSH", put_list_element },
         [VALUE_SET] = { "SADD", put_set_member },
         [VALUE_ZSET] = { "ZADD", put_zset_member },
-        [VALUE_HASH] = { "HMSET", put_lasting_field },
+        [VALUE_HASH] = { "HMSET", put_persistent_field },
     };
     unsigned count = 0;
     enum value_type type = cursor->type;
@@ -190,8 +190,8 @@ static const struct stream_consumer *current_consumer(struct entry_commands *cur
     return NULL;
 }
 
-/* In place of the consumers: who has which entry. A base of commands cannot say that of an entry
- * that was deleted. */
+/* Used instead of step_consumer for digests: emits only which consumer owns each pending entry.
+ * Deleted entries are skipped, because a base in command format cannot represent them. */
 static void step_owner(struct entry_commands *cursor)
 {
     const struct stream_group *group;
@@ -213,7 +213,7 @@ static void step_owner(struct entry_commands *cursor)
     put_id(cursor, *id);
 }
 
-/* A claim for each entry that is pending for the consumer; one without any is created. */
+/* Emits an XCLAIM for each pending entry of the consumer, or CREATECONSUMER if it has none. */
 static void step_consumer(struct entry_commands *cursor)
 {
     const struct stream_group *group;
@@ -254,7 +254,7 @@ static void step_group(struct entry_commands *cursor)
     cursor->step = cursor->omits_unlogged ? step_owner : step_consumer;
 }
 
-static void step_stream_figures(struct entry_commands *cursor)
+static void step_stream_ids(struct entry_commands *cursor)
 {
     const struct stream_figures *figures = stream_figures(cursor->value);
     put_keyed(cursor, "XSETID");
@@ -265,7 +265,8 @@ static void step_stream_figures(struct entry_commands *cursor)
     cursor->step = step_group;
 }
 
-/* An entry that is trimmed at once. Not under the last id, which may be 0-0: XADD refuses that. */
+/* Creates an empty stream by adding an entry that is trimmed at once. It cannot use the stream's
+ * last id, which may be 0-0: XADD rejects that. */
 static void step_empty_stream(struct entry_commands *cursor)
 {
     put_keyed(cursor, "XADD");
@@ -273,13 +274,13 @@ static void step_empty_stream(struct entry_commands *cursor)
     put(cursor, BYTES("0-1"));
     put(cursor, BYTES("x"));
     put(cursor, BYTES("y"));
-    cursor->step = step_stream_figures;
+    cursor->step = step_stream_ids;
 }
 
 static void step_stream_entry(struct entry_commands *cursor)
 {
     if (!stream_walk_next(&cursor->walk.stream)) {
-        cursor->step = step_stream_figures;
+        cursor->step = step_stream_ids;
         return;
     }
     struct stream_pairs pairs;
@@ -359,7 +360,7 @@ bool entry_commands_next(struct entry_commands *cursor, struct buffer *into)
 void entry_commands_write(const struct entry *entry, struct buffer *into)
 {
     if (entry_type(entry) == VALUE_STRING && entry_expiry_ms(entry) == EXPIRY_NONE) {
-        struct scratch scratch; /* most keys: without a cursor */
+        struct scratch scratch; /* fast path for the common case: no cursor */
         struct bytes argv[] = { BYTES("SET"), entry_key(entry), entry_string(entry, &scratch) };
         resp_write_command(into, COUNT_OF(argv), argv);
         return;
@@ -388,7 +389,7 @@ void entry_commands_write_after_value(const struct entry *entry, struct buffer *
     resp_write_command(into, COUNT_OF(argv), argv);
 }
 
-/* ---- a base ------------------------------------------------------------------------------- */
+/* ---- headers --------------------------------------------------------------------------------- */
 
 void entry_commands_write_header(const struct snapshot_options *options, struct buffer *into)
 {

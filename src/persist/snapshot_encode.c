@@ -1,11 +1,13 @@
-/* Drafting a snapshot: header, auxiliary fields, libraries, then the keys of a picture.
+/* The snapshot encoder: header, auxiliary fields, function libraries, then the keys of a
+ * point-in-time iterator.
  *
- * While nobody writes, the order is that of Valkey 9.1.2: for each database SELECTDB, RESIZEDB and
- * its keys, slot by slot in cluster mode, each slot behind its own "slot-info". Keys that writes
- * bring forward come in between, behind a SELECTDB where needed: no reader minds the order.
+ * Without concurrent writes, the order is that of Valkey 9.1.2: per database SELECTDB, RESIZEDB and
+ * its keys. In cluster mode the keys go slot by slot, each slot after its own "slot-info". A key
+ * that is about to be modified is encoded early, after a SELECTDB if needed; readers accept any
+ * order.
  *
- * The bytes of one value must stand together. So keys that come between the pieces of a large one
- * are set aside, and follow it. */
+ * The bytes of one value must be contiguous. So keys that arrive between the pieces of a large
+ * value are deferred until it is complete. */
 #include "base/ensure.h"
 #include "base/number.h"
 #include "persist/entry_commands.h"
@@ -17,14 +19,14 @@
 
 #define FIELD_TEXT_MAX 128
 
-/* A draft, and the database that is selected at its end. */
+/* Encoded chunks, and the database selected at their end. */
 struct track {
     struct chunks chunks;
     int64_t db; /* -1: none */
 };
 
 struct database_size {
-    size_t keys; /* 0: it has been told */
+    size_t keys; /* 0 once RESIZEDB has been written */
     size_t volatile_keys;
 };
 
@@ -35,12 +37,12 @@ struct snapshot_encoder {
     const time_ms *wall_ms;             /* borrowed */
     int version;
     bool is_commands, has_idle_times, has_frequencies;
-    struct database_size *sizes; /* owned; as at the moment */
+    struct database_size *sizes; /* owned; at the snapshot's point in time */
 
     struct track ready;
-    struct track aside;
-    struct rdb_writer out; /* into one of them */
-    struct buffer text;    /* commands on their way there */
+    struct track deferred;
+    struct rdb_writer out; /* writes to one of the two tracks */
+    struct buffer text;    /* commands not yet copied to a track */
 
     bool is_in_pieces;
     struct rdb_walk walk;
@@ -131,7 +133,7 @@ static void refuse(struct snapshot_encoder *encoder, const struct entry *entry, 
                    encoder->version);
 }
 
-/* All that stands before the value. */
+/* Writes everything that precedes the value. */
 static void put_key(struct snapshot_encoder *encoder, const struct entry *entry)
 {
     struct rdb_writer *out = &encoder->out;
@@ -202,9 +204,9 @@ static bool put_some_commands(struct snapshot_encoder *encoder, const struct ent
     return true;
 }
 
-/* ---- The picture's encoder ---- */
+/* ---- Callbacks of the iterator ---- */
 
-static void turn_to(struct snapshot_encoder *encoder, struct track *track, uint32_t db)
+static void switch_track(struct snapshot_encoder *encoder, struct track *track, uint32_t db)
 {
     encoder->out.chunks = &track->chunks;
     if (track->db == db) return;
@@ -222,8 +224,9 @@ static void encode_slot(struct snapshot_iterator_encoder *callbacks,
 {
     struct snapshot_encoder *encoder = CONTAINER_OF(callbacks, struct snapshot_encoder, encoder);
     char text[FIELD_TEXT_MAX];
-    turn_to(encoder, encoder->is_in_pieces ? &encoder->aside : &encoder->ready, table->db);
-    /* Hints for the size of tables. The last, of hashes with fields that end, is not worth it. */
+    switch_track(encoder, encoder->is_in_pieces ? &encoder->deferred : &encoder->ready, table->db);
+    /* Table size hints. The last one, the number of hashes with expiring fields, is not worth
+     * counting. */
     int size = snprintf(text, sizeof(text), "%" PRIu32 ",%zu,%zu,0", table->slot, table->key_count,
                         table->volatile_count);
     put_field(&encoder->out, "slot-info", bytes_of(text, (size_t)size));
@@ -233,7 +236,7 @@ static size_t encode_key(struct snapshot_iterator_encoder *callbacks,
                          const struct snapshot_iterator_key *key)
 {
     struct snapshot_encoder *encoder = CONTAINER_OF(callbacks, struct snapshot_encoder, encoder);
-    turn_to(encoder, encoder->is_in_pieces ? &encoder->aside : &encoder->ready, key->db);
+    switch_track(encoder, encoder->is_in_pieces ? &encoder->deferred : &encoder->ready, key->db);
     size_t before = encoder->out.chunks->size;
     if (encoder->is_commands) {
         put_commands(encoder, key->entry);
@@ -249,19 +252,19 @@ static bool encode_piece(struct snapshot_iterator_encoder *callbacks,
 {
     struct snapshot_encoder *encoder = CONTAINER_OF(callbacks, struct snapshot_encoder, encoder);
     ensure(is_first != encoder->is_in_pieces);
-    turn_to(encoder, &encoder->ready, key->db);
+    switch_track(encoder, &encoder->ready, key->db);
     bool is_last = encoder->is_commands ? put_some_commands(encoder, key->entry, is_first)
                                         : put_piece(encoder, key->entry, is_first);
     encoder->is_in_pieces = !is_last;
-    if (is_last && encoder->aside.db >= 0) {
-        chunks_move(&encoder->ready.chunks, &encoder->aside.chunks, SIZE_MAX);
-        encoder->ready.db = encoder->aside.db;
-        encoder->aside.db = -1;
+    if (is_last && encoder->deferred.db >= 0) {
+        chunks_move(&encoder->ready.chunks, &encoder->deferred.chunks, SIZE_MAX);
+        encoder->ready.db = encoder->deferred.db;
+        encoder->deferred.db = -1;
     }
     return is_last;
 }
 
-/* ---- The drafter ---- */
+/* ---- The encoder ---- */
 
 static struct database_size *sizes_create(const struct keyspace *keyspace)
 {
@@ -291,7 +294,7 @@ struct snapshot_encoder *snapshot_encoder_create(struct keyspace *keyspace,
         .has_frequencies = options->has_frequencies,
         .sizes = sizes_create(keyspace),
         .ready = { .db = -1 },
-        .aside = { .db = -1 },
+        .deferred = { .db = -1 },
     };
     rdb_writer_init(&encoder->out, NULL, options->is_compressed && !options->is_packed, false);
     encoder->out.chunks = &encoder->ready.chunks;
@@ -313,7 +316,7 @@ void snapshot_encoder_destroy(struct snapshot_encoder *encoder)
     rdb_walk_fini(&encoder->walk);
     snapshot_iterator_drop(encoder->iterator);
     chunks_fini(&encoder->ready.chunks);
-    chunks_fini(&encoder->aside.chunks);
+    chunks_fini(&encoder->deferred.chunks);
     rdb_writer_fini(&encoder->out);
     buffer_fini(&encoder->text);
     memory_free(encoder->sizes);
@@ -332,7 +335,7 @@ struct chunks *snapshot_encoder_chunks(struct snapshot_encoder *encoder)
 
 size_t snapshot_encoder_deferred_size(const struct snapshot_encoder *encoder)
 {
-    return encoder->aside.chunks.size;
+    return encoder->deferred.chunks.size;
 }
 
 enum err snapshot_encoder_check(const struct snapshot_encoder *encoder,

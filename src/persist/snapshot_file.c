@@ -1,11 +1,12 @@
-/* The file of a snapshot: complete and durable under its name, or not there. */
+/* Writing a snapshot file. It appears under its final name only when it is complete and durable. */
 #include "persist/snapshot_steps.h"
 
 #include <stdio.h>
 
-/* Written pages are pushed out as it goes, or the sync at the end would stall for all of them. */
+/* Pages are synced periodically; otherwise the final sync would stall on all of them. */
 #define SYNC_PERIOD (4 * MIB)
-/* Even that much in one go keeps a core in the kernel for half a millisecond, and clients wait. */
+/* Write-back starts more often: 4 MiB at once occupies a core in the kernel for 0.5 ms, which
+ * delays clients. */
 #define OUT_PERIOD (256 * KIB)
 
 enum save_step { SAVE_OPEN, SAVE_WRITE, SAVE_RENAME };
@@ -15,7 +16,7 @@ static void print_temporary(char *name, size_t capacity, long process_id)
     (void)snprintf(name, capacity, "temp-%ld.rdb", process_id);
 }
 
-/* One that stays is written over by the next save, or removed at the next start. */
+/* A leftover file is overwritten by the next save, or removed at the next start. */
 static void remove_temporary(struct disk *disk, const char *name)
 {
     enum err ignored = disk_remove(disk, name);
@@ -29,7 +30,8 @@ void snapshot_forget(struct disk *disk, long process_id)
     remove_temporary(disk, temporary);
 }
 
-/* In words that operators of Valkey search their logs for. `reason` may hold more already. */
+/* Uses Valkey's wording, which operators search their logs for. `reason` may already hold
+ * details. */
 static void explain(struct snapshot_error *error, enum save_step step, const char *temporary,
                     const char *name, enum err err)
 {
@@ -59,9 +61,9 @@ static enum err open_once(struct snapshot_file *to)
     return to->file != NULL ? ERR_NONE : disk_open(to->disk, to->name, DISK_CREATE, &to->file);
 }
 
-/* A kernel need not interrupt its own work: in a row, a write and its pushing out keep whoever
- * wakes on this core waiting for 0.2 ms. Writing past the cache (O_DIRECT) was no better. */
-static void give_way(const struct snapshot_file *to)
+/* Kernel code may not be preempted. Without a yield between them, a write and its write-back delay
+ * any thread that wakes on this core by 0.2 ms. O_DIRECT was no better. */
+static void yield(const struct snapshot_file *to)
 {
     if (to->writer != NULL) snapshot_writer_yield(to->writer);
 }
@@ -70,14 +72,14 @@ static enum err file_write(struct sink *sink, struct bytes bytes)
 {
     struct snapshot_file *to = CONTAINER_OF(sink, struct snapshot_file, sink);
     enum err err = open_once(to);
-    give_way(to);
+    yield(to);
     if (!err) err = file_append(to->file, bytes);
     to->unsynced += bytes.size;
     if (err || to->syncs_at_end) return err;
-    give_way(to);
+    yield(to);
     if (to->unsynced % OUT_PERIOD < bytes.size) {
         file_write_out(to->file);
-        give_way(to);
+        yield(to);
     }
     if (to->unsynced < SYNC_PERIOD) return ERR_NONE;
     to->unsynced = 0;
@@ -102,7 +104,7 @@ void snapshot_file_init(struct snapshot_file *file, struct disk *disk, const cha
 
 enum err snapshot_file_end(struct snapshot_file *file, enum err err, struct snapshot_error *error)
 {
-    if (!err) err = open_once(file); /* no keys, as commands, are no bytes */
+    if (!err) err = open_once(file); /* an empty data set in command format wrote no bytes */
     enum save_step step = file->file == NULL ? SAVE_OPEN : SAVE_WRITE;
     if (!err) err = file_sync(file->file);
     file_close(file->file);

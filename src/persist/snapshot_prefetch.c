@@ -1,13 +1,13 @@
-/* Running ahead of the snapshot reader, so that the buckets of the next keys are in the cache.
+/* Prefetching for the snapshot reader: scans ahead so that the next keys' buckets are in the cache.
  *
- * Keys come in the order of another table, so each one misses the cache here, which was a third of
- * the time of a load. The scout judges nothing and changes nothing: it stops at whatever it cannot
- * step over at once, and the reader finds out what that is. */
+ * Keys arrive in the order of another hash table, so each one misses the cache; that was a third of
+ * the load time. The scan validates nothing and changes nothing. It stops at anything that it
+ * cannot skip cheaply, and leaves that to the reader. */
 #include "persist/internal.h"
 
 #define RECORDS_MAX 32 /* more misses than a processor keeps in flight */
 
-/* Over what may stand before a key, and its type. NULL: something else stands there. */
+/* Skips the opcodes that may precede a key, and its type. Returns NULL if no key follows. */
 static const struct rdb_codec *take_head(struct rdb_cursor *cursor)
 {
     uint8_t opcode;

@@ -1,8 +1,8 @@
-/* The steps of writing a snapshot, for who spreads them over turns and threads.
+/* The stages of writing a snapshot, for callers that spread them over event loop iterations and
+ * threads.
  *
- *   keyspace -> picture -> drafter -> draft  |  press -> sink (a snapshot_file, a spool)
- *            the loop's thread               |  any one thread: compresses, sums, writes
- */
+ *   keyspace -> iterator -> encoder -> chunks  |  writer -> sink (a snapshot_file, a spool)
+ *                main thread                   |  any one thread: compresses, checksums, writes */
 #ifndef EIR_PERSIST_SNAPSHOT_STEPS_H
 #define EIR_PERSIST_SNAPSHOT_STEPS_H
 
@@ -14,19 +14,19 @@
 
 struct snapshot_encoder;
 
-/* Opens a picture of all keys, and needs the options no longer than this call. Readers go on
- * touching keys, so idle times are taken against `*wall_ms`, which is borrowed. */
+/* Opens a point-in-time iterator over all keys. `options` is used only during this call. Reads keep
+ * touching keys, so idle times are relative to `*wall_ms`, which is borrowed. */
 struct snapshot_encoder *snapshot_encoder_create(struct keyspace *keyspace,
                                                  const struct snapshot_options *options,
                                                  const time_ms *wall_ms);
 void snapshot_encoder_destroy(struct snapshot_encoder *encoder); /* NULL is allowed */
-/* Adds about so many bytes to the draft; true when the last one is there. */
+/* Encodes about `bytes` more bytes. Returns true when all keys are encoded. */
 bool snapshot_encoder_read(struct snapshot_encoder *encoder, size_t bytes);
-/* What is ready, to be taken from its front. Writes to the keyspace add to it as well. */
+/* The finished chunks; take them from the front. Writes to the keyspace also add to them. */
 struct chunks *snapshot_encoder_chunks(struct snapshot_encoder *encoder);
-/* Bytes that cannot join the draft before more is read: a large value is under way. */
+/* Bytes that are deferred until the large value being encoded is complete. */
 size_t snapshot_encoder_deferred_size(const struct snapshot_encoder *encoder);
-/* ERR_UNSUPPORTED once a value has come that the version has no form for. */
+/* Returns ERR_UNSUPPORTED once a value was found that the RDB version cannot represent. */
 NODISCARD enum err snapshot_encoder_check(const struct snapshot_encoder *encoder,
                                           struct snapshot_error *error);
 struct snapshot_iterator_progress snapshot_encoder_progress(const struct snapshot_encoder *encoder);
@@ -38,15 +38,15 @@ struct snapshot_writer;
 /* The sink is borrowed. */
 struct snapshot_writer *snapshot_writer_create(struct sink *sink,
                                                const struct snapshot_options *options);
-/* snapshot_writer_run shall call this every few kilobytes, unless it is hurried. */
-void snapshot_writer_set_yield(struct snapshot_writer *writer, void (*give_way)(void));
-/* For its sink, between the parts of a long write. */
+/* Sets a function that snapshot_writer_run calls every few kilobytes, unless it is urgent. */
+void snapshot_writer_set_yield(struct snapshot_writer *writer, void (*yield)(void));
+/* Lets the sink yield between the parts of a long write. */
 void snapshot_writer_yield(struct snapshot_writer *writer);
 void snapshot_writer_destroy(struct snapshot_writer *writer); /* NULL is allowed */
-/* Empties the draft into the sink. In a hurry, strings are left uncompressed. */
+/* Consumes the chunks and writes them to the sink. If urgent, strings are left uncompressed. */
 NODISCARD enum err snapshot_writer_run(struct snapshot_writer *writer, struct chunks *chunks,
-                                       bool is_hurried);
-/* Behind the last draft. */
+                                       bool is_urgent);
+/* Writes the end of the snapshot. Call it after the last chunks. */
 NODISCARD enum err snapshot_writer_end(struct snapshot_writer *writer);
 
 /* ---- snapshot_file.c ---- */
@@ -55,21 +55,21 @@ NODISCARD enum err snapshot_writer_end(struct snapshot_writer *writer);
 struct snapshot_file {
     struct sink sink;
     struct disk *disk;              /* borrowed */
-    char *name;                     /* owned; while it is written */
+    char *name;                     /* owned; the name during writing */
     char *final_name;               /* owned; NULL: it keeps its name */
     struct file *file;              /* owned */
-    struct snapshot_writer *writer; /* borrowed: who writes to it, and gives way; may be NULL */
+    struct snapshot_writer *writer; /* borrowed, for yielding; may be NULL */
     uint64_t unsynced;
-    bool syncs_at_end; /* only; else every few megabytes too */
+    bool syncs_at_end; /* if false, it also syncs every few megabytes */
 };
 
 /* Written as temp-<process id>.rdb, and renamed over `name` in the end. */
 void snapshot_file_init(struct snapshot_file *file, struct disk *disk, const char *name,
                         long process_id);
-/* Written under this name, which whoever asked for it renames or removes. */
+/* Written directly under `name`. The caller renames or removes the file. */
 void snapshot_file_init_in_place(struct snapshot_file *file, struct disk *disk, const char *name);
-/* `err` says how writing went. Makes the file durable, or removes the temporary one and says why,
- * with what `error` holds already. */
+/* `err` is the result of writing. On success, makes the file durable. Otherwise removes the
+ * temporary file and adds the reason to `error`. */
 NODISCARD enum err snapshot_file_end(struct snapshot_file *file, enum err err,
                                      struct snapshot_error *error);
 void snapshot_file_fini(struct snapshot_file *file);

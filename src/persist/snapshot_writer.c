@@ -1,4 +1,5 @@
-/* Finishing drafts: all of a snapshot that takes time and needs no keyspace. */
+/* The snapshot writer: compresses, checksums and writes encoded chunks. This is the slow part of a
+ * snapshot, and it needs no access to the keyspace. */
 #include "base/blocks.h"
 #include "base/compress.h"
 #include "persist/internal.h"
@@ -10,8 +11,8 @@ struct snapshot_writer {
     struct rdb_writer out;
     struct sink *packer; /* owned; NULL: the bytes go out as they are */
     bool is_rdb;
-    bool is_hurried;        /* this run: memory grows while it waits */
-    void (*give_way)(void); /* may be NULL */
+    bool is_urgent;      /* for this run: memory grows while chunks wait */
+    void (*yield)(void); /* may be NULL */
     size_t piece_bytes;
 };
 
@@ -26,15 +27,15 @@ struct snapshot_writer *snapshot_writer_create(struct sink *sink,
     return writer;
 }
 
-void snapshot_writer_set_yield(struct snapshot_writer *writer, void (*give_way)(void))
+void snapshot_writer_set_yield(struct snapshot_writer *writer, void (*yield)(void))
 {
-    writer->give_way = give_way;
+    writer->yield = yield;
 }
 
 void snapshot_writer_yield(struct snapshot_writer *writer)
 {
     writer->piece_bytes = 0;
-    if (writer->give_way != NULL && !writer->is_hurried) writer->give_way();
+    if (writer->yield != NULL && !writer->is_urgent) writer->yield();
 }
 
 void snapshot_writer_destroy(struct snapshot_writer *writer)
@@ -45,14 +46,14 @@ void snapshot_writer_destroy(struct snapshot_writer *writer)
     memory_free(writer);
 }
 
-/* The room for compressing a long string must not have keys evicted on the loop's thread. */
+/* The buffer for compressing a long string must not cause evictions on the main thread. */
 static void put_string(struct rdb_writer *out, struct bytes text)
 {
-    size_t told = 0;
+    size_t reported = 0;
     if (out->is_compressed && text.size >= STRING_SHARE_MIN)
-        memory_waits_now(MEMORY_SNAPSHOTS, &told, block_size_meanwhile(text.size));
+        memory_waits_now(MEMORY_SNAPSHOTS, &reported, block_size_meanwhile(text.size));
     rdb_put_string(out, text);
-    memory_waits_now(MEMORY_SNAPSHOTS, &told, 0);
+    memory_waits_now(MEMORY_SNAPSHOTS, &reported, 0);
 }
 
 static void put_part(void *context, enum chunk_kind part, struct bytes bytes)
@@ -68,10 +69,10 @@ static void put_part(void *context, enum chunk_kind part, struct bytes bytes)
     if (writer->piece_bytes >= PIECE_BYTES) snapshot_writer_yield(writer);
 }
 
-enum err snapshot_writer_run(struct snapshot_writer *writer, struct chunks *chunks, bool is_hurried)
+enum err snapshot_writer_run(struct snapshot_writer *writer, struct chunks *chunks, bool is_urgent)
 {
-    writer->is_hurried = is_hurried;
-    writer->out.is_compressed = !is_hurried; /* a draft marks no string that must stay as it is */
+    writer->is_urgent = is_urgent;
+    writer->out.is_compressed = !is_urgent; /* only compressible strings are marked */
     chunks_consume(chunks, put_part, writer);
     rdb_flush(&writer->out);
     return writer->out.err;
@@ -82,7 +83,7 @@ enum err snapshot_writer_end(struct snapshot_writer *writer)
     struct rdb_writer *out = &writer->out;
     if (!writer->is_rdb) return out->err;
     rdb_put_byte(out, RDB_END);
-    rdb_flush(out); /* what is summed ends here */
+    rdb_flush(out); /* the checksum covers the bytes up to here */
     rdb_put_little(out, out->crc, RDB_CHECKSUM_SIZE);
     rdb_flush(out);
     return out->err || writer->packer == NULL ? out->err : packer_end(writer->packer);

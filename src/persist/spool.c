@@ -1,5 +1,5 @@
-/* The spool. A disk that is full or read-only is no reason to fail: that is when a replica is
- * needed most. Memory stands in then, within its limit. */
+/* The spool. A full or read-only disk must not make it fail, because that is when a replica is
+ * needed most. It then keeps the bytes in memory, up to its limit. */
 #include "persist/spool.h"
 
 #include "base/ensure.h"
@@ -17,7 +17,7 @@ static enum err file_begin(struct spool *spool)
     return err ? err : disk_remove(options->disk, options->name);
 }
 
-/* What a failed append leaves lies behind all that is read, and nothing is appended after it. */
+/* A failed append leaves bytes beyond anything that is read, and nothing is appended after it. */
 static enum err spill(struct spool *spool)
 {
     if (in_file(spool) + spool->memory.size > spool->options.file_max) return ERR_TOO_LARGE;
@@ -36,13 +36,14 @@ static enum err spool_write(struct sink *sink, struct bytes bytes)
     bool is_over = spool->memory.size + bytes.size > spool->options.memory_usual;
     if (is_over && !spool->refusal) spool->refusal = spill(spool);
     if (spool->memory.size + bytes.size > spool->options.memory_max) return ERR_TOO_LARGE;
-    /* Told ahead, with the old block beside the new: another thread may be evicting meanwhile. */
+    /* Report the memory before growing, counting both the old and the new block: another thread may
+     * be evicting meanwhile. */
     size_t size = spool->memory.size + bytes.size;
     if (size > spool->memory.capacity)
-        memory_waits_now(MEMORY_SNAPSHOTS, &spool->memory_told, 3 * size);
+        memory_waits_now(MEMORY_SNAPSHOTS, &spool->memory_reported, 3 * size);
     buffer_append(&spool->memory, bytes);
     spool->end += bytes.size;
-    memory_waits_now(MEMORY_SNAPSHOTS, &spool->memory_told, spool->memory.capacity);
+    memory_waits_now(MEMORY_SNAPSHOTS, &spool->memory_reported, spool->memory.capacity);
     return ERR_NONE;
 }
 
@@ -56,7 +57,7 @@ void spool_fini(struct spool *spool)
     file_close(spool->file);
     spool->file = NULL;
     buffer_fini(&spool->memory);
-    memory_waits_now(MEMORY_SNAPSHOTS, &spool->memory_told, 0);
+    memory_waits_now(MEMORY_SNAPSHOTS, &spool->memory_reported, 0);
 }
 
 enum err spool_read(struct spool *spool, uint64_t at, size_t size, struct buffer *into)
@@ -81,7 +82,7 @@ void spool_release(struct spool *spool, uint64_t at)
 {
     ensure(at <= spool->end);
     if (at < spool->memory_start) return;
-    /* A file that was of use may be followed by another; one that took nothing is not. */
+    /* Allow a new file if this one accepted data, but not if it accepted nothing. */
     if (in_file(spool) > 0) spool->refusal = ERR_NONE;
     file_close(spool->file);
     spool->file = NULL;

@@ -1,4 +1,4 @@
-/* The age of a log against that of a snapshot. */
+/* Comparing the age of an AOF with that of a snapshot, and digests of their data. */
 #include "persist/aof/age.h"
 
 #include "base/hash.h"
@@ -9,7 +9,7 @@
 
 void aof_summary_set_time(struct aof_summary *summary, int64_t wall_s)
 {
-    summary->written_s = MAX(summary->written_s, wall_s); /* clocks are set back, too */
+    summary->written_s = MAX(summary->written_s, wall_s); /* the clock may have been set back */
     summary->is_dated = wall_s > 0;
 }
 
@@ -20,33 +20,34 @@ void aof_summary_set_id(struct aof_summary *summary, const char *id)
     memcpy(summary->lineage.id, id, SNAPSHOT_ID_SIZE);
 }
 
-static bool is_one_stream(const struct snapshot_lineage *log,
+static bool is_one_stream(const struct snapshot_lineage *aof,
                           const struct snapshot_lineage *snapshot)
 {
-    return snapshot->is_known && memcmp(log->id, snapshot->id, SNAPSHOT_ID_SIZE) == 0;
+    return snapshot->is_known && memcmp(aof->id, snapshot->id, SNAPSHOT_ID_SIZE) == 0;
 }
 
-enum aof_age aof_age_compare(const struct aof_summary *log, int64_t created_s,
+enum aof_age aof_age_compare(const struct aof_summary *aof, int64_t created_s,
                              const struct snapshot_lineage *lineage)
 {
-    bool has_same_id = is_one_stream(&log->lineage, lineage);
-    if (has_same_id && log->lineage.is_known && lineage->offset >= log->lineage.offset)
-        return lineage->offset > log->lineage.offset ? AOF_SNAPSHOT_DESCENDS : AOF_IS_NEWER;
-    if (created_s > 0 && created_s < log->written_s) return AOF_IS_NEWER;
-    /* Time before a lower offset: a clustered primary of the first release ignores the log, and
-     * continues the id of an old snapshot. */
-    if (log->is_dated && created_s > log->written_s) return AOF_AGE_UNKNOWN;
+    bool has_same_id = is_one_stream(&aof->lineage, lineage);
+    if (has_same_id && aof->lineage.is_known && lineage->offset >= aof->lineage.offset)
+        return lineage->offset > aof->lineage.offset ? AOF_SNAPSHOT_DESCENDS : AOF_IS_NEWER;
+    if (created_s > 0 && created_s < aof->written_s) return AOF_IS_NEWER;
+    /* The time is checked before a lower offset: a cluster primary of release 0.1 ignores the AOF,
+     * and continues the replication id of an old snapshot. */
+    if (aof->is_dated && created_s > aof->written_s) return AOF_AGE_UNKNOWN;
 
-    /* The same second, or records that nothing dates: the log of a process that was killed, beside
-     * a snapshot of its own. An offset that is not known exactly is off by a SELECT or by what
-     * another writer added, and too great in both cases. */
-    if (has_same_id && lineage->offset <= log->lineage.offset) return AOF_IS_NEWER;
-    if (is_one_stream(&log->former, lineage) && lineage->offset <= log->former.offset)
+    /* Both have the same second, or the AOF ends in records without a time. That is the AOF of a
+     * killed process next to its own snapshot. An inexact offset is off by a SELECT or by what
+     * another writer appended, and is too large in both cases. */
+    if (has_same_id && lineage->offset <= aof->lineage.offset) return AOF_IS_NEWER;
+    if (is_one_stream(&aof->former, lineage) && lineage->offset <= aof->former.offset)
         return AOF_IS_NEWER;
     return AOF_AGE_UNKNOWN;
 }
 
-/* A sum over the commands that make the key, an element each; only a list has them numbered. */
+/* Sums the hashes of the commands that recreate the key, with one element per command. Order
+ * matters only for a list, whose commands are numbered. */
 static uint64_t entry_digest(const struct entry *entry, uint32_t db, struct buffer *command)
 {
     struct hash_key key = { { db, 0 } };

@@ -1,16 +1,16 @@
-/* Does the snapshot beside an AOF come before it, or continue it? Here only what the files say
- * counts: copies and restored volumes change their dates. */
+/* Deciding which is newer, an AOF or the snapshot next to it. Only the files' contents are used,
+ * because copying a file or restoring a volume changes its modification time. */
 #ifndef EIR_PERSIST_AOF_AGE_H
 #define EIR_PERSIST_AOF_AGE_H
 
 #include "persist/snapshot.h"
 
-/* What a log has said of itself so far. All zero: nothing. */
+/* What has been learned from an AOF's annotations and records so far. All zero means nothing. */
 struct aof_summary {
     struct snapshot_lineage lineage;
-    struct snapshot_lineage former; /* where the id before ended */
-    int64_t written_s;              /* the last second that it names; 0: none */
-    bool is_dated;                  /* and no record came later than that */
+    struct snapshot_lineage former; /* where the previous replication id ended */
+    int64_t written_s;              /* the latest time annotated; 0: none */
+    bool is_dated;                  /* no record was written after that time */
     uint64_t commands;
 };
 
@@ -19,20 +19,21 @@ void aof_summary_set_id(struct aof_summary *summary, const char *id);
 
 enum aof_age {
     AOF_IS_NEWER,
-    AOF_SNAPSHOT_DESCENDS, /* it has all that the AOF has, and what came later */
-    AOF_AGE_UNKNOWN,       /* also of a later snapshot that may come from other data */
+    AOF_SNAPSHOT_DESCENDS, /* the snapshot has all data of the AOF, and later writes */
+    AOF_AGE_UNKNOWN,       /* includes a later snapshot that may have a different history */
 };
-/* `created_s` (0: not told) and `lineage` are the snapshot's. Of two equals the log is younger. */
-enum aof_age aof_age_compare(const struct aof_summary *log, int64_t created_s,
+/* `created_s` (0: unknown) and `lineage` describe the snapshot. On a tie the AOF is newer. */
+enum aof_age aof_age_compare(const struct aof_summary *aof, int64_t created_s,
                              const struct snapshot_lineage *lineage);
 
-/* Where age cannot be told it does not matter if both hold the same. This is equal for equal keys
- * and functions, in whatever order and encoding, and leaves out what Valkey does not log. `about`
- * brings the functions and hears of progress. */
+/* Digests the data, for when the ages cannot be compared: the choice does not matter if both files
+ * hold the same. Equal keys and functions give equal digests in any order and encoding. State that
+ * Valkey does not write to its AOF is left out. `about` supplies the function libraries and the
+ * progress callback. */
 uint64_t aof_data_digest(const struct keyspace *keyspace, const struct snapshot_options *about,
                          struct buffer *terms);
-/* `terms` above (may be NULL) gets the digest of each key and library. Is each of `part` in
- * `whole`? Sorts both. */
+/* Is every digest of `part` also in `whole`? Sorts both. They are the `terms` of aof_data_digest,
+ * an optional buffer that receives one digest per key and library. */
 bool aof_digests_contain(struct buffer *whole, struct buffer *part);
 
 #endif

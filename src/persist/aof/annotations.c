@@ -1,10 +1,11 @@
-/* Marks printed and parsed. A sync line is digits of base 64, the highest first:
+/* Printing and parsing of AOF annotations. A sync line consists of base-64 digits, most significant
+ * first:
  *
- *   | #S: | synced | checksum | offset | seconds | own place | check | CRLF |
+ *   | #S: | synced | checksum | offset | seconds | position | check | CRLF |
  *      3      7         6         9         6          3         3       2
  *
- * The last two let a line speak for itself when it is found behind damage: the lowest bits of
- * where it begins, and of the CRC-32C of the line so far. */
+ * The last two fields validate a line that is found after damage. They are the low bits of the
+ * line's own position in the file, and of the CRC-32C of the line up to there. */
 #include "persist/aof/annotations.h"
 
 #include "base/crc32c.h"
@@ -13,7 +14,7 @@
 #include "persist/entry_commands.h"
 #include <stdio.h>
 
-enum field { SYNCED, CHECKSUM, OFFSET, SECONDS, OWN_PLACE, CHECK, FIELD_COUNT };
+enum field { SYNCED, CHECKSUM, OFFSET, SECONDS, POSITION, CHECK, FIELD_COUNT };
 static const unsigned widths[FIELD_COUNT] = { 7, 6, 9, 6, 3, 3 };
 static const char digits[] = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz-_";
 
@@ -34,7 +35,7 @@ struct bytes aof_annotation_sync(char *line, struct aof_tail *tail, int64_t offs
                                      [CHECKSUM] = tail->checksum,
                                      [OFFSET] = (uint64_t)offset,
                                      [SECONDS] = (uint64_t)wall_s,
-                                     [OWN_PLACE] = tail->size };
+                                     [POSITION] = tail->size };
     size_t size = SYNC_PREFIX.size;
     memcpy(line, SYNC_PREFIX.data, size);
     for (int field = 0; field < FIELD_COUNT; field++) {
@@ -108,12 +109,12 @@ static bool parse_sync(struct bytes line, uint64_t at, struct aof_annotation *an
     annotation->checksum = (uint32_t)values[CHECKSUM];
     annotation->offset = (int64_t)values[OFFSET];
     annotation->wall_s = (int64_t)values[SECONDS];
-    annotation->is_in_place = values[OWN_PLACE] == (at & THREE_DIGITS) && annotation->synced <= at;
+    annotation->is_in_place = values[POSITION] == (at & THREE_DIGITS) && annotation->synced <= at;
     return next[0] == '\r' && next[1] == '\n' &&
            values[CHECK] == (crc32c(0, bytes_of(line.data, CHECKED_SIZE)) & THREE_DIGITS);
 }
 
-/* Half of the range is left for counting on. */
+/* Accepts only half of the range, so that adding to the count cannot overflow. */
 static bool parse_count(struct bytes text, int64_t *count)
 {
     return number_parse(bytes_trim(text), count) && *count >= 0 && *count < INT64_MAX / 2;
@@ -149,7 +150,7 @@ static bool parse_id(struct bytes text, struct aof_annotation *annotation)
     return db >= -1 && db <= INT32_MAX;
 }
 
-/* Or was one, until a bit of its name changed: it would pass for anybody's comment. */
+/* Also true for a sync line with a corrupt prefix, which would otherwise pass as a comment. */
 static bool is_sync_line(struct bytes line)
 {
     if (bytes_starts_with(line, SYNC_PREFIX)) return true;

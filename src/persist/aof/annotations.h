@@ -1,26 +1,28 @@
-/* Marks: the comment lines of an append log. They stand between records, outside of transactions,
- * and Valkey's loader and checker skip them.
+/* AOF annotations: comment lines that carry replication offsets, times and checksums. They appear
+ * between records, outside transactions. Valkey's loader and checker skip them.
  *
- *   #TS:seconds          Valkey's own: what follows was written in that second
- *   #ID:id offset db     the data so far are those of this replication stream at this offset. It
- *                        stands before the first record, and again only where the id changes
- *   #E:epoch shard       the data so far are of this epoch (base/data_epoch.h). In a cluster only
- *   #O:offset            the data so far are those at this offset
- *   #O:offset checksum   the same at the end of a write that no sync line ends
- *   #S:...               a sync line, 39 bytes: place, checksum, offset and time
+ *   #TS:seconds          Valkey's own: the following records were written in that second
+ *   #ID:id offset db     the data so far match this replication stream at this offset. Written
+ *                        before the first record, and again only when the id changes
+ *   #E:epoch shard       the data so far belong to this epoch (base/data_epoch.h). Cluster only
+ *   #O:offset            the data so far match this offset
+ *   #O:offset checksum   the same, at the end of a write that does not end with a sync line
+ *   #S:...               a sync line, 39 bytes: synced size, checksum, offset and time
  *
- * PLACE. A sync line goes to the disk with the records before it, so a power cut may keep the line
- * and tear them. It therefore tells what was known when it was written: the first `synced` bytes of
- * the file are on the disk. Damage before the greatest such place is no power cut's, and is
- * refused. A writer that falls idle, or closes the file, adds a line that names the last sync.
+ * SYNCED SIZE. A sync line is written together with the records before it, so a power cut may keep
+ * the line and tear the records. The line therefore states only what was known when it was written:
+ * the first `synced` bytes of the file are durable. A power cut cannot explain damage below the
+ * largest such size, so the loader refuses it. A writer that becomes idle or closes the file
+ * appends a line that records its last sync.
  *
- * CHECKSUM. CRC-32C of all bytes between the previous sync line (or the start of the file) and this
- * one, whoever wrote them.
+ * CHECKSUM. The CRC-32C of all bytes between the previous sync line (or the start of the file) and
+ * this one, including bytes that another program wrote.
  *
- * OFFSET. Behind a mark that names an offset, each byte of a record is one byte of the stream.
- * Where that is not so (a PING was left out, a SELECT put in), such a mark follows before the next
- * write command. Valkey, when it continues our file, begins with SELECT and counts in a stream of
- * its own: so a SELECT that no such mark follows leaves the offset unknown. */
+ * OFFSET. After an annotation with an offset, each byte of a record counts as one byte of the
+ * replication stream. Where file and stream differ (a PING was omitted, a SELECT inserted), a new
+ * offset is annotated before the next write command. When Valkey appends to our file, it starts
+ * with a SELECT and uses its own stream. So after a SELECT without such an annotation, the offset
+ * is unknown. */
 #ifndef EIR_PERSIST_AOF_ANNOTATIONS_H
 #define EIR_PERSIST_AOF_ANNOTATIONS_H
 
@@ -29,20 +31,21 @@
 
 #define AOF_ID_SIZE        40
 #define AOF_SYNC_LINE_SIZE 39
-#define AOF_ANNOTATION_MAX 96 /* room for any of them */
+#define AOF_ANNOTATION_MAX 96 /* buffer size for any annotation */
 
-/* The end of a file that is being written. All zero: an empty one. */
+/* State of the end of a file being written. All zero is an empty file. */
 struct aof_tail {
     uint64_t size;
     uint64_t synced;   /* the writer sets it to `size` when a sync has succeeded */
-    uint32_t checksum; /* of what came since the last sync line */
+    uint32_t checksum; /* of the bytes since the last sync line */
 };
 
-/* For all that goes into the file, in its order: records, and marks other than sync lines. */
+/* Call this, in order, for everything written to the file except sync lines. */
 void aof_tail_add(struct aof_tail *tail, struct bytes bytes);
 
-/* Each prints a line with its CRLF into AOF_ANNOTATION_MAX bytes, and returns it. A sync line is
- * counted in `tail` hereby. `db` is the one selected in the stream, or -1. */
+/* Each function prints a line with CRLF into AOF_ANNOTATION_MAX bytes and returns it.
+ * aof_annotation_sync also adds its line to `tail`. `db` is the database selected in the
+ * replication stream, or -1. */
 struct bytes aof_annotation_sync(char *line, struct aof_tail *tail, int64_t offset, int64_t wall_s);
 struct bytes aof_annotation_id(char *line, const char *id, int64_t offset, int db);
 struct bytes aof_annotation_epoch(char *line, const struct data_epoch *epoch);
@@ -51,8 +54,8 @@ struct bytes aof_annotation_write_end(char *line, const struct aof_tail *tail, i
 struct bytes aof_annotation_time(char *line, int64_t wall_s);
 
 enum aof_annotation_kind {
-    AOF_ANNOTATION_COMMENT,   /* somebody else's */
-    AOF_ANNOTATION_BROKEN,    /* begins like one of ours, and is none */
+    AOF_ANNOTATION_COMMENT,   /* not one of our annotations */
+    AOF_ANNOTATION_BROKEN,    /* has one of our prefixes, but is malformed */
     AOF_ANNOTATION_TIME,      /* wall_s */
     AOF_ANNOTATION_ID,        /* id, offset, db */
     AOF_ANNOTATION_EPOCH,     /* epoch */
@@ -67,7 +70,7 @@ struct aof_annotation {
     int64_t offset;
     uint64_t synced;
     uint32_t checksum;
-    bool is_in_place; /* it stands where it was written: not shifted, nor a copy inside a value */
+    bool is_in_place; /* at its original position: not shifted, and not a copy inside a value */
     int db;
     char id[AOF_ID_SIZE];
     struct data_epoch epoch;

@@ -1,4 +1,5 @@
-/* A batch of records as a list of pieces; neighbours become one, so there is about one a block. */
+/* A batch of AOF records, stored as a list of pieces. Adjacent pieces are merged, so there is about
+ * one per backlog block. */
 #include "persist/aof/batch.h"
 
 #include "base/ensure.h"
@@ -58,7 +59,7 @@ void aof_batch_copy(struct aof_batch *batch, struct bytes bytes)
     piece_extend(batch, bytes.size);
 }
 
-/* No mark will stand between the two, so counting bytes must give the offset. */
+/* No annotation will separate the two batches, so the offset must follow from the byte count. */
 bool aof_batch_absorb(struct aof_batch *batch, struct aof_batch *next)
 {
     ensure(!batch->begins_file && !next->begins_file);

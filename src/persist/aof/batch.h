@@ -1,8 +1,8 @@
-/* Whole records on their way into the append log.
+/* A batch of complete records waiting to be written to the AOF.
  *
- * Nearly all of their bytes lie in blocks of the replication backlog and are only referred to; what
- * the stream does not have (marks, writes that replicas are not told) is copied in between. The
- * loop fills a batch, and from then on it belongs to the thread that writes. */
+ * Most of its bytes are references into blocks of the replication backlog. Bytes that are not in
+ * the replication stream (annotations, writes that are not replicated) are copied. The main thread
+ * fills a batch and then hands it to the writer's thread. */
 #ifndef EIR_PERSIST_AOF_BATCH_H
 #define EIR_PERSIST_AOF_BATCH_H
 
@@ -12,7 +12,7 @@
 #include "persist/aof/annotations.h"
 
 struct aof_piece {
-    struct shared *shared; /* one reference; NULL: the bytes are the batch's own */
+    struct shared *shared; /* counted; NULL: the bytes are in the batch's `own` buffer */
     union {
         const char *data;
         size_t own_at;
@@ -27,24 +27,24 @@ struct aof_batch {
     size_t capacity;
     struct buffer own;
     size_t size;      /* of all pieces */
-    time_ms since_ms; /* when its first record came */
-    bool begins_file; /* no records: a new base ends here, so what follows needs a new increment */
+    time_ms since_ms; /* when its first record was added */
+    bool begins_file; /* has no records; a new base ends here, so a new increment must start */
 
-    /* Enough to begin a file with any batch, as a failed sync makes necessary. */
+    /* With these, any batch can start a new file, which is needed after a failed sync. */
     char id[AOF_ID_SIZE];
     int64_t offset_before;
     int db_before; /* -1: a SELECT comes first anyway */
 
-    int64_t offset;          /* of the stream behind it */
-    struct data_epoch epoch; /* of the data behind it */
-    uint64_t writes;         /* the node's count of writes behind it */
+    int64_t offset;          /* replication offset after the batch */
+    struct data_epoch epoch; /* epoch of the data after the batch */
+    uint64_t writes;         /* the node's write count after the batch */
 };
 
 struct aof_batch *aof_batch_create(int64_t offset, int db);
 void aof_batch_destroy(struct aof_batch *batch); /* NULL is allowed */
 void aof_batch_refer(struct aof_batch *batch, struct shared *shared, struct bytes bytes);
 void aof_batch_copy(struct aof_batch *batch, struct bytes bytes);
-/* Makes `next` the end of `batch`, and destroys it. False: it does not continue that one. */
+/* Appends `next` to `batch` and destroys it. Returns false if `next` does not continue `batch`. */
 bool aof_batch_absorb(struct aof_batch *batch, struct aof_batch *next);
 struct bytes aof_batch_piece(const struct aof_batch *batch, size_t index);
 

@@ -1,6 +1,8 @@
-/* Damage is judged by what follows it. Nothing there has a known place any more, so it is searched
- * for; and values hold anything, copies of logs too. What lies within the length that the bad
- * record gives itself therefore counts only if it proves that this length is the damage. */
+/* Classifying AOF damage by the bytes after it, and truncating a damaged file.
+ *
+ * Record boundaries after the damage are unknown, so records and sync lines must be searched for. A
+ * value can contain anything, even a copy of an AOF. So a match within the length that the bad
+ * record declares counts only if it proves that this length is itself corrupt. */
 #include "persist/aof/damage.h"
 
 #include "base/crc32c.h"
@@ -9,10 +11,10 @@
 #include <stdio.h>
 
 #define SECTOR_SIZE 512
-/* A power cut may expose a block's former content. More than that is somebody's data. */
+/* A power cut may expose the old content of one block. More than that is treated as real data. */
 #define GARBAGE_MAX (4 * KIB)
 
-/* Moves `at` to the next such byte, or to the end of the file. */
+/* Advances `at` to the next occurrence of `byte`, or to the end of the file. */
 static enum err find_byte(struct aof_window *window, char byte, uint64_t *at)
 {
     while (*at < window->end) {
@@ -26,7 +28,8 @@ static enum err find_byte(struct aof_window *window, char byte, uint64_t *at)
     return ERR_NONE;
 }
 
-/* The greatest place that a sync line behind the damage names, or the first one beyond it. */
+/* Finds the largest synced size in the sync lines after the damage. Stops at the first one that
+ * covers the damage. */
 static enum err find_synced(struct aof_window *window, const struct aof_damage *damage,
                             bool *has_line, uint64_t *synced)
 {
@@ -48,8 +51,8 @@ static enum err find_synced(struct aof_window *window, const struct aof_damage *
 static enum err find_record(struct aof_window *window, const struct aof_damage *damage,
                             bool *is_found)
 {
-    /* Bytes can be made so that each '*' begins a long record that is none. A search that has
-     * parsed more words than there are bytes gives up, on the side that cuts nothing. */
+    /* In crafted input every '*' can start a long invalid record. The search gives up once it has
+     * parsed more arguments than there are bytes, and reports a record, so nothing is truncated. */
     uint64_t words = 0;
     struct aof_record record = { 0 };
     enum err err = ERR_NONE;
@@ -67,7 +70,7 @@ static enum err find_record(struct aof_window *window, const struct aof_damage *
     return err;
 }
 
-/* ---- what no interrupted write leaves ----------------------------------------------------- */
+/* ---- damage that an interrupted write cannot explain ----------------------------------------- */
 
 const char *aof_conversion_of(struct bytes head)
 {
@@ -87,7 +90,7 @@ const char *aof_conversion_of(struct bytes head)
     return NULL;
 }
 
-/* The first line of a record or comment has no room for CR or LF but at its end. */
+/* The first line of a record or comment may contain CR and LF only as its CRLF ending. */
 static bool has_other_line_end(struct bytes record)
 {
     if (record.size == 0 || (record.data[0] != '*' && record.data[0] != '#')) return false;
@@ -110,8 +113,8 @@ static enum err find_conversion(struct aof_window *window, struct aof_damage *da
     return ERR_NONE;
 }
 
-/* Sectors that never reached the disk read as zeros. The parser has stopped at or behind the byte
- * that it could not take. */
+/* Sectors that never reached the disk read as zeros. The parser stopped at or just after the byte
+ * that it rejected. */
 static enum err find_hole(struct aof_window *window, const struct aof_damage *damage, bool *is_hole)
 {
     ensure(damage->at < damage->end && damage->end <= window->end);
@@ -125,7 +128,8 @@ static enum err find_hole(struct aof_window *window, const struct aof_damage *da
     return ERR_NONE;
 }
 
-/* A sector is written whole: where a record has begun in it, a power cut changes no later byte. */
+/* A sector is written atomically. If a record starts in it, a power cut cannot have changed a later
+ * byte of that sector. */
 static enum err find_edit(struct aof_window *window, const struct aof_damage *damage, bool *is_edit)
 {
     enum err err = aof_window_hold(window, damage->at, 1);
@@ -134,8 +138,8 @@ static enum err find_edit(struct aof_window *window, const struct aof_damage *da
     return err;
 }
 
-/* No sync line follows the damage, so only its own shape can speak for a torn write. */
-static enum err judge_by_shape(struct aof_window *window, struct aof_damage *damage)
+/* No sync line follows the damage, so only its shape can show that it is a torn write. */
+static enum err classify_by_shape(struct aof_window *window, struct aof_damage *damage)
 {
     bool is_bad = damage->fault == AOF_FAULT_FORMAT;
     bool is_hole = false;
@@ -161,16 +165,17 @@ enum err aof_damage_classify(struct aof_window *window, struct aof_damage *damag
     uint64_t synced = 0;
     damage->verdict = AOF_TORN;
     enum err err = find_synced(window, damage, &has_line, &synced);
-    /* Within a file that has its sync lines, such bytes are chance. */
+    /* In the middle of a file with sync lines, bytes that look like a conversion are a
+     * coincidence. */
     if (!err && (!has_line || damage->at == 0) && damage->fault != AOF_FAULT_CHECKSUM)
         err = find_conversion(window, damage);
-    if (!err && !has_line) err = judge_by_shape(window, damage);
+    if (!err && !has_line) err = classify_by_shape(window, damage);
     if (synced > damage->valid_size) {
         damage->verdict = AOF_WAS_SYNCED;
         if (damage->fault == AOF_FAULT_CHECKSUM) damage->valid_size = damage->checked_size;
     } else if (has_line) {
-        /* Blocks of this write reached the disk out of order. Another may be missing inside of a
-         * value that looks whole, so none of it is kept. */
+        /* The blocks of this write reached the disk out of order. Another block may be missing
+         * inside a value that looks intact, so the whole write is dropped. */
         damage->valid_size = MAX(damage->checked_size, synced);
     }
     return err;
@@ -199,10 +204,10 @@ void aof_damage_describe(const struct aof_damage *damage, char *text)
                  (unsigned long long)at, verdicts[damage->verdict]);
 }
 
-/* ---- cutting ------------------------------------------------------------------------------ */
+/* ---- truncation ------------------------------------------------------------------------------ */
 
-/* An earlier cut at the same place keeps its file. */
-static struct aof_path free_name(struct disk *disk, const char *path, uint64_t size)
+/* Picks an unused name, so that the copy from an earlier truncation at this size survives. */
+static struct aof_path unused_name(struct disk *disk, const char *path, uint64_t size)
 {
     struct aof_path name;
     snprintf(name.text, sizeof(name.text), "%s.cut-%llu", path, (unsigned long long)size);
@@ -215,9 +220,10 @@ static struct aof_path free_name(struct disk *disk, const char *path, uint64_t s
     return name;
 }
 
-/* A full disk must not keep the server from starting; any other error does. */
-static enum err keep_end(struct disk *disk, struct aof_window *window, uint64_t at,
-                         struct aof_cut *cut)
+/* Copies the tail to be truncated. A full disk must not prevent the server from starting, so that
+ * error is ignored; any other is returned. */
+static enum err copy_tail(struct disk *disk, struct aof_window *window, uint64_t at,
+                          struct aof_cut *cut)
 {
     struct file *copy = NULL;
     enum err copy_err = disk_open(disk, cut->kept.text, DISK_CREATE, &copy);
@@ -243,12 +249,12 @@ static enum err keep_end(struct disk *disk, struct aof_window *window, uint64_t 
 
 enum err aof_cut(struct disk *disk, const char *path, uint64_t size, struct aof_cut *cut)
 {
-    *cut = (struct aof_cut){ .kept = free_name(disk, path, size) };
+    *cut = (struct aof_cut){ .kept = unused_name(disk, path, size) };
     struct aof_window window = { 0 };
     enum err err = disk_open(disk, path, DISK_APPEND, &window.file);
     if (!err) err = file_size(window.file, &window.end);
     if (!err && window.end < size) err = ERR_TRUNCATED;
-    if (!err) err = keep_end(disk, &window, size, cut);
+    if (!err) err = copy_tail(disk, &window, size, cut);
     if (!err) err = file_truncate(window.file, size);
     if (!err) err = file_sync(window.file);
     file_close(window.file);

@@ -1,5 +1,5 @@
-/* The folder of a log. It may be a volume of its own, or hold the logs of several servers: so the
- * folder itself is never moved, and only what carries this log's name is touched. */
+/* Operations on the AOF directory. It may be a mount point, or hold the AOFs of several servers. So
+ * the directory itself is never moved, and only files with this AOF's name are touched. */
 #include "persist/aof/directory.h"
 
 #include "base/digest.h"
@@ -7,12 +7,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define NOTE_SIZE   48
-#define SAMPLE_SIZE 512
-#define COPIES_MAX  1000
-#define HEAD_SIZE   4096 /* more than the comments with which an increment begins */
+#define FINGERPRINT_SIZE 48
+#define SAMPLE_SIZE      512
+#define COPIES_MAX       1000
+#define HEAD_SIZE        4096 /* longer than the annotations at the start of an increment */
 
-/* What cannot be opened is there all the same: an error must not pass for "no log". */
+/* A file that cannot be opened counts as existing: an error must not be taken for "no AOF". */
 static bool exists(struct disk *disk, const char *path)
 {
     struct file *file = NULL;
@@ -21,7 +21,7 @@ static bool exists(struct disk *disk, const char *path)
     return err != ERR_NOT_FOUND;
 }
 
-/* From one folder to another: both are synced. */
+/* Moves a file between directories and syncs both. */
 static enum err move(struct disk *disk, const char *from, const char *to)
 {
     enum err err = disk_rename(disk, from, to);
@@ -55,7 +55,8 @@ enum err aof_directory_open(const struct aof_location *location, struct aof_mani
     if (strcmp(location->stem, location->directory) == 0 || !exists(location->disk, location->stem))
         return ERR_NONE;
 
-    /* The manifest comes first: one that names the single file alone tells of a move to finish. */
+    /* The manifest is saved first. If it lists only the single file, the move still has to be
+     * finished. */
     struct aof_path target = aof_path(location, location->stem);
     bool is_taken = exists(location->disk, target.text);
     if (manifest->count == 0) {
@@ -77,22 +78,22 @@ enum err aof_directory_open(const struct aof_location *location, struct aof_mani
 
 /* ---- names -------------------------------------------------------------------------------- */
 
-/* Names are gathered first: a folder must not change while it is listed. */
-struct gathering {
+/* Names are collected first, because a directory must not change while it is being listed. */
+struct listing {
     const char *stem;
     bool (*wants)(const char *stem, const char *name);
     struct aof_manifest found;
 };
 
-static void gather(void *context, const char *name)
+static void collect(void *context, const char *name)
 {
-    struct gathering *gathering = context;
-    if (gathering->wants(gathering->stem, name))
-        aof_manifest_add(&gathering->found, name, 0, AOF_HISTORY);
+    struct listing *listing = context;
+    if (listing->wants(listing->stem, name))
+        aof_manifest_add(&listing->found, name, 0, AOF_HISTORY);
 }
 
 /* What follows `prefix`; NULL when `text` is NULL or begins otherwise. */
-static const char *behind(const char *text, const char *prefix)
+static const char *skip_prefix(const char *text, const char *prefix)
 {
     return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix)
                                                                       : NULL;
@@ -100,35 +101,35 @@ static const char *behind(const char *text, const char *prefix)
 
 static bool is_part(const char *stem, const char *name)
 {
-    const char *rest = behind(behind(name, stem), ".");
+    const char *rest = skip_prefix(skip_prefix(name, stem), ".");
     if (rest == NULL) return strcmp(name, stem) == 0;
     rest += strspn(rest, "0123456789");
-    return behind(rest, ".base.") != NULL || behind(rest, ".incr.") != NULL;
+    return skip_prefix(rest, ".base.") != NULL || skip_prefix(rest, ".incr.") != NULL;
 }
 
-/* With another dot it would be of a log whose name begins like ours. */
+/* A name with another dot belongs to a different AOF whose name starts like ours. */
 static bool is_temporary(const char *stem, const char *name)
 {
-    const char *rest = behind(behind(behind(name, "temp-"), stem), ".");
-    return (rest != NULL && strchr(rest, '.') == NULL) || behind(name, "temp-rewriteaof-") != NULL;
+    const char *rest = skip_prefix(skip_prefix(skip_prefix(name, "temp-"), stem), ".");
+    return (rest != NULL && strchr(rest, '.') == NULL) ||
+           skip_prefix(name, "temp-rewriteaof-") != NULL;
 }
 
 size_t aof_directory_clean(const struct aof_location *location)
 {
-    struct gathering gathering = { .stem = location->stem, .wants = is_temporary };
-    enum err err = disk_list(location->disk, location->directory, gather, &gathering);
+    struct listing listing = { .stem = location->stem, .wants = is_temporary };
+    enum err err = disk_list(location->disk, location->directory, collect, &listing);
     size_t count = 0;
-    for (size_t i = 0; !err && i < gathering.found.count; i++)
-        count +=
-            !disk_remove(location->disk, aof_path(location, gathering.found.parts[i].name).text);
-    aof_manifest_fini(&gathering.found);
+    for (size_t i = 0; !err && i < listing.found.count; i++)
+        count += !disk_remove(location->disk, aof_path(location, listing.found.parts[i].name).text);
+    aof_manifest_fini(&listing.found);
     return count;
 }
 
 /* ---- files that no manifest lists --------------------------------------------------------- */
 
-/* The mark is the manifest's temporary file, so saving the manifest removes it. Where it cannot be
- * made, a crash at the wrong moment costs a refused start. */
+/* The marker is the manifest's temporary file, so saving the manifest removes it. If it cannot be
+ * created, a crash before the manifest is saved makes the next start refuse to load. */
 static void mark_unfinished(const struct aof_location *location)
 {
     struct aof_path path = aof_temporary_path(location, "manifest");
@@ -141,7 +142,7 @@ void aof_directory_mark_unfinished(const struct aof_location *location)
     if (!exists(location->disk, aof_manifest_path(location).text)) mark_unfinished(location);
 }
 
-/* Not what was cut off, nor an operator's copy. */
+/* Excludes truncated tails and copies made by an operator. */
 static bool is_whole_part(const char *stem, const char *name)
 {
     const char *ending = strrchr(name, '.');
@@ -153,14 +154,14 @@ static struct aof_path find_without_manifest(const struct aof_location *location
 {
     struct aof_path path = { .text = "" };
     if (exists(location->disk, aof_temporary_path(location, "manifest").text)) return path;
-    struct gathering gathering = { .stem = location->stem, .wants = is_whole_part };
-    enum err err = disk_list(location->disk, location->directory, gather, &gathering);
-    if (!err && gathering.found.count > 0) path = aof_path(location, gathering.found.parts[0].name);
-    aof_manifest_fini(&gathering.found);
+    struct listing listing = { .stem = location->stem, .wants = is_whole_part };
+    enum err err = disk_list(location->disk, location->directory, collect, &listing);
+    if (!err && listing.found.count > 0) path = aof_path(location, listing.found.parts[0].name);
+    aof_manifest_fini(&listing.found);
     return path;
 }
 
-/* What cannot be read may hold some. */
+/* An unreadable file is assumed to hold records. */
 static bool holds_records(struct disk *disk, const char *path)
 {
     struct file *file = NULL;
@@ -189,19 +190,20 @@ static int64_t first_increment(const struct aof_manifest *manifest)
     return 0;
 }
 
-/* The unlisted files of one kind that hold data, but for history: that has lower numbers than what
- * is listed, and outlives its line where a removal was cut off. `found` is due for `fini`. */
+/* Lists the unlisted files of one kind that hold data. History files are skipped: they have lower
+ * sequence numbers than the listed ones, and remain if their removal was interrupted. The caller
+ * finalizes `found`. */
 static enum err list_unlisted(const struct aof_location *location,
                               const struct aof_manifest *manifest, enum aof_part_kind kind,
                               struct aof_manifest *found)
 {
-    struct gathering all = { .stem = location->stem, .wants = is_whole_part };
-    enum err err = disk_list(location->disk, location->directory, gather, &all);
+    struct listing all = { .stem = location->stem, .wants = is_whole_part };
+    enum err err = disk_list(location->disk, location->directory, collect, &all);
     int64_t first = kind == AOF_BASE ? manifest->base_sequence : first_increment(manifest);
     *found = (struct aof_manifest){ 0 };
     for (size_t i = 0; !err && i < all.found.count; i++) {
         const char *name = all.found.parts[i].name;
-        const char *number = behind(behind(name, location->stem), ".");
+        const char *number = skip_prefix(skip_prefix(name, location->stem), ".");
         if (number == NULL) continue;
         char *rest;
         int64_t sequence = strtoll(number, &rest, 10);
@@ -216,10 +218,11 @@ static enum err list_unlisted(const struct aof_location *location,
     return err;
 }
 
-/* An increment gets records only once it is listed, with one exception. The rewrite that switches
- * an AOF on names its base, then its increment, and then saves the manifest: so what a crash leaves
- * unlisted always includes a new base. A rewrite also opens a further increment, by which a first
- * base that is not listed yet differs from one whose line was lost. */
+/* An increment receives records only after it is listed, with one exception. The rewrite that
+ * enables the AOF renames its base, then its increment, and then saves the manifest. So the
+ * unlisted files left by a crash always include a new base. A rewrite also opens a further
+ * increment, which distinguishes a first base that is not listed yet from one whose manifest line
+ * was lost. */
 struct aof_path aof_directory_find_unlisted(const struct aof_location *location,
                                             const struct aof_manifest *manifest)
 {
@@ -265,7 +268,7 @@ static enum err rename_unlisted(const struct aof_location *location,
     return err;
 }
 
-/* Increments first: without its base, one would refuse the next start. */
+/* Increments go first: an unlisted increment without its base would make the next start fail. */
 enum err aof_directory_rename_unlisted(const struct aof_location *location,
                                        const struct aof_manifest *manifest)
 {
@@ -273,7 +276,7 @@ enum err aof_directory_rename_unlisted(const struct aof_location *location,
     return err ? err : rename_unlisted(location, manifest, AOF_BASE);
 }
 
-/* ---- setting a log aside ------------------------------------------------------------------ */
+/* ---- setting an AOF aside -------------------------------------------------------------------- */
 
 static enum err move_files(const struct aof_location *location, const struct aof_manifest *files,
                            char separator, int64_t wall_s, struct aof_path *aside)
@@ -286,7 +289,7 @@ static enum err move_files(const struct aof_location *location, const struct aof
     }
     if (!err) err = disk_sync_name(location->disk, aside->text);
     if (err) return err;
-    /* The manifest first: without it there is no log, and a next start moves the rest. */
+    /* The manifest moves first. Without it there is no AOF, and the next start moves the rest. */
     struct aof_location target = { .disk = location->disk,
                                    .directory = aside->text,
                                    .stem = location->stem };
@@ -303,23 +306,23 @@ enum err aof_directory_set_aside(const struct aof_location *location,
                                  struct aof_path *aside)
 {
     aside->text[0] = 0;
-    struct gathering gathering = { .stem = location->stem,
-                                   .wants = is_part,
-                                   .found = aof_manifest_copy(manifest) };
-    enum err err = disk_list(location->disk, location->directory, gather, &gathering);
-    if (!err && gathering.found.count > 0) mark_unfinished(location);
-    /* Beside the folder; or within, since files cannot be renamed out of a volume. */
-    if (!err && gathering.found.count > 0 &&
-        move_files(location, &gathering.found, '.', wall_s, aside))
-        err = move_files(location, &gathering.found, '/', wall_s, aside);
-    aof_manifest_fini(&gathering.found);
+    struct listing listing = { .stem = location->stem,
+                               .wants = is_part,
+                               .found = aof_manifest_copy(manifest) };
+    enum err err = disk_list(location->disk, location->directory, collect, &listing);
+    if (!err && listing.found.count > 0) mark_unfinished(location);
+    /* Prefer a sibling directory. Fall back to a subdirectory, because files cannot be renamed out
+     * of a mount point. */
+    if (!err && listing.found.count > 0 && move_files(location, &listing.found, '.', wall_s, aside))
+        err = move_files(location, &listing.found, '/', wall_s, aside);
+    aof_manifest_fini(&listing.found);
     return err;
 }
 
-/* ---- the snapshot beside it --------------------------------------------------------------- */
+/* ---- the snapshot next to the AOF ------------------------------------------------------------ */
 
-/* Its size, its beginning with time and offset, and its end with the checksum. */
-static enum err describe_snapshot(struct disk *disk, const char *name, char *note)
+/* Fingerprints a snapshot by its size, its start (time and offset) and its end (checksum). */
+static enum err fingerprint_snapshot(struct disk *disk, const char *name, char *fingerprint)
 {
     struct file *file = NULL;
     char sample[2 * SAMPLE_SIZE] = { 0 };
@@ -332,34 +335,35 @@ static enum err describe_snapshot(struct disk *disk, const char *name, char *not
         err =
             file_read(file, size - MIN(size, SAMPLE_SIZE), sample + SAMPLE_SIZE, SAMPLE_SIZE, &got);
     file_close(file);
-    /* No CRC-64: that of a short snapshot, which ends with its own, is always zero. */
+    /* CRC-64 would not work: over a short snapshot, which ends with its own CRC, it is always
+     * zero. */
     uint8_t digest[SHA1_SIZE];
     char hex[16];
     sha1(bytes_of(sample, sizeof(sample)), digest);
     digest_hex(digest, sizeof(hex) / 2, hex);
-    snprintf(note, NOTE_SIZE, "%llu %.16s\n", (unsigned long long)size, hex);
+    snprintf(fingerprint, FINGERPRINT_SIZE, "%llu %.16s\n", (unsigned long long)size, hex);
     return err;
 }
 
 bool aof_remembers_snapshot(const struct aof_location *location, const char *snapshot)
 {
-    char note[NOTE_SIZE];
-    struct buffer noted = { 0 };
-    bool is_noted = !describe_snapshot(location->disk, snapshot, note) &&
-                    !disk_read_whole(location->disk, aof_hidden_path(location, "snapshot").text,
-                                     NOTE_SIZE, &noted) &&
-                    bytes_equal(buffer_bytes(&noted), bytes_text(note));
-    buffer_fini(&noted);
-    return is_noted;
+    char fingerprint[FINGERPRINT_SIZE];
+    struct buffer stored = { 0 };
+    bool is_same = !fingerprint_snapshot(location->disk, snapshot, fingerprint) &&
+                   !disk_read_whole(location->disk, aof_hidden_path(location, "snapshot").text,
+                                    FINGERPRINT_SIZE, &stored) &&
+                   bytes_equal(buffer_bytes(&stored), bytes_text(fingerprint));
+    buffer_fini(&stored);
+    return is_same;
 }
 
 void aof_remember_snapshot(const struct aof_location *location, const char *snapshot)
 {
-    char note[NOTE_SIZE];
-    if (describe_snapshot(location->disk, snapshot, note) ||
+    char fingerprint[FINGERPRINT_SIZE];
+    if (fingerprint_snapshot(location->disk, snapshot, fingerprint) ||
         aof_remembers_snapshot(location, snapshot))
         return;
-    enum err ignored =
-        disk_replace(location->disk, aof_hidden_path(location, "snapshot").text, bytes_text(note));
+    enum err ignored = disk_replace(location->disk, aof_hidden_path(location, "snapshot").text,
+                                    bytes_text(fingerprint));
     (void)ignored;
 }

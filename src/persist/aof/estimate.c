@@ -1,6 +1,8 @@
-/* Memory says little about the size of a file: values compress to anything between all and a
- * hundredth. So some keys are written for a trial. A guess that is too low costs a failed rewrite;
- * one that is too high would forbid the rewrite that frees a full disk. */
+/* Estimating the size of a new AOF base by encoding a sample of keys.
+ *
+ * Memory use is a poor predictor, because values compress to anywhere from 100% to 1%. An estimate
+ * that is too low costs a failed rewrite. One that is too high would prevent the rewrite that frees
+ * a full disk. */
 #include "persist/aof/estimate.h"
 
 #include "persist/dump.h"
@@ -8,7 +10,7 @@
 #include "persist/internal.h"
 
 #define SAMPLES       64
-#define TRIAL_MAX     (16 * KIB) /* of one value */
+#define TRIAL_MAX     (16 * KIB) /* bytes encoded per value */
 #define DUMP_FOOTER   10         /* version and checksum, which a snapshot has only once */
 #define HEAD_SIZE     256
 #define SOME_ELEMENTS 16
@@ -24,8 +26,9 @@ static enum err count(struct sink *sink, struct bytes bytes)
     return ERR_NONE;
 }
 
-/* By how its first bytes compress. A collection spends about half of its memory on structure. */
-static uint64_t guess_large(const struct entry *entry, uint64_t memory, bool is_compressed)
+/* Extrapolates from how well the first bytes compress. About half of a collection's memory is
+ * structure, not payload. */
+static uint64_t estimate_large(const struct entry *entry, uint64_t memory, bool is_compressed)
 {
     struct buffer commands = { 0 };
     struct scratch scratch;
@@ -51,10 +54,10 @@ static uint64_t guess_large(const struct entry *entry, uint64_t memory, bool is_
     return size * counter.size / MAX(first.size, 1);
 }
 
-static uint64_t guess_entry(const struct entry *entry, bool is_snapshot, bool is_compressed)
+static uint64_t estimate_entry(const struct entry *entry, bool is_snapshot, bool is_compressed)
 {
     uint64_t memory = entry_memory(entry, SOME_ELEMENTS);
-    if (memory > TRIAL_MAX) return guess_large(entry, memory, is_snapshot && is_compressed);
+    if (memory > TRIAL_MAX) return estimate_large(entry, memory, is_snapshot && is_compressed);
     struct buffer trial = { 0 };
     uint64_t size = 0;
     if (!is_snapshot) {
@@ -81,7 +84,7 @@ uint64_t aof_estimate_base_size(struct keyspace *keyspace, bool is_snapshot, boo
         uint64_t sum = 0;
         for (uint64_t i = 0; i < samples; i++) {
             const struct entry *entry = keyspace_random(keyspace, &access, db);
-            if (entry != NULL) sum += guess_entry(entry, is_snapshot, is_compressed);
+            if (entry != NULL) sum += estimate_entry(entry, is_snapshot, is_compressed);
         }
         size += sum / samples * keys;
     }

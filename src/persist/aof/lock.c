@@ -1,5 +1,5 @@
-/* The lock of a log. Its file stays when it is let go: removing it would let two processes lock
- * two files of one name. */
+/* The AOF lock. Its file is not removed on unlock, because two processes could then lock two
+ * different files of the same name. */
 #include "persist/aof/lock.h"
 
 #include "base/number.h"
@@ -27,7 +27,7 @@ enum err aof_lock(const struct aof_location *location, long process_id, struct f
     if (err == ERR_LOCKED) read_holder(location->disk, path.text, holder);
     if (err) return err;
 
-    /* On a full disk the lock holds without a name. */
+    /* On a full disk the process id cannot be written, but the lock still holds. */
     char text[NUMBER_TEXT_MAX];
     snprintf(text, sizeof(text), "%ld\n", process_id);
     (void)(file_truncate(*lock, 0) || file_append(*lock, bytes_text(text)));

@@ -1,5 +1,5 @@
-/* The manifest: a line `file NAME seq N type b|h|i` for each file, quoted like a line of the
- * configuration. Refusals begin with Valkey's words, which operators search for. */
+/* The AOF manifest: one line `file NAME seq N type b|h|i` per file, quoted like a configuration
+ * line. Error messages start with Valkey's wording, which operators search for. */
 #include "persist/aof/manifest.h"
 
 #include "base/ensure.h"
@@ -126,7 +126,7 @@ const struct aof_part *aof_manifest_add_base(struct aof_manifest *manifest, cons
     return aof_manifest_add(manifest, name, sequence, AOF_BASE);
 }
 
-/* A manifest that was edited by hand may name one file as history and as data. */
+/* A manually edited manifest may list one file both as history and as data. */
 static bool holds_data(const struct aof_manifest *manifest, const char *name)
 {
     for (const struct aof_part *part = NULL; (part = aof_manifest_next(manifest, part)) != NULL;)
@@ -175,7 +175,7 @@ void aof_manifest_print(const struct aof_manifest *manifest, struct buffer *text
     }
 }
 
-/* NULL, or what is wrong. Pairs that we do not know are for later versions. */
+/* Returns NULL or an error message. Unknown pairs are ignored, for later versions. */
 static const char *take_words(struct aof_manifest *manifest, const struct request *words)
 {
     struct bytes name = BYTES_EMPTY;

@@ -1,45 +1,46 @@
-/* The manifest of an append log: which files hold the data, in which order; and their names.
+/* The AOF manifest, which lists the files that hold the data in load order, and the paths of those
+ * files.
  *
- * It is replaced as a whole, and that is the one step by which a log changes its files. */
+ * Replacing the manifest is the single atomic step by which an AOF changes its set of files. */
 #ifndef EIR_PERSIST_AOF_MANIFEST_H
 #define EIR_PERSIST_AOF_MANIFEST_H
 
 #include "base/disk.h"
 
-#define AOF_PATH_SIZE   4352 /* more than the system takes: one that was cut names no file */
+#define AOF_PATH_SIZE   4352 /* above the system's limit, so a truncated path matches no file */
 #define AOF_REASON_SIZE 256
 
-/* Where a log lies. All of it is borrowed. */
+/* The location of an AOF. All fields are borrowed. */
 struct aof_location {
     struct disk *disk;
     const char *directory; /* appenddirname */
     const char *stem;      /* appendfilename */
 };
 
-/* By value, so that `aof_path(home, name).text` can be an argument. */
+/* Returned by value, so that `aof_path(location, name).text` can be an argument. */
 struct aof_path {
     char text[AOF_PATH_SIZE];
 };
 struct aof_path aof_path(const struct aof_location *location, const char *name);
 struct aof_path aof_manifest_path(const struct aof_location *location);
-/* "FOLDER/temp-STEM.SUFFIX": what is named so is removed at the next start. */
+/* "DIRECTORY/temp-STEM.SUFFIX". Such files are removed at the next start. */
 struct aof_path aof_temporary_path(const struct aof_location *location, const char *suffix);
-/* "FOLDER/.STEM.SUFFIX": files of ours that Valkey does not have, and that hold no data. */
+/* "DIRECTORY/.STEM.SUFFIX". For Eir's own files, which hold no data and which Valkey lacks. */
 struct aof_path aof_hidden_path(const struct aof_location *location, const char *suffix);
 
 enum aof_part_kind { AOF_BASE = 'b', AOF_HISTORY = 'h', AOF_INCREMENT = 'i' };
 
 struct aof_part {
-    char *name; /* owned; without the folder */
+    char *name; /* owned; without the directory */
     int64_t sequence;
     enum aof_part_kind kind;
 };
 
-/* All zero is valid and names no file. Increments stand in their order, the base anywhere. */
+/* All zero is an empty manifest. Increments are in order; the base may be at any index. */
 struct aof_manifest {
     struct aof_part *parts; /* owned */
     size_t count;
-    int64_t base_sequence; /* the last ones given out */
+    int64_t base_sequence; /* the last sequence numbers assigned */
     int64_t increment_sequence;
 };
 
@@ -50,17 +51,17 @@ struct aof_manifest aof_manifest_copy(const struct aof_manifest *manifest);
 /* Parts are borrowed until the next change. NULL: there is none. */
 const struct aof_part *aof_manifest_base(const struct aof_manifest *manifest);
 const struct aof_part *aof_manifest_last_increment(const struct aof_manifest *manifest);
-/* In the order of loading: the base, then the increments. Begin with NULL. */
+/* Iterates in load order: the base, then the increments. Start with NULL. */
 const struct aof_part *aof_manifest_next(const struct aof_manifest *manifest,
                                          const struct aof_part *previous);
 
 const struct aof_part *aof_manifest_add(struct aof_manifest *manifest, const char *name,
                                         int64_t sequence, enum aof_part_kind kind);
 const struct aof_part *aof_manifest_add_increment(struct aof_manifest *manifest, const char *stem);
-/* The base so far, and the increments before the sequence `first_kept`, become history. */
+/* Turns the current base, and the increments before sequence `first_kept`, into history. */
 const struct aof_part *aof_manifest_add_base(struct aof_manifest *manifest, const char *stem,
                                              bool is_snapshot, int64_t first_kept);
-/* Removes the files of history, and those that are gone from the manifest, which is not saved. */
+/* Deletes the history files and drops their entries. Does not save the manifest. */
 void aof_manifest_remove_history(struct aof_manifest *manifest,
                                  const struct aof_location *location);
 
@@ -70,8 +71,8 @@ NODISCARD enum err aof_manifest_parse(struct bytes text, struct aof_manifest *ma
 /* ERR_NOT_FOUND: there is no such file. */
 NODISCARD enum err aof_manifest_read(struct disk *disk, const char *path,
                                      struct aof_manifest *manifest, char *why);
-/* Crash-safe, and the folder is synced: files that were created in it before are there to stay.
- * After an error either manifest may be the one on the disk; nothing temporary is left. */
+/* Saves atomically and syncs the directory, which also makes files created in it earlier durable.
+ * After an error the disk may hold either manifest, but no temporary file. */
 NODISCARD enum err aof_manifest_save(const struct aof_manifest *manifest,
                                      const struct aof_location *location);
 

@@ -1,6 +1,6 @@
-/* Reading a file of commands. What has the usual shape is parsed in runs, straight out of the
- * window; everything else is a step of its own. The checksum catches up only at a sync line or
- * before the window moves, so that it is taken over long stretches. */
+/* The reader of an AOF file in command format. Ordinary commands are parsed in runs, directly from
+ * the window; anything else takes a step of its own. The checksum is updated only at a sync line or
+ * before the window moves, so that it is computed over long ranges. */
 #include "persist/aof/reader.h"
 
 #include "base/ensure.h"
@@ -34,7 +34,8 @@ enum err aof_has_preamble(struct file *file, const char *name, bool *has_preambl
     char head[8];
     size_t got = 0;
     enum err err = file_read(file, 0, head, sizeof(head), &got);
-    /* By its name too: a snapshot that lost its first bytes must not pass for torn commands. */
+    /* Also check the name: a snapshot that lost its first bytes must not be taken for torn
+     * commands. */
     const char *ending = strrchr(name, '.');
     *has_preamble = bytes_starts_with(bytes_of(head, got), BYTES("REDIS")) ||
                     bytes_starts_with(bytes_of(head, got), BYTES("VALKEY")) ||
@@ -42,7 +43,7 @@ enum err aof_has_preamble(struct file *file, const char *name, bool *has_preambl
     return err;
 }
 
-static void catch_up(struct aof_reader *reader)
+static void update_checksum(struct aof_reader *reader)
 {
     struct bytes held = aof_window_at(&reader->window, reader->tail.size);
     ensure(reader->at - reader->tail.size <= held.size);
@@ -51,8 +52,8 @@ static void catch_up(struct aof_reader *reader)
 
 /* ---- damage ------------------------------------------------------------------------------- */
 
-/* Records of ours that no checksum follows are the beginning of a write that was cut off. A sector
- * of zeros among them may be data, or one that never reached the disk. */
+/* If no checksum follows records that Eir wrote, their write was interrupted. A sector of zeros
+ * among them may be data, or a sector that never reached the disk. */
 static bool may_have_hole(struct aof_reader *reader)
 {
     if (!reader->summary->lineage.is_known || !reader->has_id) return false;
@@ -68,7 +69,7 @@ static bool may_have_hole(struct aof_reader *reader)
 
 static enum aof_step ended(struct aof_reader *reader)
 {
-    /* Nothing shows that the power failed: the data are kept, but no replica builds on them. */
+    /* There is no proof of a power cut, so the data are kept, but not used for a partial resync. */
     if (may_have_hole(reader)) reader->summary->lineage.is_known = false;
     return reader->err ? AOF_READ_ERROR : AOF_READ_END;
 }
@@ -85,7 +86,7 @@ static enum aof_step damaged(struct aof_reader *reader, struct aof_damage damage
     return reader->err ? AOF_READ_ERROR : AOF_READ_DAMAGE;
 }
 
-/* The record that was read last, at `at`. */
+/* Reports the record that was read last, at `at`. */
 static enum aof_step bad_record(struct aof_reader *reader, uint64_t at, enum aof_shape shape)
 {
     enum aof_fault fault = shape == AOF_SHORT ? AOF_FAULT_SHORT : AOF_FAULT_FORMAT;
@@ -96,8 +97,8 @@ static enum aof_step bad_record(struct aof_reader *reader, uint64_t at, enum aof
                                                 .valid_size = reader->at });
 }
 
-/* The line at hand cannot say where the fault is. A power cut explains it if some of the stretch
- * was not synced, and never moves a line. */
+/* The current annotation does not show where the fault is. A power cut can explain it if part of
+ * the range was not synced, but a power cut never moves a line. */
 static enum aof_step bad_checksum(struct aof_reader *reader)
 {
     const struct aof_annotation *annotation = &reader->annotation;
@@ -114,7 +115,7 @@ static enum aof_step bad_checksum(struct aof_reader *reader)
     return step;
 }
 
-/* ---- marks -------------------------------------------------------------------------------- */
+/* ---- annotations ----------------------------------------------------------------------------- */
 
 static void take_offset(struct aof_reader *reader)
 {
@@ -126,7 +127,7 @@ static void take_offset(struct aof_reader *reader)
 static enum aof_step take_comment(struct aof_reader *reader)
 {
     size_t size = (size_t)reader->record.size;
-    if (reader->at < reader->transaction_end) { /* Valkey's #TS may stand there */
+    if (reader->at < reader->transaction_end) { /* Valkey may write #TS inside a transaction */
         reader->at += size;
         return AOF_READ_OTHER;
     }
@@ -161,7 +162,7 @@ static enum aof_step take_comment(struct aof_reader *reader)
         reader->tail =
             (struct aof_tail){ .size = reader->checked_size, .synced = annotation->synced };
         aof_summary_set_time(reader->summary, annotation->wall_s);
-        reader->is_stamped = false; /* the next writer may be one without timestamps */
+        reader->is_stamped = false; /* the next writer may not write timestamps */
         take_offset(reader);
         break;
     }
@@ -186,7 +187,7 @@ static bool record_is(const struct aof_record *record, const char *name)
     return record->argc > 0 && bytes_is_word(record->argv[0], name);
 }
 
-/* Into reader->record. Beyond its syntax, a SELECT has a number. */
+/* Reads into reader->record. Beyond the syntax, it checks that a SELECT has a valid number. */
 static enum aof_shape read_record(struct aof_reader *reader, uint64_t at, int64_t *db)
 {
     const struct aof_record *record = &reader->record;
@@ -194,9 +195,9 @@ static enum aof_shape read_record(struct aof_reader *reader, uint64_t at, int64_
     reader->err = aof_record_read(&reader->window, reader->at, at, &reader->record, &shape);
     if (reader->err || shape != AOF_COMMAND) return shape;
     if (!record_is(record, "select")) return AOF_COMMAND;
-    bool is_sound =
+    bool is_valid =
         record->argc == 2 && number_parse(record->argv[1], db) && *db >= 0 && *db <= INT32_MAX;
-    return is_sound ? AOF_COMMAND : AOF_BAD;
+    return is_valid ? AOF_COMMAND : AOF_BAD;
 }
 
 static enum aof_step take_multi(struct aof_reader *reader)
@@ -272,6 +273,6 @@ enum aof_step aof_reader_next(struct aof_reader *reader)
 {
     reader->step_at = reader->at;
     if (take_run(reader)) return AOF_READ_RUN;
-    catch_up(reader);
+    update_checksum(reader);
     return reader->at == reader->window.end ? ended(reader) : take_one(reader);
 }

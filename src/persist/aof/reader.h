@@ -1,9 +1,9 @@
-/* The commands of one file of an append log, in runs, and what its marks say about them.
+/* Reading one AOF file: its commands, in runs, and its annotations.
  *
- * SELECT, MULTI and EXEC are the reader's own: it names the database, and hands out nothing of a
- * transaction before it has seen the EXEC. Checksums stand behind what they cover, so commands may
- * have been handed out that turn out to be damaged: `valid_size` then lies before `at`. That is
- * rare enough to begin again for, and spares every other start a second pass. */
+ * The reader handles SELECT, MULTI and EXEC itself. It reports the database, and returns nothing
+ * from a transaction before it has seen the EXEC. A checksum follows the bytes that it covers, so
+ * commands already returned may turn out to be damaged; `valid_size` is then less than `at`. The
+ * caller restarts the load in that rare case, which saves every other start a second pass. */
 #ifndef EIR_PERSIST_AOF_READER_H
 #define EIR_PERSIST_AOF_READER_H
 
@@ -14,16 +14,16 @@
 
 enum aof_step {
     AOF_READ_RUN,        /* `run` */
-    AOF_READ_COMMAND,    /* `record`, in run.db: it has too many words for a run */
-    AOF_READ_ANNOTATION, /* `annotation`, outside of transactions */
+    AOF_READ_COMMAND,    /* `record`, in run.db: too many arguments for a run */
+    AOF_READ_ANNOTATION, /* `annotation`, outside transactions */
     AOF_READ_OTHER,      /* nothing to do for the caller */
     AOF_READ_END,        /* this and the following are final */
-    AOF_READ_DAMAGE,     /* `damage`, judged */
+    AOF_READ_DAMAGE,     /* `damage`, already classified */
     AOF_READ_ERROR,      /* `err` */
 };
 
 struct aof_reader {
-    /* What the last step brought; borrowed until the next. It lies from `step_at` to `at`. */
+    /* The result of the last step, valid until the next. It spans `step_at` to `at` in the file. */
     struct request_run run;
     struct aof_record record;
     struct aof_annotation annotation;
@@ -34,24 +34,26 @@ struct aof_reader {
     struct aof_tail tail; /* up to `at`, after a final step */
     uint32_t run_max;     /* the caller may lower it */
 
-    /* The reader's own. */
+    /* Private. */
     struct aof_window window;
     struct aof_summary *summary; /* borrowed */
-    uint64_t checked_size;       /* behind the last checksum */
-    uint64_t unchecked_at; /* the same, or behind a later id: before that Valkey may have written */
-    uint64_t transaction_end; /* behind the EXEC that was seen ahead */
+    uint64_t checked_size;       /* position after the last checksum */
+    /* The same, or the position after a later #ID. Valkey may have written the bytes before
+     * that. */
+    uint64_t unchecked_at;
+    uint64_t transaction_end; /* position after the EXEC found by looking ahead */
     bool has_annotations;
     bool has_id;
-    bool is_stamped; /* a #TS speaks for the records that follow */
+    bool is_stamped; /* a #TS applies to the following records */
 };
 
-/* Reads from `start` to `end`, and carries the story of the files before this one on. */
+/* Reads from `start` to `end`, and adds to the `summary` of the preceding files. */
 struct aof_reader *aof_reader_create(struct file *file, uint64_t start, uint64_t end,
                                      struct aof_summary *summary);
 void aof_reader_destroy(struct aof_reader *reader); /* NULL is allowed */
 enum aof_step aof_reader_next(struct aof_reader *reader);
 
-/* Does this file of a log begin with a snapshot? Commands may follow that. */
+/* Does this AOF file start with an RDB preamble? Commands may follow it. */
 NODISCARD enum err aof_has_preamble(struct file *file, const char *name, bool *has_preamble);
 
 #endif

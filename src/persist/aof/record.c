@@ -1,11 +1,12 @@
-/* A record is `*COUNT CRLF` and so many `$SIZE CRLF bytes CRLF`; a comment runs from '#' to LF. */
+/* The parser of AOF records. A record is `*COUNT CRLF` followed by COUNT times `$SIZE CRLF bytes
+ * CRLF`. A comment runs from '#' to LF. */
 #include "persist/aof/record.h"
 
 #include "base/ensure.h"
 #include "base/memory.h"
 
-#define READ_SIZE   (128 * KIB) /* stays in the second cache beside the keys that it brings */
-#define COMMENT_MAX 1024        /* Valkey reads no longer line */
+#define READ_SIZE   (128 * KIB) /* fits the L2 cache together with the keys loaded from it */
+#define COMMENT_MAX 1024        /* the longest line that Valkey reads */
 #define DIGITS_MAX  12
 
 enum err aof_window_hold(struct aof_window *window, uint64_t at, uint64_t size)
@@ -19,7 +20,8 @@ enum err aof_window_hold(struct aof_window *window, uint64_t at, uint64_t size)
     else
         buffer_consume(held, held->size - have);
     window->start = at;
-    /* A long record is parsed anew after each read: growing by half keeps that linear. */
+    /* A long record is parsed again after each read. Growing by half keeps the total cost
+     * linear. */
     size_t wanted = (size_t)MIN(MAX(size, have + have / 2) + READ_SIZE, window->end - at);
     while (held->size < wanted) {
         size_t more = wanted - held->size;
@@ -27,7 +29,7 @@ enum err aof_window_hold(struct aof_window *window, uint64_t at, uint64_t size)
         enum err err =
             file_read(window->file, at + held->size, buffer_reserve(held, more), more, &got);
         if (err) return err;
-        if (got == 0) return ERR_TRUNCATED; /* somebody shortened it under our hands */
+        if (got == 0) return ERR_TRUNCATED; /* another process truncated the file */
         held->size += got;
     }
     return ERR_NONE;
@@ -38,7 +40,8 @@ void aof_record_fini(struct aof_record *record)
     memory_free(record->argv);
 }
 
-/* These take their piece at record->size and move that on; AOF_COMMAND: so far it is one. */
+/* These functions parse one element at record->size and advance it. AOF_COMMAND means valid so
+ * far. */
 static enum aof_shape take_byte(struct bytes input, struct aof_record *record, char byte)
 {
     if (record->size++ >= input.size) return AOF_SHORT;
@@ -71,7 +74,7 @@ static enum aof_shape take_word(struct bytes input, struct aof_record *record)
     uint64_t size;
     enum aof_shape shape = take_head(input, record, '$', &size);
     if (shape != AOF_COMMAND) return shape;
-    if (record->argc == record->capacity) { /* by the words that are there, not those announced */
+    if (record->argc == record->capacity) { /* grow by actual arguments, not the declared count */
         record->capacity = MAX(2 * record->capacity, 16);
         record->argv = memory_realloc(record->argv, record->capacity * sizeof(*record->argv));
     }
@@ -80,7 +83,7 @@ static enum aof_shape take_word(struct bytes input, struct aof_record *record)
     return take_line_end(input, record);
 }
 
-/* Zeros are what a power cut leaves of a block: inside a comment they could swallow records. */
+/* A power cut leaves blocks of zeros. Accepting them in a comment could hide lost records. */
 static enum aof_shape take_comment(struct bytes input, struct aof_record *record)
 {
     while (record->size++ < input.size) {

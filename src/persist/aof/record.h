@@ -1,7 +1,7 @@
-/* Records and comment lines, taken from a file through a window.
+/* Reading AOF records and comment lines through a window into the file.
  *
- * Stricter than the parser of requests, for every byte that it lets pass is one where damage goes
- * unseen; and it knows where the file ends, so that a length which lies takes no memory. */
+ * This parser is stricter than the request parser, because damage goes undetected in any byte that
+ * is not checked. It also knows the file size, so a corrupt length allocates no memory. */
 #ifndef EIR_PERSIST_AOF_RECORD_H
 #define EIR_PERSIST_AOF_RECORD_H
 
@@ -14,34 +14,35 @@ struct aof_window {
     struct buffer held;
 };
 
-/* What is held from `at` on; may be nothing. */
+/* Returns the buffered bytes from `at` on; may be empty. */
 static inline struct bytes aof_window_at(const struct aof_window *window, uint64_t at)
 {
     if (at < window->start || at >= window->start + window->held.size) return BYTES_EMPTY;
     return bytes_from(buffer_bytes(&window->held), (size_t)(at - window->start));
 }
 
-/* Holds `size` bytes from `at` on, or all up to the end. What lay before `at` may go. */
+/* Buffers `size` bytes from `at` on, or up to the end. Bytes before `at` may be dropped. */
 NODISCARD enum err aof_window_hold(struct aof_window *window, uint64_t at, uint64_t size);
 
 enum aof_shape {
     AOF_COMMAND,
     AOF_COMMENT,
-    AOF_SHORT, /* sound as far as it goes: it has at least `size` bytes */
-    AOF_BAD,   /* which shows after `size` bytes */
+    AOF_SHORT, /* valid so far but incomplete: it needs at least `size` bytes */
+    AOF_BAD,   /* invalid, as detected after `size` bytes */
 };
 
-/* All zero is valid; used again and again. */
+/* All zero is valid. It can be reused for many records. */
 struct aof_record {
     uint64_t size;
-    struct bytes *argv; /* owned; the words are borrowed from the input */
+    struct bytes *argv; /* owned; the arguments point into the input */
     uint32_t argc;
     size_t capacity;
 };
 
 void aof_record_fini(struct aof_record *record);
 enum aof_shape aof_record_parse(struct bytes input, struct aof_record *record);
-/* The one at `at`, with all from `kept` on still in the window. AOF_SHORT: the file ends in it. */
+/* Reads the record at `at`, keeping the bytes from `kept` on in the window. AOF_SHORT means that
+ * the file ends inside it. */
 NODISCARD enum err aof_record_read(struct aof_window *window, uint64_t kept, uint64_t at,
                                    struct aof_record *record, enum aof_shape *shape);
 

@@ -1,14 +1,15 @@
-/* The reserve is spent piece by piece: whatever filled the disk would take all of it at once. */
+/* The AOF's reserve of disk space. It is released piece by piece, because whatever filled the disk
+ * would otherwise consume all of it at once. */
 #include "persist/aof/reserve.h"
 
 #include "base/ensure.h"
 
 #define RESERVE_SIZE (16 * MIB)
 #define DISK_SHARE   4 /* but at most a quarter of a tiny disk */
-/* Spent beyond what is needed, and wanted free beyond the reserve before that counts as whole. */
+/* Extra space that is released with each piece, and that must be free before a refill. */
 #define SLACK (128 * KIB)
 
-static enum err create_nameless(struct aof_reserve *reserve, const struct aof_location *location)
+static enum err create_unlinked(struct aof_reserve *reserve, const struct aof_location *location)
 {
     ensure(reserve->size == 0);
     struct aof_path path = aof_temporary_path(location, "reserve");
@@ -25,10 +26,10 @@ void aof_reserve_fill(struct aof_reserve *reserve, const struct aof_location *lo
     reserve->is_short = reserve->size < whole && room.free < whole - reserve->size + SLACK;
     if (reserve->size >= whole || reserve->is_short) return;
 
-    enum err err = reserve->file == NULL ? create_nameless(reserve, location) : ERR_NONE;
+    enum err err = reserve->file == NULL ? create_unlinked(reserve, location) : ERR_NONE;
     if (!err) err = file_allocate(reserve->file, whole);
     if (!err) reserve->size = whole;
-    /* A quota does not show in the room, and a failed allocation may keep a part. */
+    /* Free space does not reflect quotas, and a failed allocation may keep part of the space. */
     if (err && reserve->file != NULL && file_truncate(reserve->file, reserve->size))
         aof_reserve_fini(reserve);
     reserve->is_short = err == ERR_NO_SPACE;

@@ -1,8 +1,8 @@
-/* The writer of the append log: see writer.h for the picture.
+/* The AOF writer. writer.h has a diagram.
  *
- * A loader forgives damage only at the end of the last increment. Hence the order of `advance`: a
- * file is whole and synced before the manifest names the next one, and the manifest is saved before
- * the next one gets a record. */
+ * A loader tolerates damage only at the end of the last increment. That dictates the order in
+ * `advance`: a file is complete and synced before the manifest lists the next one, and the manifest
+ * is saved before the next one receives a record. */
 #include "persist/aof/writer.h"
 
 #include "base/ensure.h"
@@ -12,28 +12,28 @@
 #include "persist/entry_commands.h"
 #include <stdio.h>
 
-/* Pieces are gathered up to this size for one write, which stays in the processor's cache. */
+/* Pieces are copied into one write of up to this size, which fits the CPU cache. */
 #define STAGE_SIZE (128 * KIB)
-/* What is synced leaves the system's cache in such steps: it would count against the memory of a
- * container, and pages that are used again cost less than fresh ones. */
+/* Synced data are dropped from the page cache in steps of this size. They would count against a
+ * container's memory, and reused pages are cheaper than fresh ones. */
 #define UNCACHE_STEP (4 * MIB)
 
-/* The end of the increment, and where a loader that comes to it believes to be in the stream. */
+/* The end of the increment, and the replication position that a loader would compute there. */
 struct file_end {
     struct aof_tail tail;
-    bool has_records; /* of this process */
+    bool has_records; /* written by this process */
     char id[AOF_ID_SIZE];
     struct data_epoch epoch;
     int64_t offset;
     uint64_t writes;
 };
 
-/* What a background sync covers. The writer's own fields tell of what came later. */
+/* What a background sync covers. The writer's own fields describe later writes. */
 struct syncing {
-    struct file *file; /* NULL: none runs. Owned if it is no longer the writer's */
+    struct file *file; /* NULL: no sync is running. Owned once the writer has left this file */
     struct file_end end;
     struct list batches; /* owned */
-    bool has_forgotten;
+    bool has_dropped;
 };
 
 struct aof_writer {
@@ -47,24 +47,24 @@ struct aof_writer {
     int64_t files_checked_s;
 
     struct file *file; /* owned; NULL: stopped */
-    bool is_listed;    /* by the manifest; else it has a temporary name */
+    bool is_listed;    /* in the manifest; otherwise it has a temporary name */
     struct file_end end;
     struct file_end good; /* at the last sync that succeeded */
     struct list kept;     /* owned batches: between `good` and `end`, */
-    bool has_forgotten;   /* unless some of these were dropped */
+    bool has_dropped;     /* unless some of these were dropped */
     struct list waiting;  /* owned batches */
-    bool is_dirty;        /* records stand behind `good`, and no running sync covers them */
+    bool is_dirty;        /* there are records after `good` that no running sync covers */
     struct syncing syncing;
     struct buffer stage;
 
-    /* What is still to be done, in this order. */
+    /* Pending work, in this order. */
     bool must_cut;
     bool must_leave_file;
     bool must_save_manifest;
 
-    uint64_t size_before; /* of the log without the open increment */
+    uint64_t size_before; /* of the AOF without the open increment */
     uint64_t size_split;  /* of the files that the coming base replaces */
-    int64_t first_kept;   /* the first increment that it does not */
+    int64_t first_kept;   /* the first increment that it does not replace */
     struct aof_status status;
     uint64_t steps; /* atomic: see aof_writer_steps */
 };
@@ -95,7 +95,7 @@ static void batches_drop(struct aof_writer *writer, struct list *batches)
 
 void aof_writer_destroy(struct aof_writer *writer)
 {
-    writer->is_listed = true; /* so that no file is touched: the next start tidies up */
+    writer->is_listed = true; /* leaves all files alone; the next start cleans up */
     aof_writer_close(writer);
     file_close(writer->syncing.file);
     memory_free((char *)writer->location.directory);
@@ -113,7 +113,7 @@ uint64_t aof_writer_steps(const struct aof_writer *writer)
     return __atomic_load_n(&writer->steps, __ATOMIC_RELAXED);
 }
 
-/* Around whatever syncs. */
+/* Counts one step of progress. Wraps every call that syncs. */
 static enum err step(struct aof_writer *writer, enum err err)
 {
     __atomic_fetch_add(&writer->steps, 1, __ATOMIC_RELAXED);
@@ -160,7 +160,7 @@ static bool is_file_replaced(const struct aof_writer *writer)
            !file_has_name(writer->file, aof_path(&writer->location, last->name).text);
 }
 
-/* Appends to a removed or replaced file succeed, so only looking for its name tells. */
+/* Appending to a removed or replaced file succeeds, so only a check of its name detects that. */
 static void check_files(struct aof_writer *writer, bool has_failed)
 {
     if (!writer->is_listed || (writer->must_save_manifest && !has_failed)) return;
@@ -168,7 +168,7 @@ static void check_files(struct aof_writer *writer, bool has_failed)
         !aof_directory_lacks_files(&writer->location, &writer->manifest))
         return;
     writer->status.is_broken = writer->status.lacks_files = true;
-    writer->must_save_manifest = false; /* it would name what is not there */
+    writer->must_save_manifest = false; /* it would list missing files */
 }
 
 enum err aof_writer_open(struct aof_writer *writer, struct file *lock, char *why)
@@ -193,7 +193,8 @@ enum err aof_writer_open(struct aof_writer *writer, struct file *lock, char *why
     err =
         aof_manifest_read(location->disk, aof_manifest_path(location).text, &writer->manifest, why);
     if (err == ERR_NOT_FOUND) {
-        /* The folder may be new, and a power cut would take it away with all that is in it. */
+        /* The directory may be new. Unless it is synced, a power cut could lose it with all its
+         * files. */
         err = disk_sync_name(location->disk, location->directory);
         if (err) snprintf(why, AOF_REASON_SIZE, "%.128s: %s", location->directory, err_text(err));
     }
@@ -212,7 +213,7 @@ enum err aof_writer_resume(struct aof_writer *writer, struct aof_loaded *found)
     writer->status.base_size = found->base_size;
     writer->size_before = found->size;
     const struct aof_location *location = &writer->location;
-    /* A process that was killed may have left names and records that are not on the disk yet. */
+    /* A killed process may have left directory entries and records that are not yet durable. */
     enum err err = disk_sync_name(location->disk, aof_manifest_path(location).text);
     const struct aof_part *last = aof_manifest_last_increment(&writer->manifest);
     writer->must_leave_file = last == NULL;
@@ -220,7 +221,7 @@ enum err aof_writer_resume(struct aof_writer *writer, struct aof_loaded *found)
 
     writer->size_before -= MIN(found->size, found->tail.size);
     writer->end.tail = found->tail;
-    writer->is_dirty = writer->has_forgotten = true;
+    writer->is_dirty = writer->has_dropped = true;
     return disk_open(location->disk, aof_path(location, last->name).text, DISK_APPEND,
                      &writer->file);
 }
@@ -240,7 +241,7 @@ void aof_writer_stop(struct aof_writer *writer)
     batches_drop(writer, &writer->kept);
     batches_drop(writer, &writer->waiting);
     ensure(writer->status.queued == 0);
-    writer->is_listed = writer->is_dirty = writer->has_forgotten = false;
+    writer->is_listed = writer->is_dirty = writer->has_dropped = false;
     writer->must_cut = writer->must_leave_file = false;
     writer->status.is_broken = writer->status.lacks_files = writer->status.is_sync_record_pending =
         false;
@@ -261,36 +262,37 @@ void aof_writer_close(struct aof_writer *writer)
     writer->reserve_filled_s = 0;
 }
 
-/* ---- one go: all of it is in the file, or it is cut off again ------------------------------ */
+/* ---- an append: written completely, or truncated again --------------------------------------- */
 
-struct go {
+struct append {
     struct aof_writer *writer;
     struct file_end end;
-    bool is_offset_due; /* annotations.h: an offset stands behind the last SELECT */
+    bool is_offset_due; /* an offset must follow the last SELECT; see annotations.h */
     enum err err;
 };
 
-static void go_write(struct go *go)
+static void append_write(struct append *append)
 {
-    struct buffer *stage = &go->writer->stage;
-    if (!go->err && stage->size > 0) go->err = file_append(go->writer->file, buffer_bytes(stage));
+    struct buffer *stage = &append->writer->stage;
+    if (!append->err && stage->size > 0)
+        append->err = file_append(append->writer->file, buffer_bytes(stage));
     buffer_clear(stage);
 }
 
-static void go_add(struct go *go, struct bytes bytes)
+static void append_bytes(struct append *append, struct bytes bytes)
 {
-    struct buffer *stage = &go->writer->stage;
-    while (bytes.size > 0 && !go->err) {
-        if (stage->size >= STAGE_SIZE) go_write(go);
+    struct buffer *stage = &append->writer->stage;
+    while (bytes.size > 0 && !append->err) {
+        if (stage->size >= STAGE_SIZE) append_write(append);
         struct bytes part = bytes_of(bytes.data, MIN(bytes.size, STAGE_SIZE - stage->size));
-        aof_tail_add(&go->end.tail, part);
+        aof_tail_add(&append->end.tail, part);
         buffer_append(stage, part);
         bytes = bytes_from(bytes, part.size);
     }
 }
 
-/* No database is carried from one file, or one process, to the next. */
-static void go_add_select(struct go *go, const struct aof_batch *batch)
+/* The selected database does not carry over to the next file or process. */
+static void append_select(struct append *append, const struct aof_batch *batch)
 {
     struct bytes own = BYTES("*2\r\n$6\r\nSELECT\r\n");
     struct bytes first = aof_batch_piece(batch, 0);
@@ -298,43 +300,46 @@ static void go_add_select(struct go *go, const struct aof_batch *batch)
     char line[AOF_ANNOTATION_MAX];
     struct buffer select = { 0 };
     entry_commands_write_select((uint32_t)batch->db_before, &select);
-    go_add(go, buffer_bytes(&select));
-    go_add(go, aof_annotation_offset(line, batch->offset_before));
+    append_bytes(append, buffer_bytes(&select));
+    append_bytes(append, aof_annotation_offset(line, batch->offset_before));
     buffer_fini(&select);
 }
 
-static void go_add_batch(struct go *go, const struct aof_batch *batch)
+static void append_batch(struct append *append, const struct aof_batch *batch)
 {
     char line[AOF_ANNOTATION_MAX];
-    if (memcmp(go->end.id, batch->id, AOF_ID_SIZE) == 0)
-        ensure(batch->offset_before == go->end.offset);
+    if (memcmp(append->end.id, batch->id, AOF_ID_SIZE) == 0)
+        ensure(batch->offset_before == append->end.offset);
     else
-        go_add(go, aof_annotation_id(line, batch->id, batch->offset_before, batch->db_before));
-    memcpy(go->end.id, batch->id, AOF_ID_SIZE);
-    if (batch->size > 0 && !go->end.has_records && batch->db_before >= 0) go_add_select(go, batch);
-    go->end.has_records |= batch->size > 0;
-    for (size_t i = 0; i < batch->count; i++) go_add(go, aof_batch_piece(batch, i));
-    /* Behind the records: a torn batch must not pass for data of the later epoch. */
-    if (!data_epoch_equal(&go->end.epoch, &batch->epoch))
-        go_add(go, aof_annotation_epoch(line, &batch->epoch));
-    go->end.epoch = batch->epoch;
-    go->end.offset = batch->offset;
-    go->end.writes = batch->writes;
-    go->is_offset_due = batch->size > 0 || batch->offset != batch->offset_before;
+        append_bytes(append,
+                     aof_annotation_id(line, batch->id, batch->offset_before, batch->db_before));
+    memcpy(append->end.id, batch->id, AOF_ID_SIZE);
+    if (batch->size > 0 && !append->end.has_records && batch->db_before >= 0)
+        append_select(append, batch);
+    append->end.has_records |= batch->size > 0;
+    for (size_t i = 0; i < batch->count; i++) append_bytes(append, aof_batch_piece(batch, i));
+    /* The epoch follows the records, so that a torn batch is not taken for data of the new
+     * epoch. */
+    if (!data_epoch_equal(&append->end.epoch, &batch->epoch))
+        append_bytes(append, aof_annotation_epoch(line, &batch->epoch));
+    append->end.epoch = batch->epoch;
+    append->end.offset = batch->offset;
+    append->end.writes = batch->writes;
+    append->is_offset_due = batch->size > 0 || batch->offset != batch->offset_before;
 }
 
-static void go_add_offset(struct go *go)
+static void append_offset(struct append *append)
 {
     char line[AOF_ANNOTATION_MAX];
-    if (go->is_offset_due)
-        go_add(go, aof_annotation_write_end(line, &go->end.tail, go->end.offset));
+    if (append->is_offset_due)
+        append_bytes(append, aof_annotation_write_end(line, &append->end.tail, append->end.offset));
 }
 
-static void go_add_sync_line(struct go *go, int64_t wall_s)
+static void append_sync_line(struct append *append, int64_t wall_s)
 {
     char line[AOF_ANNOTATION_MAX];
-    buffer_append(&go->writer->stage,
-                  aof_annotation_sync(line, &go->end.tail, go->end.offset, wall_s));
+    buffer_append(&append->writer->stage,
+                  aof_annotation_sync(line, &append->end.tail, append->end.offset, wall_s));
 }
 
 static enum err cut(struct aof_writer *writer)
@@ -344,17 +349,18 @@ static enum err cut(struct aof_writer *writer)
     return err;
 }
 
-static enum err go_finish(struct go *go)
+static enum err append_finish(struct append *append)
 {
-    go_write(go);
-    if (go->err)
-        (void)cut(go->writer);
+    append_write(append);
+    if (append->err)
+        (void)cut(append->writer);
     else
-        go->writer->end = go->end;
-    return go->err;
+        append->writer->end = append->end;
+    return append->err;
 }
 
-/* A lone client makes a batch of each command: kept apart, they would take ten times their size. */
+/* Merges batches where possible. A single client produces one batch per command, and separate
+ * batches would take ten times their size in memory. */
 static void keep(struct aof_writer *writer, struct aof_batch *batch)
 {
     struct list *kept = &writer->kept;
@@ -364,24 +370,24 @@ static void keep(struct aof_writer *writer, struct aof_batch *batch)
         list_append(kept, &batch->link);
 }
 
-/* What waits, up to the batch that begins a file. */
+/* Writes the waiting batches, up to the first one that starts a new file. */
 static enum err write_waiting(struct aof_writer *writer, bool syncs, int64_t wall_s)
 {
     ensure(!writer->must_cut);
-    struct go go = { .writer = writer, .end = writer->end };
+    struct append append = { .writer = writer, .end = writer->end };
     bool is_dirty = writer->is_dirty;
     LIST_EACH(&writer->waiting, struct aof_batch, batch, link)
     {
-        if (batch->begins_file || go.err) break;
-        go_add_offset(&go);
-        go_add_batch(&go, batch);
+        if (batch->begins_file || append.err) break;
+        append_offset(&append);
+        append_batch(&append, batch);
         is_dirty |= batch->size > 0;
     }
     if (syncs && is_dirty)
-        go_add_sync_line(&go, wall_s);
+        append_sync_line(&append, wall_s);
     else
-        go_add_offset(&go);
-    enum err err = go_finish(&go);
+        append_offset(&append);
+    enum err err = append_finish(&append);
     if (err) return err;
 
     writer->is_dirty = is_dirty;
@@ -397,9 +403,9 @@ static enum err write_waiting(struct aof_writer *writer, bool syncs, int64_t wal
 static enum err write_sync_line(struct aof_writer *writer, int64_t wall_s)
 {
     ensure(!writer->must_cut);
-    struct go go = { .writer = writer, .end = writer->end };
-    go_add_sync_line(&go, wall_s);
-    enum err err = go_finish(&go);
+    struct append append = { .writer = writer, .end = writer->end };
+    append_sync_line(&append, wall_s);
+    enum err err = append_finish(&append);
     if (!err) writer->status.is_sync_record_pending = false;
     return err;
 }
@@ -409,14 +415,14 @@ static enum err write_sync_line(struct aof_writer *writer, int64_t wall_s)
 static void sync_failed(struct aof_writer *writer)
 {
     writer->status.failed_syncs++;
-    writer->status.is_broken = writer->has_forgotten || !writer->is_listed;
+    writer->status.is_broken = writer->has_dropped || !writer->is_listed;
     if (writer->status.is_broken) return;
     list_prepend_all(&writer->waiting, &writer->kept);
     writer->end = writer->good;
     writer->is_dirty = false;
     writer->must_leave_file = true;
-    /* At once: a process that came after us would read the lost bytes from the cache, and build on
-     * them. */
+    /* Truncate immediately. Otherwise a later process could read the lost bytes from the page cache
+     * and append to them. */
     (void)cut(writer);
 }
 
@@ -434,12 +440,12 @@ enum err aof_sync_run(const struct aof_sync *sync)
     return err;
 }
 
-/* What the background sync was to cover is as unsynced as the rest. */
+/* Marks the batches of the background sync as unsynced again. */
 static void take_back_syncing(struct aof_writer *writer)
 {
     if (writer->syncing.file != writer->file) return;
     list_prepend_all(&writer->kept, &writer->syncing.batches);
-    writer->has_forgotten |= writer->syncing.has_forgotten;
+    writer->has_dropped |= writer->syncing.has_dropped;
     writer->is_dirty = true;
 }
 
@@ -457,7 +463,7 @@ static enum err sync_file(struct aof_writer *writer)
     writer->status.is_sync_record_pending |= writer->is_dirty;
     writer->end.tail.synced = writer->end.tail.size;
     writer->good = writer->end;
-    writer->is_dirty = writer->has_forgotten = false;
+    writer->is_dirty = writer->has_dropped = false;
     batches_drop(writer, &writer->kept);
     return ERR_NONE;
 }
@@ -468,9 +474,9 @@ static void begin_sync(struct aof_writer *writer)
     ensure(syncing->file == NULL && list_is_empty(&syncing->batches));
     syncing->file = writer->file;
     syncing->end = writer->end;
-    syncing->has_forgotten = writer->has_forgotten;
+    syncing->has_dropped = writer->has_dropped;
     list_prepend_all(&syncing->batches, &writer->kept);
-    writer->is_dirty = writer->has_forgotten = false;
+    writer->is_dirty = writer->has_dropped = false;
 }
 
 struct aof_sync aof_writer_sync_begun(const struct aof_writer *writer)
@@ -479,7 +485,7 @@ struct aof_sync aof_writer_sync_begun(const struct aof_writer *writer)
     return sync_of(writer, &writer->syncing.end.tail);
 }
 
-static void note_good(struct aof_writer *writer)
+static void publish_synced(struct aof_writer *writer)
 {
     if (!writer->is_listed) return;
     writer->status.safe_offset = writer->good.offset;
@@ -500,25 +506,25 @@ void aof_writer_sync_ended(struct aof_writer *writer, enum err err)
         writer->good = syncing->end;
         writer->good.tail.synced = writer->end.tail.synced = syncing->end.tail.size;
         batches_drop(writer, &syncing->batches);
-        note_good(writer);
+        publish_synced(writer);
     }
     syncing->file = NULL;
 }
 
-/* Batches without records need no sync: losing their marks loses no data. */
-static void note_safe(struct aof_writer *writer)
+/* Batches without records need no sync: losing their annotations loses no data. */
+static void mark_safe(struct aof_writer *writer)
 {
     ensure(!writer->is_dirty);
     batches_drop(writer, &writer->kept);
     writer->good.offset = writer->end.offset;
     writer->good.writes = writer->end.writes;
-    note_good(writer);
+    publish_synced(writer);
 }
 
-/* ---- from file to file -------------------------------------------------------------------- */
+/* ---- switching files ------------------------------------------------------------------------- */
 
-/* Its first line is on the disk before any record: by that a loader knows that a torn record is the
- * work of a power cut, even if no sync line has survived. */
+/* The first line is synced before any record. It tells a loader that a torn record is due to a
+ * power cut, even if no sync line survived. */
 static enum err create_increment(struct aof_writer *writer, const char *path, struct bytes head,
                                  struct file **file)
 {
@@ -572,8 +578,8 @@ static enum err leave_file(struct aof_writer *writer)
     return ERR_NONE;
 }
 
-/* A new file in which no record has got through is used again: a disk that fails for a day must not
- * leave a file for each try. It was cut, so the records go to fresh pages. */
+/* Reuses a new file that has no record yet, so that a disk failing for a day does not leave one
+ * file per attempt. The file was truncated, so the records go to fresh pages. */
 static enum err leave_failed_file(struct aof_writer *writer)
 {
     bool is_unused = writer->file != NULL && writer->status.err && !writer->end.has_records;
@@ -593,7 +599,7 @@ static enum err split_at(struct aof_writer *writer, struct aof_batch *batch)
     return ERR_NONE;
 }
 
-static enum err catch_up(struct aof_writer *writer)
+static enum err do_pending_work(struct aof_writer *writer)
 {
     enum err err = writer->must_cut ? cut(writer) : ERR_NONE;
     if (!err && writer->must_leave_file) err = leave_failed_file(writer);
@@ -614,11 +620,11 @@ static bool has_split_waiting(const struct aof_writer *writer)
 
 static enum err advance(struct aof_writer *writer, const struct aof_flush *flush)
 {
-    enum err err = catch_up(writer);
+    enum err err = do_pending_work(writer);
     while (!err && has_split_waiting(writer)) {
         if (writer->file != NULL) err = write_waiting(writer, true, flush->wall_s);
         if (!err) err = split_at(writer, LIST_FIRST(&writer->waiting, struct aof_batch, link));
-        if (!err) err = catch_up(writer);
+        if (!err) err = do_pending_work(writer);
     }
     if (err || writer->file == NULL) return err;
 
@@ -628,16 +634,16 @@ static enum err advance(struct aof_writer *writer, const struct aof_flush *flush
     if (err) return err;
     if (writer->is_listed) writer->status.written_writes = writer->end.writes;
     if (!writer->is_dirty) {
-        if (!is_syncing) note_safe(writer);
+        if (!is_syncing) mark_safe(writer);
     } else if (flush->begins_sync && !is_syncing) {
         begin_sync(writer);
     } else if (flush->drops_written) {
         batches_drop(writer, &writer->kept);
-        writer->has_forgotten = true;
+        writer->has_dropped = true;
     }
-    bool tells =
+    bool needs_line =
         flush->records_time || (flush->records_sync && writer->status.is_sync_record_pending);
-    return tells ? write_sync_line(writer, flush->wall_s) : ERR_NONE;
+    return needs_line ? write_sync_line(writer, flush->wall_s) : ERR_NONE;
 }
 
 void aof_writer_put(struct aof_writer *writer, struct aof_batch *batch)
@@ -657,7 +663,7 @@ static uint64_t bytes_waiting(const struct aof_writer *writer)
 void aof_writer_flush(struct aof_writer *writer, const struct aof_flush *flush)
 {
     if (writer->lock == NULL || writer->status.is_broken) return;
-    /* A fault that passes is made good at once, and no client hears of it. */
+    /* Retry once immediately, so that clients never see a transient error. */
     bool has_second_try = !writer->status.err;
     enum err err;
     while ((err = advance(writer, flush)) != ERR_NONE && !writer->status.is_broken) {
@@ -692,7 +698,7 @@ void aof_writer_make_room(struct aof_writer *writer, uint64_t size)
 {
     uint64_t room = disk_room(writer->location.disk, writer->location.directory).free;
     if (room >= size && !writer->reserve.is_short) return;
-    /* The size is a guess: so all of it. */
+    /* The size is only an estimate, so release the whole reserve. */
     (void)aof_reserve_spend(&writer->reserve, writer->reserve.size);
     writer->is_reserve_lent = true;
 }
@@ -707,8 +713,8 @@ static enum err size_of(struct disk *disk, const char *path, uint64_t *size)
     return err;
 }
 
-/* The files get the names that `next` has for them. */
-static enum err give_names(struct aof_writer *writer, struct aof_manifest *next, bool is_snapshot)
+/* Renames the new files to their names in `next`. */
+static enum err rename_files(struct aof_writer *writer, struct aof_manifest *next, bool is_snapshot)
 {
     const struct aof_location *location = &writer->location;
     int64_t first_kept = writer->is_listed ? writer->first_kept : next->increment_sequence + 1;
@@ -739,11 +745,12 @@ enum err aof_writer_commit(struct aof_writer *writer, bool is_snapshot)
     if (!err) err = aof_directory_rename_unlisted(&writer->location, &writer->manifest);
     if (err) return err;
     struct aof_manifest next = aof_manifest_copy(&writer->manifest);
-    err = give_names(writer, &next, is_snapshot);
+    err = rename_files(writer, &next, is_snapshot);
     aof_manifest_fini(err ? &next : &writer->manifest);
     if (err) return err;
 
-    /* After a failed save either manifest may be on the disk: so there is no way back from here. */
+    /* After a failed save the disk may hold either manifest, so this cannot be undone from here
+     * on. */
     writer->manifest = next;
     writer->must_save_manifest = true;
     writer->size_before = size + (writer->is_listed ? writer->size_before - writer->size_split : 0);

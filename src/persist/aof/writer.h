@@ -1,15 +1,15 @@
-/* The files of a running append log. Everything here may wait for the disk, so a server calls it
- * from the log's lane, one call after the other. Only a background sync runs beside these calls.
+/* The writer of the files of an active AOF. Any call may block on the disk, so the server makes
+ * them one at a time on the AOF's worker queue. Only a background sync runs concurrently.
  *
  *     batches:  dropped      | syncing | written, kept | waiting
  *     file:     ==== synced =|======= unsynced ========|
  *
- * A batch is kept until it is synced. After a failed sync the system may have thrown the pages away
- * and calls them clean, so that a second sync would succeed and mean nothing: the file is cut back,
- * and what was kept goes to a new one.
+ * A batch is kept in memory until it is synced. After a failed sync the kernel may have dropped the
+ * pages and marked them clean, so a second sync would succeed without making anything durable. The
+ * writer therefore truncates the file and writes the kept batches to a new one.
  *
- * Whatever fails stays to be done, and each later aof_writer_flush tries it again. At every moment
- * the manifest on the disk names files that load. */
+ * Failed work stays pending, and every later aof_writer_flush retries it. The manifest on disk
+ * always lists files that can be loaded. */
 #ifndef EIR_PERSIST_AOF_WRITER_H
 #define EIR_PERSIST_AOF_WRITER_H
 
@@ -18,7 +18,7 @@
 
 struct aof_writer;
 
-/* A log as its loader leaves it. */
+/* The state of an AOF after loading. */
 struct aof_loaded {
     struct aof_manifest manifest;
     struct file *lock;
@@ -30,23 +30,23 @@ struct aof_loaded {
 struct aof_flush {
     bool syncs;
     bool begins_sync;   /* a background sync: see aof_writer_sync_begun */
-    bool records_sync;  /* a sync line afterwards, unless the last one says all there is to say */
-    bool records_time;  /* a sync line in any case */
-    bool drops_written; /* no sync is to be expected soon: what is written is not kept */
+    bool records_sync;  /* append a sync line afterwards, unless the last one is up to date */
+    bool records_time;  /* append a sync line in any case */
+    bool drops_written; /* no sync is expected soon, so do not keep written batches */
     int64_t wall_s;
-    bool checks_files; /* now, and not only once a second */
+    bool checks_files; /* check now that the files exist, not only once per second */
 };
 
 struct aof_status {
-    enum err err;     /* why the last flush did not get through */
-    bool is_broken;   /* a sync failed, and what it lost was not kept: only a new base helps */
-    bool lacks_files; /* it is broken because somebody has removed some */
-    bool is_short;    /* the disk is full but for the reserve */
-    bool is_unsynced; /* there are records that no sync has covered */
+    enum err err;                /* why the last flush failed */
+    bool is_broken;              /* a sync failed and its batches were not kept; needs a new base */
+    bool lacks_files;            /* broken because files were removed */
+    bool is_short;               /* the disk is full except for the reserve */
+    bool is_unsynced;            /* there are records that no sync has covered */
     bool is_sync_record_pending; /* see records_sync */
-    time_ms oldest_ms; /* of the batches that are kept or wait; TIME_NEVER: none has records */
-    uint64_t queued;   /* their bytes */
-    uint64_t written_writes; /* in the kernel's hands, and in a file that a start would load */
+    time_ms oldest_ms;           /* of kept and waiting batches; TIME_NEVER: none has records */
+    uint64_t queued;             /* their bytes */
+    uint64_t written_writes;     /* written to the kernel, in a file that a restart would load */
     uint64_t safe_writes;
     int64_t safe_offset;
     uint64_t size;
@@ -58,22 +58,22 @@ struct aof_status {
 /* Touches no file. Names are copied. */
 struct aof_writer *aof_writer_create(const struct aof_location *location, long process_id);
 void aof_writer_destroy(struct aof_writer *writer); /* writes nothing */
-/* Never changes: any thread may ask. */
+/* Constant, so any thread may call this. */
 const struct aof_location *aof_writer_location(const struct aof_writer *writer);
-/* Rises whenever the disk has answered a sync. Any thread may ask: a call may make several syncs,
- * and a slow disk is not a dead one. */
+/* Increases whenever a sync returns. Any thread may call this, to tell a slow disk from a hung one
+ * while a call makes several syncs. */
 uint64_t aof_writer_steps(const struct aof_writer *writer);
 struct aof_status aof_writer_status(const struct aof_writer *writer);
 
-/* Takes the lock (or adopts `lock`) and reads the manifest, if there is one and this was not done
- * before; makes the directory again if it has vanished. `why` has AOF_REASON_SIZE. */
+/* Takes the lock (or adopts `lock`) and reads the manifest, unless the writer is already open.
+ * Recreates the directory if it has vanished. `why` has AOF_REASON_SIZE bytes. */
 NODISCARD enum err aof_writer_open(struct aof_writer *writer, struct file *lock, char *why);
-/* In place of that: goes on with a log that was loaded. Adopts manifest and lock. */
+/* Instead of aof_writer_open: continues an AOF that was loaded. Adopts its manifest and lock. */
 NODISCARD enum err aof_writer_resume(struct aof_writer *writer, struct aof_loaded *found);
-/* Leaves the increment as it is and drops all batches. The next one must begin a file, which is
- * part of no log until a base is committed. */
+/* Leaves the increment as it is and drops all batches. The next batch must start a new file, which
+ * is not part of the AOF until a base is committed. */
 void aof_writer_stop(struct aof_writer *writer);
-/* The same, and lets go of the lock. */
+/* Like aof_writer_stop, and also releases the lock. */
 void aof_writer_close(struct aof_writer *writer);
 
 void aof_writer_put(struct aof_writer *writer, struct aof_batch *batch);
@@ -82,8 +82,8 @@ void aof_writer_flush(struct aof_writer *writer, const struct aof_flush *flush);
 /* ---- a background sync ----
  *
  * Records are appended while it runs. From the flush that begins it until aof_writer_sync_ended,
- * the writer must be asked for nothing else: of two syncs of one file, only one hears of an error.
- * The exception is the last stop of a process that ends. */
+ * the writer may only append: of two concurrent syncs of one file, only one would see an error.
+ * The exception is the final stop when the process exits. */
 
 struct aof_sync {
     struct file *file;     /* borrowed; NULL: there was nothing to sync, or the flush failed */
@@ -98,18 +98,20 @@ void aof_writer_sync_ended(struct aof_writer *writer, enum err err);
 
 /* ---- a new base ---- */
 
-/* Where it is to be written. Any thread may ask. */
+/* The path to write the new base to. Any thread may call this. */
 struct aof_path aof_writer_base_path(const struct aof_writer *writer);
-/* What the disk has for it, with the reserve. */
+/* Disk space available for the base, including the reserve. */
 uint64_t aof_writer_room(const struct aof_writer *writer);
-/* Spends the reserve as far as a base of this size needs it, until the history is forgotten. */
+/* Releases the reserve if a base of this size needs it, until aof_writer_end_rewrite. */
 void aof_writer_make_room(struct aof_writer *writer, uint64_t size);
-/* It takes the place of all that came before the last batch that began a file. An error: it does
- * not. The manifest is saved by the next flush. */
+/* Makes the new base replace everything before the last batch that started a file. On an error
+ * nothing is replaced. The next flush saves the manifest. */
 NODISCARD enum err aof_writer_commit(struct aof_writer *writer, bool is_snapshot);
-/* For whoever removes the history; empty while the manifest on the disk may still need it. */
+/* A copy for the job that deletes history files. Empty while the manifest on disk may still list
+ * them as data. */
 struct aof_manifest aof_writer_copy_manifest(const struct aof_writer *writer);
-/* The end of every rewrite. `removes`: history goes, from the disk too where it is still there. */
+/* Ends every rewrite. With `removes`, drops the history and deletes any of its files that
+ * remain. */
 void aof_writer_end_rewrite(struct aof_writer *writer, bool removes);
 
 #endif
