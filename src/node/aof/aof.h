@@ -1,8 +1,8 @@
-/* The running append log, as the loop sees it.
+/* The AOF service: its state on the event loop, and what other services call.
  *
  *     backlog -> feed.c: a batch -> jobs.c: a job -> persist/aof/writer.c, on QUEUE_AOF
- *                                       aof.c: when; what is safe; who waits  <- its status
- *                                       rewrite.c: a new base */
+ *                                        aof.c: scheduling, progress reports  <- its status
+ *                                        rewrite.c: a new base */
 #ifndef EIR_NODE_AOF_AOF_H
 #define EIR_NODE_AOF_AOF_H
 
@@ -15,26 +15,26 @@
 
 enum rewrite_state {
     REWRITE_IDLE,
-    REWRITE_PREPARING, /* on the lane: the lock, and is there room? */
-    REWRITE_READY,     /* for the end of a turn */
+    REWRITE_PREPARING, /* a job takes the lock and checks the free space */
+    REWRITE_READY,     /* waits for the end of a turn */
     REWRITE_WRITING,
     REWRITE_COMMITTING,
-    REWRITE_TIDYING, /* history goes, or what a failure left */
+    REWRITE_TIDYING, /* old files are removed, or those of a failed attempt */
 };
 
 struct aof_rewrite {
     enum rewrite_state state;
     bool is_asked_for;
-    bool is_probe; /* nobody asked: it is begun if it would make room on a full disk */
+    bool is_probe; /* not requested: it starts only if it would free space on a full disk */
     bool is_cancelled;
     bool is_snapshot;
-    uint64_t session_id; /* of BGREWRITEAOF: it hears whether it starts; 0: none */
+    uint64_t session_id; /* the client of BGREWRITEAOF, until it is answered; 0: none */
     time_ms started_ms;
-    time_ms next_ms; /* none starts by itself before */
+    time_ms next_ms; /* no automatic rewrite starts before this */
     time_ms next_probe_ms;
     time_ms last_duration_ms; /* -1: never */
     enum err last_err;
-    uint64_t size_after; /* of the log, when the last one ended */
+    uint64_t size_after; /* of the AOF, when the last rewrite ended */
     uint64_t count;
     uint64_t failures; /* in a row */
 };
@@ -42,67 +42,70 @@ struct aof_rewrite {
 struct aof {
     enum aof_state state; /* changed by aof_set_state only */
     enum aof_move move;
-    enum config_fsync policy;  /* `appendfsync` as it counts right now */
+    enum config_fsync policy;  /* `appendfsync`, or `no` while syncs are suspended */
     bool has_finished;         /* the process is about to end */
-    bool is_relied_on;         /* it was AOF_ON, or was to be from the start */
-    struct aof_writer *writer; /* owned; the lane's while a job is out */
+    bool is_relied_on;         /* it has been AOF_ON, or was enabled at startup */
+    struct aof_writer *writer; /* owned; used by the worker while a job runs */
     struct aof_feed feed;
     struct group_commit gather;
     struct aof_rewrite rewrite;
     uint64_t
-        fed_writes; /* engine/wait/uncommitted.h: the stream or the batch has all up to this one */
+        /* The last write (engine/wait/uncommitted.h) that is in the stream or the batch. */
+        fed_writes;
 
-    /* Jobs that are out. */
+    /* Jobs in progress. */
     unsigned jobs;
     unsigned sync_jobs;
-    bool is_syncing;      /* in the background: only appends go to the writer */
-    struct list deferred; /* owned: other orders wait here meanwhile, and count as jobs */
+    bool is_syncing;      /* a background sync runs: only appends go to the writer */
+    struct list deferred; /* owned; other jobs wait here meanwhile, and count in `jobs` */
     uint64_t out_bytes;
     time_ms out_oldest_ms; /* of their records; TIME_NEVER: none */
-    time_ms moved_ms;      /* the first one went, or the writer was seen to get on */
-    uint64_t steps;        /* of the writer, then */
-    uint64_t run;          /* counts the stops of the writer: what it said before is void */
+    time_ms moved_ms;      /* when the first was submitted, or progress was last seen */
+    uint64_t steps;        /* the writer's step count at that time */
+    uint64_t run;          /* counts stops of the writer; an older job's status is ignored */
 
-    struct aof_status status; /* as the last job left it */
-    time_ms handed_ms;        /* the last job */
+    struct aof_status status; /* as of the last finished job */
+    time_ms handed_ms;        /* when the last job was submitted */
     time_ms sync_began_ms;
     time_ms sync_took_ms;
-    uint64_t saves_told; /* snapshots that a sync line has followed */
+    uint64_t saves_told; /* how many saves have been followed by a sync record */
     bool is_checking_files;
     time_ms files_known_until_ms; /* aof_check_files */
 
-    const char *trouble; /* static; NULL: none. Writes are refused */
+    const char *trouble; /* static; why writes are refused, or NULL */
     time_ms trouble_since_ms;
-    bool takes_deletions; /* all the same */
+    bool takes_deletions; /* commands that free memory are still accepted */
     char misconf[128];
-    uint64_t waits; /* times that writers began to wait */
+    uint64_t waits; /* how often writes began to wait */
 };
 
-/* One of these when loading is over and `appendonly` is on, in a turn, after the backlog got its
+/* Call one of these two in a turn, when loading is over, `appendonly` is on and the backlog has its
  * lineage. An error is logged, and the server must not start. */
 NODISCARD enum err aof_resume(struct node *node,
-                              struct aof_loaded *found); /* adopts what it owns */
-/* There is no log: one starts from the data at hand. Adopts the lock; NULL: takes it. */
+                              struct aof_loaded *found); /* adopts its contents */
+/* Creates an AOF from the loaded data. Adopts the lock, or takes it if that is NULL. */
 NODISCARD enum err aof_begin(struct node *node, struct file *lock);
 
-/* Before the clients of a turn: who is refused, who waits. */
+/* Before the clients of a turn: decides whether writes are refused or must wait. */
 void aof_before_clients(struct node *node);
-/* The data are about to change by something that is no record: a full sync, DEBUG RELOAD. */
+/* The data are about to be replaced without AOF records: by a full sync, or DEBUG RELOAD. */
 void aof_data_replaced(struct node *node);
 
-/* Of the records that wait in memory for the disk. */
+/* The records that wait in memory for the disk: their bytes, the bytes not yet written, and the age
+ * of the oldest. */
 uint64_t aof_queued(const struct node *node);
 uint64_t aof_unwritten(const struct node *node);
 time_ms aof_oldest_age_ms(const struct node *node);
-/* How often AOF_TIMEOUT_MS has passed since writes are refused. */
+/* How many times AOF_TIMEOUT_MS has passed since writes were first refused. */
 unsigned aof_alarms(const struct node *node);
 
-/* Before a stop: were the files removed or replaced? Then they are rewritten. False: ask again. */
+/* Before a shutdown: checks whether the files were removed or replaced, and if so has them
+ * rewritten. False: call again in a later turn. */
 bool aof_check_files(struct node *node);
 enum aof_flushing { AOF_FLUSHED, AOF_FLUSHING, AOF_FLUSH_FAILED };
-/* Asks for everything to be on the disk, whatever the policy; again in each turn until it is. */
+/* Requests a sync of all records under any policy. Call it in each turn until it is done. */
 enum aof_flushing aof_flush(struct node *node);
-/* With NODE_EXIT: this turn hands out the last job, which the shell still runs. */
+/* With NODE_EXIT: this turn submits the last job, which the shell still runs. */
 void aof_finish(struct node *node);
 
 /* ---- rewrite.c ---- */

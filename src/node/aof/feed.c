@@ -1,5 +1,7 @@
-/* A cursor follows the backlog, once a turn. Where log and stream part, a mark says the offset
- * again (persist/aof/annotations.h), so that a restart knows it behind any record. */
+/* The AOF feed: copies the replication stream into batches for the writer.
+ *
+ * A cursor follows the backlog, once a turn. Where the AOF and the stream differ, an annotation
+ * (persist/aof/annotations.h) restates the offset, so that a restart knows it after any record. */
 #include "node/aof/feed.h"
 
 #include "node/aof/aof.h"
@@ -74,7 +76,8 @@ void aof_feed_collect(struct node *node)
     feed->ends_inside_multi = feed->has_open_multi;
 }
 
-/* The SELECT before it also tells a loader that the offset is unknown until the next mark. */
+/* Adds a record that replicas do not get. The SELECT before it also tells a loader that the offset
+ * is unknown until the next annotation. */
 static void add_private(struct node *node, const struct propagation *element)
 {
     struct aof_feed *feed = &node->aof->feed;
@@ -104,7 +107,7 @@ void aof_feed_element(struct node *node, const struct propagation *element)
         add_private(node, element);
     if (is_streamed && !is_logged) backlog_leave_out(node->backlog, element->command.size);
 
-    /* Only MULTI and EXEC are one word for any database. */
+    /* MULTI and EXEC are the only records with one argument and no database. */
     bool is_bracket = element->argc == 1 && element->db == BACKLOG_DB_ANY;
     if (is_bracket) feed->has_open_multi = !feed->has_open_multi;
     if (element->spared != 0 || (is_bracket && feed->ends_inside_multi)) aof_feed_collect(node);
@@ -119,7 +122,8 @@ bool aof_feed_has_news(const struct node *node)
            !data_epoch_equal(&feed->epoch, &lineage->epoch);
 }
 
-/* An id that changed meanwhile stands for all of the batch: a new id inherits the history. */
+/* A replication id that changed meanwhile is used for the whole batch, since a new id inherits the
+ * history of the old one. */
 struct aof_batch *aof_feed_take(struct node *node)
 {
     struct aof_feed *feed = &node->aof->feed;

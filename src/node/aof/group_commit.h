@@ -1,12 +1,13 @@
-/* Under `appendfsync always`: a moment's wait for the writers that a sync has just answered.
+/* Group commit under `appendfsync always`: the next sync briefly waits for the clients that the
+ * last one has answered.
  *
- * If the next sync began at once, they would miss it by a round trip, and clients would fall into
- * two groups that take turns: everybody waits for two syncs. So it begins when as many writes have
- * come again as were answered, or after as long as a sync takes. Where they do not come back, the
- * wait is left out for a while.
+ * If it started at once, those clients would miss it by a round trip. Clients would split into two
+ * alternating groups, and each write would wait for two syncs. So the sync starts when as many
+ * writes have arrived as were answered, or after the duration of a sync. If the writes do not
+ * arrive, the wait is skipped for a while.
  *
- * Syncs that overlap would need no wait, but those of one file hold each other up: on ext4, each of
- * two took half as long again, and each of four more than twice as long. */
+ * Overlapping syncs would need no wait, but syncs of one file slow each other down: on ext4, each
+ * of two took 1.5 times as long, and each of four more than twice as long. */
 #ifndef EIR_NODE_AOF_GROUP_COMMIT_H
 #define EIR_NODE_AOF_GROUP_COMMIT_H
 
@@ -14,12 +15,12 @@
 
 /* Counts are numbers of writes (engine/wait/uncommitted.h). All zero: no wait. */
 struct group_commit {
-    uint64_t began_ns; /* the last sync */
-    uint64_t covered;  /* by it, and by those before */
-    uint64_t answered; /* by it alone */
-    uint64_t goal;     /* 0: nobody is waited for */
+    uint64_t began_ns; /* when the last sync started */
+    uint64_t covered;  /* the last write that it covers */
+    uint64_t answered; /* how many writes it covers that no earlier sync did */
+    uint64_t goal;     /* the write that the next sync waits for; 0: none */
     uint64_t until_ns;
-    unsigned skips; /* so many syncs are not waited behind */
+    unsigned skips; /* the wait is skipped after this many more syncs */
 };
 
 void group_commit_sync_begins(struct group_commit *gather, uint64_t now_ns, uint64_t writes);

@@ -1,8 +1,8 @@
-/* The way to the log's thread and back. The threads share one counter and no lock: an order carries
- * what the writer needs, and brings a copy of its status.
+/* AOF jobs: the exchange between the event loop and the AOF's worker thread. The threads share one
+ * counter and no lock: a job carries what the writer needs, and returns a copy of its status.
  *
- * A background sync takes three jobs: an order that begins it, the sync on a lane of its own, and
- * an order that tells the writer how it went. */
+ * A background sync takes three jobs: one that starts it, the sync itself on a separate queue, and
+ * one that tells the writer the result. */
 #include "node/aof/jobs.h"
 
 #include "base/log.h"
@@ -83,7 +83,7 @@ static struct aof_order *order_create(struct node *node, bool syncs, bool record
 static void order_take_batch(struct node *node, struct aof_order *order)
 {
     struct aof *aof = node->aof;
-    /* Or the next start would take the snapshot for younger than the log. */
+    /* Otherwise the next start would consider the snapshot newer than the AOF. */
     order->flush.records_time = aof->saves_told != node->snapshots->saves;
     aof->saves_told = node->snapshots->saves;
     aof->handed_ms = node->clock.now_ms;
@@ -96,7 +96,7 @@ static void order_take_batch(struct node *node, struct aof_order *order)
 struct aof_order *aof_order(struct node *node, bool syncs)
 {
     struct aof *aof = node->aof;
-    /* Trouble is over only when a sync says so. */
+    /* Only a successful sync ends a write error. */
     bool must_sync = syncs || aof->policy == CONFIG_FSYNC_ALWAYS || aof->status.err;
     struct aof_order *order = order_create(node, must_sync, syncs);
     order_take_batch(node, order);
@@ -132,12 +132,12 @@ static void sync_run(struct node_job *job)
     sync->err = aof_sync_run(&sync->sync);
 }
 
-/* Its order has no batch, since the deferred ones have older records. */
+/* The job that reports the result carries no batch, since the deferred jobs have older records. */
 static void sync_done(struct node *node, struct node_job *job)
 {
     const struct sync_job *sync = CONTAINER_OF(job, struct sync_job, job);
     struct aof *aof = node->aof;
-    if (!aof->is_syncing) return; /* the process ends, and has stopped the writer */
+    if (!aof->is_syncing) return; /* the process is exiting and has stopped the writer */
     aof->sync_took_ms = node->clock.now_ms - aof->sync_began_ms;
     aof->moved_ms = node->clock.now_ms;
     struct aof_order *order = order_create(node, sync->err != ERR_NONE, true);
@@ -232,7 +232,7 @@ struct aof_order *aof_order_close(struct node *node)
 void aof_rewrite_cancel(struct node *node)
 {
     struct aof_rewrite *rewrite = &node->aof->rewrite;
-    /* Before that it has not looked at the data, and is as good as a later one. */
+    /* In an earlier state the rewrite has not read any data, and is as good as a new one. */
     if (rewrite->state >= REWRITE_WRITING) rewrite->is_cancelled = true;
 }
 

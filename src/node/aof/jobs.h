@@ -1,16 +1,16 @@
-/* Orders to the writer of the append log, and what else its files in this folder share. */
+/* Jobs for the AOF writer, and the other functions that the files of this directory share. */
 #ifndef EIR_NODE_AOF_JOBS_H
 #define EIR_NODE_AOF_JOBS_H
 
 #include "node/aof/aof.h"
 #include "node/core/job.h"
 
-/* Each order takes the batch so far along, and flushes. */
+/* Each job takes the current batch with it, and flushes. */
 struct aof_order {
     struct node_job job;
-    /* On the lane, behind the flush; may be NULL. */
+    /* Runs on the worker, after the flush; may be NULL. */
     void (*act)(struct aof_order *order);
-    /* In the loop, when the node has the new status; may be NULL. */
+    /* Runs on the event loop, when the node has the new status; may be NULL. */
     void (*then)(struct node *node, struct aof_order *order);
     struct aof_writer *writer; /* borrowed */
     struct aof_batch *batch;   /* owned until it runs; may be NULL */
@@ -18,10 +18,10 @@ struct aof_order {
     uint64_t run;
     enum err sync_err; /* with `ends_sync` */
     bool ends_sync;
-    struct aof_sync sync; /* that it has begun */
+    struct aof_sync sync; /* the background sync that this job has started */
     struct aof_status status;
 
-    /* Between who orders, `act` and `then`. */
+    /* Arguments and results, passed between the submitter, `act` and `then`. */
     bool is_snapshot;
     char dbfilename[256]; /* no file has a longer name */
     bool removes_history;
@@ -32,23 +32,25 @@ struct aof_order {
 };
 
 void aof_set_state(struct node *node, enum aof_state state);
-/* It runs after the turn, and after a background sync: until then the caller may fill in more. */
+/* Submits a job. It runs after this turn, and after a background sync if one is in progress; until
+ * then the caller may fill in more fields. */
 struct aof_order *aof_order(struct node *node, bool syncs);
-/* One that only appends, and so need not wait for a background sync. No job may be out. */
+/* Submits a job that only appends, and so need not wait for a background sync. No other job may be
+ * in progress. */
 struct aof_order *aof_order_append(struct node *node, bool begins_sync);
-/* Deferred orders go to the lane, whether the background sync has ended or not. */
+/* Submits the deferred jobs, whether or not the background sync has ended. */
 void aof_orders_release(struct node *node);
-/* What was recorded is synced, and nothing is from now on. */
+/* Syncs what was recorded, and records nothing more. */
 void aof_stop_recording(struct node *node);
-/* Lets go of the lock. */
+/* Submits a job that releases the directory's lock. */
 struct aof_order *aof_order_close(struct node *node);
-/* What a rewrite writes is of no use any more. */
+/* Marks the output of a running rewrite as obsolete. */
 void aof_rewrite_cancel(struct node *node);
 
 /* ---- health.c ---- */
 
 bool aof_is_all_safe(const struct node *node);
-/* A job has not got on for AOF_TIMEOUT_MS. */
+/* True if a job has made no progress for AOF_TIMEOUT_MS. */
 bool aof_is_stalled(const struct node *node);
 void aof_look_for_trouble(struct node *node);
 
@@ -57,7 +59,7 @@ void aof_look_for_trouble(struct node *node);
 void aof_rewrite_turn(struct node *node);
 /* CONFIG SET appendonly yes is answered when the lock is taken. */
 void aof_rewrite_switch_on(struct node *node);
-/* The first base, in the foreground. No job may be out. */
+/* Writes the first base in the foreground. No job may be in progress. */
 NODISCARD enum err aof_rewrite_now(struct node *node);
 
 #endif

@@ -1,14 +1,14 @@
-/* AOF or snapshot?
+/* Loading at startup with the AOF enabled: chooses between the AOF and the snapshot.
  *
- * An AOF tells its age at its end, so it is loaded first, and nearly always that is all. If the
- * snapshot may be newer, that is loaded in its place and the two are compared by digest: a Valkey
- * that was shut down leaves an AOF without times beside a snapshot of the same data.
+ * The age of an AOF is known only at its end, so it is loaded first, and nearly always that is the
+ * result. If the snapshot may be newer, it is loaded instead and the two are compared by digest: a
+ * Valkey that was shut down leaves an AOF without timestamps beside a snapshot of the same data.
  *
- * Being newer does not make a snapshot the right one: a single start with the wrong options writes
+ * A newer snapshot is not necessarily the right one: a single start with the wrong options writes
  * an empty one. It replaces the AOF only if it continues the AOF's replication stream.
  *
- * Valkey's AOF names no stream, and its replay need not give what Valkey saved at the shutdown. So
- * no difference between those two refuses a start: the AOF is loaded, as Valkey would do. */
+ * Valkey's AOF names no stream, and replaying it need not give what Valkey saved at shutdown. So a
+ * difference between those two never prevents a start: the AOF is loaded, as Valkey would do. */
 #include "node/aof/load.h"
 
 #include "base/log.h"
@@ -20,10 +20,10 @@
 #include "persist/aof/lock.h"
 #include <stdio.h>
 
-/* The process before us may still be ending: orchestrators start the next one early. */
+/* The previous process may still be exiting: orchestrators start the next one early. */
 #define LOCK_PATIENCE_MS 10000
 #define LOCK_RETRY_MS    50
-/* The kernel dates files by a clock that is up to a tick behind. */
+/* The kernel takes file times from a clock that is up to one tick behind. */
 #define FILE_DATE_LAG_NS 50000000
 
 void aof_load_pass_over(const struct node *node)
@@ -134,8 +134,9 @@ static uint64_t data_digest(struct node *node, struct buffer *terms)
     return aof_data_digest(node->keyspace, &about, terms);
 }
 
-/* What Valkey makes when it is switched on beside a snapshot, and what lies there when a backup is
- * put into the folder of a new server: it has no last write that a snapshot could be older than. */
+/* True for an empty first AOF. Valkey creates one when appendonly is enabled beside a snapshot, and
+ * one is present when a backup is copied into the directory of a new server. It has no last write
+ * that a snapshot could be older than. */
 static bool was_never_written(const struct aof_load *load, struct node *node)
 {
     return load->manifest.base_sequence <= 1 && load->replay.summary.commands == 0 &&
@@ -150,8 +151,9 @@ static int64_t modified_ns(struct disk *disk, const char *path)
     return time_ns;
 }
 
-/* Valkey's records say neither time nor offset, so the date of their file is all there is. A copy
- * can only make that later. The date of the snapshot's file proves nothing, for the same reason. */
+/* Valkey's records carry neither time nor offset, so only the modification time of their file is
+ * available. Copying can only make that later. For the same reason the modification time of the
+ * snapshot proves nothing. */
 static bool was_saved_later(const struct aof_replay *replay, int64_t created_s)
 {
     if (replay->summary.is_dated && created_s > replay->summary.written_s) return true;
@@ -160,7 +162,8 @@ static bool was_saved_later(const struct aof_replay *replay, int64_t created_s)
     return log_ns > 0 && created_s > (log_ns + FILE_DATE_LAG_NS) / 1000000000;
 }
 
-/* A server with the AOF on has an increment, or the single file of old. Only Eir saves an epoch. */
+/* Could Valkey have saved the snapshot at shutdown? A server with the AOF enabled has an increment,
+ * or an old-style single file. Only Eir saves an epoch. */
 static bool may_be_of_shutdown(const struct aof_replay *replay,
                                const struct snapshot_lineage *snapshot)
 {
@@ -208,9 +211,9 @@ static enum err load_log_again(struct aof_load *load, struct node *node)
     return aof_replay_init(&load->replay, node, &load->manifest);
 }
 
-/* Valkey's AOF names no stream, and Valkey saves some keys at a shutdown that it never logged. So
- * there a newer snapshot proves its descent by having every key of the AOF unchanged. An AOF that
- * was flushed has none to prove it by. */
+/* Valkey's AOF names no stream, and at shutdown Valkey saves some keys that it never appended. So a
+ * newer snapshot counts as a descendant if it has every key of the AOF unchanged. That test is
+ * impossible for an AOF that ends with an empty data set. */
 static void compare_data(struct aof_load *load, struct node *node)
 {
     struct buffer terms = { 0 };
@@ -240,7 +243,7 @@ enum err aof_load_choose(struct aof_load *load, struct node *node)
     return ERR_INVALID;
 }
 
-/* ---- going on ----------------------------------------------------------------------------- */
+/* ---- continuing with the chosen data ------------------------------------------------------ */
 
 static enum err cut_torn_end(const struct aof_replay *replay)
 {
@@ -264,8 +267,8 @@ static enum err cut_torn_end(const struct aof_replay *replay)
     return ERR_NONE;
 }
 
-/* The next sync line must name all that was loaded as synced. If it did not, and its own write were
- * torn, everything since the line before would go with it: of a file of Valkey's, all. */
+/* The next sync record must declare all loaded data synced. Otherwise, if its own write were torn,
+ * everything since the previous sync record would be cut off: in a file of Valkey's, all of it. */
 static enum err sync_last_part(const struct aof_replay *replay)
 {
     struct file *file = NULL;
@@ -278,7 +281,7 @@ static enum err sync_last_part(const struct aof_replay *replay)
     return err;
 }
 
-/* It may be the right one all the same, so the next save must not destroy it. */
+/* The snapshot may still be the right one, so the next save must not overwrite it. */
 static void set_snapshot_aside(const struct node *node)
 {
     const char *snapshot = node->config->dbfilename;
@@ -312,7 +315,7 @@ static enum err resume_log(struct aof_load *load, struct node *node)
     return aof_resume(node, &found);
 }
 
-/* Files without a manifest go aside too: the new log would take their names. */
+/* Files without a manifest are set aside too, because the new AOF would reuse their names. */
 static enum err begin_log(struct aof_load *load, struct node *node)
 {
     const struct aof_location *home = &load->replay.home;

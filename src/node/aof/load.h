@@ -1,5 +1,5 @@
-/* The append log at the start of a node: locked, weighed against the snapshot, mended, and handed
- * to the running log. load.c calls these in the order in which they stand. */
+/* The AOF at startup: it is locked, compared with the snapshot, repaired, and handed to the writer.
+ * node/load.c calls these functions in the order of their declaration. */
 #ifndef EIR_NODE_AOF_LOAD_H
 #define EIR_NODE_AOF_LOAD_H
 
@@ -9,25 +9,27 @@ struct aof_load {
     struct file *lock; /* owned */
     struct aof_manifest manifest;
     struct aof_replay replay;
-    bool has_data; /* the log is what the node goes on with, as far as is known yet */
+    bool has_data; /* the node continues from the AOF, as far as is known yet */
     enum aof_age age;
     bool wins_in_doubt;      /* Valkey wrote it last, and would load it */
-    bool overrules_snapshot; /* it has won so, and is loaded again */
-    uint64_t digest;         /* of what the log held, while the snapshot is loaded in its place */
-    struct buffer terms;     /* of that digest, if only its keys can prove a descent */
+    bool overrules_snapshot; /* the AOF was chosen for that reason, and is loaded again */
+    uint64_t digest;         /* of the AOF's data, while the snapshot is loaded instead */
+    struct buffer terms;     /* the terms of that digest, if only keys can prove descent */
 };
 
-/* With `appendonly no`, in the place of all others. */
+/* With `appendonly no`, instead of all other functions: warns if an AOF exists. */
 void aof_load_pass_over(const struct node *node);
 
 /* Waits for the lock. `why` has AOF_REASON_SIZE. */
 NODISCARD enum err aof_load_open(struct aof_load *load, struct node *node, char *why);
-/* The log is replayed. True: the snapshot may be younger; the node is empty again, to load it. */
+/* Call after the replay. True: the snapshot may be newer, and the keyspace was emptied to load
+ * it. */
 bool aof_load_wants_snapshot(struct aof_load *load, struct node *node);
-/* That is done. An error (logged): they differ, and neither is known to be the right one. With
- * `overrules_snapshot` the node is empty again, and the replay at its start. */
+/* Call after loading that snapshot. An error (logged): the two differ, and neither is known to be
+ * right. If `overrules_snapshot` is set, the keyspace is empty and the replay starts again. */
 NODISCARD enum err aof_load_choose(struct aof_load *load, struct node *node);
-/* The node has its data and their lineage: only now files change. Errors are logged. */
+/* Call when the node has its data and their lineage. Only this step changes the data files. Errors
+ * are logged. */
 NODISCARD enum err aof_load_finish(struct aof_load *load, struct node *node);
 void aof_load_fini(struct aof_load *load, struct node *node);
 

@@ -1,8 +1,8 @@
-/* The log follows the directory: it is closed in the old one and written anew in the other.
+/* CONFIG SET dir with the AOF enabled: it is closed in the old directory and rewritten in the new.
  *
- * Its threads name files relative to the working directory, so that must not change while they have
- * work. The old log stays whole. Until the new one has its base, writers wait as they do behind a
- * failed sync: no write is acknowledged that neither log holds. */
+ * The workers name files relative to the working directory, so it must not change while they have
+ * jobs. The old AOF stays complete. Until the new one has its base, writes wait as they do after a
+ * failed sync, so no write is acknowledged that is in neither AOF. */
 #include "node/aof/move.h"
 
 #include "node/aof/jobs.h"
@@ -25,7 +25,7 @@ static void close_log(struct node *node)
     if (aof->rewrite.state != REWRITE_IDLE || !node_keyspace_is_consistent(node)) return;
     aof_stop_recording(node);
     (void)aof_order_close(node);
-    /* The old disk's trouble may be the very reason for the move. */
+    /* A failure of the old disk may be the reason for the move. */
     aof->rewrite.next_ms = 0;
     aof->rewrite.last_err = ERR_NONE;
     aof->move = AOF_MOVE_CLOSES;
@@ -36,9 +36,10 @@ void aof_move_turn(struct node *node)
     struct aof *aof = node->aof;
     ensure(aof->move != AOF_STAYS);
     if (aof->move == AOF_MOVE_ASKED) {
-        aof->move = AOF_STAYS; /* effects are done between two turns */
+        aof->move = AOF_STAYS; /* the shell has changed the directory between two turns */
     } else if (aof_is_stalled(node)) {
-        /* Or no other CONFIG SET would be taken, not even the one that switches the log off. */
+        /* Fail the change. While it is pending, no other CONFIG SET is accepted, not even the one
+         * that disables the AOF. */
         aof->move = AOF_STAYS;
         options_applied(node, CONFIG_AREA_APPENDLOG);
     } else if (aof->move == AOF_MOVE_WAITS) {

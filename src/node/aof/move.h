@@ -1,4 +1,4 @@
-/* CONFIG SET dir while the append log is in use. */
+/* CONFIG SET dir while the AOF is in use. */
 #ifndef EIR_NODE_AOF_MOVE_H
 #define EIR_NODE_AOF_MOVE_H
 
@@ -8,13 +8,13 @@ struct node;
 
 enum aof_move {
     AOF_STAYS,
-    AOF_MOVE_WAITS,  /* for the end of a rewrite */
-    AOF_MOVE_CLOSES, /* the log in the old directory */
-    AOF_MOVE_ASKED,  /* the shell, to change the directory */
+    AOF_MOVE_WAITS,  /* waits for a rewrite to end */
+    AOF_MOVE_CLOSES, /* the AOF in the old directory is being closed */
+    AOF_MOVE_ASKED,  /* the shell was asked to change the directory */
 };
 
-/* For a change that waits (options.h). True: the shell will be told of it when the log is closed.
- * False: the log has no file open, and the caller tells it. */
+/* For a pending change of options (options.h). True: the shell is told of it when the AOF is
+ * closed. False: the AOF has no file open, and the caller tells the shell. */
 bool aof_move_begin(struct node *node);
 void aof_move_turn(struct node *node);
 

@@ -1,5 +1,5 @@
-/* DEBUG LOADAOF: the data are thrown away and read from the log again, in one turn. The caller
- * waits for a moment at which the log has everything and no thread is changing its files. */
+/* DEBUG LOADAOF: discards the data and loads them from the AOF again, in one turn. The client waits
+ * until the AOF has all writes and no worker is changing its files. */
 #include "node/aof/reload.h"
 
 #include "base/log.h"

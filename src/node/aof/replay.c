@@ -1,5 +1,5 @@
-/* Replaying a log: file by file, in each a snapshot or commands or both. Messages begin with
- * Valkey's words where it has some, for operators and their scripts search for them. */
+/* AOF replay, file by file; a file holds a snapshot, commands, or both. Log lines begin with
+ * Valkey's wording where it has one, because operators and their scripts search for it. */
 #include "node/aof/replay.h"
 
 #include "base/log.h"
@@ -9,7 +9,7 @@
 #include "node/snapshot/snapshots.h"
 
 #define NAME_SHOWN_MAX 64
-#define SLICE_NS       5000000 /* a few bytes can be a lot of work */
+#define SLICE_NS       5000000 /* limits time too: a short command can be expensive */
 
 struct aof_location aof_home_of(const struct node *node)
 {
@@ -106,7 +106,7 @@ static enum err begin_part(struct aof_replay *replay, struct node *node)
         return ERR_NONE;
     }
     log_notice("Reading RDB base file on AOF loading...");
-    /* Commands that follow may give a key whose time has passed a new one. */
+    /* Expired keys are kept, since a later command may extend their expiry. */
     rdb_load_init(&replay->rdb_load, node, true);
     return ERR_NONE;
 }
@@ -207,7 +207,8 @@ static enum err meet_damage(struct aof_replay *replay, struct node *node)
 
 /* ---- commands ----------------------------------------------------------------------------- */
 
-/* A refusal waits for the end of the file: the command may turn out to be a piece of damage. */
+/* A failure is reported only at the end of the file: the command may turn out to be damaged
+ * data. */
 static void run_one(struct aof_replay *replay, struct node *node, const struct bytes *argv,
                     uint32_t argc)
 {
@@ -274,7 +275,7 @@ enum err aof_replay_slice(struct aof_replay *replay, struct node *node)
     enum err err = replay->file == NULL ? begin_part(replay, node) : ERR_NONE;
     if (err) return err;
     if (replay->reader == NULL) return read_preamble(replay, node);
-    engine_propagation_switch(node->engine, false); /* for what scripts do */
+    engine_propagation_switch(node->engine, false); /* replayed scripts must not propagate */
     err = read_commands(replay, node);
     engine_propagation_switch(node->engine, true);
     return err;

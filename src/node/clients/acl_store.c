@@ -1,7 +1,7 @@
-/* Users between the engine and the files that keep them.
+/* The ACL store: moves users between the engine and the files that keep them.
  *
- * The engine's users are the only ones that count. The configuration holds `user` lines just for
- * the moments of starting and of rewriting, as words that it does not understand. */
+ * Only the engine's users are in force. The configuration holds `user` lines, unparsed, only during
+ * startup and CONFIG REWRITE. */
 #include "node/clients/acl_store.h"
 
 #include "base/log.h"
@@ -12,8 +12,8 @@
 #include <stdio.h>
 
 struct users {
-    uint64_t requirepass_sets; /* how many of them the default user has followed */
-    bool is_open_to_all;       /* and the log has said so */
+    uint64_t requirepass_sets; /* changes of requirepass applied to the default user */
+    bool is_open_to_all;       /* the warning about this was logged */
 };
 
 static struct users *users_of(const struct node *node)
@@ -28,8 +28,8 @@ static struct bytes requirepass_of(const struct node *node)
     return config_secret_bytes(&node->config->requirepass);
 }
 
-/* The default user where nothing names it. Valkey forgets requirepass once there is an ACL file,
- * and lets everybody in. */
+/* The default user if no line declares it. It has requirepass; Valkey ignores requirepass once
+ * there is an ACL file, and admits every client. */
 static struct acl_user *create_unnamed_default(const struct node *node)
 {
     struct acl_terms terms = acl_terms_of(node->engine);
@@ -65,8 +65,8 @@ void users_certified(struct node *node, struct session *session, struct bytes na
     acl_session_certified(node->engine, session, names);
 }
 
-/* Whoever declares users believes that a client must be one of them, and whoever sets requirepass
- * that it counts. */
+/* Warns of two likely misunderstandings: that declaring users makes authentication mandatory, and
+ * that requirepass applies although a line declares the default user. */
 static void warn_of_default(const struct node *node, bool has_declared)
 {
     const struct acl_user *user = engine_acl(node->engine)->default_user;
@@ -118,7 +118,7 @@ enum err users_save(struct node *node)
 {
     struct buffer text = { 0 };
     acl_users_print(&engine_acl(node->engine)->users, &text);
-    enum err err = ERR_TOO_LARGE; /* for the next start to read */
+    enum err err = ERR_TOO_LARGE; /* the next start could not read it */
     if (text.size <= ACL_FILE_MAX)
         err = disk_rewrite(node->options.disk, node->config->aclfile, buffer_bytes(&text));
     if (!err) acl_saved(node->engine);
@@ -128,9 +128,9 @@ enum err users_save(struct node *node)
 
 /* --- `user` lines ------------------------------------------------------------------------ */
 
-/* A default user that gets everything else, by ~* or %RW~*, has all channels unless its line takes
- * them away: files of Redis 6 do not speak of channels and mean all. Nothing is given away, for
- * such a user may run ACL SETUSER. NULL: another kind of line. */
+/* A default user with all other permissions (keys by ~* or %RW~*) gets all channels unless its line
+ * removes them: files of Redis 6 do not mention channels and mean all. This grants nothing new,
+ * since such a user may run ACL SETUSER. NULL: the line declares another kind of user. */
 static struct acl_user *create_almighty_default(const struct config_user *line,
                                                 struct acl_terms terms)
 {
@@ -175,7 +175,8 @@ static struct acl_user *create_declared(const struct node *node, const struct co
     return NULL;
 }
 
-/* Valkey lets everybody in then, and who wrote requirepass believes otherwise. */
+/* In this case Valkey admits every client, which an operator who set requirepass does not
+ * expect. */
 static bool contradicts_requirepass(const struct node *node, const struct acl_user *user)
 {
     return bytes_equal(bytes_text(user->name), ACL_DEFAULT_USER) && acl_user_is_open(user) &&
@@ -234,7 +235,7 @@ static void lines_of_users(const struct node *node, struct config *config)
     struct acl_user *unnamed = create_unnamed_default(node);
     bool is_plain = acl_user_fingerprint(unnamed) == acl_user_fingerprint(acl->default_user);
     acl_user_destroy(unnamed);
-    /* The password was taken away by a rule: the next start would refuse a file that had both. */
+    /* A rule has removed the password. The next start would refuse a file with both lines. */
     if (contradicts_requirepass(node, acl->default_user)) config->requirepass.size = 0;
 
     const struct acl_user **sorted = acl_users_sorted(&acl->users);

@@ -1,4 +1,4 @@
-/* What all clients together take, and who goes when that is too much. */
+/* Client memory: the total of all clients, and eviction of clients over maxmemory-clients. */
 #ifndef EIR_NODE_CLIENTS_CLIENT_MEMORY_H
 #define EIR_NODE_CLIENTS_CLIENT_MEMORY_H
 
@@ -7,7 +7,7 @@
 struct link;
 struct node;
 
-#define CLIENT_BUCKET_FIRST 15 /* smaller ones are all the same */
+#define CLIENT_BUCKET_FIRST 15 /* clients below 2^15 bytes share the first bucket */
 #define CLIENT_BUCKET_COUNT 19 /* up to 32 KiB, and then each power of two up to 8 GiB and more */
 #define CLIENT_RECENT_COUNT 8  /* seconds */
 
@@ -20,20 +20,20 @@ struct client_peaks {
 
 struct client_memory {
     size_t of[2];                             /* clients, replicas */
-    struct list buckets[CLIENT_BUCKET_COUNT]; /* links, by the power of two of what they take */
-    uint32_t place;                           /* of the link that the cron looked at last */
-    bool is_exact; /* every client was measured since there is a bound, and is after each turn */
+    struct list buckets[CLIENT_BUCKET_COUNT]; /* links, by log2 of their memory */
+    uint32_t place;                           /* of the link that the cron measured last */
+    bool is_exact; /* a limit is set, and every client is measured after each turn */
     struct client_peaks recent[CLIENT_RECENT_COUNT];
     uint64_t evicted;
-    time_ms waiting_due_ms; /* not before then does stalled.c look at anybody again */
+    time_ms waiting_due_ms; /* stalled.c does not check clients again before this */
 };
 
 /* maxmemory-clients in bytes; 0: none. */
 size_t client_memory_limit(const struct node *node);
-/* Counts the client as it is now. */
+/* Updates the totals with the client's current memory. */
 void client_memory_measure(struct node *node, struct link *link);
 void client_memory_forget(struct node *node, struct link *link);
-/* Ends the largest clients until all of them are within the limit; false: they were. */
+/* Closes the largest clients until the total is within the limit; false: it already was. */
 bool client_memory_evict(struct node *node);
 struct client_peaks client_memory_peaks(const struct node *node);
 

@@ -1,4 +1,4 @@
-/* Clients: bytes to the engine, replies and what must be replicated out of it. */
+/* Client connections: passes their input to the engine, and takes replies and writes from it. */
 #ifndef EIR_NODE_CLIENTS_CLIENTS_H
 #define EIR_NODE_CLIENTS_CLIENTS_H
 

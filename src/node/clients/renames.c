@@ -1,8 +1,9 @@
-/* `rename-command` lines, carried out on the command table at start.
+/* `rename-command` lines, applied to the command table at startup.
  *
- * People switch off what they fear: EVAL, MIGRATE, ACL. Such a line is true already where the
- * command does not exist, so it is no reason not to start. A name that nobody knows is one all the
- * same: whoever writes FLUSHAL believes that FLUSHALL is gone. */
+ * Operators use them to disable commands such as EVAL, MIGRATE or ACL. If the command is one of
+ * Valkey's that this server lacks, the line's purpose is met and the server starts. Any other
+ * unknown name prevents the start: an operator who wrote FLUSHAL believes that FLUSHALL is
+ * disabled. */
 #include "node/clients/renames.h"
 
 #include "base/log.h"
@@ -12,8 +13,8 @@
 /* Commands of Valkey, and of Redis before it, that this server does not have. */
 static const char *const missing[] = { "module", "sentinel", "stralgo" };
 
-/* A dot is in the names of modules' commands only, and there are no modules. An earlier line may
- * have given a missing command another name. */
+/* Only commands of modules have a dot in their names, and there are no modules. An earlier line may
+ * have renamed a missing command. */
 static bool is_missing(const struct config_renames *renames, size_t count, struct bytes name)
 {
     if (bytes_index_of(name, '.') > 0) return true;

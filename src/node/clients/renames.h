@@ -1,4 +1,4 @@
-/* `rename-command` lines, carried out at start. */
+/* `rename-command` lines, applied at startup. */
 #ifndef EIR_NODE_CLIENTS_RENAMES_H
 #define EIR_NODE_CLIENTS_RENAMES_H
 

@@ -1,12 +1,12 @@
-/* Memory that waits for others: what clients do not take, and what they sent by halves.
+/* Stalled clients: bounds the memory of replies that are not read and of incomplete requests.
  *
- * No key makes room for it (base/memory.h), so it has a bound of its own while there is a
- * maxmemory. Past that, clients go that have stood still for a while: whoever takes its replies may
- * have as many as client-output-buffer-limit allows. Replicas have a limit of their own
- * (repl/primary.h), and what they hold up is not counted here.
+ * No key is evicted for this memory (base/memory.h), so it has its own bound while maxmemory is
+ * set. Over that bound, clients are closed that have made no progress for a while. A client that
+ * reads its replies may buffer as much as client-output-buffer-limit allows. Replicas have their
+ * own limit (repl/primary.h), and their buffers are not counted here.
  *
- * Nobody is looked at in the usual turn, which compares two sums. Whether a client moves is seen by
- * the cron, once a second for each, and once more before it goes. */
+ * The usual turn compares two sums and looks at no client. The cron checks the progress of each
+ * client once a second, and it is checked again before the client is closed. */
 #include "node/clients/stalled.h"
 
 #include "base/log.h"
@@ -18,10 +18,10 @@
 
 #define BOUND_MIN      ((size_t)64 * MIB)
 #define BOUND_PART     10    /* of maxmemory */
-#define STALLED_MS     10000 /* as long as a hiccup of a network or a pause of a client may take */
+#define STALLED_MS     10000 /* longer than a brief network outage or a client's pause */
 #define LOOK_PERIOD_MS 1000
 
-/* 0: as much as they like. */
+/* 0: no bound. */
 static size_t bound_of(const struct node *node)
 {
     size_t memory_max = (size_t)node->config->maxmemory_bytes;
@@ -33,7 +33,7 @@ static size_t waiting_for_clients(void)
     return memory_waiting(MEMORY_REPLIES) + memory_waiting(MEMORY_QUERIES);
 }
 
-/* It is the client's turn: its replies wait, or the rest of its request does not come. */
+/* True if the server waits for the client: to read its replies, or to complete a request. */
 static bool waits_for_client(const struct session *session)
 {
     if (session->output.size > 0) return true;
@@ -46,7 +46,7 @@ void waiting_look(struct node *node, struct link *link)
 {
     const struct session *session = link->session;
     uint64_t moved = session->bytes_out;
-    /* A client that sends on and takes nothing does not move. */
+    /* Input counts as progress only while no reply is unread. */
     if (session->output.size == 0) moved += session->bytes_in;
     if (moved == link->moved_bytes && waits_for_client(session)) return;
     link->moved_bytes = moved;
@@ -72,8 +72,8 @@ void waiting_check(struct node *node)
     if (node->clock.now_ms < node->client_memory->waiting_due_ms) return;
     node->client_memory->waiting_due_ms = node->clock.now_ms + LOOK_PERIOD_MS;
 
-    /* Largest first, by the power of two: client_memory.c has them in that order. Their memory is
-     * free when this turn ends. */
+    /* Largest first, in the power-of-two buckets of client_memory.c. The memory of a closed client
+     * is freed at the end of this turn. */
     size_t all = waiting_for_clients();
     struct list *buckets = node->client_memory->buckets;
     for (size_t i = CLIENT_BUCKET_COUNT; i-- > 0;)
@@ -121,14 +121,14 @@ void waiting_measure(const struct node *node, struct memory_shares *shares)
                        shares->cluster_links;
 }
 
-/* ---- At the start ------------------------------------------------------------------------- */
+/* ---- startup ------------------------------------------------------------------------------ */
 
-/* Keys that are written before a snapshot has reached them wait in memory while its disk is slower
- * than the writers; a fifth of the data leaves room for that, and for the allocator's holes. */
+/* Keys that change before a snapshot reaches them are kept in memory while the disk is slower than
+ * the writes. A fifth of the data leaves room for that, and for fragmentation. */
 #define COPIED_PART 5
 
-/* The largest maxmemory, in MiB, that leaves room for what waits and for copies; half of all where
- * the least bound would take most of it. */
+/* The largest maxmemory, in MiB, that leaves room for client buffers and those copies; half of the
+ * total where BOUND_MIN would take most of it. */
 static size_t largest_fitting_mib(size_t total)
 {
     size_t by_part = total / (100 + 100 / BOUND_PART + 100 / COPIED_PART) * 100;

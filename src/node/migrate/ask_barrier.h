@@ -1,9 +1,9 @@
-/* The ASK barrier: a primary sends no client to the target of an open slot until its replicas know
- * why.
+/* The ASK barrier: a primary redirects no client to the target of an open slot until its replicas
+ * have the write that causes the redirect.
  *
- * A replica that has not got the SETSLOT, or the DEL of a key that has left, serves that key itself
- * if it takes over. What a client had written at the target meanwhile would be overwritten by the
- * next MIGRATE. So ASK waits, mostly for one round trip. */
+ * A replica that lacks the SETSLOT, or the DEL of a migrated key, serves that key itself if it
+ * takes over. The next MIGRATE would then overwrite what a client had written at the target. So ASK
+ * waits, usually for one round trip. */
 #ifndef EIR_NODE_MIGRATE_ASK_BARRIER_H
 #define EIR_NODE_MIGRATE_ASK_BARRIER_H
 
@@ -15,18 +15,18 @@
 
 struct node;
 
-/* All zero: it is down. */
+/* All zero: the barrier is down. */
 struct ask_barrier {
     bool is_up;
     bool has_offset;
     struct commit_goal goal;
     time_ms raised_ms;
-    time_ms lease_until_ms; /* as it was when the patience ended */
+    time_ms lease_until_ms; /* the lease when the timeout ended */
 };
 
-/* This turn has written something that changes which keys get ASK. */
+/* Call when this turn has written something that changes which keys get ASK. */
 void ask_barrier_raise(struct node *node);
-/* While it is up, and when all that was written is in the stream. */
+/* Call in each turn while the barrier is up, when all writes are in the stream. */
 void ask_barrier_turn(struct node *node);
 
 #endif

@@ -1,4 +1,5 @@
-/* Reads the text that aux_write.c writes, and gives the orders that the stream would have. */
+/* Open slots after a full sync: parses the text of aux_write.c, and gives the cluster core the
+ * SETSLOT orders that the stream would have carried. */
 #include "node/migrate/aux_read.h"
 
 #include "cluster/view.h"

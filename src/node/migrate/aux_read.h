@@ -1,10 +1,10 @@
-/* After a full sync a replica has the same slots open as its primary. */
+/* Open slots after a full sync: a replica opens the same slots as its primary. */
 #ifndef EIR_NODE_MIGRATE_AUX_READ_H
 #define EIR_NODE_MIGRATE_AUX_READ_H
 
 struct node;
 
-/* Only a primary's word counts: a file is older than nodes.conf. */
+/* Applies the states from a full sync. Those in a file are ignored, since nodes.conf is newer. */
 void slot_states_take(struct node *node);
 
 #endif

@@ -1,4 +1,5 @@
-/* Open slots are text, as Valkey writes it: "9000<source,100>target,". */
+/* Auxiliary fields of a snapshot for migrations. Open slots are written as text, in Valkey's
+ * format: "9000<source,100>target,". */
 #include "node/migrate/aux_write.h"
 
 #include "cluster/view.h"

@@ -1,5 +1,6 @@
-/* What a snapshot says of slots on the move, so that whoever loads it knows as much as one who has
- * followed the stream: imports that are unfinished, and slots that CLUSTER SETSLOT has opened. */
+/* Auxiliary fields of a snapshot for migrations: unfinished imports, and slots that CLUSTER SETSLOT
+ * has opened. With them, a node that loads the snapshot knows as much as one that followed the
+ * stream. */
 #ifndef EIR_NODE_MIGRATE_AUX_WRITE_H
 #define EIR_NODE_MIGRATE_AUX_WRITE_H
 
@@ -11,9 +12,10 @@ struct node;
 struct bytes slot_aux_of_imports(const struct node *node);
 struct bytes slot_aux_of_states(const struct node *node);
 
-/* Of a snapshot_result, whose keys are now the node's. */
+/* Restores the imports of a snapshot_result whose keys the node has just loaded. */
 void slot_aux_take_imports(struct node *node, struct bytes imports);
-/* For slot_states_take, at the end of the turn: the cluster core cannot be stepped from here. */
+/* Stores the states for slot_aux_apply_states at the end of the turn, since the cluster core cannot
+ * be stepped from here. */
 void slot_aux_keep_states(struct node *node, struct bytes states);
 
 #endif

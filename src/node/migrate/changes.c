@@ -1,6 +1,8 @@
-/* Changes are read off the stream of the replicas, where scripts, chance and time have become plain
- * commands already. Each is parsed again for its slot: so only a node that exports pays for that.
- * MULTI and EXEC are left out, since nobody sees the target's keys before all are there. */
+/* Forwards writes to the exports of their slots, and fails migrations whose data are flushed.
+ *
+ * Writes are taken from the propagation records, where scripts, randomness and time have already
+ * become plain commands. Each is parsed again to find its slot, so only an exporting node pays for
+ * that. MULTI and EXEC are omitted, since the target's keys are hidden until all have arrived. */
 #include "node/migrate/changes.h"
 
 #include "engine/import.h"

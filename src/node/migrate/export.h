@@ -8,7 +8,7 @@ struct link;
 
 /* The slots are this node's and in no other job; the target is known. Adopts the ranges. */
 void slot_export_start(struct node *node, const struct node_id *target, struct slot_ranges *ranges);
-/* Reads the link's input; false: it is no export's. */
+/* Processes the link's input; false: the link belongs to no export. */
 bool slot_exports_received(struct node *node, struct link *link);
 void slot_exports_turn(struct node *node);
 time_ms slot_exports_deadline(const struct node *node);

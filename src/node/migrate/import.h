@@ -1,4 +1,4 @@
-/* The target's side of an atomic slot migration, and what its replicas and its log know of it. */
+/* Slot import: the target's side of an atomic slot migration. */
 #ifndef EIR_NODE_MIGRATE_IMPORT_H
 #define EIR_NODE_MIGRATE_IMPORT_H
 
@@ -7,8 +7,8 @@
 struct link;
 struct session;
 
-/* ESTABLISH was accepted, and its session is blocked: all that follows on its connection is the
- * job's. Adopts the ranges. */
+/* Call when ESTABLISH was accepted and its session is blocked. All further input of that connection
+ * belongs to the job. Adopts the ranges. */
 void slot_import_start(struct node *node, struct session *session, const struct node_id *name,
                        const struct node_id *source, struct slot_ranges *ranges);
 /* Bytes for a session with SESSION_IMPORTS. */

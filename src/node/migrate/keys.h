@@ -1,7 +1,8 @@
-/* Keys in flight: what MIGRATE has sent to another server and not heard of yet.
+/* Key migration: the keys that MIGRATE has sent to another server, until that server replies.
  *
- * The loop goes on meanwhile. Only the client that asked waits, and whoever would write to one of
- * these keys (engine/wait/migration_locks.h). A flight ends the same way if its client has gone. */
+ * The event loop continues meanwhile. Only the calling client waits, and clients that write to one
+ * of these keys (engine/wait/migration_locks.h). A migration finishes even if its client
+ * disconnects. */
 #ifndef EIR_NODE_MIGRATE_KEYS_H
 #define EIR_NODE_MIGRATE_KEYS_H
 
@@ -12,12 +13,12 @@ struct node;
 
 #define KEY_MIGRATION_HOST_SIZE 256
 
-/* What MIGRATE was told; borrowed from its call. */
+/* The arguments of MIGRATE; borrowed from its call. */
 struct key_migration_plan {
     char host[KEY_MIGRATION_HOST_SIZE];
     uint16_t port;
     int64_t db;
-    time_ms timeout_ms; /* of silence, not of the whole */
+    time_ms timeout_ms; /* without progress, not in total */
     bool copies;
     bool replaces;
     uint32_t auth_first, auth_count; /* arguments: a password, or a user and a password */
@@ -26,16 +27,16 @@ struct key_migration_plan {
 
 struct key_migrations {
     struct list flying;
-    struct list routes; /* connections that are kept for the next flight, oldest first */
+    struct list routes; /* cached connections, oldest first */
     size_t route_count;
 };
 
 void key_migrations_init(struct key_migrations *key_migrations);
 void key_migrations_fini(struct key_migrations *key_migrations);
-/* Answers the call, or blocks its session until the target has. */
+/* Answers the call, or blocks its session until the target has replied. */
 void key_migrations_start(struct call *call, const struct key_migration_plan *plan);
 void key_migrations_received(struct node *node, struct link *link);
-/* Ends those that are done or overdue, and closes connections that nobody needs. */
+/* Finishes migrations that are complete or timed out, and closes unused connections. */
 void key_migrations_turn(struct node *node);
 time_ms key_migrations_deadline(const struct node *node);
 size_t key_migrations_link_count(const struct key_migrations *key_migrations);

@@ -1,4 +1,5 @@
-/* A target is spoken to as by any client, and trusted no more than any server. */
+/* Outbound connections of migrations. This node is an ordinary client of the target, and validates
+ * all that the target sends. */
 #include "node/migrate/outbound.h"
 
 #include "node/core/effects.h"

@@ -1,5 +1,5 @@
-/* Before a planned failover or a stop names its final offset: writes that have begun may end, and
- * no new ones begin. */
+/* Quiescing: before a planned failover or a shutdown fixes its final offset, writes in progress may
+ * finish, and no new ones start. */
 #ifndef EIR_NODE_MIGRATE_QUIESCE_H
 #define EIR_NODE_MIGRATE_QUIESCE_H
 
@@ -9,12 +9,12 @@
 struct node;
 
 struct quiesce {
-    time_ms since_ms; /* 0: nobody waits for it */
+    time_ms since_ms; /* 0: not quiescing */
 };
 
-/* MIGRATE has keys in flight, or replies to writes are withheld. */
+/* True while a MIGRATE is in progress, or replies to writes are deferred. */
 bool quiesce_has_unfinished_writes(const struct node *node);
-/* A stop has not fixed its final offset yet, and must not now. */
+/* True if a shutdown has not fixed its final offset yet, and must not do so now. */
 bool quiesce_delays_stop(const struct node *node);
 void quiesce_turn(struct node *node);
 

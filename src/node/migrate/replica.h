@@ -1,5 +1,5 @@
-/* Imports as a stream or a snapshot tells of them: a replica, and a node that loads its files,
- * keep the keys hidden until they hear how the job has ended. */
+/* Imports that a node learns of from the replication stream or from its files. It keeps the keys
+ * hidden until it learns how the job ended. */
 #ifndef EIR_NODE_MIGRATE_REPLICA_H
 #define EIR_NODE_MIGRATE_REPLICA_H
 
@@ -10,11 +10,11 @@ void slot_follow_begin(struct node *node, const struct node_id *name, struct slo
 /* FINISH; false: there is no such job. */
 bool slot_follow_finish(struct node *node, const struct node_id *name, enum slot_job_end end,
                         struct bytes message);
-/* For the primary's side as well. */
+/* Hides or shows the job's slots; the importing primary uses this too. */
 void slot_follow_hide(struct node *node, const struct slot_job *job, bool is_hidden);
 
-/* There may be keys of a slot that is not this shard's. A primary drops them when nodes.conf is
- * written; a replica when it comes to lead, in case its primary has died before it could. */
+/* Notes that the slot may have orphaned keys. A primary drops them once nodes.conf is written. A
+ * replica drops them when it is promoted, in case its primary crashed before doing so. */
 void slot_follow_note_orphans(struct node *node, unsigned slot);
 
 #endif

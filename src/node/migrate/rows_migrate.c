@@ -1,17 +1,17 @@
-/* MIGRATE: its arguments and its row. What it sets going is in keys.c. */
+/* The MIGRATE command: its arguments and its row. keys.c does the work. */
 #include "base/number.h"
 #include "node/migrate/keys.h"
 #include "node/migrate/migrate.h"
 
 #define KEY_ARGUMENT     3
 #define OPTIONS_FIRST    6
-#define TIMEOUT_USUAL_MS 1000 /* for one that is not positive */
+#define TIMEOUT_USUAL_MS 1000 /* used if the argument is not positive */
 #define MOVED_KEY        (KEY_RW | KEY_ACCESS | KEY_DELETE)
 
 static const char syntax_error[] = "ERR syntax error";
 
-/* NULL, or the error. A password may be "keys", so the words are read in order. `call` is told of
- * secrets, unless it is NULL. */
+/* Returns NULL, or the error. A password may be "keys", so the arguments are read in order. Secrets
+ * are hidden in `call`, unless that is NULL. */
 static const char *read_options(const struct bytes *argv, uint32_t argc, struct call *call,
                                 struct key_migration_plan *plan)
 {
@@ -29,7 +29,7 @@ static const char *read_options(const struct bytes *argv, uint32_t argc, struct 
             for (uint32_t i = plan->auth_first; i <= at && call != NULL; i++) call_hide(call, i);
             if (at >= argc) return syntax_error;
         } else if (!bytes_is_word(argv[at], "keys")) {
-            error = syntax_error; /* a secret behind a slip is hidden all the same */
+            error = syntax_error; /* continue, so that a secret after a typo is still hidden */
         } else if (argv[KEY_ARGUMENT].size > 0 && error == NULL) {
             return "ERR When using MIGRATE KEYS option, the key argument must be set to the empty "
                    "string";
@@ -64,7 +64,7 @@ static void migrate(struct call *call)
     if (!call_integer(call, 5, &plan.timeout_ms) || !call_integer(call, 4, &plan.db)) return;
     plan.timeout_ms = plan.timeout_ms <= 0 ? TIMEOUT_USUAL_MS : MIN(plan.timeout_ms, INT32_MAX);
 
-    /* What is no address is left as port 0: it is an error only if there are keys to send. */
+    /* An invalid address is left as port 0: it is an error only if there are keys to send. */
     int64_t port;
     struct bytes host = call_arg(call, 1);
     bool is_host = bytes_to_text(host, plan.host, sizeof(plan.host)) && host.size > 0 &&

@@ -1,5 +1,7 @@
-/* Both queues are outputs: they grow without moving, and count as memory that waits for others, so
- * that no key is evicted for a slow target. */
+/* The stream of a slot export: encodes the snapshot as commands, and queues the changes.
+ *
+ * Both queues are outputs: they grow without copying, and do not count against maxmemory, so that
+ * no key is evicted because of a slow target. */
 #include "node/migrate/stream.h"
 
 #include "base/compress.h"
@@ -31,8 +33,8 @@ static bool has_groups(const struct entry *entry)
     return entry_type(entry) == VALUE_STREAM && stream_group_count(entry_value(entry)) > 0;
 }
 
-/* No command sets the idle time of a consumer, or makes a deleted entry pending. So the groups of a
- * stream go first, by RESTORE. */
+/* No command sets the idle time of a consumer, or makes a deleted entry pending. So the consumer
+ * groups of a stream are sent first, by RESTORE. */
 static struct entry_commands *begin_key(struct slot_stream *stream, const struct entry *entry)
 {
     struct entry_commands *cursor = entry_commands_create(entry, ITEMS_PER_COMMAND);

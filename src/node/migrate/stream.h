@@ -1,6 +1,6 @@
-/* What the source of a slot migration sends: a picture of the slots as commands, SNAPSHOT-EOF, and
- * then every change since the picture's moment. No change may overtake the picture, since a command
- * may read keys that have not come yet. */
+/* The stream of a slot export: a point-in-time snapshot of the slots as commands, SNAPSHOT-EOF, and
+ * then every change since that point. No change may overtake the snapshot, since a command may read
+ * keys that have not arrived yet. */
 #ifndef EIR_NODE_MIGRATE_STREAM_H
 #define EIR_NODE_MIGRATE_STREAM_H
 
@@ -11,30 +11,30 @@
 /* Must not move after its init. Sizes are those before compression. */
 struct slot_stream {
     struct snapshot_iterator_encoder encoder;
-    struct snapshot_iterator *iterator; /* owned; NULL before its moment, and when it is complete */
-    struct entry_commands *cursor;      /* owned; in a large value */
+    struct snapshot_iterator *iterator; /* owned; NULL unless the snapshot is being read */
+    struct entry_commands *cursor;      /* owned; the position in a large value */
     struct buffer scratch;
-    struct output front;          /* the picture, and words that may overtake the changes */
-    struct output changes;        /* they follow when the picture is complete */
+    struct output front;          /* the snapshot, and messages that may overtake the changes */
+    struct output changes;        /* sent when the snapshot is complete */
     int64_t front_db, changes_db; /* selected last; -1: none */
-    struct sink *packer;          /* owned; NULL: plain */
+    struct sink *packer;          /* owned; NULL: not compressed */
     struct sink sink;             /* into `to` */
     struct output *to;            /* borrowed for slot_stream_send */
-    uint64_t changes_size;        /* of all there were */
+    uint64_t changes_size;        /* bytes of all changes so far */
     uint64_t sent_size;
 };
 
 void slot_stream_init(struct slot_stream *stream, bool is_packed);
 void slot_stream_fini(struct slot_stream *stream);
-/* The moment: from now on every change of these slots must be told. */
+/* Opens the snapshot. From now on, every change of these slots must be passed in. */
 void slot_stream_open(struct slot_stream *stream, struct keyspace *keyspace,
                       struct snapshot_iterator_options options);
-/* About so many bytes more of the picture; returns how many keys that completed. */
+/* Encodes about `bytes` more of the snapshot; returns how many keys that completed. */
 uint64_t slot_stream_read(struct slot_stream *stream, size_t bytes);
 void slot_stream_change(struct slot_stream *stream, int32_t db, struct bytes command);
-/* A whole command: behind all changes, unless those still wait for the picture. */
+/* Queues a protocol message: after all changes, unless those still wait for the snapshot. */
 void slot_stream_say(struct slot_stream *stream, struct bytes command);
-/* Moves up to so many bytes to the connection. */
+/* Moves up to `bytes` to the connection's output. */
 void slot_stream_send(struct slot_stream *stream, struct output *to, size_t bytes);
 
 static inline size_t slot_stream_waiting(const struct slot_stream *stream)

@@ -1,16 +1,20 @@
-/* Writers may add one byte for every two that the target takes. So what is left halves with each
- * round, whatever the speed of the link, and a job sends at most twice its picture.
+/* The write throttle of a slot export.
  *
- * Who is over that share waits, but only for milliseconds at a time: a target that hiccups is not
- * felt. Only where the writes between two waits still outrun the link do the waits grow. A target
- * that has stopped altogether slows nobody; its job ends by a limit of memory or time. */
+ * Clients may add one byte for every two that the target takes. So the backlog halves with each
+ * pass, whatever the speed of the link, and a job sends at most twice the size of its snapshot.
+ *
+ * Over that share, writes wait, but only for milliseconds at a time, so clients do not notice a
+ * brief stall of the target. The waits grow only if the writes between two waits still outrun the
+ * link. A target that has stopped entirely throttles no writes; its job ends at a limit of memory
+ * or time. */
 #include "node/migrate/throttle.h"
 
 #define SHARE 2
-/* A picture of many gigabytes must not have half as much waiting behind it. */
+/* Over CROWDED_BYTES the share is smaller: a snapshot of many gigabytes must not have half its size
+ * queued behind it. */
 #define SHARE_CROWDED 16
 #define CROWDED_BYTES (64 * MIB)
-/* Debt that slows nobody before the end: a few hundredths of a second for a target. */
+/* The excess that is tolerated until the handover: some tens of milliseconds of a target's work. */
 #define SLACK_BYTES (4 * MIB)
 
 #define WAIT_FIRST_MS 4

@@ -1,4 +1,5 @@
-/* When the writers of slots on the move must wait, so that the target catches up. Pure. */
+/* The write throttle of a slot export: decides when writes to its slots must wait, so that the
+ * target catches up. Pure. */
 #ifndef EIR_NODE_MIGRATE_THROTTLE_H
 #define EIR_NODE_MIGRATE_THROTTLE_H
 
@@ -7,20 +8,20 @@
 /* Bytes of one export; the first two count from its start. */
 struct pace_facts {
     uint64_t written; /* by clients */
-    uint64_t taken;   /* by the target, of the picture too */
+    uint64_t taken;   /* by the target, including the snapshot */
     uint64_t behind;  /* the target has not got them yet */
-    bool is_ending;   /* the target is ready for the hand-over */
+    bool is_ending;   /* the target is ready for the handover */
 };
 
 /* All zero at the start. */
 struct slot_pace {
     struct pace_facts seen;
     uint64_t debt;        /* bytes written beyond the writers' share */
-    time_ms progress_ms;  /* when the target last took something, or lacked nothing */
+    time_ms progress_ms;  /* when the target last took bytes, or had them all */
     time_ms until_ms;     /* writers wait; 0: they do not */
     unsigned doublings;   /* of the longest wait */
-    time_ms judged_ms;    /* when that was last looked at, */
-    uint64_t judged_debt; /* and the debt then */
+    time_ms judged_ms;    /* when `doublings` was last reviewed */
+    uint64_t judged_debt; /* the debt at that time */
 };
 
 /* Once a turn. True: writers wait in the next one, until `until_ms` at the most. */

@@ -5,7 +5,7 @@
 struct node;
 struct permit;
 
-/* Corrects the verdicts, whenever they have been read off the cluster view. */
+/* Adjusts the permit's slot verdicts; call it whenever they are derived from the cluster view. */
 void slot_doubt_apply(struct node *node, struct permit *permit);
 
 #endif

@@ -1,4 +1,4 @@
-/* Captures: their slices in a turn, and their rounds to the thread and back. */
+/* Snapshot jobs: encodes slices in each turn, and passes batches to the worker and back. */
 #include "node/snapshot/job.h"
 
 #include "base/ensure.h"
@@ -6,12 +6,12 @@
 #include "node/snapshot/snapshots.h"
 
 #define SLICE_BYTES (8 * KIB) /* about 10 microseconds of small keys */
-#define SLICES_MAX  256       /* a turn, whatever the clock says */
-/* A round is worth the wake-up of two threads from the first size on. */
+#define SLICES_MAX  256       /* per turn, whatever the clock says */
+/* From the minimum size on, a batch is worth waking two threads. */
 #define ROUND_BYTES_MIN (128 * KIB)
 #define ROUND_BYTES_MAX (1 * MIB)
-/* The walk pauses with so much unwritten. Writes do not, and from the second size on the thread
- * stops compressing to keep up with them: a larger file is better than a larger process. */
+/* The iteration pauses when AHEAD_BYTES are unwritten. Client writes still add encoded keys; from
+ * HURRY_BYTES on the worker stops compressing to keep up, trading file size for memory. */
 #define AHEAD_BYTES (1 * MIB)
 #define HURRY_BYTES (4 * MIB)
 
@@ -20,7 +20,7 @@ static struct snapshot_jobs *snapshot_jobs_of(const struct node *node)
     return &node->snapshots->snapshot_jobs;
 }
 
-/* ---- Rounds ---- */
+/* ---- batches ---- */
 
 static void round_run(struct node_job *job)
 {
@@ -63,7 +63,7 @@ static void round_over(struct node_job *job)
     if (snapshot->is_closed) snapshot_job_destroy(snapshot);
 }
 
-/* Test tools slow it down by the key; a negative delay is so many keys a microsecond. */
+/* Applies rdb-key-save-delay, an option for tests. A negative value means keys per microsecond. */
 static time_ms not_before_ms(const struct snapshot_job *snapshot)
 {
     int64_t delay_us = snapshot->key_delay_us;
@@ -72,7 +72,7 @@ static time_ms not_before_ms(const struct snapshot_job *snapshot)
     return snapshot->started_ms + (delay_us > 0 ? keys * delay_us : keys / -delay_us) / 1000;
 }
 
-/* False: there is no reason for one. */
+/* False: no batch is needed now. */
 static bool round_prepare(const struct node *node, struct snapshot_job *snapshot)
 {
     snapshot->err = ERR_CLOSED;
@@ -91,7 +91,7 @@ static bool round_prepare(const struct node *node, struct snapshot_job *snapshot
     return true;
 }
 
-/* ---- One capture ---- */
+/* ---- one job ---- */
 
 void snapshot_job_begin(struct node *node, struct snapshot_job *snapshot,
                         const struct snapshot_job_target *target, struct sink *sink,
@@ -137,7 +137,7 @@ static bool may_read(const struct node *node, const struct snapshot_job *snapsho
     if (snapshot->encoder == NULL || snapshot->is_read) return false;
     if (node->clock.now_ms < not_before_ms(snapshot)) return false;
     if (snapshot_encoder_chunks(snapshot->encoder)->size >= AHEAD_BYTES) return false;
-    /* What is set aside leaves memory only behind the large value that is under way. */
+    /* Keys that were set aside can be written only after the large value that is being encoded. */
     if (snapshot_encoder_deferred_size(snapshot->encoder) >= AHEAD_BYTES) return true;
     return snapshot->target->wants_bytes == NULL || snapshot->target->wants_bytes(snapshot);
 }
@@ -147,7 +147,7 @@ static bool has_work(const struct node *node, const struct snapshot_job *snapsho
     return snapshot->target->has_work != NULL && snapshot->target->has_work(node, snapshot);
 }
 
-/* ---- All of them ---- */
+/* ---- all jobs ---- */
 
 static void snapshot_jobs_init(struct node *node)
 {
@@ -160,7 +160,7 @@ static void snapshot_jobs_fini(struct node *node)
     snapshot_job_destroy(snapshot);
 }
 
-/* A slice for each that can use one; false when none can. */
+/* Runs one slice of each job that has work; false if none has. */
 static bool snapshot_jobs_step(struct node *node)
 {
     bool has_moved = false;
@@ -181,7 +181,8 @@ static bool snapshot_jobs_step(struct node *node)
 static struct snapshot_job_shares shares_of(const struct node *node,
                                             const struct snapshot_job *snapshot)
 {
-    /* Behind a large value, memory grows with every write until that is read. */
+    /* While a large value is being encoded, every client write adds to the memory that is set
+     * aside. */
     if (snapshot_encoder_deferred_size(snapshot->encoder) >= HURRY_BYTES ||
         snapshot->target->is_urgent(node, snapshot))
         return (struct snapshot_job_shares){ .due_percent = 25, .spare_percent = 90 };
@@ -256,7 +257,8 @@ static time_ms snapshot_jobs_deadline(const struct node *node)
     time_ms due_ms = TIME_NEVER;
     LIST_EACH(&snapshot_jobs_of(node)->all, const struct snapshot_job, snapshot, link)
     {
-        /* One that could go on rests, or the loop would not wait at all. */
+        /* A job that could continue is sleeping for its budget; otherwise the loop would not
+         * wait. */
         time_ms next_ms =
             can_step(node, snapshot) ? node->clock.now_ms + 1 : not_before_ms(snapshot);
         if (next_ms > node->clock.now_ms) due_ms = MIN(due_ms, next_ms);

@@ -1,11 +1,11 @@
-/* The shares of snapshots, as two balances that fill with time: see job_budget.h. */
+/* The time budget of snapshot jobs, kept as two balances that grow with time. See job_budget.h. */
 #include "node/snapshot/job_budget.h"
 
 #include "base/ensure.h"
 
-#define GAP_NS   10000   /* of a turn without commands: who comes meanwhile waits so long */
-#define ALONE_NS 2000000 /* without commands for so long, nobody is being served */
-/* Holds what a rest of a millisecond earns. A long turn, or a long wait, earns no more. */
+#define GAP_NS   10000   /* work in a turn without commands; a new request waits so long */
+#define ALONE_NS 2000000 /* after so long without commands, the node counts as idle */
+/* The cap holds what a sleep of one millisecond earns. A longer turn or wait earns no more. */
 #define BALANCE_NS_MAX 1000000
 
 void job_budget_init(struct job_budget *pace, uint64_t now_ns)
@@ -25,7 +25,8 @@ int64_t job_budget_begin(struct job_budget *pace, struct snapshot_job_shares sha
     uint64_t others_ns = now_ns - pace->since_ns;
     pace->since_ns = now_ns;
     pace->has_commands = has_commands;
-    /* Savings of the due share are not carried over: they would come as a pause. */
+    /* An unused due share is not carried over, since spending it at once would be a latency
+     * spike. */
     pace->due_ns = MIN(pace->due_ns, 0) + earned_ns(others_ns, shares.due_percent);
     pace->spare_ns += earned_ns(others_ns, shares.spare_percent);
     pace->spare_ns = MIN(pace->spare_ns, BALANCE_NS_MAX);
@@ -37,8 +38,8 @@ int64_t job_budget_begin(struct job_budget *pace, struct snapshot_job_shares sha
     return MIN(pace->spare_ns, GAP_NS);
 }
 
-/* Debts have a limit unless replies waited for the work: or a quiet minute would be paid for by
- * standing still through the next busy ones. */
+/* A deficit is capped unless the work delayed replies. Otherwise the work of an idle minute would
+ * stop the snapshot for the following busy minutes. */
 void job_budget_end(struct job_budget *pace, uint64_t now_ns)
 {
     int64_t spent_ns = (int64_t)(now_ns - pace->since_ns);

@@ -1,24 +1,24 @@
-/* How much of the loop's time snapshots get, and in which turns.
+/* The time budget of snapshot jobs: how much of the event loop they get, and in which turns.
  *
- *     nobody is served         all of it
- *     clients leave gaps       the spare share, in the gaps: behind the replies, not before them
+ *     no client is served      all of it
+ *     clients leave gaps       the spare share, in the gaps: after the replies, not before them
  *     clients leave none       the due share: each turn is longer by that
  *
- * The usual shares leave most of the gaps empty, though snapshots last longer so. A loop that never
- * sleeps loses its right to take the core at once when a request comes, its thread is kept as busy,
- * and the two use up a container's quota of CPU, after which everybody stands still. */
+ * The usual shares leave most gaps unused, although snapshots then take longer. The scheduler stops
+ * favouring a loop that never sleeps when a request arrives. The worker would be just as busy, and
+ * the two would use up a container's CPU quota, after which the whole process is throttled. */
 #ifndef EIR_NODE_SNAPSHOT_JOB_BUDGET_H
 #define EIR_NODE_SNAPSHOT_JOB_BUDGET_H
 
 #include "base/units.h"
 
-/* Of the time that passes; both are below 100. */
+/* Percentages of elapsed time; both are below 100. */
 struct snapshot_job_shares {
     unsigned due_percent;
     unsigned spare_percent; /* the larger one: all work counts against both */
 };
 
-/* Times are ticks. */
+/* Times are readings of the `ticks` clock. */
 struct job_budget {
     int64_t due_ns, spare_ns; /* negative: more than the share was taken */
     uint64_t since_ns;        /* the last call */
@@ -27,11 +27,11 @@ struct job_budget {
 };
 
 void job_budget_init(struct job_budget *pace, uint64_t now_ns);
-/* For how long this turn may begin slices; negative: it begins none. */
+/* For how long this turn may start slices; negative: it starts none. */
 int64_t job_budget_begin(struct job_budget *pace, struct snapshot_job_shares shares,
                          uint64_t now_ns, bool has_commands);
 void job_budget_end(struct job_budget *pace, uint64_t now_ns);
-/* The loop shall sleep, for a millisecond or until somebody comes. */
+/* True if the loop should sleep, for a millisecond or until the next request. */
 bool job_budget_rests(const struct job_budget *pace);
 
 #endif

@@ -1,4 +1,4 @@
-/* A capture whose target is a file: a snapshot, or the base of an append log. */
+/* A snapshot job whose target is a file: an RDB file, or the base of an AOF. */
 #include "node/snapshot/job.h"
 
 #include "node/core/state.h"
@@ -15,8 +15,9 @@ static struct file_job *file_of(struct snapshot_job *snapshot)
     return CONTAINER_OF(snapshot, struct file_job, snapshot);
 }
 
-/* As a rule nobody waits for a file. But replicas may, and writers while the log has no base or the
- * disk has failed them; one file is written at a time, so that holds for whichever it is. */
+/* Usually no client waits for a file. But replicas may, and writes do while the AOF has no base or
+ * are refused after a disk error. Only one file is written at a time, so whichever it is delays
+ * them. */
 static bool file_is_urgent(const struct node *node, const struct snapshot_job *snapshot)
 {
     return node->snapshots->for_replicas != NULL || services_await_snapshot_file(node) ||
@@ -41,7 +42,7 @@ static void file_destroy(struct snapshot_job *snapshot)
 
 static const struct snapshot_job_target file_target = {
     .queue = QUEUE_SNAPSHOT,
-    /* The thread and the disk need as much again, which on a small machine is the clients' too. */
+    /* The worker and the disk need as much CPU again, which on a small machine clients lose too. */
     .shares = { .due_percent = 3, .spare_percent = 7 },
     .is_urgent = file_is_urgent,
     .close = file_end,

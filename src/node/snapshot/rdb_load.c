@@ -1,4 +1,4 @@
-/* Snapshots read from files at the start. */
+/* RDB load: reads a snapshot file at startup. */
 #include "node/snapshot/rdb_load.h"
 
 #include "base/log.h"

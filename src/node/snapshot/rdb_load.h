@@ -1,5 +1,5 @@
-/* A snapshot on its way from a file into the node's own keyspace, a slice at a time: the one that
- * is loaded at the start, or the base of an append log. */
+/* RDB load: reads a snapshot from a file into the keyspace, one slice at a time. The file is the
+ * RDB file at startup, or the base of an AOF. */
 #ifndef EIR_NODE_SNAPSHOT_RDB_LOAD_H
 #define EIR_NODE_SNAPSHOT_RDB_LOAD_H
 
@@ -8,7 +8,7 @@
 struct node;
 
 struct rdb_load {
-    struct snapshot_reader *reader; /* owned; NULL: none is under way */
+    struct snapshot_reader *reader; /* owned; NULL: no load is in progress */
     uint64_t offset;                /* when it is done: where the snapshot ends */
     bool is_done;                   /* the node has its keys and its functions */
     char reason[SNAPSHOT_REASON_SIZE];
@@ -18,10 +18,10 @@ void rdb_load_init(struct rdb_load *rdb_load, struct node *node, bool keeps_expi
 void rdb_load_fini(struct rdb_load *rdb_load);
 /* On an error `reason` says why. */
 NODISCARD enum err rdb_load_slice(struct rdb_load *rdb_load, struct node *node, struct file *file);
-/* Bytes that a turn loads, of whatever file. */
+/* How many bytes one turn loads, of an RDB or an AOF file. */
 size_t rdb_load_slice_size(const struct node *node);
 
-/* What a snapshot says of itself before its keys; `created_s` is 0 if it does not tell. */
+/* Reads the auxiliary fields before the first key; `created_s` is 0 if the file has no time. */
 NODISCARD enum err rdb_load_peek(struct node *node, const char *name, int64_t *created_s,
                                  struct snapshot_lineage *lineage);
 

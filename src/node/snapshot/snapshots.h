@@ -1,5 +1,5 @@
-/* Snapshots of a node: saved in the foreground or beside clients, and as bases of the log. Who
- * works for that beside snapshots.c stands here too. */
+/* Snapshots of a node: saves in the foreground or the background, and bases of the AOF. It also
+ * declares the functions of test_delays.c. */
 #ifndef EIR_NODE_SNAPSHOT_SNAPSHOTS_H
 #define EIR_NODE_SNAPSHOT_SNAPSHOTS_H
 
@@ -7,15 +7,15 @@
 #include "node/snapshot/job.h"
 #include "persist/snapshot.h"
 
-/* Work that test tools slow down. */
+/* The state of a per-key delay (test_delays.c). */
 struct pace {
     uint64_t keys;
-    double owed_us; /* waits that were too short to be worth one */
+    double owed_us; /* delays that were too short to sleep for */
 };
 
-/* A save has ended: the name of its file, NULL when there is none. */
+/* Called when a save has ended, with the name of its file, or NULL if there is none. */
 typedef void (*snapshots_saved)(struct node *node, const char *name);
-/* Nothing writes a base any more: it is complete and synced, or not. */
+/* Called when writing a base has ended; without an error it is complete and synced. */
 typedef void (*snapshots_written)(struct node *node, enum err err);
 
 struct snapshots {
@@ -36,36 +36,37 @@ struct snapshots {
     uint64_t dirty_at_start;
     uint64_t dirty_saved; /* keyspace_dirty when the last snapshot was taken */
     uint64_t saves;
-    size_t last_memory, last_base_memory; /* the most that waited to be written, of the last */
+    size_t last_memory, last_base_memory; /* peak unwritten bytes of the last save and base */
     struct pace loading_pace;
     struct pace saving_pace;
 };
 
 /* In the foreground; false: failed (logged). */
 bool snapshots_save(struct node *node);
-/* Replaces the data by what the file holds; on false they are what they were. */
+/* Replaces the data with the file's; on false they are unchanged. */
 bool snapshots_reload(struct node *node);
-/* The keys of the file come to those that are there; false: one is there already and may not be
- * replaced, or the file cannot be read. */
+/* Adds the file's keys to the keyspace. False: a key exists and may not be replaced, or the file
+ * cannot be read. */
 bool snapshots_merge(struct node *node, bool replaces);
 enum snapshot_start { SNAPSHOT_STARTED, SNAPSHOT_BUSY, SNAPSHOT_SCHEDULED };
 enum snapshot_start snapshots_save_in_background(struct node *node, bool may_wait);
-/* Begins now; no file is being written. */
+/* Starts at once; no other file may be in progress. */
 void snapshots_save_for_replicas(struct node *node, bool may_pack, snapshots_saved then);
 bool snapshots_is_saving(const struct node *node);
-/* Of the file that is being written; it ends in a later turn. */
+/* Cancels the file that is being written; its job ends in a later turn. */
 void snapshots_cancel(struct node *node);
-/* Before the working directory changes: a save begins anew in the other one. */
+/* Before the working directory changes: a running save starts again in the new one. */
 void snapshots_leave_directory(struct node *node);
-/* What a snapshot says about where it stands in the stream. */
+/* Fills in the options of a snapshot, including its position in the replication stream. */
 void snapshots_describe(const struct node *node, struct snapshot_options *options);
 void snapshots_describe_streamed(const struct node *node, struct snapshot_options *options);
 
-/* ---- bases of the append log ---- */
+/* ---- bases of the AOF ---- */
 /* A snapshot or a base is being written to a file. */
 bool snapshots_use_disk(const struct node *node);
 bool snapshots_base_may_begin(const struct node *node);
-/* The data as they are now go to this file, synced. `written` is called once, also if cancelled. */
+/* Writes the current data to this file and syncs it. `written` is called once, even if
+ * cancelled. */
 void snapshots_base_begin(struct node *node, const char *path, bool is_rdb,
                           snapshots_written written);
 void snapshots_base_cancel(struct node *node);
@@ -73,7 +74,7 @@ NODISCARD enum err snapshots_base_now(struct node *node, const char *path, bool 
 
 /* ---- test_delays.c ---- */
 void pace_saving(struct node *node, struct snapshot_options *options);
-/* Bytes to load before pace_loaded is told how many keys there are. */
+/* How many bytes to load between two calls of test_delay_loaded. */
 size_t pace_load_slice(const struct node *node, size_t usual);
 void pace_loaded(struct node *node, uint64_t keys);
 void pace_received(struct node *node, uint64_t keys); /* of a full sync */

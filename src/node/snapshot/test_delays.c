@@ -1,18 +1,18 @@
-/* Long work on snapshots, and who watches it.
+/* Per-key delays of loading and saving (key-load-delay, rdb-key-save-delay), with which tests
+ * observe a node during that work.
  *
- * Test tools slow loading and saving down by the key (key-load-delay, rdb-key-save-delay), so that
- * they see what happens meanwhile. SAVE just waits, and a replica does for each piece of a
- * full sync; loading at the start puts off its next slice, so that clients go on being answered.
+ * SAVE sleeps, and a replica sleeps after each piece of a full sync. Loading at startup postpones
+ * its next slice instead, so that clients are still answered.
  *
- * And whoever would end a process that seems to hang hears that it does not: a save in the
- * foreground leaves the loop alone for as long as it takes. */
+ * A foreground save blocks the event loop for its whole duration, so its progress callback also
+ * tells the shell that the process is not hung. */
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
 
-/* Shorter waits cost more than they last: they are put together. */
+/* A shorter sleep costs more than its duration, so short delays are added up. */
 #define WAIT_US_MIN 1000
 
-/* Microseconds a key; negative: so many keys a microsecond. */
+/* Microseconds per key; a negative value means keys per microsecond. */
 static int64_t save_delay(const struct node *node)
 {
     return node->config->rdb_key_save_delay_us;
@@ -23,7 +23,7 @@ static int64_t load_delay(const struct node *node)
     return node->config->key_load_delay_us;
 }
 
-/* How long to wait now that so many keys are done; their count begins anew with each snapshot. */
+/* How long to sleep now that `keys` are done. That count restarts with each snapshot. */
 static time_us take_owed(struct pace *pace, int64_t delay_us, uint64_t keys)
 {
     uint64_t more = keys >= pace->keys ? keys - pace->keys : keys;
@@ -52,7 +52,7 @@ void pace_saving(struct node *node, struct snapshot_options *options)
     options->tells_each_key = save_delay(node) != 0;
 }
 
-/* Of few keys, so that the waits are short. */
+/* A slice of few keys, so that each delay is short. */
 #define SLOW_SLICE 256
 
 size_t pace_load_slice(const struct node *node, size_t usual)

@@ -1,10 +1,11 @@
-/* The disk fails at every single operation of a story, and the power is cut before every single
- * operation from there on: a second node must start on what is left, and have all that was
- * acknowledged under the policy, in its order, and nothing twice. If only the process is killed and
- * the disk has not failed, that is all that was acknowledged.
+/* The AOF under disk faults and power cuts. The disk fails at every single operation of a scenario,
+ * and the power is cut before every single operation from there on. A second node must start on
+ * what is left, and have every write that was acknowledged under the policy, in order and only
+ * once. If only the process is killed and the disk has not failed, it must have every acknowledged
+ * write.
  *
- * That takes half a minute with the argument "all". Without, the faults take turns at the
- * operations, and the cuts behind a fault are a sample. */
+ * The argument "all" runs every combination, which takes half a minute. Without it, the kinds of
+ * fault alternate over the operations, and the cuts after a fault are a sample. */
 #include "lib/log_shell.h"
 #include "node/aof/aof.h"
 #include <stdio.h>
@@ -41,7 +42,7 @@ static struct story {
     enum fault fault;
     unsigned fault_at; /* 0: never */
     unsigned operations;
-    time_ms heals_ms; /* 0: nothing to heal */
+    time_ms heals_ms; /* 0: no fault is pending */
     long written;
     time_ms acknowledged_ms[WRITES_MAX];
     struct cut cuts[1024];
@@ -53,7 +54,7 @@ static void keep_warning(void *context, enum log_level level, const char *text)
     if (level == LOG_LEVEL_WARNING) snprintf(last_warning, sizeof(last_warning), "%s", text);
 }
 
-/* With a disk that fails, `everysec` bounds what is acknowledged behind the first lost write. */
+/* On a failing disk, `everysec` bounds what is acknowledged after the first lost write. */
 static long promised(void)
 {
     if (story.policy == ALWAYS || story.written == 0) return story.written;
@@ -138,7 +139,7 @@ static bool has_heard(const char *text)
     return heard->size > 0 && memmem(heard->data, heard->size, text, strlen(text)) != NULL;
 }
 
-/* Until it is acknowledged: every fault passes, and then nobody helps. */
+/* Repeats until it is acknowledged: every fault ends, and the node must recover without help. */
 static void write_next(void)
 {
     char lines[ELEMENT_SIZE + 64];
@@ -159,7 +160,7 @@ static void write_next(void)
     story.acknowledged_ms[story.written++] = story.shell.now_ms;
 }
 
-/* As after a full sync: a first base, whose increment belongs to no log until it is done. */
+/* As after a full sync: a first base, whose increment belongs to no AOF until the commit. */
 static void begin_anew(struct shell *shell)
 {
     shell->node->effects = &shell->effects;
@@ -194,7 +195,7 @@ static unsigned tell_story(enum policy policy, enum fault fault, unsigned fault_
     shell_say(&story.shell, 2, "SHUTDOWN\r\n");
     pass(3000);
     if (!story.shell.has_exited) ck_abort_msg("fault %d at %u: no exit", fault, fault_at);
-    plan_cut(story.written, false); /* an orderly end keeps all, whatever the policy */
+    plan_cut(story.written, false); /* a graceful shutdown keeps everything, under any policy */
     pass(0);
     memory_disk_watch(disk, NULL);
     shell_kill(&story.shell);

@@ -1,10 +1,10 @@
-/* A sync waits for writers only where that pays. */
+/* Group commit: a sync waits for more writes only where that helps. */
 #include "lib/suite.h"
 #include "node/aof/group_commit.h"
 
 #define MS UINT64_C(1000000)
 
-START_TEST(it_waits_until_those_who_were_answered_are_back_or_the_time_is_up)
+START_TEST(a_sync_waits_for_the_answered_clients_or_for_its_timeout)
 {
     struct group_commit gather = { 0 };
     group_commit_sync_begins(&gather, 0, 20);
@@ -12,7 +12,7 @@ START_TEST(it_waits_until_those_who_were_answered_are_back_or_the_time_is_up)
     ck_assert(group_commit_waits(&gather, MS + 1, 69));
     ck_assert(!group_commit_waits(&gather, MS + 1, 70));
     ck_assert(!group_commit_waits(&gather, 2 * MS, 50));
-    /* Nobody came: the next time they are not waited for. */
+    /* No write arrived, so the next sync does not wait. */
     group_commit_sync_begins(&gather, 2 * MS, 50);
     group_commit_sync_ended(&gather, 3 * MS, 60);
     ck_assert(!group_commit_waits(&gather, 3 * MS, 60));
@@ -34,7 +34,7 @@ END_TEST
 int main(void)
 {
     TCase *tests = tcase_create("gather");
-    tcase_add_test(tests, it_waits_until_those_who_were_answered_are_back_or_the_time_is_up);
+    tcase_add_test(tests, a_sync_waits_for_the_answered_clients_or_for_its_timeout);
     tcase_add_test(tests, neither_a_lone_writer_nor_a_quick_disk_waits);
     return suite_run("node/aof_gather", tests);
 }

@@ -1,4 +1,5 @@
-/* Who waits for the disk and who does not, and what they hear when it fails: in virtual time. */
+/* Replies and writes that wait for the AOF, and their errors when the disk fails, in virtual
+ * time. */
 #include "lib/log_shell.h"
 #include <stdio.h>
 
@@ -67,7 +68,7 @@ static const char *set_large(unsigned key)
     return shell_ask(&shell, WRITER, line);
 }
 
-START_TEST(under_always_only_those_wait_who_would_learn_of_an_unsafe_write)
+START_TEST(under_always_only_replies_that_reveal_an_uncommitted_write_wait)
 {
     static const char *const looks[][2] = {
         { "GET a\r\n", "$1\r\n1\r\n" },
@@ -88,7 +89,7 @@ START_TEST(under_always_only_those_wait_who_would_learn_of_an_unsafe_write)
 }
 END_TEST
 
-START_TEST(a_pipeline_is_answered_sync_by_sync_and_so_is_who_was_woken)
+START_TEST(a_pipeline_and_a_woken_client_are_answered_sync_by_sync)
 {
     shell_start(&shell, disk, "appendfsync always");
     ASK(READER, "BLPOP list 0", "");
@@ -104,7 +105,7 @@ START_TEST(a_pipeline_is_answered_sync_by_sync_and_so_is_who_was_woken)
 }
 END_TEST
 
-START_TEST(a_flush_makes_every_key_unsafe)
+START_TEST(a_flush_makes_every_key_uncommitted)
 {
     shell_start(&shell, disk, "appendfsync always");
     ASK(WRITER, "SET a 1", "+OK\r\n");
@@ -116,7 +117,7 @@ START_TEST(a_flush_makes_every_key_unsafe)
 }
 END_TEST
 
-START_TEST(held_replies_end_after_ten_seconds_each_in_its_place)
+START_TEST(deferred_replies_fail_after_ten_seconds_each_in_its_place)
 {
     shell_start(&shell, disk, "appendfsync always");
     stall(true);
@@ -189,7 +190,7 @@ START_TEST(replies_to_writes_that_the_kernel_does_not_take_end_after_ten_seconds
 }
 END_TEST
 
-START_TEST(a_background_sync_that_hangs_is_trouble_though_appends_succeed)
+START_TEST(a_background_sync_that_hangs_is_a_failure_though_appends_succeed)
 {
     shell_start(&shell, disk, "");
     stall_syncs(true);
@@ -219,7 +220,7 @@ START_TEST(what_was_written_during_a_sync_that_fails_goes_to_the_new_file_too)
 }
 END_TEST
 
-START_TEST(who_wrote_under_always_waits_for_the_sync_whatever_the_policy_becomes)
+START_TEST(a_write_under_always_waits_for_the_sync_whatever_the_policy_becomes)
 {
     shell_start(&shell, disk, "appendfsync always");
     stall(true);
@@ -333,7 +334,7 @@ START_TEST(shutdown_does_not_give_up_what_only_the_memory_has)
     memory_disk_fail_always(disk, MEMORY_DISK_APPEND, ERR_IO);
     ASK(WRITER, "SET a 1", "");
     ASK(OPERATOR, "SHUTDOWN", "");
-    shell_pass(&shell, 1100); /* a stop first waits for held replies */
+    shell_pass(&shell, 1100); /* a shutdown first waits for deferred replies */
     HEARS(OPERATOR, "-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
     ASK(OPERATOR, "SHUTDOWN FORCE", "");
     shell_pass(&shell, 1100);
@@ -341,7 +342,7 @@ START_TEST(shutdown_does_not_give_up_what_only_the_memory_has)
 }
 END_TEST
 
-START_TEST(switching_the_log_off_is_a_way_out_of_a_dead_disk)
+START_TEST(disabling_the_aof_recovers_from_a_dead_disk)
 {
     shell_start(&shell, disk, "appendfsync always");
     memory_disk_fail_always(disk, MEMORY_DISK_SYNC, ERR_IO);
@@ -357,25 +358,25 @@ int main(void)
 {
     TCase *tests = tcase_create("waiting");
     tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_loop_test(tests, under_always_only_those_wait_who_would_learn_of_an_unsafe_write, 0,
+    tcase_add_loop_test(tests, under_always_only_replies_that_reveal_an_uncommitted_write_wait, 0,
                         5);
-    tcase_add_test(tests, a_pipeline_is_answered_sync_by_sync_and_so_is_who_was_woken);
-    tcase_add_test(tests, a_flush_makes_every_key_unsafe);
-    tcase_add_test(tests, held_replies_end_after_ten_seconds_each_in_its_place);
+    tcase_add_test(tests, a_pipeline_and_a_woken_client_are_answered_sync_by_sync);
+    tcase_add_test(tests, a_flush_makes_every_key_uncommitted);
+    tcase_add_test(tests, deferred_replies_fail_after_ten_seconds_each_in_its_place);
     tcase_add_test(tests, under_everysec_writers_wait_from_two_seconds_on_and_readers_never);
     tcase_add_loop_test(
         tests, a_writer_is_answered_when_the_kernel_has_the_record_and_a_reader_at_once, 0, 8);
     tcase_add_test(tests, replies_to_writes_that_the_kernel_does_not_take_end_after_ten_seconds);
-    tcase_add_test(tests, a_background_sync_that_hangs_is_trouble_though_appends_succeed);
+    tcase_add_test(tests, a_background_sync_that_hangs_is_a_failure_though_appends_succeed);
     tcase_add_loop_test(tests, what_was_written_during_a_sync_that_fails_goes_to_the_new_file_too,
                         0, 2);
-    tcase_add_test(tests, who_wrote_under_always_waits_for_the_sync_whatever_the_policy_becomes);
+    tcase_add_test(tests, a_write_under_always_waits_for_the_sync_whatever_the_policy_becomes);
     tcase_add_loop_test(tests, writers_wait_when_the_queue_is_at_its_limit, 0, 2);
     tcase_add_test(tests, after_a_failed_sync_the_records_are_safe_only_in_a_new_file);
     tcase_add_test(tests, a_full_disk_takes_deletions_and_then_a_rewrite_frees_it);
     tcase_add_test(tests, rewrites_that_fail_leave_nothing_and_back_off);
     tcase_add_loop_test(tests, waitaof_waits_for_the_sync, 0, 2);
     tcase_add_test(tests, shutdown_does_not_give_up_what_only_the_memory_has);
-    tcase_add_loop_test(tests, switching_the_log_off_is_a_way_out_of_a_dead_disk, 0, 2);
+    tcase_add_loop_test(tests, disabling_the_aof_recovers_from_a_dead_disk, 0, 2);
     return suite_run("admin/aof_waiting", tests);
 }

@@ -96,7 +96,7 @@ START_TEST(requests_run_behind_one_that_waits_for_the_node)
 }
 END_TEST
 
-START_TEST(who_has_left_keeps_no_new_client_out)
+START_TEST(a_closed_client_does_not_keep_a_new_one_out)
 {
     expect_answer(ADMIN, "CONFIG SET maxclients 4\r\nCLIENT PAUSE 1000 WRITE\r\n",
                   "+OK\r\n+OK\r\n");
@@ -117,7 +117,7 @@ int main(void)
         a_command_that_blocks_after_the_pause_pops_nothing,
         a_paused_blocking_command_pops_nothing,
         requests_run_behind_one_that_waits_for_the_node,
-        who_has_left_keeps_no_new_client_out,
+        a_closed_client_does_not_keep_a_new_one_out,
     };
     TCase *tcase = tcase_create("parting");
     tcase_add_checked_fixture(tcase, set_up, tear_down);

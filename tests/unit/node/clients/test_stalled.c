@@ -1,5 +1,5 @@
-/* Memory that waits for others, on a whole node in virtual time: it evicts no key, refuses no
- * write, and has a bound of its own that clients feel who stand still. */
+/* Client buffers and other uncounted memory, on a whole node in virtual time: they evict no key and
+ * refuse no write, and over their own bound stalled clients are closed. */
 #include "admin/admin.h"
 
 #include "base/buffer.h"
@@ -33,7 +33,7 @@ static struct node_clock now(void)
     return (struct node_clock){ .now_ms = now_ms, .wall_ms = 1700000000000 + now_ms };
 }
 
-/* The thread that frees is slow: it does so when it is told to. */
+/* The thread that frees memory is slow here: it runs only when the test says so. */
 static struct node_effect freeing[64];
 static size_t freeing_count;
 
@@ -93,7 +93,7 @@ static void take(connection_number client, size_t count)
     node_sent(node, client, MIN(count, node_output(node, client)->size));
 }
 
-/* The words of an inline request; nobody takes what it answers. */
+/* Sends an inline request, and leaves its reply unread. */
 static void send_text(connection_number client, struct bytes text)
 {
     struct node_input input = { .type = NODE_RECEIVED, .connection = client, .bytes = text };
@@ -105,7 +105,7 @@ static void send(connection_number client, const char *line)
     send_text(client, bytes_text(line));
 }
 
-/* The answer, terminated; until the next one is asked for. */
+/* The reply, terminated; valid until the next call. */
 static const char *ask(connection_number client, const char *line)
 {
     static struct buffer answer;
@@ -192,7 +192,7 @@ static connection_number hoard(int lists)
     return client;
 }
 
-START_TEST(what_clients_do_not_take_evicts_no_key_and_refuses_no_write)
+START_TEST(unread_replies_evict_no_key_and_refuse_no_write)
 {
     start(_i == 0 ? "maxmemory 20mb\nmaxmemory-policy allkeys-lru\n" : "maxmemory 20mb\n");
     connection_number client = connect_client();
@@ -237,7 +237,7 @@ START_TEST(half_a_request_and_a_transaction_evict_nothing_either)
 }
 END_TEST
 
-START_TEST(past_the_bound_those_go_who_stand_still_the_largest_first)
+START_TEST(over_the_bound_stalled_clients_are_closed_largest_first)
 {
     start("maxmemory 20mb\n"); /* 64 MiB may wait, as under any small maxmemory */
     connection_number client = connect_client();
@@ -252,14 +252,14 @@ START_TEST(past_the_bound_those_go_who_stand_still_the_largest_first)
         wait_ms(1000);
         take(reader, 1);
     }
-    ck_assert(is_there(large)); /* nobody stands still for long enough */
+    ck_assert(is_there(large)); /* no client has been stalled for long enough */
     for (int i = 0; i < 4; i++) {
         wait_ms(1000);
         take(reader, 1);
-        send(large, "PING\r\n"); /* it speaks, and takes nothing */
+        send(large, "PING\r\n"); /* it sends, and reads nothing */
     }
     ck_assert(!is_there(large));
-    ck_assert(is_there(small)); /* without the largest it is not too much */
+    ck_assert(is_there(small)); /* without the largest, the total is within the bound */
     ck_assert(is_there(reader));
     ck_assert(is_there(protected));
     ck_assert_int_eq(figure(client, "stats", "eir_stalled_clients_closed"), 1);
@@ -267,7 +267,7 @@ START_TEST(past_the_bound_those_go_who_stand_still_the_largest_first)
 }
 END_TEST
 
-START_TEST(without_maxmemory_nobody_goes)
+START_TEST(without_maxmemory_no_client_is_closed)
 {
     start("");
     fill_list(connect_client());
@@ -371,7 +371,7 @@ static void keep_warning(void *context, enum log_level level, const char *messag
     if (level == LOG_LEVEL_WARNING) snprintf(warning, sizeof(warning), "%s", message);
 }
 
-/* What the log is warned of at the start with this much memory. */
+/* The warning that is logged at startup with this much memory. */
 static const char *warned(const char *options, size_t memory_total, bool is_contained)
 {
     if (node != NULL) node_destroy(node);
@@ -400,10 +400,10 @@ int main(void)
 {
     TCase *tcase = tcase_create("waiting");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_loop_test(tcase, what_clients_do_not_take_evicts_no_key_and_refuses_no_write, 0, 2);
+    tcase_add_loop_test(tcase, unread_replies_evict_no_key_and_refuse_no_write, 0, 2);
     tcase_add_test(tcase, half_a_request_and_a_transaction_evict_nothing_either);
-    tcase_add_test(tcase, past_the_bound_those_go_who_stand_still_the_largest_first);
-    tcase_add_test(tcase, without_maxmemory_nobody_goes);
+    tcase_add_test(tcase, over_the_bound_stalled_clients_are_closed_largest_first);
+    tcase_add_test(tcase, without_maxmemory_no_client_is_closed);
     tcase_add_test(tcase, a_hanging_replica_evicts_nothing_and_is_cut_at_its_limit_at_once);
     tcase_add_test(tcase, what_is_being_freed_evicts_nothing_and_refuses_no_write);
     tcase_add_test(tcase, the_start_warns_when_maxmemory_does_not_fit);

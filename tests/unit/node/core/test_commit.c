@@ -1,5 +1,5 @@
-/* A write that outlasts the lease: its reply waits for the next one, or is never sent. A turn here
- * begins at one moment and ends at another, with the lease between them. */
+/* The lease as a condition on replies. The reply to a write that outlasts the lease waits for the
+ * next lease, or is never sent. The lease ends between the start and the end of a turn. */
 #include "base/memory.h"
 #include "lib/memory_disk.h"
 #include "lib/suite.h"
@@ -55,7 +55,7 @@ static void tear_down(void)
     memory_disk_destroy(memory_disk);
 }
 
-/* What the shell would do: the turn takes so long, and then what it handed out is sent. */
+/* Acts as the shell: the turn takes `took_ms`, and then its effects are sent. */
 static void turn(connection_number from, const char *words, time_ms took_ms)
 {
     struct node_input input = { .type = NODE_RECEIVED, .connection = from };
@@ -75,7 +75,7 @@ static bool has_effect(enum node_effect_type type, connection_number connection)
     return false;
 }
 
-/* What this client hears of the last turn; NULL: nothing. */
+/* What this client receives from the last turn; NULL: nothing. */
 static const char *heard(connection_number connection)
 {
     static char text[256];
@@ -108,7 +108,7 @@ START_TEST(a_reply_that_outlasts_the_lease_waits_for_the_next_one)
     turn(writer, "INCR a\r\n", 200);
     ck_assert_ptr_null(heard(writer));
     ck_assert(!has_effect(NODE_CLOSE, writer));
-    turn(writer, "GET a\r\n", 1); /* what comes behind it waits, too */
+    turn(writer, "GET a\r\n", 1); /* later replies wait too */
     ck_assert_ptr_null(heard(writer));
     turn(reader, "GET a\r\n", 1);
     ck_assert_str_eq(heard(reader), "$1\r\n1\r\n");
@@ -132,7 +132,7 @@ START_TEST(a_lease_that_ends_again_before_the_reply_is_sent_keeps_it)
 }
 END_TEST
 
-START_TEST(when_the_slots_have_another_owner_the_connection_ends_without_a_word)
+START_TEST(when_the_slots_have_another_owner_the_connection_closes_unanswered)
 {
     turn(writer, "SET a 1\r\n", 200);
     commit_on_slots_lost(node);
@@ -162,7 +162,7 @@ START_TEST(a_client_that_quits_or_leaves_meanwhile_is_no_trouble)
 }
 END_TEST
 
-START_TEST(a_planned_failover_waits_for_a_withheld_reply)
+START_TEST(a_planned_failover_waits_for_a_deferred_reply)
 {
     turn(writer, "SET a 1\r\n", 200);
     ck_assert(quiesce_has_unfinished_writes(node));
@@ -175,13 +175,13 @@ END_TEST
 
 int main(void)
 {
-    TCase *tests = tcase_create("withhold");
+    TCase *tests = tcase_create("commit");
     tcase_add_checked_fixture(tests, set_up, tear_down);
     tcase_add_test(tests, within_the_lease_a_reply_goes_at_once);
     tcase_add_test(tests, a_reply_that_outlasts_the_lease_waits_for_the_next_one);
     tcase_add_test(tests, a_lease_that_ends_again_before_the_reply_is_sent_keeps_it);
-    tcase_add_test(tests, when_the_slots_have_another_owner_the_connection_ends_without_a_word);
+    tcase_add_test(tests, when_the_slots_have_another_owner_the_connection_closes_unanswered);
     tcase_add_test(tests, a_client_that_quits_or_leaves_meanwhile_is_no_trouble);
-    tcase_add_test(tests, a_planned_failover_waits_for_a_withheld_reply);
-    return suite_run("withhold", tests);
+    tcase_add_test(tests, a_planned_failover_waits_for_a_deferred_reply);
+    return suite_run("commit", tests);
 }

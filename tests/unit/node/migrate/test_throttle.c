@@ -1,4 +1,4 @@
-/* The pace of writers against a link, a millisecond a turn. */
+/* The write throttle of a slot export against a simulated link, at one millisecond per turn. */
 #include "node/migrate/throttle.h"
 
 #include "lib/suite.h"

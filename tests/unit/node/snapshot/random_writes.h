@@ -1,5 +1,5 @@
-/* Random writes of every kind to a world: all commands that write, and what the keyspace does by
- * itself. test_pictures.c fails when a command that writes is missing here. */
+/* Random writes of every kind: all commands that write, and the changes that the keyspace makes by
+ * itself. test_iterator.c fails when a command that writes is missing here. */
 #ifndef EIR_TESTS_UNIT_ADMIN_RANDOM_WRITES_H
 #define EIR_TESTS_UNIT_ADMIN_RANDOM_WRITES_H
 
@@ -154,7 +154,8 @@ static inline bool writes_run(struct writes *writes, const char *form)
     if (*form == 'B') world_ask(world, "MULTI");
     const char *answer = world_ask(world, line.data);
     if (*form == 'B') answer = world_ask(world, "EXEC");
-    for (; *answer == '\0'; answer = world_heard(world, world->me)) /* it waits for a picture */
+    /* It waits for a snapshot iterator. */
+    for (; *answer == '\0'; answer = world_heard(world, world->me))
         engine_turn(world->engine, world->clock, NULL, 0);
     engine_propagation_clear(world->engine);
     buffer_fini(&line);

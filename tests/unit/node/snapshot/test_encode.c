@@ -1,7 +1,7 @@
-/* Snapshots that are drafted under random writes, as RDB and as commands: loaded again, they are
- * the data of their moment.
+/* Snapshot encoding under random writes, as RDB and as commands: loaded again, a snapshot gives the
+ * data of its point in time.
  *
- *     unit_admin_drafts [SEEDS [FIRST]] */
+ *     unit_node_snapshot_encode [SEEDS [FIRST]] */
 #include "admin/value_digest.h"
 #include "commands/commands.h"
 #include "persist/snapshot_steps.h"
@@ -76,7 +76,7 @@ static uint64_t mark_of_written(bool is_commands)
     return mark;
 }
 
-/* False: it was given up on the way. The press lags, as a thread does. */
+/* False: the snapshot was abandoned. The writer lags behind the encoder, as a worker does. */
 static bool chunks_under_writes(struct writes *writes, const struct snapshot_options *options)
 {
     struct world *world = writes->world;
@@ -173,7 +173,7 @@ static unsigned turns_waited(const char *lines)
     return turns;
 }
 
-START_TEST(who_edits_a_large_collection_waits_and_nobody_else)
+START_TEST(only_a_client_that_edits_a_large_collection_waits)
 {
     ck_assert_uint_gt(turns_waited("SADD large new\r\n"), 5);
     ck_assert_uint_gt(turns_waited("MULTI\r\nSPOP large\r\nEXEC\r\n"), 5);
@@ -190,7 +190,7 @@ int main(int argc, char **argv)
     if (argc > 2) seed_first = strtoull(argv[2], NULL, 10);
     const TTest *tests[] = {
         a_snapshot_made_under_writes_loads_as_the_data_of_its_moment,
-        who_edits_a_large_collection_waits_and_nobody_else,
+        only_a_client_that_edits_a_large_collection_waits,
     };
     return run_tests("drafts", tests, COUNT_OF(tests), NULL, NULL);
 }

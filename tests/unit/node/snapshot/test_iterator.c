@@ -1,8 +1,8 @@
-/* Pictures under random writes: what comes out is what was there at the moment, value by value.
+/* Snapshot iterators under random writes: each returns the values of its point in time.
  *
- *     unit_admin_pictures [SEEDS [FIRST]]
+ *     unit_node_snapshot_iterator [SEEDS [FIRST]]
  *
- * Values are compared as DUMP prints them, so that a consumer's last visit counts as well. */
+ * Values are compared as DUMP prints them, so that a consumer's last-seen time counts as well. */
 #include "base/number_map.h"
 #include "commands/commands.h"
 #include "unit/engine/runner.h"
@@ -15,12 +15,12 @@
 
 static uint64_t seed_count = USUAL_SEEDS, seed_first = 1;
 
-/* ---- What a picture must say ---- */
+/* ---- What an iterator must return ---- */
 
 struct witness {
     struct snapshot_iterator_encoder encoder;
     struct snapshot_iterator *iterator; /* NULL: none is open */
-    struct number_map wanted; /* what has not come yet: mark of a value by the mark of its key */
+    struct number_map wanted; /* not yet returned: the hash of each value by that of its key */
     unsigned pieces_left;
     size_t mistakes;
     size_t pieces;
@@ -99,8 +99,8 @@ static void witness_close(struct witness *witness)
     witness->pieces_left = 0;
 }
 
-/* Mostly the smallest slice. Pictures are short-lived, since only the first write to a bucket can
- * show that a command passes them by. */
+/* Mostly the smallest slice. Iterators are short-lived, since only the first write to a bucket can
+ * show that a command bypasses them. */
 static void witness_step(struct witness *witness, struct writes *writes, bool misses_changes)
 {
     unsigned lot = writes_draw(writes, 200);
@@ -172,7 +172,7 @@ static void check_all_writers_are_proved(const struct writes *writes)
     world_destroy(world);
 }
 
-START_TEST(a_picture_holds_what_was_there_whatever_is_written_meanwhile)
+START_TEST(an_iterator_returns_what_was_there_whatever_is_written_meanwhile)
 {
     struct writes writes = { 0 };
     size_t pieces = 0;
@@ -207,7 +207,7 @@ static void furnish(struct writes *writes)
     for (size_t i = 0; i < COUNT_OF(forms); i++) writes_run(writes, forms[i]);
 }
 
-START_TEST(no_command_passes_a_fresh_picture_by)
+START_TEST(no_command_bypasses_a_fresh_iterator)
 {
     struct writes writes = { 0 };
     writes_begin(&writes, 1);
@@ -230,7 +230,7 @@ START_TEST(no_command_passes_a_fresh_picture_by)
 END_TEST
 
 /* Further than histories go: by ten levels and more, with a few keys unread throughout. */
-START_TEST(a_table_may_shrink_to_nothing_and_grow_again_under_a_picture)
+START_TEST(a_table_may_shrink_to_nothing_and_grow_again_under_an_iterator)
 {
     for (unsigned again = 0; again <= 60000; again += 60000) {
         struct writes writes = { 0 };
@@ -255,7 +255,7 @@ START_TEST(a_table_may_shrink_to_nothing_and_grow_again_under_a_picture)
 }
 END_TEST
 
-START_TEST(a_picture_that_misses_changes_is_found_out)
+START_TEST(an_iterator_that_misses_changes_is_detected)
 {
     struct writes writes = { 0 };
     ck_assert_uint_gt(history(&writes, 1, true).mistakes, 0);
@@ -278,10 +278,10 @@ int main(int argc, char **argv)
     if (argc > 1) seed_count = strtoull(argv[1], NULL, 10);
     if (argc > 2) seed_first = strtoull(argv[2], NULL, 10);
     const TTest *tests[] = {
-        a_picture_holds_what_was_there_whatever_is_written_meanwhile,
-        no_command_passes_a_fresh_picture_by,
-        a_table_may_shrink_to_nothing_and_grow_again_under_a_picture,
-        a_picture_that_misses_changes_is_found_out,
+        an_iterator_returns_what_was_there_whatever_is_written_meanwhile,
+        no_command_bypasses_a_fresh_iterator,
+        a_table_may_shrink_to_nothing_and_grow_again_under_an_iterator,
+        an_iterator_that_misses_changes_is_detected,
         snapshot_iterators_leave_nothing_behind,
     };
     return run_tests("pictures", tests, COUNT_OF(tests), NULL, NULL);

@@ -1,4 +1,4 @@
-/* The shares of snapshots, in a loop that is played in virtual time. */
+/* The time budget of snapshot jobs, in an event loop that is simulated in virtual time. */
 #include "lib/suite.h"
 #include "node/snapshot/job_budget.h"
 

@@ -1,5 +1,5 @@
-/* A snapshot steps back for clients, unless somebody waits for it: a whole node, on a clock that
- * only requests and encoded keys move. */
+/* The priority of snapshot jobs: they yield to clients, unless something waits for the snapshot. A
+ * whole node runs on a clock that only requests and encoded keys advance. */
 #include "lib/log_shell.h"
 #include "node/snapshot/snapshots.h"
 #include <stdio.h>
@@ -43,7 +43,7 @@ static uint64_t ticks(void)
     return serving_ns + encoding_ns();
 }
 
-START_TEST(of_a_loop_that_is_never_idle_it_takes_what_its_purpose_is_worth)
+START_TEST(a_job_takes_the_share_of_a_busy_loop_that_its_purpose_allows)
 {
     struct memory_disk *disk = memory_disk_create();
     char options[200];
@@ -75,7 +75,7 @@ END_TEST
 int main(void)
 {
     TCase *tests = tcase_create("urgent");
-    tcase_add_loop_test(tests, of_a_loop_that_is_never_idle_it_takes_what_its_purpose_is_worth, 0,
+    tcase_add_loop_test(tests, a_job_takes_the_share_of_a_busy_loop_that_its_purpose_allows, 0,
                         COUNT_OF(cases));
     return suite_run("admin/urgent_snapshots", tests);
 }
