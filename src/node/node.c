@@ -322,12 +322,6 @@ static bool input_is_of_client(const struct node *node, const struct node_input 
     return link != NULL && link->kind == CONNECTION_CLIENT;
 }
 
-static void run_phase(struct node *node, enum phase phase)
-{
-    for (const service_step *step = node->services.steps[phase]; *step != NULL; step++)
-        (*step)(node);
-}
-
 static void run_cron_if_due(struct node *node)
 {
     time_ms now_ms = node->clock.now_ms;
@@ -336,7 +330,7 @@ static void run_cron_if_due(struct node *node)
     node->next_cron_ms = now_ms + CRON_REST_PERIOD_MS;
     if (node->debug->pauses_cron) return;
     turns_cron(node);
-    run_phase(node, PHASE_CRON);
+    services_run_phase(node, PHASE_CRON);
 }
 
 void node_turn(struct node *node, struct node_clock clock, const struct node_input *inputs,
@@ -347,30 +341,30 @@ void node_turn(struct node *node, struct node_clock clock, const struct node_inp
     node->effects = effects;
     node->turn++;
     turns_begin(node);
-    run_phase(node, PHASE_START);
+    services_run_phase(node, PHASE_START);
     repl_perform(node);
     for (size_t i = 0; i < count; i++)
         if (!input_is_of_client(node, &inputs[i])) take_input(node, &inputs[i]);
     if (!node->has_begun) load_begin_services(node);
-    run_phase(node, PHASE_TIMERS);
+    services_run_phase(node, PHASE_TIMERS);
     run_cron_if_due(node);
-    run_phase(node, PHASE_APPLY);
-    run_phase(node, PHASE_BEFORE_CLIENTS);
+    services_run_phase(node, PHASE_APPLY);
+    services_run_phase(node, PHASE_BEFORE_CLIENTS);
     if (node->permit_is_stale) permit_refresh(node);
     permit_refresh_cheap(node);
     node_mark(node, "cluster, replication and timers");
 
     for (size_t i = 0; i < count; i++)
         if (input_is_of_client(node, &inputs[i])) take_input(node, &inputs[i]);
-    run_phase(node, PHASE_CLIENTS);
+    services_run_phase(node, PHASE_CLIENTS);
     turns_mark_commands(node);
-    if (node_keyspace_is_consistent(node)) run_phase(node, PHASE_KEYSPACE);
+    if (node_keyspace_is_consistent(node)) services_run_phase(node, PHASE_KEYSPACE);
     propagate_all(node);
     while (engine_run_last(node->engine)) propagate_all(node);
     commit_turn(node);
-    run_phase(node, PHASE_AFTER_CLIENTS);
+    services_run_phase(node, PHASE_AFTER_CLIENTS);
     repl_perform(node);
-    run_phase(node, PHASE_REPLIES);
+    services_run_phase(node, PHASE_REPLIES);
     repl_perform(node);
     node_links_flush(node);
     node_mark(node, "propagation");

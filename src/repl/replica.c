@@ -961,6 +961,11 @@ void replica_drain(struct replica *replica, time_ms now_ms, struct repl_effects 
 
 /* ---- what others ask ---- */
 
+bool replica_is_idle(const struct replica *replica)
+{
+    return replica->state == REPLICA_IDLE;
+}
+
 void replica_look(const struct replica *replica, struct replica_view *view)
 {
     *view = (struct replica_view){

@@ -162,6 +162,8 @@ struct replica_view {
     int64_t offset_received; /* offset plus what waits to be applied */
 };
 void replica_look(const struct replica *replica, struct replica_view *view);
+/* Whether the view's state is REPLICA_IDLE, without the cost of a whole view. */
+bool replica_is_idle(const struct replica *replica);
 /* The word of ROLE: connect, connecting, handshake, sync, connected. */
 const char *replica_state_text(enum replica_state state);
 

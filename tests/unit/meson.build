@@ -23,7 +23,7 @@ unit_folders = {
 
 # Each case runs in a process of its own. To fork a sanitizer's memory takes longer than most cases, so
 # there they share one, except where a case ends by a signal.
-end_by_signals = ['base/memory', 'os/crash']
+end_by_signals = ['base/memory', 'node/core/service', 'os/crash']
 
 foreach folder, links : unit_folders
   foreach file : run_command(list_names, folder, 'test_*.c', check: true).stdout().split()

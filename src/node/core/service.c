@@ -125,6 +125,12 @@ void services_configure(struct node *node, enum config_stage stage, uint32_t are
 
 /* ---- in every turn ------------------------------------------------------------------------ */
 
+void services_run_phase(struct node *node, enum phase phase)
+{
+    for (const service_step *step = node->services.steps[phase]; *step != NULL; step++)
+        (*step)(node);
+}
+
 time_ms services_deadline(const struct node *node)
 {
     time_ms earliest_ms = TIME_NEVER;

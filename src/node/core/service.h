@@ -146,6 +146,8 @@ void services_fini(struct node *node);
 /* The struct of a service whose row has a size. It is found by a search of the list. */
 void *service_state(const struct node *node, const struct service *service);
 
+void services_run_phase(struct node *node, enum phase phase);
+
 /* Each of these calls the function of that name in every row that has it. */
 void services_create(struct node *node);
 NODISCARD enum err services_open(struct node *node, char *why); /* up to the first error */

@@ -13,9 +13,7 @@ struct engine_clock node_engine_clock(const struct node *node)
 
 bool node_is_replica(const struct node *node)
 {
-    struct replica_view view;
-    replica_look(node->replica, &view);
-    return view.state != REPLICA_IDLE;
+    return !replica_is_idle(node->replica);
 }
 
 bool node_is_loading(const struct node *node)
