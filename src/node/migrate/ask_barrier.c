@@ -11,8 +11,8 @@ void ask_barrier_raise(struct node *node)
     struct ask_barrier *barrier = &node->moves->ask_barrier;
     unsigned replicas = primary_count_online(node->primary);
     if (node->cluster == NULL || node_is_replica(node) || replicas == 0) return;
-    /* The patience does not begin again, or a replica that hangs would hold clients for as long as
-     * keys move. */
+    /* The timeout does not restart, or a hung replica would block clients for as long as keys
+     * move. */
     if (!barrier->is_up) barrier->raised_ms = node->clock.now_ms;
     barrier->is_up = true;
     barrier->has_offset = false;
@@ -21,8 +21,8 @@ void ask_barrier_raise(struct node *node)
     wait_set(node->engine, WAIT_ASK_BARRIER, TIME_NEVER);
 }
 
-/* A silent replica is either broken, or on the other side of a cut and about to be elected. A lease
- * that is renewed after the patience has ended rules out the second. */
+/* A replica that does not acknowledge has either failed, or is partitioned and about to be elected.
+ * A lease that is renewed after the timeout rules out the second case. */
 static bool may_give_up(struct node *node, struct ask_barrier *barrier)
 {
     struct cluster_status status;

@@ -1,13 +1,15 @@
-/* A new epoch claims all slots of a node anew. Two things follow.
+/* Slot handover: changes the owner at the end of a slot migration. A new config epoch claims all
+ * slots of a node again, which has two consequences.
  *
- * A node must not take slots while it gives others, or it would claim those back. So an import that
- * has asked and an export that was granted exclude each other. Where both are ready, the job with
- * the lesser name goes first: nodes that exchange slots in a circle never all wait.
+ * A node must not take slots while it gives others away, or it would claim those back. So an import
+ * that has requested the failover and an export that was granted exclude each other. If both are
+ * ready, the job with the lower name goes first, so nodes that exchange slots in a cycle cannot
+ * deadlock.
  *
- * Without votes, a target may save its claim and die before anybody hears it. If it returned with
- * that, the source would drop keys that nobody else has any more. So a grant is remembered until
- * the target was heard again; if the cluster gives the target up first, the source takes an epoch
- * above it. */
+ * Without votes, a target may save its claim and crash before any node hears it. If it came back
+ * with that claim, the source would drop keys that no other node has. So the source remembers a
+ * grant until it hears from the target again; if the cluster fails or replaces the target first,
+ * the source takes a higher epoch. */
 #include "node/migrate/handover.h"
 
 #include "base/memory.h"
@@ -16,18 +18,19 @@
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
 
-/* Writes wait for at least so long behind a grant, in Valkey too. A target that gets to it later,
- * counted from its own request and with a margin for the claim's way, must leave it. */
+/* After a grant, writes wait for at least GRANT_KEPT_MS, in Valkey too. A target must not use a
+ * grant later than GRANT_USED_MS after its request; the rest is a margin for the claim to
+ * arrive. */
 #define GRANT_KEPT_MS 2000
 #define GRANT_USED_MS 1500
-/* What a source may say of epochs beyond those known here: they must never run out. */
+/* How far a source's epoch may exceed those known here, so that epochs cannot be exhausted. */
 #define EPOCHS_AHEAD_MAX 1000
 
 struct grant {
     struct list_link link;
     struct node_id job_name, target, shard;
-    unsigned slot;                   /* any of them: they go together */
-    time_ms until_ms, until_wall_ms; /* the pause */
+    unsigned slot;                   /* any slot of the job: they move together */
+    time_ms until_ms, until_wall_ms; /* the end of the pause */
 };
 
 static uint64_t current_epoch(const struct node *node)
@@ -37,8 +40,8 @@ static uint64_t current_epoch(const struct node *node)
     return status.current_epoch;
 }
 
-/* One that may have been replaced must neither raise its epoch nor give away what it has. The core
- * takes part in one transfer at a time. */
+/* A primary that may have been replaced must neither raise its epoch nor give slots away. The
+ * cluster core takes part in one transfer at a time. */
 static bool is_in_office(const struct node *node)
 {
     struct transfer_view transfer;
@@ -125,14 +128,15 @@ bool slot_owner_may_give(const struct node *node)
 
 static bool give_with_votes(struct node *node, struct slot_job *job, uint64_t *epoch)
 {
-    /* To take these slots back it would raise its epoch, and claim those of the other job too. */
+    /* To take these slots back it would raise its epoch, and so claim those of the other job
+     * too. */
     if (slot_jobs_in_state(&node->moves->jobs.exports, EXPORT_GRANTED) != NULL) return false;
     struct cluster_status status;
     cluster_status(node->cluster, &status);
     *epoch = status.config_epoch;
     slot_job_move(node, job, EXPORT_GRANTED);
     begin_transfer(node, job, *epoch);
-    /* A grant that a restart would forget is not sent; the slots are taken back in due course. */
+    /* A grant that is not saved in nodes.conf is not sent; the slots are taken back later. */
     struct transfer_view transfer;
     return cluster_transfer_view(node->cluster, &transfer) && transfer.is_saved;
 }
@@ -184,7 +188,7 @@ static bool gives_to_others(const struct node *node, const struct grant *grant)
     return false;
 }
 
-/* True when nothing can come of the grant any more. `job` is NULL once that has ended. */
+/* True when the grant can no longer take effect. `job` is NULL once the job has ended. */
 static bool settle(struct node *node, const struct grant *grant, struct slot_job *job)
 {
     ptrdiff_t index = cluster_peer_find(node->cluster, &grant->target);

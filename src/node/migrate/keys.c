@@ -1,15 +1,16 @@
-/* A flight: [AUTH] [SELECT], then a RESTORE for each key; every one is answered by a line.
+/* Key migration, the work of MIGRATE: sends [AUTH] [SELECT], then a RESTORE for each key. Each is
+ * answered by one line.
  *
- * The keys leave only when AUTH and SELECT are answered. Sent behind a SELECT that fails, they
- * would land in another database, over whatever is there. A connection carries one flight at a
- * time, so that a time-out concerns one client.
+ * The keys are sent only after AUTH and SELECT are answered. After a failed SELECT they would be
+ * written to another database, over whatever is there. A connection carries one migration at a
+ * time, so that a timeout affects one client.
  *
- * Keys of an open slot are followed by WAIT, and are deleted only when it has counted the target's
- * replicas: until those have the keys, a failover over there would lose the only copy.
+ * Keys of an open slot are followed by WAIT, and are deleted only when the target's replicas have
+ * acknowledged them. Until then, a failover of the target would lose the only copy.
  *
- * A kept connection may be dead without a sign, as after a power cut over there. If it breaks
- * before a byte has come, the same requests go once more over a new one. Had the first ones arrived
- * after all, the answer is BUSYKEY and the keys stay: REPLACE is only the caller's to give. */
+ * A cached connection may be dead without notice, for example after a power cut at the target. If
+ * it breaks before any byte is received, the requests are sent once more on a new one. If the first
+ * ones did arrive, the reply is BUSYKEY and the keys stay: only the caller may ask for REPLACE. */
 #include "node/migrate/keys.h"
 
 #include "base/ensure.h"
@@ -25,7 +26,7 @@
 #include "resp/read.h"
 #include <stdio.h>
 
-/* As Valkey keeps its connections. */
+/* The same limits as Valkey's cache of connections. */
 #define ROUTE_KEPT_MS 10000
 #define ROUTES_MAX    64
 
@@ -36,7 +37,7 @@ struct route {
     char host[KEY_MIGRATION_HOST_SIZE];
     uint16_t port;
     connection_number connection;
-    int64_t db; /* that is selected over there */
+    int64_t db; /* selected at the target */
     time_ms used_ms;
 };
 
@@ -47,26 +48,26 @@ struct key_migration {
     uint32_t db;
     int64_t target_db;
     bool copies;
-    bool may_retry;         /* the connection was a kept one, and has said nothing yet */
-    bool is_over;           /* the target has said all that it will */
-    bool wait_is_due;       /* its answer follows those for the keys */
-    struct node_id target;  /* whose replicas WAIT counts, */
-    unsigned replicas;      /* and how many it should */
-    uint32_t greetings_due; /* answers to AUTH and SELECT */
-    struct output restores; /* until those have come */
+    bool may_retry;         /* the connection was cached, and has not answered yet */
+    bool is_over;           /* no further reply is expected */
+    bool wait_is_due;       /* the reply to WAIT follows those for the keys */
+    struct node_id target;  /* the node whose replicas WAIT counts */
+    unsigned replicas;      /* how many WAIT was asked for */
+    uint32_t greetings_due; /* outstanding replies to AUTH and SELECT */
+    struct output restores; /* kept until those replies arrive */
     struct buffer login;    /* the AUTH request, or empty */
-    struct buffer sent;     /* a copy of the restores that have left, while may_retry */
-    struct buffer names;    /* of the keys, one behind the other */
+    struct buffer sent;     /* a copy of the RESTOREs sent, while may_retry */
+    struct buffer names;    /* the key names, concatenated */
     struct bytes *keys;     /* owned; into `names` */
     uint32_t key_count;
     uint32_t answer_count;
     struct bytes *removal; /* owned; DEL and the keys that have arrived */
     uint32_t removal_count;
     time_ms timeout_ms;
-    time_ms waited_ms; /* the time-outs of its WAITs, added up */
-    time_ms moved_ms;  /* when a byte last went or came */
+    time_ms waited_ms; /* the sum of the timeouts of its WAITs */
+    time_ms moved_ms;  /* when a byte was last sent or received */
     size_t unsent;
-    char error[TARGET_LINE_MAX]; /* the first one, as the client will hear it; or empty */
+    char error[TARGET_LINE_MAX]; /* the first error, as the client gets it; or empty */
 };
 
 /* ---- connections ---- */
@@ -103,7 +104,7 @@ static void routes_tidy(struct node *node)
     struct key_migrations *key_migrations = &node->moves->keys;
     LIST_EACH(&key_migrations->routes, struct route, route, link)
     {
-        /* What a target says unasked would be taken for the answer to the next key. */
+        /* Unsolicited input would be taken for the reply to the next key. */
         const struct link *link = node_link_find(node, route->connection);
         bool is_sound = link != NULL && link->input.size == 0 && link->output.size == 0;
         bool is_fresh = node->clock.now_ms - route->used_ms < ROUTE_KEPT_MS;
@@ -115,7 +116,7 @@ static void routes_tidy(struct node *node)
     }
 }
 
-/* ---- taking off ---- */
+/* ---- starting ---- */
 
 static void key_migration_destroy(struct key_migration *migration)
 {
@@ -188,7 +189,7 @@ static void pack_wait(const struct node *node, struct key_migration *migration, 
     if (replicas == 0) return;
     migration->target = *cluster_peer_id(node->cluster, (size_t)target);
     migration->replicas = replicas;
-    /* It must end well before this flight takes the silence for a time-out. 0 would be for ever. */
+    /* WAIT must return well before this migration times out. A timeout of 0 would mean none. */
     time_ms patience_ms = MAX(MIN(migration->timeout_ms / 2, REPLICA_PATIENCE_MS), 1);
     char count[NUMBER_TEXT_MAX], timeout[NUMBER_TEXT_MAX];
     struct bytes argv[] = { BYTES("WAIT"), bytes_of(count, number_print(replicas, count)),
@@ -200,7 +201,7 @@ static void pack_wait(const struct node *node, struct key_migration *migration, 
 
 static void hold_keys(struct node *node, const struct key_migration *migration, bool is_held)
 {
-    if (migration->copies) return; /* a later write is simply later than the copy */
+    if (migration->copies) return; /* with COPY, a later write cannot be lost */
     for (uint32_t i = 0; i < migration->key_count; i++)
         migration_lock_key(node->engine, migration->keys[i], is_held);
 }
@@ -296,7 +297,7 @@ static void retry(struct node *node, struct key_migration *migration)
     migration->moved_ms = node->clock.now_ms;
 }
 
-/* ---- answers ---- */
+/* ---- replies ---- */
 
 static void break_off(struct node *node, struct key_migration *migration)
 {
@@ -310,7 +311,7 @@ static void break_off(struct node *node, struct key_migration *migration)
     migration->is_over = true;
 }
 
-/* Tools that move slots often swallow the error, and this one an operator has to mend. */
+/* Tools that move slots often hide the error, and an operator has to fix this one. */
 static void log_no_permission(struct bytes line)
 {
     if (!bytes_starts_with(line, BYTES("-NOPERM")) && !bytes_starts_with(line, BYTES("-NOAUTH")) &&
@@ -351,7 +352,7 @@ static bool target_may_be_replaced(const struct node *node, const struct key_mig
            !(flags & NODE_PRIMARY) || flags & (NODE_PFAIL | NODE_FAIL);
 }
 
-/* WAIT is repeated, not given one long time-out: a replica may be marked as failed meanwhile. */
+/* WAIT is repeated instead of getting one long timeout: a replica may be marked FAIL meanwhile. */
 static void wait_again(struct node *node, struct key_migration *migration, struct link *link)
 {
     if (migration->waited_ms < migration->timeout_ms) {
@@ -365,8 +366,8 @@ static void wait_again(struct node *node, struct key_migration *migration, struc
     migration->removal_count = 1; /* all keys stay */
 }
 
-/* A user who may not WAIT is no reason to fail, unless a replica may have taken over without the
- * keys. UNBLOCKED says that one has. */
+/* An error, as for a user without permission to WAIT, does not fail the migration unless a replica
+ * may have taken over without the keys. UNBLOCKED means that one has. */
 static enum target_answer take_wait_answer(struct node *node, struct key_migration *migration,
                                            struct link *link, struct bytes *rest)
 {
@@ -415,10 +416,10 @@ void key_migrations_received(struct node *node, struct link *link)
         take_answers(node, migration, link);
         return;
     }
-    if (link->input.size > 0) target_disconnect(node, link->number); /* nobody has asked */
+    if (link->input.size > 0) target_disconnect(node, link->number); /* unsolicited input */
 }
 
-/* ---- landing ---- */
+/* ---- finishing ---- */
 
 static void watch(struct node *node, struct key_migration *migration)
 {
@@ -439,7 +440,7 @@ static void land(struct node *node, struct key_migration *migration)
     struct session *session = engine_session_find(node->engine, migration->session_id);
     const char *answer = migration->error[0] != '\0' ? migration->error : "+OK";
     if (migration->removal_count > 1) {
-        /* The keys of one that was demoted meanwhile are its new primary's. */
+        /* If this node was demoted meanwhile, only its new primary may delete the keys. */
         if (node_is_replica(node) && node->config->replica_read_only)
             answer = "-READONLY You can't write against a read only replica.";
         else if (!engine_delete_moved(node->engine, session, migration->db,
@@ -448,7 +449,8 @@ static void land(struct node *node, struct key_migration *migration)
         ask_barrier_raise(node);
     }
     hold_keys(node, migration, false);
-    /* The next MIGRATE would raise the barrier again before any client had passed it. */
+    /* The reply waits for the replicas too. Otherwise the next MIGRATE would raise the ASK barrier
+     * again before any client had passed it. */
     if (session != NULL && answer[0] == '+' && node->moves->ask_barrier.is_up)
         commit_confirm(node, session, REPLICA_PATIENCE_MS);
     else if (session != NULL)
@@ -477,7 +479,7 @@ time_ms key_migrations_deadline(const struct node *node)
     LIST_EACH(&node->moves->keys.flying, struct key_migration, migration, link)
     {
         if (migration->is_over) continue;
-        /* Silence is counted from when the last byte went, and a turn must come to see that. */
+        /* The timeout counts from the last byte sent, and only a turn can observe that progress. */
         const struct link *link = node_link_find(node, migration->route->connection);
         if (link != NULL && link->output.size != migration->unsent) return node->clock.now_ms + 1;
         due_ms = MIN(due_ms, migration->moved_ms + migration->timeout_ms);

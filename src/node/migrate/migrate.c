@@ -1,4 +1,4 @@
-/* The part of a turn that belongs to moving. */
+/* The migration service: runs key migrations, exports and imports in each turn. */
 #include "node/migrate/migrate.h"
 
 #include "base/memory.h"
@@ -64,7 +64,7 @@ static void moves_closed(struct node *node, struct link *link, enum close_cause 
     if (link->number != 0) node_link_release(node, link);
 }
 
-/* ---- answers that come later ---- */
+/* ---- deferred replies ---- */
 
 void moves_confirm(struct call *call, time_ms timeout_ms)
 {
@@ -109,7 +109,7 @@ static void drop_orphans(struct node *node)
     }
 }
 
-/* Exports come first: a picture opens where all that was written is in the stream. */
+/* Exports come first: a snapshot iterator may be opened only when all writes are in the stream. */
 static void jobs_turn(struct node *node)
 {
     slot_exports_turn(node);

@@ -1,5 +1,4 @@
-/* Keys and slots that change their server: the one door through which a node's turn reaches them.
- */
+/* The migration service: the state of all key and slot migrations, and their entry points. */
 #ifndef EIR_NODE_MIGRATE_MIGRATE_H
 #define EIR_NODE_MIGRATE_MIGRATE_H
 
@@ -23,11 +22,11 @@ struct moves {
     bool has_doubt;
     struct slot_set orphans; /* of replica.c */
     bool has_orphans;
-    uint32_t orphans_generation; /* of the permit, by which those that are left have no owner */
-    struct request request;      /* for whoever parses one, and is done with it at once */
+    uint32_t orphans_generation; /* the permit in which the remaining ones had no owner */
+    struct request request;      /* scratch space for parsing one request */
 };
 
-/* Answers OK to a call that is propagated once the replicas have it, or the time is up. */
+/* Answers a propagated call with OK when the replicas have it, or after the timeout. */
 void moves_confirm(struct call *call, time_ms timeout_ms);
 
 extern const struct command node_migrate_row;

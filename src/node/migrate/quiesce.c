@@ -1,7 +1,9 @@
-/* A key that MIGRATE has sent is deleted when the target answers. If that deletion came behind the
+/* Quiescing writes before a planned failover or a shutdown.
+ *
+ * A key that MIGRATE has sent is deleted when the target replies. If that deletion came after the
  * final offset, the successor would keep the key beside the target's copy. The pause of a failover
- * keeps everything out of the stream, so it begins only afterwards; until then holds stop the
- * clients, or a busy reshard would never leave a gap. */
+ * keeps everything out of the stream, so it begins only afterwards. Until then new writes wait, or
+ * a busy resharding would never leave a gap. */
 #include "node/migrate/quiesce.h"
 
 #include "cluster/view.h"
@@ -9,7 +11,7 @@
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
 
-/* Replies may wait for a disk that is the very reason for the failover. */
+/* Limits the wait for deferred replies: a failed disk may be the reason for the failover. */
 #define REPLIES_AWAITED_MS 1000
 
 static time_ms waited_ms(const struct node *node)
@@ -43,6 +45,6 @@ void quiesce_turn(struct node *node)
         moves->quiesce.since_ms = is_wanted ? node->clock.now_ms : 0;
         wait_switch(node->engine, WAIT_QUIESCE, is_wanted);
     }
-    /* No turn comes of a reply that has left. */
+    /* Sending a reply causes no turn, so poll. */
     if (is_wanted) node->next_cron_ms = MIN(node->next_cron_ms, node->clock.now_ms + 1);
 }

@@ -1,7 +1,8 @@
-/* Readers wait too: the other end may be confirmed and writing before this one hears of it.
+/* Slots with an undecided owner: blocks their clients. Reads wait too, since the other node may be
+ * confirmed and writing before this one learns of it.
  *
- * The wait outlasts the core's doubt until the end of that turn (migrate.c), so that an import has
- * shown its keys and told its replicas before the first client runs. */
+ * The wait lasts until the end of the turn in which the cluster core decides (migrate.c), so that
+ * an import has unhidden its keys and told its replicas before the first client runs. */
 #include "node/migrate/undecided.h"
 
 #include "cluster/view.h"
@@ -17,7 +18,7 @@ void slot_doubt_apply(struct node *node, struct permit *permit)
         moves->slots_in_doubt = *transfer.slots;
         moves->has_doubt = true;
     }
-    /* A target is about to claim the keys that it has, so nobody may flush them. */
+    /* A target is about to claim the keys that it has, so they must not be flushed. */
     bool has_waiting = is_open && !transfer.is_source;
     for (unsigned slot = 0; moves->has_doubt && slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(&moves->slots_in_doubt, slot)) continue;

@@ -1,4 +1,4 @@
-"""A primary dies after it has saved a slot as its own that nobody else has heard of. It returns to
+"""A primary dies after it has saved a claim of a slot that no other node has heard. It returns to
 find that its successor has the other slots, and that the one slot is still the source's."""
 import pathlib
 

@@ -61,22 +61,22 @@ class Migrate(eirtest.TestCase):
 
 
 class OpenSlot(eirtest.TestCase):
-    def test_clients_are_sent_on_also_by_the_heirs_of_both_ends(self):
+    def test_clients_are_redirected_also_by_the_successors_of_both_ends(self):
         cluster = self.start_cluster(shards=2, form="commands", repl_diskless_sync_delay=0,
                                      appendonly="yes")
         wait_whole(cluster)
-        source, target, *heirs = cluster.nodes
+        source, target, *successors = cluster.nodes
         gone, left = (eirtest.key_in_slot(1) + name for name in "ab")
         source.call("MSET", gone, 1, left, 1)
         target.call("CLUSTER", "SETSLOT", 1, "IMPORTING", source.call("CLUSTER", "MYID"))
         source.call("CLUSTER", "SETSLOT", 1, "MIGRATING", target.call("CLUSTER", "MYID"))
         source.call("MIGRATE", "127.0.0.1", target.port, gone, 0, 60000)
-        for heir in heirs:
-            heir.call("CLUSTER", "FAILOVER")
-            wait_until(lambda: cluster.replicas_of(heir))
+        for successor in successors:
+            successor.call("CLUSTER", "FAILOVER")
+            wait_until(lambda: cluster.replicas_of(successor))
             wait_whole(cluster)
-        here, there = (heir.client() for heir in heirs)
-        wait_until(lambda: str(here.ask("GET", gone)) == "ASK 1 127.0.0.1:%d" % heirs[1].port)
+        here, there = (successor.client() for successor in successors)
+        wait_until(lambda: str(here.ask("GET", gone)) == "ASK 1 127.0.0.1:%d" % successors[1].port)
         self.assertEqual(here.ask("MGET", gone, left).code, "TRYAGAIN")
         self.assertEqual(there.pipeline([("ASKING",), ("MULTI",), ("INCR", gone), ("EXEC",)])[3],
                          [2])

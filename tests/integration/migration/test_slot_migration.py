@@ -21,7 +21,7 @@ class Moves(eirtest.TestCase):
         self.source, self.target = self.cluster.nodes[:2]
 
     def halt_midway(self):
-        """The picture of slots 0 to 9 is over there, and changes follow."""
+        """The target has the snapshot of slots 0 to 9, and changes follow."""
         self.source.call("DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", 1)
         begin(self.source, self.target, 0, 9)
         wait_state(self.source, "waiting-to-pause")
@@ -82,7 +82,7 @@ class Meanwhile(Moves):
         self.target.call("DEBUG", "SLOTMIGRATION", "PREVENT-FAILOVER", 0)
         self.assertEqual((writer.read().code, popper.read().code), ("MOVED", "MOVED"))
 
-    def test_writes_of_every_database_overtake_a_slow_compressed_picture(self):
+    def test_writes_of_every_database_overtake_a_slow_compressed_snapshot(self):
         self.form(cluster_databases=2, repl_compression="yes", rdb_key_save_delay=2000)
         fill_types(self.source, 9, db=1)
         keys = eirtest.fill_slots(self.cluster, "{}", eirtest.keys_of_slots(range(10)))
@@ -299,15 +299,15 @@ class Ends(Moves):
         self.source.call(*order)
         wait_state(self.source, "success")
 
-    def test_an_heir_of_the_target_clears_up(self):
+    def test_a_successor_of_the_target_cleans_up(self):
         self.form(replicas=1)
-        heir = self.cluster.nodes[3]
+        successor = self.cluster.nodes[3]
         fill_types(self.source, 1)
         self.halt_midway()
-        heir.call("CLUSTER", "FAILOVER")
-        for node in (self.source, heir, self.target):
+        successor.call("CLUSTER", "FAILOVER")
+        for node in (self.source, successor, self.target):
             self.assertIn("A failover occurred", wait_state(node, "failed")["message"])
-        for node in (heir, self.target):
+        for node in (successor, self.target):
             self.assertEqual(node.call("CLUSTER", "COUNTKEYSINSLOT", 1), 0)
 
     def test_an_export_ends_when_its_silent_target_is_replaced(self):
@@ -344,7 +344,7 @@ class Ends(Moves):
         server.call("CLUSTER", "FORGET", record.split(":")[2])
         wait_until(lambda: "eir-transfer" not in conf.read_text())
 
-    def test_the_append_logs_of_both_follow(self):
+    def test_the_aofs_of_both_follow(self):
         self.form(appendonly="yes")
         fill_types(self.source, 1)
         digest = self.source.call("DEBUG", "DIGEST")
@@ -373,15 +373,15 @@ class Ends(Moves):
         self.form()
         own = key_in_slot(9000)
         self.target.call("SET", own, "mine")
-        sound = b"".join(encode(*words.split()) for words in [
+        valid = b"".join(encode(*words.split()) for words in [
             "CLUSTER SYNCSLOTS CAPA eir", "CLUSTER SYNCSLOTS ACK", "SELECT 0", "SET %s 1" % KEY,
             "CLUSTER SYNCSLOTS SNAPSHOT-EOF", "INCR " + KEY])
-        streams = [sound + encode(*words.split()) for words in [
+        streams = [valid + encode(*words.split()) for words in [
             "DEL " + own, "FLUSHALL", "LPOP " + KEY, "SELECT 99", "NOSUCH", "SET", "MULTI",
-            "CLUSTER SYNCSLOTS FAILOVER-GRANTED"]] + [b"VCS\1\1\0\2" + sound]
+            "CLUSTER SYNCSLOTS FAILOVER-GRANTED"]] + [b"VCS\1\1\0\2" + valid]
         chance = random.Random(1)
         streams += [bytes(chance.randrange(256) if chance.random() < 0.01 else byte
-                          for byte in sound) for _ in range(60)]
+                          for byte in valid) for _ in range(60)]
         for number, stream in enumerate(streams):
             with self.target.client() as link:
                 link.call("CLUSTER", "SYNCSLOTS", "ESTABLISH", "NAME", "%040d" % number, "SOURCE",

@@ -1,4 +1,4 @@
-"""The start from an append log: what is loaded, what is cut, what is refused, who continues."""
+"""Starting from an AOF: what is loaded, truncated or refused, and how replication continues."""
 import gzip
 import hashlib
 import json
@@ -37,7 +37,7 @@ class Loading(log_files.TestCase):
         self.assertEqual((info["maxmemory"], info["rdb_changes_since_last_save"]), ("0", "0"))
         self.assertNotIn("cmdstat_set", info)
 
-    def test_scripts_of_old_logs_run_once_also_on_a_replica(self):
+    def test_scripts_of_old_aofs_run_once_also_on_a_replica(self):
         script = "redis.call('incr',KEYS[1])"
         slow = "for/i=1,3e6/do/end;" + script
         self.put_log(records("SET k 0 PXAT 5", "SCRIPT LOAD " + script, "EVAL %s 1 k" % slow,
@@ -92,7 +92,7 @@ class Loading(log_files.TestCase):
         self.assertEqual(self.server.stop(), 0)
         self.assertEqual(self.get(INCREMENT), SET * 20000)
 
-    def test_debug_loadaof_reads_the_log_and_serves_nobody_from_its_past(self):
+    def test_debug_loadaof_reads_the_aof_and_serves_nobody_from_its_past(self):
         client, waiter = self.server.start().client(), self.server.client()
         client.pipeline([("RPUSH", "l", "past"), ("LPOP", "l"), ("INCR", "n")])
         waiter.send("BLPOP", "l", 0)
@@ -120,10 +120,10 @@ class Loading(log_files.TestCase):
 
 
 class Damage(log_files.TestCase):
-    def is_cut(self, sound, end):
-        self.put_log(sound + end)
+    def is_cut(self, valid, end):
+        self.put_log(valid + end)
         self.server.options["aof-load-truncated"] = "no"
-        self.refused("aof-load-truncated yes", "offset %d" % len(sound))
+        self.refused("aof-load-truncated yes", "offset %d" % len(valid))
         self.server.options["aof-load-truncated"] = "yes"
         self.loads_to(k="log")
         kept, = self.names("*/*.cut-*")
@@ -178,9 +178,9 @@ class Damage(log_files.TestCase):
             self.refused_by_both("a bad record at offset")
 
     def test_behind_the_last_sync_line_everything_is_cut(self):
-        sound = self.write_log("SET k log")
-        self.is_cut(sound, bytes(4096) + records("DEL k"))
-        self.is_cut(sound, b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$99999\r\n" + sound + b"and more")
+        valid = self.write_log("SET k log")
+        self.is_cut(valid, bytes(4096) + records("DEL k"))
+        self.is_cut(valid, b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$99999\r\n" + valid + b"and more")
 
     def test_a_torn_write_goes_though_its_sync_line_is_whole(self):
         data = self.write_log("SET k log", "SET k 12345678")
@@ -197,7 +197,7 @@ class Damage(log_files.TestCase):
 
 
 class Snapshots(log_files.TestCase):
-    def test_switching_on_starts_the_log_from_the_snapshot(self):
+    def test_switching_on_starts_the_aof_from_the_snapshot(self):
         self.put("dump.rdb", snapshot(4000000000, k="old"))  # of a machine whose clock is ahead
         self.write_log("SET new 1")
         self.loads_to(k="old", new="1")
@@ -213,7 +213,7 @@ class Snapshots(log_files.TestCase):
         self.server.options["appendonly"] = "yes"
         self.loads_to()
 
-    def test_one_that_continues_the_stream_is_loaded_and_the_log_is_kept_aside(self):
+    def test_one_that_continues_the_stream_is_loaded_and_the_aof_is_kept_aside(self):
         self.put("dump.rdb", snapshot(99, offset=1000, k="snapshot"))  # the clock was set back
         os.utime(self.path("dump.rdb"), (1, 1))
         self.put_log(records("#ID:%s 0 0" % REPLICATION_ID, "#TS:100", "SET k log"))
@@ -222,7 +222,7 @@ class Snapshots(log_files.TestCase):
         self.server.options.update(appenddirname=os.path.basename(aside), dbfilename="none")
         self.loads_to(k="log")
 
-    def test_so_is_the_one_of_a_server_that_has_switched_its_log_off(self):
+    def test_so_is_the_one_of_a_server_that_has_switched_its_aof_off(self):
         self.server.start().client().pipeline([("SET", "k", "log"),
                                                ("CONFIG", "SET", "appendonly", "no"),
                                                ("SET", "k", "snapshot"), ("SAVE",)])
@@ -275,7 +275,7 @@ class Snapshots(log_files.TestCase):
         self.put("dump.rdb", snapshot(99, k="snapshot"))
         self.loads_to(k="log")
 
-    def test_unless_the_log_was_never_written(self):
+    def test_unless_the_aof_was_never_written(self):
         self.loads_to()
         self.put("dump.rdb", snapshot(99, k="backup"))
         self.loads_to(k="backup")
@@ -288,7 +288,7 @@ class Snapshots(log_files.TestCase):
         self.loads_to(k="log")
         self.assertEqual(self.names("appendonlydir.*"), [])
 
-    def test_its_own_snapshots_never_replace_a_log(self):
+    def test_its_own_snapshots_never_replace_an_aof(self):
         self.server.options.update(save="3600 1", appendfsync="always")
         for number in range(1, 7):
             self.server.start().call("SAVE")
@@ -296,7 +296,7 @@ class Snapshots(log_files.TestCase):
             (self.server.kill if number % 2 else self.server.stop)()
         self.assertNotIn("may be younger", self.server.log())
 
-    def test_with_appendonly_no_a_log_is_left_alone_with_one_warning(self):
+    def test_with_appendonly_no_an_aof_is_left_alone_with_one_warning(self):
         self.put_log(SET)
         self.server.options["appendonly"] = "no"
         self.loads_to()
@@ -396,7 +396,7 @@ class Replication(log_files.TestCase):
             self.agree(full=1)
             log_files.rewrite(self.replica)
 
-    def test_a_primary_begins_a_new_id_where_its_log_ends(self):
+    def test_a_primary_begins_a_new_id_where_its_aof_ends(self):
         before = self.client.info("replication")
         self.server.kill()
         after = self.server.start().client().info("replication")

@@ -1,4 +1,4 @@
-"""The running append log, with real processes: what is in it, kills, disks that are slow, fail or
+"""Writing the AOF, with real processes: its contents, kills, disks that are slow, fail or
 are full, and replicas. EIR_KILLS=200 kills that often."""
 import fcntl
 import glob
@@ -54,7 +54,7 @@ def records(server):
 
 
 class Files(eirtest.TestCase):
-    def test_the_log_has_what_changes_data_and_nothing_else(self):
+    def test_the_aof_has_what_changes_data_and_nothing_else(self):
         primary = self.start_server(appendonly="yes", repl_diskless_sync_delay=0,
                                     aof_timestamp_enabled="yes")
         replica = self.start_server(appendonly="yes", replicaof=("127.0.0.1", primary.port))
@@ -70,7 +70,7 @@ class Files(eirtest.TestCase):
         self.assertEqual(records(replica), expected)
         self.assertRegex(content(primary), rb"#TS:\d{10}\r\n\*2")
 
-    def test_writes_that_only_the_log_or_only_replicas_get(self):
+    def test_writes_that_only_the_aof_or_only_replicas_get(self):
         primary = self.start_server(appendonly="yes", repl_diskless_sync_delay=0)
         replica = self.start_server(appendonly="yes", replicaof=("127.0.0.1", primary.port),
                                     replica_read_only="no")
@@ -89,7 +89,7 @@ class Files(eirtest.TestCase):
         self.assertEqual(replica.call("LRANGE", "list", 0, -1), b"ALL REPLICA ALL last".split())
         self.assertEqual(replica.client().pipeline([("SELECT", 5), ("GET", "local")])[1], b"1")
 
-    def test_a_full_sync_replaces_the_log_of_a_replica(self):
+    def test_a_full_sync_replaces_the_aof_of_a_replica(self):
         primary = self.start_server(repl_diskless_sync_delay=0)
         replica = self.start_server(appendonly="yes", appendfsync="always")
         replica.call("SET", "old", 1)
@@ -115,7 +115,7 @@ class Files(eirtest.TestCase):
         self.assertEqual(server.call("DBSIZE"), 301)
         self.assertEqual(len(files(server)), 3)
 
-    def test_the_log_of_another_server_cannot_be_switched_on(self):
+    def test_the_aof_of_another_server_cannot_be_switched_on(self):
         first = self.start_server(appendonly="yes")
         second = self.start_server(folder=first.folder).client()
         self.assertIn("Unable to turn on", str(second.ask("CONFIG", "SET", "appendonly", "yes")))
@@ -123,7 +123,7 @@ class Files(eirtest.TestCase):
         first.call("CONFIG", "SET", "appendonly", "no")
         self.assertEqual(second.call("CONFIG", "SET", "appendonly", "yes"), "OK")
 
-    def test_the_log_follows_the_directory_and_no_write_is_lost(self):
+    def test_the_aof_follows_the_directory_and_no_write_is_lost(self):
         server = self.start_server(appendonly="yes", appendfsync="always",
                                    enable_protected_configs="yes")
         moved = self.new_server(appendonly="yes")
@@ -139,7 +139,7 @@ class Files(eirtest.TestCase):
                          [b"4", 50001])
         self.assertEqual(server.start().call("GET", "n"), b"3")
 
-    def test_a_rewrite_without_a_running_log_leaves_a_base(self):
+    def test_a_rewrite_without_a_running_aof_leaves_a_base(self):
         server = self.start_server()
         server.call("SET", "a", 1)
         self.assertEqual(server.call("BGREWRITEAOF"),
@@ -151,7 +151,7 @@ class Files(eirtest.TestCase):
         self.assertEqual(server.restart().call("INCR", "a"), 2)
         self.assertEqual(server.restart().call("INCR", "a"), 3)
 
-    def test_a_log_that_was_removed_is_made_again(self):
+    def test_an_aof_that_was_removed_is_made_again(self):
         server = self.start_server(appendonly="yes")
         folder = os.path.join(server.folder, "appendonlydir")
         for remove, is_asked in ((lambda: shutil.rmtree(folder), True),
@@ -187,7 +187,7 @@ class Files(eirtest.TestCase):
             self.assertEqual(server.stop(), 0)
             self.assertEqual(int(server.start().call("GET", "n")), count)
 
-    def test_the_log_takes_no_room_from_keys(self):
+    def test_the_aof_takes_no_room_from_keys(self):
         client = self.start_server(appendonly="yes").client()
         client.call("CONFIG", "SET", "maxmemory", int(client.info()["used_memory"]) + 2 ** 21)
         for _ in range(150):

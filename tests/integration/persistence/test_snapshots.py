@@ -81,7 +81,7 @@ class Pictures(eirtest.TestCase):
         self.assertEqual(self.digest_of(slow.snapshot()), digest)
         self.assertEqual(field(primary, "total_forks"), 0)
 
-    def test_replicas_that_share_a_picture_go_each_at_its_own_pace(self):
+    def test_replicas_that_share_a_snapshot_go_each_at_its_own_pace(self):
         primary = self.filled(repl_diskless_sync_delay=1000, repl_diskless_sync_max_replicas=2)
         slow, fast = Receiver(self, primary), Receiver(self, primary)
         snapshot = fast.wait_begun().snapshot()
@@ -124,7 +124,7 @@ class Pictures(eirtest.TestCase):
         files = "/proc/%d/fd/" % primary.process.pid
         wait_until(lambda: not any("spill" in os.readlink(files + fd) for fd in os.listdir(files)))
 
-    def test_a_replica_and_a_log_made_under_writes_miss_and_repeat_nothing(self):
+    def test_a_replica_and_an_aof_made_under_writes_miss_and_repeat_nothing(self):
         for is_plain in (False, True):
             word = "no" if is_plain else "yes"
             primary = self.start_server(repl_diskless_sync_delay=0, rdb_key_save_delay=50,

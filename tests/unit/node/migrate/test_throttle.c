@@ -3,7 +3,7 @@
 
 #include "lib/suite.h"
 
-#define PICTURE_BYTES (20 * MIB)
+#define SNAPSHOT_BYTES (20 * MIB)
 
 struct outcome {
     time_ms ended_ms; /* 0: never */
@@ -19,9 +19,9 @@ static struct outcome run(uint64_t written_a_ms, uint64_t taken_a_ms)
     time_ms waited_ms = 0;
     for (time_ms now_ms = 1; now_ms < 200000 && outcome.ended_ms == 0; now_ms++) {
         if (waited_ms == 0) facts.written += written_a_ms;
-        facts.taken = MIN(facts.taken + taken_a_ms, PICTURE_BYTES + facts.written);
-        facts.behind = PICTURE_BYTES + facts.written - facts.taken;
-        facts.is_ending = facts.taken >= PICTURE_BYTES;
+        facts.taken = MIN(facts.taken + taken_a_ms, SNAPSHOT_BYTES + facts.written);
+        facts.behind = SNAPSHOT_BYTES + facts.written - facts.taken;
+        facts.is_ending = facts.taken >= SNAPSHOT_BYTES;
         if (facts.behind == 0) outcome.ended_ms = now_ms;
         waited_ms = slot_pace_step(&pace, &facts, now_ms) ? waited_ms + 1 : 0;
         if (waited_ms > 0) outcome.last_wait_ms = now_ms;
@@ -50,7 +50,7 @@ START_TEST(a_job_ends_over_a_link_a_hundred_times_slower_than_its_writers)
 {
     struct outcome outcome = run(200 * KIB, 2 * KIB);
     ck_assert_int_gt(outcome.ended_ms, 0);
-    ck_assert_int_le(outcome.ended_ms, 4 * PICTURE_BYTES / (2 * KIB));
+    ck_assert_int_le(outcome.ended_ms, 4 * SNAPSHOT_BYTES / (2 * KIB));
 }
 END_TEST
 

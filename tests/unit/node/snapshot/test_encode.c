@@ -192,5 +192,5 @@ int main(int argc, char **argv)
         a_snapshot_made_under_writes_loads_as_the_data_of_its_moment,
         only_a_client_that_edits_a_large_collection_waits,
     };
-    return run_tests("drafts", tests, COUNT_OF(tests), NULL, NULL);
+    return run_tests("snapshot_encode", tests, COUNT_OF(tests), NULL, NULL);
 }

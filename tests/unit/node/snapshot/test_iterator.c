@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#define STEPS        2500
-#define PICTURES_MAX 3
+#define STEPS         2500
+#define ITERATORS_MAX 3
 
 static uint64_t seed_count = USUAL_SEEDS, seed_first = 1;
 
@@ -123,15 +123,15 @@ struct outcome {
 
 static struct outcome history(struct writes *writes, uint64_t seed, bool misses_changes)
 {
-    struct witness witnesses[PICTURES_MAX] = { 0 };
+    struct witness witnesses[ITERATORS_MAX] = { 0 };
     struct outcome outcome = { 0 };
     writes_begin(writes, seed);
     for (unsigned step = 0; step < STEPS; step++) {
         writes_step(writes);
-        for (size_t i = 0; i < PICTURES_MAX; i++)
+        for (size_t i = 0; i < ITERATORS_MAX; i++)
             witness_step(&witnesses[i], writes, misses_changes);
     }
-    for (size_t i = 0; i < PICTURES_MAX; i++) {
+    for (size_t i = 0; i < ITERATORS_MAX; i++) {
         witness_close(&witnesses[i]);
         outcome.mistakes += witnesses[i].mistakes;
         outcome.pieces += witnesses[i].pieces;
@@ -284,5 +284,5 @@ int main(int argc, char **argv)
         an_iterator_that_misses_changes_is_detected,
         snapshot_iterators_leave_nothing_behind,
     };
-    return run_tests("pictures", tests, COUNT_OF(tests), NULL, NULL);
+    return run_tests("snapshot_iterator", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -82,5 +82,5 @@ int main(void)
     tcase_add_test(tests, alone_it_takes_all_and_owes_nothing_when_clients_want_all);
     tcase_add_test(tests, where_clients_leave_gaps_it_works_in_those_and_rests_too);
     tcase_add_test(tests, a_long_command_is_not_followed_by_a_long_pause);
-    return suite_run("node/capture_pace", tests);
+    return suite_run("node/job_budget", tests);
 }
