@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "engine/slices.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 #include "persist/dump.h"
 #include "repl/backlog.h"
@@ -74,14 +75,15 @@ static void debug_change_repl_id(struct call *call)
 
 static void debug_events(struct call *call)
 {
-    const struct node *node = node_of(call);
-    uint64_t count = MIN(node->trace->count, TRACE_EVENTS);
-    reply_array(call, count);
-    for (uint64_t i = node->trace->count - count; i < node->trace->count; i++) {
-        const struct trace_event *event = &node->trace->events[i % TRACE_EVENTS];
+    const struct events *events = node_of(call)->events;
+    reply_array(call, events_count(events));
+    for (size_t i = 0; i < events_count(events); i++) {
+        const struct event *event = events_at(events, i);
+        char *text = event_text(event);
         reply_array(call, 2);
         reply_integer(call, event->wall_ms);
-        reply_text(call, event->text);
+        reply_text(call, text);
+        memory_free(text);
     }
 }
 

@@ -1,11 +1,24 @@
 /* What a node says of itself when it crashed. */
 #include "admin/admin.h"
 #include "admin/info.h"
+#include "base/memory.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 
 static void report_running(struct node *node, struct buffer *into)
 {
     engine_report_running(node->engine, into);
+}
+
+static void report_events(struct node *node, struct buffer *into)
+{
+    for (size_t i = 0; i < events_count(node->events); i++) {
+        struct event event = *events_at(node->events, i);
+        event.quote = BYTES("*redacted*"); /* the report is meant to be passed on */
+        char *text = event_text(&event);
+        buffer_printf(into, "%lld %s\n", (long long)event.wall_ms, text);
+        memory_free(text);
+    }
 }
 
 static void report_info(struct node *node, struct buffer *into)
@@ -32,6 +45,7 @@ bool admin_report(struct node *node, unsigned part, struct buffer *into)
         void (*print)(struct node *node, struct buffer *into);
     } parts[] = {
         { "CURRENT CLIENT INFO", report_running },
+        { "RECENT EVENTS", report_events },
         { "INFO OUTPUT", report_info },
         { "CLIENT LIST OUTPUT", report_clients },
         { "CONFIG OUTPUT", report_config },

@@ -1,6 +1,6 @@
 /* The log: one line an event, to one sink. One of the three mutable globals of the tree.
  *
- * Cores do not log: they emit a trace effect, and the shell writes it here. */
+ * Cores do not log: they emit events (event.h), and the node writes them here. */
 #ifndef EIR_BASE_LOG_H
 #define EIR_BASE_LOG_H
 

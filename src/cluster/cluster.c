@@ -252,7 +252,9 @@ static void on_facts(struct cluster *cluster, const struct cluster_event *event)
 /* Nobody answers a process that stands still: silence is counted from now on. */
 static void on_suspended(struct cluster *cluster, const struct cluster_event *event)
 {
-    trace(cluster, LOG_LEVEL_WARNING, "stood still for %lld ms", (long long)event->gap_ms);
+    bool has_lease = peer_is_owner(cluster->me) && lease_guarantee(cluster) == GUARANTEE_LEASE;
+    cluster_emit(cluster, has_lease ? EVENT_PAUSED_LEASE_LOST : EVENT_PAUSED,
+                 .duration_ms = event->gap_ms);
     lease_on_suspended(cluster, event->gap_ms);
     election_on_suspended(cluster);
     PEERS_EACH(cluster, peer)

@@ -71,7 +71,7 @@ static void order_meet(struct cluster *cluster, const struct cluster_order *orde
         return;
     }
     ensure(address.ip[0] != 0);
-    trace(cluster, LOG_LEVEL_NOTICE, "Cluster meet %s:%u", address.ip, (unsigned)address.port);
+    cluster_emit(cluster, EVENT_MEET_ORDERED, .node = event_address(&address));
     handshake_start(cluster, &address, NODE_MEET);
 }
 
@@ -89,7 +89,7 @@ static void order_forget(struct cluster *cluster, const struct cluster_order *or
         refuse(answer, "ERR Can't forget my master!");
     } else {
         ensure(!peer->is_removed);
-        trace(cluster, LOG_LEVEL_NOTICE, "Cluster forget " ID_FORMAT, ID_TEXT(peer->id));
+        cluster_emit(cluster, EVENT_FORGET_ORDERED, .node = event_peer(peer));
         ban_add(cluster, &peer->id, cluster->options.blacklist_ttl_ms);
         peer_forget(cluster, peer);
         tombstone_put(cluster, &order->id);
@@ -124,7 +124,7 @@ static void order_replicate(struct cluster *cluster, const struct cluster_order 
     } else if (peer_is_primary(me) && (me->slot_count > 0 || order->has_keys)) {
         refuse(answer, "ERR To set a master the node must be empty and without assigned slots.");
     } else if (!is_locked(cluster, answer) && me->primary != primary) {
-        role_follow(cluster, primary);
+        role_follow(cluster, primary, EVENT_FOLLOWS_BY_COMMAND);
         ensure(me->primary == primary);
     }
 }
@@ -234,10 +234,7 @@ static void leave_empty_shard(struct cluster *cluster, struct peer *owner)
     if (cluster->me->slot_count > 0 || !peer_is_primary(cluster->me)) return;
     if (!cluster->options.allow_replica_migration || !peer_is_primary(owner)) return;
     ensure(owner != cluster->me);
-    trace(cluster, LOG_LEVEL_NOTICE,
-          "Reconfiguring myself as a replica of " ID_FORMAT ": my last slot went there",
-          ID_TEXT(owner->id));
-    role_follow(cluster, owner);
+    role_follow(cluster, owner, EVENT_FOLLOWS_LAST_SLOT);
 }
 
 static void set_slot_owner(struct cluster *cluster, unsigned slot, struct peer *owner)
@@ -388,8 +385,9 @@ static void reset_identity(struct cluster *cluster, bool is_hard)
     if (is_hard || formation_needs_new_id(cluster)) {
         struct node_id id;
         prng_hex(&cluster->prng, id.hex, NODE_ID_SIZE);
-        trace(cluster, LOG_LEVEL_NOTICE, "Node %sreset, now I'm " ID_FORMAT ", not " ID_FORMAT,
-              is_hard ? "hard " : "", ID_TEXT(id), ID_TEXT(me->id));
+        cluster_emit(cluster, EVENT_RESET_ID_CHANGED, .cause = is_hard ? "hard reset" : "reset",
+                     .name = bytes_of(id.hex, NODE_ID_SIZE),
+                     .other_name = bytes_of(me->id.hex, NODE_ID_SIZE));
         peers_rename(cluster, me, &id);
     }
     cluster->cluster_id = 0;
@@ -402,7 +400,7 @@ static void order_reset(struct cluster *cluster, const struct cluster_order *ord
         refuse(answer, "ERR CLUSTER RESET can't be called with master nodes containing keys");
         return;
     }
-    trace(cluster, LOG_LEVEL_NOTICE, "Cluster reset");
+    cluster_emit(cluster, EVENT_RESET);
     bool was_member = formation_is_member(cluster);
     detach(cluster);
     slots_unbind_all(cluster, cluster->me);

@@ -57,10 +57,7 @@ static void follow_grand_primary(struct cluster *cluster, struct peer *sender)
     struct peer *grand = sender->primary;
     if (grand == NULL || grand == me) return;
     ensure(grand != sender);
-    trace(cluster, LOG_LEVEL_NOTICE,
-          "Reconfiguring myself as a replica of " ID_FORMAT ": my primary follows it",
-          ID_TEXT(grand->id));
-    role_follow(cluster, grand);
+    role_follow(cluster, grand, EVENT_FOLLOWS_GRAND_PRIMARY);
 }
 
 static void apply_offset(struct cluster *cluster, struct peer *sender,
@@ -165,7 +162,7 @@ static void learn_own_ip(struct cluster *cluster, const struct arrival *arrival)
     memset(mine->ip, 0, sizeof(mine->ip));
     memcpy(mine->ip, seen, strlen(seen));
     ensure(mine->ip[ADDRESS_IP_SIZE - 1] == 0);
-    trace(cluster, LOG_LEVEL_NOTICE, "IP address for this node updated to %s", mine->ip);
+    cluster_emit(cluster, EVENT_OWN_ADDRESS_CHANGED, .node = { .host = mine->ip });
     cluster_save_later(cluster);
     cluster_changed(cluster);
 }
@@ -211,8 +208,8 @@ static void on_ping(struct cluster *cluster, const struct arrival *arrival)
 static void on_mistaken_identity(struct cluster *cluster, const struct arrival *arrival)
 {
     struct peer *expected = arrival->link->peer;
-    trace(cluster, LOG_LEVEL_NOTICE, "node " ID_FORMAT " is not at %s:%u any more",
-          ID_TEXT(expected->id), expected->address.ip, (unsigned)expected->address.port);
+    cluster_emit(cluster, EVENT_NODE_ADDRESS_LOST, .node = event_peer(expected),
+                 .name = bytes_of(arrival->message->sender.hex, NODE_ID_SIZE));
     link_close(cluster, arrival->link);
     memset(&expected->address, 0, sizeof(expected->address));
     expected->flags = (expected->flags & (uint16_t)~NODE_MEET) | NODE_NOADDR;
@@ -419,23 +416,26 @@ static struct peer *find_sender(const struct cluster *cluster, const struct link
     return sender->flags & NODE_HANDSHAKE ? NULL : sender;
 }
 
-#define FOREIGN_TRACE_MS 10000
+#define FOREIGN_LOG_MS 10000
 
-static void trace_foreign(struct cluster *cluster, const struct node_id *id)
+static void emit_foreign(struct cluster *cluster, const struct link *link,
+                         const struct cluster_message *message)
 {
-    ensure(!node_id_is_none(id));
-    time_ms last_ms = cluster->foreign_traced_ms;
-    if (last_ms != 0 && cluster->now_ms < last_ms + FOREIGN_TRACE_MS) return;
-    cluster->foreign_traced_ms = cluster->now_ms;
-    trace(cluster, LOG_LEVEL_WARNING, "node " ID_FORMAT " belongs to another cluster: refused",
-          ID_TEXT(*id));
+    ensure(!node_id_is_none(&message->sender));
+    time_ms last_ms = cluster->foreign_logged_ms;
+    if (last_ms != 0 && cluster->now_ms < last_ms + FOREIGN_LOG_MS) return;
+    cluster->foreign_logged_ms = cluster->now_ms;
+    cluster_emit(cluster, EVENT_NODE_FOREIGN,
+                 .node = { .id = message->sender.hex,
+                           .host = link->remote_ip,
+                           .port = address_port(&message->address, false) });
 }
 
 static void refuse_foreign(struct cluster *cluster, struct link *link, struct peer *sender,
                            const struct cluster_message *message)
 {
     ensure(message->eir.is_present);
-    trace_foreign(cluster, &message->sender);
+    emit_foreign(cluster, link, message);
     struct peer *peer = sender != NULL ? sender : link->peer;
     bool is_mine = peer == NULL || peer == cluster->me->primary || peer->slot_count > 0;
     /* A member that lost the id, and its slots while it was away: it will adopt ours. */

@@ -117,6 +117,13 @@ ptrdiff_t cluster_peer_find(const struct cluster *cluster, const struct node_id 
     return peer == NULL ? -1 : (ptrdiff_t)peer->index;
 }
 
+struct event_node cluster_event_node(const struct cluster *cluster, const struct node_id *id)
+{
+    struct event_node node = event_peer(peers_find(cluster, id));
+    node.id = id->hex;
+    return node;
+}
+
 void cluster_slot_view(const struct cluster *cluster, unsigned slot, struct slot_view *view)
 {
     ensure(slot < SLOT_COUNT);

@@ -44,6 +44,10 @@ const struct slot_set *cluster_peer_slots(const struct cluster *cluster, size_t 
 /* Index of the node or -1. */
 ptrdiff_t cluster_peer_find(const struct cluster *cluster, const struct node_id *id);
 
+/* The node for a field of an event (base/event.h), borrowed until the next step. Of a node that is
+ * not known it has only the id. */
+struct event_node cluster_event_node(const struct cluster *cluster, const struct node_id *id);
+
 struct slot_view {
     ptrdiff_t owner; /* index of the owner or -1 */
     enum slot_state state;

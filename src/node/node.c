@@ -26,6 +26,7 @@
 #include "node/core/data.h"
 #include "node/core/defrag.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/long_script.h"
 #include "node/core/options.h"
 #include "node/core/permit.h"
@@ -108,7 +109,6 @@ struct core {
     struct node node; /* first: freeing the node frees the block */
     struct config_change change;
     struct debug_switches debug;
-    struct trace trace;
     struct repl_effects repl_effects;
 };
 
@@ -118,7 +118,7 @@ static struct node *allocate_node(void)
     struct node *node = &core->node;
     node->change = &core->change;
     node->debug = &core->debug;
-    node->trace = &core->trace;
+    node->events = events_create();
     node->repl_effects = &core->repl_effects;
     services_init(node, services, COUNT_OF(services));
     return node;
@@ -234,8 +234,8 @@ void node_destroy(struct node *node)
     memory_free(node->rows_alone);
     keyspace_destroy(node->keyspace);
     turns_fini(node);
-    for (size_t i = 0; i < TRACE_EVENTS; i++) memory_free(node->trace->events[i].text);
     services_fini(node);
+    events_destroy(node->events);
     config_destroy(node->config);
     node->magic = 0;
     memory_free(node);

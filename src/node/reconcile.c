@@ -10,6 +10,7 @@
 #include "node/bus/bus.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
 
@@ -29,8 +30,7 @@ static void take_slots(struct node *node, const struct slot_set *slots)
                                    .slots = slots };
     struct cluster_answer answer;
     bus_order(node, &order, &answer);
-    if (answer.is_error)
-        node_trace(node, LOG_LEVEL_WARNING, "Can't take the slots of my keys: %s", answer.text);
+    if (answer.is_error) node_emit(node, EVENT_SLOTS_NOT_TAKEN, .cause = answer.text);
 }
 
 void reconcile_slots(struct node *node)
@@ -55,14 +55,10 @@ void reconcile_slots(struct node *node)
         *(view.owner < 0 ? &free_count : &foreign_count) += 1;
     }
     if (foreign_count > 0) {
-        node_trace(node, LOG_LEVEL_NOTICE,
-                   "I have keys for %u slots, but they are assigned to other nodes: the snapshot "
-                   "is older than that. Deleting keys in dirty slots",
-                   foreign_count);
+        node_emit(node, EVENT_FOREIGN_KEYS_DELETED, .count = foreign_count);
         data_drop_slots(node, &foreign);
     }
     if (free_count == 0 || node->config->cluster_seeds.count > 0) return;
-    node_trace(node, LOG_LEVEL_NOTICE,
-               "I have keys for %u unassigned slots. Taking responsibility for them.", free_count);
+    node_emit(node, EVENT_SLOTS_TAKEN_FOR_KEYS, .count = free_count);
     take_slots(node, &free);
 }

@@ -20,6 +20,7 @@
 #include "node/bus/nodes_conf.h"
 #include "node/core/commit.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/long_script.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
@@ -62,9 +63,7 @@ void stop_signal(struct node *node, int signal)
 
 void stop_listener_lost(struct node *node)
 {
-    node_trace(node, LOG_LEVEL_WARNING,
-               "A port of this server was closed from outside: exiting, since clients cannot reach "
-               "it, or other nodes will hold it for dead");
+    node_emit(node, EVENT_LISTENER_LOST);
     stop_begin(node, STOP_DEFAULT, true, true);
 }
 
@@ -141,7 +140,7 @@ bool stop_abort(struct node *node)
 {
     if (!node->is_stopping) return false;
     stop_end(node);
-    node_trace(node, LOG_LEVEL_NOTICE, "Shutdown manually aborted.");
+    node_emit(node, EVENT_SHUTDOWN_ABORTED);
     return true;
 }
 

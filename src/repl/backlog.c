@@ -403,11 +403,13 @@ const char *backlog_verdict_text(enum backlog_verdict verdict)
 {
     switch (verdict) {
     case BACKLOG_CONTINUES: return "continues";
-    case BACKLOG_NOT_STARTED: return "no backlog";
-    case BACKLOG_ID_UNKNOWN: return "replication id unknown here";
-    case BACKLOG_OFFSET_OF_ANOTHER_HISTORY: return "offset beyond the end of the former id";
-    case BACKLOG_OFFSET_GONE: return "offset no longer in the backlog";
-    case BACKLOG_OFFSET_AHEAD: return "offset ahead of this node";
+    case BACKLOG_NOT_STARTED: return "this node has no replication backlog";
+    case BACKLOG_ID_UNKNOWN: return "its replication ID is unknown here";
+    case BACKLOG_OFFSET_OF_ANOTHER_HISTORY:
+        return "its offset is beyond the end of the secondary replication ID";
+    case BACKLOG_OFFSET_GONE:
+        return "its offset is no longer in the backlog (see repl-backlog-size)";
+    case BACKLOG_OFFSET_AHEAD: return "its offset is ahead of this node's";
     }
     ensure_unreachable();
 }

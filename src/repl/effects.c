@@ -5,11 +5,6 @@
 #include "base/memory.h"
 #include "repl/internal.h"
 
-#include <stdarg.h>
-#include <stdio.h>
-
-#define TRACE_SIZE_MAX 256
-
 void repl_effects_init(struct repl_effects *effects)
 {
     *effects = (struct repl_effects){ 0 };
@@ -17,7 +12,10 @@ void repl_effects_init(struct repl_effects *effects)
 
 void repl_effects_clear(struct repl_effects *effects)
 {
-    for (size_t i = 0; i < effects->count; i++) memory_free(effects->items[i].text);
+    for (size_t i = 0; i < effects->count; i++) {
+        memory_free(effects->items[i].text);
+        memory_free(effects->items[i].event);
+    }
     effects->count = 0;
 }
 
@@ -46,16 +44,7 @@ void repl_effect_link(struct repl_effects *effects, enum repl_effect_type type, 
     repl_effect_add(effects, type)->link = link;
 }
 
-void repl_trace(struct repl_effects *effects, enum log_level level, const char *format, ...)
+void repl_emit_event(struct repl_effects *effects, const struct event *event)
 {
-    char text[TRACE_SIZE_MAX];
-    va_list arguments;
-    va_start(arguments, format);
-    int size = vsnprintf(text, sizeof(text), format, arguments);
-    va_end(arguments);
-    ensure(size >= 0);
-
-    struct repl_effect *effect = repl_effect_add(effects, REPL_TRACE);
-    effect->level = level;
-    effect->text = memory_copy_text(text);
+    repl_effect_add(effects, REPL_EMIT)->event = event_copy(event);
 }

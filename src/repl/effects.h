@@ -6,7 +6,6 @@
 #define EIR_REPL_EFFECTS_H
 
 #include "base/bytes.h"
-#include "base/log.h"
 
 enum repl_effect_type {
     REPL_SEND,           /* link: its output holds bytes */
@@ -23,7 +22,7 @@ enum repl_effect_type {
     REPL_ACKED,          /* a replica acknowledged more: look at sessions blocked in WAIT */
     REPL_HAND_OVER_REFUSED, /* text: why nobody leads in our place; then we follow nobody either */
     REPL_CHANGED, /* role, link, ids or the set of replicas changed: read the views again */
-    REPL_TRACE,   /* level, text: a line for the event ring and the log */
+    REPL_EMIT,    /* event: log and record it */
 };
 
 #define REPL_RDB_VERSION_OLD 11 /* REDIS0011, for replicas older than 9.0.0 or of no version */
@@ -49,8 +48,8 @@ struct repl_effect {
     struct bytes bytes; /* borrowed: valid until the next step of the same core */
     const char *host;   /* borrowed from the core: until it is told to follow another */
     uint16_t port;
-    enum log_level level;
-    char *text; /* TRACE, HAND_OVER_REFUSED; owned by the list */
+    char *text;          /* HAND_OVER_REFUSED; owned by the list */
+    struct event *event; /* EMIT (base/event.h); owned by the list */
 };
 
 struct repl_effects {

@@ -120,9 +120,7 @@ void follower_hand_out(struct primary *primary, struct follower *follower,
                        struct repl_effects *effects)
 {
     if (has_outdated_id(primary, follower)) {
-        repl_trace(effects, LOG_LEVEL_NOTICE,
-                   "Disconnecting replica %s:%u so that it learns the new replication ID",
-                   follower->ip, follower->port);
+        repl_emit(effects, EVENT_REPLICA_ID_OUTDATED, .node = event_follower(follower));
         follower_drop(primary, follower, true, effects);
         return;
     }

@@ -3,6 +3,7 @@
 #ifndef EIR_REPL_INTERNAL_H
 #define EIR_REPL_INTERNAL_H
 
+#include "base/event.h"
 #include "base/list.h"
 #include "base/prng.h"
 #include "base/sink.h"
@@ -14,9 +15,9 @@
 /* Borrowed until the next effect is added. */
 struct repl_effect *repl_effect_add(struct repl_effects *effects, enum repl_effect_type type);
 void repl_effect_link(struct repl_effects *effects, enum repl_effect_type type, uint64_t link);
-/* Texts over 255 bytes are cut. */
-void repl_trace(struct repl_effects *effects, enum log_level level, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+/* repl_emit(effects, EVENT_KIND, .field = value, ...): see base/event_table.def. */
+#define repl_emit(effects, ...) repl_emit_event((effects), &(struct event){ .kind = __VA_ARGS__ })
+void repl_emit_event(struct repl_effects *effects, const struct event *event);
 
 /* ---- the feeding half ---- */
 
@@ -86,6 +87,13 @@ struct follower {
     time_ms progress_ms;
     time_ms soft_since_ms; /* over the soft output limit since; -1: it is not */
 };
+
+static inline struct event_node event_follower(const struct follower *follower)
+{
+    return (struct event_node){ .id = follower->node_id,
+                                .host = follower->ip,
+                                .port = follower->port };
+}
 
 struct primary {
     struct primary_options options;

@@ -63,8 +63,7 @@ void primary_follower_destroy(struct primary *primary, struct follower *follower
     if (follower == NULL) return;
     ensure(follower->magic == FOLLOWER_MAGIC);
     if (list_link_is_in(&follower->in_followers)) {
-        repl_trace(effects, LOG_LEVEL_NOTICE, "Connection with replica %s:%u lost", follower->ip,
-                   follower->port);
+        repl_emit(effects, EVENT_REPLICA_LOST, .node = event_follower(follower));
         list_remove(&follower->in_followers);
         primary->follower_count--;
         backlog_cursor_clear(primary->backlog, &follower->cursor);
@@ -139,11 +138,8 @@ static void sync_in_full(struct primary *primary, struct follower *follower, con
     backlog_start(primary->backlog);
     primary->generation = backlog_generation(primary->backlog);
     follower_enlist(primary, follower, FOLLOWER_WAITING, now_ms);
-    repl_trace(effects, LOG_LEVEL_NOTICE, "Replica %s:%u asks for synchronization", follower->ip,
-               follower->port);
-    repl_trace(effects, LOG_LEVEL_NOTICE,
-               "Partial resynchronization not accepted: %s. Full resync requested by replica %s:%u",
-               why, follower->ip, follower->port);
+    repl_emit(effects, EVENT_SYNC_REQUESTED, .node = event_follower(follower));
+    repl_emit(effects, EVENT_PARTIAL_SYNC_REFUSED, .node = event_follower(follower), .cause = why);
     repl_effect_add(effects, REPL_CHANGED);
     snapshot_consider(primary, now_ms, effects);
 }
@@ -165,11 +161,8 @@ static void sync_in_part(struct primary *primary, struct follower *follower, int
     follower_enlist(primary, follower, FOLLOWER_ONLINE, now_ms);
     follower->acked_ms = now_ms;
     backlog_cursor_set(primary->backlog, &follower->cursor, offset - 1);
-    repl_trace(effects, LOG_LEVEL_NOTICE,
-               "Partial resynchronization request from %s:%u accepted. Sending %" PRId64
-               " bytes of backlog starting from offset %" PRId64,
-               follower->ip, follower->port, backlog_lineage(primary->backlog)->offset + 1 - offset,
-               offset);
+    repl_emit(effects, EVENT_PARTIAL_SYNC_ACCEPTED, .node = event_follower(follower),
+              .count = backlog_lineage(primary->backlog)->offset + 1 - offset, .offset = offset);
     follower_hand_out(primary, follower, effects);
     repl_effect_add(effects, REPL_CHANGED);
 }
@@ -197,11 +190,11 @@ enum psync_result primary_psync(struct primary *primary, struct follower *follow
         return refuse(follower, "ERR value is not an integer or out of range");
 
     if (bytes_equal(id, BYTES("?")) || follower->is_rdb_only) {
-        sync_in_full(primary, follower, "it knows no position", now_ms, effects);
+        sync_in_full(primary, follower, "it has no replication history", now_ms, effects);
         return PSYNC_TAKEN;
     }
     if (follower->misses_libraries) {
-        sync_in_full(primary, follower, "it has none of the function libraries", now_ms, effects);
+        sync_in_full(primary, follower, "it lacks the function libraries", now_ms, effects);
         return PSYNC_TAKEN;
     }
     enum backlog_verdict verdict = backlog_check(primary->backlog, id, offset);
@@ -221,7 +214,7 @@ enum psync_result primary_sync(struct primary *primary, struct follower *followe
     if (follower_is_replica(follower)) return PSYNC_TAKEN;
     if (is_refused(primary, follower)) return PSYNC_REFUSED;
     follower->is_plain_sync = true;
-    sync_in_full(primary, follower, "SYNC", now_ms, effects);
+    sync_in_full(primary, follower, "it sent SYNC instead of PSYNC", now_ms, effects);
     return PSYNC_TAKEN;
 }
 
@@ -238,8 +231,7 @@ static bool is_over(const struct primary *primary, const struct follower *follow
 static void dismiss(struct primary *primary, struct follower *follower, const char *why,
                     struct repl_effects *effects)
 {
-    repl_trace(effects, LOG_LEVEL_WARNING, "replica %s:%u dropped: %s", follower->ip,
-               follower->port, why);
+    repl_emit(effects, EVENT_REPLICA_DROPPED, .node = event_follower(follower), .cause = why);
     follower_drop(primary, follower, false, effects);
 }
 
@@ -258,7 +250,9 @@ static void flush(struct primary *primary, struct repl_effects *effects)
         if (follower->state == FOLLOWER_LEAVING) continue;
         /* Now, not by a timer: bulk writes pass any limit within a second. */
         if (is_over(primary, follower, primary->options.output_hard_bytes))
-            dismiss(primary, follower, "over the hard output limit", effects);
+            dismiss(primary, follower,
+                    "its output buffer is over the hard limit of client-output-buffer-limit",
+                    effects);
     }
     primary->flushed_offset = backlog_lineage(primary->backlog)->offset;
 }
@@ -290,10 +284,10 @@ static const char *follower_fault(struct primary *primary, struct follower *foll
     }
     if (follower->state == FOLLOWER_SENDING &&
         now_ms - follower->progress_ms >= options->timeout_ms)
-        return "it does not read its snapshot";
+        return "it has stopped reading the snapshot";
     if (follower->state == FOLLOWER_ONLINE && !follower->is_plain_sync &&
         now_ms - follower->acked_ms >= options->timeout_ms)
-        return "no acknowledgement in repl-timeout";
+        return "it sent no acknowledgement within repl-timeout";
 
     if (!is_over(primary, follower, options->output_soft_bytes)) {
         follower->soft_since_ms = -1;
@@ -301,7 +295,7 @@ static const char *follower_fault(struct primary *primary, struct follower *foll
     }
     if (follower->soft_since_ms < 0) follower->soft_since_ms = now_ms;
     if (now_ms - follower->soft_since_ms < options->output_soft_ms) return NULL;
-    return "over the soft output limit for too long";
+    return "its output buffer was over the soft limit of client-output-buffer-limit for too long";
 }
 
 static void watch(struct primary *primary, time_ms now_ms, struct repl_effects *effects)
@@ -347,8 +341,8 @@ static void timeout(struct primary *primary, time_ms now_ms, struct repl_effects
         backlog_stop(primary->backlog);
         primary->generation = backlog_generation(primary->backlog);
         primary->alone_since_ms = -1;
-        repl_trace(effects, LOG_LEVEL_NOTICE, "backlog freed after repl-backlog-ttl, new id %.*s",
-                   REPL_ID_SIZE, backlog_lineage(primary->backlog)->id);
+        repl_emit(effects, EVENT_BACKLOG_FREED,
+                  .name = bytes_of(backlog_lineage(primary->backlog)->id, REPL_ID_SIZE));
         repl_effect_add(effects, REPL_CHANGED);
     }
     snapshot_consider(primary, now_ms, effects);

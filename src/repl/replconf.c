@@ -245,9 +245,8 @@ static void replconf_of_replica(struct replconf *conf, size_t argc, const struct
             return;
         }
     }
-    repl_trace(conf->effects, LOG_LEVEL_WARNING,
-               "replica %s:%u dropped: it sent a request that must be answered", follower->ip,
-               follower->port);
+    repl_emit(conf->effects, EVENT_REPLICA_DROPPED, .node = event_follower(follower),
+              .cause = "it sent a command on the replication link");
     follower_drop(conf->primary, follower, false, conf->effects);
 }
 

@@ -217,16 +217,19 @@ static void refuse_hand_over(struct replica *replica, const char *why, struct re
     repl_effect_add(effects, REPL_HAND_OVER_REFUSED)->text = memory_copy_text(why);
 }
 
-/* Here and below, the words are those that operators know from Valkey's log and search for. */
+static struct event_node event_primary(const struct replica *replica)
+{
+    return (struct event_node){ .host = replica->host, .port = replica->port, .is_primary = true };
+}
+
 static void tell_loss(struct replica *replica, const char *why, struct repl_effects *effects)
 {
     if (replica->state == REPLICA_CONNECTED)
-        repl_trace(effects, LOG_LEVEL_NOTICE, "Connection with primary lost: %s:%u, %s",
-                   replica->host, replica->port, why);
+        repl_emit(effects, EVENT_PRIMARY_LOST, .node = event_primary(replica), .cause = why);
     else if (replica->state == REPLICA_CONNECTING && replica->tells)
-        repl_trace(effects, LOG_LEVEL_WARNING, "Error condition on socket for SYNC: %s", why);
+        repl_emit(effects, EVENT_PRIMARY_UNREACHABLE, .node = event_primary(replica), .cause = why);
     else if (replica->state != REPLICA_CONNECTING && replica->tells)
-        repl_trace(effects, LOG_LEVEL_WARNING, "PRIMARY <-> REPLICA sync failed: %s", why);
+        repl_emit(effects, EVENT_SYNC_FAILED, .node = event_primary(replica), .cause = why);
 }
 
 /* It quotes the primary and goes into INFO, so it must stay one line of plain text. */
@@ -279,8 +282,7 @@ static void connect(struct replica *replica, time_ms now_ms, struct repl_effects
     replica->tells = replica->told_ms == 0 || now_ms - replica->told_ms >= RETRY_MS;
     if (replica->tells) {
         replica->told_ms = now_ms;
-        repl_trace(effects, LOG_LEVEL_NOTICE, "Connecting to PRIMARY %s:%u", replica->host,
-                   replica->port);
+        repl_emit(effects, EVENT_PRIMARY_CONNECTING, .node = event_primary(replica));
     }
     struct repl_effect *effect = repl_effect_add(effects, REPL_CONNECT);
     effect->link = replica->link;
@@ -393,12 +395,9 @@ static void say_ack(struct replica *replica, struct repl_effects *effects)
 static void notice_divergence(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
 {
     if (replica->resync.due_ms != 0 || !backlog_has_diverged(replica->backlog)) return;
-    repl_trace(effects, LOG_LEVEL_WARNING,
-               "This replica has diverged from its primary: it could not apply the write after "
-               "offset %" PRId64 ". It acknowledges nothing newer, and asks for a full sync in "
-               "%" PRId64 " s",
-               backlog_lineage(replica->backlog)->former_end - 1,
-               resync_plan(&replica->resync, now_ms) / 1000);
+    repl_emit(effects, EVENT_REPLICA_DIVERGED, .node = event_primary(replica),
+              .offset = backlog_lineage(replica->backlog)->former_end - 1,
+              .count = resync_plan(&replica->resync, now_ms) / 1000);
     repl_effect_add(effects, REPL_CHANGED);
 }
 
@@ -422,7 +421,7 @@ static void settle(struct replica *replica, time_ms now_ms, struct repl_effects 
         case STREAM_BROKEN:
             stream_drop(&replica->stream);
             if (replica->link == 0) return;
-            reject_link(replica, "the stream is no protocol", now_ms, effects);
+            reject_link(replica, "protocol error in the replication stream", now_ms, effects);
             return;
         }
     }
@@ -496,8 +495,8 @@ static void full_sync_begins(struct replica *replica, struct bytes rest, time_ms
     replica->transfer_last_ms = now_ms;
     replica->beat_ms = now_ms + replica->options.ack_period_ms;
     replica_move(replica, REPLICA_TRANSFER);
-    repl_trace(effects, LOG_LEVEL_NOTICE, "Full resync from primary: %.*s:%" PRId64, REPL_ID_SIZE,
-               replica->sync_id, offset);
+    repl_emit(effects, EVENT_FULL_SYNC_RECEIVING, .node = event_primary(replica),
+              .name = bytes_of(replica->sync_id, REPL_ID_SIZE), .offset = offset);
     repl_effect_add(effects, REPL_CHANGED);
 }
 
@@ -507,14 +506,13 @@ static void partial_sync_begins(struct replica *replica, struct bytes rest, time
     bool needs_all =
         replica->asks_in_full || replica->has_diverged || backlog_has_diverged(replica->backlog);
     if (needs_all || (rest.size != 0 && rest.size != REPL_ID_SIZE)) {
-        reject_link(replica, "CONTINUE where it cannot be", now_ms, effects);
+        reject_link(replica, "unexpected CONTINUE reply", now_ms, effects);
         return;
     }
     const struct lineage *lineage = backlog_lineage(replica->backlog);
     if (rest.size == REPL_ID_SIZE) backlog_adopt_id(replica->backlog, rest.data);
-    repl_trace(effects, LOG_LEVEL_NOTICE,
-               "Successful partial resynchronization with primary: %.*s from offset %" PRId64,
-               REPL_ID_SIZE, lineage->id, lineage->offset + 1);
+    repl_emit(effects, EVENT_PARTIAL_SYNC_DONE, .node = event_primary(replica),
+              .name = bytes_of(lineage->id, REPL_ID_SIZE), .offset = lineage->offset + 1);
     go_online(replica, lineage->db, now_ms, effects);
 }
 
@@ -541,9 +539,7 @@ static void tell_not_yet(struct replica *replica, struct bytes line, struct repl
         !bytes_starts_with(line, BYTES("-NOMASTERLINK")))
         return;
     if (replica->tells)
-        repl_trace(effects, LOG_LEVEL_NOTICE,
-                   "Primary is currently unable to PSYNC but should be in the future: %.*s",
-                   (int)MIN(line.size, (size_t)80), line.data);
+        repl_emit(effects, EVENT_PRIMARY_NOT_READY, .node = event_primary(replica), .quote = line);
     replica->tells = false; /* the loss of this link is told herewith */
 }
 
@@ -600,7 +596,7 @@ static void answered_handshake(struct replica *replica, struct bytes line, time_
     int shown = (int)MIN(line.size, (size_t)80);
 
     if (line.data[0] != '+' && !is_error) {
-        reject_link(replica, "the answer is no status", now_ms, effects);
+        reject_link(replica, "unexpected reply in the handshake", now_ms, effects);
         return;
     }
     if (step == STEP_PING && !is_alive_answer(line)) {
@@ -616,8 +612,8 @@ static void answered_handshake(struct replica *replica, struct bytes line, time_
     }
     /* A lack of credentials is reported once, with the answer to PSYNC. */
     if (is_error && step > STEP_AUTH && !bytes_starts_with(line, BYTES("-NOAUTH")))
-        repl_trace(effects, LOG_LEVEL_NOTICE, "primary does not understand a REPLCONF: %.*s", shown,
-                   line.data);
+        repl_emit(effects, EVENT_REPLCONF_UNKNOWN, .node = event_primary(replica),
+                  .quote = bytes_of(line.data, (size_t)shown));
     if (step == STEP_PING) say_who_we_are(replica, effects);
     if (replica->awaited == 0) say_psync(replica, effects);
 }
@@ -692,7 +688,9 @@ static void received_stream(struct replica *replica, struct bytes bytes, time_ms
     if (replica->state != REPLICA_CONNECTED) return;
     if (err || bytes.size > 0) {
         stream_drop(&replica->stream);
-        reject_link(replica, err ? unpacker_fault(replica->unpacker) : "its compression has ended",
+        reject_link(replica,
+                    err ? unpacker_fault(replica->unpacker)
+                        : "the compressed stream ended unexpectedly",
                     now_ms, effects);
         return;
     }
@@ -770,8 +768,8 @@ static void load_failed(struct replica *replica, const struct replica_event *eve
     time_ms delay_ms = resync_plan(&replica->reload, event->now_ms);
     resync_done(&replica->reload, event->now_ms);
     replica->due_ms = event->now_ms + delay_ms;
-    repl_trace(effects, LOG_LEVEL_NOTICE, "The next attempt to sync is in %" PRId64 " s",
-               delay_ms / 1000);
+    repl_emit(effects, EVENT_SYNC_POSTPONED, .node = event_primary(replica),
+              .count = delay_ms / 1000);
 }
 
 static void drain_timeout(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
@@ -800,7 +798,7 @@ static void timeout(struct replica *replica, time_ms now_ms, struct repl_effects
         return;
     }
     if (now_ms >= replica->due_ms) {
-        lose_link(replica, "nothing came in repl-timeout", now_ms, effects);
+        lose_link(replica, "no data received within repl-timeout", now_ms, effects);
         return;
     }
     if (now_ms < replica->beat_ms) return;
@@ -933,10 +931,9 @@ void replica_promote(struct replica *replica, time_ms now_ms, struct repl_effect
     backlog_start(replica->backlog);
     backlog_fork_id(replica->backlog);
     const struct lineage *lineage = backlog_lineage(replica->backlog);
-    repl_trace(effects, LOG_LEVEL_NOTICE,
-               "Setting secondary replication ID to %.*s, valid up to offset: %" PRId64
-               ". New replication ID is %.*s",
-               REPL_ID_SIZE, lineage->former_id, lineage->former_end, REPL_ID_SIZE, lineage->id);
+    repl_emit(effects, EVENT_REPLICATION_ID_CHANGED, .name = bytes_of(lineage->id, REPL_ID_SIZE),
+              .other_name = bytes_of(lineage->former_id, REPL_ID_SIZE),
+              .offset = lineage->former_end);
 }
 
 void replica_stop(struct replica *replica, time_ms now_ms, struct repl_effects *effects)

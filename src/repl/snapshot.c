@@ -118,9 +118,8 @@ static void snapshot_started(struct primary *primary, struct follower *follower,
     /* The stream of a full sync says its database first, whatever the snapshot says. A replica
      * does not write the stream and must not forget where its primary stands. */
     if (!primary->facts.is_replica) backlog_forget_db(primary->backlog);
-    repl_trace(effects, LOG_LEVEL_NOTICE,
-               "Starting BGSAVE for SYNC: replica %s:%u from offset %" PRId64 "%s", follower->ip,
-               follower->port, lineage->offset, job->is_sized ? ", by length" : "");
+    repl_emit(effects, EVENT_FULL_SYNC_STARTED, .node = event_follower(follower),
+              .offset = lineage->offset, .cause = job->is_sized ? "via a file" : "diskless");
     repl_effect_add(effects, REPL_CHANGED);
 }
 
@@ -171,7 +170,7 @@ static void snapshot_bytes(struct follower *follower, struct bytes bytes,
 static void snapshot_failed(struct primary *primary, struct follower *follower, const char *why,
                             struct repl_effects *effects)
 {
-    repl_trace(effects, LOG_LEVEL_WARNING, "full sync failed: %s", why);
+    repl_emit(effects, EVENT_FULL_SYNC_FAILED, .node = event_follower(follower), .cause = why);
     follower->job.number = 0;
     follower_drop(primary, follower, false, effects);
 }
@@ -181,7 +180,8 @@ static void snapshot_done(struct primary *primary, struct follower *follower, ti
 {
     struct snapshot_job *job = &follower->job;
     if (job->is_sized && (!job->is_size_known || job->given != job->size)) {
-        snapshot_failed(primary, follower, "the snapshot has another size than announced", effects);
+        snapshot_failed(primary, follower,
+                        "the size of the snapshot differs from the announced one", effects);
         return;
     }
     job->number = 0;
@@ -192,8 +192,7 @@ static void snapshot_done(struct primary *primary, struct follower *follower, ti
         return;
     }
     follower_move(follower, FOLLOWER_ONLINE);
-    repl_trace(effects, LOG_LEVEL_NOTICE, "Synchronization with replica %s:%u succeeded",
-               follower->ip, follower->port);
+    repl_emit(effects, EVENT_FULL_SYNC_SUCCEEDED, .node = event_follower(follower));
     follower->acked_ms = now_ms;
     /* Who reads up to a marker may read a little further; so the stream waits for its ACK. */
     follower->is_stream_held = !job->is_sized;
@@ -223,7 +222,7 @@ void snapshot_event(struct primary *primary, const struct primary_event *event,
     case PRIMARY_SNAPSHOT_BYTES: snapshot_bytes(to, event->bytes, effects); break;
     case PRIMARY_SNAPSHOT_DONE: snapshot_done(primary, to, event->now_ms, effects); break;
     case PRIMARY_SNAPSHOT_FAILED:
-        snapshot_failed(primary, to, "the snapshot could not be made", effects);
+        snapshot_failed(primary, to, "the snapshot could not be created", effects);
         break;
     case PRIMARY_TIMEOUT: /* of the whole core */
     case PRIMARY_FLUSH: ensure_unreachable();

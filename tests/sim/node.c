@@ -1,5 +1,6 @@
 /* One process: its clock, its steps, its effects one by one, its disk. It can stop between any
  * two effects, and what it could not do then is done when it goes on, or never. */
+#include "base/event.h"
 #include "sim/world.h"
 
 #include <stdio.h>
@@ -201,7 +202,7 @@ static void node_resolve(struct sim *sim, struct sim_node *node, size_t seed_ind
 static void node_hash_effect(struct sim *sim, struct sim_node *node,
                              const struct cluster_effect *effect)
 {
-    if (effect->type == CLUSTER_TRACE) return; /* the digest is of what a node does, not logs */
+    if (effect->type == CLUSTER_EMIT) return; /* the digest is of what a node does, not logs */
     sim_hash(sim, (uint64_t)effect->type << 32 | node->index);
     sim_hash(sim, effect->link);
     const struct cluster_message *message = effect->message;
@@ -210,6 +211,13 @@ static void node_hash_effect(struct sim *sim, struct sim_node *node,
         sim_hash(sim, message->current_epoch << 32 ^ message->config_epoch);
         sim_hash(sim, message->offset ^ (uint64_t)message->gossip_count << 48);
     }
+}
+
+static void node_note(struct sim *sim, struct sim_node *node, const struct event *event)
+{
+    char *text = event_text(event);
+    sim_note(sim, node, text);
+    memory_free(text);
 }
 
 static void node_send(struct sim *sim, struct sim_node *node, struct cluster_effect *effect)
@@ -260,7 +268,7 @@ static void node_do(struct sim *sim, struct sim_node *node, struct cluster_effec
     case CLUSTER_HANDED_OVER:
         sim_put(sim, EVENT_EXIT, node->index, sim->now_us + MS, node->process);
         break;
-    case CLUSTER_TRACE: sim_note(sim, node, effect->text); break;
+    case CLUSTER_EMIT: node_note(sim, node, effect->event); break;
     }
 }
 

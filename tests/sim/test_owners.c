@@ -44,8 +44,8 @@ static unsigned voted_for(struct sim *sim, unsigned count)
     for (unsigned voter = 1; voter < 3; voter++) {
         const char *at = sim_trace(sim, PRIMARY(voter));
         for (unsigned i = 0; i < count && at != NULL; i++) {
-            at = strstr(at, "vote for node ");
-            if (at != NULL) at += strlen("vote for node ");
+            at = strstr(at, "Voted for replica node ");
+            if (at != NULL) at += strlen("Voted for replica node ");
         }
         if (at != NULL) return (unsigned)atoi(at);
     }

@@ -48,7 +48,7 @@ static void end_without_failure(struct sim *sim)
 {
     sim_run(sim, 5000);
     for (unsigned who = 0; who < sim_node_count(sim); who++)
-        ck_assert_msg(sim_trace_lacks(sim, who, " failed: "), "%.3000s", sim_trace(sim, who));
+        ck_assert_msg(sim_trace_lacks(sim, who, " marked FAIL"), "%.3000s", sim_trace(sim, who));
     end(sim);
 }
 
@@ -137,7 +137,7 @@ START_TEST(a_failure_from_silence_ends_everywhere_when_the_node_is_heard)
     sim_run(sim, 3000);
     sim_crash(sim, REPLICA(0, 0));
     sim_run(sim, 1000 * _i);
-    sim_expect_trace(sim, REPLICA(1, 0), "primary node 0 failed");
+    sim_expect_trace(sim, REPLICA(1, 0), "Primary node 0 marked FAIL");
     sim_heal(sim);
     wait_for(sim, sim_is_healthy, 1200, REPLICA(1, 0));
     end(sim);
@@ -164,7 +164,7 @@ START_TEST(a_primary_without_a_successor_has_the_node_timeout_for_failure_and_le
     sim_heal(sim);
     sim_restart(sim, REPLICA(0, 0), RESTART_WITH_DATA);
     sim_run(sim, 3000);
-    ck_assert_ptr_nonnull(sim_trace_lacks(sim, PRIMARY(1), "primary node 0 failed"));
+    ck_assert_ptr_nonnull(sim_trace_lacks(sim, PRIMARY(1), "Primary node 0 marked FAIL"));
     /* The long promises do not slow down the failover that is possible now. */
     sim_power_off(sim, PRIMARY(0));
     expect_heir(sim, 0, 2500);

@@ -46,7 +46,7 @@ void sim_hash(struct sim *sim, uint64_t word)
     sim->digest ^= sim->digest >> 29;
 }
 
-/* "node 3" for each id of a node in the text. */
+/* "node 3" for each id of a node in the text, and for the address in brackets behind it. */
 static void append_readable(struct sim *sim, struct bytes text, struct buffer *into)
 {
     while (text.size > 0) {
@@ -60,6 +60,8 @@ static void append_readable(struct sim *sim, struct bytes text, struct buffer *i
         else
             buffer_append_byte(into, text.data[0]);
         text = bytes_from(text, who != NOBODY ? NODE_ID_SIZE : 1);
+        if (who != NOBODY && bytes_starts_with(text, BYTES(" (")))
+            text = bytes_from(text, (size_t)(bytes_index_of(text, ')') + 1));
     }
 }
 

@@ -172,7 +172,7 @@ class File:
         self.lines = self.text.split("\n")
         if self.lines and self.lines[-1] == "":
             self.lines.pop()
-        self.is_c = path.endswith((".c", ".h"))
+        self.is_c = path.endswith((".c", ".h", ".def"))
         self.code = blank(self.text) if self.is_c else self.text
 
     @property
@@ -212,7 +212,7 @@ class Tree:
                                                                     "fixtures", "node_modules"))
                 for name in sorted(names):
                     path = os.path.relpath(os.path.join(folder, name), self.root)
-                    if name.endswith((".c", ".h", ".py")):
+                    if name.endswith((".c", ".h", ".def", ".py")):
                         yield path
 
 

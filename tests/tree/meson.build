@@ -5,6 +5,8 @@ test('tree/rules', python, args: [files('check_tree.py'), meson.project_source_r
   suite: 'tree', env: tree_env)
 test('tree/config', python, args: [files('check_config.py'), meson.project_source_root()],
   suite: 'tree', env: tree_env)
+test('tree/events', python, args: [files('check_events.py'), meson.project_source_root()],
+  suite: 'tree', env: tree_env)
 test('tree/checker', python, args: [files('test_check_tree.py')], suite: 'tree', env: tree_env)
 test('tree/summary', python, args: [files('test_summary.py')], suite: 'tree', env: tree_env)
 test('tree/lint', python, args: [files('test_lint.py')], suite: 'tree', env: tree_env)

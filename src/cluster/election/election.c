@@ -259,8 +259,8 @@ static time_ms retry_delay_ms(struct cluster *cluster)
 static void wait_for_retry(struct cluster *cluster, time_ms delay_ms, const char *reason)
 {
     struct election *election = &cluster->election;
-    trace(cluster, LOG_LEVEL_NOTICE, "no election in epoch %llu: %s, again in %lld ms",
-          (unsigned long long)election->epoch, reason, (long long)delay_ms);
+    cluster_emit(cluster, EVENT_ELECTION_FAILED, .epoch = election->epoch, .cause = reason,
+                 .duration_ms = delay_ms);
     ensure(delay_ms > 0);
     election->obstacle = reason;
     move_to(cluster, ELECTION_WAITING, cluster->now_ms + delay_ms);
@@ -289,20 +289,6 @@ static unsigned votes_possible(const struct cluster *cluster)
     return possible;
 }
 
-static void print_slots(const struct slot_set *slots, struct buffer *into)
-{
-    unsigned slot = 0;
-    unsigned first;
-    unsigned last;
-    unsigned count = 0;
-    ensure(into->size == 0);
-    while (slot_set_next_range(slots, &slot, &first, &last)) {
-        if (count++ == 4) break; /* a line, not a list */
-        buffer_printf(into, first == last ? "%s%u" : "%s%u-%u", count > 1 ? "," : "", first, last);
-    }
-    if (count > 4) buffer_append_text(into, ",...");
-}
-
 static enum takeover_reason takeover_reason(const struct cluster *cluster)
 {
     if (cluster->election.kind != ELECTION_FAILURE) return cluster->election.reason;
@@ -316,15 +302,9 @@ static void win(struct cluster *cluster, unsigned votes)
     ensure(epoch > 0);
     ensure(cluster->me->primary != NULL);
     cluster->counters.takeovers[takeover_reason(cluster)]++;
-    struct buffer slots;
-    buffer_init(&slots);
-    print_slots(peer_slots(cluster, cluster->me->primary), &slots);
-    buffer_append_byte(&slots, 0);
     give_up(cluster); /* nothing of it runs any more */
-    trace(cluster, LOG_LEVEL_NOTICE,
-          "Failover election won: %u votes of %u needed, now primary of %s", votes,
-          lease_quorum(cluster), slots.data);
-    buffer_fini(&slots);
+    cluster_emit(cluster, EVENT_ELECTION_WON, .count = votes, .total = lease_quorum(cluster),
+                 .epoch = epoch);
     if (IS_PLANTED(cluster, PLANT_EPOCH_NOT_RAISED)) {
         epoch = MAX(cluster->me->config_epoch, cluster->me->primary->config_epoch);
     }
@@ -431,7 +411,8 @@ static void try_to_stand(struct cluster *cluster)
         return;
     }
     if (!election->is_refused) {
-        trace(cluster, LOG_LEVEL_WARNING, "no election: %s", reason);
+        cluster_emit(cluster, EVENT_ELECTION_BLOCKED, .node = event_peer(cluster->me->primary),
+                     .cause = reason);
     }
     election->is_refused = true;
     election->obstacle = reason;
@@ -454,13 +435,9 @@ static void line_up(struct cluster *cluster)
     if (IS_PLANTED(cluster, PLANT_ELECTION_LATE)) delay_ms += 2000;
     cluster->election.rank_shown = rank;
     if (why_not(cluster, cluster->election.kind) == NULL) {
-        if (delay_ms == 0) {
-            trace(cluster, LOG_LEVEL_NOTICE, "election for epoch %llu: rank %u, no delay",
-                  (unsigned long long)epoch, rank);
-        } else {
-            trace(cluster, LOG_LEVEL_NOTICE, "election for epoch %llu: rank %u, delay %lld ms",
-                  (unsigned long long)epoch, rank, (long long)delay_ms);
-        }
+        cluster_emit(cluster, EVENT_ELECTION_STARTED, .epoch = epoch,
+                     .node = event_peer(cluster->me->primary), .count = rank,
+                     .duration_ms = delay_ms);
     }
     ensure(delay_ms >= 0);
     if (delay_ms == 0) {
@@ -576,16 +553,16 @@ void election_start_manual(struct cluster *cluster, enum election_kind kind,
     cluster->election = (struct election){ .kind = kind, .reason = reason, .until_ms = until_ms };
     cluster->election.due_ms = TIME_NEVER;
     cluster->election.primary = cluster->me->primary->id;
-    trace(cluster, LOG_LEVEL_NOTICE, "election for epoch %llu: manual, no delay",
-          (unsigned long long)(epochs_highest(cluster) + 1));
+    cluster_emit(cluster, EVENT_ELECTION_REQUESTED, .epoch = epochs_highest(cluster) + 1,
+                 .node = event_peer(cluster->me->primary));
     try_to_stand(cluster);
 }
 
 static void on_manual_over(struct cluster *cluster)
 {
     const char *obstacle = cluster->election.obstacle;
-    trace(cluster, LOG_LEVEL_WARNING, "manual election given up: out of time (%s)",
-          obstacle != NULL ? obstacle : "too few voters answered");
+    cluster_emit(cluster, EVENT_ELECTION_TIMED_OUT, .node = event_peer(cluster->me->primary),
+                 .cause = obstacle != NULL ? obstacle : "too few voters answered");
     give_up(cluster);
     const struct peer *primary = cluster->me->primary;
     ensure(primary != cluster->me);
@@ -610,9 +587,9 @@ void election_on_deadline(struct cluster *cluster)
             begin_attempt(cluster);
         else if (needs_classic_voters(cluster)) {
             /* Spec 15: a new attempt when the previous one is older than two time-outs. */
-            wait_for_retry(cluster, classic_attempt_ms(cluster), "no quorum");
+            wait_for_retry(cluster, classic_attempt_ms(cluster), "too few votes arrived");
         } else {
-            wait_for_retry(cluster, retry_delay_ms(cluster), "no quorum");
+            wait_for_retry(cluster, retry_delay_ms(cluster), "too few votes arrived");
         }
         break;
     default: ensure_unreachable();
@@ -639,8 +616,8 @@ static void on_nack(struct cluster *cluster, struct peer *sender,
     if (eir_nack_read(message->payload, &nack)) return;
     if (election->state != ELECTION_STANDING || nack.epoch != election->epoch) return;
     sender->election.nack_epoch = nack.epoch;
-    trace(cluster, LOG_LEVEL_VERBOSE, "refused by " ID_FORMAT ": %s", ID_TEXT(sender->id),
-          vote_text((enum vote)nack.reason));
+    cluster_emit(cluster, EVENT_VOTE_REFUSED_BY, .node = event_peer(sender), .epoch = nack.epoch,
+                 .cause = vote_text((enum vote)nack.reason));
 
     ensure(lease_quorum(cluster) > 0);
     if (votes_possible(cluster) >= lease_quorum(cluster)) return; /* others can still make it */
@@ -693,7 +670,7 @@ static void on_equal_epoch(struct cluster *cluster, const struct peer *sender,
     bool is_taken = message->config_epoch >= epoch && sender != cluster->me->primary &&
                     !is_sibling(cluster, sender);
     if (!is_taken) return;
-    wait_for_retry(cluster, retry_delay_ms(cluster), "another node has its config epoch");
+    wait_for_retry(cluster, retry_delay_ms(cluster), "another node has that config epoch");
 }
 
 void election_on_new_incarnation(struct cluster *cluster, const struct peer *peer)
@@ -740,7 +717,7 @@ void election_on_facts(struct cluster *cluster, const struct cluster_facts *befo
     const struct cluster_facts *facts = &cluster->facts;
     if (election->state == ELECTION_DRAINING && facts->is_drained) collect(cluster);
     if (!before->is_stopping && facts->is_stopping && election->state != ELECTION_IDLE) {
-        trace(cluster, LOG_LEVEL_NOTICE, "election given up: this node stops");
+        cluster_emit(cluster, EVENT_ELECTION_CANCELLED);
         give_up(cluster);
     }
     ensure(election->state < ELECTION_STATE_COUNT);
@@ -760,7 +737,7 @@ void election_on_suspended(struct cluster *cluster)
     struct election *election = &cluster->election;
     ensure(election->state < ELECTION_STATE_COUNT);
     if (election->state != ELECTION_STANDING) return;
-    wait_for_retry(cluster, retry_delay_ms(cluster), "stood still");
+    wait_for_retry(cluster, retry_delay_ms(cluster), "this process was paused");
 }
 
 void election_on_peer_removed(struct cluster *cluster, struct peer *peer)

@@ -121,10 +121,9 @@ static void serve_again(struct cluster *cluster, const char *why)
     ensure(cluster->shown.is_data_lost);
     cluster->shown.is_data_lost = false;
     cluster->shown.is_mute = false;
-    if (lineage->is_unsure)
-        trace(cluster, LOG_LEVEL_NOTICE, "serving slots: %s", why);
-    else
-        trace(cluster, LOG_LEVEL_WARNING, "serving slots with what data there are: %s", why);
+    cluster_emit(cluster,
+                 lineage->is_unsure ? EVENT_RESTART_SERVES : EVENT_RESTART_SERVES_WITH_LOSS,
+                 .cause = why);
     lineage->is_unsure = false;
     /* Above every earlier restart that is known, whatever the clock says. */
     uint64_t known_ms = MAX(lineage->record.epoch.restart_ms, cluster->facts.epoch.restart_ms);
@@ -255,8 +254,8 @@ static void ask(struct cluster *cluster, struct peer *replica)
     }
     lineage->asked = replica->id;
     lineage->asked_ms = cluster->now_ms;
-    trace(cluster, LOG_LEVEL_NOTICE, "asking " ID_FORMAT " to take over at offset %llu",
-          ID_TEXT(replica->id), (unsigned long long)position_of(cluster, replica).offset);
+    cluster_emit(cluster, EVENT_RESTART_ASKS_REPLICA, .node = event_peer(replica),
+                 .offset = (int64_t)position_of(cluster, replica).offset);
     buffer_init(&payload);
     eir_offset_write(&request, &payload);
     send_eir(cluster, replica, EIR_LINEAGE, buffer_bytes(&payload));
@@ -269,11 +268,11 @@ static void look_for_heir(struct cluster *cluster)
     struct heirs heirs = find_heirs(cluster);
     ensure(cluster->shown.is_data_lost);
     if (heirs.known == 0) {
-        serve_again(cluster, "it has no replicas");
+        serve_again(cluster, "this shard has no replicas");
         return;
     }
     if (heirs.best == NULL && heirs.classic == 0 && heirs.unheard == 0) {
-        serve_again(cluster, "no replica has more");
+        serve_again(cluster, "no replica has newer data");
         return;
     }
     /* Somebody is there and does not answer: it may take me for a copy of the process that it knew,
@@ -285,7 +284,7 @@ static void look_for_heir(struct cluster *cluster)
         patience_ms = MAX(patience_ms, cluster->options.node_timeout_ms * 5 / 4 + LOOK_MS);
     bool is_tired = lineage->is_unsure && cluster->now_ms - lineage->lost_ms >= patience_ms;
     if (is_tired && lineage->boot_id != BOOT_IN_DOUBT && heirs.best == NULL && heirs.classic == 0) {
-        serve_again(cluster, "no replica that is heard has more");
+        serve_again(cluster, "no reachable replica has newer data");
         return;
     }
     cluster_deadline_set(cluster, DEADLINE_LINEAGE,
@@ -308,9 +307,7 @@ static void look_for_heir(struct cluster *cluster)
     bool is_late = cluster->now_ms - lineage->lost_ms >= MUTE_MS;
     if (heirs.classic == 0 || !is_late || cluster->shown.is_mute) return;
     cluster->shown.is_mute = true;
-    trace(cluster, LOG_LEVEL_WARNING,
-          "only Valkey replicas have the data: silent until one "
-          "of them takes over");
+    cluster_emit(cluster, EVENT_RESTART_AWAITS_VALKEY);
 }
 
 static void begin_loss(struct cluster *cluster, bool is_unsure)
@@ -343,11 +340,11 @@ static void check(struct cluster *cluster)
     if (is_foreign && lineage->record.has_keys) verdict = LINEAGE_BEHIND;
     begin_loss(cluster, !cluster->facts.lost_lineage && verdict == LINEAGE_INTACT);
     if (!lineage->is_unsure)
-        trace(cluster, LOG_LEVEL_WARNING, "data are missing: offset %llu, %s, recorded was %llu",
-              (unsigned long long)data.offset, data.has_keys ? "some keys" : "no keys",
-              (unsigned long long)lineage->record.offset);
+        cluster_emit(cluster, EVENT_RESTART_DATA_MISSING, .offset = (int64_t)data.offset,
+                     .cause = data.has_keys ? "keys" : "no keys",
+                     .other_offset = (int64_t)lineage->record.offset);
     else if (lineage->boot_id == BOOT_IN_DOUBT && find_heirs(cluster).known > 0)
-        trace(cluster, LOG_LEVEL_WARNING, "not serving yet: %s", why_unclean);
+        cluster_emit(cluster, EVENT_RESTART_UNCLEAN);
     if (lineage->is_boot_unsaved) cluster_save_now(cluster, SAVE_AND_WAIT);
     look_for_heir(cluster);
 }
@@ -427,8 +424,8 @@ static void on_request(struct cluster *cluster, struct peer *sender,
     /* A primary that knows positions has compared them. */
     if (!position_is_spoken_by(sender) && position_offset_shown(cluster) <= request.offset) return;
     if (election_is_standing(cluster)) return;
-    trace(cluster, LOG_LEVEL_WARNING, "my primary lost its data (offset %llu, mine is %llu)",
-          (unsigned long long)request.offset, (unsigned long long)cluster->facts.offset);
+    cluster_emit(cluster, EVENT_PRIMARY_LOST_DATA, .node = event_peer(sender),
+                 .offset = (int64_t)cluster->facts.offset, .other_offset = (int64_t)request.offset);
     election_start_manual(cluster, ELECTION_FORCED, TAKEOVER_LOST_DATA,
                           cluster->now_ms + cluster->options.manual_failover_timeout_ms);
 }
@@ -447,7 +444,7 @@ void lineage_on_role_changed(struct cluster *cluster)
     ensure(cluster->me != NULL);
     if (cluster->shown.is_data_lost && peer_is_owner(cluster->me)) return;
     if (cluster->shown.is_data_lost) {
-        trace(cluster, LOG_LEVEL_NOTICE, "the data of my slots are in good hands");
+        cluster_emit(cluster, EVENT_RESTART_REPLACED);
         cluster_changed(cluster);
     }
     cluster->shown.is_data_lost = false;
@@ -492,7 +489,7 @@ void lineage_on_serve_empty(struct cluster *cluster, struct cluster_answer *answ
                                            .text = "ERR This node serves its slots already" };
         return;
     }
-    serve_again(cluster, "by order");
+    serve_again(cluster, "CLUSTER SERVE-EMPTY was run");
 }
 
 bool lineage_serves(const struct cluster *cluster, const char **why_not)

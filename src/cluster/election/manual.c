@@ -90,8 +90,8 @@ static void take_over(struct cluster *cluster)
 {
     uint64_t epoch = epochs_highest(cluster) + 1;
     ensure(epoch > cluster->current_epoch);
-    trace(cluster, LOG_LEVEL_WARNING, "takeover by order, without votes: config epoch %llu",
-          (unsigned long long)epoch);
+    cluster_emit(cluster, EVENT_TAKEOVER_ORDERED, .node = event_peer(cluster->me->primary),
+                 .epoch = epoch);
     cluster->current_epoch = epoch;
     cluster->counters.takeovers[TAKEOVER_ORDER]++;
     role_promote(cluster, epoch);
@@ -104,7 +104,7 @@ static void start_plain(struct cluster *cluster, struct peer *primary)
     cluster->manual.partner = primary->id;
     ensure(primary != cluster->me);
     send_to_peer(cluster, primary, message_start(cluster, MESSAGE_MFSTART));
-    trace(cluster, LOG_LEVEL_NOTICE, "manual failover: asked my primary to pause");
+    cluster_emit(cluster, EVENT_MANUAL_FAILOVER_STARTED, .node = event_peer(primary));
 }
 
 /* Voters keep their promises to a primary that does not hear of this: they end within a node
@@ -170,8 +170,8 @@ static void on_hand_over(struct cluster *cluster, struct peer *sender,
     move_to(cluster, MANUAL_ASKED, cluster->now_ms + HAND_OVER_MS);
     cluster->manual.partner = sender->id;
     cluster->manual.is_successor = true;
-    trace(cluster, LOG_LEVEL_NOTICE, "my primary stops and hands over at offset %llu",
-          (unsigned long long)offer->offset);
+    cluster_emit(cluster, EVENT_PLANNED_FAILOVER_ACCEPTED, .node = event_peer(sender),
+                 .offset = (int64_t)offer->offset);
     catch_up(cluster, offer->offset);
 }
 
@@ -242,8 +242,7 @@ void manual_on_start(struct cluster *cluster, struct peer *sender)
             cluster->now_ms + cluster->options.manual_failover_timeout_ms;
         return;
     }
-    trace(cluster, LOG_LEVEL_NOTICE, "writes paused for manual failover to " ID_FORMAT,
-          ID_TEXT(sender->id));
+    cluster_emit(cluster, EVENT_MANUAL_FAILOVER_PAUSED, .node = event_peer(sender));
     pause_for(cluster, sender, cluster->options.manual_failover_timeout_ms);
 }
 
@@ -254,8 +253,7 @@ void manual_on_request(struct cluster *cluster, struct peer *sender,
     if (!peer_is_owner(cluster->me) || sender->primary != cluster->me) return;
     if (manual_is_paused(cluster) || message->current_epoch < cluster->current_epoch) return;
     ensure(sender != cluster->me);
-    trace(cluster, LOG_LEVEL_WARNING, "writes paused: " ID_FORMAT " takes over by force",
-          ID_TEXT(sender->id));
+    cluster_emit(cluster, EVENT_FORCED_FAILOVER_PAUSED, .node = event_peer(sender));
     pause_for(cluster, sender, cluster->options.manual_failover_timeout_ms);
 }
 
@@ -276,7 +274,7 @@ static void handed_over(struct cluster *cluster, const char *how)
     if (manual->is_handed_over) return;
     manual->is_handed_over = true;
     manual->is_handing_over = false;
-    trace(cluster, LOG_LEVEL_NOTICE, "stopping: %s", how);
+    cluster_emit(cluster, EVENT_SHUTDOWN_CONTINUES, .cause = how);
     effects_add(cluster, CLUSTER_HANDED_OVER);
 }
 
@@ -302,11 +300,11 @@ static void hand_over(struct cluster *cluster, struct peer *heir)
     struct buffer payload;
     if (cluster->manual.state == MANUAL_PAUSED) forget(cluster);
     cluster->manual.is_handing_over = true;
-    trace(cluster, LOG_LEVEL_NOTICE, "%s: handing over to " ID_FORMAT " at offset %llu",
-          cluster->facts.is_stopping       ? "stopping"
-          : cluster->facts.disk_alarms > 0 ? "the disk fails"
-                                           : "undoing a script",
-          ID_TEXT(heir->id), (unsigned long long)offer.offset);
+    const char *cause = "a script is being undone";
+    if (cluster->facts.disk_alarms > 0) cause = "the disk is failing";
+    if (cluster->facts.is_stopping) cause = "this node is shutting down";
+    cluster_emit(cluster, EVENT_PLANNED_FAILOVER_STARTED, .cause = cause, .node = event_peer(heir),
+                 .offset = (int64_t)offer.offset);
     pause_for(cluster, heir, HAND_OVER_MS);
     ensure(manual_is_paused(cluster));
     buffer_init(&payload);
@@ -323,7 +321,7 @@ static void on_stopping(struct cluster *cluster)
         if (manual_is_running(cluster)) forget(cluster);
         me->flags |= NODE_NOFAILOVER;
         cluster->pong_to_all = true;
-        handed_over(cluster, "no slots to hand over");
+        handed_over(cluster, "this node owns no slots");
         return;
     }
     struct peer *heir = find_heir(cluster);
@@ -404,7 +402,7 @@ static void on_timeout(struct cluster *cluster)
     bool was_paused = manual->state == MANUAL_PAUSED;
     ensure(manual_is_running(cluster));
     if (manual->is_handing_over && cluster->facts.is_stopping) {
-        handed_over(cluster, "nobody took over in time");
+        handed_over(cluster, "no replica took over in time");
         move_to(cluster, MANUAL_PAUSED, TIME_NEVER); /* it exits: nothing is written any more */
         return;
     }
@@ -414,7 +412,7 @@ static void on_timeout(struct cluster *cluster)
         [MANUAL_STANDS] = "too few primaries voted",
         [MANUAL_PAUSED] = "no replica took over",
     };
-    trace(cluster, LOG_LEVEL_WARNING, "manual failover timed out: %s", reasons[manual->state]);
+    cluster_emit(cluster, EVENT_MANUAL_FAILOVER_TIMED_OUT, .cause = reasons[manual->state]);
     if (was_paused) resume(cluster);
     else forget(cluster);
 }
@@ -458,7 +456,7 @@ void manual_on_peer_removed(struct cluster *cluster, struct peer *peer)
     ensure(peer->is_removed);
     if (!manual_is_running(cluster) || !node_id_equal(&manual->partner, &peer->id)) return;
     if (manual->is_handing_over && cluster->facts.is_stopping)
-        handed_over(cluster, "the heir was forgotten");
+        handed_over(cluster, "the chosen replica was removed from the cluster");
     if (manual->state == MANUAL_PAUSED) resume(cluster);
     else forget(cluster);
 }

@@ -142,8 +142,7 @@ static void claim(struct cluster *cluster)
     transfer->wants_epoch = false;
     cluster_save_first(cluster);
     cluster_changed(cluster);
-    trace(cluster, LOG_LEVEL_NOTICE, "Config epoch raised to %llu with the votes of a majority",
-          (unsigned long long)transfer->epoch);
+    cluster_emit(cluster, EVENT_EPOCH_RAISED, .epoch = transfer->epoch);
     /* Now, so that the claim is in front of the next question on each link. */
     cluster->pong_to_all = true;
     gossip_broadcast_pong(cluster);

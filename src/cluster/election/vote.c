@@ -30,15 +30,15 @@ const char *vote_text(enum vote vote)
 {
     static const char *const texts[VOTE_COUNT] = {
         [VOTE_GRANTED] = "granted",
-        [VOTE_NOT_A_VOTER] = "not a voter",
-        [VOTE_EPOCH_STALE] = "epoch is stale",
-        [VOTE_ALREADY_CAST] = "vote of this epoch already cast",
-        [VOTE_NOT_A_REPLICA] = "not a replica of a known primary",
+        [VOTE_NOT_A_VOTER] = "the asked node is not a voter",
+        [VOTE_EPOCH_STALE] = "the epoch is stale",
+        [VOTE_ALREADY_CAST] = "the vote of that epoch is already cast",
+        [VOTE_NOT_A_REPLICA] = "the candidate is not a replica of a known primary",
         [VOTE_SLOTS_NEWER] = "a slot has a newer owner",
-        [VOTE_PRIMARY_ALIVE] = "its primary is alive",
-        [VOTE_PROMISED] = "its primary holds a promise",
-        [VOTE_NO_LINK] = "no link to answer on",
-        [VOTE_NOT_CURRENT] = "no lease of my own",
+        [VOTE_PRIMARY_ALIVE] = "the candidate's primary is alive",
+        [VOTE_PROMISED] = "the candidate's primary still holds a lease grant",
+        [VOTE_NO_LINK] = "there is no link to answer on",
+        [VOTE_NOT_CURRENT] = "the voter has no lease of its own",
     };
     return vote < VOTE_COUNT ? texts[vote] : "unknown reason";
 }
@@ -309,8 +309,8 @@ static void grant(struct cluster *cluster, struct peer *candidate, uint64_t epoc
     if (cluster->promises.silence_ms > 0 && (candidate->eir_capabilities & EIR_CAN_SUCCESSOR))
         ack->eir.sequence = (uint32_t)promises_longest_ms(cluster);
     send_to_peer(cluster, candidate, ack);
-    trace(cluster, LOG_LEVEL_NOTICE, "vote for " ID_FORMAT " in epoch %llu",
-          ID_TEXT(candidate->id), (unsigned long long)epoch);
+    cluster_emit(cluster, EVENT_VOTE_GRANTED, .node = event_peer(candidate),
+                 .other = event_peer(primary), .epoch = epoch);
 }
 
 static void refuse(struct cluster *cluster, struct peer *candidate,
@@ -320,8 +320,8 @@ static void refuse(struct cluster *cluster, struct peer *candidate,
     ensure(reason != VOTE_GRANTED);
     /* In front of the refusal, on the same link: the next request shows the right epoch. */
     if (reason == VOTE_SLOTS_NEWER) slots_correct_sender(cluster, candidate, request);
-    trace(cluster, LOG_LEVEL_NOTICE, "no vote for " ID_FORMAT " in epoch %llu: %s",
-          ID_TEXT(candidate->id), (unsigned long long)epoch, vote_text(reason));
+    cluster_emit(cluster, EVENT_VOTE_REFUSED, .node = event_peer(candidate), .epoch = epoch,
+                 .cause = vote_text(reason));
     if (!candidate->is_eir) return;
 
     struct eir_nack nack = { .epoch = epoch, .reason = (uint8_t)reason };

@@ -24,10 +24,7 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
     bool is_promoted = cluster->transfer.promoted_epoch == me->config_epoch;
     if (is_rival && was_my_replica && !is_promoted) {
         /* It was elected by voters that had not heard how I raised my epoch without them. */
-        trace(cluster, LOG_LEVEL_WARNING,
-              "Replica " ID_FORMAT " has taken over with this node's config epoch; following it",
-              ID_TEXT(sender->id));
-        role_follow(cluster, sender);
+        role_follow(cluster, sender, EVENT_FOLLOWS_RIVAL);
         slots_claim(cluster, sender, sender->config_epoch, slot_map_set(message->slots));
         return;
     }
@@ -48,6 +45,6 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
     me->config_epoch = cluster->current_epoch;
     cluster_save_first(cluster);
     cluster_changed(cluster);
-    trace(cluster, LOG_LEVEL_VERBOSE, "config epoch collision with " ID_FORMAT ": mine is %llu now",
-          ID_TEXT(sender->id), (unsigned long long)me->config_epoch);
+    cluster_emit(cluster, EVENT_EPOCH_COLLISION, .node = event_peer(sender),
+                 .epoch = me->config_epoch);
 }

@@ -58,12 +58,8 @@ static void decide(struct cluster *cluster, struct peer *peer)
     ensure(!contest->is_decided);
     contest->is_decided = true;
     struct link *link = links_find(cluster, contest->link);
-    trace(cluster, LOG_LEVEL_WARNING,
-          "two processes say that they are node " ID_FORMAT ": the one at %s:%u is, the one that "
-          "came later%s%s is refused. Was its data folder copied?",
-          ID_TEXT(peer->id), peer->address.ip, (unsigned)peer->address.port,
-          link != NULL && link->remote_ip[0] != 0 ? " from " : "",
-          link != NULL ? link->remote_ip : "");
+    cluster_emit(cluster, EVENT_DUPLICATE_ID_REFUSED, .node = event_peer(peer),
+                 .other = { .host = link != NULL ? link->remote_ip : NULL });
     if (link != NULL) refuse(cluster, peer, link);
 }
 
@@ -119,11 +115,7 @@ void duplicate_id_on_link_lost(struct cluster *cluster, struct peer *peer)
 static void give_way(struct cluster *cluster, const struct eir_duplicate_id *duplicate_id)
 {
     cluster->is_duplicate_id = true;
-    trace(cluster, LOG_LEVEL_WARNING,
-          "another process with the id of this node, at %s:%u, is a member of the cluster: this "
-          "one serves nobody. Was its data folder copied? Start it without nodes.conf, or after "
-          "the other one has ended",
-          duplicate_id->address.ip, (unsigned)duplicate_id->address.port);
+    cluster_emit(cluster, EVENT_DUPLICATE_ID_HERE, .node = event_address(&duplicate_id->address));
     PEERS_EACH(cluster, peer)
     {
         if (peer->outbound != NULL) link_close(cluster, peer->outbound);

@@ -176,8 +176,7 @@ static void take_forgotten(struct cluster *cluster, const struct extensions *ext
         struct peer *peer = peers_find(cluster, &forgotten->id);
         if (peer == NULL || peer == cluster->me || peer == cluster->me->primary) continue;
         ban_add(cluster, &forgotten->id, (time_ms)forgotten->ttl_s * 1000);
-        trace(cluster, LOG_LEVEL_NOTICE, "forgot " ID_FORMAT ", as others did",
-              ID_TEXT(forgotten->id));
+        cluster_emit(cluster, EVENT_NODE_REMOVED, .node = event_peer(peer));
         peer_forget(cluster, peer);
     }
 }

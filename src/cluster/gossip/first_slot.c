@@ -50,8 +50,5 @@ void first_slot_on_header(struct cluster *cluster, struct peer *sender)
      * a shard keep its id. */
     bool is_elected = first_slot_is_awaited(cluster) || position_is_spoken_by(sender);
     if (sender->slot_count == 0 && !is_elected) return;
-    trace(cluster, LOG_LEVEL_NOTICE,
-          "Node " ID_FORMAT " is the primary of this shard now; becoming its replica",
-          ID_TEXT(sender->id));
-    role_follow(cluster, sender);
+    role_follow(cluster, sender, EVENT_FOLLOWS_SUCCESSOR);
 }

@@ -270,8 +270,8 @@ static void hear_of_unknown(struct cluster *cluster, const struct peer *sender,
     prng_hex(&cluster->prng, peer->shard_id.hex, NODE_ID_SIZE);
     peer->address = entry->address;
     ensure(peer != cluster->me);
-    trace(cluster, LOG_LEVEL_VERBOSE, "heard of node " ID_FORMAT " at %s:%u", ID_TEXT(peer->id),
-          peer->address.ip, (unsigned)peer->address.port);
+    cluster_emit(cluster, EVENT_NODE_LEARNED, .node = event_peer(peer),
+                 .other = event_peer(sender));
     cluster_save_later(cluster);
     cluster_changed(cluster);
     cluster_notice(cluster, NOTICE_PEER_PLACED, peer);

@@ -39,8 +39,7 @@ static void adopt_address(struct cluster *cluster, struct peer *peer, const stru
     peer->flags &= (uint16_t)~NODE_NOADDR;
     peer->reconnect_ms = cluster->now_ms;
     ensure(peer->outbound == NULL);
-    trace(cluster, LOG_LEVEL_NOTICE, "Address updated for node " ID_FORMAT ", now %s:%u",
-          ID_TEXT(peer->id), address->ip, (unsigned)address_port(address, false));
+    cluster_emit(cluster, EVENT_NODE_ADDRESS_CHANGED, .node = event_peer(peer));
     if (peer == cluster->me->primary) {
         struct cluster_effect *effect = effects_add(cluster, CLUSTER_FOLLOW);
         effect->node = peer->id;
@@ -144,8 +143,7 @@ bool handshake_finish(struct cluster *cluster, struct peer *placeholder,
     peer_set_role(cluster, placeholder, NODE_PRIMARY); /* its header corrects that */
     placeholder->created_ms = cluster->now_ms;
     bind_first_link(cluster, placeholder);
-    trace(cluster, LOG_LEVEL_NOTICE, "met node " ID_FORMAT " at %s:%u", ID_TEXT(placeholder->id),
-          placeholder->address.ip, (unsigned)address_port(&placeholder->address, false));
+    cluster_emit(cluster, EVENT_NODE_MET, .node = event_peer(placeholder));
     cluster_save_later(cluster);
     cluster_changed(cluster);
     cluster_notice(cluster, NOTICE_PEER_PLACED, placeholder);
@@ -180,6 +178,5 @@ void identity_adopt(struct cluster *cluster, const struct cluster_message *messa
     cluster->cluster_id = message->eir.cluster_id;
     ensure(cluster->cluster_id != 0);
     cluster_save_first(cluster);
-    trace(cluster, LOG_LEVEL_NOTICE, "joined cluster %016llx",
-          (unsigned long long)cluster->cluster_id);
+    cluster_emit(cluster, EVENT_JOINED, .cluster_id = cluster->cluster_id);
 }

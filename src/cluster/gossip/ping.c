@@ -4,9 +4,7 @@
 static void meet_again(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer->inbound == NULL);
-    trace(cluster, LOG_LEVEL_VERBOSE,
-          "Sending MEET packet to node " ID_FORMAT " because there is no inbound link for it",
-          ID_TEXT(peer->id));
+    cluster_emit(cluster, EVENT_MEET_REPEATED, .node = event_peer(peer));
     peer->meet_sent_ms = cluster->now_ms;
     peer->flags |= NODE_MEET;
     gossip_send_ping(cluster, peer);
@@ -23,8 +21,8 @@ void heartbeat_on_due(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);
     if (heartbeat_is_due(cluster, peer, DUE_HANDSHAKE)) {
-        trace(cluster, LOG_LEVEL_NOTICE, "Clusterbus handshake timeout %s:%u", peer->address.ip,
-              (unsigned)peer->address.bus_port);
+        cluster_emit(cluster, EVENT_HANDSHAKE_TIMED_OUT,
+                     .node = { .host = peer->address.ip, .port = peer->address.bus_port });
         peer_forget(cluster, peer);
         return;
     }

@@ -23,10 +23,8 @@ void cluster_publish(struct cluster *cluster, bool is_sharded, struct bytes chan
     cluster->effects = effects;
     cluster->reveals = false;
     if (channel.size + payload.size > WIRE_PUBLICATION_MAX - WIRE_HEADER_SIZE - 16) {
-        trace(cluster, LOG_LEVEL_WARNING,
-              "a message of %zu bytes for channel %.*s is too large for the bus: only subscribers "
-              "of this node got it",
-              payload.size, (int)MIN(channel.size, (size_t)64), channel.data);
+        cluster_emit(cluster, EVENT_PUBLICATION_TOO_LARGE, .count = (int64_t)payload.size,
+                     .quote = bytes_of(channel.data, MIN(channel.size, (size_t)64)));
         cluster->effects = NULL;
         return;
     }

@@ -145,10 +145,10 @@ static void reopen_import(struct cluster *cluster, const struct claim *claim, un
     slot_bind(cluster, slot, claim->claimer);
     move_set(cluster, slot, SLOT_IMPORTING, claim->claimer);
     cluster_save_first(cluster);
-    trace(cluster, LOG_LEVEL_WARNING,
-          "Slot %u is importing again: its source failed over to " ID_FORMAT
-          " at the end of the move. Run --cluster fix",
-          slot, ID_TEXT(claim->claimer->id));
+    struct event_slots slots = { 0 };
+    event_slots_add(&slots, slot, slot);
+    cluster_emit(cluster, EVENT_SLOT_IMPORT_REOPENED, .slots = slots,
+                 .node = event_peer(claim->claimer));
 }
 
 /* The target of a move took the slot by SETSLOT NODE and failed before it was heard. The move has
@@ -255,8 +255,8 @@ static void drop_lost_keys(struct cluster *cluster, const struct claim *claim)
     effect->slots = memory_alloc(sizeof(*effect->slots));
     *effect->slots = claim->lost;
     effect->may_wait = may_wait;
-    trace(cluster, LOG_LEVEL_NOTICE, "%u slots went to " ID_FORMAT " by epoch %llu",
-          claim->lost_count, ID_TEXT(claim->claimer->id), (unsigned long long)claim->epoch);
+    cluster_emit(cluster, EVENT_SLOTS_LOST, .node = event_peer(claim->claimer),
+                 .slots = event_slot_set(&claim->lost), .epoch = claim->epoch);
 }
 
 /* A primary that died within a slot migration hears of its heir and of the other shard in any
@@ -291,9 +291,8 @@ static void claim_conclude(struct cluster *cluster, const struct claim *claim)
                       peers_share_shard(successor, cluster->me);
     if (is_last && may_follow && successor != cluster->me->primary) {
         ensure(successor != cluster->me);
-        trace(cluster, LOG_LEVEL_NOTICE, "my shard's last slot went to " ID_FORMAT,
-              ID_TEXT(claim->claimer->id));
-        role_follow(cluster, successor);
+        role_follow(cluster, successor,
+                    successor == claim->claimer ? EVENT_FOLLOWS_SLOTS : EVENT_FOLLOWS_SUCCESSOR);
     } else if (claim->lost_count > 0) {
         drop_lost_keys(cluster, claim);
     }
@@ -493,9 +492,8 @@ static void restore_mine(struct cluster *cluster, uint64_t epoch, const struct s
     if (me->slot_count == 0) return;
     me->config_epoch = epoch;
     if (cluster->current_epoch < epoch) cluster->current_epoch = epoch;
-    trace(cluster, LOG_LEVEL_WARNING,
-          "nodes.conf was older than my slots: %u of them are mine by epoch %llu, others say",
-          (unsigned)me->slot_count, (unsigned long long)epoch);
+    cluster_emit(cluster, EVENT_SLOTS_RESTORED, .slots = event_slot_set(peer_slots(cluster, me)),
+                 .epoch = epoch);
     cluster_save_first(cluster);
     cluster->pong_to_all = true;
     cluster_notice(cluster, NOTICE_SLOTS_RESTORED, NULL);

@@ -111,8 +111,9 @@ void tombstone_remove(struct cluster *cluster, const struct node_id *id)
 {
     const struct eir_tombstone *last = find(cluster, id);
     if (last == NULL || !is_away(last)) return;
-    trace(cluster, LOG_LEVEL_NOTICE, "node " ID_FORMAT " was forgotten, and is asked back",
-          ID_TEXT(*id));
+    struct event_node node = event_peer(peers_find(cluster, id));
+    node.id = id->hex;
+    cluster_emit(cluster, EVENT_NODE_READMITTED, .node = node);
     say(cluster, id, last->count + 1);
 }
 
@@ -125,7 +126,7 @@ static void obey(struct cluster *cluster, const struct eir_tombstone *tombstone)
     }
     if (peer == NULL || peer == cluster->me->primary) return;
     ensure(peer != cluster->me);
-    trace(cluster, LOG_LEVEL_NOTICE, "forgot " ID_FORMAT ", as others did", ID_TEXT(peer->id));
+    cluster_emit(cluster, EVENT_NODE_REMOVED, .node = event_peer(peer));
     ban_add(cluster, &peer->id, cluster->options.blacklist_ttl_ms);
     peer_forget(cluster, peer);
 }

@@ -41,8 +41,7 @@ static void become_valkey(struct cluster *cluster, struct peer *peer)
     peer->eir_flags = 0;
     peer->cluster_id = 0;
     peer->incarnation = 0;
-    trace(cluster, LOG_LEVEL_NOTICE, "node " ID_FORMAT " is a Valkey server now",
-          ID_TEXT(peer->id));
+    cluster_emit(cluster, EVENT_NODE_BECAME_VALKEY, .node = event_peer(peer));
     forget_process(cluster, peer);
 }
 

@@ -14,9 +14,9 @@
 #define SUSPECT_PAYLOAD_SIZE (NODE_ID_SIZE + 1)
 #define SUSPECT_WITHDRAWN    1
 
-static const char *role_name(const struct peer *peer)
+static const char *cause_of_suspicion(const struct peer *peer)
 {
-    return peer_is_primary(peer) ? "primary" : "replica";
+    return peer->evidence.is_hard ? "connection refused" : "heartbeat timeout";
 }
 
 /* --- hearing --- */
@@ -58,8 +58,8 @@ static void recount(struct cluster *cluster)
     if (peer != cluster->me && peer->data_received_ms > cluster->deaf_ms) heard++;
     if (heard < cluster_quorum(cluster)) return;
 
-    trace(cluster, LOG_LEVEL_NOTICE, "a majority of primaries is heard again, after %lld ms",
-          (long long)(cluster->now_ms - cluster->deaf_ms));
+    cluster_emit(cluster, EVENT_MAJORITY_REACHED,
+                 .duration_ms = cluster->now_ms - cluster->deaf_ms);
     cluster->deaf_ms = 0;
     PEERS_EACH(cluster, peer)
     {
@@ -188,9 +188,8 @@ static void judge(struct cluster *cluster, struct peer *peer)
 
     peer->failed_hard = peer->evidence.is_hard;
     set_failed(cluster, peer);
-    trace(cluster, LOG_LEVEL_NOTICE, "%s " ID_FORMAT " failed: %u of %u primaries agree, %s",
-          role_name(peer), ID_TEXT(peer->id), count, cluster->size,
-          peer->failed_hard ? "hard evidence" : "silent");
+    cluster_emit(cluster, EVENT_NODE_FAILED, .node = event_peer(peer),
+                 .cause = cause_of_suspicion(peer), .count = count, .total = cluster->size);
     if (leaves_telling(cluster, peer)) {
         peer->leaves_telling = true;
         time_ms due_ms = MIN(peer->deadline.node.due_ms, failure_tell_ms(peer));
@@ -209,8 +208,7 @@ static void clear_failed(struct cluster *cluster, struct peer *peer)
     peer->failed_before = false;
     if (peer == cluster->me->primary) cluster->me->flags &= (uint16_t)~NODE_PRIMARY_FAILED;
     cluster_save_later(cluster);
-    trace(cluster, LOG_LEVEL_NOTICE, "%s " ID_FORMAT " is back", role_name(peer),
-          ID_TEXT(peer->id));
+    cluster_emit(cluster, EVENT_NODE_FAILURE_CLEARED, .node = event_peer(peer));
     cluster_notice(cluster, NOTICE_PEER_BACK, peer);
 }
 
@@ -275,8 +273,8 @@ void failure_suspect(struct cluster *cluster, struct peer *peer)
     ensure(peer != cluster->me);
     if (!peer_is_healthy(peer)) return;
     peer_set_health(cluster, peer, NODE_PFAIL);
-    trace(cluster, LOG_LEVEL_VERBOSE, "%s " ID_FORMAT " suspected: %s", role_name(peer),
-          ID_TEXT(peer->id), peer->evidence.is_hard ? "hard evidence" : "silent");
+    cluster_emit(cluster, EVENT_NODE_SUSPECTED, .node = event_peer(peer),
+                 .cause = cause_of_suspicion(peer));
     if (is_private(cluster, peer)) return;
     tell_voters(cluster, peer, 0);
     judge(cluster, peer);
@@ -296,8 +294,7 @@ static void withdraw(struct cluster *cluster, struct peer *peer)
     if (!peer_is_suspect(peer)) return;
     peer_set_health(cluster, peer, 0);
     ensure(peer_is_healthy(peer));
-    trace(cluster, LOG_LEVEL_VERBOSE, "%s " ID_FORMAT " answers again", role_name(peer),
-          ID_TEXT(peer->id));
+    cluster_emit(cluster, EVENT_NODE_SUSPICION_CLEARED, .node = event_peer(peer));
     tell_voters(cluster, peer, SUSPECT_WITHDRAWN);
 }
 
@@ -339,8 +336,8 @@ void failure_on_report(struct cluster *cluster, struct peer *subject, struct pee
     ensure(subject != cluster->me);
     if (subject == reporter || !peer_is_voter(reporter)) return;
     if (report_put(cluster, subject, reporter)) {
-        trace(cluster, LOG_LEVEL_DEBUG, "%s " ID_FORMAT " is suspected by " ID_FORMAT,
-              role_name(subject), ID_TEXT(subject->id), ID_TEXT(reporter->id));
+        cluster_emit(cluster, EVENT_NODE_SUSPECTED_BY, .node = event_peer(subject),
+                     .other = event_peer(reporter));
     }
     judge(cluster, subject);
 }
@@ -367,8 +364,8 @@ void failure_on_fail_message(struct cluster *cluster, struct peer *sender,
     if (peer_is_failed(subject) || (subject->flags & NODE_HANDSHAKE)) return;
     subject->failed_hard = message->eir.is_present && (message->eir.flags & EIR_HARD);
     set_failed(cluster, subject);
-    trace(cluster, LOG_LEVEL_NOTICE, "%s " ID_FORMAT " failed: says " ID_FORMAT, role_name(subject),
-          ID_TEXT(subject->id), ID_TEXT(sender->id));
+    cluster_emit(cluster, EVENT_NODE_FAILURE_REPORTED, .node = event_peer(subject),
+                 .other = event_peer(sender));
 }
 
 void failure_on_suspect_message(struct cluster *cluster, struct peer *sender,

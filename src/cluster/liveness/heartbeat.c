@@ -52,10 +52,8 @@ static void note_wait(struct cluster *cluster, const struct peer *peer, time_ms 
     if (heartbeats->warned_ms != 0 && cluster->now_ms < heartbeats->warned_ms + WARN_PERIOD_MS)
         return;
     heartbeats->warned_ms = cluster->now_ms;
-    trace(cluster, LOG_LEVEL_WARNING,
-          "Waited %lld ms for a heartbeat answer from " ID_FORMAT
-          ": more than a quarter of cluster-silence-timeout (%lld ms)",
-          (long long)wait_ms, ID_TEXT(peer->id), (long long)cluster->promises.silence_ms);
+    cluster_emit(cluster, EVENT_HEARTBEAT_LATE, .node = event_peer(peer), .duration_ms = wait_ms,
+                 .total = cluster->promises.silence_ms);
 }
 
 /* --- links --- */
@@ -179,7 +177,7 @@ static void on_answer(struct cluster *cluster, struct peer *peer, const struct h
 
     bool is_busy = answer->busy_ms > late_ms(cluster);
     if (is_busy && !peer->heartbeat.is_busy)
-        trace(cluster, LOG_LEVEL_VERBOSE, "primary " ID_FORMAT " is busy", ID_TEXT(peer->id));
+        cluster_emit(cluster, EVENT_NODE_BUSY, .node = event_peer(peer));
     peer->heartbeat.is_busy = is_busy;
     if (waited_ms(cluster, peer) > late_ms(cluster)) restart_pending_connect(cluster, peer);
     peer->heartbeat.waiting_ms = 0;

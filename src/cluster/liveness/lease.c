@@ -292,7 +292,7 @@ static void look_again(struct cluster *cluster)
 
     bool is_held = holds(cluster);
     if (is_held != was_held && peer_is_owner(cluster->me)) {
-        trace(cluster, LOG_LEVEL_DEBUG, "%s", is_held ? "lease held" : "lease ended: writes wait");
+        cluster_emit(cluster, is_held ? EVENT_LEASE_ACQUIRED : EVENT_LEASE_EXPIRED);
         cluster_changed(cluster);
         /* It may say ok now, after a minority (state.c). */
         if (is_held && !cluster->is_ok)
@@ -397,8 +397,6 @@ void lease_on_suspended(struct cluster *cluster, time_ms gap_ms)
 {
     ensure(gap_ms >= 0);
     if (!peer_is_owner(cluster->me)) return;
-    trace(cluster, LOG_LEVEL_NOTICE, "stood still for %lld ms: lease is void until renewed",
-          (long long)gap_ms);
     make_void(cluster);
 }
 

@@ -55,10 +55,8 @@ static void state_set(struct cluster *cluster, bool is_ok, const char *why)
     if (cluster->is_ok == is_ok) return;
     cluster->is_ok = is_ok;
     ensure(why != NULL);
-    if (is_ok)
-        trace(cluster, LOG_LEVEL_NOTICE, "cluster state ok");
-    else
-        trace(cluster, LOG_LEVEL_NOTICE, "Cluster is currently down: %s", why);
+    /* The change itself is an event of the node, emitted when clients begin to see it. */
+    if (!is_ok) cluster_emit(cluster, EVENT_CLUSTER_DOWN, .cause = why);
     cluster_changed(cluster);
 }
 

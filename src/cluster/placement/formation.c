@@ -197,7 +197,8 @@ static void place_me(struct cluster *cluster, const struct formed *formed)
         struct peer *owner = slot_owner(cluster, first);
         if (owner != NULL && owner != me) primary = owner; /* mine was taken over meanwhile */
         while (primary->primary != NULL && primary->primary != me) primary = primary->primary;
-        if (primary != me && me->slot_count == 0) role_follow(cluster, primary);
+        if (primary != me && me->slot_count == 0)
+            role_follow(cluster, primary, EVENT_FOLLOWS_BY_FORMATION);
         return;
     }
     ensure_unreachable(); /* a set without me is never formed here */
@@ -220,11 +221,10 @@ static void carry_out(struct cluster *cluster)
         if (formed.places[i].is_primary) continue;
         place_replica(cluster, formed.peers[i], formed.primaries[formed.places[i].shard]);
     }
-    trace(cluster, LOG_LEVEL_NOTICE, "formed cluster %016llx: %u shards with %u replicas each",
-          (unsigned long long)cluster->cluster_id, shape->shards, shape->replicas_per_shard);
+    cluster_emit(cluster, EVENT_FORMED, .cluster_id = cluster->cluster_id, .count = shape->shards,
+                 .total = shape->replicas_per_shard);
     if (shape->shards < 3) {
-        trace(cluster, LOG_LEVEL_WARNING,
-              "fewer than three shards: failover without an operator needs a third voter");
+        cluster_emit(cluster, EVENT_FORMED_TOO_SMALL);
     }
     cluster_save_first(cluster);
     place_me(cluster, &formed);
@@ -286,7 +286,7 @@ static void show_host(struct cluster *cluster)
     memcpy(agreement->host, ip, ADDRESS_IP_SIZE);
 }
 
-static void trace_stand(struct cluster *cluster)
+static void emit_phase(struct cluster *cluster)
 {
     const struct agreement *agreement = &cluster->formation.agreement;
     static const char *const words[FORMATION_PHASE_COUNT] = {
@@ -296,8 +296,8 @@ static void trace_stand(struct cluster *cluster)
         [FORMATION_FORMED] = "member of set",
     };
     ensure(agreement->phase < FORMATION_PHASE_COUNT);
-    trace(cluster, LOG_LEVEL_VERBOSE, "formation: %s %016llx", words[agreement->phase],
-          (unsigned long long)agreement->set);
+    cluster_emit(cluster, EVENT_FORMATION_PHASE, .cause = words[agreement->phase],
+                 .cluster_id = agreement->set);
 }
 
 static void adopt(struct cluster *cluster)
@@ -310,8 +310,7 @@ static void adopt(struct cluster *cluster)
     formation->joined_ms = cluster->now_ms;
     cluster->cluster_id = id;
     cluster_save_first(cluster);
-    trace(cluster, LOG_LEVEL_NOTICE, "joined cluster %016llx as a late comer",
-          (unsigned long long)id);
+    cluster_emit(cluster, EVENT_JOINED_LATE, .cluster_id = id);
     say_to_all(cluster);
     ask_again(cluster);
     cluster_changed(cluster);
@@ -328,7 +327,7 @@ static void decide(struct cluster *cluster)
     agreement->is_held = may_cluster_exist(cluster);
     unsigned news = agreement_step(agreement, cluster->now_ms);
     if (news & AGREEMENT_SAVE) cluster_save_first(cluster);
-    if (news & AGREEMENT_SAID) trace_stand(cluster);
+    if (news & AGREEMENT_SAID) emit_phase(cluster);
     if (news & AGREEMENT_FORMED)
         carry_out(cluster);
     else if (agreement_may_join(agreement)) {
@@ -352,16 +351,15 @@ static void join(struct cluster *cluster, struct peer *member,
     identity_adopt(cluster, message);
     epochs_on_header(cluster, member, message);
     cluster_save_first(cluster);
-    trace(cluster, LOG_LEVEL_NOTICE, "Joined the cluster of node " ID_FORMAT " (%s:%u)",
-          ID_TEXT(member->id), member->address.ip, (unsigned)address_port(&member->address, false));
-    bool is_other_shape = said->shards != cluster->options.shards ||
-                          said->replicas_per_shard != cluster->options.replicas_per_shard;
-    if (said->shards > 0 && is_other_shape) {
-        trace(cluster, LOG_LEVEL_WARNING,
-              "That node has cluster-shards %u and cluster-replicas-per-shard %u, this node %u and "
-              "%u", said->shards, said->replicas_per_shard, cluster->options.shards,
-              cluster->options.replicas_per_shard);
-    }
+    cluster_emit(cluster, EVENT_JOINED_BY_MEMBER, .node = event_peer(member));
+    const struct cluster_options *mine = &cluster->options;
+    if (said->shards > 0 && said->shards != mine->shards)
+        cluster_emit(cluster, EVENT_SHAPE_DIFFERS, .node = event_peer(member),
+                     .name = BYTES("cluster-shards"), .count = said->shards, .total = mine->shards);
+    if (said->shards > 0 && said->replicas_per_shard != mine->replicas_per_shard)
+        cluster_emit(cluster, EVENT_SHAPE_DIFFERS, .node = event_peer(member),
+                     .name = BYTES("cluster-replicas-per-shard"), .count = said->replicas_per_shard,
+                     .total = mine->replicas_per_shard);
     /* Its gossip will lead the cluster to the fresh nodes that it knows: they must not form now. */
     PEERS_EACH(cluster, peer)
     {
@@ -398,11 +396,9 @@ static void look_for_place(struct cluster *cluster)
     }
     if (spare_must_wait(cluster, primary)) return;
     ensure(primary != cluster->me);
-    trace(cluster, LOG_LEVEL_NOTICE, "a replica is missing: following " ID_FORMAT,
-          ID_TEXT(primary->id));
     formation->is_fresh = true;
     formation->place_open_ms = 0;
-    role_follow(cluster, primary);
+    role_follow(cluster, primary, EVENT_FOLLOWS_AS_SPARE);
 }
 
 /* --- hooks --- */
@@ -759,7 +755,7 @@ const char *formation_on_manual_order(struct cluster *cluster)
         return "ERR This node has locked a formation: wait for it, or use CLUSTER RESET";
     }
     ensure(formation->has_agreement);
-    trace(cluster, LOG_LEVEL_NOTICE, "This node is configured by hand and stops forming a cluster");
+    cluster_emit(cluster, EVENT_FORMATION_LEFT);
     leave(cluster);
     return NULL;
 }

@@ -274,5 +274,7 @@ void formation_report_log(struct cluster *cluster)
     if (kept->log_due_ms == 0 || cluster->now_ms < kept->log_due_ms) return;
     ensure(kept->text[0] != 0);
     kept->log_due_ms = 0;
-    trace(cluster, kept->needs_operator ? LOG_LEVEL_WARNING : LOG_LEVEL_NOTICE, "%s", kept->text);
+    cluster_emit(cluster,
+                 kept->needs_operator ? EVENT_FORMATION_NEEDS_OPERATOR : EVENT_FORMATION_WAITS,
+                 .cause = kept->text);
 }

@@ -104,10 +104,8 @@ void migration_on_deadline(struct cluster *cluster)
                          cluster->now_ms + (is_idle ? 10 * LOOK_MS : LOOK_MS));
     if (is_idle || cluster->now_ms - migration->since_ms < ORPHAN_MS) return;
     ensure(orphan != cluster->me);
-    trace(cluster, LOG_LEVEL_NOTICE, "moving to orphaned primary " ID_FORMAT,
-          ID_TEXT(orphan->id));
     *migration = (struct migration){ 0 };
-    role_follow(cluster, orphan);
+    role_follow(cluster, orphan, EVENT_FOLLOWS_ORPHAN);
 }
 
 void migration_on_peer_removed(struct cluster *cluster, struct peer *peer)

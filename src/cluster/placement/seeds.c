@@ -358,8 +358,7 @@ bool seeds_on_answer(struct cluster *cluster, const struct peer *peer,
         probe->accepted_ms = 0;
     }
     if (state == SEED_OTHER_NAME && !peer->is_own_idea)
-        trace(cluster, LOG_LEVEL_WARNING, "Node %s:%u has another cluster-name: MEET refused",
-              peer->address.ip, (unsigned)address_port(&peer->address, false));
+        cluster_emit(cluster, EVENT_MEET_REFUSED, .node = event_address(&peer->address));
     return state == SEED_ANSWERED;
 }
 

@@ -182,11 +182,7 @@ bool spare_must_wait(struct cluster *cluster, const struct peer *primary)
         if (concerns(primary, peer) && is_filling(cluster, peer)) is_filled = true;
     }
     if (is_filled && formation->awaited_primary != primary)
-        trace(cluster, LOG_LEVEL_NOTICE,
-              "Primary " ID_FORMAT " (%s:%u) lacks a replica; this node stays a spare while slots "
-              "are being moved",
-              ID_TEXT(primary->id), primary->address.ip,
-              (unsigned)address_port(&primary->address, false));
+        cluster_emit(cluster, EVENT_SPARE_WAITS, .node = event_peer(primary));
     formation->awaited_primary = is_filled ? primary : NULL;
     return is_filled;
 }

@@ -23,7 +23,7 @@ void cluster_effects_clear(struct cluster_effects *effects)
         message_destroy(effects->items[i].message);
         lease_grant_destroy(effects->items[i].grant);
         memory_free(effects->items[i].slots);
-        memory_free(effects->items[i].text);
+        memory_free(effects->items[i].event);
     }
     effects->count = 0;
     if (effects->capacity <= EFFECTS_KEPT) return;

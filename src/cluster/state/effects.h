@@ -27,7 +27,7 @@ enum cluster_effect_type {
     CLUSTER_CHANGED,     /* roles, slots, state or addresses changed: read the view again */
     CLUSTER_DELIVER,     /* message: a PUBLISH or PUBLISHSHARD for local subscribers */
     CLUSTER_HANDED_OVER, /* stopping primary: the hand-over is done or given up, exit now */
-    CLUSTER_TRACE,       /* text: a line for the event ring and the log */
+    CLUSTER_EMIT,        /* event: log and record it */
 };
 
 enum save_manner { SAVE_AND_WAIT, SAVE_IN_BACKGROUND, SAVE_WITH_MARKER };
@@ -47,8 +47,7 @@ struct cluster_effect {
     struct slot_set *slots; /* owned by the list */
     size_t seed_index;
     time_ms until_ms;
-    int level;  /* TRACE: enum log_level */
-    char *text; /* TRACE; owned by the list */
+    struct event *event; /* EMIT (base/event.h); owned by the list */
 };
 
 struct cluster_effects {

@@ -15,8 +15,7 @@ void epochs_adopt(struct cluster *cluster)
     cluster->me->config_epoch = cluster->current_epoch;
     cluster_save_first(cluster);
     cluster_changed(cluster);
-    trace(cluster, LOG_LEVEL_NOTICE, "config epoch raised to %llu without a vote",
-          (unsigned long long)cluster->current_epoch);
+    cluster_emit(cluster, EVENT_EPOCH_RAISED_ALONE, .epoch = cluster->current_epoch);
 }
 
 bool epochs_bump(struct cluster *cluster)

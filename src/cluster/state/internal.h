@@ -48,7 +48,7 @@
 
 #define TICK_MS 100 /* classic rules that are told "per tick" */
 
-/* For printf: trace(cluster, LOG_LEVEL_NOTICE, "node " ID_FORMAT, ID_TEXT(peer->id)). */
+/* For printf: buffer_printf(into, "node " ID_FORMAT, ID_TEXT(peer->id)). */
 #define ID_FORMAT "%.40s"
 #define ID_TEXT(id) ((id).hex)
 
@@ -115,7 +115,7 @@ struct cluster {
     uint32_t ping_sequence;
     uint32_t gossip_round;
 
-    time_ms foreign_traced_ms;  /* a node of another cluster was last refused */
+    time_ms foreign_logged_ms;  /* a node of another cluster was last refused */
     bool is_ok;                 /* cluster_state */
     bool state_is_due;          /* look at it again before the step ends */
     time_ms state_started_ms;

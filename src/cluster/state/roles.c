@@ -70,7 +70,7 @@ static void role_changed(struct cluster *cluster)
     cluster_notice(cluster, NOTICE_ROLE_CHANGED, NULL);
 }
 
-void role_follow(struct cluster *cluster, struct peer *primary)
+void role_follow(struct cluster *cluster, struct peer *primary, enum event_kind why)
 {
     struct peer *me = cluster->me;
     ensure(primary != me);
@@ -91,7 +91,7 @@ void role_follow(struct cluster *cluster, struct peer *primary)
     struct cluster_effect *effect = effects_add(cluster, CLUSTER_FOLLOW);
     effect->node = primary->id;
     effect->address = primary->address;
-    trace(cluster, LOG_LEVEL_NOTICE, "replica of " ID_FORMAT " now", ID_TEXT(primary->id));
+    cluster_emit(cluster, why, .node = event_peer(primary));
     role_changed(cluster);
 }
 
@@ -128,7 +128,7 @@ void role_promote(struct cluster *cluster, uint64_t config_epoch)
 
     cluster_save_first(cluster); /* the epoch and its slots, before the first packet or write */
     effects_add(cluster, CLUSTER_LEAD);
-    trace(cluster, LOG_LEVEL_NOTICE, "primary of %u slots now, config epoch %llu",
-          (unsigned)me->slot_count, (unsigned long long)config_epoch);
+    cluster_emit(cluster, EVENT_PROMOTED, .node = event_peer(me), .other = event_peer(old),
+                 .slots = event_slot_set(peer_slots(cluster, me)), .epoch = config_epoch);
     role_changed(cluster);
 }

@@ -2,6 +2,7 @@
 #ifndef EIR_CLUSTER_STATE_RULES_H
 #define EIR_CLUSTER_STATE_RULES_H
 
+#include "base/event.h"
 #include "cluster/state/internal.h"
 
 /* --- effects.c: what leaves the core --- */
@@ -30,10 +31,16 @@ void cluster_changed(struct cluster *cluster);
 void cluster_deadline_set(struct cluster *cluster, enum deadline_kind kind, time_ms due_ms);
 void cluster_notice(struct cluster *cluster, enum notice_kind kind, struct peer *peer);
 
-/* --- trace.c --- */
+/* --- events.c --- */
 
-void trace(struct cluster *cluster, enum log_level level, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+/* cluster_emit(cluster, EVENT_KIND, .field = value, ...): see base/event_table.def. */
+#define cluster_emit(cluster, ...)                                                                 \
+    cluster_emit_event((cluster), &(struct event){ .kind = __VA_ARGS__ })
+void cluster_emit_event(struct cluster *cluster, const struct event *event);
+/* Values for the fields of an event. They borrow from their argument; `peer` may be NULL. */
+struct event_node event_peer(const struct peer *peer);
+struct event_node event_address(const struct address *address);
+struct event_slots event_slot_set(const struct slot_set *set);
 
 /* --- peers.c: the table of known nodes --- */
 
@@ -100,8 +107,9 @@ void peer_set_replica_of_unknown(struct cluster *cluster, struct peer *peer);
 /* As nodes.conf says it; me included. */
 void role_restore(struct cluster *cluster, struct peer *peer, struct peer *primary);
 void moves_clear(struct cluster *cluster); /* no slot is migrating or importing any more */
-/* I follow `primary`: saved first, then CLUSTER_FOLLOW. Frees my slots if I had any. */
-void role_follow(struct cluster *cluster, struct peer *primary);
+/* I follow `primary`: saved first, then CLUSTER_FOLLOW. Frees my slots if I had any.
+ * Emits the event `why`, one of EVENT_FOLLOWS_*. */
+void role_follow(struct cluster *cluster, struct peer *primary, enum event_kind why);
 /* I lead: CLUSTER_LEAD. Epoch and slots are the caller's, before this. */
 void role_lead(struct cluster *cluster);
 /* I take over from my primary with this config epoch: all its slots become mine, saved first,

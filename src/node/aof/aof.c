@@ -12,6 +12,7 @@
 #include "engine/wait/uncommitted.h"
 #include "node/aof/jobs.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/options.h"
 #include "node/core/state.h"
 #include "node/core/stream.h"
@@ -228,10 +229,11 @@ static bool is_hopeless(const struct node *node)
 static void give_up(struct node *node)
 {
     const struct aof_status *status = &node->aof->status;
-    const char *why = status->is_broken ? "a sync has failed" : "the disk is too far behind";
-    node_trace(node, LOG_LEVEL_WARNING, "The AOF is rewritten: %s",
-               status->lacks_files ? "its directory or one of its files was removed or replaced"
-                                   : why);
+    const char *why = status->is_broken ? "an fsync has failed" : "the disk is too far behind";
+    node_emit(node, EVENT_AOF_ABANDONED,
+              .cause = status->lacks_files
+                           ? "its directory or one of its files was removed or replaced"
+                           : why);
     aof_rewrite_cancel(node);
     aof_stop_recording(node);
     node->aof->rewrite.next_ms = node->clock.now_ms + RETRY_PERIOD_MS;

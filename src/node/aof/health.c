@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "node/aof/jobs.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 #include <stdio.h>
 
@@ -78,14 +79,12 @@ void aof_look_for_trouble(struct node *node)
         trouble != NULL && aof->state == AOF_ON && !aof->status.err && !aof_is_stalled(node);
     if (trouble == aof->trouble && takes_deletions == aof->takes_deletions) return;
     if (trouble != NULL) {
-        node_trace(node, LOG_LEVEL_WARNING,
-                   "Error writing to the AOF file: %s. Writes are refused%s", trouble,
-                   takes_deletions ? ", except those that delete" : "");
+        node_emit(node, takes_deletions ? EVENT_AOF_WRITE_FAILED_DELETES : EVENT_AOF_WRITE_FAILED,
+                  .cause = trouble);
         snprintf(aof->misconf, sizeof(aof->misconf), "MISCONF Errors writing to the AOF file: %s",
                  trouble);
     } else if (aof->state != AOF_OFF) {
-        node_trace(node, LOG_LEVEL_NOTICE,
-                   "AOF write error looks solved. The server can write again.");
+        node_emit(node, EVENT_AOF_WRITE_RECOVERED);
     }
     if (aof->trouble == NULL)
         aof->trouble_since_ms = aof_is_stalled(node) ? waits_since_ms(aof) : node->clock.now_ms;

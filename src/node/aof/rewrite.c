@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "node/aof/jobs.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/options.h"
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
@@ -164,7 +165,7 @@ static time_ms back_off_ms(const struct node *node)
 static void fail(struct node *node, enum err err, const char *why)
 {
     struct aof *aof = node->aof;
-    node_trace(node, LOG_LEVEL_WARNING, "Background AOF rewrite terminated with error: %s", why);
+    node_emit(node, EVENT_AOF_REWRITE_FAILED, .cause = why);
     aof->rewrite.last_err = err;
     aof->rewrite.failures++;
     aof->rewrite.next_ms = node->clock.now_ms + back_off_ms(node);
@@ -196,7 +197,7 @@ static void then_committed(struct node *node, struct aof_order *order)
     }
     tidy(node, &order->manifest);
     if (aof->rewrite.is_cancelled) return;
-    node_trace(node, LOG_LEVEL_NOTICE, "Background AOF rewrite finished successfully");
+    node_emit(node, EVENT_AOF_REWRITE_FINISHED);
     aof->rewrite.last_err = ERR_NONE;
     aof->rewrite.failures = 0;
     aof->rewrite.next_ms = 0;
@@ -252,7 +253,7 @@ static void begin(struct node *node)
     rewrite->is_snapshot = node->config->aof_use_rdb_preamble;
     rewrite->is_asked_for = false;
     rewrite->count++;
-    node_trace(node, LOG_LEVEL_NOTICE, STARTED_TEXT);
+    node_emit(node, EVENT_AOF_REWRITE_STARTED);
     answer_client(node, true);
     snapshots_base_begin(node, aof_writer_base_path(aof->writer).text, rewrite->is_snapshot,
                          base_written);

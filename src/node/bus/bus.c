@@ -17,6 +17,7 @@
 #include "node/core/commit.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/long_script.h"
 #include "node/core/options.h"
 #include "node/core/permit.h"
@@ -182,7 +183,7 @@ static void bus_perform_one(struct node *node, const struct cluster_effect *effe
         break;
     case CLUSTER_DELIVER: bus_deliver(node, effect->message); break;
     case CLUSTER_HANDED_OVER: node->stop->hand_over_done = true; break;
-    case CLUSTER_TRACE: node_trace(node, effect->level, "%s", effect->text); break;
+    case CLUSTER_EMIT: node_emit_event(node, effect->event); break;
     }
 }
 
@@ -510,9 +511,10 @@ void bus_resolved(struct node *node, const struct node_input *input)
 
 void bus_gap(struct node *node, time_ms gap_ms)
 {
-    log_warning("Process paused for %.1f s: it was stopped, or the machine slept",
-                (double)gap_ms / 1000);
-    if (node->cluster == NULL) return;
+    if (node->cluster == NULL) {
+        node_emit(node, EVENT_PAUSED, .duration_ms = gap_ms);
+        return;
+    }
     struct cluster_event event = bus_event(node, CLUSTER_SUSPENDED);
     event.gap_ms = gap_ms;
     permit_await_lease(node);

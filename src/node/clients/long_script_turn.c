@@ -8,6 +8,7 @@
 #include "node/bus/bus.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/long_script.h"
 #include "node/core/state.h"
 #include "node/core/stream.h"
@@ -38,8 +39,8 @@ static void answer_force(struct node *node, const char *outcome)
     struct slices *slices = engine_slices(node->engine);
     struct session *forcer = engine_session_find(node->engine, slices->forcer_id);
     const char *story = node->long_script->story;
-    node_trace(node, LOG_LEVEL_WARNING, "KILL FORCE by client id=%llu: %s: %s",
-               (unsigned long long)slices->forcer_id, outcome, story);
+    node_emit(node, EVENT_SCRIPT_FORCE_KILLED, .count = (int64_t)slices->forcer_id,
+              .cause = outcome, .quote = bytes_text(story));
     slices->forcer_id = 0;
     node->long_script->hands_over = false;
     if (forcer == NULL || forcer->blocked.reason != BLOCK_HOST) return;
@@ -157,8 +158,7 @@ static void end_without_right(struct node *node, const struct slices *slices)
 static void keep_if_leading(struct node *node)
 {
     if (node_is_replica(node) || node->is_stopping || is_paused(node)) return;
-    node_trace(node, LOG_LEVEL_WARNING,
-               "This node leads with the writes of an ended script: they stay, as one transaction");
+    node_emit(node, EVENT_SCRIPT_WRITES_KEPT);
     slices_keep_undone(node->engine);
     replica_set_diverged(node->replica, false);
 }

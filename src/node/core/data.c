@@ -6,6 +6,7 @@
 #include "base/slabs.h"
 #include "cluster/view.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/options.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
@@ -157,10 +158,7 @@ void data_drop_slots(struct node *node, const struct slot_set *slots)
 void data_tell_skipped(struct node *node, const struct snapshot_result *result)
 {
     if (result->modules_skipped == 0) return;
-    node_trace(node, LOG_LEVEL_WARNING,
-               "The snapshot holds data of modules in %llu places: left out, there are no modules "
-               "here",
-               (unsigned long long)result->modules_skipped);
+    node_emit(node, EVENT_MODULE_DATA_SKIPPED, .count = (int64_t)result->modules_skipped);
 }
 
 void data_adopt(struct node *node, struct keyspace *keyspace)

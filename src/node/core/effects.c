@@ -1,11 +1,8 @@
-/* What a turn hands out: the list of effects, and lines for the event ring and the log. */
+/* What a turn hands out: the list of effects. */
 #include "node/core/effects.h"
 
-#include "base/log.h"
 #include "base/memory.h"
 #include "node/core/state.h"
-#include <stdarg.h>
-#include <stdio.h>
 
 void node_effects_init(struct node_effects *effects)
 {
@@ -55,30 +52,6 @@ void node_job_ran(struct node *node, struct node_job *job)
 {
     if (job->done != NULL) job->done(node, job);
     job->destroy(job);
-}
-
-static void log_at(int level, const char *text)
-{
-    switch (level) {
-    case LOG_LEVEL_DEBUG: log_debug("%s", text); break;
-    case LOG_LEVEL_VERBOSE: log_verbose("%s", text); break;
-    case LOG_LEVEL_NOTICE: log_notice("%s", text); break;
-    default: log_warning("%s", text); break;
-    }
-}
-
-void node_trace(struct node *node, int level, const char *format, ...)
-{
-    char text[512];
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(text, sizeof(text), format, arguments);
-    va_end(arguments);
-    log_at(level, text);
-    if (level < LOG_LEVEL_NOTICE) return;
-    struct trace_event *event = &node->trace->events[node->trace->count++ % TRACE_EVENTS];
-    memory_free(event->text);
-    *event = (struct trace_event){ .wall_ms = node->clock.wall_ms, .text = memory_copy_text(text) };
 }
 
 void node_free_later(struct node *node, void *garbage, void (*garbage_free)(void *garbage))

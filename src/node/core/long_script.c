@@ -7,6 +7,7 @@
 
 #include "engine/slices.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 #include "repl/replica.h"
 #include <stdio.h>
@@ -41,7 +42,8 @@ void long_script_undo(struct node *node, const char *error)
     if (node->long_script->hands_over) error = long_script_forced_text(node);
     char story[SCRIPT_STORY_SIZE];
     long_script_describe(node, story);
-    node_trace(node, LOG_LEVEL_WARNING, "%s Not passed on: %s", strchr(error, ' ') + 1, story);
+    node_emit(node, EVENT_SCRIPT_UNDONE, .cause = strchr(error, ' ') + 1,
+              .quote = bytes_text(story));
     slices_undo(node->engine, error);
     if (node_keyspace_is_consistent(node)) return;
     replica_set_diverged(node->replica, true);

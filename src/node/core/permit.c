@@ -10,6 +10,7 @@
 #include "cluster/view.h"
 #include "engine/builtin/slot_counts.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
@@ -145,7 +146,7 @@ static void set_not_serving(struct permit *permit, const char *why_not)
 static void log_state_change(struct node *node, bool is_down, bool was_down)
 {
     if (is_down != was_down)
-        node_trace(node, LOG_LEVEL_NOTICE, "Cluster state changed: %s", is_down ? "fail" : "ok");
+        node_emit(node, EVENT_CLUSTER_STATE_CHANGED, .name = is_down ? BYTES("fail") : BYTES("ok"));
 }
 
 static void cluster_refresh(struct node *node, struct permit *permit)

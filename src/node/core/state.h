@@ -77,7 +77,7 @@ struct node {
     struct snapshots *snapshots;
     struct stop *stop;
     struct syncs *syncs; /* full_sync.h */
-    struct trace *trace; /* effects.h */
+    struct events *events;
 
     /* How far it is, and what is still to be done. */
     time_ms cron_ms;         /* when it last ran */

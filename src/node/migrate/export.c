@@ -57,9 +57,7 @@ void slot_export_start(struct node *node, const struct node_id *target, struct s
     cluster_peer_view(node->cluster, (size_t)cluster_peer_find(node->cluster, target), &peer);
     struct node_id name;
     prng_hex(&node->prng, name.hex, NODE_ID_SIZE);
-    struct slot_job *job = slot_job_create(node, EXPORT_CONNECTING, &name, ranges);
-    job->source = *cluster_peer_id(node->cluster, 0);
-    job->target = *target;
+    struct slot_job *job = slot_job_create(node, EXPORT_CONNECTING, &name, target, ranges);
     struct slot_export *export = job->export = memory_alloc_zero(sizeof(*export));
     export->is_eir = peer.is_eir;
     export->was_primary = peer.flags & NODE_PRIMARY;

@@ -49,9 +49,7 @@ struct slot_import {
 void slot_import_start(struct node *node, struct session *session, const struct node_id *name,
                        const struct node_id *source, struct slot_ranges *ranges)
 {
-    struct slot_job *job = slot_job_create(node, IMPORT_ESTABLISHED, name, ranges);
-    job->source = *source;
-    job->target = *cluster_peer_id(node->cluster, 0);
+    struct slot_job *job = slot_job_create(node, IMPORT_ESTABLISHED, name, source, ranges);
     struct slot_import *import = job->import = memory_alloc_zero(sizeof(*import));
     import->connection = session->connection;
     import->unpacker = unpacker_create(PACKED_STREAM);

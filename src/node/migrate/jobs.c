@@ -5,12 +5,11 @@
 #include "base/memory.h"
 #include "cluster/view.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
 #include <stdarg.h>
 #include <stdio.h>
-
-#define RANGES_LOGGED 100 /* bytes */
 
 /* ---- ranges ---- */
 
@@ -102,26 +101,41 @@ void slot_jobs_trim(struct slot_jobs *jobs, size_t ended_max)
 
 /* ---- one job ---- */
 
-static void tell(struct node *node, const struct slot_job *job, int level, const char *what)
+static void emit(struct node *node, const struct slot_job *job, enum event_kind kind)
 {
-    struct buffer ranges = { 0 };
-    slot_ranges_print(&job->ranges, &ranges);
-    const char *message = job->message != NULL ? job->message : "";
-    node_trace(node, level, "Slot migration %.40s, %s of %.*s%s: %s%s%s", job->name.hex,
-               job->is_export ? "export" : "import", (int)MIN(ranges.size, RANGES_LOGGED),
-               ranges.data, ranges.size > RANGES_LOGGED ? "..." : "", what, message[0] ? ": " : "",
-               message);
-    buffer_fini(&ranges);
+    struct event_slots slots = { 0 };
+    for (uint32_t i = 0; i < job->ranges.count; i++)
+        event_slots_add(&slots, job->ranges.items[i].first, job->ranges.items[i].last);
+    const struct node_id *partner = job->is_export ? &job->target : &job->source;
+    struct event_node other = { 0 }; /* a replica is not told where its primary imports from */
+    if (!node_id_is_none(partner)) other = cluster_event_node(node->cluster, partner);
+    node_emit(node, kind, .name = bytes_of(job->name.hex, NODE_ID_SIZE), .slots = slots,
+              .node = other, .cause = job->message);
+}
+
+static enum event_kind kind_of_end(const struct slot_job *job)
+{
+    if (job->end == END_SUCCESS)
+        return job->is_export ? EVENT_EXPORT_SUCCEEDED : EVENT_IMPORT_SUCCEEDED;
+    if (job->end == END_CANCELLED)
+        return job->is_export ? EVENT_EXPORT_CANCELLED : EVENT_IMPORT_CANCELLED;
+    return job->is_export ? EVENT_EXPORT_FAILED : EVENT_IMPORT_FAILED;
 }
 
 struct slot_job *slot_job_create(struct node *node, enum slot_job_state state,
-                                 const struct node_id *name, struct slot_ranges *ranges)
+                                 const struct node_id *name, const struct node_id *partner,
+                                 struct slot_ranges *ranges)
 {
     ensure(ranges->count > 0);
     struct slot_jobs *jobs = &node->moves->jobs;
     struct slot_job *job = memory_alloc_zero(sizeof(*job));
     job->name = *name;
     job->is_export = state < IMPORT_ESTABLISHED;
+    if (partner != NULL) {
+        const struct node_id *me = cluster_peer_id(node->cluster, 0);
+        job->source = job->is_export ? *me : *partner;
+        job->target = job->is_export ? *partner : *me;
+    }
     job->state = state;
     job->ranges = *ranges;
     *ranges = (struct slot_ranges){ 0 };
@@ -132,7 +146,8 @@ struct slot_job *slot_job_create(struct node *node, enum slot_job_state state,
     slot_job_heard(node, job);
     list_prepend(&jobs->all, &job->link);
     list_append(job->is_export ? &jobs->exports : &jobs->imports, &job->running_link);
-    if (node->has_begun) tell(node, job, LOG_LEVEL_NOTICE, "begins");
+    if (node->has_begun)
+        emit(node, job, job->is_export ? EVENT_EXPORT_STARTED : EVENT_IMPORT_STARTED);
     return job;
 }
 
@@ -181,8 +196,7 @@ void slot_job_end(struct node *node, struct slot_job *job)
     }
     jobs->ended_count++;
     jobs->ends[job->is_export][job->end]++;
-    tell(node, job, job->end > END_CANCELLED ? LOG_LEVEL_WARNING : LOG_LEVEL_NOTICE,
-         slot_job_state_text(job));
+    emit(node, job, kind_of_end(job));
 }
 
 const char *slot_job_end_text(enum slot_job_end end)

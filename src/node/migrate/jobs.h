@@ -105,7 +105,8 @@ void slot_jobs_trim(struct slot_jobs *jobs, size_t ended_max);
 
 /* Adopts the ranges. */
 struct slot_job *slot_job_create(struct node *node, enum slot_job_state state,
-                                 const struct node_id *name, struct slot_ranges *ranges);
+                                 const struct node_id *name, const struct node_id *partner,
+                                 struct slot_ranges *ranges);
 void slot_job_move(const struct node *node, struct slot_job *job, enum slot_job_state next);
 void slot_job_heard(const struct node *node, struct slot_job *job);
 /* Says how it will end; the first reason stands. May be called from anywhere: the job's own turn

@@ -32,7 +32,7 @@ void slot_follow_begin(struct node *node, const struct node_id *name, struct slo
         if (old != NULL && old->state == IMPORT_ON_PRIMARY)
             finish(node, old, END_OWNER, BYTES("Another import of its slots has begun"));
     }
-    slot_follow_hide(node, slot_job_create(node, IMPORT_ON_PRIMARY, name, ranges), true);
+    slot_follow_hide(node, slot_job_create(node, IMPORT_ON_PRIMARY, name, NULL, ranges), true);
 }
 
 bool slot_follow_finish(struct node *node, const struct node_id *name, enum slot_job_end end,

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "node/core/commit.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/long_script.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
@@ -59,8 +60,8 @@ static void finish(struct node *node)
 static void roll_back(struct node *node, const char *why)
 {
     char text[280];
-    node_trace(node, LOG_LEVEL_NOTICE, "FAILOVER to %s aborted: %s",
-               target_text(node->failover, text), why);
+    node_emit(node, EVENT_FAILOVER_ABORTED, .name = bytes_text(target_text(node->failover, text)),
+              .cause = why);
     if (node->failover->state == FAILOVER_ASKING) {
         replica_stop(node->replica, node->clock.now_ms, node->repl_effects);
         repl_perform(node);
@@ -118,18 +119,17 @@ static void wait_for_sync(struct node *node)
 {
     struct failover *failover = node->failover;
     struct target_search search = find_target(node);
-    char text[280];
     if (search.is_synced) {
         snprintf(failover->host, sizeof(failover->host), "%s", search.host);
         failover->port = search.port;
-        node_trace(node, LOG_LEVEL_NOTICE, "Failover target %s is synced, failing over.",
-                   target_text(failover, text));
+        node_emit(node, EVENT_FAILOVER_TARGET_SYNCED,
+                  .node = { .host = failover->host, .port = failover->port });
         ask_target(node, failover->host, failover->port);
     } else if (failover->until_ms > node->clock.now_ms) {
         node->next_cron_ms = MIN(node->next_cron_ms, failover->until_ms);
     } else if (failover->is_forced) {
-        node_trace(node, LOG_LEVEL_NOTICE, "FAILOVER to %s time out exceeded, failing over.",
-                   target_text(failover, text));
+        node_emit(node, EVENT_FAILOVER_FORCED,
+                  .node = { .host = failover->host, .port = failover->port });
         ask_target(node, failover->host, failover->port);
     } else {
         roll_back(node, "Replica never caught up before timeout");
@@ -164,7 +164,7 @@ static void failover_turn(struct node *node)
     struct replica_view view;
     replica_look(node->replica, &view);
     if (view.state != REPLICA_CONNECTED && view.state != REPLICA_TRANSFER) return;
-    node_trace(node, LOG_LEVEL_NOTICE, "FAILOVER: %s:%u leads now", view.host, view.port);
+    node_emit(node, EVENT_FAILOVER_FINISHED, .node = { .host = view.host, .port = view.port });
     config_put_replicaof(node->config, view.host, view.port);
     finish(node);
 }
@@ -246,7 +246,7 @@ static void begin(struct node *node, const struct failover_request *request)
     };
     if (request->has_target) snprintf(failover->host, sizeof(failover->host), "%s", request->host);
     char text[280];
-    node_trace(node, LOG_LEVEL_NOTICE, "FAILOVER requested to %s.", target_text(failover, text));
+    node_emit(node, EVENT_FAILOVER_REQUESTED, .name = bytes_text(target_text(failover, text)));
 }
 
 void failover_begin_any(struct node *node, time_ms timeout_ms)

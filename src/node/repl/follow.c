@@ -8,6 +8,7 @@
 #include "node/aof/aof.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/long_script.h"
 #include "node/core/options.h"
 #include "node/core/state.h"
@@ -361,7 +362,7 @@ void follow_load_bytes(struct node *node, struct bytes bytes)
 
 static void load_failed(struct node *node, const char *reason)
 {
-    node_trace(node, LOG_LEVEL_WARNING, "Failed to load the snapshot of the primary: %s", reason);
+    node_emit(node, EVENT_FULL_SYNC_LOAD_FAILED, .cause = reason);
     struct replica_event event = follow_event(node, REPLICA_LOAD_FAILED);
     event.text = reason;
     follow_load_drop(node);
@@ -389,8 +390,7 @@ void follow_load_end(struct node *node)
     struct replica_event event = follow_event(node, REPLICA_LOADED);
     event.db = result->lineage.is_known ? (int)result->lineage.db : BACKLOG_DB_UNKNOWN;
     event.epoch = result->lineage.epoch;
-    node_trace(node, LOG_LEVEL_NOTICE, "PRIMARY <-> REPLICA sync: Finished with success, %llu keys",
-               (unsigned long long)result->keys_loaded);
+    node_emit(node, EVENT_FULL_SYNC_LOADED, .count = (int64_t)result->keys_loaded);
     data_note_load(node, result);
     data_tell_skipped(node, result);
     long_script_forget(node);

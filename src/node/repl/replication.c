@@ -6,6 +6,7 @@
 
 #include "node/core/commit.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/options.h"
 #include "node/core/state.h"
 #include "node/repl/failover.h"
@@ -63,7 +64,7 @@ static void repl_perform_one(struct node *node, const struct repl_effect *effect
                       sizeof(node->failover->refusal));
         break;
     case REPL_CHANGED: node->permit_is_stale = true; break;
-    case REPL_TRACE: node_trace(node, (int)effect->level, "%s", effect->text); break;
+    case REPL_EMIT: node_emit_event(node, effect->event); break;
     }
 }
 

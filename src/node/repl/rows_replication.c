@@ -2,6 +2,7 @@
 #include "base/log.h"
 #include "node/core/commit.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
 #include "node/repl/compat.h"
@@ -64,8 +65,8 @@ static void run_psync(struct call *call)
         return;
     }
     if (result == PSYNC_PROMOTE) {
-        node_trace(node, LOG_LEVEL_NOTICE, "PRIMARY MODE enabled (failover request from '%s')",
-                   call->session->address);
+        node_emit(node, EVENT_PRIMARY_MODE_ENABLED, .cause = "failover",
+                  .name = bytes_text(call->session->address));
         config_put_replicaof(node->config, "", 0);
         replica_promote(node->replica, call->now_ms, node->repl_effects);
         repl_perform(node);
@@ -95,8 +96,8 @@ static void promote(struct node *node, struct call *call)
     if (node_is_replica(node)) {
         replica_promote(node->replica, call->now_ms, node->repl_effects);
         repl_perform(node);
-        node_trace(node, LOG_LEVEL_NOTICE, "PRIMARY MODE enabled (user request from '%s')",
-                   call->session->address);
+        node_emit(node, EVENT_PRIMARY_MODE_ENABLED, .cause = "user",
+                  .name = bytes_text(call->session->address));
         config_put_replicaof(node->config, "", 0);
         permit_refresh(node);
     }
@@ -132,8 +133,8 @@ static void run_replicaof(struct call *call)
         return;
     }
     config_put_replicaof(node->config, host, port);
-    node_trace(node, LOG_LEVEL_NOTICE, "REPLICAOF %s:%d enabled (user request from '%s')", host,
-               (int)port, call->session->address);
+    node_emit(node, EVENT_REPLICAOF_ENABLED, .node = { .host = host, .port = (uint16_t)port },
+              .name = bytes_text(call->session->address));
     follow_begin(node);
     permit_refresh(node);
     engine_send_waiting_away(node->engine);

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/repl/follow.h"
 #include "repl/replica.h"
@@ -57,11 +58,10 @@ static void log_error(struct node *node, const struct call *call, struct bytes e
     buffer_append_quoted(&text, bytes_of(error.data, MIN(error.size, TEXT_SHOWN_MAX)));
     buffer_append_text(&text, " after processing the command ");
     buffer_append_quoted(&text, bytes_of(name.data, MIN(name.size, NAME_SHOWN_MAX)));
-    node_trace(node, LOG_LEVEL_WARNING, "== CRITICAL == This %s: %.*s",
-               call->session->kind == SESSION_PRIMARY
-                   ? "replica is sending an error to its primary"
-                   : "server is sending an error to its AOF-loading-client",
-               (int)text.size, text.data);
+    node_emit(node, EVENT_STREAM_ERROR, .quote = buffer_bytes(&text),
+              .cause = call->session->kind == SESSION_PRIMARY
+                           ? "replica is sending an error to its primary"
+                           : "server is sending an error to its AOF-loading-client");
     buffer_fini(&text);
 }
 

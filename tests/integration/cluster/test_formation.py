@@ -57,7 +57,7 @@ class Reasons(PagesCase):
         for node in nodes:
             self.expect_reason(node, 503, "write the seed as host:port@busport")
         nodes[0].call("CONFIG", "SET", "cluster-seeds", "127.0.0.1:%d@%d" % (seed.port, bus_port))
-        wait_until(lambda: "Joined the cluster" in nodes[0].log(), 20)
+        wait_until(lambda: "Admitted to the cluster" in nodes[0].log(), 20)
         seed.stop()
         wait_until(lambda: eirtest.Cluster.node_is_ok(nodes[1]), 20)
 

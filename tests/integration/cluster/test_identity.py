@@ -56,7 +56,7 @@ class Identity(eirtest.TestCase):
         with copy.client() as client:
             answer = str(client.ask("SET", key, "copy"))
             self.assertTrue(answer.startswith("CLUSTERDOWN Another process"), answer)
-        self.assertIn("Was its data folder copied?", copy.log())
+        self.assertIn("If the data directory was copied", copy.log())
         self.assertEqual(first.call("SET", key, "still"), "OK")
         for node in cluster.nodes:
             self.assertNotIn(":%d@" % copy.port, node.client().text("CLUSTER", "NODES"))

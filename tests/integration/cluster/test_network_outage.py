@@ -53,7 +53,7 @@ class Network(eirtest.TestCase):
         self.assertEqual({node.name for node in cluster.primaries()}, owners)
         eirtest.fill_slots(cluster, "after", keys)
         for node in cluster.nodes:
-            self.assertNotIn(" failed: ", node.log()[logs[node]:])
+            self.assertNotIn(" marked FAIL", node.log()[logs[node]:])
 
 
 if __name__ == "__main__":

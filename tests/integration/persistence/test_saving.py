@@ -383,7 +383,7 @@ class Damage(eirtest.TestCase):
         put(dump(server), b"VALKEY080" + module + b"\xfe\x00\x00\x01k\x01v\xff" + bytes(8))
         server.start()
         self.assertEqual(server.call("GET", "k"), b"v")
-        self.assertIn("data of modules in 1 places: left out", server.log())
+        self.assertIn("Skipped module data in 1 place of the snapshot", server.log())
 
     def test_a_damaged_nodes_conf_is_refused_with_file_line_and_reason(self):
         server = self.start_server(cluster_enabled="yes")

@@ -138,7 +138,7 @@ class Handshakes(eirtest.TestCase):
         primary.kill()
         os.remove(os.path.join(primary.folder, "nodes.conf"))
         primary.start()
-        wait_until(lambda: "is not at 127.0.0.1:%d" % primary.port in replica.log())
+        wait_until(lambda: "(127.0.0.1:%d) is no longer at" % primary.port in replica.log())
         self.assertEqual(replica.call("DBSIZE"), 1)
         with primary.client() as client:
             self.assertEqual(client.call("REPLCONF", "SET-CLUSTER-NODE-ID", replica_id), "OK")

@@ -16,6 +16,21 @@ class Crashes(eirtest.TestCase):
         self.assertEqual(server.process.wait(60), -number, server.log())
         return server.log()
 
+    def test_a_report_lists_the_events_that_the_log_and_debug_events_show(self):
+        server = self.start_server()
+        with server.client() as client:
+            client.call("BGREWRITEAOF")
+            wait_until(lambda: len(client.call("DEBUG", "EVENTS")) == 2)
+            events = client.call("DEBUG", "EVENTS")
+            client.send("DEBUG", "SEGFAULT")
+            self.assertEqual(client.read_until_closed(), b"")
+        before, report = self.crash(server, signal.SIGSEGV).split("------ RECENT EVENTS ------\n")
+        self.assertEqual(events[1][1], b"Background AOF rewrite finished successfully")
+        self.assertEqual(report.splitlines()[:2],
+                         ["%d %s" % (at_ms, text.decode()) for at_ms, text in events])
+        for _, text in events:
+            self.assertEqual(before.count(" * %s\n" % text.decode()), 1)
+
     def test_a_report_names_the_place_and_the_command_but_no_data(self):
         server = self.start_server(debug_context="night-run", primaryauth="alices-key")
         with server.client() as client:

@@ -38,7 +38,7 @@ class Log(eirtest.TestCase):
             server.signal(signal.SIGSTOP)
             time.sleep(0.3)
             server.signal(signal.SIGCONT)
-            return "Process paused for 0." in server.log()
+            return "Process was paused for " in server.log()
         wait_until(pause, 20)
 
     def test_clients_that_were_closed_for_what_they_sent_are_told(self):

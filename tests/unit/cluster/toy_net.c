@@ -1,4 +1,5 @@
 /* The toy world: what toy_net.h promises. */
+#include "base/event.h"
 #include "unit/cluster/toy_net.h"
 
 #include <stdio.h>
@@ -182,6 +183,15 @@ static void toy_resolve(struct toy *toy, int index, size_t seed_index)
     toy_post(toy, index, TOY_LATENCY_MS, event, NULL);
 }
 
+static void toy_note(struct toy *toy, int index, const struct event *event)
+{
+    char *text = event_text(event);
+    buffer_printf(&toy->nodes[index].trace, "[%6lld] %s\n", (long long)toy->now_ms, text);
+    if (getenv("TOY_TRACE") != NULL)
+        printf("[%6lld] %d: %s\n", (long long)toy->now_ms, index, text);
+    memory_free(text);
+}
+
 void toy_perform(struct toy *toy, int index)
 {
     struct toy_node *node = &toy->nodes[index];
@@ -202,11 +212,7 @@ void toy_perform(struct toy *toy, int index)
         case CLUSTER_SEND: toy_send(toy, index, effect); break;
         case CLUSTER_CONNECT: toy_connect(toy, index, effect); break;
         case CLUSTER_CLOSE: toy_close(toy, index, effect->link, CLOSE_BY_PEER); break;
-        case CLUSTER_TRACE:
-            buffer_printf(&node->trace, "[%6lld] %s\n", (long long)toy->now_ms, effect->text);
-            if (getenv("TOY_TRACE") != NULL)
-                printf("[%6lld] %d: %s\n", (long long)toy->now_ms, index, effect->text);
-            break;
+        case CLUSTER_EMIT: toy_note(toy, index, effect->event); break;
         case CLUSTER_FOLLOW: node->follows++; break;
         case CLUSTER_PAUSE_WRITES:
             node->pauses++;

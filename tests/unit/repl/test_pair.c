@@ -190,7 +190,7 @@ static void perform_one(struct node *node, struct repl_effect effect)
     case REPL_ACKED:
     case REPL_HAND_OVER_REFUSED:
     case REPL_CHANGED:
-    case REPL_TRACE: break;
+    case REPL_EMIT: break;
     }
 }
 

@@ -65,7 +65,7 @@ static void perform(void)
         case REPL_ACKED: acked_count++; break;
         case REPL_SEND:
         case REPL_CHANGED:
-        case REPL_TRACE: break;
+        case REPL_EMIT: break;
         case REPL_CONNECT:
         case REPL_LOAD_BEGIN:
         case REPL_LOAD:

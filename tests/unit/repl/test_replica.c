@@ -1,5 +1,6 @@
 /* Tests of the following half against a primary that the test plays: bytes in, bytes out. */
 #include "base/buffer.h"
+#include "base/event.h"
 #include "base/memory.h"
 #include "repl/replica.h"
 #include <check.h>
@@ -78,7 +79,9 @@ static void perform(void)
         case REPL_APPLY: buffer_append_text(&story, "apply "); break;
         case REPL_DRAINED: buffer_append_text(&story, "drained "); break;
         case REPL_HAND_OVER_REFUSED: buffer_printf(&story, "refused: %s ", effect->text); break;
-        case REPL_TRACE: warnings += effect->level == LOG_LEVEL_WARNING; break;
+        case REPL_EMIT:
+            warnings += event_level(effect->event->kind) == LOG_LEVEL_WARNING;
+            break;
         case REPL_CHANGED: break;
         case REPL_SNAPSHOT_START:
         case REPL_SNAPSHOT_STOP:

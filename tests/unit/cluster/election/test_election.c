@@ -7,9 +7,10 @@ START_TEST(a_replica_takes_over_when_its_primary_dies)
     struct toy *toy = toy_settled(6, 3, 1);
     toy_crash(toy, 0);
     ck_assert_int_ge(toy_await(toy, 3, 0, 200), 0);
-    ck_assert(toy_trace_has(toy, 3, "election for epoch 6: rank 0, no delay\n"));
-    ck_assert(toy_trace_has(toy, 3, "Failover election won: 2 votes of 2 needed, "
-                                    "now primary of 0-5460\n"));
+    ck_assert(toy_trace_has(toy, 3, "Starting an election for epoch 6 to replace primary "));
+    ck_assert(toy_trace_has(toy, 3, " (127.0.0.1:7000): rank 0, delay 0 ms\n"));
+    ck_assert(toy_trace_has(toy, 3, "Failover election won: 2 votes of 2 needed in epoch 6\n"));
+    ck_assert(toy_trace_has(toy, 3, "This node is now the primary of slots 0-5460 in place of "));
     toy_watch(toy, 100);
     for (int i = 1; i < 6; i++) ck_assert(toy_status(toy, i).is_ok);
     ck_assert_uint_eq(toy->nodes[3].drains, 1);
@@ -195,7 +196,7 @@ START_TEST(a_replica_that_never_synced_does_not_stand)
     toy_crash(toy, 0);
     toy_watch(toy, 6000);
     ck_assert(!toy_owns(toy, 3, 0));
-    ck_assert(toy_trace_has(toy, 3, "no election: this replica has not completed a sync"));
+    ck_assert(toy_trace_has(toy, 3, ": this replica has not completed a sync"));
     toy_destroy(toy);
 }
 END_TEST

@@ -59,7 +59,7 @@ START_TEST(an_owner_that_comes_back_empty_makes_its_replica_take_over)
     ck_assert_int_ge(toy_await(toy, 3, 0, 1000), 0);
     toy_watch(toy, 1000);
     ck_assert(!toy_owns(toy, 0, 0));
-    ck_assert(toy_trace_has(toy, 3, "my primary lost its data"));
+    ck_assert(toy_trace_has(toy, 3, "restarted without its latest data"));
     toy_destroy(toy);
 }
 END_TEST
@@ -88,7 +88,7 @@ START_TEST(the_replica_with_most_is_asked_and_the_next_one_if_it_does_not_act)
     toy_crash(toy, 0);
     come_back_empty(toy, 0);
     toy_watch(toy, 400);
-    ck_assert(toy_trace_has(toy, 6, "my primary lost its data"));
+    ck_assert(toy_trace_has(toy, 6, "restarted without its latest data"));
     ck_assert_int_ge(toy_await(toy, 3, 0, 8000), 0);
     toy_destroy(toy);
 }
@@ -100,7 +100,7 @@ START_TEST(without_replicas_it_serves_empty)
     toy_crash(toy, 0);
     come_back_empty(toy, 0);
     ck_assert(toy_status(toy, 0).serves);
-    ck_assert(toy_trace_has(toy, 0, "it has no replicas"));
+    ck_assert(toy_trace_has(toy, 0, "this shard has no replicas"));
     ck_assert_int_ge(toy_await(toy, 0, 0, 3000), 0);
     toy_destroy(toy);
 }
@@ -170,7 +170,7 @@ START_TEST(the_old_primary_counts_although_its_demotion_was_not_recorded)
     come_back_empty(toy, 3);
     ck_assert(!toy_status(toy, 3).serves);
     ck_assert_int_ge(toy_await(toy, 0, 0, 3000), 0);
-    ck_assert(!toy_trace_has(toy, 3, "it has no replicas"));
+    ck_assert(!toy_trace_has(toy, 3, "this shard has no replicas"));
     toy_destroy(toy);
 }
 END_TEST

@@ -63,8 +63,8 @@ START_TEST(of_a_node_and_its_copy_only_the_first_serves)
         ck_assert(!status.serves);
         ck_assert_str_eq(status.why_not,
                          "Another process with the id of this node is a member of the cluster");
-        ck_assert(toy_trace_has(toy, COPY, "Was its data folder copied?"));
-        ck_assert(toy_trace_has(toy, 0, "two processes say that they are node"));
+        ck_assert(toy_trace_has(toy, COPY, "If the data directory was copied"));
+        ck_assert(toy_trace_has(toy, 0, "Two processes use the id of node"));
         toy_destroy(toy);
     }
 }
@@ -103,7 +103,7 @@ START_TEST(a_node_that_moves_is_no_copy)
     toy_run(toy, 3000);
     ck_assert(serves_writes(toy, COPY));
     for (int i = 0; i < 6; i++)
-        if (i != 1) ck_assert(!toy_trace_has(toy, i, "two processes"));
+        if (i != 1) ck_assert(!toy_trace_has(toy, i, "Two processes"));
     toy_destroy(toy);
 }
 END_TEST

@@ -501,7 +501,7 @@ START_TEST(a_publication_that_is_too_large_stays_here_and_is_traced)
     for (int is_sharded = 0; is_sharded < 2; is_sharded++) {
         cluster_publish(node->core, is_sharded, BYTES("news"), huge, &node->effects);
         ck_assert_uint_eq(node->effects.count, 1);
-        ck_assert_int_eq(node->effects.items[0].type, CLUSTER_TRACE);
+        ck_assert_int_eq(node->effects.items[0].type, CLUSTER_EMIT);
         toy_perform(toy, 0);
     }
     cluster_publish(node->core, false, BYTES("news"), BYTES("hello"), &node->effects);

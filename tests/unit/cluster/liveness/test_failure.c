@@ -36,8 +36,8 @@ START_TEST(a_dead_primary_with_a_replica_fails_on_hard_evidence_within_100_ms)
     toy_crash(toy, 0);
     toy_run(toy, 100);
     for (int i = 1; i < 6; i++) ck_assert(has_failed(toy, i, &id));
-    ck_assert(toy_trace_has(toy, 1, "2 of 3 primaries agree, hard evidence") ||
-              toy_trace_has(toy, 2, "2 of 3 primaries agree, hard evidence"));
+    ck_assert(toy_trace_has(toy, 1, "marked FAIL: connection refused; 2 of 3 voters agree") ||
+              toy_trace_has(toy, 2, "marked FAIL: connection refused; 2 of 3 voters agree"));
     toy_destroy(toy);
 }
 END_TEST
@@ -51,7 +51,8 @@ START_TEST(a_reset_is_no_hard_evidence)
     for (int i = 1; i < 6; i++) ck_assert(!has_failed(toy, i, &id));
     toy_run(toy, 3000);
     for (int i = 1; i < 6; i++) ck_assert(has_failed(toy, i, &id));
-    ck_assert(toy_trace_has(toy, 1, "silent") || toy_trace_has(toy, 2, "silent"));
+    ck_assert(toy_trace_has(toy, 1, "heartbeat timeout") ||
+              toy_trace_has(toy, 2, "heartbeat timeout"));
     toy_destroy(toy);
 }
 END_TEST

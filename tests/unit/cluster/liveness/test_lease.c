@@ -181,7 +181,7 @@ START_TEST(a_voter_that_promised_refuses_a_valkey_replica_that_stands_on_a_failu
     tell_failure(toy, 1, 3, 0);
     toy_watch(toy, 8000);
     ck_assert(toy_executes(toy, 0, 0));
-    ck_assert(toy_trace_has(toy, 1, "its primary holds a promise"));
+    ck_assert(toy_trace_has(toy, 1, "primary still holds a lease grant"));
     toy_destroy(toy);
 }
 END_TEST

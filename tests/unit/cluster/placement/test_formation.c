@@ -110,7 +110,7 @@ START_TEST(one_node_alone_forms_a_cluster_of_one_shard)
     struct toy *toy = shaped(1, 1, 1, 0, 3);
     toy_run(toy, 1500);
     ck_assert(is_settled_as(toy, 1, 0));
-    ck_assert(toy_trace_has(toy, 0, "failover without an operator needs a third voter"));
+    ck_assert(toy_trace_has(toy, 0, "that needs three voting primaries"));
     toy_end(toy);
 }
 END_TEST
@@ -131,8 +131,8 @@ START_TEST(who_comes_later_takes_the_place_of_a_missing_replica_or_stays_a_spare
     toy_run(toy, 6000); /* it fails by silence */
     toy_restart(toy, 6);
     toy_run(toy, 6000);
-    ck_assert(toy_trace_has(toy, 6, "as a late comer"));
-    ck_assert(toy_trace_has(toy, 6, "a replica is missing"));
+    ck_assert(toy_trace_has(toy, 6, "which had formed without this node"));
+    ck_assert(toy_trace_has(toy, 6, "lacks a replica; becoming its replica"));
     ck_assert_uint_eq(toy_status(toy, 6).cluster_id, toy_status(toy, 0).cluster_id);
     toy_restart(toy, 7);
     toy_run(toy, 6000);
@@ -336,7 +336,7 @@ START_TEST(a_node_that_finds_a_cluster_takes_the_fresh_nodes_that_it_knows_along
     }
     toy_run(toy, 350);
     toy_restart(toy, 0);
-    for (int ms = 0; ms < 200 && !toy_trace_has(toy, 1, "Joined"); ms++) toy_run(toy, 1);
+    for (int ms = 0; ms < 200 && !toy_trace_has(toy, 1, "Admitted"); ms++) toy_run(toy, 1);
     toy->nodes[0].is_cut = true; /* it is slow to call the others */
     toy_run(toy, 1000);
     toy->nodes[0].is_cut = false;

@@ -1,0 +1,71 @@
+/* Events: what has happened on a node, as a value with a kind and the facts that belong to it.
+ *
+ * The cores and the node's services emit events; node/core/events.c logs them and keeps the recent
+ * ones. event_table.def gives each kind its log level and its sentence, so the log, DEBUG EVENTS,
+ * the crash report and the simulators show the same text. A reader that needs the facts rather than
+ * the text reads the fields. (`struct cluster_event` and its like are the inputs of a core.) */
+#ifndef EIR_BASE_EVENT_H
+#define EIR_BASE_EVENT_H
+
+#include "base/bytes.h"
+#include "base/log.h"
+#include "base/units.h"
+
+enum event_kind {
+#define EVENT(kind, level, sentence) kind,
+#include "base/event_table.def"
+#undef EVENT
+    EVENT_KIND_COUNT
+};
+
+#define EVENT_ID_SIZE    40
+#define EVENT_TEXT_MAX   512 /* event_copy cuts longer texts */
+#define EVENT_RANGES_MAX 8
+
+/* A node as it was known when the event happened. Either the id or the address may be missing. */
+struct event_node {
+    const char *id;   /* EVENT_ID_SIZE characters, not terminated; NULL or empty: unknown */
+    const char *host; /* NULL or empty: unknown */
+    uint16_t port;    /* for clients; 0: unknown */
+    bool is_primary;
+};
+
+/* A set of slots has up to 8,192 ranges; an event keeps the first few, and the number of slots. */
+struct event_slots {
+    uint16_t count;
+    uint16_t range_count;
+    struct {
+        uint16_t first, last;
+    } ranges[EVENT_RANGES_MAX];
+};
+
+/* A kind uses the fields that its sentence names; the others are zero. Texts are borrowed, except
+ * in a copy. */
+struct event {
+    enum event_kind kind;
+    time_ms wall_ms;         /* set by the node when it records the event */
+    struct event_node node;  /* the node that it is about, if that is not this one */
+    struct event_node other; /* a second one: who reported it, whom it replaces */
+    struct event_slots slots;
+    uint64_t epoch;
+    uint64_t cluster_id;
+    int64_t offset, other_offset; /* in the replication stream */
+    time_ms duration_ms;
+    int64_t count, total;
+    const char *cause;             /* a clause in lower case, or an error of another node */
+    struct bytes name, other_name; /* of a job, a history, an option; a client's address */
+    struct bytes quote;            /* may hold what clients chose: a channel, a user's name */
+};
+
+/* Ranges are added in ascending order. */
+void event_slots_add(struct event_slots *slots, unsigned first, unsigned last);
+
+/* A copy that owns its texts, in one block: memory_free() frees it. */
+struct event *event_copy(const struct event *event);
+
+enum log_level event_level(enum event_kind kind);
+/* The sentence with the event's facts filled in, owned by the caller. It is one line of valid
+ * UTF-8 whatever the texts hold: other bytes appear as \xHH. */
+char *event_text(const struct event *event);
+
+#endif
