@@ -1,7 +1,8 @@
-/* The scenario "fairness": one client sends a request at a time, and a thousand of them a second at
- * most; beside it many send long pipelines, each as soon as the last one is answered. What the one
- * waits is the question, and how much the others get done says that it is not answered by doing
- * less. */
+/* The scenario "fairness": the latency of one light client while many others send long pipelines.
+ *
+ * The light client sends one request at a time, at most 1000 per second. The others send a new
+ * pipeline as soon as the last is answered. Their throughput is reported too, to show that low
+ * latency is not achieved by doing less work. */
 #include "tools/benchmark/fairness.h"
 
 #include "os/clock.h"
@@ -11,29 +12,29 @@
 #define LOADERS       256
 #define LONG_PIPELINE 1000
 #define ROUND_S       3
-#define ASKED_A_S     1000
+#define PROBES_PER_S  1000
 
 static const struct benchmark_test loading = { .title = "ZADD",
                                                .words = "ZADD zset __rand_1st__ mbr:__rand_int__" };
-static const struct benchmark_test asking = { .title = "PING", .words = "PING" };
+static const struct benchmark_test probing = { .title = "PING", .words = "PING" };
 
-/* The one who asks: a load of its own, on a thread of its own. */
-struct asker {
+/* The light client, which runs as a separate load on its own thread. */
+struct probe {
     struct load *load; /* owned */
     struct load_work work;
     struct load_tally tally;
     struct histogram *latency_us; /* owned */
 };
 
-static void ask(void *context)
+static void run_probe(void *context)
 {
-    struct asker *asker = context;
-    asker->tally = (struct load_tally){ .started_ns = clock_ticks() };
-    load_run(asker->load, &asker->work, &asker->tally, asker->latency_us);
+    struct probe *probe = context;
+    probe->tally = (struct load_tally){ .started_ns = clock_ticks() };
+    load_run(probe->load, &probe->work, &probe->tally, probe->latency_us);
 }
 
-static void say(struct comparison *comparison, const struct contestant *contestant,
-                const struct histogram *latency_us)
+static void print_result(struct comparison *comparison, const struct contestant *contestant,
+                         const struct histogram *latency_us)
 {
     double p50_ms = (double)histogram_percentile(latency_us, 50) / 1e3;
     double p99_ms = (double)histogram_percentile(latency_us, 99) / 1e3;
@@ -55,28 +56,28 @@ static void say(struct comparison *comparison, const struct contestant *contesta
     json_close(json, '}');
 }
 
-/* All rounds of one server: what was asked in them is counted together. */
+/* Runs all rounds on one server, and records their latencies in one histogram. */
 static bool measure(struct comparison *comparison, struct contestant *contestant,
-                    struct load_work *work, struct asker *asker)
+                    struct load_work *work, struct probe *probe)
 {
     size_t loaders = comparison->options->clients.count > 0
                          ? (size_t)comparison->options->clients.numbers[0]
                          : LOADERS;
     if (!contestant_connect(contestant, loaders, comparison->seed)) return false;
-    asker->load = load_create(&(struct load_options){
+    probe->load = load_create(&(struct load_options){
         .targets = &contestant->target, .target_count = 1, .connection_count = 1 });
-    bool is_good = load_connect(asker->load);
+    bool is_good = load_connect(probe->load);
     for (size_t round = 0; is_good && round < comparison->rounds; round++) {
         struct worker *thread = worker_create("ask");
-        worker_submit(thread, ask, asker);
+        worker_submit(thread, run_probe, probe);
         is_good = contestant_run(contestant, work, round);
         worker_destroy(thread);
     }
-    if (load_failure(asker->load)[0] != 0) {
-        fprintf(stderr, "%s: %s\n", contestant->label, load_failure(asker->load));
+    if (load_failure(probe->load)[0] != 0) {
+        fprintf(stderr, "%s: %s\n", contestant->label, load_failure(probe->load));
         is_good = false;
     }
-    load_destroy(asker->load);
+    load_destroy(probe->load);
     contestant_disconnect(contestant);
     return is_good;
 }
@@ -88,9 +89,9 @@ bool benchmark_fairness(struct comparison *comparison)
     uint64_t duration_ms =
         (options->duration_s > 0 ? (uint64_t)options->duration_s : ROUND_S) * 1000;
     struct benchmark_values values = { .has_numbers = true };
-    struct request_template load_request, ask_request;
+    struct request_template load_request, probe_request;
     benchmark_test_write(&loading, &values, &load_request);
-    benchmark_test_write(&asking, &values, &ask_request);
+    benchmark_test_write(&probing, &values, &probe_request);
     struct load_work work = {
         .request = &load_request,
         .numbers = { .keyspace = comparison->keyspace, .next = next },
@@ -98,12 +99,12 @@ bool benchmark_fairness(struct comparison *comparison)
             options->pipelines.count > 0 ? (size_t)options->pipelines.numbers[0] : LONG_PIPELINE,
         .duration_ms = duration_ms,
     };
-    struct asker asker = { .latency_us = histogram_create() };
-    asker.work = (struct load_work){ .request = &ask_request,
+    struct probe probe = { .latency_us = histogram_create() };
+    probe.work = (struct load_work){ .request = &probe_request,
                                      .numbers = { .keyspace = 1, .next = next },
                                      .pipeline = 1,
                                      .duration_ms = duration_ms,
-                                     .rate = ASKED_A_S };
+                                     .rate = PROBES_PER_S };
 
     bool is_good = comparison_start(comparison, false);
     if (is_good && !options->is_json)
@@ -111,12 +112,12 @@ bool benchmark_fairness(struct comparison *comparison)
                "load per sec");
     for (size_t i = 0; is_good && i < comparison->count; i++) {
         struct contestant *contestant = &comparison->contestants[i];
-        histogram_reset(asker.latency_us);
-        is_good = measure(comparison, contestant, &work, &asker);
-        if (is_good) say(comparison, contestant, asker.latency_us);
+        histogram_reset(probe.latency_us);
+        is_good = measure(comparison, contestant, &work, &probe);
+        if (is_good) print_result(comparison, contestant, probe.latency_us);
     }
-    histogram_destroy(asker.latency_us);
+    histogram_destroy(probe.latency_us);
     request_template_fini(&load_request);
-    request_template_fini(&ask_request);
+    request_template_fini(&probe_request);
     return is_good;
 }

@@ -1,5 +1,5 @@
-/* The scenario "scripts": what EVALSHA costs, from a script that does nothing to one that only
- * computes. -t chooses among them. */
+/* The scenario "scripts": the cost of EVALSHA, from an empty script to one that only computes. -t
+ * selects the scripts. */
 #include "tools/benchmark/scripts.h"
 
 #include <stdio.h>
@@ -13,7 +13,7 @@ static const struct measured_script {
     const char *title;
     const char *arguments;
     const char *text;
-    bool is_long; /* so that a pipeline makes no difference */
+    bool is_long; /* so slow that pipelining makes no difference */
 } scripts[] = {
     { ",return,", "return 1", "0", "return 1" },
     { ",get,", "a GET", "1 key:__rand_int__", "return redis.call('GET', KEYS[1])" },
@@ -27,7 +27,7 @@ static const struct measured_script {
       "local sum = 0 for i = 1, 5000 do sum = sum + i * i / 7 end return sum", .is_long = true },
 };
 
-/* Loads it everywhere, and writes the request that runs it. */
+/* Loads the script on every server, and writes the request that runs it. */
 static bool load_script(struct comparison *comparison, const struct measured_script *script,
                         char *words, size_t capacity)
 {

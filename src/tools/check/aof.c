@@ -1,6 +1,6 @@
-/* The lines of valkey-check-aof, word for word where it says the same, since scripts read them.
- * Files are read and their damage is judged by the code that a server loads them with; commands are
- * not run, so one that no server knows passes. */
+/* Checking an AOF. The output matches valkey-check-aof wherever the meaning is the same, because
+ * scripts parse it. Files are read, and damage is classified, by the server's own loading code.
+ * Commands are not executed, so an unknown command passes. */
 #include "tools/check/aof.h"
 
 #include "os/terminal.h"
@@ -19,23 +19,23 @@ struct examination {
     struct aof_summary summary;
     uint64_t lines;
     struct json json;
-    bool is_torn; /* all that is wrong is what a server cuts by itself */
+    bool is_torn; /* the only damage is a torn tail, which the server truncates itself */
 };
 
 struct subject {
     const char *path;
-    const char *name; /* as it is shown */
+    const char *name; /* for display */
     const char *role; /* "BASE ", "INCR " or nothing */
     bool is_last;
     struct file *file;
     uint64_t size;
 };
 
-#define SAY(exam, ...) ((exam)->options->is_json ? (void)0 : (void)printf(__VA_ARGS__))
+#define PRINT(exam, ...) ((exam)->options->is_json ? (void)0 : (void)printf(__VA_ARGS__))
 
 static bool fail(struct examination *exam, const char *what, const char *name, const char *why)
 {
-    SAY(exam, "%s %s: %s\n", what, name, why);
+    PRINT(exam, "%s %s: %s\n", what, name, why);
     json_text(&exam->json, "error", why);
     return false;
 }
@@ -44,14 +44,15 @@ static bool fail(struct examination *exam, const char *what, const char *name, c
 
 static uint64_t lines_of(const struct aof_reader *reader, enum aof_step step)
 {
-    if (step != AOF_READ_RUN && reader->record.argc == 0) return 0; /* Valkey counts no comment */
+    /* Valkey does not count comments. */
+    if (step != AOF_READ_RUN && reader->record.argc == 0) return 0;
     if (step != AOF_READ_RUN) return 1 + 2 * (uint64_t)reader->record.argc;
     uint64_t lines = 0;
     for (uint32_t i = 0; i < reader->run.count; i++) lines += 1 + 2 * reader->run.argc[i];
     return lines;
 }
 
-/* Up to a final step, or to the timestamp at which the file is to be cut (AOF_READ_ANNOTATION). */
+/* Reads up to a final step, or up to the timestamp to truncate at (AOF_READ_ANNOTATION). */
 static enum aof_step read_through(struct examination *exam, struct aof_reader *reader)
 {
     bool has_progress = terminal_is_attached(TERMINAL_ERROR);
@@ -94,37 +95,37 @@ static bool cut_at_time(const struct examination *exam, const struct subject *su
     return true;
 }
 
-static void tell_analyzed(struct examination *exam, const struct subject *subject,
-                          uint64_t valid_size)
+static void print_analyzed(struct examination *exam, const struct subject *subject,
+                           uint64_t valid_size)
 {
-    SAY(exam,
-        "AOF analyzed: filename=%s, size=%" PRIu64 ", ok_up_to=%" PRIu64 ", ok_up_to_line=%" PRIu64
-        ", diff=%" PRIu64 "\n",
-        subject->name, subject->size, valid_size, exam->lines + 1, subject->size - valid_size);
+    PRINT(exam,
+          "AOF analyzed: filename=%s, size=%" PRIu64 ", ok_up_to=%" PRIu64
+          ", ok_up_to_line=%" PRIu64 ", diff=%" PRIu64 "\n",
+          subject->name, subject->size, valid_size, exam->lines + 1, subject->size - valid_size);
     json_integer(&exam->json, "sound_bytes", (int64_t)valid_size);
 }
 
-static bool meet_damage(struct examination *exam, const struct subject *subject,
-                        const struct aof_damage *damage)
+static bool handle_damage(struct examination *exam, const struct subject *subject,
+                          const struct aof_damage *damage)
 {
     char what[AOF_REASON_SIZE];
     aof_damage_describe(damage, what);
     exam->is_torn = damage->verdict == AOF_TORN && subject->is_last;
     json_text(&exam->json, "error", what);
     json_integer(&exam->json, "error_offset", (int64_t)damage->at);
-    SAY(exam, "0x%16" PRIx64 ": Found: %s%s\n", damage->at, what,
-        exam->is_torn ? " (a torn tail, which eir-server truncates by itself)" : "");
-    if (damage->fault == AOF_FAULT_FORMAT) SAY(exam, "AOF %s format error\n", subject->name);
-    tell_analyzed(exam, subject, damage->valid_size);
+    PRINT(exam, "0x%16" PRIx64 ": Found: %s%s\n", damage->at, what,
+          exam->is_torn ? " (a torn tail, which eir-server truncates by itself)" : "");
+    if (damage->fault == AOF_FAULT_FORMAT) PRINT(exam, "AOF %s format error\n", subject->name);
+    print_analyzed(exam, subject, damage->valid_size);
     if (damage->conversion != NULL) {
-        SAY(exam, "AOF %s is not valid. Convert it back: truncating would lose its data.\n",
-            subject->name);
+        PRINT(exam, "AOF %s is not valid. Convert it back: truncating would lose its data.\n",
+              subject->name);
         return false;
     }
     if (exam->options->action == CHECK_ACCEPT_EDITS)
         return repair_drop_annotations(exam->disk, subject->path);
     if (exam->options->action != CHECK_FIX) {
-        SAY(exam, "AOF %s is not valid. Use the --fix option to try fixing it.\n", subject->name);
+        PRINT(exam, "AOF %s is not valid. Use the --fix option to try fixing it.\n", subject->name);
         return false;
     }
     if (!may_cut(subject)) return false;
@@ -147,15 +148,15 @@ static bool check_commands(struct examination *exam, const struct subject *subje
     if (step == AOF_READ_ERROR)
         is_good = fail(exam, "Cannot read", subject->name, err_text(reader->err));
     else if (step == AOF_READ_DAMAGE)
-        is_good = meet_damage(exam, subject, &reader->damage);
+        is_good = handle_damage(exam, subject, &reader->damage);
     else if (step == AOF_READ_ANNOTATION)
         is_good = cut_at_time(exam, subject, reader->step_at);
     else if (exam->options->action == CHECK_TRUNCATE)
         printf("Truncate nothing in AOF %s to timestamp %" PRId64 "\n", subject->name,
                exam->options->until_s);
     else
-        tell_analyzed(exam, subject, subject->size);
-    if (step == AOF_READ_END) SAY(exam, "%sAOF %s is valid\n", subject->role, subject->name);
+        print_analyzed(exam, subject, subject->size);
+    if (step == AOF_READ_END) PRINT(exam, "%sAOF %s is valid\n", subject->role, subject->name);
     aof_reader_destroy(reader);
     return is_good;
 }
@@ -170,14 +171,14 @@ static bool check_preamble(struct examination *exam, const struct subject *subje
     aof_summary_set_time(&exam->summary, outcome.created_s);
     if (outcome.err) {
         json_text(&exam->json, "error", outcome.error.reason);
-        SAY(exam, "RDB preamble of AOF file is not sane, aborting.\n"
-                  "'eir-check --rdb --fix' on that file recovers the keys before the damage.\n");
+        PRINT(exam, "RDB preamble of AOF file is not sane, aborting.\n"
+                    "'eir-check --rdb --fix' on that file recovers the keys before the damage.\n");
         return false;
     }
     const struct check_options *options = exam->options;
     if (options->action == CHECK_TRUNCATE && outcome.created_s > options->until_s)
         return cut_at_time(exam, subject, 0);
-    SAY(exam, "RDB preamble is OK, proceeding with AOF tail...\n");
+    PRINT(exam, "RDB preamble is OK, proceeding with AOF tail...\n");
     return true;
 }
 
@@ -191,13 +192,13 @@ static bool check_contents(struct examination *exam, struct subject *subject)
         return fail(exam, "Cannot open file", subject->name,
                     err == ERR_NOT_FOUND ? "No such file or directory" : err_text(err));
     json_integer(&exam->json, "bytes", (int64_t)subject->size);
-    if (subject->role[0] == 0) SAY(exam, "Start checking Old-Style AOF\n");
+    if (subject->role[0] == 0) PRINT(exam, "Start checking Old-Style AOF\n");
     if (subject->role[0] == 'B')
-        SAY(exam, "Start to check BASE AOF (%s format).\n", has_preamble ? "RDB" : "RESP");
+        PRINT(exam, "Start to check BASE AOF (%s format).\n", has_preamble ? "RDB" : "RESP");
     uint64_t start = 0;
     if (has_preamble && !check_preamble(exam, subject, &start)) return false;
     if (subject->size > 0) return check_commands(exam, subject, start);
-    SAY(exam, "%sAOF %s is empty\n", subject->role, subject->name);
+    PRINT(exam, "%sAOF %s is empty\n", subject->role, subject->name);
     return true;
 }
 
@@ -205,7 +206,7 @@ static bool check_file(struct examination *exam, struct subject subject)
 {
     json_open(&exam->json, NULL, '{');
     json_text(&exam->json, "file", subject.name);
-    /* A name out of a manifest must not speak to the terminal. */
+    /* Control characters in a name from the manifest must not reach the terminal. */
     char shown[AOF_PATH_SIZE];
     snprintf(shown, sizeof(shown), "%s", subject.name);
     for (char *at = shown; *at != 0; at++)
@@ -217,7 +218,8 @@ static bool check_file(struct examination *exam, struct subject subject)
     return is_good;
 }
 
-/* A manifest under another name says nothing of the files beside it. */
+/* Looks for unlisted files. This is skipped for a renamed manifest, whose name does not identify
+ * them. */
 static bool check_unlisted(struct examination *exam, const struct aof_manifest *manifest)
 {
     const char *file = exam->options->file;
@@ -245,7 +247,7 @@ static bool check_parts(struct examination *exam, const struct aof_manifest *man
         char path[AOF_PATH_SIZE];
         snprintf(path, sizeof(path), "%.*s%s", slash != NULL ? (int)(slash + 1 - file) : 0, file,
                  part->name);
-        if (part->kind != before) SAY(exam, "Start to check INCR files.\n");
+        if (part->kind != before) PRINT(exam, "Start to check INCR files.\n");
         before = part->kind;
         struct subject subject = { .path = path,
                                    .name = part->name,
@@ -253,7 +255,7 @@ static bool check_parts(struct examination *exam, const struct aof_manifest *man
                                    .is_last = aof_manifest_next(manifest, part) == NULL };
         if (!check_file(exam, subject)) return false;
     }
-    SAY(exam, "All AOF files and manifest are valid\n");
+    PRINT(exam, "All AOF files and manifest are valid\n");
     return true;
 }
 
@@ -292,7 +294,7 @@ static bool check_all(struct examination *exam)
     bool has_manifest = is_manifest(exam->disk, file);
     struct aof_manifest manifest = { 0 };
     char why[AOF_REASON_SIZE];
-    if (has_manifest) SAY(exam, "Start checking Multi Part AOF\n");
+    if (has_manifest) PRINT(exam, "Start checking Multi Part AOF\n");
     if (has_manifest && aof_manifest_read(exam->disk, file, &manifest, why))
         return fail(exam, "*** FATAL AOF MANIFEST FILE ERROR ***", file, why);
     if (has_manifest && !check_unlisted(exam, &manifest)) {

@@ -1,6 +1,6 @@
-/* eir-check examines and mends snapshots and append logs. It stands in for valkey-check-rdb and
- * valkey-check-aof, with their options and words; under those names it takes every file for one of
- * that kind. */
+/* eir-check checks and repairs snapshots and AOFs. It replaces valkey-check-rdb and
+ * valkey-check-aof, with their options and output. When run under one of those names, it treats
+ * every file as that type. */
 #include "base/number.h"
 #include "os/disk.h"
 #include "os/pipe_file.h"

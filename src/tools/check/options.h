@@ -1,4 +1,4 @@
-/* What eir-check was asked to do. */
+/* The command-line options of eir-check. */
 #ifndef EIR_TOOLS_CHECK_OPTIONS_H
 #define EIR_TOOLS_CHECK_OPTIONS_H
 

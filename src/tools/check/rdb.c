@@ -1,7 +1,7 @@
-/* Is this snapshot sound, what is in it, and would a node load it?
+/* Checking a snapshot: whether it is valid, what it contains, and whether a server would load it.
  *
- * The file is read by the same code as in a node, a slice at a time, and each value is dropped as
- * soon as it was seen: memory is needed for the largest value, not for the file. */
+ * The file is read in slices by the server's own code. Each value is dropped after it was
+ * inspected, so memory use depends on the largest value and not on the file size. */
 #include "tools/check/rdb.h"
 
 #include "os/clock.h"
@@ -11,17 +11,17 @@
 #include <stdio.h>
 
 #define SLICE_SIZE    ((size_t)1 * MIB)
-#define PROGRESS_STEP (64 * MIB) /* less is read before anybody asks */
+#define PROGRESS_STEP (64 * MIB) /* smaller files finish too fast to need it */
 
 /* ---- reading ---- */
 
-/* Where the bytes come from: a file, or standard input, which has no places to read at. */
+/* The input: a file, or standard input, which cannot seek. */
 struct source {
     struct file *file; /* owned; NULL: standard input */
     struct buffer slice;
     uint64_t offset;
     uint64_t size;     /* 0: not known */
-    bool has_progress; /* a person waits */
+    bool has_progress; /* show progress on the terminal */
 };
 
 static enum err source_read(struct source *source)
@@ -61,14 +61,14 @@ static enum err read_all(struct source *source, struct snapshot_reader *reader)
 
 /* ---- checking ---- */
 
-/* Limits as in a server without configuration: they decide which form a value takes here. */
+/* Uses the server's default limits, which decide the encoding of each value. */
 static struct keyspace *keyspace_new(void)
 {
     return keyspace_create(
         &(struct keyspace_options){ .database_count = 1, .values = value_rules_preset });
 }
 
-/* `name` NULL: no verdict is printed. */
+/* If `name` is NULL, no result is printed. */
 static struct check_outcome check(struct source *source, const char *name,
                                   struct check_report *report)
 {
@@ -103,7 +103,7 @@ struct check_outcome check_rdb_preamble(struct file *file, const char *name, boo
     return check(&(struct source){ .file = file }, is_quiet ? NULL : name, &report);
 }
 
-/* Nothing in the format shows where the next key begins, so all behind the damage is given up. */
+/* The format has no marker for the start of a key, so everything after the damage is dropped. */
 static bool fix(struct disk *disk, const struct check_options *options,
                 const struct check_report *report, const struct check_outcome *outcome)
 {

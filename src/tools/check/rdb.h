@@ -1,11 +1,11 @@
-/* eir-check on a snapshot: a file of its own, or the beginning of an append log. */
+/* eir-check for a snapshot: an RDB file, or the preamble of an AOF. */
 #ifndef EIR_TOOLS_CHECK_RDB_H
 #define EIR_TOOLS_CHECK_RDB_H
 
 #include "persist/snapshot.h"
 #include "tools/check/options.h"
 
-/* True: it is sound, or was made so. */
+/* Returns true if the snapshot is valid or was repaired. */
 bool check_rdb(struct disk *disk, const struct check_options *options);
 
 struct check_outcome {

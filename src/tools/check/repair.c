@@ -1,5 +1,5 @@
-/* Mending. A file that is written anew is complete and synced before it takes the old one's name,
- * and that name always stands for one of the two: a server that found none would start empty. */
+/* Repairing files. A rewritten file is complete and synced before it replaces the old one. The name
+ * always refers to one of the two, because a server that found no file would start empty. */
 #include "tools/check/repair.h"
 
 #include "base/compress.h"
@@ -20,7 +20,7 @@ static bool exists(struct disk *disk, const char *path)
     return !err;
 }
 
-/* The names of a log's files are its stem and up to three more parts. */
+/* An AOF's file names consist of its stem and up to three more dot-separated parts. */
 bool repair_lock(struct disk *disk, const char *path, struct file **lock)
 {
     char text[AOF_PATH_SIZE];
@@ -67,7 +67,7 @@ bool repair_cut(struct disk *disk, const char *path, uint64_t size)
     return !err;
 }
 
-/* ---- files that are written anew ---------------------------------------------------------- */
+/* ---- rewriting a file ------------------------------------------------------------------------ */
 
 struct copy {
     struct aof_window from;

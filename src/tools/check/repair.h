@@ -1,20 +1,22 @@
-/* What eir-check changes. Nothing is lost by it: what goes is kept in a file beside the mended one.
- * Each function says what it did, or why not. */
+/* The repairs of eir-check. They lose nothing: removed data are kept in a file next to the repaired
+ * one. Each function prints what it did, or why it failed. */
 #ifndef EIR_TOOLS_CHECK_REPAIR_H
 #define EIR_TOOLS_CHECK_REPAIR_H
 
 #include "base/disk.h"
 #include "tools/check/options.h"
 
-/* Locks the log that the file belongs to, if any; `lock` may stay NULL. False: a server has it. */
+/* Locks the AOF that the file belongs to, if any; `lock` may stay NULL. Fails if a server holds
+ * it. */
 bool repair_lock(struct disk *disk, const char *path, struct file **lock);
-/* Asks on standard input. */
+/* Asks for confirmation on standard input. */
 bool repair_is_wanted(const struct check_options *options);
 
 bool repair_cut(struct disk *disk, const char *path, uint64_t size);
-/* A snapshot of the first `valid_size` bytes (uncompressed), with an end and a checksum. */
+/* Rewrites a snapshot as its first `valid_size` (uncompressed) bytes, an end marker and a
+ * checksum. */
 bool repair_snapshot(struct disk *disk, const char *path, uint64_t valid_size, int version);
-/* Takes sync lines, ids and offsets out of a file of commands. */
+/* Removes sync lines, ids and offsets from an AOF file. */
 bool repair_drop_annotations(struct disk *disk, const char *path);
 
 #endif

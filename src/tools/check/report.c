@@ -1,7 +1,8 @@
-/* The lines of valkey-check-rdb, word for word where it says the same, since scripts read them.
+/* The report on a snapshot. The output matches valkey-check-rdb wherever the meaning is the same,
+ * because scripts parse it.
  *
- * Two things are ours. Behind its words for an error stands what our reader found. And a file may
- * be sound and still hold what a node of this build refuses: that is an [info] line at the end. */
+ * There are two additions. An error is followed by our reader's own explanation. And a valid file
+ * may hold something that this build refuses to load, which an [info] line at the end reports. */
 #include "tools/check/report.h"
 
 #include "base/ensure.h"
@@ -9,7 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* Text out of a file: control characters would speak to the terminal. */
+/* Prints text from the file, escaped so that control characters do not reach the terminal. */
 static void print_text(struct bytes text)
 {
     for (size_t i = 0; i < text.size; i++) {
@@ -101,7 +102,7 @@ static const char *const part_names[] = {
     [SNAPSHOT_CHECKSUM] = "check-sum",
 };
 
-/* As valkey-check-rdb calls the types of the format. */
+/* Returns valkey-check-rdb's name for an RDB type. */
 static const char *type_name(uint8_t type)
 {
     static const char *const names[] = {

@@ -1,9 +1,9 @@
-/* Figures of databases and types, and the three forms in which valkey-check-rdb prints them.
+/* Statistics per database and type, in the three formats of valkey-check-rdb.
  *
- * Its figures are kept as they are, odd ones too, so that whoever compares files over the years
- * compares the same thing: an element of a hash is field and value; a small sorted set counts twice
- * its members; a stream counts entries, but their sizes are those of its fields. The JSON form is
- * ours, and counts members. */
+ * Its definitions are kept, even the odd ones, so that reports stay comparable over time. A hash
+ * element is a field with its value. A small sorted set counts each member twice. A stream counts
+ * entries, but its element sizes are those of its fields. The JSON format is Eir's own, and counts
+ * members. */
 #include "tools/check/stats.h"
 
 #include "base/ensure.h"
@@ -17,7 +17,7 @@
 #include "types/zset.h"
 #include <stdio.h>
 
-/* Higher numbers can stand in a file, but no server is configured so; each takes memory here. */
+/* A file may name higher databases, but no server has that many, and each one costs memory here. */
 #define DATABASES_MAX 16384
 
 enum column { STRING, LIST, SET, ZSET, HASH, MODULE, STREAM, COLUMN_COUNT };
@@ -25,24 +25,24 @@ enum column { STRING, LIST, SET, ZSET, HASH, MODULE, STREAM, COLUMN_COUNT };
 static const char *const column_names[COLUMN_COUNT] = { "string", "list",   "set",   "zset",
                                                         "hash",   "module", "stream" };
 
-struct figures {
+struct counters {
     uint64_t keys;
     uint64_t expiring;
     uint64_t expired;
     uint64_t key_bytes;
     uint64_t value_bytes;
-    uint64_t elements;           /* as Valkey counts them */
-    uint64_t members;            /* as people do */
-    struct histogram *per_key;   /* owned; elements; NULL until there is a key */
-    struct histogram *per_piece; /* owned; bytes */
+    uint64_t elements;             /* as Valkey counts them */
+    uint64_t members;              /* the plain count of members */
+    struct histogram *per_key;     /* owned; elements; NULL until there is a key */
+    struct histogram *per_element; /* owned; bytes */
 };
 
 struct database {
-    struct figures columns[COLUMN_COUNT];
+    struct counters columns[COLUMN_COUNT];
 };
 
 struct check_stats {
-    struct database **databases; /* owned; NULL: nothing in it */
+    struct database **databases; /* owned; NULL for an empty database */
     size_t count;
     size_t db;
 };
@@ -58,7 +58,7 @@ void check_stats_destroy(struct check_stats *stats)
     for (size_t i = 0; i < stats->count; i++) {
         for (size_t j = 0; stats->databases[i] != NULL && j < COLUMN_COUNT; j++) {
             histogram_destroy(stats->databases[i]->columns[j].per_key);
-            histogram_destroy(stats->databases[i]->columns[j].per_piece);
+            histogram_destroy(stats->databases[i]->columns[j].per_element);
         }
         memory_free(stats->databases[i]);
     }
@@ -77,10 +77,10 @@ void check_stats_select(struct check_stats *stats, uint64_t db)
 
 /* ---- values ---- */
 
-static void piece(struct figures *figures, size_t size)
+static void add_element(struct counters *counters, size_t size)
 {
-    histogram_record(figures->per_piece, size);
-    figures->value_bytes += size;
+    histogram_record(counters->per_element, size);
+    counters->value_bytes += size;
 }
 
 static size_t item_size(const struct listpack_item *item)
@@ -89,47 +89,47 @@ static size_t item_size(const struct listpack_item *item)
     return listpack_text(item, &scratch).size;
 }
 
-static size_t list_read(struct figures *figures, const struct quicklist *list)
+static size_t list_read(struct counters *counters, const struct quicklist *list)
 {
     struct quicklist_cursor cursor;
     struct listpack_item item;
     quicklist_cursor_init(&cursor, list, 0, false);
-    while (quicklist_next(&cursor, &item)) piece(figures, item_size(&item));
+    while (quicklist_next(&cursor, &item)) add_element(counters, item_size(&item));
     quicklist_cursor_fini(&cursor);
     return quicklist_count(list);
 }
 
-static size_t set_read(struct figures *figures, const struct set *set)
+static size_t set_read(struct counters *counters, const struct set *set)
 {
     struct set_walk walk = { 0 };
     struct scratch scratch;
     struct bytes member;
-    while (set_walk_next(set, &walk, &scratch, &member)) piece(figures, member.size);
+    while (set_walk_next(set, &walk, &scratch, &member)) add_element(counters, member.size);
     return set_count(set);
 }
 
-static size_t zset_read(struct figures *figures, const struct zset *zset)
+static size_t zset_read(struct counters *counters, const struct zset *zset)
 {
     struct zset_cursor cursor;
     struct zset_item item;
     char text[NUMBER_DOUBLE_MAX];
     zset_seek_rank(zset, 0, &cursor);
     while (zset_next(&cursor, &item))
-        piece(figures, item.member.size + number_print_double_short(item.score, text));
+        add_element(counters, item.member.size + number_print_double_short(item.score, text));
     return zset_count(zset);
 }
 
-/* Fields that have ended stand in the file, too. */
-static size_t hash_read(struct figures *figures, const struct hash *hash)
+/* Includes expired fields, which are in the file too. */
+static size_t hash_read(struct counters *counters, const struct hash *hash)
 {
     struct hash_walk walk = { 0 };
     struct hash_item item;
     while (hash_walk_next(hash, &walk, INT64_MIN, &item))
-        piece(figures, item.field.size + item.value.size);
+        add_element(counters, item.field.size + item.value.size);
     return hash_count(hash);
 }
 
-static size_t stream_read(struct figures *figures, const struct stream *stream)
+static size_t stream_read(struct counters *counters, const struct stream *stream)
 {
     struct stream_walk walk;
     struct stream_pairs pairs;
@@ -140,24 +140,24 @@ static size_t stream_read(struct figures *figures, const struct stream *stream)
     while (stream_walk_next(&walk)) {
         stream_pairs_init(&pairs, &walk);
         while (stream_pairs_next(&pairs, &name, &value))
-            piece(figures, item_size(&name) + item_size(&value));
+            add_element(counters, item_size(&name) + item_size(&value));
     }
     return stream_length(stream);
 }
 
-static size_t value_read(struct figures *figures, const struct snapshot_record *record)
+static size_t value_read(struct counters *counters, const struct snapshot_record *record)
 {
     if (record->type == VALUE_STRING) {
-        piece(figures, record->text.size);
+        add_element(counters, record->text.size);
         return 1;
     }
     if (record->object == NULL) return 0;
     switch (record->type) {
-    case VALUE_LIST: return list_read(figures, record->object);
-    case VALUE_SET: return set_read(figures, record->object);
-    case VALUE_ZSET: return zset_read(figures, record->object);
-    case VALUE_HASH: return hash_read(figures, record->object);
-    case VALUE_STREAM: return stream_read(figures, record->object);
+    case VALUE_LIST: return list_read(counters, record->object);
+    case VALUE_SET: return set_read(counters, record->object);
+    case VALUE_ZSET: return zset_read(counters, record->object);
+    case VALUE_HASH: return hash_read(counters, record->object);
+    case VALUE_STREAM: return stream_read(counters, record->object);
     default: ensure_unreachable();
     }
 }
@@ -175,41 +175,41 @@ void check_stats_record(struct check_stats *stats, const struct snapshot_record 
                         bool is_expired)
 {
     if (stats->db == DATABASES_MAX) return;
-    if (stats->count == 0) check_stats_select(stats, 0); /* old files may not say it */
+    if (stats->count == 0) check_stats_select(stats, 0); /* old files may lack SELECTDB */
     struct database **database = &stats->databases[stats->db];
     if (*database == NULL) *database = memory_alloc_zero(sizeof(struct database));
-    struct figures *figures = &(*database)->columns[column_of(record)];
-    if (figures->per_key == NULL) {
-        figures->per_key = histogram_create_fine();
-        figures->per_piece = histogram_create_fine();
+    struct counters *counters = &(*database)->columns[column_of(record)];
+    if (counters->per_key == NULL) {
+        counters->per_key = histogram_create_fine();
+        counters->per_element = histogram_create_fine();
     }
-    figures->keys++;
-    figures->key_bytes += record->key.size;
-    if (record->expiry_ms != EXPIRY_NONE) figures->expiring++;
-    if (is_expired) figures->expired++;
+    counters->keys++;
+    counters->key_bytes += record->key.size;
+    if (record->expiry_ms != EXPIRY_NONE) counters->expiring++;
+    if (is_expired) counters->expired++;
     if (record->is_module) return;
 
-    size_t members = value_read(figures, record);
+    size_t members = value_read(counters, record);
     bool counts_scores =
         record->type == VALUE_ZSET && record->object != NULL && zset_is_small(record->object);
     size_t elements = counts_scores ? 2 * members : members;
-    figures->members += members;
-    figures->elements += elements;
-    histogram_record(figures->per_key, elements);
+    counters->members += members;
+    counters->elements += elements;
+    histogram_record(counters->per_key, elements);
 }
 
 /* ---- printing ---- */
 
-#define FIGURE_MAX 32
+#define CELL_MAX 32
 
 static void print_count(uint64_t value, char *text)
 {
-    (void)snprintf(text, FIGURE_MAX, "%llu", (unsigned long long)value);
+    (void)snprintf(text, CELL_MAX, "%llu", (unsigned long long)value);
 }
 
 static void print_ratio(uint64_t sum, uint64_t count, char *text)
 {
-    (void)snprintf(text, FIGURE_MAX, "%.2f", count == 0 ? 0 : (double)sum / (double)count);
+    (void)snprintf(text, CELL_MAX, "%.2f", count == 0 ? 0 : (double)sum / (double)count);
 }
 
 static void print_max(const struct histogram *histogram, char *text)
@@ -254,26 +254,26 @@ static const char *const row_names[ROW_COUNT] = {
     "elements.size.p50",
 };
 
-static void print_figure(const struct figures *figures, enum row row, char *text)
+static void print_cell(const struct counters *counters, enum row row, char *text)
 {
     switch (row) {
-    case KEYS: print_count(figures->keys, text); break;
-    case EXPIRING: print_count(figures->expiring, text); break;
-    case EXPIRED: print_count(figures->expired, text); break;
-    case KEY_BYTES: print_count(figures->key_bytes, text); break;
+    case KEYS: print_count(counters->keys, text); break;
+    case EXPIRING: print_count(counters->expiring, text); break;
+    case EXPIRED: print_count(counters->expired, text); break;
+    case KEY_BYTES: print_count(counters->key_bytes, text); break;
     case VALUE_BYTES:
-    case ELEMENT_BYTES: print_count(figures->value_bytes, text); break;
-    case ELEMENTS: print_count(figures->elements, text); break;
-    case NUM_MOST: print_max(figures->per_key, text); break;
-    case NUM_AVG: print_ratio(figures->elements, figures->keys, text); break;
-    case NUM_P99: print_percentile(figures->per_key, 99, text); break;
-    case NUM_P90: print_percentile(figures->per_key, 90, text); break;
-    case NUM_P50: print_percentile(figures->per_key, 50, text); break;
-    case SIZE_MOST: print_max(figures->per_piece, text); break;
-    case SIZE_AVG: print_ratio(figures->value_bytes, figures->elements, text); break;
-    case SIZE_P99: print_percentile(figures->per_piece, 99, text); break;
-    case SIZE_P90: print_percentile(figures->per_piece, 90, text); break;
-    case SIZE_P50: print_percentile(figures->per_piece, 50, text); break;
+    case ELEMENT_BYTES: print_count(counters->value_bytes, text); break;
+    case ELEMENTS: print_count(counters->elements, text); break;
+    case NUM_MOST: print_max(counters->per_key, text); break;
+    case NUM_AVG: print_ratio(counters->elements, counters->keys, text); break;
+    case NUM_P99: print_percentile(counters->per_key, 99, text); break;
+    case NUM_P90: print_percentile(counters->per_key, 90, text); break;
+    case NUM_P50: print_percentile(counters->per_key, 50, text); break;
+    case SIZE_MOST: print_max(counters->per_element, text); break;
+    case SIZE_AVG: print_ratio(counters->value_bytes, counters->elements, text); break;
+    case SIZE_P99: print_percentile(counters->per_element, 99, text); break;
+    case SIZE_P90: print_percentile(counters->per_element, 90, text); break;
+    case SIZE_P50: print_percentile(counters->per_element, 50, text); break;
     case ROW_COUNT: ensure_unreachable();
     }
 }
@@ -293,7 +293,7 @@ static void append_cell(const char *text, enum check_format format, struct buffe
 static void print_database(const struct database *database, size_t db, enum check_format format,
                            struct buffer *into)
 {
-    char text[FIGURE_MAX];
+    char text[CELL_MAX];
     if (format != CHECK_INFO) {
         append_name(db, "type.name", format, into);
         for (size_t i = 0; i < COLUMN_COUNT; i++) append_cell(column_names[i], format, into);
@@ -302,7 +302,7 @@ static void print_database(const struct database *database, size_t db, enum chec
     for (enum row row = 0; row < ROW_COUNT; row++) {
         if (format != CHECK_INFO) append_name(db, row_names[row], format, into);
         for (size_t i = 0; i < COLUMN_COUNT; i++) {
-            print_figure(&database->columns[i], row, text);
+            print_cell(&database->columns[i], row, text);
             if (format == CHECK_INFO)
                 buffer_printf(into, "[info] db.%zu.type.%s.%s:%s\n", db, column_names[i],
                               row_names[row], text);
@@ -327,17 +327,17 @@ void check_stats_json(const struct check_stats *stats, struct json *json)
     json_open(json, "types", '[');
     for (size_t i = 0; i < stats->count; i++) {
         for (size_t j = 0; stats->databases[i] != NULL && j < COLUMN_COUNT; j++) {
-            const struct figures *figures = &stats->databases[i]->columns[j];
-            if (figures->keys == 0) continue;
+            const struct counters *counters = &stats->databases[i]->columns[j];
+            if (counters->keys == 0) continue;
             json_open(json, NULL, '{');
             json_integer(json, "db", (int64_t)i);
             json_text(json, "type", column_names[j]);
-            json_integer(json, "keys", (int64_t)figures->keys);
-            json_integer(json, "expiring", (int64_t)figures->expiring);
-            json_integer(json, "expired", (int64_t)figures->expired);
-            json_integer(json, "key_bytes", (int64_t)figures->key_bytes);
-            json_integer(json, "value_bytes", (int64_t)figures->value_bytes);
-            json_integer(json, "elements", (int64_t)figures->members);
+            json_integer(json, "keys", (int64_t)counters->keys);
+            json_integer(json, "expiring", (int64_t)counters->expiring);
+            json_integer(json, "expired", (int64_t)counters->expired);
+            json_integer(json, "key_bytes", (int64_t)counters->key_bytes);
+            json_integer(json, "value_bytes", (int64_t)counters->value_bytes);
+            json_integer(json, "elements", (int64_t)counters->members);
             json_close(json, '}');
         }
     }

@@ -1,4 +1,4 @@
-/* What the keys of a snapshot look like: how many of each type in each database, and how large. */
+/* Statistics on a snapshot's keys: their number and size, per type and database. */
 #ifndef EIR_TOOLS_CHECK_STATS_H
 #define EIR_TOOLS_CHECK_STATS_H
 
@@ -23,7 +23,7 @@ enum check_format {
 /* As valkey-check-rdb --stats prints them. */
 void check_stats_print(const struct check_stats *stats, enum check_format format,
                        struct buffer *into);
-/* An array: each type that has keys. */
+/* Writes an array with an entry for each type that has keys. */
 void check_stats_json(const struct check_stats *stats, struct json *json);
 
 #endif

@@ -1,5 +1,5 @@
-/* --bigkeys and --memkeys: the biggest key of every type, and how keys spread over types. The one
- * counts elements, the other asks for the memory. */
+/* --bigkeys and --memkeys: the biggest key of each type, and totals per type. --bigkeys counts
+ * elements; --memkeys measures memory. */
 #include "tools/cli/modes.h"
 
 #include "base/memory.h"
@@ -8,10 +8,10 @@
 #include "tools/client/format.h"
 #include <stdio.h>
 
-/* A type of values, and what was found of it. */
+/* A value type and its statistics. */
 struct kind {
     char *name;      /* owned */
-    const char *ask; /* the command that counts elements; NULL for a type that is not known here */
+    const char *ask; /* the command that counts elements; NULL for an unknown type */
     const char *unit;
     uint64_t count;
     uint64_t size;
@@ -29,19 +29,19 @@ static const struct {
     { "string", "STRLEN", "bytes" }, { "set", "SCARD", "members" }, { "zset", "ZCARD", "members" },
 };
 
-/* Types of modules come on top, as they turn up; more than this are counted as one. */
+/* Module types are added as they appear. Types beyond this limit share the last entry. */
 #define KINDS_MAX 64
 
 struct survey {
     struct cli_walk walk;
     struct kind kinds[KINDS_MAX];
     size_t kind_count;
-    struct kind **of_page; /* owned: the kind of each key of the page; NULL: it is gone */
+    struct kind **of_page; /* owned: the type of each key of the page; NULL: deleted */
     size_t page_capacity;
     uint64_t key_count;
     uint64_t key_bytes;
     bool wants_memory;
-    bool is_quiet; /* a program reads the report: no lines before it */
+    bool is_quiet; /* JSON output: print no progress lines */
     char samples[NUMBER_TEXT_MAX];
     size_t samples_size;
 };
@@ -62,7 +62,7 @@ static struct kind *kind_of(struct survey *survey, struct bytes name)
     return kind_add(survey, name, NULL, "elements");
 }
 
-/* --- Stage one: what is it? --- */
+/* --- Stage one: the type --- */
 
 static size_t ask_type(void *context, size_t index, struct bytes *argv)
 {
@@ -84,7 +84,7 @@ static bool take_type(void *context, size_t index, const struct resp_value *valu
     return true;
 }
 
-/* --- Stage two: how big is it? --- */
+/* --- Stage two: the size --- */
 
 static size_t ask_size(void *context, size_t index, struct bytes *argv)
 {
@@ -127,7 +127,7 @@ static bool take_size(void *context, size_t index, const struct resp_value *valu
     struct survey *survey = context;
     struct kind *kind = survey->of_page[index];
     if (value->type != RESP_INTEGER) {
-        /* Deleted, expired, or of another type by now: it counts as empty. */
+        /* The key was deleted, expired or changed its type meanwhile, and counts as empty. */
         if (value->type != RESP_ERROR) return true;
         if (resp_value_is_error(value, "WRONGTYPE")) return true;
         fprintf(stderr, "Error: %s\n", value->text.data);
@@ -270,9 +270,9 @@ int cli_bigkeys(struct cli_link *link)
         printf("\n# Scanning the entire keyspace to find biggest keys as well as\n"
                "# average sizes per key type.  You can use -i 0.1 to sleep 0.1 sec\n"
                "# per 100 SCAN commands (not usually needed).\n\n");
-    fflush(stdout); /* a silent server may be next */
+    fflush(stdout); /* the next request may block */
     while (is_good && cli_walk_next(&survey.walk) && survey_page(&survey)) {}
-    is_good = is_good && !survey.walk.has_failed; /* Ctrl-C is no failure */
+    is_good = is_good && !survey.walk.has_failed; /* Ctrl-C is not a failure */
     if (is_good && survey.is_quiet)
         print_json(&survey);
     else if (is_good)

@@ -1,9 +1,9 @@
-/* --ldb: a client for the debugger of scripts that the server has.
+/* --ldb: a client for Valkey's Lua debugger.
  *
- * After SCRIPT DEBUG the next EVAL does not answer with its result, but with an array of lines that
- * say where the script stands. Every line that is sent then is a command of the debugger, answered
- * in the same way. The line "<endsession>" says that the connection is an ordinary one again and
- * that the result of the script comes next. */
+ * After SCRIPT DEBUG, the next EVAL returns an array of lines that show the script's position,
+ * instead of its result. Every line sent after that is a debugger command, and is answered the same
+ * way. The line "<endsession>" means that the connection is back to normal and the script's result
+ * follows. */
 #include "tools/cli/debug.h"
 
 #include "os/terminal.h"
@@ -58,7 +58,7 @@ static enum err print_result(struct cli_link *link, bool has_started)
     return ERR_NONE;
 }
 
-/* What the debugger says to a command, or to the start: then nothing `has_started` yet. */
+/* Prints the debugger's reply to a command, or to the initial EVAL if `has_started` is false. */
 static enum err read_lines(struct cli_link *link, bool has_started)
 {
     struct resp_value *value;

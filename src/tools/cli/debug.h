@@ -4,10 +4,10 @@
 
 #include "tools/client/link.h"
 
-/* Connects anew and starts the script in the debugger of the server: from then on the link is
- * `is_debugging`, and takes the debugger's commands. */
+/* Reconnects and starts the script in the server's debugger. The link then has `is_debugging` set
+ * and accepts debugger commands. */
 bool cli_debug_start(struct cli_link *link);
-/* One command of the debugger, and what it answers; at the end of the script its result too. */
+/* Runs one debugger command and prints its reply, followed by the script's result if that ended. */
 bool cli_debug_run(struct cli_link *link, size_t argc, const struct bytes *argv);
 
 #endif

@@ -1,4 +1,4 @@
-/* --eval: runs the script once, or as often as asked; with --ldb a person leads it by the hand. */
+/* --eval: runs a script once or repeatedly (-r), or interactively in the debugger (--ldb). */
 #include "tools/cli/debug.h"
 #include "tools/cli/modes.h"
 #include "tools/cli/run.h"

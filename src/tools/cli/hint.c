@@ -1,8 +1,8 @@
-/* Hints: the words that were typed are laid upon the syntax of the command, and what they do not
- * cover is the hint.
+/* Argument hints at the prompt. The typed words are matched against the command's syntax, and the
+ * unmatched rest of the syntax is the hint.
  *
- * Optional arguments that stand side by side may come in any order; once something behind them is
- * typed, they are over. The word at the cursor does not count before a space ends it. */
+ * Adjacent optional arguments may come in any order, until a later required argument is typed. The
+ * word at the cursor counts only once a space follows it. */
 #include "tools/cli/hint.h"
 
 #include "base/memory.h"
@@ -10,16 +10,16 @@
 #include "resp/request.h"
 #include "tools/cli/syntax.h"
 
-/* Words that are still to be laid upon something. */
+/* Typed words that have not been matched yet. */
 struct words {
     const struct bytes *at;
     size_t count;
 };
 
 enum fit {
-    FIT_NONE,  /* the words say something else */
-    FIT_PART,  /* the words end inside; what is left of it was written down */
-    FIT_WHOLE, /* covered, and the words were taken */
+    FIT_NONE,  /* the words do not match */
+    FIT_PART,  /* the words end inside the argument; its rest was added to the hint */
+    FIT_WHOLE, /* matched; the words were consumed */
 };
 
 static void append_word(struct buffer *into, struct bytes word)
@@ -37,11 +37,11 @@ static bool is_optional(const struct resp_value *argument)
 static enum fit fit_all(const struct resp_value *arguments, struct words *words,
                         struct buffer *rest);
 
-/* One of several: the first that takes the word. */
+/* Matches the first of the alternatives that accepts the word. */
 static enum fit fit_one_of(const struct resp_value *choices, struct words *words,
                            struct buffer *rest);
 
-/* Numbers are told from everything else. */
+/* Checks only that numeric arguments are numbers. */
 static bool suits(const char *type, struct bytes word)
 {
     int64_t integer;
@@ -51,7 +51,7 @@ static bool suits(const char *type, struct bytes word)
     return strcmp(type, "double") != 0 || number_parse_double(word, &number);
 }
 
-/* The argument once, without regard to its flags. */
+/* Matches one occurrence of the argument, ignoring its flags. */
 static enum fit fit_once(const struct resp_value *argument, struct words *words,
                          struct buffer *rest)
 {
@@ -91,7 +91,7 @@ static enum fit fit_one_of(const struct resp_value *choices, struct words *words
     return FIT_NONE;
 }
 
-/* The argument as often as it may come. */
+/* Matches the argument with all its repetitions. */
 static enum fit fit_argument(const struct resp_value *argument, struct words *words,
                              struct buffer *rest)
 {
@@ -111,8 +111,8 @@ static enum fit fit_argument(const struct resp_value *argument, struct words *wo
     return FIT_PART;
 }
 
-/* Which argument the next word belongs to: an optional one from `next` on that was not given yet,
- * or the first behind them that must be there. */
+/* Finds the argument for the next word: an optional one from `next` on that was not given yet, or
+ * the first required one after those. */
 static enum fit fit_next(const struct resp_value *arguments, size_t next, bool *is_given,
                          struct words *words, struct buffer *rest, size_t *found)
 {
@@ -149,12 +149,12 @@ static enum fit fit_all(const struct resp_value *arguments, struct words *words,
         is_whole = false;
     }
     memory_free(is_given);
-    /* Words that are left belong to what comes behind this group, if it had any of its own. */
+    /* If this group matched a required argument, the remaining words belong to what follows it. */
     if (fit == FIT_NONE) return next > 0 && words->count > 0 ? FIT_WHOLE : FIT_NONE;
     return is_whole ? fit : FIT_PART;
 }
 
-/* The command that the words start with, whose own words are taken; NULL: none. */
+/* Finds the command that the words start with, and consumes its name. NULL if there is none. */
 static const struct resp_value *find_command(const struct resp_value *docs, struct words *words)
 {
     for (size_t i = 0; i + 1 < docs->count && words->count > 0; i += 2) {
@@ -183,7 +183,7 @@ void cli_hint(const struct resp_value *docs, struct bytes line, struct buffer *i
     if (arguments != NULL) {
         size_t size = into->size;
         fit_all(arguments, &words, into);
-        if (words.count > 0) into->size = size; /* more than it takes */
+        if (words.count > 0) into->size = size; /* too many arguments: no hint */
     }
     request_fini(&typed);
 }

@@ -1,10 +1,11 @@
-/* What may still be typed behind a line: the arguments of its command that are left. */
+/* The hint at the prompt: the arguments of a command that have not been typed yet. */
 #ifndef EIR_TOOLS_CLI_HINT_H
 #define EIR_TOOLS_CLI_HINT_H
 
 #include "resp/read.h"
 
-/* `docs` is COMMAND DOCS. Adds nothing when the line is no command yet, or takes no more. */
+/* `docs` is the reply to COMMAND DOCS. Appends nothing if the line names no command or is
+ * complete. */
 void cli_hint(const struct resp_value *docs, struct bytes line, struct buffer *into);
 
 #endif

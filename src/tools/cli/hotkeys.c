@@ -1,4 +1,4 @@
-/* --hotkeys: the keys that are used most, by the counters of the LFU policies. */
+/* --hotkeys: the most accessed keys, according to their LFU counters. */
 #include "tools/cli/modes.h"
 
 #include "base/memory.h"
@@ -12,7 +12,7 @@ struct hot_key {
     uint64_t counter;
 };
 
-struct hunt {
+struct search {
     struct cli_walk walk;
     struct hot_key *found; /* owned; the hottest first */
     size_t count;
@@ -22,10 +22,10 @@ struct hunt {
 
 static size_t ask_frequency(void *context, size_t index, struct bytes *argv)
 {
-    const struct hunt *hunt = context;
+    const struct search *search = context;
     argv[0] = BYTES("OBJECT");
     argv[1] = BYTES("FREQ");
-    argv[2] = hunt->walk.keys->items[index].text;
+    argv[2] = search->walk.keys->items[index].text;
     return 3;
 }
 
@@ -34,22 +34,23 @@ static struct bytes name_of(const struct hot_key *key)
     return bytes_of(key->name, key->size);
 }
 
-/* SCAN may show a key twice. */
-static void forget(struct hunt *hunt, struct bytes name)
+/* Removes an earlier entry for the key, because SCAN may return a key twice. */
+static void remove_key(struct search *search, struct bytes name)
 {
     size_t at = 0;
-    while (at < hunt->count && !bytes_equal(name_of(&hunt->found[at]), name)) ++at;
-    if (at == hunt->count) return;
-    memory_free(hunt->found[at].name);
-    memmove(hunt->found + at, hunt->found + at + 1, (--hunt->count - at) * sizeof(*hunt->found));
+    while (at < search->count && !bytes_equal(name_of(&search->found[at]), name)) ++at;
+    if (at == search->count) return;
+    memory_free(search->found[at].name);
+    memmove(search->found + at, search->found + at + 1,
+            (--search->count - at) * sizeof(*search->found));
 }
 
-static void report_key(const struct hunt *hunt, const struct hot_key *key)
+static void report_key(const struct search *search, const struct hot_key *key)
 {
     struct buffer name = { 0 };
     buffer_append_quoted(&name, name_of(key));
     printf("[%05.2f%%] Hot key '%.*s' found so far with counter %llu\n",
-           cli_walk_percent(&hunt->walk), (int)name.size, name.data,
+           cli_walk_percent(&search->walk), (int)name.size, name.data,
            (unsigned long long)key->counter);
     fflush(stdout);
     buffer_fini(&name);
@@ -57,53 +58,54 @@ static void report_key(const struct hunt *hunt, const struct hot_key *key)
 
 static bool take_frequency(void *context, size_t index, const struct resp_value *value)
 {
-    struct hunt *hunt = context;
+    struct search *search = context;
     if (value->type == RESP_ERROR) {
         fprintf(stderr, "Error: %s\n", value->text.data);
         return false;
     }
     if (value->type != RESP_INTEGER || value->integer <= 0) return true; /* gone, or never used */
     uint64_t counter = (uint64_t)value->integer;
-    if (hunt->count == hunt->capacity && counter <= hunt->found[hunt->count - 1].counter)
+    if (search->count == search->capacity && counter <= search->found[search->count - 1].counter)
         return true;
-    struct bytes name = hunt->walk.keys->items[index].text;
-    forget(hunt, name);
-    size_t at = hunt->count;
-    while (at > 0 && hunt->found[at - 1].counter < counter) --at;
-    if (hunt->count == hunt->capacity)
-        memory_free(hunt->found[hunt->count - 1].name);
+    struct bytes name = search->walk.keys->items[index].text;
+    remove_key(search, name);
+    size_t at = search->count;
+    while (at > 0 && search->found[at - 1].counter < counter) --at;
+    if (search->count == search->capacity)
+        memory_free(search->found[search->count - 1].name);
     else
-        ++hunt->count;
-    memmove(hunt->found + at + 1, hunt->found + at, (hunt->count - 1 - at) * sizeof(*hunt->found));
-    hunt->found[at] =
+        ++search->count;
+    memmove(search->found + at + 1, search->found + at,
+            (search->count - 1 - at) * sizeof(*search->found));
+    search->found[at] =
         (struct hot_key){ .name = bytes_copy_text(name), .size = name.size, .counter = counter };
-    if (!hunt->is_quiet) report_key(hunt, &hunt->found[at]);
+    if (!search->is_quiet) report_key(search, &search->found[at]);
     return true;
 }
 
-static void print_summary(const struct hunt *hunt)
+static void print_summary(const struct search *search)
 {
     printf("\n-------- Summary --------\n\n");
-    if (!hunt->walk.is_over) printf("[%05.2f%%] ", cli_walk_percent(&hunt->walk));
-    printf("Sampled %llu keys in the keyspace!\n", (unsigned long long)hunt->walk.seen);
-    for (size_t i = 0; i < hunt->count; ++i) {
+    if (!search->walk.is_over) printf("[%05.2f%%] ", cli_walk_percent(&search->walk));
+    printf("Sampled %llu keys in the keyspace!\n", (unsigned long long)search->walk.seen);
+    for (size_t i = 0; i < search->count; ++i) {
         struct buffer name = { 0 };
-        buffer_append_quoted(&name, name_of(&hunt->found[i]));
+        buffer_append_quoted(&name, name_of(&search->found[i]));
         printf("hot key found with counter: %llu\tkeyname: %.*s\n",
-               (unsigned long long)hunt->found[i].counter, (int)name.size, name.data);
+               (unsigned long long)search->found[i].counter, (int)name.size, name.data);
         buffer_fini(&name);
     }
 }
 
-static void print_json(const struct hunt *hunt)
+static void print_json(const struct search *search)
 {
     struct buffer text = { 0 };
     buffer_printf(&text, "{\"complete\":%s,\"keys\":%llu,\"hottest\":[",
-                  hunt->walk.is_over ? "true" : "false", (unsigned long long)hunt->walk.seen);
-    for (size_t i = 0; i < hunt->count; ++i) {
+                  search->walk.is_over ? "true" : "false", (unsigned long long)search->walk.seen);
+    for (size_t i = 0; i < search->count; ++i) {
         buffer_append_text(&text, i > 0 ? ",{\"key\":" : "{\"key\":");
-        cli_format_json_text(hunt->walk.link->options, name_of(&hunt->found[i]), &text);
-        buffer_printf(&text, ",\"counter\":%llu}", (unsigned long long)hunt->found[i].counter);
+        cli_format_json_text(search->walk.link->options, name_of(&search->found[i]), &text);
+        buffer_printf(&text, ",\"counter\":%llu}", (unsigned long long)search->found[i].counter);
     }
     buffer_append_text(&text, "]}\n");
     fwrite(text.data, 1, text.size, stdout);
@@ -112,24 +114,24 @@ static void print_json(const struct hunt *hunt)
 
 int cli_hotkeys(struct cli_link *link)
 {
-    struct hunt hunt = { .capacity = link->options->hotkeys_count,
-                         .is_quiet = cli_options_wants_json(link->options) };
-    hunt.found = memory_alloc_zero(hunt.capacity * sizeof(*hunt.found));
-    bool is_good = cli_walk_start(&hunt.walk, link, true);
-    if (is_good && !hunt.is_quiet)
+    struct search search = { .capacity = link->options->hotkeys_count,
+                             .is_quiet = cli_options_wants_json(link->options) };
+    search.found = memory_alloc_zero(search.capacity * sizeof(*search.found));
+    bool is_good = cli_walk_start(&search.walk, link, true);
+    if (is_good && !search.is_quiet)
         printf("\n# Scanning the entire keyspace to find hot keys as well as\n"
                "# average sizes per key type.  You can use -i 0.1 to sleep 0.1 sec\n"
                "# per 100 SCAN commands (not usually needed).\n\n");
-    fflush(stdout); /* a silent server may be next */
-    while (is_good && cli_walk_next(&hunt.walk) &&
-           cli_walk_ask(&hunt.walk, ask_frequency, take_frequency, &hunt)) {}
-    is_good = is_good && !hunt.walk.has_failed; /* Ctrl-C is no failure */
-    if (is_good && hunt.is_quiet)
-        print_json(&hunt);
+    fflush(stdout); /* the next request may block */
+    while (is_good && cli_walk_next(&search.walk) &&
+           cli_walk_ask(&search.walk, ask_frequency, take_frequency, &search)) {}
+    is_good = is_good && !search.walk.has_failed; /* Ctrl-C is not a failure */
+    if (is_good && search.is_quiet)
+        print_json(&search);
     else if (is_good)
-        print_summary(&hunt);
-    for (size_t i = 0; i < hunt.count; ++i) memory_free(hunt.found[i].name);
-    memory_free(hunt.found);
-    cli_walk_end(&hunt.walk);
+        print_summary(&search);
+    for (size_t i = 0; i < search.count; ++i) memory_free(search.found[i].name);
+    memory_free(search.found);
+    cli_walk_end(&search.walk);
     return is_good ? 0 : 1;
 }

@@ -1,5 +1,5 @@
-/* --intrinsic-latency: how long a program that only computes is kept from it by the machine. No
- * server can answer faster than that. */
+/* --intrinsic-latency: how long the machine interrupts a program that only computes. This is a
+ * lower bound for the worst latency of any server on it. */
 #include "tools/cli/modes.h"
 
 #include "os/clock.h"
@@ -36,7 +36,7 @@ int cli_intrinsic_latency(const struct cli_options *options)
     uint64_t length = 1000 * (uint64_t)options->intrinsic_us;
     uint64_t runs = 0;
     uint64_t worst = 0;
-    volatile uint64_t value = 1; /* so that the work is done */
+    volatile uint64_t value = 1; /* keeps the compiler from removing the work */
     terminal_catch_interrupt();
     uint64_t start = clock_ticks();
     uint64_t before = start;
@@ -49,7 +49,7 @@ int cli_intrinsic_latency(const struct cli_options *options)
         if (taken / 1000 > worst / 1000 && !cli_options_wants_json(options)) {
             printf("Max latency so far: %llu microseconds.\n", (unsigned long long)(taken / 1000));
             fflush(stdout);
-            before = clock_ticks(); /* printing is no latency of the machine */
+            before = clock_ticks(); /* exclude the time spent printing */
         }
         worst = MAX(worst, taken);
     } while (before - start < length && !terminal_is_interrupted());

@@ -1,4 +1,4 @@
-/* --latency and its kin: PINGs, a hundred a second, and how long each took. */
+/* --latency and --latency-history: the round-trip times of about 100 PINGs per second. */
 #include "tools/cli/modes.h"
 
 #include "os/clock.h"
@@ -16,7 +16,7 @@ struct latency {
     uint64_t count;
 };
 
-/* Nanoseconds that a PING takes; false when the connection is lost. An error is an answer too. */
+/* Times one PING in nanoseconds; an error reply counts too. False if the connection is lost. */
 static bool measure(struct cli_link *link, uint64_t *taken)
 {
     struct bytes ping = BYTES("PING");
@@ -43,7 +43,7 @@ static double latency_average(const struct latency *latency)
     return latency->count == 0 ? 0 : (double)latency->total_ms / (double)latency->count;
 }
 
-/* For a person: one line that is written over and over. */
+/* For a terminal: one line that is updated in place. */
 static void show(const struct latency *latency)
 {
     printf("\x1b[0G\x1b[2Kmin: %llu, max: %llu, avg: %.2f (%llu samples)",
@@ -52,7 +52,7 @@ static void show(const struct latency *latency)
     fflush(stdout);
 }
 
-/* For a program: a line a range. */
+/* For scripts: one line per interval. */
 static void print(const struct cli_options *options, const struct latency *latency)
 {
     const char *format = "%llu %llu %.2f %llu\n";
@@ -70,7 +70,7 @@ int cli_latency(struct cli_link *link)
 {
     const struct cli_options *options = link->options;
     bool is_history = options->mode == CLI_MODE_LATENCY_HISTORY;
-    bool is_for_eyes = options->format == CLI_FORMAT_TERMINAL;
+    bool is_terminal = options->format == CLI_FORMAT_TERMINAL;
     uint64_t range = 1000 * (uint64_t)(options->interval_us > 0 ? options->interval_us
                                        : is_history             ? HISTORY_DEFAULT_US
                                                                 : SAMPLE_DEFAULT_US);
@@ -80,10 +80,10 @@ int cli_latency(struct cli_link *link)
         uint64_t taken;
         if (!measure(link, &taken)) return 1;
         latency_add(&latency, taken);
-        if (is_for_eyes) show(&latency);
+        if (is_terminal) show(&latency);
         uint64_t passed = clock_ticks() - start;
-        if (passed > range && (is_history || !is_for_eyes)) {
-            if (is_for_eyes)
+        if (passed > range && (is_history || !is_terminal)) {
+            if (is_terminal)
                 printf(" -- %.2f seconds range\n", (double)passed / 1e9);
             else
                 print(options, &latency);

@@ -1,8 +1,9 @@
-/* Messages as they come, and lines of a person in between.
+/* Pub/Sub in eir-cli: printing messages as they arrive, between the user's commands.
  *
- * The server says with every answer how many subscriptions are left. Channels and patterns share
- * one number, so the own part of either is the difference: UNSUBSCRIBE without a name is answered
- * once for each channel, and these answers must be told from what comes behind them. */
+ * Every (un)subscribe reply includes the number of remaining subscriptions. Channels and patterns
+ * share that number, so each count is derived by subtracting the other. The counts are needed
+ * because UNSUBSCRIBE without arguments gets one reply per channel, and those replies must be told
+ * apart from later ones. */
 #include "tools/cli/listen.h"
 
 #include "os/channel.h"
@@ -74,7 +75,7 @@ bool cli_listen_is_message(const struct cli_link *link, const struct resp_value 
 
 /* --- Between commands --- */
 
-/* Prints all that has come, also together with the last reply; it does not wait for more. */
+/* Prints everything received so far, including what arrived with the last reply. Does not block. */
 static enum err print_received(struct cli_link *link)
 {
     char piece[4096];
@@ -111,7 +112,7 @@ static enum err print_until_input(struct cli_link *link, bool shows_waiting)
     return err;
 }
 
-static void say_lost(struct cli_link *link, enum err err)
+static void print_lost(struct cli_link *link, enum err err)
 {
     fprintf(stderr, "Error: %s\n", cli_link_reason(link, err));
     link->has_lost_command = true;
@@ -121,7 +122,7 @@ static void say_lost(struct cli_link *link, enum err err)
 void cli_listen_until_input(struct cli_link *link)
 {
     enum err err = print_until_input(link, false);
-    if (err) say_lost(link, err);
+    if (err) print_lost(link, err);
 }
 
 void cli_listen_until_key(struct cli_link *link)
@@ -132,8 +133,8 @@ void cli_listen_until_key(struct cli_link *link)
     terminal_release_interrupt();
     if (is_interrupted) {
         printf("Closing current connection. Ready to reconnect to Valkey server...\n");
-        if (cli_link_open(link)) return; /* it was said why */
+        if (cli_link_open(link)) return; /* the error was printed */
     } else if (err) {
-        say_lost(link, err);
+        print_lost(link, err);
     }
 }

@@ -1,5 +1,5 @@
-/* --lru-test: the server as a cache that some keys ask much more often than others, and how often
- * it still has what it is asked for. */
+/* --lru-test: simulates a cache workload with a skewed key distribution, and reports the hit
+ * rate. */
 #include "tools/cli/modes.h"
 
 #include "base/prng.h"
@@ -9,7 +9,7 @@
 #include "resp/reply.h"
 #include <stdio.h>
 
-#define ROUND      250 /* requests of each kind that are under way at once */
+#define ROUND      250 /* pipelined requests of each kind */
 #define VALUE_SIZE 5
 #define SECOND     1000000000u
 
@@ -47,7 +47,8 @@ static bool run_round(struct cli_link *link, struct prng *prng, struct cache_use
     append_requests(&requests, prng, link->options->lru_keys, false);
     enum err err = channel_send(&link->channel, buffer_bytes(&requests));
     buffer_fini(&requests);
-    /* A server that hangs up has often said why before. */
+    /* Read even if sending failed: a server often sends an error before it closes the
+     * connection. */
     for (int i = 0; i < 2 * ROUND; ++i) {
         struct resp_value *value;
         enum err read_err = cli_link_read_reply(link, &value);

@@ -1,5 +1,5 @@
-/* What eir-cli does besides running commands: a function a mode, which answers with the exit
- * status of the program. Their files carry the same name. */
+/* The modes of eir-cli other than running commands. Each is one function that returns the exit
+ * status, and most are in a file of the same name. */
 #ifndef EIR_TOOLS_CLI_MODES_H
 #define EIR_TOOLS_CLI_MODES_H
 

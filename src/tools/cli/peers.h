@@ -1,16 +1,16 @@
-/* With -c, a session outlives the node that it is connected to. */
+/* Failover of an eir-cli -c session to another node when its own node fails. */
 #ifndef EIR_TOOLS_CLI_PEERS_H
 #define EIR_TOOLS_CLI_PEERS_H
 
 #include "tools/client/link.h"
 
-/* Asks a connected server for the nodes of its cluster, while it still can be asked. */
+/* Fetches the cluster's node list while the current node is still reachable. */
 void cli_peers_learn(struct cli_link *link);
-/* After the link's own node could not be reached: connects to another one. False: none answers,
- * and the link stays with its address. */
+/* Connects to another node after the current one became unreachable. If none answers, returns false
+ * and keeps the link's address. */
 bool cli_peers_switch(struct cli_link *link);
-/* Does the command mean the same at every node? Redirects lead one with keys to their owner;
- * FLUSHALL or SHUTDOWN would hit a node that nobody meant. */
+/* Is the command safe to send to any node? One with keys is redirected to their owner, but FLUSHALL
+ * or SHUTDOWN would hit a node that the user did not choose. */
 bool cli_peers_is_routed(struct cli_link *link, size_t argc, const struct bytes *argv);
 
 #endif

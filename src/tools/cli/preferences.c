@@ -76,7 +76,7 @@ void cli_preferences_load(struct cli_preferences *preferences)
     struct request words;
     request_init(&words);
     if (find_file(&path, &text)) {
-        path.data[path.size - 1] = ':'; /* where complaints come from */
+        path.data[path.size - 1] = ':'; /* the prefix of error messages */
         buffer_append_text(&path, " ");
         buffer_append_byte(&path, '\0');
         struct bytes rest = buffer_bytes(&text);
@@ -98,7 +98,7 @@ bool cli_preferences_history_path(struct buffer *path)
 {
     const char *named = setting("VALKEYCLI_HISTFILE", "REDISCLI_HISTFILE");
     if (named == NULL) return path_at_home(".eircli_history", path);
-    /* /dev/null stands for "no history", and must not get the rights of a private file. */
+    /* /dev/null means "no history", and must not be given the permissions of a private file. */
     char *file = os_disk_name_to_replace(named);
     if (file == NULL) return false;
     buffer_append_text(path, file);

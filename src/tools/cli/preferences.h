@@ -1,5 +1,5 @@
-/* What a person likes about the prompt: the :set command, the file with more of them, the place of
- * the history. Names and words are valkey-cli's, and its files are read too. */
+/* Preferences for the prompt: the :set command, the rc file, and the history file's path. The names
+ * and syntax are valkey-cli's, and its files are read too. */
 #ifndef EIR_TOOLS_CLI_PREFERENCES_H
 #define EIR_TOOLS_CLI_PREFERENCES_H
 
@@ -10,14 +10,14 @@ struct cli_preferences {
     bool hides_hints;
 };
 
-/* A line that begins with ':'. False: it is wrong, which was said behind `place`. */
+/* Applies a line that starts with ':'. If it is invalid, prints an error prefixed with `place`. */
 bool cli_preferences_apply(struct cli_preferences *preferences, const char *place, size_t argc,
                            const struct bytes *argv);
-/* The lines of the file that VALKEYCLI_RCFILE or REDISCLI_RCFILE name; else of ~/.eirclirc, or of
- * ~/.valkeyclirc. No file is no failure. */
+/* Applies the file named by VALKEYCLI_RCFILE or REDISCLI_RCFILE, or else ~/.eirclirc or
+ * ~/.valkeyclirc. A missing file is not an error. */
 void cli_preferences_load(struct cli_preferences *preferences);
-/* The terminated path of the history, from VALKEYCLI_HISTFILE or REDISCLI_HISTFILE, else in the
- * home directory; false when there is no place for one. */
+/* Writes the null-terminated history path: VALKEYCLI_HISTFILE, REDISCLI_HISTFILE, or a file in the
+ * home directory. Returns false if there is none. */
 bool cli_preferences_history_path(struct buffer *path);
 
 #endif

@@ -1,4 +1,4 @@
-/* --rdb and --functions-rdb: a snapshot over the network, as replicas get theirs. */
+/* --rdb and --functions-rdb: downloading a snapshot with the replication protocol. */
 #include "tools/cli/modes.h"
 
 #include "base/number.h"
@@ -8,7 +8,7 @@
 #include "tools/client/transfer.h"
 #include <stdio.h>
 
-static void say_start(const char *path, const struct sync_file *state)
+static void print_start(const char *path, const struct sync_file *state)
 {
     if (state->size == 0)
         fprintf(stderr,
@@ -19,7 +19,7 @@ static void say_start(const char *path, const struct sync_file *state)
                 (unsigned long long)state->size, path);
 }
 
-/* One line that is written over and over. */
+/* Updates one progress line in place. */
 static void show_progress(const struct sync_file *state)
 {
     char received[NUMBER_TEXT_MAX];
@@ -36,7 +36,7 @@ static void on_progress(const char *path, const struct sync_file *state)
 {
     bool is_terminal = terminal_is_attached(TERMINAL_ERROR);
     if (!state->is_over) {
-        if (state->received == 0) say_start(path, state);
+        if (state->received == 0) print_start(path, state);
         if (state->received > 0 && is_terminal) show_progress(state);
         return;
     }
@@ -48,19 +48,20 @@ static void on_progress(const char *path, const struct sync_file *state)
                 (unsigned long long)state->received);
 }
 
-/* Older servers refuse what they do not know, and send the whole stream: its end is found. */
-static enum err wish_for_all(struct cli_link *link)
+/* Older servers reject these options and send commands after the snapshot. That is harmless,
+ * because the snapshot's end is detected. */
+static enum err request_all(struct cli_link *link)
 {
-    enum err err = cli_transfer_tell(link, "capa", "eof");
-    if (!err || err == ERR_UNSUPPORTED) err = cli_transfer_tell(link, "rdb-only", "1");
+    enum err err = cli_transfer_replconf(link, "capa", "eof");
+    if (!err || err == ERR_UNSUPPORTED) err = cli_transfer_replconf(link, "rdb-only", "1");
     return err == ERR_UNSUPPORTED ? ERR_NONE : err;
 }
 
-/* Here a refusal matters: the file would hold the keys too. */
-static enum err wish_for_functions(struct cli_link *link)
+/* Here a rejection is an error, because the file would contain the keys too. */
+static enum err request_functions(struct cli_link *link)
 {
-    enum err err = wish_for_all(link);
-    if (!err) err = cli_transfer_tell(link, "rdb-filter-only", "functions");
+    enum err err = request_all(link);
+    if (!err) err = cli_transfer_replconf(link, "rdb-filter-only", "functions");
     if (err == ERR_UNSUPPORTED)
         fprintf(stderr, "Failed requesting functions only RDB from server, aborting\n");
     return err;
@@ -73,7 +74,7 @@ int cli_rdb(struct cli_link *link)
     struct disk *disk = os_disk_create();
     bool is_whole = options->mode == CLI_MODE_RDB;
     enum err err = sync_file_fetch_as(link, disk, options->path,
-                                      is_whole ? wish_for_all : wish_for_functions, on_progress);
+                                      is_whole ? request_all : request_functions, on_progress);
     os_disk_destroy(disk);
     return err ? 1 : 0;
 }

@@ -1,5 +1,5 @@
-/* --replica: prints the commands that a primary sends to its replicas, one a line, as CSV. The
- * snapshot before them is asked for without its content. */
+/* --replica: prints the commands that a primary sends to its replicas, one per line, as CSV. It
+ * requests an empty initial snapshot. */
 #include "tools/cli/modes.h"
 
 #include "os/channel.h"
@@ -22,7 +22,7 @@ static bool skip_snapshot(struct cli_transfer *transfer)
     struct bytes piece;
     enum err err = ERR_NONE;
     while (!err && !transfer->is_over) err = cli_transfer_next(transfer, &piece);
-    if (!err) err = cli_transfer_next(transfer, &piece); /* lets go of the last piece */
+    if (!err) err = cli_transfer_next(transfer, &piece); /* releases the last piece */
     if (err) {
         fprintf(stderr, "Error reading RDB payload while Full resyncing: %s\n",
                 cli_link_reason(transfer->link, err));
@@ -36,8 +36,9 @@ static bool skip_snapshot(struct cli_transfer *transfer)
     return true;
 }
 
-/* A primary that streams its snapshot sends commands only to who says that it got it. It hears
- * that only when it has seen the end itself, so it is told until it speaks. */
+/* After a diskless sync, the primary sends commands only once the replica has acknowledged. It
+ * ignores acknowledgements until it has seen the transfer end, so they are repeated until data
+ * arrive. */
 static enum err acknowledge(struct cli_link *link)
 {
     struct connect_ready ready = { 0 };
@@ -74,9 +75,9 @@ int cli_replica(struct cli_link *link)
 {
     struct cli_transfer transfer = { 0 };
     if (cli_link_open(link)) return 1;
-    enum err err = cli_transfer_tell(link, "capa", "eof");
-    if (!err || err == ERR_UNSUPPORTED) err = cli_transfer_tell(link, "rdb-filter-only", "");
-    if (err == ERR_UNSUPPORTED) err = ERR_NONE; /* then the snapshot is a long one */
+    enum err err = cli_transfer_replconf(link, "capa", "eof");
+    if (!err || err == ERR_UNSUPPORTED) err = cli_transfer_replconf(link, "rdb-filter-only", "");
+    if (err == ERR_UNSUPPORTED) err = ERR_NONE; /* the full snapshot is sent then */
     bool is_good = !err && cli_transfer_start(&transfer, link) && skip_snapshot(&transfer);
     if (is_good) {
         bool has_begun = transfer.waiting.size > 0;
@@ -86,5 +87,5 @@ int cli_replica(struct cli_link *link)
     }
     cli_transfer_end(&transfer);
     if (err) fprintf(stderr, "Error: %s\n", cli_link_reason(link, err));
-    return 1; /* it ends with the connection or by Ctrl-C */
+    return 1; /* this mode ends only by a lost connection or Ctrl-C */
 }

@@ -1,4 +1,4 @@
-/* Following the input of --pipe with the server's own parser, so that both agree on where a request
+/* Splitting the input of --pipe with the server's own parser, so that both agree on where a request
  * ends and a value is never mistaken for a comment.
  *
  * A barrier costs a round trip. An AOF may switch databases at every other command, so only the
@@ -8,7 +8,7 @@
 #include "base/ensure.h"
 #include "base/text.h"
 
-/* The server has the limit that counts; nothing is allocated by what a header announces. */
+/* The server enforces the real limit. Nothing here is allocated from a declared length. */
 static const struct request_limits limits = { .bulk_size_max = INT64_C(1) << 40 };
 
 void cli_requests_init(struct cli_requests *requests)
@@ -37,7 +37,7 @@ static bool changes_reply_count(size_t argc, const struct bytes *argv)
     return false;
 }
 
-/* Higher databases are asked about every time. */
+/* Databases from 64 on have no bit, so every SELECT of them is a barrier. */
 static uint64_t bit_of(int64_t database)
 {
     return database >= 0 && database < 64 ? UINT64_C(1) << database : 0;
@@ -79,7 +79,7 @@ static void note(struct cli_requests *requests, size_t argc, const struct bytes 
     }
 }
 
-/* How many bytes at the start of `rest` belong to no request. */
+/* Returns how many bytes at the start of `rest` are not part of a request. */
 static size_t noise_size(struct bytes rest)
 {
     if (rest.data[0] == '*') return 0;
@@ -131,7 +131,7 @@ bool cli_requests_pass_barrier(struct cli_requests *requests, const struct resp_
     if (requests->barrier == CLI_BARRIER_EXEC) {
         if (cli_queue_is_refused(&requests->queue, reply)) return false;
         end_transaction(requests);
-        requests->selected = 0; /* it may have held a login */
+        requests->selected = 0; /* the transaction may have changed the user */
     } else {
         if (cli_context_is_refused(reply)) return false;
         bool is_queued = requests->barrier == CLI_BARRIER_QUEUED;

@@ -1,25 +1,25 @@
-/* The input of --pipe, cut into the requests that the server will find in it.
+/* The input of --pipe, split into requests as the server will parse them.
  *
- * Requests pass byte for byte. What stands between them and is no request is dropped: byte-order
- * marks, and lines that begin with '#', such as the annotations of an AOF. */
+ * Requests pass through unchanged. Byte-order marks and lines that start with '#', such as AOF
+ * annotations, are dropped if they are between requests. */
 #ifndef EIR_TOOLS_CLI_REQUESTS_H
 #define EIR_TOOLS_CLI_REQUESTS_H
 
 #include "resp/request.h"
 #include "tools/client/context.h"
 
-/* Whose reply has to be seen before anything else is sent. */
+/* A barrier is a request whose reply must arrive before anything else is sent. */
 enum cli_barrier {
     CLI_BARRIER_NONE,
     CLI_BARRIER_CONTEXT, /* the last request is a SELECT or a login */
-    CLI_BARRIER_QUEUED, /* it is a SELECT inside MULTI: the caller finds out if `database` exists */
-    CLI_BARRIER_EXEC,   /* it is the EXEC of a transaction with one */
+    CLI_BARRIER_QUEUED,  /* a SELECT inside MULTI; the caller checks that `database` exists */
+    CLI_BARRIER_EXEC,    /* the EXEC of a transaction with a SELECT or login */
 };
 
 /* Must not be moved after its init. */
 struct cli_requests {
     struct buffer input; /* the caller appends to it */
-    size_t taken;        /* bytes of it that are dealt with */
+    size_t taken;        /* bytes of it already processed */
     struct request_parser parser;
     struct request request;
     uint64_t count; /* of requests handed out */
@@ -30,14 +30,14 @@ struct cli_requests {
     uint64_t existing; /* the same for those that have passed CLI_BARRIER_QUEUED */
     int64_t database;  /* of the barrier's SELECT; -1: none */
     bool is_uncounted; /* replies no longer correspond to requests: there are no more barriers */
-    bool is_broken;    /* not RESP: the rest passes as it is, and the server says what is wrong */
+    bool is_broken;    /* not RESP: the rest passes unchanged, and the server reports the error */
 };
 
 void cli_requests_init(struct cli_requests *requests);
 void cli_requests_fini(struct cli_requests *requests);
 /* Appends whole requests to `into`, until the input has no more or a barrier is reached. */
 void cli_requests_take(struct cli_requests *requests, struct buffer *into);
-/* Given reply number `count` while there is a barrier. False: nothing more may be sent. */
+/* Takes the barrier's reply, which is reply number `count`. False: nothing more may be sent. */
 bool cli_requests_pass_barrier(struct cli_requests *requests, const struct resp_value *reply);
 
 #endif

@@ -1,4 +1,4 @@
-/* --scan: one key a line, for a program as a JSON string. */
+/* --scan: prints one key per line; with --json, as a JSON string. */
 #include "tools/cli/modes.h"
 
 #include "os/terminal.h"
@@ -10,14 +10,14 @@ int cli_scan(struct cli_link *link)
 {
     struct cli_walk walk;
     struct buffer line = { 0 };
-    bool is_for_eyes = link->options->format == CLI_FORMAT_TERMINAL;
+    bool is_terminal = link->options->format == CLI_FORMAT_TERMINAL;
     bool is_good = cli_walk_start(&walk, link, false);
     while (is_good && cli_walk_next(&walk)) {
         for (size_t i = 0; i < walk.keys->count; ++i) {
             buffer_clear(&line);
             if (cli_options_wants_json(link->options))
                 cli_format_json_text(link->options, walk.keys->items[i].text, &line);
-            else if (is_for_eyes)
+            else if (is_terminal)
                 buffer_append_quoted(&line, walk.keys->items[i].text);
             else
                 buffer_append(&line, walk.keys->items[i].text);

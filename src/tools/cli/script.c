@@ -1,4 +1,5 @@
-/* Keys and arguments of a script stand behind its file, with a comma between them. */
+/* Building the EVAL command of --eval. A comma on the command line separates keys from
+ * arguments. */
 #include "tools/cli/script.h"
 
 #include "base/memory.h"

@@ -12,7 +12,7 @@ struct cli_script {
     size_t argc;
 };
 
-/* Reads the file anew each time; false when that failed, which was said. */
+/* Reads the file again on every call. On failure, prints an error and returns false. */
 bool cli_script_read(struct cli_script *script, const struct cli_options *options);
 void cli_script_fini(struct cli_script *script);
 

@@ -1,5 +1,5 @@
-/* --latency-dist: a line a second, a character for each range of latencies, and behind it a colour
- * that says how many of the answers took so long. */
+/* --latency-dist: prints one line per second with a character per latency range. The background
+ * colour shows the share of samples in that range. */
 #include "tools/cli/modes.h"
 
 #include "os/clock.h"
@@ -10,7 +10,7 @@
 #define PAUSE_US   10000
 #define DEFAULT_US 1000000
 
-/* Up to so many microseconds, this character stands for them. */
+/* The upper bound of each range in microseconds, and its character. */
 static const struct {
     uint64_t max_us;
     char mark;
@@ -24,7 +24,7 @@ static const struct {
     { UINT64_MAX, '?' },
 };
 
-/* Of the 256 colours of a terminal: from black over grey and yellow to red. */
+/* From the terminal's 256-colour palette: black through grey and yellow to red. */
 static const int colours[] = { 0,   233, 234, 235, 237, 239, 241, 243, 245, 247,
                                144, 143, 142, 184, 226, 214, 208, 202, 196 };
 
@@ -41,7 +41,7 @@ static void print_legend(void)
     printf("\x1b[0m\n---------------------------------------------\n");
 }
 
-/* Whatever was seen at all has a colour other than black. */
+/* Rounds up, so that a range with any sample is not black. */
 static int colour_of(uint64_t count, uint64_t total)
 {
     uint64_t steps = COUNT_OF(colours) - 1;

@@ -1,4 +1,4 @@
-/* --stat: what INFO says about load and memory, a line every second. */
+/* --stat: prints load and memory statistics from INFO, one line per second. */
 #include "tools/cli/modes.h"
 
 #include "base/number.h"
@@ -9,7 +9,7 @@
 #define DEFAULT_US         1000000
 #define LINES_BELOW_HEADER 20
 
-/* The number of a line "name:number" of INFO; 0 when there is none. */
+/* Returns the value of the INFO line "name:number", or 0 if there is none. */
 static uint64_t field(const char *info, const char *name)
 {
     size_t size = strlen(name);
@@ -21,7 +21,7 @@ static uint64_t field(const char *info, const char *name)
     return 0;
 }
 
-/* Of all databases: "db0:keys=107,expires=0,..." */
+/* Sums the keys of all databases, from lines like "db0:keys=107,expires=0,...". */
 static uint64_t key_count(const char *info)
 {
     uint64_t count = 0;
@@ -33,7 +33,7 @@ static uint64_t key_count(const char *info)
     return count;
 }
 
-/* What the children of the server do. */
+/* The "child" column: the server's current background work. */
 static const char *child_of(const char *info)
 {
     unsigned work = (field(info, "rdb_bgsave_in_progress") != 0 ? 1u : 0u) |

@@ -1,4 +1,4 @@
-/* Brackets, bars and dots around the words that COMMAND DOCS has for each argument. */
+/* Formatting command syntax from COMMAND DOCS, with brackets, bars and ellipses. */
 #include "tools/cli/syntax.h"
 
 const char *cli_syntax_text(const struct resp_value *map, const char *key)
@@ -15,7 +15,7 @@ bool cli_syntax_has_flag(const struct resp_value *argument, const char *flag)
     return false;
 }
 
-/* What stands behind the token of an argument, or all of it when it has none. */
+/* Appends the part of an argument after its token, or all of it if it has no token. */
 static void append_value(const struct resp_value *argument, struct buffer *into)
 {
     const struct resp_value *parts = resp_value_find(argument, "arguments");
@@ -33,7 +33,8 @@ static void append_plain(const struct resp_value *argument, struct buffer *into)
     const char *token = cli_syntax_text(argument, "token");
     bool is_token = strcmp(cli_syntax_text(argument, "type"), "pure-token") == 0;
     buffer_append_text(into,
-                       is_token && *token == '\0' ? "\"\"" : token); /* MIGRATE has that one */
+                       /* MIGRATE has an empty token. */
+                       is_token && *token == '\0' ? "\"\"" : token);
     if (*token != '\0' && !is_token) buffer_append_byte(into, ' ');
     if (!is_token) append_value(argument, into);
 }

@@ -1,4 +1,4 @@
-/* One SCAN after the other, and questions about what it found. */
+/* The SCAN loop, and pipelined requests about the keys that it returns. */
 #include "tools/cli/walk.h"
 
 #include "base/memory.h"
@@ -7,16 +7,16 @@
 #include "resp/reply.h"
 #include <stdio.h>
 
-/* Questions that are under way at once. Their answers are short: they always fit into the buffers
- * of the connection, so that nobody waits for the other side to read. */
+/* Maximum number of pipelined requests. Their replies are short and always fit into the socket
+ * buffers, so neither side blocks waiting for the other to read. */
 #define ASK_MAX 256
 
-/* -i pauses behind so many steps of a walk that looks at keys. */
+/* In modes that inspect keys, -i pauses after this many SCAN calls. */
 #define STEPS_BETWEEN_PAUSES 100
 
 static bool fail(struct cli_walk *walk, const char *what, enum err err)
 {
-    /* Ctrl-C while the server was silent: what was seen so far is worth a summary. */
+    /* Ctrl-C while waiting for the server is not a failure: the keys seen so far get a summary. */
     if (terminal_is_interrupted()) return false;
     fprintf(stderr, "%s: %s\n", what, cli_link_reason(walk->link, err));
     walk->has_failed = true;
@@ -39,7 +39,7 @@ static bool read_total(struct cli_walk *walk)
     return is_known;
 }
 
-/* A replica in a cluster answers about its keys only after READONLY; to others it means nothing. */
+/* A cluster replica serves its keys only after READONLY. Other servers' replies are ignored. */
 static bool read_from_replicas(struct cli_walk *walk)
 {
     struct bytes readonly = BYTES("READONLY");
@@ -124,9 +124,9 @@ double cli_walk_percent(const struct cli_walk *walk)
     return MIN(100.0, 100.0 * (double)walk->seen / (double)walk->total);
 }
 
-/* --- Questions --- */
+/* --- Requests about keys --- */
 
-/* The answers about the keys whose indexes stand in `asked`. */
+/* Reads the replies for the keys whose indexes are in `asked`. */
 static bool read_answers(struct cli_walk *walk, const size_t *asked, size_t count,
                          cli_walk_answer *answer, void *context)
 {

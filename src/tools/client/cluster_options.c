@@ -1,5 +1,5 @@
-/* Reading the options of --cluster: one row each. The older names with "master" are accepted, as
- * scripts have them. */
+/* Parsing the options of --cluster, with one table row per option. The older names with "master"
+ * are accepted, because scripts use them. */
 #include "tools/client/cluster_options.h"
 
 #include "base/number.h"
@@ -10,7 +10,7 @@ enum option_kind {
     OPTION_TEXT,
     OPTION_INTEGER,
     OPTION_NUMBER,
-    OPTION_WEIGHTS, /* all words up to the next option */
+    OPTION_WEIGHTS, /* all arguments up to the next option */
 };
 
 struct option_row {
@@ -42,7 +42,8 @@ static const struct option_row rows[] = {
     { "--cluster-replica", OPTION_FLAG, FIELD(is_replica), 0, 0 },
     { "--cluster-slave", OPTION_FLAG, FIELD(is_replica), 0, 0 },
     { "--cluster-primary-id", OPTION_TEXT, FIELD(primary_id), 0, 0 },
-    { "--cluster-primaries-id", OPTION_TEXT, FIELD(primary_id), 0, 0 }, /* as valkey-cli's help */
+    /* As in valkey-cli's help. */
+    { "--cluster-primaries-id", OPTION_TEXT, FIELD(primary_id), 0, 0 },
     { "--cluster-master-id", OPTION_TEXT, FIELD(primary_id), 0, 0 },
     { "--cluster-use-empty-primaries", OPTION_FLAG, FIELD(uses_empty_primaries), 0, 0 },
     { "--cluster-use-empty-masters", OPTION_FLAG, FIELD(uses_empty_primaries), 0, 0 },

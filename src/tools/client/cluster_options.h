@@ -1,4 +1,4 @@
-/* The words and options of eir-cli --cluster: what to do with which cluster, and how. */
+/* The arguments and options of eir-cli --cluster. */
 #ifndef EIR_TOOLS_CLIENT_CLUSTER_OPTIONS_H
 #define EIR_TOOLS_CLIENT_CLUSTER_OPTIONS_H
 
@@ -6,15 +6,15 @@
 
 struct cluster_options {
     const char *subcommand; /* NULL: no --cluster */
-    char **words; /* borrowed: what stands behind the verb, or behind the options if that is
-                     nothing */
+    /* Borrowed: the arguments after the subcommand or, if there are none, after the options. */
+    char **words;
     size_t word_count;
     char **weights; /* borrowed: node=weight */
     size_t weight_count;
     int64_t replicas;
     int64_t slots;
     int64_t timeout_ms;
-    int64_t pipeline; /* keys a MIGRATE; 0: as many as go quickly */
+    int64_t pipeline; /* keys per MIGRATE; 0: adaptive */
     double threshold; /* percent */
     const char *from;
     const char *from_user;
@@ -35,10 +35,10 @@ struct cluster_options {
 };
 
 void cluster_options_init(struct cluster_options *options);
-/* Takes the words that belong to the verb, if it has none yet: how many of `argv` these are. */
+/* Takes the subcommand's arguments, if it has none yet. Returns how many of `argv` it consumed. */
 size_t cluster_options_take_words(struct cluster_options *options, size_t argc, char **argv);
-/* Takes the option argv[0] with its values: how many words these are. 0: there is no such option,
- * or it lacks its value; -1: the value is wrong, which was said on standard error. */
+/* Parses the option argv[0] with its values, and returns how many arguments it consumed. Returns 0
+ * for an unknown option or a missing value, and -1 after printing an error for an invalid value. */
 int cluster_options_take(struct cluster_options *options, size_t argc, char **argv);
 
 #endif

@@ -1,9 +1,9 @@
-/* Reading CLUSTER NODES. A line is
+/* The parser of CLUSTER NODES output. A line is
  *
  *     id ip:port@bus-port[,hostname[,name=value]...] flags primary pings pongs epoch link slot...
  *
- * where a slot is a number, a range, or in the line of the node that speaks [slot->-id] and
- * [slot-<-id] for those on their way. The text comes from a server: nothing in it is trusted. */
+ * where a slot is a number or a range. The answering node's own line also lists open slots as
+ * [slot->-id] and [slot-<-id]. The text comes from a server, so nothing in it is trusted. */
 #include "tools/client/members.h"
 
 #include "base/memory.h"
@@ -39,7 +39,7 @@ static bool read_slot(struct bytes text, size_t *slot)
     return true;
 }
 
-/* The port stands behind the last colon, for an IPv6 address has its own. */
+/* The port follows the last colon, because an IPv6 address contains colons. */
 static bool read_address(struct bytes text, struct member *member)
 {
     ptrdiff_t comma = bytes_index_of(text, ',');

@@ -1,4 +1,4 @@
-/* What one node says about the members of its cluster: the text of CLUSTER NODES, read. */
+/* The members of a cluster as one node reports them, parsed from CLUSTER NODES. */
 #ifndef EIR_TOOLS_CLIENT_MEMBERS_H
 #define EIR_TOOLS_CLIENT_MEMBERS_H
 
@@ -6,9 +6,9 @@
 
 #define MEMBER_ID_SIZE  40
 #define MEMBER_HOST_MAX 256
-#define MEMBERS_MAX     16384 /* a primary has a slot at least; more lines are no cluster */
+#define MEMBERS_MAX     16384 /* one primary per slot; more lines are rejected */
 
-/* A slot on its way; the other end is a node's id. */
+/* A slot that is being migrated to, or imported from, the node `other_id`. */
 struct open_slot {
     uint16_t slot;
     bool is_importing; /* false: migrating */
@@ -19,15 +19,15 @@ struct member {
     char id[MEMBER_ID_SIZE + 1];
     char host[MEMBER_HOST_MAX]; /* empty: it does not know its own address yet */
     uint16_t port;
-    uint16_t bus_port; /* 0: not told */
+    uint16_t bus_port; /* 0: not reported */
     bool is_myself;
     bool is_replica;
-    bool is_reachable;                   /* it has an address and has been met */
-    bool is_failed;                      /* the one who speaks has marked it FAIL */
+    bool is_reachable;                   /* it has an address and is not in handshake */
+    bool is_failed;                      /* marked FAIL by the answering node */
     char primary_id[MEMBER_ID_SIZE + 1]; /* of a replica; empty otherwise */
     int64_t epoch;
     struct slot_set slots;
-    struct open_slot *open; /* owned; only a node itself tells them */
+    struct open_slot *open; /* owned; reported only for the answering node */
     size_t open_count;
 };
 
@@ -36,13 +36,13 @@ struct members {
     size_t count;
 };
 
-/* False when the text is not of that form; nothing needs to be freed then. */
+/* Returns false if the text is malformed; nothing needs to be freed then. */
 bool members_read(struct members *members, struct bytes text);
 void members_fini(struct members *members);
 void member_fini(struct member *member);
-/* The one who speaks, or NULL. */
+/* Returns the entry of the answering node, or NULL. */
 struct member *members_find_myself(const struct members *members);
-/* The same for two views in which every slot has the same owner. */
+/* Digests slot ownership: equal for two lists in which every slot has the same owner. */
 void members_digest(const struct members *members, uint8_t digest[SHA1_SIZE]);
 
 #endif

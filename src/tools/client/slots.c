@@ -1,4 +1,4 @@
-/* Sets of hash slots: a bit each, since every part of a cluster is compared with every other. */
+/* Sets of hash slots, stored as bitmaps because the checks compare every node with every other. */
 #include "tools/client/slots.h"
 
 #include "base/ensure.h"

@@ -1,4 +1,4 @@
-/* Sets of hash slots, and how people write them. */
+/* Sets of hash slots, and their text formats. */
 #ifndef EIR_TOOLS_CLIENT_SLOTS_H
 #define EIR_TOOLS_CLIENT_SLOTS_H
 
@@ -20,8 +20,8 @@ struct slot_range {
     size_t first;
     size_t last;
 };
-/* The first range that starts at `from` or behind it; false when there is none. Go on with
- * `last + 1`. */
+/* Finds the first range that starts at or after `from`; false if there is none. Continue from `last
+ * + 1`. */
 bool slot_set_find_range(const struct slot_set *set, size_t from, struct slot_range *range);
 
 /* "[0-5460],[7000]" */

@@ -1,10 +1,10 @@
-/* A snapshot over the network into a file.
+/* Downloading a server's snapshot to a file.
  *
- * It is written under another name, and gets its own when it is complete and on the disk: what
- * carries the name is whole, and the backup of yesterday outlives a failure. Standard output,
- * devices and pipes have no such second name; there only the exit status tells.
+ * The file is written under a temporary name and renamed once it is complete and synced, so a
+ * failed download leaves the previous backup intact. Standard output, devices and pipes are written
+ * directly; there, only the exit status shows a failure.
  *
- * The file is opened before the server is asked, so that a wrong path does not cost it a
+ * The file is opened before the request is sent, so that a wrong path does not cost the server a
  * snapshot. */
 #include "tools/client/sync_file.h"
 
@@ -21,15 +21,16 @@
 
 struct target {
     struct disk *disk;
-    struct file *file; /* owned; NULL: standard output */
-    const char *path;  /* borrowed: as the person calls it */
-    char *name;        /* owned; what it is called in the end, behind links; NULL: no second name */
-    char *first_name;  /* owned; while it is incomplete */
-    /* Owned. The file of another user, which a rename would take from him: it is overwritten. */
+    struct file *file;    /* owned; NULL: standard output */
+    const char *path;     /* borrowed: as given by the user */
+    char *name;           /* owned; final name with symlinks resolved; NULL: written directly */
+    char *temporary_name; /* owned; used while the file is incomplete */
+    /* Owned. An existing file of another user. A rename would change its owner, so it is
+     * overwritten. */
     struct file *foreign;
 };
 
-static enum err say_failure(const char *what, const struct target *target, enum err err)
+static enum err print_failure(const char *what, const struct target *target, enum err err)
 {
     fprintf(stderr, "Error %s '%s': %s\n", what, target->path,
             err == ERR_NOT_FOUND ? "No such file or directory" : err_text(err));
@@ -43,23 +44,24 @@ static enum err target_open(struct target *target, struct disk *disk, const char
     target->name = os_disk_name_to_replace(path);
     if (target->name == NULL) {
         enum err err = disk_open(disk, path, DISK_CREATE, &target->file);
-        return err ? say_failure("opening", target, err) : ERR_NONE;
+        return err ? print_failure("opening", target, err) : ERR_NONE;
     }
     struct buffer text = { 0 };
     buffer_printf(&text, "%s.%ld.part", target->name, process_id());
-    target->first_name = bytes_copy_text(buffer_bytes(&text));
+    target->temporary_name = bytes_copy_text(buffer_bytes(&text));
     buffer_fini(&text);
-    enum err err = *path == '\0' ? ERR_NOT_FOUND
-                                 : disk_open(disk, target->first_name, DISK_CREATE, &target->file);
+    enum err err = *path == '\0'
+                       ? ERR_NOT_FOUND
+                       : disk_open(disk, target->temporary_name, DISK_CREATE, &target->file);
     if (err) {
-        memory_free(target->first_name); /* nothing to remove */
-        target->first_name = NULL;
-        return say_failure("opening", target, err);
+        memory_free(target->temporary_name); /* nothing to remove */
+        target->temporary_name = NULL;
+        return print_failure("opening", target, err);
     }
     bool has_owner;
-    err = os_disk_copy_permissions(target->first_name, target->name, &has_owner);
+    err = os_disk_copy_permissions(target->temporary_name, target->name, &has_owner);
     if (!err && !has_owner) err = disk_open(disk, target->name, DISK_APPEND, &target->foreign);
-    return err ? say_failure("opening", target, err) : ERR_NONE;
+    return err ? print_failure("opening", target, err) : ERR_NONE;
 }
 
 static enum err target_write(struct target *target, struct bytes piece)
@@ -69,7 +71,7 @@ static enum err target_write(struct target *target, struct bytes piece)
         err = file_append(target->file, piece);
     else if (fwrite(piece.data, 1, piece.size, stdout) != piece.size)
         err = err_from_errno(errno);
-    return err ? say_failure("writing", target, err) : ERR_NONE;
+    return err ? print_failure("writing", target, err) : ERR_NONE;
 }
 
 static enum err overwrite(struct file *to, struct file *from)
@@ -84,18 +86,18 @@ static enum err overwrite(struct file *to, struct file *from)
     return err ? err : file_sync(to);
 }
 
-/* If this fails, the complete copy is the only one, and stays. */
+/* If this fails, the temporary file is the only complete copy, so it is kept. */
 static enum err target_copy_in_place(struct target *target)
 {
     enum err err = overwrite(target->foreign, target->file);
     if (!err) return ERR_NONE;
-    fprintf(stderr, "The complete snapshot is in %s\n", target->first_name);
-    memory_free(target->first_name);
-    target->first_name = NULL;
+    fprintf(stderr, "The complete snapshot is in %s\n", target->temporary_name);
+    memory_free(target->temporary_name);
+    target->temporary_name = NULL;
     return err;
 }
 
-/* Everything is on the disk before the name says that it is there. */
+/* Syncs the data before the file gets its final name. */
 static enum err target_finish(struct target *target)
 {
     enum err err = ERR_NONE;
@@ -103,43 +105,44 @@ static enum err target_finish(struct target *target)
     if (target->foreign != NULL) {
         err = file_sync(target->file);
         if (!err) err = target_copy_in_place(target);
-    } else if (target->first_name != NULL) {
+    } else if (target->temporary_name != NULL) {
         err = file_sync(target->file);
-        if (!err) err = disk_rename(target->disk, target->first_name, target->name);
+        if (!err) err = disk_rename(target->disk, target->temporary_name, target->name);
         if (!err) {
-            memory_free(target->first_name);
-            target->first_name = NULL;
+            memory_free(target->temporary_name);
+            target->temporary_name = NULL;
         }
     }
-    return err ? say_failure("writing", target, err) : ERR_NONE;
+    return err ? print_failure("writing", target, err) : ERR_NONE;
 }
 
 static void target_close(struct target *target)
 {
     file_close(target->file);
     file_close(target->foreign);
-    if (target->first_name != NULL) {
-        enum err err = disk_remove(target->disk, target->first_name);
-        if (err) fprintf(stderr, "Failed to remove %s: %s\n", target->first_name, err_text(err));
+    if (target->temporary_name != NULL) {
+        enum err err = disk_remove(target->disk, target->temporary_name);
+        if (err)
+            fprintf(stderr, "Failed to remove %s: %s\n", target->temporary_name, err_text(err));
     }
-    memory_free(target->first_name);
+    memory_free(target->temporary_name);
     memory_free(target->name);
 }
 
-/* Whoever watches the transfer, and when he was told last. */
+/* The progress callback, and when it was last called. */
 struct watch {
     sync_file_progress *on_progress; /* or NULL */
     const char *path;
-    time_ms told_ms;
-    bool has_line; /* his terminal shows a line that is not ended */
+    time_ms reported_ms;
+    bool has_line; /* the terminal shows an unfinished progress line */
 };
 
-static void tell(struct watch *watch, const struct cli_transfer *transfer, bool is_over)
+static void report_progress(struct watch *watch, const struct cli_transfer *transfer, bool is_over)
 {
     struct sync_file state = { .size = transfer->size,
                                .received = transfer->passed,
                                .is_over = is_over };
-    watch->told_ms = clock_now_ms();
+    watch->reported_ms = clock_now_ms();
     watch->has_line = transfer->passed > 0 && terminal_is_attached(TERMINAL_ERROR);
     if (watch->on_progress != NULL) watch->on_progress(watch->path, &state);
 }
@@ -161,26 +164,27 @@ static enum err copy_piece(struct cli_transfer *transfer, struct target *target,
 static enum err copy(struct cli_transfer *transfer, struct target *target, struct watch *watch)
 {
     enum err err = ERR_NONE;
-    tell(watch, transfer, false);
+    report_progress(watch, transfer, false);
     while (!err && !transfer->is_over) {
         err = copy_piece(transfer, target, watch);
-        if (!err && clock_now_ms() - watch->told_ms >= PROGRESS_MS) tell(watch, transfer, false);
+        if (!err && clock_now_ms() - watch->reported_ms >= PROGRESS_MS)
+            report_progress(watch, transfer, false);
     }
     if (!err) err = target_finish(target);
-    if (!err) tell(watch, transfer, true);
+    if (!err) report_progress(watch, transfer, true);
     return err;
 }
 
 enum err sync_file_fetch_as(struct cli_link *link, struct disk *disk, const char *path,
-                            sync_file_wish *wish, sync_file_progress *on_progress)
+                            sync_file_configure *configure, sync_file_progress *on_progress)
 {
     struct target target;
     struct cli_transfer transfer = { 0 };
     struct watch watch = { .on_progress = on_progress, .path = path };
-    terminal_catch_interrupt(); /* what is incomplete must go */
+    terminal_catch_interrupt(); /* so that Ctrl-C removes the incomplete file */
     enum err err = target_open(&target, disk, path);
     if (!err) {
-        err = wish(link);
+        err = configure(link);
         if (err) fprintf(stderr, "Error: %s\n", cli_link_reason(link, err));
     }
     if (!err && !cli_transfer_start(&transfer, link)) err = ERR_REFUSED;
@@ -191,19 +195,20 @@ enum err sync_file_fetch_as(struct cli_link *link, struct disk *disk, const char
     return err;
 }
 
-/* Without "capa eof" the size is known before the first byte, and a server does not wait some
- * seconds for others to join in. */
-static enum err wish_for_all(struct cli_link *link)
+/* Without "capa eof", the size is known in advance, and the server does not wait some seconds for
+ * more replicas. */
+static enum err request_all(struct cli_link *link)
 {
     struct bytes rdb_only[] = { BYTES("REPLCONF"), BYTES("rdb-only"), BYTES("1") };
     struct resp_value *value;
     enum err err = cli_link_ask(link, COUNT_OF(rdb_only), rdb_only, &value);
-    if (!err) resp_value_destroy(value); /* who does not know that goes on with his stream */
+    /* A server that rejects it just sends commands after the snapshot. */
+    if (!err) resp_value_destroy(value);
     return err;
 }
 
 enum err sync_file_fetch(struct cli_link *link, struct disk *disk, const char *path,
                          sync_file_progress *on_progress)
 {
-    return sync_file_fetch_as(link, disk, path, wish_for_all, on_progress);
+    return sync_file_fetch_as(link, disk, path, request_all, on_progress);
 }

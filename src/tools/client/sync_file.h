@@ -1,4 +1,4 @@
-/* A server's snapshot, fetched as a replica would, and written into a file. */
+/* Fetching a server's snapshot as a replica would, and writing it to a file. */
 #ifndef EIR_TOOLS_CLIENT_SYNC_FILE_H
 #define EIR_TOOLS_CLIENT_SYNC_FILE_H
 
@@ -6,22 +6,23 @@
 #include "tools/client/link.h"
 
 struct sync_file {
-    uint64_t size; /* of the payload; 0: the server did not know it when it began */
+    uint64_t size; /* of the payload; 0: not known in advance */
     uint64_t received;
     bool is_over; /* the file is complete and has its name */
 };
 
 typedef void sync_file_progress(const char *path, const struct sync_file *state);
-/* Says with REPLCONF what kind of snapshot is wanted. */
-typedef enum err sync_file_wish(struct cli_link *link);
+/* Sends the REPLCONF options that select the kind of snapshot. */
+typedef enum err sync_file_configure(struct cli_link *link);
 
-/* Writes the payload to `path`, which appears there only when it is whole. `on_progress` (or NULL)
- * hears of it before the first byte, now and then, and at the end. The link is used up: it is
- * closed afterwards. Failures are said on standard error. */
+/* Writes the snapshot to `path`, where it appears only when complete. `on_progress` (may be NULL)
+ * is called before the first byte, periodically, and at the end. The link is closed afterwards.
+ * Errors are printed to standard error. */
 NODISCARD enum err sync_file_fetch(struct cli_link *link, struct disk *disk, const char *path,
                                    sync_file_progress *on_progress);
-/* The same with another wish than "everything"; the path "-" is standard output. */
+/* Like sync_file_fetch, with custom REPLCONF options. The path "-" is standard output. */
 NODISCARD enum err sync_file_fetch_as(struct cli_link *link, struct disk *disk, const char *path,
-                                      sync_file_wish *wish, sync_file_progress *on_progress);
+                                      sync_file_configure *configure,
+                                      sync_file_progress *on_progress);
 
 #endif

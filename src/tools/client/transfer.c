@@ -1,4 +1,4 @@
-/* SYNC: a header line, the snapshot, and for replicas the stream of commands behind it. */
+/* The client side of SYNC: a header line, the snapshot, and then the replication stream. */
 #include "tools/client/transfer.h"
 
 #include "base/number.h"
@@ -8,7 +8,7 @@
 #define READ_SIZE  (256 * KIB)
 #define HEADER_MAX 1024
 
-enum err cli_transfer_tell(struct cli_link *link, const char *option, const char *value)
+enum err cli_transfer_replconf(struct cli_link *link, const char *option, const char *value)
 {
     struct bytes argv[] = { BYTES("REPLCONF"), bytes_text(option), bytes_text(value) };
     struct resp_value *reply;
@@ -30,8 +30,8 @@ static enum err receive(struct cli_transfer *transfer)
     return err;
 }
 
-/* "$1234" or "$EOF:" and forty characters. The second comes from servers that send what they have
- * not written anywhere; they do that for who says "capa eof". */
+/* The header is "$1234", or "$EOF:" and a 40-byte marker. Servers use the marker for diskless
+ * transfers, to clients that announced "capa eof". */
 static bool read_header(struct cli_transfer *transfer, struct bytes line)
 {
     struct bytes mark = BYTES("$EOF:");
@@ -41,7 +41,7 @@ static bool read_header(struct cli_transfer *transfer, struct bytes line)
         memcpy(transfer->mark, line.data + mark.size, TRANSFER_MARK_SIZE);
         return true;
     }
-    /* Even an empty keyspace has a snapshot of some bytes. */
+    /* Even the snapshot of an empty keyspace has some bytes. */
     if (line.size > 1 && line.data[0] == '$' &&
         number_parse_unsigned(bytes_from(line, 1), &transfer->size) && transfer->size > 0)
         return true;
@@ -60,7 +60,7 @@ bool cli_transfer_start(struct cli_transfer *transfer, struct cli_link *link)
     while (!err) {
         struct bytes waiting = buffer_bytes(&transfer->waiting);
         ptrdiff_t end = bytes_index_of(waiting, '\n');
-        if (end == 0) { /* while the primary prepares, it shows with empty lines that it lives */
+        if (end == 0) { /* empty lines are keepalives while the primary prepares */
             buffer_consume(&transfer->waiting, 1);
         } else if (end > 0) {
             bool is_right = read_header(transfer, bytes_of(waiting.data, (size_t)end));
@@ -79,7 +79,8 @@ void cli_transfer_end(struct cli_transfer *transfer)
     buffer_fini(&transfer->waiting);
 }
 
-/* Where the mark stands, or its size before the end: there it could begin. */
+/* Returns the position of the end marker or, if it is not found, the first position at which it
+ * could still begin. */
 static size_t find_mark(const struct cli_transfer *transfer, bool *is_found)
 {
     struct bytes waiting = buffer_bytes(&transfer->waiting);

@@ -1,4 +1,4 @@
-/* A full sync as a replica asks for it: the snapshot, wherever it shall go. */
+/* Requesting a full sync as a replica does, and reading its snapshot piece by piece. */
 #ifndef EIR_TOOLS_CLIENT_TRANSFER_H
 #define EIR_TOOLS_CLIENT_TRANSFER_H
 
@@ -8,23 +8,24 @@
 
 struct cli_transfer {
     struct cli_link *link;
-    struct buffer waiting;         /* received; starts with the piece that was handed out last */
-    size_t handed;                 /* bytes of that piece, and of the mark behind it */
-    bool has_mark;                 /* the snapshot ends with these bytes; else its size is known */
+    struct buffer waiting;         /* received bytes, starting with the last piece returned */
+    size_t handed;                 /* size of that piece, plus the marker after it */
+    bool has_mark;                 /* the snapshot ends with `mark`; otherwise `size` is known */
     char mark[TRANSFER_MARK_SIZE]; /* from the header "$EOF:..." */
     uint64_t size;                 /* from the header "$size" */
-    uint64_t passed;               /* bytes of the snapshot that were handed out so far */
+    uint64_t passed;               /* snapshot bytes returned so far */
     bool is_over;
 };
 
-/* Sends REPLCONF words and says so, as valkey-cli does. ERR_UNSUPPORTED when the server refuses
- * them, which is said too. */
-NODISCARD enum err cli_transfer_tell(struct cli_link *link, const char *option, const char *value);
-/* Asks for the snapshot and reads its header. False when there is none: it was said why. */
+/* Sends a REPLCONF option and prints it, as valkey-cli does. If the server rejects it, prints the
+ * error and returns ERR_UNSUPPORTED. */
+NODISCARD enum err cli_transfer_replconf(struct cli_link *link, const char *option,
+                                         const char *value);
+/* Sends SYNC and reads the header. On failure, prints an error and returns false. */
 bool cli_transfer_start(struct cli_transfer *transfer, struct cli_link *link);
 void cli_transfer_end(struct cli_transfer *transfer);
-/* The next piece of the snapshot, borrowed until the next call. With the last one `is_over` is set;
- * the call after that gives an empty piece, and what came behind the snapshot is in `waiting`. */
+/* Returns the next piece of the snapshot, valid until the next call. The last piece sets `is_over`.
+ * One more call returns an empty piece and leaves the bytes after the snapshot in `waiting`. */
 NODISCARD enum err cli_transfer_next(struct cli_transfer *transfer, struct bytes *piece);
 
 #endif

@@ -1,7 +1,9 @@
-/* Making a mess tidy: a slot that nobody serves, that several claim, or whose keys lie about.
+/* Repairing the ownership of a slot that is unowned, has several owners, or has keys on other
+ * nodes.
  *
- * The owner's claim gets a new epoch, so it wins over everything that is still told. Who holds keys
- * without owning the slot is set to import it: only then may it serve MIGRATE for them. */
+ * The chosen owner bumps its epoch, so that its claim wins over any that is still being gossiped. A
+ * node that holds keys without owning the slot is set to IMPORTING, because only then does it
+ * accept MIGRATE for them. */
 #include "tools/cluster/adopt.h"
 
 #include "base/ensure.h"
@@ -40,15 +42,16 @@ struct server *adopt_choose(struct view *view, const int64_t *keys, size_t slot,
     return best;
 }
 
-/* CLUSTER DELSLOTS or ADDSLOTS. That there is nothing to delete is no error here. */
-static bool change_claim(struct server *server, const char *order, size_t slot, bool may_fail)
+/* Runs CLUSTER DELSLOTS or ADDSLOTS. With `may_fail`, an error reply (nothing to delete) is
+ * ignored. */
+static bool change_claim(struct server *server, const char *subcommand, size_t slot, bool may_fail)
 {
     char number[NUMBER_TEXT_MAX];
     snprintf(number, sizeof(number), "%zu", slot);
-    struct bytes argv[] = { BYTES("CLUSTER"), bytes_text(order), bytes_text(number) };
+    struct bytes argv[] = { BYTES("CLUSTER"), bytes_text(subcommand), bytes_text(number) };
     struct resp_value *value = server_try(server, 3, argv);
     bool is_good = value != NULL && (may_fail || value->type != RESP_ERROR);
-    if (value != NULL && !is_good) server_say_error(server, value);
+    if (value != NULL && !is_good) server_print_error(server, value);
     resp_value_destroy(value);
     return is_good;
 }
@@ -56,25 +59,26 @@ static bool change_claim(struct server *server, const char *order, size_t slot, 
 static bool claim(struct server *owner, size_t slot)
 {
     if (slot_set_has(&owner->self.slots, slot))
-        return server_order(owner, "CLUSTER", "BUMPEPOCH", NULL);
-    /* It may think that somebody else owns the slot: one who is gone, or gave it up. */
+        return server_command(owner, "CLUSTER", "BUMPEPOCH", NULL);
+    /* The node may still attribute the slot to a node that is gone or has given it up. */
     if (!change_claim(owner, "DELSLOTS", slot, true) ||
         !change_claim(owner, "ADDSLOTS", slot, false))
         return false;
     slot_set_add(&owner->self.slots, slot);
-    return server_order(owner, "CLUSTER", "BUMPEPOCH", NULL);
+    return server_command(owner, "CLUSTER", "BUMPEPOCH", NULL);
 }
 
-static bool bring_keys(struct mover *mover, struct server *from, struct server *owner, size_t slot)
+static bool migrate_to_owner(struct mover *mover, struct server *from, struct server *owner,
+                             size_t slot)
 {
-    console_say(mover->view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s", slot,
-                from->address, owner->address);
-    /* It may not have heard yet who owns the slot, and serves nothing of a slot without an owner.
-     */
+    console_print(mover->view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s", slot,
+                  from->address, owner->address);
+    /* The source may not know the new owner yet, and it rejects commands for a slot without an
+     * owner. */
     bool is_good = server_set_slot(from, slot, "NODE", owner->self.id) &&
                    server_set_slot(from, slot, "IMPORTING", owner->self.id) &&
                    mover_move_keys(mover, from, owner, slot);
-    console_say(mover->view->console, CONSOLE_PLAIN, "\n");
+    console_print(mover->view->console, CONSOLE_PLAIN, "\n");
     return is_good;
 }
 
@@ -85,7 +89,7 @@ static bool is_open(const struct server *server, size_t slot)
     return false;
 }
 
-/* Nothing is changed where somebody cannot give his keys away. */
+/* Checks in advance that every node with keys of the slot can migrate them. */
 static bool can_gather(struct mover *mover, const struct server *owner, size_t slot,
                        const int64_t *keys)
 {
@@ -123,10 +127,10 @@ bool adopt_gather(struct mover *mover, struct server *owner, size_t slot, const 
     for (size_t i = 0; i < view->count; ++i) {
         struct server *server = view->servers[i];
         if (server == owner || server->self.is_replica) continue;
-        if (keys[i] > 0 && !bring_keys(mover, server, owner, slot)) return false;
+        if (keys[i] > 0 && !migrate_to_owner(mover, server, owner, slot)) return false;
         if (keys[i] == 0 && !is_open(server, slot)) continue;
-        console_say(view->console, CONSOLE_TITLE, ">>> Setting %zu as STABLE in %s\n", slot,
-                    server->address);
+        console_print(view->console, CONSOLE_TITLE, ">>> Setting %zu as STABLE in %s\n", slot,
+                      server->address);
         if (!server_set_slot(server, slot, "STABLE", NULL)) return false;
     }
     return true;

@@ -1,20 +1,22 @@
-/* One owner for a slot, with all keys of it, whoever else claims it or holds some. */
+/* Giving a slot a single owner that holds all its keys, whichever nodes claim it or hold keys
+ * now. */
 #ifndef EIR_TOOLS_CLUSTER_ADOPT_H
 #define EIR_TOOLS_CLUSTER_ADOPT_H
 
 #include "tools/cluster/move.h"
 
-/* Keys of the slot at each server of the view, 0 at replicas: owned by the caller, freed with
- * memory_free. NULL: one does not answer. */
+/* Counts the slot's keys on each server of the view, 0 for replicas. The caller frees the array
+ * with memory_free. Returns NULL if a server does not answer. */
 int64_t *adopt_count_keys(struct view *view, size_t slot);
-/* The primary with most of them; of equals the one with fewest slots. The view must hold one. */
+/* Returns the primary with the most keys; on a tie, the one with the fewest slots. The view must
+ * contain a candidate. */
 struct server *adopt_choose(struct view *view, const int64_t *keys, size_t slot, bool only_owners);
-/* Makes `owner` the owner, if it is not. False: somebody cannot give his keys away, and nothing was
- * changed; or it went wrong; both were said. */
+/* Makes `owner` the only owner. Prints an error and returns false if a step fails, or if a node
+ * cannot migrate its keys; in that case nothing was changed. */
 bool adopt_claim(struct mover *mover, struct server *owner, size_t slot, const int64_t *keys);
-/* Brings the owner the keys of all others, and closes the slot. */
+/* Migrates the keys from all other nodes to the owner, and sets the slot to STABLE. */
 bool adopt_gather(struct mover *mover, struct server *owner, size_t slot, const int64_t *keys);
-/* Both. */
+/* adopt_claim, then adopt_gather. */
 bool adopt_slot(struct mover *mover, struct server *owner, size_t slot, const int64_t *keys);
 
 #endif

@@ -1,4 +1,5 @@
-/* The verb backup: a snapshot of every primary, and nodes.json, which says who had which slots. */
+/* The subcommand backup: saves a snapshot of every primary, and the slot assignment as
+ * nodes.json. */
 #include "tools/client/sync_file.h"
 #include "tools/cluster/check.h"
 #include "tools/cluster/json.h"
@@ -9,23 +10,23 @@
 #include "os/terminal.h"
 #include <stdio.h>
 
-/* While a primary prepares its snapshot it sends a line end every second, unless it is forking. */
-#define SNAPSHOT_SILENCE_MS 10000
+/* While a primary prepares its snapshot, it sends a newline every second, except during a fork. */
+#define SNAPSHOT_IDLE_MS 10000
 
-static void say_start(const char *path, const struct sync_file *state)
+static void print_start(const char *path, const struct sync_file *state)
 {
     if (state->size > 0)
-        console_complain("SYNC sent to primary, writing %llu bytes to '%s'\n",
-                         (unsigned long long)state->size, path);
+        console_error("SYNC sent to primary, writing %llu bytes to '%s'\n",
+                      (unsigned long long)state->size, path);
     else
-        console_complain("SYNC sent to primary, writing to '%s'\n", path);
+        console_error("SYNC sent to primary, writing to '%s'\n", path);
 }
 
-static void say_progress(const char *path, const struct sync_file *state)
+static void print_progress(const char *path, const struct sync_file *state)
 {
     char received[NUMBER_TEXT_MAX];
     char size[NUMBER_TEXT_MAX];
-    if (state->received == 0 && !state->is_over) say_start(path, state);
+    if (state->received == 0 && !state->is_over) print_start(path, state);
     if (state->received == 0 || !terminal_is_attached(TERMINAL_ERROR)) return;
     number_print_human(state->received, received);
     number_print_human(state->size, size);
@@ -51,7 +52,7 @@ static void write_open(struct json *json, const char *name, const struct member 
     if (has_begun) json_close(json, '}');
 }
 
-/* The names are those of valkey-cli's file. */
+/* The field names match valkey-cli's nodes.json. */
 static void write_node(struct json *json, const struct server *server, size_t error_count)
 {
     const struct member *self = &server->self;
@@ -83,9 +84,9 @@ static bool save_nodes(struct view *view, struct disk *disk, const char *directo
     json_open(&json, NULL, '[');
     for (size_t i = 0; i < view->count; ++i) write_node(&json, view->servers[i], error_count);
     json_close(&json, ']');
-    console_say(view->console, CONSOLE_PLAIN, "Saving cluster configuration to: %s\n", path.data);
+    console_print(view->console, CONSOLE_PLAIN, "Saving cluster configuration to: %s\n", path.data);
     enum err err = disk_write_synced(disk, path.data, buffer_bytes(&json.text));
-    if (err) console_say(view->console, CONSOLE_BAD, "[ERR] %s: %s\n", path.data, err_text(err));
+    if (err) console_print(view->console, CONSOLE_BAD, "[ERR] %s: %s\n", path.data, err_text(err));
     json_fini(&json);
     buffer_fini(&path);
     return !err;
@@ -97,10 +98,11 @@ static bool save_snapshot(struct server *server, struct disk *disk, const char *
     buffer_printf(&path, "%s/valkey-node-%s-%u-%s.rdb", directory, server->link.host,
                   server->link.port, server->self.id);
     buffer_append_byte(&path, '\0');
-    console_say(server->console, CONSOLE_TITLE, ">>> Node %s -> Saving RDB...\n", server->address);
-    server_allow(server, SNAPSHOT_SILENCE_MS);
-    enum err err = sync_file_fetch(&server->link, disk, path.data, say_progress);
-    if (!err) console_complain("Transfer finished with success.\n");
+    console_print(server->console, CONSOLE_TITLE, ">>> Node %s -> Saving RDB...\n",
+                  server->address);
+    server_extend_timeout(server, SNAPSHOT_IDLE_MS);
+    enum err err = sync_file_fetch(&server->link, disk, path.data, print_progress);
+    if (!err) console_error("Transfer finished with success.\n");
     buffer_fini(&path);
     return !err;
 }
@@ -115,7 +117,7 @@ static bool save_all(struct view *view, struct disk *disk, const char *directory
                      size_t error_count)
 {
     if (disk_list(disk, directory, ignore_name, NULL)) {
-        console_say(view->console, CONSOLE_BAD, "[ERR] %s is not a valid directory\n", directory);
+        console_print(view->console, CONSOLE_BAD, "[ERR] %s is not a valid directory\n", directory);
         return false;
     }
     for (size_t i = 0; i < view->count; ++i)
@@ -130,27 +132,27 @@ int subcommand_backup(struct cluster_run *run)
     const char *directory = run->options->words[1];
     struct findings findings;
     if (!view_load(view, run->host, run->port)) return 1;
-    bool is_whole = cluster_is_whole(view, true, &findings);
+    bool is_healthy = cluster_is_healthy(view, true, &findings);
     struct disk *disk = os_disk_create();
     bool is_good = save_all(view, disk, directory, findings.error_count);
     os_disk_destroy(disk);
-    /* A failed primary whose slots have gone to its replica is not among them. */
+    /* This does not count a failed primary whose replica has taken over its slots. */
     if (is_good && view->unreachable_primaries > 0) {
-        console_say(view->console, CONSOLE_BAD,
-                    "[ERR] %zu primaries with slots cannot be reached.\n",
-                    view->unreachable_primaries);
+        console_print(view->console, CONSOLE_BAD,
+                      "[ERR] %zu primaries with slots cannot be reached.\n",
+                      view->unreachable_primaries);
         is_good = false;
     }
     if (!is_good) {
-        console_say(view->console, CONSOLE_BAD, "[ERR] The backup in %s is not complete.\n",
-                    directory);
+        console_print(view->console, CONSOLE_BAD, "[ERR] The backup in %s is not complete.\n",
+                      directory);
         return 1;
     }
-    if (!is_whole)
-        console_say(
+    if (!is_healthy)
+        console_print(
             view->console, CONSOLE_WARNING,
             "*** Cluster seems to have some problems, please be aware of it if you're going to "
             "restore this backup.\n");
-    console_say(view->console, CONSOLE_GOOD, "[OK] Backup created into: %s\n", directory);
+    console_print(view->console, CONSOLE_GOOD, "[OK] Backup created into: %s\n", directory);
     return 0;
 }

@@ -1,5 +1,5 @@
-/* Arithmetic of slots. Parts are rounded down, and who needs slots gets what that leaves over, so a
- * balanced cluster stays as it is. */
+/* Computing slot transfers for rebalance and reshard. Shares are rounded down, and the remainder
+ * goes to primaries that need slots anyway, so a balanced cluster is left unchanged. */
 #include "tools/cluster/balance.h"
 
 #include "base/ensure.h"
@@ -26,7 +26,8 @@ static size_t find_extreme(const int64_t *balances, size_t count, int64_t sign)
     return found;
 }
 
-/* Sums to 0 afterwards, or to slots that are too many everywhere and stay where they are. */
+/* Afterwards the balances sum to 0, unless no primary needs slots; the surplus then stays in
+ * place. */
 static void settle_rounding(int64_t *balances, size_t count)
 {
     int64_t left = 0;
@@ -43,12 +44,12 @@ static void settle_rounding(int64_t *balances, size_t count)
     }
 }
 
-/* A primary of weight 0 keeps nothing, also where all others have their rounded parts already. */
+/* Drains the primaries of weight 0, even if all others already have their rounded shares. */
 static void settle_draining(const struct share *shares, int64_t *balances, size_t count)
 {
     int64_t left = 0;
     for (size_t i = 0; i < count; ++i) {
-        if (balances[i] < 0) return; /* settle_rounding has found a taker for every slot */
+        if (balances[i] < 0) return; /* settle_rounding has assigned every slot */
         if (shares[i].weight == 0) left += balances[i];
     }
     for (size_t i = 0; i < count; ++i)
@@ -77,7 +78,8 @@ void balance_plan(const struct share *shares, size_t count, double total_weight,
         if (slots <= 0) break;
         balances[to] += slots;
         balances[from] -= slots;
-        /* One of the two is done with each: there are fewer transfers than primaries. */
+        /* Each transfer completes one of its two primaries, so there are fewer transfers than
+         * primaries. */
         ensure(transfers->count < count * 2);
         transfers->items[transfers->count++] =
             (struct transfer){ .from = from, .to = to, .slot_count = (size_t)slots };

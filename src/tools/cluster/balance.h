@@ -1,12 +1,12 @@
-/* How many slots should go from which primary to which. Pure. */
+/* Planning how many slots move between which primaries. Pure functions. */
 #ifndef EIR_TOOLS_CLUSTER_BALANCE_H
 #define EIR_TOOLS_CLUSTER_BALANCE_H
 
 #include "tools/client/slots.h"
 
 struct share {
-    size_t slot_count; /* that the primary has */
-    double weight;     /* 0: it shall have none */
+    size_t slot_count; /* slots that the primary has now */
+    double weight;     /* 0: move all its slots away */
 };
 
 struct transfer {
@@ -20,17 +20,17 @@ struct transfers {
     size_t count;
 };
 
-/* How far a primary is from its part, in percent of what it has. INFINITY: it has none, and should.
- */
+/* A primary's deviation from its share, in percent of its current slots. INFINITY if it has no
+ * slots but should have some. */
 double balance_error(const struct share *share, double total_weight);
-/* Transfers after which every primary has its part of all slots, by weight: the neediest first.
- * `total_weight` is the sum and above 0. */
+/* Plans the transfers that give every primary its weighted share, largest deficit first.
+ * `total_weight` is the sum of the weights and must be positive. */
 void balance_plan(const struct share *shares, size_t count, double total_weight,
                   struct transfers *transfers);
 void transfers_fini(struct transfers *transfers);
 
-/* Divides `wanted` slots among sources by what they have: into `taken`, one number a source. All of
- * them are found if the sources have so many. */
+/* Divides `wanted` slots among the sources in proportion to their slot counts, one entry of `taken`
+ * per source. The entries sum to `wanted` if the sources have that many. */
 void balance_take(const size_t *slot_counts, size_t count, size_t wanted, size_t *taken);
 
 #endif

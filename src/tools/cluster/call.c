@@ -1,4 +1,4 @@
-/* The verbs that say the same to every node: call and set-timeout. */
+/* The subcommands that send the same command to every node: call and set-timeout. */
 #include "tools/client/format.h"
 #include "tools/cluster/run.h"
 
@@ -19,7 +19,7 @@ static void print_reply(struct view *view, const struct server *server,
 {
     struct buffer text = { 0 };
     struct cli_options options = view->options;
-    if (view->console->is_for_programs) {
+    if (view->console->is_json) {
         buffer_append_byte(&text, is_first ? '{' : ',');
         cli_format_json_text(&options, bytes_text(server->address), &text);
         buffer_append_byte(&text, ':');
@@ -35,7 +35,7 @@ static void print_reply(struct view *view, const struct server *server,
     buffer_fini(&text);
 }
 
-/* At every node or at none: the command must not run in another database than that of -n. */
+/* Must succeed on every node first, so that the command never runs in a database other than -n. */
 static bool select_database(struct cluster_run *run)
 {
     struct view *view = &run->view;
@@ -43,7 +43,7 @@ static bool select_database(struct cluster_run *run)
     snprintf(number, sizeof(number), "%d", view->database);
     for (size_t i = 0; view->database != 0 && i < view->count; ++i)
         if (is_asked(run->options, &view->servers[i]->self) &&
-            !server_order(view->servers[i], "SELECT", number, NULL))
+            !server_command(view->servers[i], "SELECT", number, NULL))
             return false;
     return true;
 }
@@ -54,12 +54,12 @@ int subcommand_call(struct cluster_run *run)
     if (!view_load(view, run->host, run->port) || !select_database(run)) return 1;
     size_t argc = run->options->word_count - 1;
     struct bytes *argv = memory_alloc(argc * sizeof(*argv));
-    console_say(view->console, CONSOLE_TITLE, ">>> Calling");
+    console_print(view->console, CONSOLE_TITLE, ">>> Calling");
     for (size_t i = 0; i < argc; ++i) {
         argv[i] = bytes_text(run->options->words[i + 1]);
-        console_say(view->console, CONSOLE_TITLE, " %s", run->options->words[i + 1]);
+        console_print(view->console, CONSOLE_TITLE, " %s", run->options->words[i + 1]);
     }
-    console_say(view->console, CONSOLE_TITLE, "\n");
+    console_print(view->console, CONSOLE_TITLE, "\n");
     bool is_first = true;
     bool has_failed = false;
     for (size_t i = 0; i < view->absent.count; ++i)
@@ -75,13 +75,13 @@ int subcommand_call(struct cluster_run *run)
         is_first = false;
         resp_value_destroy(value);
     }
-    if (view->console->is_for_programs) printf("%s}\n", is_first ? "{" : "");
+    if (view->console->is_json) printf("%s}\n", is_first ? "{" : "");
     memory_free(argv);
     return has_failed && view->options.fails_on_error ? 1 : 0;
 }
 
-/* Now and after a restart. `has_failed` stays as it is for a node that has the timeout, and no
- * configuration file to keep it in. */
+/* Sets the timeout and rewrites the configuration. A node without a configuration file does not set
+ * `has_failed`. */
 static bool set_timeout(struct server *server, const char *timeout, bool *has_failed)
 {
     struct bytes requests[][4] = {
@@ -92,14 +92,14 @@ static bool set_timeout(struct server *server, const char *timeout, bool *has_fa
         struct resp_value *value = server_try(server, i == 0 ? 4 : 2, requests[i]);
         bool is_good = value != NULL && value->type != RESP_ERROR;
         if (value != NULL && !is_good)
-            console_say(server->console, CONSOLE_BAD, "ERR setting node-timeout for %s: %s\n",
-                        server->address, value->text.data);
+            console_print(server->console, CONSOLE_BAD, "ERR setting node-timeout for %s: %s\n",
+                          server->address, value->text.data);
         if (!is_good && (value == NULL || strstr(value->text.data, "without a config") == NULL))
             *has_failed = true;
         resp_value_destroy(value);
         if (!is_good) return false;
     }
-    console_say(server->console, CONSOLE_PLAIN, "*** New timeout set for %s\n", server->address);
+    console_print(server->console, CONSOLE_PLAIN, "*** New timeout set for %s\n", server->address);
     return true;
 }
 
@@ -109,18 +109,18 @@ int subcommand_set_timeout(struct cluster_run *run)
     const char *timeout = run->options->words[1];
     int64_t timeout_ms;
     if (!number_parse(bytes_text(timeout), &timeout_ms) || timeout_ms < TIMEOUT_MIN_MS) {
-        console_complain("Setting a node timeout of less than %d milliseconds is a bad idea.\n",
-                         TIMEOUT_MIN_MS);
+        console_error("Setting a node timeout of less than %d milliseconds is a bad idea.\n",
+                      TIMEOUT_MIN_MS);
         return 1;
     }
     if (!view_load(view, run->host, run->port)) return 1;
-    console_say(view->console, CONSOLE_TITLE,
-                ">>> Reconfiguring node timeout in every cluster node...\n");
+    console_print(view->console, CONSOLE_TITLE,
+                  ">>> Reconfiguring node timeout in every cluster node...\n");
     size_t good_count = 0;
     bool has_failed = view->absent.count > 0;
     for (size_t i = 0; i < view->count; ++i)
         good_count += set_timeout(view->servers[i], timeout, &has_failed);
-    console_say(view->console, CONSOLE_TITLE, ">>> New node timeout set. %zu OK, %zu ERR.\n",
-                good_count, view->count - good_count + view->absent.count);
+    console_print(view->console, CONSOLE_TITLE, ">>> New node timeout set. %zu OK, %zu ERR.\n",
+                  good_count, view->count - good_count + view->absent.count);
     return has_failed ? 1 : 0;
 }

@@ -1,4 +1,5 @@
-/* The checks behind every verb that changes a cluster: none of them starts on a broken one. */
+/* The cluster health checks. Subcommands that change a cluster run them first, and refuse to work
+ * on a broken one. */
 #include "tools/cluster/check.h"
 
 #include "base/memory.h"
@@ -6,10 +7,10 @@
 
 void check_start(struct view *view, bool lists_nodes)
 {
-    console_say(view->console, CONSOLE_TITLE, ">>> Performing Cluster Check (using node %s)\n",
-                view->servers[0]->address);
+    console_print(view->console, CONSOLE_TITLE, ">>> Performing Cluster Check (using node %s)\n",
+                  view->servers[0]->address);
     for (size_t i = 0; lists_nodes && i < view->count; ++i)
-        view_say_server(view, view->servers[i], 0);
+        view_print_server(view, view->servers[i], 0);
 }
 
 bool check_agreement(struct view *view, struct findings *findings)
@@ -17,15 +18,15 @@ bool check_agreement(struct view *view, struct findings *findings)
     findings->disagree = !view_agrees(view);
     if (findings->disagree) {
         ++findings->error_count;
-        console_say(view->console, CONSOLE_BAD, "[ERR] Nodes don't agree about configuration!\n");
+        console_print(view->console, CONSOLE_BAD, "[ERR] Nodes don't agree about configuration!\n");
     } else {
-        console_say(view->console, CONSOLE_GOOD,
-                    "[OK] All nodes agree about slots configuration.\n");
+        console_print(view->console, CONSOLE_GOOD,
+                      "[OK] All nodes agree about slots configuration.\n");
     }
     return !findings->disagree;
 }
 
-/* One direction of one node. */
+/* Reports one node's importing slots, or its migrating slots. */
 static void check_open_at(struct view *view, const struct server *server, bool is_importing,
                           struct findings *findings)
 {
@@ -40,15 +41,15 @@ static void check_open_at(struct view *view, const struct server *server, bool i
     struct buffer list = { 0 };
     slot_set_print_list(&slots, &list);
     buffer_append_byte(&list, '\0');
-    console_say(view->console, CONSOLE_WARNING, "[WARNING] Node %s has slots in %s state %s.\n",
-                server->address, is_importing ? "importing" : "migrating", list.data);
+    console_print(view->console, CONSOLE_WARNING, "[WARNING] Node %s has slots in %s state %s.\n",
+                  server->address, is_importing ? "importing" : "migrating", list.data);
     buffer_fini(&list);
     ++findings->error_count;
 }
 
 bool check_open_slots(struct view *view, struct findings *findings)
 {
-    console_say(view->console, CONSOLE_TITLE, ">>> Check for open slots...\n");
+    console_print(view->console, CONSOLE_TITLE, ">>> Check for open slots...\n");
     for (size_t i = 0; i < view->count; ++i) {
         check_open_at(view, view->servers[i], false, findings);
         check_open_at(view, view->servers[i], true, findings);
@@ -57,31 +58,31 @@ bool check_open_slots(struct view *view, struct findings *findings)
     struct buffer list = { 0 };
     slot_set_print_list(&findings->open, &list);
     buffer_append_byte(&list, '\0');
-    console_say(view->console, CONSOLE_WARNING, "[WARNING] The following slots are open: %s.\n",
-                list.data);
+    console_print(view->console, CONSOLE_WARNING, "[WARNING] The following slots are open: %s.\n",
+                  list.data);
     buffer_fini(&list);
     return false;
 }
 
 bool check_coverage(struct view *view, struct findings *findings)
 {
-    console_say(view->console, CONSOLE_TITLE, ">>> Check slots coverage...\n");
+    console_print(view->console, CONSOLE_TITLE, ">>> Check slots coverage...\n");
     struct slot_set covered;
     view_covered(view, &covered);
     for (size_t slot = 0; slot < SLOT_COUNT; ++slot)
         if (!slot_set_has(&covered, slot)) slot_set_add(&findings->uncovered, slot);
     if (findings->uncovered.count == 0) {
-        console_say(view->console, CONSOLE_GOOD, "[OK] All %d slots covered.\n", SLOT_COUNT);
+        console_print(view->console, CONSOLE_GOOD, "[OK] All %d slots covered.\n", SLOT_COUNT);
         return true;
     }
     ++findings->error_count;
-    console_say(view->console, CONSOLE_BAD, "[ERR] Not all %d slots are covered by nodes.\n\n",
-                SLOT_COUNT);
+    console_print(view->console, CONSOLE_BAD, "[ERR] Not all %d slots are covered by nodes.\n\n",
+                  SLOT_COUNT);
     return false;
 }
 
-/* For each server of the view, the slots that it has keys of although others own them. Owned by
- * the caller. `is_complete` is false when a server could not be searched. */
+/* Returns, per server of the view, the slots in which it has keys although another node owns them.
+ * The caller frees the array. `is_complete` is false if a server could not be searched. */
 static struct slot_set *find_orphans(struct view *view, bool *is_complete)
 {
     struct slot_set *orphans = memory_alloc_zero(view->count * sizeof(*orphans));
@@ -94,7 +95,7 @@ static struct slot_set *find_orphans(struct view *view, bool *is_complete)
         struct slot_set foreign = covered;
         for (size_t slot = 0; slot < SLOT_COUNT; ++slot)
             if (slot_set_has(&server->self.slots, slot)) slot_set_remove(&foreign, slot);
-        /* Clients find the keys of a slot that is being imported. */
+        /* Keys of a slot being imported are not orphaned: clients reach them through ASK. */
         for (size_t j = 0; j < server->self.open_count; ++j)
             slot_set_remove(&foreign, server->self.open[j].slot);
         if (!server_find_keys(server, &foreign, &orphans[i])) *is_complete = false;
@@ -109,7 +110,7 @@ static bool holds(const struct view *view, const struct slot_set *orphans, size_
            slot_set_has(&orphans[index], slot);
 }
 
-/* As valkey-cli does, it calls a node that only has keys of the slot an owner too. */
+/* Like valkey-cli, this also counts a node as an owner if it only holds keys of the slot. */
 static void check_slot(struct view *view, const struct slot_set *orphans, size_t slot,
                        struct findings *findings)
 {
@@ -118,22 +119,22 @@ static void check_slot(struct view *view, const struct slot_set *orphans, size_t
     if (owner_count < 2) return;
     slot_set_add(&findings->contested, slot);
     ++findings->error_count;
-    console_say(view->console, CONSOLE_WARNING, "[WARNING] Slot %zu has %zu owners:\n", slot,
-                owner_count);
+    console_print(view->console, CONSOLE_WARNING, "[WARNING] Slot %zu has %zu owners:\n", slot,
+                  owner_count);
     for (size_t i = 0; i < view->count; ++i)
         if (holds(view, orphans, i, slot))
-            console_say(view->console, CONSOLE_PLAIN, "    %s\n", view->servers[i]->address);
+            console_print(view->console, CONSOLE_PLAIN, "    %s\n", view->servers[i]->address);
 }
 
 bool check_owners(struct view *view, struct findings *findings)
 {
-    console_say(view->console, CONSOLE_TITLE, ">>> Check for multiple slot owners...\n");
+    console_print(view->console, CONSOLE_TITLE, ">>> Check for multiple slot owners...\n");
     bool is_complete;
     struct slot_set *orphans = find_orphans(view, &is_complete);
     for (size_t slot = 0; slot < SLOT_COUNT; ++slot) check_slot(view, orphans, slot, findings);
     memory_free(orphans);
     if (findings->contested.count > 0 || !is_complete) return false;
-    console_say(view->console, CONSOLE_GOOD, "[OK] No multiple owners found.\n");
+    console_print(view->console, CONSOLE_GOOD, "[OK] No multiple owners found.\n");
     return true;
 }
 
@@ -145,26 +146,26 @@ bool check_orphaned_keys(struct view *view, struct findings *findings)
         for (size_t i = 0; i < view->count; ++i) {
             if (!slot_set_has(&orphans[i], slot)) continue;
             slot_set_add(&findings->contested, slot);
-            console_say(view->console, CONSOLE_WARNING,
-                        "[WARNING] Slot %zu has keys at %s, which does not own it.\n", slot,
-                        view->servers[i]->address);
+            console_print(view->console, CONSOLE_WARNING,
+                          "[WARNING] Slot %zu has keys at %s, which does not own it.\n", slot,
+                          view->servers[i]->address);
         }
     }
     memory_free(orphans);
     /* A user who may not count keys can still check everything else. */
     if (!is_complete)
-        console_say(view->console, CONSOLE_WARNING,
-                    "[WARNING] Not every primary could be searched for orphaned keys.\n");
+        console_print(view->console, CONSOLE_WARNING,
+                      "[WARNING] Not every primary could be searched for orphaned keys.\n");
     if (findings->contested.count == 0) return true;
     ++findings->error_count;
-    console_say(view->console, CONSOLE_BAD,
-                "[ERR] Clients cannot reach these keys. '--cluster fix %s "
-                "--cluster-search-multiple-owners' moves them to the owners.\n",
-                view->servers[0]->address);
+    console_print(view->console, CONSOLE_BAD,
+                  "[ERR] Clients cannot reach these keys. '--cluster fix %s "
+                  "--cluster-search-multiple-owners' moves them to the owners.\n",
+                  view->servers[0]->address);
     return false;
 }
 
-bool cluster_is_whole(struct view *view, bool lists_nodes, struct findings *findings)
+bool cluster_is_healthy(struct view *view, bool lists_nodes, struct findings *findings)
 {
     *findings = (struct findings){ 0 };
     check_start(view, lists_nodes);

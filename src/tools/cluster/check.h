@@ -1,4 +1,5 @@
-/* Whether a cluster is whole: all agree, no slot is on its way, each has one owner. */
+/* Checks that a cluster is healthy: all nodes agree, no slot is open, and each slot has one
+ * owner. */
 #ifndef EIR_TOOLS_CLUSTER_CHECK_H
 #define EIR_TOOLS_CLUSTER_CHECK_H
 
@@ -6,25 +7,25 @@
 #include "tools/common/json.h"
 
 struct findings {
-    size_t error_count; /* as valkey-cli counts them: a node and direction of open slots is one */
+    size_t error_count; /* as in valkey-cli: open slots count once per node and direction */
     bool disagree;
     struct slot_set open;
     struct slot_set uncovered;
-    struct slot_set contested; /* of several owners, or with keys beside the owner's */
+    struct slot_set contested; /* with several owners, or with orphaned keys */
 };
 
-/* Says what it looks at, with or without a list of the nodes. The steps below follow in this order;
- * each says what it finds, adds it to the findings, and is true when all is well. */
+/* Prints the heading, and optionally the nodes. The checks below run in this order. Each prints its
+ * result, adds it to `findings`, and returns true if it found no problem. */
 void check_start(struct view *view, bool lists_nodes);
 bool check_agreement(struct view *view, struct findings *findings);
 bool check_open_slots(struct view *view, struct findings *findings);
 bool check_coverage(struct view *view, struct findings *findings);
 bool check_owners(struct view *view, struct findings *findings);
-/* The part of check_owners that is about keys; it says nothing when all is well. */
+/* The part of check_owners that concerns keys. Prints nothing if there is no problem. */
 bool check_orphaned_keys(struct view *view, struct findings *findings);
 
-/* The first three in a row. */
-bool cluster_is_whole(struct view *view, bool lists_nodes, struct findings *findings);
+/* Runs check_start and the checks of agreement, open slots and coverage. */
+bool cluster_is_healthy(struct view *view, bool lists_nodes, struct findings *findings);
 
 void findings_write(const struct findings *findings, struct json *json);
 

@@ -1,5 +1,5 @@
-/* Speaking and asking. Colours are for terminals only, so that a script can compare lines;
- * valkey-cli writes them into pipes, too, when TERM is an xterm. */
+/* Output and prompts of --cluster. Colours are used only on a terminal, so that scripts can compare
+ * lines. (valkey-cli also writes them to pipes if TERM is an xterm.) */
 #include "tools/cluster/console.h"
 
 #include "base/memory.h"
@@ -9,10 +9,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-void console_init(struct console *console, bool is_for_programs, bool says_yes)
+void console_init(struct console *console, bool is_json, bool says_yes)
 {
     const char *terminal = getenv("TERM");
-    *console = (struct console){ .is_for_programs = is_for_programs, .says_yes = says_yes };
+    *console = (struct console){ .is_json = is_json, .says_yes = says_yes };
     console->has_colour =
         terminal != NULL && strcmp(terminal, "dumb") != 0 && terminal_is_attached(TERMINAL_OUT);
 }
@@ -40,23 +40,23 @@ static void print(FILE *to, const char *format, va_list arguments)
     if (text != small) memory_free(text);
 }
 
-void console_say(struct console *console, enum console_style tone, const char *format, ...)
+void console_print(struct console *console, enum console_style style, const char *format, ...)
 {
     static const char *const colours[] = { [CONSOLE_TITLE] = "\033[1m",
                                            [CONSOLE_GOOD] = "\033[32;1m",
                                            [CONSOLE_WARNING] = "\033[33;1m",
                                            [CONSOLE_BAD] = "\033[31;1m" };
-    bool is_complaint = tone == CONSOLE_WARNING || tone == CONSOLE_BAD;
-    if (console->is_for_programs && !is_complaint) return;
-    FILE *to = console->is_for_programs ? stderr : stdout;
-    bool has_colour = console->has_colour && tone != CONSOLE_PLAIN && !console->is_for_programs;
-    if (has_colour) fputs(colours[tone], to);
+    bool is_problem = style == CONSOLE_WARNING || style == CONSOLE_BAD;
+    if (console->is_json && !is_problem) return;
+    FILE *to = console->is_json ? stderr : stdout;
+    bool has_colour = console->has_colour && style != CONSOLE_PLAIN && !console->is_json;
+    if (has_colour) fputs(colours[style], to);
     va_list arguments;
     va_start(arguments, format);
     print(to, format, arguments);
     va_end(arguments);
     if (has_colour) fputs("\033[0m", to);
-    fflush(to); /* it is the progress of long work, and reads in order beside standard error */
+    fflush(to); /* shows progress, and keeps the order with standard error */
 }
 
 void console_write_key(struct buffer *into, struct bytes key)
@@ -71,7 +71,7 @@ void console_write_key(struct buffer *into, struct bytes key)
     buffer_append_byte(into, '\0');
 }
 
-void console_complain(const char *format, ...)
+void console_error(const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -81,7 +81,7 @@ void console_complain(const char *format, ...)
 
 bool console_ask(struct console *console, const char *question, struct buffer *answer)
 {
-    fputs(question, console->is_for_programs ? stderr : stdout);
+    fputs(question, console->is_json ? stderr : stdout);
     fflush(NULL);
     ptrdiff_t end;
     while ((end = bytes_index_of(buffer_bytes(&console->input), '\n')) < 0)
@@ -93,9 +93,9 @@ bool console_ask(struct console *console, const char *question, struct buffer *a
     return end >= 0 || size > 0;
 }
 
-bool console_confirm(struct console *console, const char *question, bool is_grave)
+bool console_confirm(struct console *console, const char *question, bool is_dangerous)
 {
-    if (console->says_yes && !is_grave) return true;
+    if (console->says_yes && !is_dangerous) return true;
     struct buffer text = { 0 };
     struct buffer answer = { 0 };
     buffer_append_text(&text, question);

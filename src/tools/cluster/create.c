@@ -1,4 +1,4 @@
-/* The verb create: fresh nodes become a cluster. */
+/* The subcommand create: forms a cluster from empty nodes. */
 #include "tools/cluster/check.h"
 #include "tools/cluster/join.h"
 #include "tools/cluster/layout.h"
@@ -8,7 +8,7 @@
 #include "base/number.h"
 #include <stdio.h>
 
-#define PRIMARIES_MIN 3 /* of which two can elect a replica of the third */
+#define PRIMARIES_MIN 3 /* two can then elect a replica of the third */
 
 static bool add_nodes(struct cluster_run *run)
 {
@@ -17,17 +17,17 @@ static bool add_nodes(struct cluster_run *run)
     uint16_t port;
     for (size_t i = 0; i < run->options->word_count; ++i) {
         if (address_read(bytes_text(run->options->words[i]), host, &port)) continue;
-        console_complain("Invalid address format: %s\n", run->options->words[i]);
+        console_error("Invalid address format: %s\n", run->options->words[i]);
         return false;
     }
     for (size_t i = 0; i < run->options->word_count; ++i) {
         (void)address_read(bytes_text(run->options->words[i]), host, &port);
         struct server *server = view_add(view, host, port, NULL);
-        if (server == NULL || !join_is_fresh(server)) return false;
+        if (server == NULL || !join_is_empty(server)) return false;
         struct server *same = view_find(view, server->self.id);
         if (same == server) continue;
-        console_say(view->console, CONSOLE_BAD, "[ERR] %s and %s are the same node.\n",
-                    same->address, server->address);
+        console_print(view->console, CONSOLE_BAD, "[ERR] %s and %s are the same node.\n",
+                      same->address, server->address);
         return false;
     }
     return true;
@@ -38,70 +38,71 @@ static bool accept_count(struct cluster_run *run)
     size_t replicas = (size_t)run->options->replicas;
     size_t primaries = run->view.count / (replicas + 1);
     if (primaries >= PRIMARIES_MIN) return true;
-    console_say(run->view.console, CONSOLE_TITLE,
-                "Requested to create a cluster with %zu primaries and %zu replicas per primary.\n",
-                primaries, replicas);
+    console_print(
+        run->view.console, CONSOLE_TITLE,
+        "Requested to create a cluster with %zu primaries and %zu replicas per primary.\n",
+        primaries, replicas);
     if (primaries > 0)
         return console_confirm(run->view.console,
                                "Valkey cluster requires at least 3 primary nodes for automatic "
                                "failover. Are you sure?",
                                false);
-    console_say(run->view.console, CONSOLE_BAD, "[ERR] At least %zu nodes are required.\n",
-                replicas + 1);
+    console_print(run->view.console, CONSOLE_BAD, "[ERR] At least %zu nodes are required.\n",
+                  replicas + 1);
     return false;
 }
 
 /* --- The plan --- */
 
-static void say_plan(struct view *view, struct layout *layout)
+static void print_plan(struct view *view, struct layout *layout)
 {
     struct console *console = view->console;
     for (size_t i = 0; i < layout->primary_count; ++i) {
         const struct layout_node *node = &layout->nodes[layout->primaries[i]];
-        console_say(console, CONSOLE_PLAIN, "Primary[%zu] -> Slots %zu - %zu\n", i, node->first,
-                    node->last);
+        console_print(console, CONSOLE_PLAIN, "Primary[%zu] -> Slots %zu - %zu\n", i, node->first,
+                      node->last);
     }
     for (size_t i = 0; i < layout->replica_count; ++i) {
         size_t replica = layout->replicas[i];
         if (layout->extra_count > 0 && i == layout->replica_count - layout->extra_count)
-            console_say(console, CONSOLE_PLAIN, "Adding extra replicas...\n");
-        console_say(console, CONSOLE_PLAIN, "Adding replica %s to %s\n",
-                    view->servers[replica]->address,
-                    view->servers[layout->nodes[replica].primary]->address);
+            console_print(console, CONSOLE_PLAIN, "Adding extra replicas...\n");
+        console_print(console, CONSOLE_PLAIN, "Adding replica %s to %s\n",
+                      view->servers[replica]->address,
+                      view->servers[layout->nodes[replica].primary]->address);
     }
     if (layout_cost(layout) == 0) return;
-    console_say(console, CONSOLE_TITLE,
-                ">>> Trying to optimize replicas allocation for anti-affinity\n");
+    console_print(console, CONSOLE_TITLE,
+                  ">>> Trying to optimize replicas allocation for anti-affinity\n");
     layout_improve(layout);
     if (layout_cost(layout) == 0)
-        console_say(console, CONSOLE_GOOD, "[OK] Perfect anti-affinity obtained!\n");
+        console_print(console, CONSOLE_GOOD, "[OK] Perfect anti-affinity obtained!\n");
     else if (layout_shared_primaries(layout) > 0)
-        console_say(console, CONSOLE_WARNING,
-                    "[WARNING] Some replicas are in the same host as their primary\n");
+        console_print(console, CONSOLE_WARNING,
+                      "[WARNING] Some replicas are in the same host as their primary\n");
     else
-        console_say(console, CONSOLE_WARNING,
-                    "[WARNING] Some replicas of the same primary are in the same host\n");
+        console_print(console, CONSOLE_WARNING,
+                      "[WARNING] Some replicas of the same primary are in the same host\n");
 }
 
-/* As it will be; nobody has been told yet. */
-static void say_nodes(struct view *view, const struct layout *layout)
+/* Prints the planned roles. No node has been configured yet. */
+static void print_nodes(struct view *view, const struct layout *layout)
 {
     for (size_t i = 0; i < layout->count; ++i) {
         const struct layout_node *node = &layout->nodes[i];
         const struct server *server = view->servers[i];
         bool is_primary = node->primary == LAYOUT_NONE;
-        console_say(view->console, CONSOLE_PLAIN, "%c: %s %s\n", is_primary ? 'M' : 'S',
-                    server->self.id, server->address);
+        console_print(view->console, CONSOLE_PLAIN, "%c: %s %s\n", is_primary ? 'M' : 'S',
+                      server->self.id, server->address);
         if (is_primary)
-            console_say(view->console, CONSOLE_PLAIN, "   slots:[%zu-%zu] (%zu slots) master\n",
-                        node->first, node->last, node->last - node->first + 1);
+            console_print(view->console, CONSOLE_PLAIN, "   slots:[%zu-%zu] (%zu slots) master\n",
+                          node->first, node->last, node->last - node->first + 1);
         else
-            console_say(view->console, CONSOLE_PLAIN, "   replicates %s\n",
-                        view->servers[node->primary]->self.id);
+            console_print(view->console, CONSOLE_PLAIN, "   replicates %s\n",
+                          view->servers[node->primary]->self.id);
     }
 }
 
-/* --- The work --- */
+/* --- Building the cluster --- */
 
 static bool give_slots(struct view *view, const struct layout *layout)
 {
@@ -111,23 +112,25 @@ static bool give_slots(struct view *view, const struct layout *layout)
         char last[NUMBER_TEXT_MAX];
         snprintf(first, sizeof(first), "%zu", node->first);
         snprintf(last, sizeof(last), "%zu", node->last);
-        if (!server_order(view->servers[layout->primaries[i]], "CLUSTER", "ADDSLOTSRANGE", first,
-                          last, NULL))
+        if (!server_command(view->servers[layout->primaries[i]], "CLUSTER", "ADDSLOTSRANGE", first,
+                            last, NULL))
             return false;
     }
-    console_say(view->console, CONSOLE_TITLE, ">>> Nodes configuration updated\n");
+    console_print(view->console, CONSOLE_TITLE, ">>> Nodes configuration updated\n");
     return true;
 }
 
-/* Different from the start, or the nodes had to sort out by and by who goes before whom. */
+/* Assigns distinct epochs up front, so that the nodes need not resolve epoch collisions one by
+ * one. */
 static bool give_epochs(struct view *view)
 {
-    console_say(view->console, CONSOLE_TITLE, ">>> Assign a different config epoch to each node\n");
+    console_print(view->console, CONSOLE_TITLE,
+                  ">>> Assign a different config epoch to each node\n");
     for (size_t i = 0; i < view->count; ++i) {
         char epoch[NUMBER_TEXT_MAX];
         snprintf(epoch, sizeof(epoch), "%zu", i + 1);
         struct bytes argv[] = { BYTES("CLUSTER"), BYTES("SET-CONFIG-EPOCH"), bytes_text(epoch) };
-        /* A node that was in a cluster before has one, and keeps it: that is as good. */
+        /* A node that was in a cluster before refuses and keeps its epoch, which is fine. */
         struct resp_value *value = server_try(view->servers[i], 3, argv);
         if (value == NULL) return false;
         resp_value_destroy(value);
@@ -137,21 +140,21 @@ static bool give_epochs(struct view *view)
 
 static bool introduce(struct view *view)
 {
-    console_say(view->console, CONSOLE_TITLE,
-                ">>> Sending CLUSTER MEET messages to join the cluster\n");
+    console_print(view->console, CONSOLE_TITLE,
+                  ">>> Sending CLUSTER MEET messages to join the cluster\n");
     for (size_t i = 1; i < view->count; ++i)
         if (!join_meet(view->servers[0], view->servers[i])) return false;
     return true;
 }
 
-/* They were empty before, so this loses nothing. */
+/* The nodes were empty before, so resetting them loses nothing. */
 static void undo(struct view *view)
 {
     for (size_t i = 0; i < view->count; ++i)
         if (view->servers[i]->link.channel.fd >= 0)
-            (void)server_order(view->servers[i], "CLUSTER", "RESET", "SOFT", NULL);
-    console_say(view->console, CONSOLE_BAD,
-                "[ERR] No cluster was created; the nodes were reset to empty.\n");
+            (void)server_command(view->servers[i], "CLUSTER", "RESET", "SOFT", NULL);
+    console_print(view->console, CONSOLE_BAD,
+                  "[ERR] No cluster was created; the nodes were reset to empty.\n");
 }
 
 static bool build(struct view *view, const struct layout *layout, time_ms patience_ms)
@@ -166,13 +169,13 @@ static bool build(struct view *view, const struct layout *layout, time_ms patien
         size_t replica = layout->replicas[i];
         const char *primary_id = view->servers[layout->nodes[replica].primary]->self.id;
         if (join_replicate(view->servers[replica], primary_id)) continue;
-        console_say(view->console, CONSOLE_BAD,
-                    "[ERR] %s is not a replica yet. Run on it: CLUSTER REPLICATE %s\n",
-                    view->servers[replica]->address, primary_id);
+        console_print(view->console, CONSOLE_BAD,
+                      "[ERR] %s is not a replica yet. Run on it: CLUSTER REPLICATE %s\n",
+                      view->servers[replica]->address, primary_id);
         is_good = false;
     }
     struct findings findings;
-    return view_settle(view) && cluster_is_whole(view, true, &findings) && is_good;
+    return view_settle(view) && cluster_is_healthy(view, true, &findings) && is_good;
 }
 
 int subcommand_create(struct cluster_run *run)
@@ -183,11 +186,11 @@ int subcommand_create(struct cluster_run *run)
     const char **hosts = memory_alloc(view->count * sizeof(*hosts));
     for (size_t i = 0; i < view->count; ++i) hosts[i] = view->servers[i]->link.host;
     layout_init(&layout, hosts, view->count, (size_t)run->options->replicas);
-    console_say(view->console, CONSOLE_TITLE,
-                ">>> Performing hash slots allocation on %zu node(s)...\n", view->count);
-    say_plan(view, &layout);
-    say_nodes(view, &layout);
-    bool is_good = true; /* who says no is obeyed: status 0 */
+    console_print(view->console, CONSOLE_TITLE,
+                  ">>> Performing hash slots allocation on %zu node(s)...\n", view->count);
+    print_plan(view, &layout);
+    print_nodes(view, &layout);
+    bool is_good = true; /* declining the plan exits with status 0 */
     if (console_confirm(view->console, "Can I set the above configuration?", false))
         is_good = build(view, &layout, run->options->timeout_ms);
     layout_fini(&layout);

@@ -1,4 +1,4 @@
-/* The verb fix: the checks in their order, and behind each the repair of what it found. */
+/* The subcommand fix: runs the checks in order, and repairs what each one finds. */
 #include "tools/cluster/adopt.h"
 #include "tools/cluster/check.h"
 #include "tools/cluster/run.h"
@@ -7,12 +7,12 @@
 
 /* --- Open slots --- */
 
-/* A slot on its way: its only owner, or NULL, and who says what about it. */
-struct journey {
+/* The migration state of an open slot: its owners, and the nodes that import it. */
+struct migration {
     size_t slot;
     struct server *owner;
     size_t owner_count;
-    struct server *target; /* the importing one with most keys */
+    struct server *target; /* the importing node with the most keys */
     size_t importing_count;
     bool owner_migrates;
 };
@@ -24,7 +24,7 @@ static const struct open_slot *open_state(const struct server *server, size_t sl
     return NULL;
 }
 
-static void say_states(struct view *view, size_t slot, bool is_importing)
+static void print_states(struct view *view, size_t slot, bool is_importing)
 {
     struct buffer list = { 0 };
     for (size_t i = 0; i < view->count; ++i) {
@@ -36,112 +36,113 @@ static void say_states(struct view *view, size_t slot, bool is_importing)
     }
     buffer_append_byte(&list, '\0');
     if (list.size > 1)
-        console_say(view->console, CONSOLE_PLAIN, "Set as %s in: %s\n",
-                    is_importing ? "importing" : "migrating", list.data);
+        console_print(view->console, CONSOLE_PLAIN, "Set as %s in: %s\n",
+                      is_importing ? "importing" : "migrating", list.data);
     buffer_fini(&list);
 }
 
-static void understand(struct view *view, const int64_t *keys, struct journey *journey)
+static void read_migration(struct view *view, const int64_t *keys, struct migration *migration)
 {
-    size_t slot = journey->slot;
+    size_t slot = migration->slot;
     int64_t most = -1;
     for (size_t i = 0; i < view->count; ++i) {
         struct server *server = view->servers[i];
         const struct open_slot *open = open_state(server, slot);
         if (server->self.is_replica) continue;
         if (slot_set_has(&server->self.slots, slot)) {
-            journey->owner = server;
-            ++journey->owner_count;
-            journey->owner_migrates = open != NULL && !open->is_importing;
+            migration->owner = server;
+            ++migration->owner_count;
+            migration->owner_migrates = open != NULL && !open->is_importing;
         } else if (open != NULL && open->is_importing) {
-            ++journey->importing_count;
+            ++migration->importing_count;
             if (keys[i] > most) {
                 most = keys[i];
-                journey->target = server;
+                migration->target = server;
             }
         } else if (keys[i] > 0) {
-            console_say(view->console, CONSOLE_WARNING,
-                        "*** Found keys about slot %zu in non-owner node %s!\n", slot,
-                        server->address);
+            console_print(view->console, CONSOLE_WARNING,
+                          "*** Found keys about slot %zu in non-owner node %s!\n", slot,
+                          server->address);
         }
     }
 }
 
-/* The owner sends, somebody receives: the journey goes on to its end. Where keys cannot travel and
- * none has, the slot stays. */
-static struct server *choose_end(struct mover *mover, const struct journey *journey,
-                                 const int64_t *keys)
+/* The owner is migrating and another node is importing, so the migration is completed. If the owner
+ * lacks MIGRATE and no key has moved, the slot stays with it. */
+static struct server *finish_migration(struct mover *mover, const struct migration *migration,
+                                       const int64_t *keys)
 {
     struct view *view = mover->view;
-    size_t slot = journey->slot;
+    size_t slot = migration->slot;
     bool has_left = false;
     for (size_t i = 0; i < view->count; ++i)
-        has_left |= view->servers[i] != journey->owner && keys[i] > 0;
-    if (!has_left && !server_knows(journey->owner, "MIGRATE")) {
-        console_say(view->console, CONSOLE_TITLE,
-                    ">>> Closing slot %zu on %s: no key has migrated yet\n", slot,
-                    journey->owner->address);
-        return journey->owner;
+        has_left |= view->servers[i] != migration->owner && keys[i] > 0;
+    if (!has_left && !server_supports(migration->owner, "MIGRATE")) {
+        console_print(view->console, CONSOLE_TITLE,
+                      ">>> Closing slot %zu on %s: no key has migrated yet\n", slot,
+                      migration->owner->address);
+        return migration->owner;
     }
-    if (journey->importing_count == 1)
-        console_say(view->console, CONSOLE_TITLE, ">>> Case 1: Moving slot %zu from %s to %s\n",
-                    slot, journey->owner->address, journey->target->address);
+    if (migration->importing_count == 1)
+        console_print(view->console, CONSOLE_TITLE, ">>> Case 1: Moving slot %zu from %s to %s\n",
+                      slot, migration->owner->address, migration->target->address);
     else
-        console_say(view->console, CONSOLE_TITLE,
-                    ">>> Case 3: Moving slot %zu from %s to %s and closing it on all the other "
-                    "importing nodes.\n",
-                    slot, journey->owner->address, journey->target->address);
-    return journey->target;
+        console_print(view->console, CONSOLE_TITLE,
+                      ">>> Case 3: Moving slot %zu from %s to %s and closing it on all the other "
+                      "importing nodes.\n",
+                      slot, migration->owner->address, migration->target->address);
+    return migration->target;
 }
 
-static struct server *choose_owner(struct mover *mover, struct journey *journey,
+static struct server *choose_owner(struct mover *mover, struct migration *migration,
                                    const int64_t *keys)
 {
     struct view *view = mover->view;
-    size_t slot = journey->slot;
-    if (journey->owner_count != 1) {
-        console_say(view->console, CONSOLE_TITLE,
-                    ">>> No single clear owner for the slot, selecting an owner by # of keys...\n");
-        struct server *owner = adopt_choose(view, keys, slot, journey->owner_count > 0);
-        console_say(view->console, CONSOLE_WARNING, "*** Configuring %s as the slot owner\n",
-                    owner->address);
+    size_t slot = migration->slot;
+    if (migration->owner_count != 1) {
+        console_print(
+            view->console, CONSOLE_TITLE,
+            ">>> No single clear owner for the slot, selecting an owner by # of keys...\n");
+        struct server *owner = adopt_choose(view, keys, slot, migration->owner_count > 0);
+        console_print(view->console, CONSOLE_WARNING, "*** Configuring %s as the slot owner\n",
+                      owner->address);
         return owner;
     }
-    if (journey->owner_migrates && journey->importing_count > 0)
-        return choose_end(mover, journey, keys);
-    if (journey->importing_count > 0)
-        console_say(view->console, CONSOLE_TITLE,
-                    ">>> Case 2: Moving all the %zu slot keys to its owner %s\n", slot,
-                    journey->owner->address);
+    if (migration->owner_migrates && migration->importing_count > 0)
+        return finish_migration(mover, migration, keys);
+    if (migration->importing_count > 0)
+        console_print(view->console, CONSOLE_TITLE,
+                      ">>> Case 2: Moving all the %zu slot keys to its owner %s\n", slot,
+                      migration->owner->address);
     else
-        console_say(view->console, CONSOLE_TITLE, ">>> Case 4: Closing slot %zu on %s\n", slot,
-                    journey->owner->address);
-    return journey->owner;
+        console_print(view->console, CONSOLE_TITLE, ">>> Case 4: Closing slot %zu on %s\n", slot,
+                      migration->owner->address);
+    return migration->owner;
 }
 
 static bool fix_open_slot(struct mover *mover, size_t slot)
 {
     struct view *view = mover->view;
-    console_say(view->console, CONSOLE_TITLE, ">>> Fixing open slot %zu\n", slot);
+    console_print(view->console, CONSOLE_TITLE, ">>> Fixing open slot %zu\n", slot);
     int64_t *keys = adopt_count_keys(view, slot);
     if (keys == NULL) return false;
-    struct journey journey = { .slot = slot };
-    say_states(view, slot, false);
-    say_states(view, slot, true);
-    understand(view, keys, &journey);
-    struct server *owner = choose_owner(mover, &journey, keys);
+    struct migration migration = { .slot = slot };
+    print_states(view, slot, false);
+    print_states(view, slot, true);
+    read_migration(view, keys, &migration);
+    struct server *owner = choose_owner(mover, &migration, keys);
     bool is_good = true;
-    if (journey.owner_count == 1 && owner != journey.owner) {
+    if (migration.owner_count == 1 && owner != migration.owner) {
         struct slot_set one = { 0 };
         slot_set_add(&one, slot);
-        console_say(view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s", slot,
-                    journey.owner->address, owner->address);
-        is_good = mover_can(mover, journey.owner, &one) &&
-                  mover_move_slot(mover, journey.owner, owner, slot);
-        console_say(view->console, CONSOLE_PLAIN, "\n");
+        console_print(view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s", slot,
+                      migration.owner->address, owner->address);
+        is_good = mover_can(mover, migration.owner, &one) &&
+                  mover_move_slot(mover, migration.owner, owner, slot);
+        console_print(view->console, CONSOLE_PLAIN, "\n");
         for (size_t i = 0; i < view->count; ++i)
-            if (view->servers[i] == journey.owner || view->servers[i] == owner) keys[i] = 0;
-        is_good = is_good && server_look(owner, NULL) && server_look(journey.owner, NULL);
+            if (view->servers[i] == migration.owner || view->servers[i] == owner) keys[i] = 0;
+        is_good = is_good && server_refresh(owner, NULL) && server_refresh(migration.owner, NULL);
     }
     is_good = is_good && adopt_slot(mover, owner, slot, keys);
     memory_free(keys);
@@ -152,8 +153,8 @@ static bool fix_open_slot(struct mover *mover, size_t slot)
 
 enum holders { HELD_BY_NOBODY, HELD_BY_ONE, HELD_BY_SEVERAL, HOLDERS_COUNT };
 
-/* Each slot gets its owner before any key moves: a cluster serves nothing while slots are
- * uncovered, MIGRATE neither. */
+/* Assigns all slots before moving any key: while slots are uncovered, the cluster rejects every
+ * command on keys, including MIGRATE. */
 static bool cover(struct mover *mover, const struct slot_set *slots)
 {
     struct server **owners = memory_alloc_zero(SLOT_COUNT * sizeof(struct server *));
@@ -168,8 +169,8 @@ static bool cover(struct mover *mover, const struct slot_set *slots)
                 is_good = adopt_gather(mover, owners[slot], slot, keys);
             } else {
                 owners[slot] = adopt_choose(mover->view, keys, slot, false);
-                console_say(mover->view->console, CONSOLE_TITLE, ">>> Covering slot %zu with %s\n",
-                            slot, owners[slot]->address);
+                console_print(mover->view->console, CONSOLE_TITLE,
+                              ">>> Covering slot %zu with %s\n", slot, owners[slot]->address);
                 is_good = adopt_claim(mover, owners[slot], slot, keys);
             }
             memory_free(keys);
@@ -206,7 +207,7 @@ static bool fix_coverage(struct mover *mover, const struct slot_set *uncovered)
     };
     struct view *view = mover->view;
     if (view->unreachable_primaries > 0 && !mover->options->fixes_with_unreachable) {
-        console_say(
+        console_print(
             view->console, CONSOLE_BAD,
             "*** %zu primaries with slots cannot be reached. Giving their slots to others can "
             "lose the data that they hold, so this is not done without "
@@ -214,7 +215,7 @@ static bool fix_coverage(struct mover *mover, const struct slot_set *uncovered)
             view->unreachable_primaries);
         return false;
     }
-    console_say(view->console, CONSOLE_TITLE, ">>> Fixing slots coverage...\n");
+    console_print(view->console, CONSOLE_TITLE, ">>> Fixing slots coverage...\n");
     struct slot_set groups[HOLDERS_COUNT] = { 0 };
     if (!sort_by_holders(view, uncovered, groups)) return false;
     bool is_good = true;
@@ -223,27 +224,28 @@ static bool fix_coverage(struct mover *mover, const struct slot_set *uncovered)
         struct buffer list = { 0 };
         slot_set_print(&groups[i], &list);
         buffer_append_byte(&list, '\0');
-        console_say(view->console, CONSOLE_PLAIN, "%s\n%s\n", texts[i][0], list.data);
+        console_print(view->console, CONSOLE_PLAIN, "%s\n%s\n", texts[i][0], list.data);
         buffer_fini(&list);
         if (!console_confirm(view->console, texts[i][1], true))
-            is_good = false; /* the next question may get another answer */
+            is_good = false; /* the user may still accept the next group */
         else if (!cover(mover, &groups[i]))
             return false;
     }
     return is_good;
 }
 
-/* --- Slots of several owners --- */
+/* --- Slots with several owners --- */
 
 static bool fix_contested(struct mover *mover, size_t slot)
 {
     struct view *view = mover->view;
-    console_say(view->console, CONSOLE_TITLE, ">>> Fixing multiple owners for slot %zu...\n", slot);
+    console_print(view->console, CONSOLE_TITLE, ">>> Fixing multiple owners for slot %zu...\n",
+                  slot);
     int64_t *keys = adopt_count_keys(view, slot);
     if (keys == NULL) return false;
     struct server *owner = adopt_choose(view, keys, slot, true);
-    console_say(view->console, CONSOLE_TITLE, ">>> Setting slot %zu owner: %s\n", slot,
-                owner->address);
+    console_print(view->console, CONSOLE_TITLE, ">>> Setting slot %zu owner: %s\n", slot,
+                  owner->address);
     bool is_good = adopt_slot(mover, owner, slot, keys);
     memory_free(keys);
     return is_good;
@@ -258,12 +260,12 @@ static bool fix_each(struct mover *mover, const struct slot_set *slots,
     return is_good;
 }
 
-/* Repairs need somebody who can own slots. */
+/* Repairs need a reachable primary, because only primaries own slots. */
 static bool has_primary(const struct view *view)
 {
     for (size_t i = 0; i < view->count; ++i)
         if (!view->servers[i]->self.is_replica) return true;
-    console_say(
+    console_print(
         view->console, CONSOLE_BAD,
         "[ERR] No primary can be reached, and replicas cannot own slots: promote one first with "
         "CLUSTER FAILOVER TAKEOVER.\n");
@@ -284,7 +286,7 @@ int subcommand_fix(struct cluster_run *run)
         is_good = fix_each(&mover, &findings.open, fix_open_slot);
     if (!check_coverage(view, &findings) && !fix_coverage(&mover, &findings.uncovered))
         is_good = false;
-    /* Stray keys may be outdated ones, so they are moved only on request. */
+    /* Orphaned keys may be stale, so they are moved only on request. */
     if (!run->options->searches_owners)
         is_good = check_orphaned_keys(view, &findings) && is_good;
     else if (!check_owners(view, &findings))

@@ -1,4 +1,4 @@
-/* The verb import: the keys of a lone server go to the nodes of their slots. */
+/* The subcommand import: migrates the keys of a standalone server to the owners of their slots. */
 #include "tools/cluster/check.h"
 #include "tools/cluster/move.h"
 #include "tools/cluster/run.h"
@@ -13,8 +13,8 @@
 struct import {
     struct cluster_run *run;
     struct server *source;           /* owned */
-    struct server **owners;          /* owned: of each slot */
-    struct cli_options from_options; /* borrowed texts; password owned if it was asked for */
+    struct server **owners;          /* owned: indexed by slot */
+    struct cli_options from_options; /* its strings are borrowed */
     char *asked_password;            /* owned */
     size_t moved_count;
 };
@@ -36,21 +36,21 @@ static bool connect_source(struct import *import, const char *host, uint16_t por
     import->from_options.password =
         import->asked_password != NULL ? import->asked_password : (char *)options->from_password;
     if (options->from_user != NULL && import->from_options.password == NULL)
-        import->from_options.password = (char *)""; /* not as the default user */
+        import->from_options.password = (char *)""; /* still send AUTH, to avoid the default user */
     import->source = server_create(&import->from_options, import->run->view.console, host, port);
     return import->source != NULL;
 }
 
-/* A cluster's node would answer MOVED for most of its keys. */
-static bool is_alone(struct import *import)
+/* The source must be standalone: a cluster node would answer MOVED for most keys. */
+static bool is_standalone(struct import *import)
 {
     struct resp_value *value = server_ask(import->source, "INFO", "cluster", NULL);
     if (value == NULL) return false;
     bool is_cluster = strstr(value->text.data, "cluster_enabled:1") != NULL;
     resp_value_destroy(value);
     if (is_cluster)
-        console_say(import->run->view.console, CONSOLE_BAD,
-                    "[ERR] The source node should not be a cluster node.\n");
+        console_print(import->run->view.console, CONSOLE_BAD,
+                      "[ERR] The source node should not be a cluster node.\n");
     return !is_cluster;
 }
 
@@ -71,7 +71,7 @@ static bool import_key(struct import *import, struct bytes key)
     struct console *console = import->run->view.console;
     char port[NUMBER_TEXT_MAX];
     char timeout[NUMBER_TEXT_MAX];
-    struct place to = server_place(owner);
+    struct endpoint to = server_public_address(owner);
     snprintf(port, sizeof(port), "%u", to.port);
     snprintf(timeout, sizeof(timeout), "%lld", (long long)options->timeout_ms);
     struct bytes argv[WORDS_MAX] = { BYTES("MIGRATE"), bytes_text(to.host), bytes_text(port), key,
@@ -82,16 +82,16 @@ static bool import_key(struct import *import, struct bytes key)
     argc += migrate_auth(&import->run->view.options, owner, argv + argc);
     struct buffer name = { 0 };
     console_write_key(&name, key);
-    console_say(console, CONSOLE_PLAIN, "Migrating %s to %s: ", name.data, owner->address);
+    console_print(console, CONSOLE_PLAIN, "Migrating %s to %s: ", name.data, owner->address);
     buffer_fini(&name);
     struct resp_value *value = server_try_long(import->source, argc, argv, options->timeout_ms);
     bool is_good = value != NULL && value->type != RESP_ERROR;
     if (is_good)
-        console_say(console, CONSOLE_PLAIN, "%s\n",
-                    value->text.data); /* OK, or NOKEY: it expired */
+        console_print(console, CONSOLE_PLAIN, "%s\n",
+                      value->text.data); /* OK, or NOKEY: it expired */
     else if (value != NULL)
-        console_say(console, CONSOLE_BAD, "Source %s replied with error:\n%s\n",
-                    import->source->address, value->text.data);
+        console_print(console, CONSOLE_BAD, "Source %s replied with error:\n%s\n",
+                      import->source->address, value->text.data);
     resp_value_destroy(value);
     import->moved_count += is_good;
     return is_good;
@@ -119,7 +119,7 @@ static bool import_all(struct import *import)
     }
     buffer_fini(&cursor);
     if (!is_good)
-        console_say(
+        console_print(
             import->run->view.console, CONSOLE_BAD,
             "[ERR] %zu keys were imported, the others are still at %s. Run the command again to "
             "continue%s.\n",
@@ -133,15 +133,15 @@ static bool import_all(struct import *import)
 static bool import_from(struct import *import, const char *host, uint16_t port)
 {
     struct console *console = import->run->view.console;
-    if (!connect_source(import, host, port) || !is_alone(import)) return false;
+    if (!connect_source(import, host, port) || !is_standalone(import)) return false;
     int64_t keys = server_count(import->source, "DBSIZE", NULL);
     if (keys < 0) return false;
-    console_say(console, CONSOLE_TITLE, "*** Importing %lld keys from DB 0\n", (long long)keys);
-    if (keys > 0 && !server_knows(import->source, "MIGRATE")) {
-        console_say(console, CONSOLE_BAD,
-                    "[ERR] Node %s cannot move keys yet: it has no MIGRATE command. Nothing was "
-                    "changed.\n",
-                    import->source->address);
+    console_print(console, CONSOLE_TITLE, "*** Importing %lld keys from DB 0\n", (long long)keys);
+    if (keys > 0 && !server_supports(import->source, "MIGRATE")) {
+        console_print(console, CONSOLE_BAD,
+                      "[ERR] Node %s cannot move keys yet: it has no MIGRATE command. Nothing was "
+                      "changed.\n",
+                      import->source->address);
         return false;
     }
     find_owners(import);
@@ -155,21 +155,21 @@ int subcommand_import(struct cluster_run *run)
     uint16_t port;
     struct findings findings;
     if (run->options->from == NULL) {
-        console_complain("[ERR] Option '--cluster-from' is required for subcommand 'import'.\n");
+        console_error("[ERR] Option '--cluster-from' is required for subcommand 'import'.\n");
         return 1;
     }
     if (view->database != 0) {
-        console_complain("[ERR] Subcommand 'import' works on database 0 only.\n");
+        console_error("[ERR] Subcommand 'import' works on database 0 only.\n");
         return 1;
     }
     if (!address_read(bytes_text(run->options->from), host, &port)) {
-        console_complain("[ERR] Invalid --cluster-from host. You need to pass a valid address (ie. "
-                         "120.0.0.1:7000).\n");
+        console_error("[ERR] Invalid --cluster-from host. You need to pass a valid address (ie. "
+                      "120.0.0.1:7000).\n");
         return 1;
     }
-    console_say(view->console, CONSOLE_TITLE, ">>> Importing data from %s to cluster %s\n",
-                run->options->from, run->options->words[0]);
-    if (!view_load(view, run->host, run->port) || !cluster_is_whole(view, true, &findings))
+    console_print(view->console, CONSOLE_TITLE, ">>> Importing data from %s to cluster %s\n",
+                  run->options->from, run->options->words[0]);
+    if (!view_load(view, run->host, run->port) || !cluster_is_healthy(view, true, &findings))
         return 1;
     struct import import = { .run = run };
     bool is_good = import_from(&import, host, port);

@@ -1,4 +1,5 @@
-/* Meeting takes a few rounds of gossip. Nobody says when it is over: we ask until all know all. */
+/* Joining nodes into a cluster. It takes a few rounds of gossip, and nothing signals the end, so
+ * this polls until every node knows every other. */
 #include "tools/cluster/join.h"
 
 #include "base/number.h"
@@ -12,19 +13,20 @@
 #define IP_TEXT_MAX   64
 #define REPLICATE_MS  10000
 
-bool join_is_fresh(struct server *server)
+bool join_is_empty(struct server *server)
 {
     int64_t keys = server_count(server, "DBSIZE", NULL);
     if (keys < 0) return false;
     if (keys == 0 && server->known_count == 1 && server->self.slots.count == 0) return true;
-    console_say(server->console, CONSOLE_BAD,
-                "[ERR] Node %s is not empty. Either the node already knows other nodes (check with "
-                "CLUSTER NODES) or contains some key in database 0.\n",
-                server->address);
+    console_print(
+        server->console, CONSOLE_BAD,
+        "[ERR] Node %s is not empty. Either the node already knows other nodes (check with "
+        "CLUSTER NODES) or contains some key in database 0.\n",
+        server->address);
     return false;
 }
 
-/* MEET takes numbers only, and a bus port where it is not the usual one. */
+/* CLUSTER MEET takes only numeric addresses, and needs the bus port if that is not the default. */
 bool join_meet(struct server *member, struct server *newcomer)
 {
     char ip[IP_TEXT_MAX];
@@ -32,14 +34,14 @@ bool join_meet(struct server *member, struct server *newcomer)
     char bus_port[NUMBER_TEXT_MAX];
     enum err err = connect_resolve(newcomer->link.host, ip, sizeof(ip));
     if (err) {
-        console_say(member->console, CONSOLE_BAD, "[ERR] Cannot resolve %s: %s\n",
-                    newcomer->link.host, err_text(err));
+        console_print(member->console, CONSOLE_BAD, "[ERR] Cannot resolve %s: %s\n",
+                      newcomer->link.host, err_text(err));
         return false;
     }
     snprintf(port, sizeof(port), "%u", newcomer->link.port);
     snprintf(bus_port, sizeof(bus_port), "%u", newcomer->self.bus_port);
-    return server_order(member, "CLUSTER", "MEET", ip, port,
-                        newcomer->self.bus_port > 0 ? bus_port : NULL, NULL);
+    return server_command(member, "CLUSTER", "MEET", ip, port,
+                          newcomer->self.bus_port > 0 ? bus_port : NULL, NULL);
 }
 
 static bool disagrees(const struct view *view, const struct server *server)
@@ -47,7 +49,7 @@ static bool disagrees(const struct view *view, const struct server *server)
     return memcmp(server->digest, view->servers[0]->digest, SHA1_SIZE) != 0;
 }
 
-/* Nodes that somebody has yet to meet, and nodes that have yet to agree. */
+/* Measures the remaining work: nodes not yet known by each node, plus nodes that still disagree. */
 static size_t steps_left(const struct view *view, size_t count)
 {
     size_t left = 0;
@@ -57,61 +59,62 @@ static size_t steps_left(const struct view *view, size_t count)
     return left;
 }
 
-static void say_stuck(const struct view *view, size_t count, time_ms patience_ms)
+static void print_stuck(const struct view *view, size_t count, time_ms patience_ms)
 {
-    console_say(view->console, CONSOLE_BAD,
-                "\n[ERR] No progress for %lld ms (--cluster-timeout). Is the cluster bus port of "
-                "every node open?\n",
-                (long long)patience_ms);
+    console_print(view->console, CONSOLE_BAD,
+                  "\n[ERR] No progress for %lld ms (--cluster-timeout). Is the cluster bus port of "
+                  "every node open?\n",
+                  (long long)patience_ms);
     for (size_t i = 0; i < view->count; ++i) {
         const struct server *server = view->servers[i];
         if (server->known_count < count)
-            console_say(view->console, CONSOLE_BAD,
-                        "[ERR] %s (bus port %u) knows %zu of %zu nodes.\n", server->address,
-                        server->self.bus_port, server->known_count, count);
+            console_print(view->console, CONSOLE_BAD,
+                          "[ERR] %s (bus port %u) knows %zu of %zu nodes.\n", server->address,
+                          server->self.bus_port, server->known_count, count);
         else if (disagrees(view, server))
-            console_say(view->console, CONSOLE_BAD,
-                        "[ERR] %s (bus port %u) does not agree with %s about the slots.\n",
-                        server->address, server->self.bus_port, view->servers[0]->address);
+            console_print(view->console, CONSOLE_BAD,
+                          "[ERR] %s (bus port %u) does not agree with %s about the slots.\n",
+                          server->address, server->self.bus_port, view->servers[0]->address);
     }
 }
 
 bool join_wait(struct view *view, size_t count, time_ms patience_ms, bool is_quiet)
 {
     time_ms start = clock_now_ms();
-    /* A large cluster takes long, so the limit is on standing still. Only a new least counts. */
+    /* A large cluster takes long, so the timeout applies to lack of progress. Only a new minimum
+     * counts as progress. */
     time_ms progressed = 0;
     size_t least_left = SIZE_MAX;
     time_ms dots = 0;
     bool has_hint = false;
-    if (!is_quiet) console_say(view->console, CONSOLE_PLAIN, "Waiting for the cluster to join\n");
+    if (!is_quiet) console_print(view->console, CONSOLE_PLAIN, "Waiting for the cluster to join\n");
     while (view_refresh(view)) {
         time_ms waited = clock_now_ms() - start;
         size_t left = steps_left(view, count);
         if (left == 0) {
-            if (!is_quiet) console_say(view->console, CONSOLE_PLAIN, "\n");
+            if (!is_quiet) console_print(view->console, CONSOLE_PLAIN, "\n");
             return true;
         }
         if (left < least_left) progressed = waited;
         least_left = MIN(least_left, left);
         if (waited - progressed > patience_ms) {
-            say_stuck(view, count, patience_ms);
+            print_stuck(view, count, patience_ms);
             break;
         }
         if (waited > JOIN_HINT_MS && !has_hint) {
-            console_say(
+            console_print(
                 view->console, CONSOLE_WARNING,
                 "\n[WARNING] Some nodes cannot reach each other yet. Check that their cluster "
                 "bus ports (client port + 10000, or cluster-port) are open.\n");
             has_hint = true;
         }
         for (; dots < waited / 1000 && !is_quiet; ++dots)
-            console_say(view->console, CONSOLE_PLAIN, ".");
+            console_print(view->console, CONSOLE_PLAIN, ".");
         terminal_pause(JOIN_PAUSE_US);
     }
-    console_say(view->console, CONSOLE_BAD,
-                "\n[ERR] Not all nodes joined. Inspect them with '--cluster check %s'.\n",
-                view->servers[0]->address);
+    console_print(view->console, CONSOLE_BAD,
+                  "\n[ERR] Not all nodes joined. Inspect them with '--cluster check %s'.\n",
+                  view->servers[0]->address);
     return false;
 }
 
@@ -125,7 +128,7 @@ bool join_replicate(struct server *replica, const char *primary_id)
         bool is_good = value->type != RESP_ERROR;
         bool is_early = !is_good && strstr(value->text.data, "Unknown node") != NULL &&
                         clock_now_ms() < deadline;
-        if (!is_good && !is_early) server_say_error(replica, value);
+        if (!is_good && !is_early) server_print_error(replica, value);
         resp_value_destroy(value);
         if (!is_early) return is_good;
         terminal_pause(JOIN_PAUSE_US);

@@ -1,17 +1,17 @@
-/* Bringing nodes together: what create and add-node have in common. */
+/* Joining nodes into a cluster: the steps that create and add-node share. */
 #ifndef EIR_TOOLS_CLUSTER_JOIN_H
 #define EIR_TOOLS_CLUSTER_JOIN_H
 
 #include "tools/cluster/view.h"
 
-/* Knows nobody, owns no slot, holds no key. False: it does not, which was said. */
-bool join_is_fresh(struct server *server);
-/* Has `member` meet `newcomer`. */
+/* Checks that the node knows no other node and has no slots or keys. Prints an error if not. */
+bool join_is_empty(struct server *server);
+/* Sends CLUSTER MEET for `newcomer` to `member`. */
 bool join_meet(struct server *member, struct server *newcomer);
-/* Waits until every node of the view knows `count` nodes and all agree, with a dot a second unless
- * it is quiet. False: they came no nearer for `patience_ms`, which was said with who lags. */
+/* Waits until every node of the view knows `count` nodes and all agree, printing a dot per second
+ * unless `is_quiet`. After `patience_ms` without progress, prints the lagging nodes and fails. */
 bool join_wait(struct view *view, size_t count, time_ms patience_ms, bool is_quiet);
-/* Waits for the replica to have heard of its primary, and orders it. */
+/* Sends CLUSTER REPLICATE, retrying until the replica knows its primary. */
 bool join_replicate(struct server *replica, const char *primary_id);
 
 #endif

@@ -1,4 +1,4 @@
-/* Slots in JSON: ranges, as they are in the nodes.json of a backup. */
+/* Writing slot sets as JSON ranges, the format of a backup's nodes.json. */
 #include "tools/cluster/json.h"
 
 void json_slots(struct json *json, const char *name, const struct slot_set *slots)

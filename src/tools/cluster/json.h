@@ -1,4 +1,4 @@
-/* A cluster as a document for programs. */
+/* JSON output of slot sets. */
 #ifndef EIR_TOOLS_CLUSTER_JSON_H
 #define EIR_TOOLS_CLUSTER_JSON_H
 

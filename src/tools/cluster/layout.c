@@ -1,20 +1,21 @@
-/* Spreading nodes over hosts.
+/* Placing the primaries and replicas of a new cluster on hosts.
  *
- * Nodes are taken from the hosts in turns, so the primaries, which are the first, stand on as many
- * hosts as there are. Replicas are handed out as valkey-cli does it: the first node left that is on
- * another host. Where that gets stuck, layout_improve exchanges pairs; valkey-cli does so by
- * chance, here the same nodes always give the same cluster. */
+ * Nodes are taken from the hosts round-robin and the first ones become primaries, which spreads
+ * them over as many hosts as possible. Replicas are assigned as in valkey-cli: the first remaining
+ * node on a different host. Where that leaves conflicts, layout_improve swaps pairs. valkey-cli
+ * swaps at random; here the same nodes always give the same layout. */
 #include "tools/cluster/layout.h"
 
 #include "base/ensure.h"
 #include "base/memory.h"
 #include <math.h>
 
-/* Indexes of the nodes, one of each host in turns, hosts in the order in which they were named. */
+/* Returns the node indexes round-robin by host, with hosts in command-line order. */
 static size_t *interleave(const struct layout *layout)
 {
     size_t *order = memory_alloc(layout->count * sizeof(*order));
-    size_t *rank = memory_alloc_zero(layout->count * sizeof(*rank)); /* among those of its host */
+    /* Among the nodes of its host. */
+    size_t *rank = memory_alloc_zero(layout->count * sizeof(*rank));
     size_t taken = 0;
     for (size_t i = 0; i < layout->count; ++i)
         for (size_t j = 0; j < i; ++j)
@@ -44,7 +45,7 @@ static bool shares_host(const struct layout *layout, size_t a, size_t b)
     return strcmp(layout->nodes[a].host, layout->nodes[b].host) == 0;
 }
 
-/* The first of the free nodes on another host than the primary, or just the first. */
+/* Gives the primary the first free node on a different host, or else the first free node. */
 static void assign(struct layout *layout, size_t primary, size_t *free_nodes, size_t *free_count)
 {
     size_t choice = 0;
@@ -74,7 +75,8 @@ void layout_init(struct layout *layout, const char *const *hosts, size_t count,
 
     size_t free_count = count - layout->primary_count;
     size_t *free_nodes = memory_alloc((free_count + 1) * sizeof(*free_nodes));
-    /* Turned by one: with as many hosts as primaries the next node stands beside the first. */
+    /* Rotate by one: with as many hosts as primaries, the next node shares the first primary's
+     * host. */
     for (size_t i = 0; i < free_count; ++i)
         free_nodes[i] = layout->primaries[layout->primary_count + (i + 1) % free_count];
     for (size_t i = 0; i < layout->primary_count; ++i)
@@ -103,28 +105,28 @@ size_t layout_shared_primaries(const struct layout *layout)
     return count;
 }
 
-/* Places in `replicas` belong to a primary, whoever stands there: so many for each, and the extra
- * ones in turns. */
-static size_t primary_of_place(const struct layout *layout, size_t place)
+/* Each position in `replicas` belongs to a fixed primary: `replicas_each` positions per primary,
+ * then the extra ones round-robin. */
+static size_t primary_of_position(const struct layout *layout, size_t position)
 {
     size_t regular = layout->primary_count * layout->replicas_each;
-    return place < regular ? place / layout->replicas_each
-                           : (place - regular) % layout->primary_count;
+    return position < regular ? position / layout->replicas_each
+                              : (position - regular) % layout->primary_count;
 }
 
-/* What one replica adds: itself beside its primary, and every sibling on its host. */
-static size_t cost_of(const struct layout *layout, size_t place)
+/* The cost of one replica: for sharing its primary's host, and for each sibling on its host. */
+static size_t cost_of(const struct layout *layout, size_t position)
 {
-    size_t node = layout->replicas[place];
-    size_t index = primary_of_place(layout, place);
+    size_t node = layout->replicas[position];
+    size_t index = primary_of_position(layout, position);
     size_t first = index * layout->replicas_each;
     size_t cost =
         shares_host(layout, node, layout->primaries[index]) ? 2 * layout->count * layout->count : 0;
     for (size_t i = first; i < first + layout->replicas_each; ++i)
-        cost += i != place && shares_host(layout, node, layout->replicas[i]);
+        cost += i != position && shares_host(layout, node, layout->replicas[i]);
     for (size_t i = layout->primary_count * layout->replicas_each + index;
          i < layout->replica_count; i += layout->primary_count)
-        cost += i != place && shares_host(layout, node, layout->replicas[i]);
+        cost += i != position && shares_host(layout, node, layout->replicas[i]);
     return cost;
 }
 
@@ -140,17 +142,17 @@ static void exchange(struct layout *layout, size_t a, size_t b)
     size_t node = layout->replicas[a];
     layout->replicas[a] = layout->replicas[b];
     layout->replicas[b] = node;
-    layout->nodes[layout->replicas[a]].primary = layout->primaries[primary_of_place(layout, a)];
-    layout->nodes[node].primary = layout->primaries[primary_of_place(layout, b)];
+    layout->nodes[layout->replicas[a]].primary = layout->primaries[primary_of_position(layout, a)];
+    layout->nodes[node].primary = layout->primaries[primary_of_position(layout, b)];
 }
 
-/* An exchange that makes it better for the two makes the whole sum fall, since what siblings cost
- * each other is counted at both ends: so this ends. */
-static bool improve_place(struct layout *layout, size_t a)
+/* A swap that lowers the cost of the two replicas also lowers the total, because sibling costs are
+ * symmetric. So the search terminates. */
+static bool improve_position(struct layout *layout, size_t a)
 {
     size_t cost = cost_of(layout, a);
     for (size_t b = 0; b < layout->replica_count && cost > 0; ++b) {
-        if (primary_of_place(layout, a) == primary_of_place(layout, b)) continue;
+        if (primary_of_position(layout, a) == primary_of_position(layout, b)) continue;
         size_t before = cost + cost_of(layout, b);
         exchange(layout, a, b);
         if (cost_of(layout, a) + cost_of(layout, b) < before) return true;
@@ -166,6 +168,6 @@ void layout_improve(struct layout *layout)
     for (bool goes_on = has_hosts; goes_on;) {
         goes_on = false;
         for (size_t i = 0; i < layout->replica_count; ++i)
-            if (improve_place(layout, i)) goes_on = true;
+            if (improve_position(layout, i)) goes_on = true;
     }
 }

@@ -1,4 +1,5 @@
-/* Who becomes what in a new cluster: slots and replicas, spread over hosts. Pure. */
+/* The layout of a new cluster: the roles and slots of its nodes, spread over hosts. Pure
+ * functions. */
 #ifndef EIR_TOOLS_CLUSTER_LAYOUT_H
 #define EIR_TOOLS_CLUSTER_LAYOUT_H
 
@@ -14,27 +15,27 @@ struct layout_node {
 };
 
 struct layout {
-    struct layout_node *nodes; /* owned; in the order in which they were named */
+    struct layout_node *nodes; /* owned; in command-line order */
     size_t count;
     size_t *primaries; /* owned: indexes of the primaries, in the order of their slots */
     size_t primary_count;
-    size_t replicas_each; /* that were asked for */
+    size_t replicas_each; /* as requested */
     size_t *replicas; /* owned: indexes of the replicas, primary by primary, then the extra ones */
     size_t replica_count;
-    size_t extra_count; /* the last of them: more than were asked for */
+    size_t extra_count; /* the last replicas, beyond the requested number */
 };
 
-/* Every primary gets so many replicas; nodes that are left over are replicas, too. There must be a
- * primary for it at least. */
+/* Gives each primary `replicas_per_primary` replicas; leftover nodes also become replicas. There
+ * must be enough nodes for at least one primary. */
 void layout_init(struct layout *layout, const char *const *hosts, size_t count,
                  size_t replicas_per_primary);
 void layout_fini(struct layout *layout);
 
-/* How bad it is that hosts can fail: 0 when no replica shares a host with its primary or with
- * another replica of it. The first weighs more than all of the second. */
+/* Measures exposure to host failures. It is 0 if no replica shares a host with its primary or with
+ * a sibling. One conflict with a primary outweighs all conflicts between siblings. */
 size_t layout_cost(const struct layout *layout);
 size_t layout_shared_primaries(const struct layout *layout);
-/* Exchanges replicas as long as that makes it better. */
+/* Swaps replicas as long as that lowers the cost. */
 void layout_improve(struct layout *layout);
 
 #endif

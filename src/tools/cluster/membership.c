@@ -1,4 +1,4 @@
-/* The verbs add-node and del-node. */
+/* The subcommands add-node and del-node. */
 #include "tools/cluster/check.h"
 #include "tools/cluster/join.h"
 #include "tools/cluster/run.h"
@@ -7,7 +7,7 @@
 
 /* --- add-node --- */
 
-static struct server *find_needy_primary(struct view *view)
+static struct server *primary_with_fewest_replicas(struct view *view)
 {
     struct server *found = NULL;
     for (size_t i = 0; i < view->count; ++i) {
@@ -18,51 +18,51 @@ static struct server *find_needy_primary(struct view *view)
     return found;
 }
 
-/* Whom the new replica shall follow. */
+/* Chooses the primary for the new replica. */
 static struct server *choose_primary(struct cluster_run *run)
 {
     struct view *view = &run->view;
     const char *id = run->options->primary_id;
-    struct server *primary = id != NULL ? view_find(view, id) : find_needy_primary(view);
+    struct server *primary = id != NULL ? view_find(view, id) : primary_with_fewest_replicas(view);
     if (primary != NULL && primary->self.is_replica) primary = NULL;
     if (id == NULL && primary != NULL)
-        console_say(view->console, CONSOLE_PLAIN, "Automatically selected primary %s\n",
-                    primary->address);
+        console_print(view->console, CONSOLE_PLAIN, "Automatically selected primary %s\n",
+                      primary->address);
     if (primary == NULL)
-        console_say(view->console, CONSOLE_BAD, "[ERR] No such primary ID %s\n",
-                    id != NULL ? id : "");
+        console_print(view->console, CONSOLE_BAD, "[ERR] No such primary ID %s\n",
+                      id != NULL ? id : "");
     return primary;
 }
 
-/* A primary needs the functions of the others, or calls of them would fail on its slots. Servers
- * without functions have nothing to hand over. */
+/* A new primary needs the cluster's functions, or FCALL would fail on its slots. If the cluster
+ * does not support functions, there is nothing to copy. */
 static bool copy_functions(struct server *from, struct server *to)
 {
     struct bytes ask_dump[] = { BYTES("FUNCTION"), BYTES("DUMP") };
     struct bytes ask_list[] = { BYTES("FUNCTION"), BYTES("LIST") };
-    console_say(from->console, CONSOLE_TITLE, ">>> Getting functions from cluster\n");
+    console_print(from->console, CONSOLE_TITLE, ">>> Getting functions from cluster\n");
     struct resp_value *dump = server_try(from, 2, ask_dump);
     if (dump == NULL || dump->type != RESP_BULK) {
         bool is_alive = dump != NULL;
         resp_value_destroy(dump);
         return is_alive;
     }
-    console_say(from->console, CONSOLE_TITLE,
-                ">>> Send FUNCTION LIST to %s to verify there is no functions in it\n",
-                to->address);
+    console_print(from->console, CONSOLE_TITLE,
+                  ">>> Send FUNCTION LIST to %s to verify there is no functions in it\n",
+                  to->address);
     struct resp_value *list = server_try(to, 2, ask_list);
     bool is_good = list != NULL && list->count == 0;
     if (list != NULL && !is_good)
-        console_say(to->console, CONSOLE_BAD,
-                    "[ERR] Node %s already has functions. Remove them with FUNCTION FLUSH.\n",
-                    to->address);
+        console_print(to->console, CONSOLE_BAD,
+                      "[ERR] Node %s already has functions. Remove them with FUNCTION FLUSH.\n",
+                      to->address);
     resp_value_destroy(list);
     if (is_good) {
         struct bytes restore[] = { BYTES("FUNCTION"), BYTES("RESTORE"), dump->text };
-        console_say(to->console, CONSOLE_TITLE, ">>> Send FUNCTION RESTORE to %s\n", to->address);
+        console_print(to->console, CONSOLE_TITLE, ">>> Send FUNCTION RESTORE to %s\n", to->address);
         struct resp_value *value = server_try(to, 3, restore);
         is_good = value != NULL && value->type != RESP_ERROR;
-        if (value != NULL && !is_good) server_say_error(to, value);
+        if (value != NULL && !is_good) server_print_error(to, value);
         resp_value_destroy(value);
     }
     resp_value_destroy(dump);
@@ -74,16 +74,17 @@ static bool add(struct cluster_run *run, struct server *server)
     struct view *view = &run->view;
     struct server *primary = run->options->is_replica ? choose_primary(run) : NULL;
     if (run->options->is_replica && primary == NULL) return false;
-    if (!join_is_fresh(server) || primary == server) return false;
+    if (!join_is_empty(server) || primary == server) return false;
     if (primary == NULL && !copy_functions(view->servers[0], server)) return false;
-    console_say(view->console, CONSOLE_TITLE,
-                ">>> Send CLUSTER MEET to node %s to make it join the cluster.\n", server->address);
+    console_print(view->console, CONSOLE_TITLE,
+                  ">>> Send CLUSTER MEET to node %s to make it join the cluster.\n",
+                  server->address);
     if (!join_meet(view->servers[0], server)) return false;
     size_t count = view->servers[0]->known_count + 1;
     if (!join_wait(view, count, run->options->timeout_ms, primary == NULL)) return false;
     if (primary == NULL) return true;
-    console_say(view->console, CONSOLE_TITLE, ">>> Configure node as replica of %s.\n",
-                primary->address);
+    console_print(view->console, CONSOLE_TITLE, ">>> Configure node as replica of %s.\n",
+                  primary->address);
     return join_replicate(server, primary->self.id) && view_settle(view);
 }
 
@@ -94,30 +95,30 @@ int subcommand_add_node(struct cluster_run *run)
     uint16_t port;
     struct findings findings;
     if (!address_read(bytes_text(run->options->words[1]), host, &port)) {
-        console_complain("[ERR] Invalid address: %s\n", run->options->words[1]);
+        console_error("[ERR] Invalid address: %s\n", run->options->words[1]);
         return 1;
     }
-    console_say(view->console, CONSOLE_TITLE, ">>> Adding node %s to cluster %s\n",
-                run->options->words[0], run->options->words[1]);
-    if (!view_load(view, host, port) || !cluster_is_whole(view, true, &findings)) return 1;
+    console_print(view->console, CONSOLE_TITLE, ">>> Adding node %s to cluster %s\n",
+                  run->options->words[0], run->options->words[1]);
+    if (!view_load(view, host, port) || !cluster_is_healthy(view, true, &findings)) return 1;
     struct server *server = view_add(view, run->host, run->port, NULL);
     if (server == NULL || !add(run, server)) return 1;
-    console_say(view->console, CONSOLE_GOOD, "[OK] New node added correctly.\n");
+    console_print(view->console, CONSOLE_GOOD, "[OK] New node added correctly.\n");
     return 0;
 }
 
 /* --- del-node --- */
 
-/* Its replicas must not be left with a primary that nobody knows. */
+/* Reassigns the replicas of the removed node, so that none is left with an unknown primary. */
 static bool move_replicas(struct view *view, const struct member *gone)
 {
     for (size_t i = 0; i < view->count; ++i) {
         struct server *replica = view->servers[i];
         if (!replica->self.is_replica || strcmp(replica->self.primary_id, gone->id) != 0) continue;
-        struct server *primary = find_needy_primary(view);
+        struct server *primary = primary_with_fewest_replicas(view);
         if (primary == NULL) return false;
-        console_say(view->console, CONSOLE_TITLE, ">>> %s as replica of %s\n", replica->address,
-                    primary->address);
+        console_print(view->console, CONSOLE_TITLE, ">>> %s as replica of %s\n", replica->address,
+                      primary->address);
         if (!join_replicate(replica, primary->self.id)) return false;
         ++primary->replica_count;
     }
@@ -127,11 +128,11 @@ static bool move_replicas(struct view *view, const struct member *gone)
 static bool forget(struct view *view, const struct server *gone, const char *id)
 {
     bool is_good = true;
-    console_say(view->console, CONSOLE_TITLE,
-                ">>> Sending CLUSTER FORGET messages to the cluster...\n");
+    console_print(view->console, CONSOLE_TITLE,
+                  ">>> Sending CLUSTER FORGET messages to the cluster...\n");
     for (size_t i = 0; i < view->count; ++i)
         if (view->servers[i] != gone &&
-            !server_order(view->servers[i], "CLUSTER", "FORGET", id, NULL))
+            !server_command(view->servers[i], "CLUSTER", "FORGET", id, NULL))
             is_good = false;
     return is_good;
 }
@@ -147,35 +148,35 @@ int subcommand_del_node(struct cluster_run *run)
 {
     struct view *view = &run->view;
     const char *id = run->options->words[1];
-    console_say(view->console, CONSOLE_TITLE, ">>> Removing node %s from cluster %s\n", id,
-                run->options->words[0]);
+    console_print(view->console, CONSOLE_TITLE, ">>> Removing node %s from cluster %s\n", id,
+                  run->options->words[0]);
     if (!view_load(view, run->host, run->port)) return 1;
     struct server *server = view_find(view, id);
     const struct member *gone = server != NULL ? &server->self : find_absent(view, id);
     if (gone == NULL) {
-        console_say(view->console, CONSOLE_BAD, "[ERR] No such node ID %s\n", id);
+        console_print(view->console, CONSOLE_BAD, "[ERR] No such node ID %s\n", id);
         return 1;
     }
     char address[ADDRESS_TEXT_MAX];
     snprintf(address, sizeof(address), "%s:%u", gone->host, gone->port);
     if (server != NULL) memcpy(address, server->address, sizeof(address));
     if (gone->slots.count > 0) {
-        console_say(view->console, CONSOLE_BAD,
-                    "[ERR] Node %s is not empty! Reshard data away and try again.\n", address);
+        console_print(view->console, CONSOLE_BAD,
+                      "[ERR] Node %s is not empty! Reshard data away and try again.\n", address);
         return 1;
     }
     if (!move_replicas(view, gone)) return 1;
     bool is_good = forget(view, server, id);
     if (server == NULL) {
-        console_say(view->console, CONSOLE_TITLE,
-                    ">>> WARNING: Could not connect to node %s, unable to send CLUSTER RESET.\n",
-                    address);
+        console_print(view->console, CONSOLE_TITLE,
+                      ">>> WARNING: Could not connect to node %s, unable to send CLUSTER RESET.\n",
+                      address);
     } else {
-        console_say(view->console, CONSOLE_TITLE,
-                    ">>> Sending CLUSTER RESET SOFT to the deleted node.\n");
-        is_good &= server_order(server, "CLUSTER", "RESET", "SOFT", NULL);
+        console_print(view->console, CONSOLE_TITLE,
+                      ">>> Sending CLUSTER RESET SOFT to the deleted node.\n");
+        is_good &= server_command(server, "CLUSTER", "RESET", "SOFT", NULL);
     }
     if (!is_good) return 1;
-    console_say(view->console, CONSOLE_GOOD, "[OK] Node %s removed from the cluster.\n", id);
+    console_print(view->console, CONSOLE_GOOD, "[OK] Node %s removed from the cluster.\n", id);
     return 0;
 }

@@ -1,4 +1,4 @@
-/* Moving slots with their keys from one primary to another. */
+/* Moving slots and their keys from one primary to another. */
 #ifndef EIR_TOOLS_CLUSTER_MOVE_H
 #define EIR_TOOLS_CLUSTER_MOVE_H
 
@@ -7,25 +7,26 @@
 
 struct mover {
     struct view *view;
-    const struct cluster_options *options; /* time-out, keys a request, replace */
+    const struct cluster_options *options; /* timeout, keys per request, replace */
     size_t moved_count;                    /* slots */
-    int64_t bundle; /* keys that the next MIGRATE may take, as far as is known */
-    bool is_brief;  /* no dot for each key */
+    int64_t batch_keys;                    /* current adaptive number of keys per MIGRATE */
+    bool is_brief;                         /* no dot for each key */
 };
 
-/* Whether the source can give these slots away: all servers can move an empty slot, one with keys
- * takes MIGRATE. False: it cannot, which was said; nothing has been changed. */
+/* Checks that the source can move these slots: any server can move an empty slot, but one with keys
+ * needs MIGRATE. Prints an error if not. Changes nothing. */
 bool mover_can(struct mover *mover, struct server *from, const struct slot_set *slots);
-/* All keys of the slot in the selected database and the others, nothing else. The slot must be open
- * at both ends. */
+/* Migrates the slot's keys in all databases, without changing its owner. The slot must be open on
+ * both nodes. */
 bool mover_move_keys(struct mover *mover, struct server *from, struct server *to, size_t slot);
-/* The slot with its keys; every primary is told. False: it went wrong, and what that leaves was
- * said. A slot that has lost no key yet is closed again. */
+/* Moves the slot with its keys and informs every primary. On failure, prints the state that
+ * remains; the slot is set back to STABLE if no key has moved. */
 bool mover_move_slot(struct mover *mover, struct server *from, struct server *to, size_t slot);
-/* Makes a server the owner, and tells all other primaries. */
+/* Makes `to` the owner and informs all other primaries. */
 bool mover_give_slot(struct mover *mover, struct server *to, size_t slot);
 
-/* MIGRATE's words for who asks: AUTH password or AUTH2 user password; how many. */
+/* Writes MIGRATE's credentials (AUTH password, or AUTH2 user password). Returns the argument
+ * count. */
 size_t migrate_auth(const struct cli_options *options, const struct server *target,
                     struct bytes *argv);
 

@@ -1,4 +1,4 @@
-/* The verb rebalance: to every primary its part of the slots, by weight. */
+/* The subcommand rebalance: gives every primary its weighted share of the slots. */
 #include "tools/cluster/balance.h"
 #include "tools/cluster/check.h"
 #include "tools/cluster/json.h"
@@ -27,7 +27,7 @@ static void balance_fini(struct balance *balance)
 
 /* --- Weights --- */
 
-/* The primary whose id starts like this; NULL when there is none or more than one. */
+/* Finds the primary whose id has this prefix. Returns NULL unless exactly one matches. */
 static struct server *find_primary(const struct view *view, struct bytes beginning)
 {
     struct server *found = NULL;
@@ -41,7 +41,7 @@ static struct server *find_primary(const struct view *view, struct bytes beginni
     return found;
 }
 
-/* One node=weight. */
+/* Parses one node=weight argument. */
 static bool read_weight(const struct cluster_run *run, const char *text, struct server **server,
                         double *weight)
 {
@@ -49,15 +49,15 @@ static bool read_weight(const struct cluster_run *run, const char *text, struct 
     ptrdiff_t equals = bytes_index_of(name, '=');
     if (equals < 1 || !number_parse_double(bytes_from(name, (size_t)equals + 1), weight) ||
         *weight < 0 || *weight > 1e9) {
-        console_say(run->view.console, CONSOLE_BAD,
-                    "*** Invalid weight '%s': expected node=number\n", text);
+        console_print(run->view.console, CONSOLE_BAD,
+                      "*** Invalid weight '%s': expected node=number\n", text);
         return false;
     }
     name.size = (size_t)equals;
     *server = find_primary(&run->view, name);
     if (*server == NULL)
-        console_say(run->view.console, CONSOLE_BAD, "*** No such primary node %.*s\n",
-                    (int)name.size, name.data);
+        console_print(run->view.console, CONSOLE_BAD, "*** No such primary node %.*s\n",
+                      (int)name.size, name.data);
     return *server != NULL;
 }
 
@@ -84,8 +84,8 @@ static bool add_participants(struct cluster_run *run, struct balance *balance)
     }
     for (size_t i = 0; i < balance->count; ++i) balance->total_weight += balance->shares[i].weight;
     if (balance->total_weight > 0) return true;
-    console_say(view->console, CONSOLE_BAD,
-                "*** No primary has a weight above 0, so none can take the slots\n");
+    console_print(view->console, CONSOLE_BAD,
+                  "*** No primary has a weight above 0, so none can take the slots\n");
     return false;
 }
 
@@ -98,7 +98,7 @@ static bool is_needed(const struct balance *balance, double threshold)
 
 /* --- Moves --- */
 
-/* The slots of each transfer, the lowest first, none of them twice. */
+/* Picks the slots for each transfer, lowest first and none twice. */
 static void choose_slots(struct balance *balance)
 {
     balance->slots = memory_alloc_zero((balance->transfers.count + 1) * sizeof(struct slot_set));
@@ -121,15 +121,15 @@ static bool run_transfer(struct mover *mover, struct balance *balance, size_t in
     struct server *from = balance->servers[transfer->from];
     struct server *to = balance->servers[transfer->to];
     struct console *console = mover->view->console;
-    console_say(console, CONSOLE_PLAIN, "Moving %zu slots from %s to %s\n", transfer->slot_count,
-                from->address, to->address);
+    console_print(console, CONSOLE_PLAIN, "Moving %zu slots from %s to %s\n", transfer->slot_count,
+                  from->address, to->address);
     bool is_good = true;
     for (size_t slot = 0; slot < SLOT_COUNT && is_good; ++slot) {
         if (!slot_set_has(&balance->slots[index], slot)) continue;
         if (!mover->options->simulates) is_good = mover_move_slot(mover, from, to, slot);
-        if (is_good) console_say(console, CONSOLE_PLAIN, "#");
+        if (is_good) console_print(console, CONSOLE_PLAIN, "#");
     }
-    console_say(console, CONSOLE_PLAIN, "\n");
+    console_print(console, CONSOLE_PLAIN, "\n");
     return is_good;
 }
 
@@ -161,15 +161,15 @@ static bool rebalance(struct mover *mover, struct balance *balance)
     if (is_needed(balance, threshold))
         balance_plan(balance->shares, balance->count, balance->total_weight, &balance->transfers);
     choose_slots(balance);
-    if (console->is_for_programs && mover->options->simulates) write_plan(balance);
+    if (console->is_json && mover->options->simulates) write_plan(balance);
     if (balance->transfers.count == 0) {
-        console_say(console, CONSOLE_PLAIN,
-                    "*** No rebalancing needed! All nodes are within the %.2f%% threshold.\n",
-                    threshold);
+        console_print(console, CONSOLE_PLAIN,
+                      "*** No rebalancing needed! All nodes are within the %.2f%% threshold.\n",
+                      threshold);
         return true;
     }
-    console_say(console, CONSOLE_TITLE, ">>> Rebalancing across %zu nodes. Total weight = %.2f\n",
-                balance->count, balance->total_weight);
+    console_print(console, CONSOLE_TITLE, ">>> Rebalancing across %zu nodes. Total weight = %.2f\n",
+                  balance->count, balance->total_weight);
     for (size_t i = 0; i < balance->transfers.count && !mover->options->simulates; ++i)
         if (!mover_can(mover, balance->servers[balance->transfers.items[i].from],
                        &balance->slots[i]))
@@ -187,9 +187,9 @@ int subcommand_rebalance(struct cluster_run *run)
     struct findings findings;
     struct mover mover = { .view = view, .options = run->options, .is_brief = true };
     bool is_good = add_participants(run, &balance);
-    if (is_good && !cluster_is_whole(view, false, &findings)) {
-        console_say(view->console, CONSOLE_BAD,
-                    "*** Please fix your cluster problems before rebalancing\n");
+    if (is_good && !cluster_is_healthy(view, false, &findings)) {
+        console_print(view->console, CONSOLE_BAD,
+                      "*** Please fix your cluster problems before rebalancing\n");
         is_good = false;
     }
     is_good = is_good && rebalance(&mover, &balance);

@@ -1,7 +1,9 @@
-/* Whether each replica gets its primary's data, from what ROLE and INFO say on any kind of node.
+/* Checking that each replica is in sync with its primary. It uses ROLE and INFO, so it works with
+ * Eir and Valkey nodes.
  *
- * A replica that is refused looks, at any one moment, like one that is between two attempts after
- * a failover. So replicas without a link are watched for longer than a few attempts take. */
+ * At any single moment, a replica that its primary rejects looks like one that is between two
+ * connection attempts after a failover. So replicas without a link are watched for several
+ * attempts. */
 #include "tools/cluster/replicas.h"
 
 #include "base/memory.h"
@@ -14,7 +16,7 @@
 #define HANDSHAKES_OF_WAITING 4
 
 enum link_state {
-    LINK_DOWN, /* the only state that is looked at again */
+    LINK_DOWN, /* the only state that is polled again */
     LINK_UP,
     LINK_DIVERGED,
     LINK_SYNC_WAITS,
@@ -25,10 +27,10 @@ enum link_state {
 
 struct watched {
     enum link_state state;
-    unsigned handshake_count; /* consecutive looks that found it in the handshake */
+    unsigned handshake_count; /* consecutive polls that found it in the handshake */
 };
 
-/* The value of an INFO field with a zero byte behind it; empty if there is none. */
+/* Appends the value of an INFO field, null-terminated. Empty if the field is missing. */
 static void read_field(struct server *server, const char *section, const char *name,
                        struct buffer *value)
 {
@@ -51,8 +53,8 @@ static bool has_flag(struct server *server, const char *section, const char *nam
     return is_set;
 }
 
-static enum link_state judge(struct view *view, struct server *replica, struct bytes word,
-                             struct watched *watched)
+static enum link_state classify(struct view *view, struct server *replica, struct bytes word,
+                                struct watched *watched)
 {
     watched->handshake_count = bytes_is_word(word, "handshake") ? watched->handshake_count + 1 : 0;
     if (bytes_is_word(word, "connected"))
@@ -66,7 +68,7 @@ static enum link_state judge(struct view *view, struct server *replica, struct b
     return waits ? LINK_SYNC_WAITS : LINK_DOWN;
 }
 
-static void look(struct view *view, struct server *replica, struct watched *watched)
+static void poll_link(struct view *view, struct server *replica, struct watched *watched)
 {
     struct bytes request = BYTES("ROLE");
     struct resp_value *role = server_try(replica, 1, &request);
@@ -75,7 +77,7 @@ static void look(struct view *view, struct server *replica, struct watched *watc
     else if (role->count < 5)
         watched->state = LINK_UP; /* it has been promoted meanwhile */
     else
-        watched->state = judge(view, replica, role->items[3].text, watched);
+        watched->state = classify(view, replica, role->items[3].text, watched);
     resp_value_destroy(role);
 }
 
@@ -86,7 +88,7 @@ static void watch(struct view *view, struct watched *all)
         bool is_last = clock_now_ms() >= until_ms;
         bool is_settled = true;
         for (size_t i = 0; i < view->count; ++i) {
-            if (all[i].state == LINK_DOWN) look(view, view->servers[i], &all[i]);
+            if (all[i].state == LINK_DOWN) poll_link(view, view->servers[i], &all[i]);
             is_settled = is_settled && all[i].state != LINK_DOWN;
         }
         if (is_settled || is_last) return;
@@ -94,14 +96,14 @@ static void watch(struct view *view, struct watched *all)
     }
 }
 
-static void say_refused(struct view *view, struct server *replica)
+static void print_refused(struct view *view, struct server *replica)
 {
     struct buffer why = { 0 };
     read_field(replica, "replication", "eir_sync_error:", &why);
-    console_say(view->console, CONSOLE_BAD,
-                "[ERR] Replica %s cannot sync with its primary %s: %s\n", replica->address,
-                view_find(view, replica->self.primary_id)->address,
-                why.data[0] != '\0' ? why.data : "check its log, and its primaryauth");
+    console_print(view->console, CONSOLE_BAD,
+                  "[ERR] Replica %s cannot sync with its primary %s: %s\n", replica->address,
+                  view_find(view, replica->self.primary_id)->address,
+                  why.data[0] != '\0' ? why.data : "check its log, and its primaryauth");
     buffer_fini(&why);
 }
 
@@ -123,7 +125,7 @@ bool check_replicas(struct view *view, struct json *json)
     json_open(json, "refused_replicas", '[');
     for (size_t i = 0; i < view->count; ++i) {
         if (all[i].state != LINK_DOWN) continue;
-        say_refused(view, view->servers[i]);
+        print_refused(view, view->servers[i]);
         json_text(json, NULL, view->servers[i]->address);
         is_good = false;
     }
@@ -131,8 +133,8 @@ bool check_replicas(struct view *view, struct json *json)
     json_open(json, "unsynced_replicas", '[');
     for (size_t i = 0; i < view->count; ++i) {
         if (warnings[all[i].state] == NULL) continue;
-        console_say(view->console, CONSOLE_WARNING, "[WARNING] Replica %s %s.\n",
-                    view->servers[i]->address, warnings[all[i].state]);
+        console_print(view->console, CONSOLE_WARNING, "[WARNING] Replica %s %s.\n",
+                      view->servers[i]->address, warnings[all[i].state]);
         json_text(json, NULL, view->servers[i]->address);
     }
     json_close(json, ']');

@@ -1,4 +1,4 @@
-/* The verbs that only look: info and check. */
+/* The read-only subcommands: info and check. */
 #include "tools/cluster/check.h"
 #include "tools/cluster/json.h"
 #include "tools/cluster/replicas.h"
@@ -27,7 +27,7 @@ static void write_server(const struct server *server, int64_t keys, struct json 
     json_close(json, '}');
 }
 
-/* A line for each primary and the sums, and the same as a list of "nodes". */
+/* Prints a line per primary and the totals, and writes the same to the JSON list "nodes". */
 static bool report(struct view *view, struct json *json)
 {
     struct totals totals = { 0 };
@@ -43,27 +43,27 @@ static bool report(struct view *view, struct json *json)
             }
             totals.keys += keys;
             ++totals.primaries;
-            console_say(view->console, CONSOLE_PLAIN,
-                        "%s (%.8s...) -> %lld keys | %zu slots | %zu replicas.\n", server->address,
-                        server->self.id, (long long)keys, server->self.slots.count,
-                        server->replica_count);
+            console_print(view->console, CONSOLE_PLAIN,
+                          "%s (%.8s...) -> %lld keys | %zu slots | %zu replicas.\n",
+                          server->address, server->self.id, (long long)keys,
+                          server->self.slots.count, server->replica_count);
         }
         write_server(server, keys, json);
     }
     json_close(json, ']');
     json_integer(json, "keys", totals.keys);
     json_integer(json, "unreachable_primaries", (int64_t)view->unreachable_primaries);
-    console_say(view->console, CONSOLE_GOOD, "[OK] %lld keys in %zu primaries.\n",
-                (long long)totals.keys, totals.primaries);
-    console_say(view->console, CONSOLE_PLAIN, "%.2f keys per slot on average.\n",
-                (double)totals.keys / SLOT_COUNT);
+    console_print(view->console, CONSOLE_GOOD, "[OK] %lld keys in %zu primaries.\n",
+                  (long long)totals.keys, totals.primaries);
+    console_print(view->console, CONSOLE_PLAIN, "%.2f keys per slot on average.\n",
+                  (double)totals.keys / SLOT_COUNT);
     return true;
 }
 
 static void finish(const struct view *view, struct json *json)
 {
     json_close(json, '}');
-    if (view->console->is_for_programs) json_print(json);
+    if (view->console->is_json) json_print(json);
     json_fini(json);
 }
 
@@ -93,7 +93,7 @@ int subcommand_check(struct cluster_run *run)
     struct findings findings;
     json_open(&json, NULL, '{');
     bool is_good = report(view, &json);
-    is_good = cluster_is_whole(view, true, &findings) && is_good;
+    is_good = cluster_is_healthy(view, true, &findings) && is_good;
     if (!(run->options->searches_owners ? check_owners : check_orphaned_keys)(view, &findings))
         is_good = false;
     if (!check_replicas(view, &json)) is_good = false;

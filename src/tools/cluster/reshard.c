@@ -1,5 +1,5 @@
-/* The verb reshard: so many slots, from some primaries to one. What the options do not say is
- * asked. */
+/* The subcommand reshard: moves a number of slots from some primaries to one target. It prompts for
+ * whatever the options leave out. */
 #include "tools/cluster/balance.h"
 #include "tools/cluster/check.h"
 #include "tools/cluster/move.h"
@@ -13,7 +13,7 @@
 struct plan {
     struct server *target;
     struct server **sources; /* owned; each is in the view */
-    struct slot_set *slots;  /* owned: what each gives */
+    struct slot_set *slots;  /* owned: the slots taken from each source */
     size_t source_count;
     size_t slot_count;
 };
@@ -38,9 +38,9 @@ static struct server *find_primary(struct view *view, struct bytes id)
         if (!view->servers[i]->self.is_replica &&
             bytes_equal(bytes_text(view->servers[i]->self.id), id))
             return view->servers[i];
-    console_say(view->console, CONSOLE_BAD,
-                "*** The specified node (%.*s) is not known or not a primary, please retry.\n",
-                (int)id.size, id.data);
+    console_print(view->console, CONSOLE_BAD,
+                  "*** The specified node (%.*s) is not known or not a primary, please retry.\n",
+                  (int)id.size, id.data);
     return NULL;
 }
 
@@ -76,8 +76,8 @@ static bool choose_target(struct cluster_run *run, struct plan *plan)
 static void add_source(struct view *view, struct plan *plan, struct server *server)
 {
     if (server == plan->target) {
-        console_say(view->console, CONSOLE_BAD,
-                    "*** It is not possible to use the target node as source node.\n");
+        console_print(view->console, CONSOLE_BAD,
+                      "*** It is not possible to use the target node as source node.\n");
         return;
     }
     for (size_t i = 0; i < plan->source_count; ++i)
@@ -98,10 +98,10 @@ static void ask_sources(struct view *view, struct plan *plan)
 {
     struct buffer answer = { 0 };
     char question[64];
-    console_say(view->console, CONSOLE_PLAIN,
-                "Please enter all the source node IDs.\n"
-                "  Type 'all' to use all the nodes as source nodes for the hash slots.\n"
-                "  Type 'done' once you entered all the source nodes IDs.\n");
+    console_print(view->console, CONSOLE_PLAIN,
+                  "Please enter all the source node IDs.\n"
+                  "  Type 'all' to use all the nodes as source nodes for the hash slots.\n"
+                  "  Type 'done' once you entered all the source nodes IDs.\n");
     for (;;) {
         snprintf(question, sizeof(question), "Source node #%zu: ", plan->source_count + 1);
         if (!console_ask(view->console, question, &answer)) plan->source_count = 0;
@@ -116,7 +116,7 @@ static void ask_sources(struct view *view, struct plan *plan)
     buffer_fini(&answer);
 }
 
-/* --cluster-from: ids with commas between them, or "all". False: one is unknown. */
+/* Parses --cluster-from: comma-separated ids, or "all". Returns false for an unknown id. */
 static bool read_sources(struct view *view, struct plan *plan, struct bytes ids)
 {
     while (ids.size > 0) {
@@ -141,8 +141,7 @@ static bool choose_sources(struct cluster_run *run, struct plan *plan)
         ask_sources(&run->view, plan);
     else if (!read_sources(&run->view, plan, bytes_text(from)))
         return false;
-    if (plan->source_count == 0)
-        console_complain("*** No source nodes given, operation aborted.\n");
+    if (plan->source_count == 0) console_error("*** No source nodes given, operation aborted.\n");
     return plan->source_count > 0;
 }
 
@@ -171,25 +170,25 @@ static void choose_slots(struct plan *plan)
     memory_free(counts);
 }
 
-static void say_nodes(struct view *view, const struct plan *plan)
+static void print_nodes(struct view *view, const struct plan *plan)
 {
-    console_say(view->console, CONSOLE_PLAIN, "\nReady to move %zu slots.\n  Source nodes:\n",
-                plan->slot_count);
-    for (size_t i = 0; i < plan->source_count; ++i) view_say_server(view, plan->sources[i], 4);
-    console_say(view->console, CONSOLE_PLAIN, "  Destination node:\n");
-    view_say_server(view, plan->target, 4);
+    console_print(view->console, CONSOLE_PLAIN, "\nReady to move %zu slots.\n  Source nodes:\n",
+                  plan->slot_count);
+    for (size_t i = 0; i < plan->source_count; ++i) view_print_server(view, plan->sources[i], 4);
+    console_print(view->console, CONSOLE_PLAIN, "  Destination node:\n");
+    view_print_server(view, plan->target, 4);
 }
 
-static void say_slots(struct view *view, const struct plan *plan)
+static void print_slots(struct view *view, const struct plan *plan)
 {
-    console_say(view->console, CONSOLE_PLAIN, "  Resharding plan:\n");
+    console_print(view->console, CONSOLE_PLAIN, "  Resharding plan:\n");
     for (size_t i = 0; i < plan->source_count; ++i) {
         struct buffer ranges = { 0 };
         if (plan->slots[i].count == 0) continue;
         slot_set_print_plan(&plan->slots[i], &ranges);
         buffer_append_byte(&ranges, '\0');
-        console_say(view->console, CONSOLE_PLAIN, "    Moving slot range %s from %s\n", ranges.data,
-                    plan->sources[i]->self.id);
+        console_print(view->console, CONSOLE_PLAIN, "    Moving slot range %s from %s\n",
+                      ranges.data, plan->sources[i]->self.id);
         buffer_fini(&ranges);
     }
 }
@@ -213,10 +212,10 @@ static bool move(struct mover *mover, const struct plan *plan)
     for (size_t i = 0; i < plan->source_count; ++i) {
         for (size_t slot = 0; slot < SLOT_COUNT; ++slot) {
             if (!slot_set_has(&plan->slots[i], slot)) continue;
-            console_say(mover->view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s", slot,
-                        plan->sources[i]->address, plan->target->address);
+            console_print(mover->view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s",
+                          slot, plan->sources[i]->address, plan->target->address);
             bool is_moved = mover_move_slot(mover, plan->sources[i], plan->target, slot);
-            console_say(mover->view->console, CONSOLE_PLAIN, "\n");
+            console_print(mover->view->console, CONSOLE_PLAIN, "\n");
             if (!is_moved) return false;
         }
     }
@@ -228,8 +227,8 @@ int subcommand_reshard(struct cluster_run *run)
     struct view *view = &run->view;
     struct findings findings;
     if (!view_load(view, run->host, run->port)) return 1;
-    if (!cluster_is_whole(view, true, &findings)) {
-        console_complain("*** Please fix your cluster problems before resharding\n");
+    if (!cluster_is_healthy(view, true, &findings)) {
+        console_error("*** Please fix your cluster problems before resharding\n");
         return 1;
     }
     struct plan plan;
@@ -238,9 +237,9 @@ int subcommand_reshard(struct cluster_run *run)
     bool is_good =
         choose_count(run, &plan) && choose_target(run, &plan) && choose_sources(run, &plan);
     if (is_good) {
-        say_nodes(view, &plan);
-        choose_slots(&plan); /* puts the sources into another order */
-        say_slots(view, &plan);
+        print_nodes(view, &plan);
+        choose_slots(&plan); /* reorders the sources */
+        print_slots(view, &plan);
         is_good = confirm(run) && move(&mover, &plan) && view_settle(view);
     }
     plan_fini(&plan);

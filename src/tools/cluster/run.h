@@ -1,4 +1,4 @@
-/* What every verb of --cluster is given, and the verbs. Each returns the exit status. */
+/* The subcommands of --cluster and their shared context. Each returns the exit status. */
 #ifndef EIR_TOOLS_CLUSTER_RUN_H
 #define EIR_TOOLS_CLUSTER_RUN_H
 
@@ -8,14 +8,14 @@
 struct cluster_run {
     const struct cluster_options *options;
     struct view view;
-    char host[MEMBER_HOST_MAX]; /* of the first address among the words */
+    char host[MEMBER_HOST_MAX]; /* of the first address argument */
     uint16_t port;
 };
 
 int subcommand_create(struct cluster_run *run);
 int subcommand_check(struct cluster_run *run);
 int subcommand_info(struct cluster_run *run);
-/* The lines of info, for others to begin with; false: a node did not answer. */
+/* Prints the output of info, which fix also starts with. Returns false if a node did not answer. */
 bool subcommand_report(struct view *view);
 int subcommand_fix(struct cluster_run *run);
 int subcommand_reshard(struct cluster_run *run);

@@ -1,4 +1,5 @@
-/* Talking to one node, in RESP2 whatever the user chose for replies: here nobody sees them. */
+/* Requests to one cluster node. They always use RESP2, because the user never sees these
+ * replies. */
 #include "tools/cluster/server.h"
 
 #include "base/memory.h"
@@ -8,11 +9,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define WORDS_MAX   16
-#define LOOK_MAX_MS 10000 /* where no -t says otherwise */
-#define WORK_MS     3000  /* CLUSTER SETSLOT waits two seconds for replicas */
-/* Requests under way at once. Their replies fit into the buffers of the connection, so that
- * neither side waits for the other to read. */
+#define WORDS_MAX          16
+#define TIMEOUT_DEFAULT_MS 10000 /* unless -t is given */
+#define WORK_MS            3000  /* CLUSTER SETSLOT waits two seconds for replicas */
+/* Maximum number of pipelined requests. Their replies fit into the socket buffers, so neither side
+ * blocks waiting for the other to read. */
 #define BATCH_MAX 1024
 
 bool address_read(struct bytes text, char host[MEMBER_HOST_MAX], uint16_t *port)
@@ -30,7 +31,7 @@ bool address_read(struct bytes text, char host[MEMBER_HOST_MAX], uint16_t *port)
     return bytes_to_text(name, host, MEMBER_HOST_MAX);
 }
 
-/* Sends these bytes, and reads one reply with the patience that the link has. */
+/* Sends the request and reads one reply, within the link's current timeout. */
 static struct resp_value *exchange(struct server *server, struct bytes request)
 {
     struct resp_value *value;
@@ -39,11 +40,11 @@ static struct resp_value *exchange(struct server *server, struct bytes request)
     if (!err) err = cli_link_read_reply(&server->link, &value);
     if (!err) return value;
     if (err == ERR_UNREACHABLE)
-        console_say(server->console, CONSOLE_BAD, "[ERR] Node %s does not answer.\n",
-                    server->address);
+        console_print(server->console, CONSOLE_BAD, "[ERR] Node %s does not answer.\n",
+                      server->address);
     else
-        console_say(server->console, CONSOLE_BAD, "[ERR] Lost the connection to node %s: %s\n",
-                    server->address, err_text(err));
+        console_print(server->console, CONSOLE_BAD, "[ERR] Lost the connection to node %s: %s\n",
+                      server->address, err_text(err));
     cli_link_close(&server->link);
     return NULL;
 }
@@ -57,21 +58,22 @@ static bool log_in(struct server *server, const struct cli_options *options)
     struct resp_value *value = exchange(server, buffer_bytes(&request));
     buffer_fini(&request);
     bool is_in = value != NULL && !cli_context_is_refused(value);
-    if (value != NULL && !is_in) server_say_error(server, value);
+    if (value != NULL && !is_in) server_print_error(server, value);
     server->has_no_password = is_in && cli_context_needs_no_password(value);
     resp_value_destroy(value);
     return is_in;
 }
 
-/* A node that says nothing for so long hangs, and shall not hold up the work on the others. */
-static time_ms patience_of(const struct server *server)
+/* A node that is silent for this long counts as hung, so that it does not delay work on the
+ * others. */
+static time_ms timeout_of(const struct server *server)
 {
-    return server->options.timeout_ms > 0 ? server->options.timeout_ms : LOOK_MAX_MS;
+    return server->options.timeout_ms > 0 ? server->options.timeout_ms : TIMEOUT_DEFAULT_MS;
 }
 
-void server_allow(struct server *server, time_ms work_ms)
+void server_extend_timeout(struct server *server, time_ms work_ms)
 {
-    server->link.channel.patience_ms = patience_of(server) + work_ms;
+    server->link.channel.patience_ms = timeout_of(server) + work_ms;
 }
 
 struct server *server_create(const struct cli_options *options, struct console *console,
@@ -80,17 +82,17 @@ struct server *server_create(const struct cli_options *options, struct console *
     struct server *server = memory_alloc_zero(sizeof(*server));
     server->console = console;
     server->options = *options;
-    server->options.password = NULL; /* the link would have words of its own for a refusal */
+    server->options.password = NULL; /* log_in sends AUTH, to print its own error message */
     cli_link_init(&server->link, &server->options);
-    server->link.timeout_ms = server->link.patience_ms = patience_of(server);
+    server->link.timeout_ms = server->link.patience_ms = timeout_of(server);
     cli_link_move(&server->link, host, port);
     snprintf(server->address, sizeof(server->address), "%s:%u", host, port);
     if (cli_link_open(&server->link) || !log_in(server, options)) {
         server_destroy(server);
         return NULL;
     }
-    /* A host that vanishes is noticed also during a request that may take long. */
-    connect_watch_host(server->link.channel.fd, MAX(patience_of(server), LOOK_MAX_MS));
+    /* Detects an unreachable host even during a request with a long timeout. */
+    connect_watch_host(server->link.channel.fd, MAX(timeout_of(server), TIMEOUT_DEFAULT_MS));
     return server;
 }
 
@@ -102,10 +104,10 @@ void server_destroy(struct server *server)
     memory_free(server);
 }
 
-void server_say_error(struct server *server, const struct resp_value *error)
+void server_print_error(struct server *server, const struct resp_value *error)
 {
-    console_say(server->console, CONSOLE_BAD, "Node %s replied with error:\n%s\n", server->address,
-                error->text.data);
+    console_print(server->console, CONSOLE_BAD, "Node %s replied with error:\n%s\n",
+                  server->address, error->text.data);
 }
 
 struct resp_value *server_try_long(struct server *server, size_t argc, const struct bytes *argv,
@@ -113,7 +115,7 @@ struct resp_value *server_try_long(struct server *server, size_t argc, const str
 {
     struct buffer request = { 0 };
     resp_write_command(&request, argc, argv);
-    server_allow(server, work_ms);
+    server_extend_timeout(server, work_ms);
     struct resp_value *value = exchange(server, buffer_bytes(&request));
     buffer_fini(&request);
     return value;
@@ -133,7 +135,7 @@ static struct resp_value *ask(struct server *server, va_list words)
         argv[argc++] = bytes_text(word);
     struct resp_value *value = server_try(server, argc, argv);
     if (value == NULL || value->type != RESP_ERROR) return value;
-    server_say_error(server, value);
+    server_print_error(server, value);
     resp_value_destroy(value);
     return NULL;
 }
@@ -147,7 +149,7 @@ struct resp_value *server_ask(struct server *server, ...)
     return value;
 }
 
-bool server_order(struct server *server, ...)
+bool server_command(struct server *server, ...)
 {
     va_list words;
     va_start(words, server);
@@ -168,18 +170,18 @@ int64_t server_count(struct server *server, ...)
     return count;
 }
 
-bool server_look(struct server *server, struct members *others)
+bool server_refresh(struct server *server, struct members *others)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") };
     struct resp_value *value = server_try_long(server, 2, argv, 0);
     if (value == NULL) return false;
     if (value->type == RESP_ERROR) {
         if (strstr(value->text.data, "cluster support disabled") != NULL)
-            console_say(server->console, CONSOLE_BAD,
-                        "[ERR] Node %s is not configured as a cluster node.\n", server->address);
+            console_print(server->console, CONSOLE_BAD,
+                          "[ERR] Node %s is not configured as a cluster node.\n", server->address);
         else
-            console_say(server->console, CONSOLE_BAD, "[ERR] Node %s %s\n", server->address,
-                        value->text.data);
+            console_print(server->console, CONSOLE_BAD, "[ERR] Node %s %s\n", server->address,
+                          value->text.data);
         resp_value_destroy(value);
         return false;
     }
@@ -189,13 +191,13 @@ bool server_look(struct server *server, struct members *others)
     struct member *myself = is_read ? members_find_myself(&members) : NULL;
     if (myself == NULL) {
         if (is_read) members_fini(&members);
-        console_say(server->console, CONSOLE_BAD,
-                    "[ERR] Node %s sent an invalid CLUSTER NODES reply.\n", server->address);
+        console_print(server->console, CONSOLE_BAD,
+                      "[ERR] Node %s sent an invalid CLUSTER NODES reply.\n", server->address);
         return false;
     }
     member_fini(&server->self);
     server->self = *myself;
-    myself->open = NULL; /* it moved */
+    myself->open = NULL; /* ownership moved */
     myself->open_count = 0;
     server->known_count = members.count;
     members_digest(&members, server->digest);
@@ -206,18 +208,19 @@ bool server_look(struct server *server, struct members *others)
     return true;
 }
 
-struct place server_place(const struct server *server)
+struct endpoint server_public_address(const struct server *server)
 {
     if (server->self.host[0] != '\0' && server->self.port > 0)
-        return (struct place){ server->self.host, server->self.port };
-    return (struct place){ server->link.host, server->link.port }; /* it does not know itself */
+        return (struct endpoint){ server->self.host, server->self.port };
+    /* It does not know its own address. */
+    return (struct endpoint){ server->link.host, server->link.port };
 }
 
 bool server_set_slot(struct server *server, size_t slot, const char *state, const char *id)
 {
     char number[NUMBER_TEXT_MAX];
     snprintf(number, sizeof(number), "%zu", slot);
-    return server_order(server, "CLUSTER", "SETSLOT", number, state, id, NULL);
+    return server_command(server, "CLUSTER", "SETSLOT", number, state, id, NULL);
 }
 
 int64_t server_database_count(struct server *server)
@@ -226,8 +229,9 @@ int64_t server_database_count(struct server *server)
     struct bytes argv[] = { BYTES("CONFIG"), BYTES("GET"), BYTES("cluster-databases") };
     struct resp_value *value = server_try(server, 3, argv);
     int64_t count;
-    bool is_told = value != NULL && value->count == 2 && number_parse(value->items[1].text, &count);
-    server->database_count = is_told ? MAX(count, 1) : 1;
+    bool is_known =
+        value != NULL && value->count == 2 && number_parse(value->items[1].text, &count);
+    server->database_count = is_known ? MAX(count, 1) : 1;
     resp_value_destroy(value);
     return server->database_count;
 }
@@ -236,11 +240,11 @@ int64_t server_database_count(struct server *server)
 static bool ask_counts(struct server *server, struct bytes requests, int64_t *counts, size_t count)
 {
     bool is_good = true;
-    server_allow(server, WORK_MS);
+    server_extend_timeout(server, WORK_MS);
     for (size_t i = 0; i < count; ++i) {
         struct resp_value *value = exchange(server, i == 0 ? requests : BYTES_EMPTY);
         if (value == NULL) return false;
-        if (value->type == RESP_ERROR && is_good) server_say_error(server, value);
+        if (value->type == RESP_ERROR && is_good) server_print_error(server, value);
         is_good = is_good && value->type != RESP_ERROR;
         counts[i] = value->type == RESP_INTEGER ? value->integer : 0;
         resp_value_destroy(value);
@@ -255,7 +259,7 @@ static void write_count(struct buffer *requests, size_t slot)
     resp_write_words(requests, "CLUSTER", "COUNTKEYSINSLOT", number, (char *)NULL);
 }
 
-/* Goes on to the next database, and from the last one back to 0. With one there is no SELECT. */
+/* Selects the next database, wrapping to 0 after the last. With one database, sends no SELECT. */
 static size_t write_select_next(struct buffer *requests, int64_t database, int64_t count)
 {
     if (count == 1) return 0;
@@ -324,8 +328,9 @@ bool server_find_keys(struct server *server, const struct slot_set *slots, struc
     return is_good;
 }
 
-/* COMMAND INFO gives a null for what it does not know. Who may not ask is left to find out. */
-bool server_knows(struct server *server, const char *command)
+/* COMMAND INFO returns null for an unknown command. If it is not permitted, assume that the command
+ * exists. */
+bool server_supports(struct server *server, const char *command)
 {
     struct bytes argv[] = { BYTES("COMMAND"), BYTES("INFO"), bytes_text(command) };
     struct resp_value *value = server_try(server, 3, argv);

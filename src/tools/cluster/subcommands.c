@@ -1,4 +1,4 @@
-/* The verbs of --cluster, one row each: how many words they take, and their line of the help. */
+/* The table of --cluster subcommands, with their argument counts and help, and their dispatch. */
 #include "tools/cluster/subcommands.h"
 
 #include "tools/cluster/run.h"
@@ -9,10 +9,10 @@
 struct subcommand_row {
     const char *name;
     int (*run)(struct cluster_run *run); /* NULL: the help */
-    size_t least, most;                  /* words */
-    bool takes_port;                     /* as a word of its own, too: host port */
+    size_t least, most;                  /* arguments */
+    bool takes_port;                     /* also accepts "host port" as two arguments */
     const char *words;                   /* for the help */
-    const char *options;                 /* a line each */
+    const char *options;                 /* one per line */
 };
 
 #define ANY  SIZE_MAX
@@ -96,8 +96,8 @@ static bool read_node(struct cluster_run *run, const struct subcommand_row *row)
         run->port = (uint16_t)port;
         return true;
     }
-    console_complain("[ERR] Invalid arguments: you need to pass either a valid address (ie. "
-                     "120.0.0.1:7000) or space separated IP and port (ie. 120.0.0.1 7000)\n");
+    console_error("[ERR] Invalid arguments: you need to pass either a valid address (ie. "
+                  "120.0.0.1:7000) or space separated IP and port (ie. 120.0.0.1 7000)\n");
     return false;
 }
 
@@ -107,7 +107,7 @@ static int run_row(const struct subcommand_row *row, const struct cli_options *o
     struct cluster_run run = { .options = &options->cluster };
     size_t count = options->cluster.word_count;
     if (count < row->least || (count > row->most && !row->takes_port)) {
-        console_complain("[ERR] Wrong number of arguments for specified --cluster sub command\n");
+        console_error("[ERR] Wrong number of arguments for specified --cluster sub command\n");
         return 1;
     }
     if (!read_node(&run, row)) return 1;
@@ -128,6 +128,6 @@ int cluster_run_subcommand(const struct cli_options *options)
         print_help();
         return 1; /* as valkey-cli */
     }
-    console_complain("Unknown --cluster subcommand\n");
+    console_error("Unknown --cluster subcommand\n");
     return 1;
 }

@@ -1,10 +1,10 @@
-/* eir-cli --cluster: from the words of the command line to a verb. */
+/* The entry point of eir-cli --cluster. */
 #ifndef EIR_TOOLS_CLUSTER_SUBCOMMANDS_H
 #define EIR_TOOLS_CLUSTER_SUBCOMMANDS_H
 
 #include "tools/client/options.h"
 
-/* The exit status. */
+/* Runs the subcommand named in the options, and returns the exit status. */
 int cluster_run_subcommand(const struct cli_options *options);
 
 #endif

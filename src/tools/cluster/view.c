@@ -1,5 +1,5 @@
-/* Gathering a cluster: one node names the others, and each of them is asked for itself, since only
- * a node knows which of its slots are on their way, and disagreement is what we look for. */
+/* Loading the view of a cluster. One node lists the others, and then each is asked directly: only a
+ * node itself knows its open slots, and the checks look for disagreement between nodes. */
 #include "tools/cluster/view.h"
 
 #include "base/memory.h"
@@ -13,7 +13,7 @@
 void view_init(struct view *view, const struct cli_options *options, struct console *console)
 {
     *view = (struct view){ .console = console, .options = *options, .database = options->database };
-    view->options.socket_path = NULL; /* leads to one node only */
+    view->options.socket_path = NULL; /* a Unix socket reaches only one node */
     view->options.database = 0;
     view->options.protocol = 2;
 }
@@ -29,7 +29,7 @@ struct server *view_add(struct view *view, const char *host, uint16_t port, stru
 {
     struct server *server = server_create(&view->options, view->console, host, port);
     if (server == NULL) return NULL;
-    if (!server_look(server, others)) {
+    if (!server_refresh(server, others)) {
         server_destroy(server);
         return NULL;
     }
@@ -54,11 +54,11 @@ static void add_absent(struct view *view, struct member *member)
     if (!member->is_replica && member->slots.count > 0) ++view->unreachable_primaries;
     absent->items = memory_realloc(absent->items, (absent->count + 1) * sizeof(*absent->items));
     absent->items[absent->count++] = *member;
-    member->open = NULL; /* it moved */
+    member->open = NULL; /* ownership moved */
     member->open_count = 0;
 }
 
-/* One that the cluster has given up on gets a short try, for there may be a whole zone of them. */
+/* A node marked FAIL gets a short timeout, because a whole zone of them may be unreachable. */
 static bool add_member(struct view *view, const struct member *member)
 {
     time_ms timeout_ms = view->options.timeout_ms;
@@ -85,11 +85,11 @@ bool view_load(struct view *view, const char *host, uint16_t port)
 
 bool view_refresh(struct view *view)
 {
-    bool is_whole = true;
+    bool is_complete = true;
     for (size_t i = 0; i < view->count; ++i)
-        if (!server_look(view->servers[i], NULL)) is_whole = false;
+        if (!server_refresh(view->servers[i], NULL)) is_complete = false;
     count_replicas(view);
-    return is_whole;
+    return is_complete;
 }
 
 struct server *view_find(const struct view *view, const char *id)
@@ -115,9 +115,9 @@ bool view_settle(struct view *view)
         if (clock_now_ms() > deadline) break;
         terminal_pause(SETTLE_PAUSE_US);
     }
-    console_say(view->console, CONSOLE_WARNING,
-                "[WARNING] The nodes do not agree about the slots yet. Run '--cluster "
-                "check' again later.\n");
+    console_print(view->console, CONSOLE_WARNING,
+                  "[WARNING] The nodes do not agree about the slots yet. Run '--cluster "
+                  "check' again later.\n");
     return false;
 }
 
@@ -132,20 +132,20 @@ void view_covered(const struct view *view, struct slot_set *covered)
     }
 }
 
-void view_say_server(const struct view *view, const struct server *server, int indent)
+void view_print_server(const struct view *view, const struct server *server, int indent)
 {
     const struct member *self = &server->self;
     struct buffer slots = { 0 };
     slot_set_print(&self->slots, &slots);
     buffer_append_byte(&slots, '\0');
-    console_say(view->console, CONSOLE_PLAIN, "%*s%c: %s %s\n%*s   slots:%s (%zu slots) %s\n",
-                indent, "", self->is_replica ? 'S' : 'M', self->id, server->address, indent, "",
-                slots.data, self->slots.count, self->is_replica ? "slave" : "master");
+    console_print(view->console, CONSOLE_PLAIN, "%*s%c: %s %s\n%*s   slots:%s (%zu slots) %s\n",
+                  indent, "", self->is_replica ? 'S' : 'M', self->id, server->address, indent, "",
+                  slots.data, self->slots.count, self->is_replica ? "slave" : "master");
     buffer_fini(&slots);
     if (self->is_replica)
-        console_say(view->console, CONSOLE_PLAIN, "%*s   replicates %s\n", indent, "",
-                    self->primary_id);
+        console_print(view->console, CONSOLE_PLAIN, "%*s   replicates %s\n", indent, "",
+                      self->primary_id);
     else if (server->replica_count > 0)
-        console_say(view->console, CONSOLE_PLAIN, "%*s   %zu additional replica(s)\n", indent, "",
-                    server->replica_count);
+        console_print(view->console, CONSOLE_PLAIN, "%*s   %zu additional replica(s)\n", indent, "",
+                      server->replica_count);
 }

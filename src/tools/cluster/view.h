@@ -1,4 +1,4 @@
-/* A cluster as its nodes tell it, each for itself, with an open connection to every one. */
+/* A view of a cluster: what each node reports, with an open connection to every node. */
 #ifndef EIR_TOOLS_CLUSTER_VIEW_H
 #define EIR_TOOLS_CLUSTER_VIEW_H
 
@@ -7,37 +7,37 @@
 struct view {
     struct console *console;    /* borrowed */
     int database;               /* of -n; connections begin in database 0 */
-    struct cli_options options; /* for the connections; its texts are borrowed */
-    struct server **servers;    /* owned; the one that was asked first stands first */
+    struct cli_options options; /* for the connections; its strings are borrowed */
+    struct server **servers;    /* owned; the entry node is first */
     size_t count;
-    struct members absent;        /* owned: what the first one says of those that do not answer */
+    struct members absent;        /* owned: unreachable nodes, as the entry node lists them */
     size_t unreachable_primaries; /* that own slots */
 };
 
 void view_init(struct view *view, const struct cli_options *options, struct console *console);
 void view_fini(struct view *view);
 
-/* One node becomes part of the view; NULL: it does not answer or is no cluster node, which was
- * said. `others` as in server_look. */
+/* Adds one node to the view. If it is unreachable or not a cluster node, prints an error and
+ * returns NULL. `others` is as in server_refresh. */
 struct server *view_add(struct view *view, const char *host, uint16_t port, struct members *others);
-/* A node and all others that it knows. Those that do not answer are said and left out; false when
- * that is the first one. */
+/* Adds the entry node and all nodes that it knows. Unreachable nodes are reported and skipped.
+ * Returns false if the entry node fails. */
 bool view_load(struct view *view, const char *host, uint16_t port);
-/* What every node says now; false when one does not answer. */
+/* Queries every node again. Returns false if one does not answer. */
 bool view_refresh(struct view *view);
 
-/* Waits until all say the same, which follows a change within a few seconds: else the next verb
- * would find a broken cluster. False: they do not, and that was said. */
+/* Waits until all nodes agree, which takes a few seconds after a change; otherwise the next
+ * subcommand would find a broken cluster. On timeout, prints a warning and returns false. */
 bool view_settle(struct view *view);
 
-/* By the whole id, or NULL. */
+/* Finds a server by its full id; NULL if there is none. */
 struct server *view_find(const struct view *view, const char *id);
-/* All say the same about everybody's slots. */
+/* Do all nodes agree on the owner of every slot? */
 bool view_agrees(const struct view *view);
 /* Slots that some primary of the view owns. */
 void view_covered(const struct view *view, struct slot_set *covered);
 
-/* "M: id address", its slots, its replicas, each line with `indent` spaces before. */
-void view_say_server(const struct view *view, const struct server *server, int indent);
+/* Prints "M: id address" with the slots and replicas, each line indented by `indent` spaces. */
+void view_print_server(const struct view *view, const struct server *server, int indent);
 
 #endif

@@ -1,5 +1,5 @@
-/* Reading a server's URI as client libraries do, because applications keep theirs in one variable
- * that people then hand to the tools. */
+/* Parsing a server URI. It follows the client libraries, because users pass their application's URI
+ * to the tools. */
 #include "tools/common/uri.h"
 
 #include "base/buffer.h"
@@ -14,7 +14,7 @@ static int hex_value(char digit)
     return -1;
 }
 
-/* The text with its %XX escapes undone; NULL for an empty one. */
+/* Decodes %XX escapes. Returns NULL for empty text. */
 static char *unescape(struct bytes escaped)
 {
     if (escaped.size == 0) return NULL;
@@ -32,7 +32,8 @@ static char *unescape(struct bytes escaped)
     return buffer_take(&plain, &size);
 }
 
-/* Cuts `rest` at `byte`: true when it is there; `before` is what stood in front of it. */
+/* Splits `rest` at `byte` and stores the first part in `before`. Returns false if `byte` is
+ * missing. */
 static bool cut(struct bytes *rest, char byte, struct bytes *before)
 {
     ptrdiff_t index = bytes_index_of(*rest, byte);
@@ -42,7 +43,8 @@ static bool cut(struct bytes *rest, char byte, struct bytes *before)
     return true;
 }
 
-/* Up to the last '@': generated passwords have some, and are seldom escaped. Returns the rest. */
+/* Reads up to the last '@', because generated passwords often contain unescaped ones. Returns the
+ * rest. */
 static struct bytes read_credentials(struct uri *uri, struct bytes text)
 {
     size_t end = text.size;
@@ -64,7 +66,7 @@ static const char *read_address(struct uri *uri, struct bytes text)
 {
     struct bytes host = text;
     struct bytes port = BYTES_EMPTY;
-    if (bytes_starts_with(text, BYTES("["))) { /* an IPv6 address has colons of its own */
+    if (bytes_starts_with(text, BYTES("["))) { /* an IPv6 address, which contains colons */
         text = bytes_from(text, 1);
         if (!cut(&text, ']', &host) || (text.size > 0 && text.data[0] != ':'))
             return "Invalid host in the URI";

@@ -14,8 +14,8 @@ struct uri {
     int64_t database;
 };
 
-/* NULL, or what is wrong (static; it never repeats the text, which may hold a password). The
- * caller ends `uri` in either case. */
+/* Returns NULL or a static error message, which never quotes the text because that may hold a
+ * password. The caller calls uri_fini in either case. */
 const char *uri_read(struct uri *uri, struct bytes text);
 /* Moves one of the owned parts into an option, if the URI has it. */
 void uri_take(char **part, char **option);
