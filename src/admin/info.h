@@ -72,6 +72,7 @@ void info_slot_migrations(const struct node *node, struct info_sink *sink);
 
 /* info_activity.c: what it does */
 void info_clients(struct node *node, struct info_sink *sink);
+void info_waits(struct node *node, struct info_sink *sink); /* part of Clients: info_waits.c */
 void info_persistence(struct node *node, struct info_sink *sink);
 void info_append_log(struct node *node, struct info_sink *sink); /* a part of it, in info_aof.c */
 void info_stats(struct node *node, struct info_sink *sink);

@@ -82,6 +82,7 @@ void info_clients(struct node *node, struct info_sink *sink)
     };
     info_add(sink, rows, COUNT_OF(rows));
     print_pause(node, sink);
+    info_waits(node, sink);
 }
 
 /* ---- Persistence -------------------------------------------------------------------------- */

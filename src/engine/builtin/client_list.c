@@ -9,6 +9,7 @@
 #include "engine/builtin/client.h"
 #include "engine/internal.h"
 #include "engine/multi.h"
+#include "engine/wait/uncommitted.h"
 #include <stdlib.h>
 
 /* --- one line ---------------------------------------------------------------------------- */
@@ -147,6 +148,21 @@ static long long multi_shown(const struct session *session)
     return is_in_multi(session) && !multi_is_lost(session) ? (long long)session->queue_count : 0;
 }
 
+/* Only waiting clients get these fields, and never the running one. Its line is the reply of
+ * CLIENT INFO and a part of ACL LOG, where some libraries reject fields that they do not know. */
+static void print_wait(const struct call *call, const struct session *session, struct buffer *into)
+{
+    if (session == call->engine->running) return;
+    const struct session_wait *wait = &session->blocked.wait;
+    bool has_reason = wait->reason != WAIT_NONE;
+    time_ms since_ms =
+        has_reason ? wait->since_ms : session_uncommitted_since_ms(call->engine, session);
+    if (since_ms == TIME_NEVER) return;
+    buffer_printf(into, " eir-wait=%s eir-wait-ms=%lld",
+                  has_reason ? wait_row(wait->reason)->name : "commit",
+                  (long long)MAX(call->now_ms - since_ms, 0));
+}
+
 void client_print(const struct call *call, const struct session *session, struct buffer *into)
 {
     time_ms now_ms = call->now_ms;
@@ -178,10 +194,12 @@ void client_print(const struct call *call, const struct session *session, struct
                   session_user_name(session));
     buffer_printf(into, " redir=%lld resp=%d", (long long)client_redirect(session),
                   session->writer.protocol);
-    buffer_printf(into, " lib-name=%s lib-ver=%s tot-net-in=%llu tot-net-out=%llu tot-cmds=%llu\n",
+    buffer_printf(into, " lib-name=%s lib-ver=%s tot-net-in=%llu tot-net-out=%llu tot-cmds=%llu",
                   session->library_name, session->library_version,
                   (unsigned long long)session->bytes_in, (unsigned long long)session->bytes_out,
                   (unsigned long long)session->command_count);
+    print_wait(call, session, into);
+    buffer_append_byte(into, '\n');
 }
 
 /* --- filters ----------------------------------------------------------------------------- */

@@ -229,6 +229,15 @@ const struct uncommitted_reply *session_first_uncommitted(const struct engine *e
     return NULL;
 }
 
+time_ms session_uncommitted_since_ms(const struct engine *engine, const struct session *session)
+{
+    const struct uncommitted_replies *replies = session->uncommitted;
+    if (replies == NULL) return TIME_NEVER;
+    for (size_t i = replies->first; i < replies->count; i++)
+        if (replies->items[i].write > engine->uncommitted->safe) return replies->items[i].since_ms;
+    return TIME_NEVER;
+}
+
 void session_fail_uncommitted(struct engine *engine, struct session *session, const char *error)
 {
     struct buffer old = { 0 };

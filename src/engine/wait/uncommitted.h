@@ -40,6 +40,8 @@ uint64_t engine_safe_write(const struct engine *engine);
 /* The first of its replies that is still unsafe, or NULL. */
 const struct uncommitted_reply *session_first_uncommitted(const struct engine *engine,
                                                           struct session *session);
+/* When that reply was written; TIME_NEVER: there is none. */
+time_ms session_uncommitted_since_ms(const struct engine *engine, const struct session *session);
 /* Each unsafe reply becomes this error. All output before the first one must be sent. */
 void session_fail_uncommitted(struct engine *engine, struct session *session, const char *error);
 

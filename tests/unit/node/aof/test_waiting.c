@@ -154,6 +154,29 @@ START_TEST(under_everysec_writers_wait_from_two_seconds_on_and_readers_never)
 }
 END_TEST
 
+START_TEST(client_list_tells_a_reply_that_waits_for_the_disk_from_a_write_that_does)
+{
+    shell_start(&shell, disk, "appendfsync always");
+    stall(true);
+    ASK(WRITER, "INCR a", "");
+    ck_assert_ptr_nonnull(
+        strstr(shell_ask(&shell, OPERATOR, "CLIENT LIST\r\n"), " eir-wait=commit eir-wait-ms="));
+    stall(false);
+    HEARS(WRITER, ":1\r\n");
+    ck_assert_ptr_null(strstr(shell_ask(&shell, OPERATOR, "CLIENT LIST\r\n"), "eir-wait"));
+
+    ASK(OPERATOR, "CONFIG SET appendfsync everysec", "+OK\r\n");
+    stall_syncs(true);
+    ASK(WRITER, "INCR a", ":2\r\n");
+    shell_pass(&shell, 2100);
+    ASK(WRITER, "INCR a", "");
+    ck_assert_ptr_nonnull(
+        strstr(shell_ask(&shell, OPERATOR, "CLIENT LIST\r\n"), " eir-wait=aof_backlog "));
+    ck_assert_ptr_nonnull(strstr(shell_ask(&shell, OPERATOR, "INFO clients\r\n"),
+                                 "\r\neir_wait_aof_backlog:clients=1,requests=1,ms="));
+}
+END_TEST
+
 START_TEST(a_writer_is_answered_when_the_kernel_has_the_record_and_a_reader_at_once)
 {
     static const char *const writes[][2] = {
@@ -364,6 +387,7 @@ int main(void)
     tcase_add_test(tests, a_flush_makes_every_key_uncommitted);
     tcase_add_test(tests, deferred_replies_fail_after_ten_seconds_each_in_its_place);
     tcase_add_test(tests, under_everysec_writers_wait_from_two_seconds_on_and_readers_never);
+    tcase_add_test(tests, client_list_tells_a_reply_that_waits_for_the_disk_from_a_write_that_does);
     tcase_add_loop_test(
         tests, a_writer_is_answered_when_the_kernel_has_the_record_and_a_reader_at_once, 0, 8);
     tcase_add_test(tests, replies_to_writes_that_the_kernel_does_not_take_end_after_ten_seconds);
