@@ -1,4 +1,4 @@
-/* The append log's part of INFO persistence. */
+/* The AOF fields of INFO persistence. */
 #include "admin/info.h"
 #include "node/aof/aof.h"
 #include "node/core/state.h"

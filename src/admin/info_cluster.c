@@ -1,4 +1,4 @@
-/* INFO's sections about the cluster, the second of which is what CLUSTER INFO answers. */
+/* The cluster sections of INFO. The second one is also the reply of CLUSTER INFO. */
 #include "admin/info.h"
 #include "cluster/view.h"
 #include "node/auth/secret.h"
@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 /* clang-format off */
-/* What an operator waits for while a cluster changes over to a secret, or to TLS. */
+/* The link counts that an operator watches while a cluster switches to a secret or to TLS. */
 static void print_link_kinds(const struct node *node, struct info_sink *sink)
 {
     size_t plain = 0;
@@ -25,7 +25,7 @@ static void print_link_kinds(const struct node *node, struct info_sink *sink)
     info_add(sink, rows, COUNT_OF(rows));
 }
 
-/* INFO and CLUSTER INFO both show it; a metric may stand only once. */
+/* Both INFO and CLUSTER INFO show these fields, but a metric may appear only once. */
 static void print_lease(const struct node *node, bool has_metrics, struct info_sink *sink)
 {
     struct lease_view view;
@@ -83,7 +83,7 @@ static const struct message_names message_fields[MESSAGE_TYPE_COUNT] = {
     [MESSAGE_AUTH_NACK] = MESSAGE("auth-nack"),
 };
 
-/* The same, but for dashes, which the name of a metric cannot have. */
+/* The same names with underscores, since a metric's name cannot contain dashes. */
 static const struct message_names message_metrics[MESSAGE_TYPE_COUNT] = {
     [MESSAGE_PING] = MESSAGE("ping"),
     [MESSAGE_PONG] = MESSAGE("pong"),
@@ -174,8 +174,8 @@ static void print_takeovers(const struct node *node, struct info_sink *sink)
     info_add_line(sink, "eir_failovers", "", rows, COUNT_OF(rows));
 }
 
-/* Ours stand behind Valkey's: tools that parse the text skip what they do not know. */
-static void print_ours(const struct node *node, const struct cluster_status *status,
+/* Eir's fields follow Valkey's. Tools that parse the text skip fields that they do not know. */
+static void print_eir_fields(const struct node *node, const struct cluster_status *status,
                        struct info_sink *sink)
 {
     static const char *const guarantee_names[] = {
@@ -242,7 +242,7 @@ void info_cluster_info(struct node *node, struct info_sink *sink)
     };
     info_add(sink, rows, COUNT_OF(rows));
     print_traffic(node, sink);
-    print_ours(node, &status, sink);
+    print_eir_fields(node, &status, sink);
     print_lease(node, true, sink);
     print_takeovers(node, sink);
     info_slot_migrations(node, sink);

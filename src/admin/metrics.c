@@ -116,7 +116,7 @@ struct metric_page *metrics_take(struct node *node)
     return sink.page;
 }
 
-struct metric_page *metrics_of_silence(time_ms silent_ms)
+struct metric_page *metrics_while_blocked(time_ms silent_ms)
 {
     struct info_sink sink = { .page = metric_page_create() };
     struct info_row rows[] = {

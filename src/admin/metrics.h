@@ -8,6 +8,6 @@ struct node;
 
 struct metric_page *metrics_take(struct node *node);
 /* The page for a node whose event loop has been unresponsive for `silent_ms`. Needs no node. */
-struct metric_page *metrics_of_silence(time_ms silent_ms);
+struct metric_page *metrics_while_blocked(time_ms silent_ms);
 
 #endif

@@ -21,7 +21,7 @@ size_t block_size(size_t wanted)
                                  : memory_class(wanted);
 }
 
-size_t block_size_meanwhile(size_t wanted)
+size_t block_size_growing(size_t wanted)
 {
     return block_is_long(wanted) ? (wanted + LARGE_PAGE - 1) / LARGE_PAGE * LARGE_PAGE
                                  : memory_class(wanted);

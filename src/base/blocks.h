@@ -15,7 +15,7 @@ bool block_is_long(size_t size);
 size_t block_size(size_t wanted);
 /* Like block_size, for a block that will grow further. Rounds to whole huge pages, because a
  * partial huge page at the end of a block stays backed by small pages once it is touched. */
-size_t block_size_meanwhile(size_t wanted);
+size_t block_size_growing(size_t wanted);
 void *block_resize(void *block, size_t before, size_t after) __attribute__((returns_nonnull));
 void block_free(void *block, size_t size);
 

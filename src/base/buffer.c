@@ -37,7 +37,7 @@ char *buffer_reserve(struct buffer *buffer, size_t more)
         size_t before = buffer->capacity;
         size_t spare = before <= BUFFER_DOUBLES_UNTIL ? before : before / 2;
         size_t wanted = MAX(MAX(need, before + spare), (size_t)BUFFER_CAPACITY_FIRST);
-        grow(buffer, block_size_meanwhile(wanted));
+        grow(buffer, block_size_growing(wanted));
     }
     return buffer->data + buffer->size;
 }
@@ -49,7 +49,7 @@ void buffer_reserve_towards(struct buffer *buffer, size_t more, size_t last)
     size_t need = buffer->size + more;
     size_t end = buffer->size + last;
     if (need <= buffer->capacity) return;
-    size_t meanwhile = block_size_meanwhile(need);
+    size_t meanwhile = block_size_growing(need);
     grow(buffer, meanwhile < end ? meanwhile : block_size(end));
 }
 

@@ -276,7 +276,7 @@ bool fiber_resume(struct fiber *fiber)
     return fiber->is_done;
 }
 
-void fiber_leave(struct fiber *fiber)
+void fiber_yield(struct fiber *fiber)
 {
     ensure(!fiber->is_done);
     SWITCH_BEGINS(&fiber->fake_stack, fiber->outside_bottom, fiber->outside_size);

@@ -23,6 +23,6 @@ bool fiber_run(struct fiber *fiber, void (*work)(void *context), void *context);
 /* Continues a fiber that has yielded. Returns true if it has finished. */
 bool fiber_resume(struct fiber *fiber);
 /* Yields: called inside the fiber, returns control to the code that resumed it. */
-void fiber_leave(struct fiber *fiber);
+void fiber_yield(struct fiber *fiber);
 
 #endif

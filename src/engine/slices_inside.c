@@ -37,7 +37,7 @@ static bool go_on_at(struct engine *engine, uint64_t ticks)
         script->ending = "OOM Script ended: used memory passed 'maxmemory' by a tenth. What it has "
                          "written stays.";
     else if (ticks - slicer->slice_ticks >= SLICE_NS)
-        fiber_leave(slicer->fiber);
+        fiber_yield(slicer->fiber);
     return script->ending == NULL;
 }
 
@@ -51,7 +51,7 @@ void slices_pause(struct engine *engine)
 {
     struct slicer *slicer = &engine->slicer;
     if (slicer->shown.state != SLICES_INSIDE || slicer->shown.script == NULL) return;
-    if (engine->ticks() - slicer->slice_ticks >= SLICE_NS) fiber_leave(slicer->fiber);
+    if (engine->ticks() - slicer->slice_ticks >= SLICE_NS) fiber_yield(slicer->fiber);
 }
 
 /* The command before it has read the clock. */

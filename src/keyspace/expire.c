@@ -134,7 +134,7 @@ static size_t expire_items(struct keyspace *keyspace, const struct access *acces
         struct entry *entry = owner_of(database, slot, hash);
         struct key key = gate_key_of_entry(keyspace, db, slot, entry);
         /* Fields that have ended are not seen: they can wait for a picture that needs them. */
-        if (!snapshot_iterators_make_way(keyspace, &key, &pieces)) return count_max;
+        if (!snapshot_iterators_prepare_edit(keyspace, &key, &pieces)) return count_max;
         size_t here = expire_fields(keyspace, access, &key, entry, count_max - work);
         work += MAX(here, (size_t)1);
     }

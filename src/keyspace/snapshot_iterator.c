@@ -1,15 +1,17 @@
-/* Pictures: which keys were encoded already, the walk over the others, and what writes owe it.
+/* The snapshot iterator: tracks which keys are already encoded, walks the rest, and encodes a key
+ * early when a write is about to change it.
  *
- * A table is read by *ranges*, the sets of hashes that were its buckets at the moment, and the next
- * four bits of the hash cut a range into *parts*. One rule makes the picture true: no key of a part
- * changes, comes or goes before the part is encoded. So an unread part holds what it held at the
- * moment, however the table has grown or shrunk around it, and a bit a part is all to remember.
+ * A table is read by *ranges*. A range is the set of hashes that formed one bucket when the
+ * iterator opened, and the next four bits of the hash divide it into *parts*. One invariant makes
+ * the snapshot consistent: no key of a part is changed, added or removed before that part is
+ * encoded. An unread part therefore still holds its original keys, however the table has been
+ * resized, and one bit per part is all the state needed.
  *
- * Tried and left: whole ranges. A write then brings 8.5 keys forward instead of 1.5, and writers at
- * full speed outran the disk by a sixth of the data.
+ * Tracking whole ranges was measured and rejected: a write then encodes 8.5 keys early instead of
+ * 1.5, and writers at full speed got ahead of the disk by a sixth of the data.
  *
- * By the same rule a table that nobody has asked for is still that of the moment: its bits are made
- * when the walk or the first write comes to it. */
+ * By the same invariant, a table that has not been touched is still in its original state, so its
+ * bitmap is allocated only when the walk or the first write reaches it. */
 #include "keyspace/snapshot_iterator.h"
 
 #include "base/ensure.h"
@@ -19,42 +21,42 @@
 #define PART_BITS 4
 #define ALL_PARTS UINT16_MAX
 
-/* A look at a range counts as so many bytes, so that a slice ends where nothing is left to say. */
+/* Visiting a range counts as this many bytes, so that a slice also ends if it encodes nothing. */
 #define RANGE_COST 16
-/* Entries stand anywhere in memory: those of the range so far ahead are fetched meanwhile. */
+/* Entries are scattered in memory, so the walk prefetches those of the range this far ahead. */
 #define RANGES_AHEAD 2
 
-/* How far one table is read. */
-struct frame {
-    struct table shape;   /* as it was at the moment: only its number of buckets is looked at */
-    struct table dropped; /* not empty: the slot was dropped, and this is what it held then */
+/* The progress of the iterator in one table. */
+struct table_progress {
+    struct table shape;   /* the table at the start; only its bucket count is used */
+    struct table dropped; /* if not empty: the slot was dropped, and this was its table */
     uint32_t ranges_left;
-    uint32_t next;   /* all before it are read */
-    uint16_t read[]; /* of each range, its parts */
+    uint32_t next;   /* all earlier ranges are read */
+    uint16_t read[]; /* per range, a bit for each part that is read */
 };
 
-/* One database of the moment. */
+/* One database, as it was when the iterator opened. */
 struct view {
-    uint32_t db;                     /* its number then */
-    const struct database *database; /* where it stands now: in the keyspace, or in `flushed` */
+    uint32_t db;                     /* its number at that time */
+    const struct database *database; /* its current location: in the keyspace, or `flushed` */
     struct database flushed;
-    uint32_t slot; /* all before it are read */
+    uint32_t slot; /* all earlier slots are read */
     uint32_t tables_left;
-    uint64_t *unread;      /* owned; a bit a slot */
-    struct frame **frames; /* owned; by slot; NULL: not begun, or read */
+    uint64_t *unread;               /* owned; one bit per slot */
+    struct table_progress **tables; /* owned; by slot; NULL: not begun, or finished */
     struct view *next;
 };
 
 struct snapshot_iterator {
     struct keyspace *keyspace;      /* borrowed */
-    struct snapshot_iterator *next; /* of the keyspace's, while it is not complete */
+    struct snapshot_iterator *next; /* in the keyspace's list of incomplete iterators */
     struct snapshot_iterator_encoder *encoder;
     struct view *views;      /* owned */
-    struct view *walked;     /* all before it are read */
-    struct view **views_now; /* owned; by today's numbers; NULL: nothing of the moment is there */
-    struct kept kept;
+    struct view *walked;     /* all earlier views are read */
+    struct view **views_now; /* owned; by current database number; NULL: has no snapshot data */
+    struct preserved preserved;
     struct snapshot_iterator_progress progress; /* without large collections */
-    size_t spent;                               /* of the slice */
+    size_t spent;                               /* bytes encoded in the current slice */
     bool is_ended;
     bool TEST_FIELD(misses_changes);
 };
@@ -80,10 +82,11 @@ static struct view *view_create(const struct keyspace *keyspace, uint32_t db)
 {
     size_t slot_count = keyspace->is_clustered ? SLOT_COUNT : 1;
     struct view *view = memory_alloc(sizeof(*view));
-    *view = (struct view){ .db = db,
-                           .database = keyspace_database(keyspace, db),
-                           .unread = memory_alloc_zero(bits_size(slot_count)),
-                           .frames = memory_alloc_zero(slot_count * sizeof(struct frame *)) };
+    *view =
+        (struct view){ .db = db,
+                       .database = keyspace_database(keyspace, db),
+                       .unread = memory_alloc_zero(bits_size(slot_count)),
+                       .tables = memory_alloc_zero(slot_count * sizeof(struct table_progress *)) };
     return view;
 }
 
@@ -114,7 +117,7 @@ struct snapshot_iterator *snapshot_iterator_open(struct keyspace *keyspace,
         .views_now = memory_alloc_zero(keyspace->database_count * sizeof(struct view *)),
         .TEST_FIELD(misses_changes) = TEST_HOOK(options->misses_changes),
     };
-    kept_init(&iterator->kept, keyspace, options->encoder);
+    preserved_init(&iterator->preserved, keyspace, options->encoder);
     struct view **last = &iterator->views;
     for (uint32_t db = 0; db < keyspace->database_count; db++) {
         struct view *view = view_open(iterator, db, options->slots);
@@ -127,22 +130,22 @@ struct snapshot_iterator *snapshot_iterator_open(struct keyspace *keyspace,
     return iterator;
 }
 
-static size_t frame_size(const struct table *table)
+static size_t progress_size(const struct table *table)
 {
-    return sizeof(struct frame) + table->bucket_count * sizeof(uint16_t);
+    return sizeof(struct table_progress) + table->bucket_count * sizeof(uint16_t);
 }
 
 static void table_done(struct view *view, uint32_t slot)
 {
-    if (view->frames[slot] != NULL)
-        memory_waits(MEMORY_SNAPSHOTS, -(int64_t)frame_size(&view->frames[slot]->shape));
-    memory_free(view->frames[slot]);
-    view->frames[slot] = NULL;
+    if (view->tables[slot] != NULL)
+        memory_waits(MEMORY_SNAPSHOTS, -(int64_t)progress_size(&view->tables[slot]->shape));
+    memory_free(view->tables[slot]);
+    view->tables[slot] = NULL;
     bit_flip(view->unread, slot);
     view->tables_left--;
 }
 
-/* Some table is left. */
+/* At least one table must be unread. */
 static uint32_t view_next_slot(struct view *view)
 {
     while (view->unread[view->slot / 64] == 0) view->slot = (view->slot / 64 + 1) * 64;
@@ -150,7 +153,7 @@ static uint32_t view_next_slot(struct view *view)
     return view->slot;
 }
 
-/* Writes owe it nothing any more. */
+/* Detaches the iterator from the keyspace, so that writes no longer involve it. */
 static void snapshot_iterator_end(struct snapshot_iterator *iterator)
 {
     struct snapshot_iterator **place = &iterator->keyspace->iterators;
@@ -161,11 +164,11 @@ static void snapshot_iterator_end(struct snapshot_iterator *iterator)
         iterator->views = view->next;
         while (view->tables_left > 0) table_done(view, view_next_slot(view));
         memory_free(view->unread);
-        memory_free(view->frames);
+        memory_free(view->tables);
         memory_free(view);
     }
     memory_free(iterator->views_now);
-    kept_fini(&iterator->kept);
+    preserved_fini(&iterator->preserved);
     iterator->is_ended = true;
 }
 
@@ -180,7 +183,7 @@ struct snapshot_iterator_progress snapshot_iterator_progress(
     const struct snapshot_iterator *iterator)
 {
     struct snapshot_iterator_progress progress = iterator->progress;
-    progress.keys_done += iterator->kept.large_done;
+    progress.keys_done += iterator->preserved.large_done;
     return progress;
 }
 
@@ -194,41 +197,42 @@ size_t snapshot_iterators_count(const struct keyspace *keyspace)
 
 /* ---- Encoding a range ---- */
 
-/* Of a table that is unread. */
-static struct frame *frame_of(struct snapshot_iterator *iterator, struct view *view, uint32_t slot)
+/* Returns the progress of an unread table, and creates it on first use. */
+static struct table_progress *progress_of(struct snapshot_iterator *iterator, struct view *view,
+                                          uint32_t slot)
 {
-    if (view->frames[slot] != NULL) return view->frames[slot];
+    if (view->tables[slot] != NULL) return view->tables[slot];
     const struct table *table = database_table(view->database, slot);
     ensure(table != NULL);
-    struct frame *frame = memory_alloc_zero(frame_size(table));
-    memory_waits(MEMORY_SNAPSHOTS, (int64_t)frame_size(table)); /* no key goes for it */
-    frame->shape = (struct table){ .bucket_count = table->bucket_count, .level = table->level };
-    frame->ranges_left = table->bucket_count;
-    view->frames[slot] = frame;
-    if (iterator->encoder->table == NULL) return frame;
-    struct snapshot_iterator_table told = { .db = view->db,
+    struct table_progress *progress = memory_alloc_zero(progress_size(table));
+    memory_waits(MEMORY_SNAPSHOTS, (int64_t)progress_size(table)); /* must not cause eviction */
+    progress->shape = (struct table){ .bucket_count = table->bucket_count, .level = table->level };
+    progress->ranges_left = table->bucket_count;
+    view->tables[slot] = progress;
+    if (iterator->encoder->table == NULL) return progress;
+    struct snapshot_iterator_table info = { .db = view->db,
                                             .slot = slot,
                                             .key_count = table_count(table),
                                             .volatile_count =
                                                 database_volatile_in(view->database, slot) };
-    iterator->encoder->table(iterator->encoder, &told);
-    return frame;
+    iterator->encoder->table(iterator->encoder, &info);
+    return progress;
 }
 
-/* NULL when all keys have gone: what is unread then was empty. */
+/* NULL if the table has no keys left; its unread parts were empty then. */
 static const struct table *table_now(const struct view *view, uint32_t slot)
 {
-    const struct frame *frame = view->frames[slot];
-    return frame->dropped.count > 0 ? &frame->dropped : database_table(view->database, slot);
+    const struct table_progress *progress = view->tables[slot];
+    return progress->dropped.count > 0 ? &progress->dropped : database_table(view->database, slot);
 }
 
 struct range_visit {
     struct snapshot_iterator *iterator;
     struct snapshot_iterator_key key;
     size_t range;
-    unsigned depth; /* the hashes of the range agree with its number in so many low bits */
+    unsigned depth; /* the range's hashes equal its number in this many low bits */
     uint16_t parts;
-    size_t bucket; /* at hand */
+    size_t bucket; /* the one being visited */
     unsigned bucket_depth;
 };
 
@@ -242,13 +246,14 @@ static void encode_cell(void *context, const struct table_cell *cell)
     struct range_visit *visit = context;
     struct snapshot_iterator *iterator = visit->iterator;
     visit->key.entry = table_cell_entry(cell);
-    if (entry_type(visit->key.entry) != VALUE_STRING && kept_list(&iterator->kept, &visit->key))
+    if (entry_type(visit->key.entry) != VALUE_STRING &&
+        preserved_add(&iterator->preserved, &visit->key))
         return;
     iterator->spent += iterator->encoder->key(iterator->encoder, &visit->key);
     iterator->progress.keys_done++;
 }
 
-/* The cell tells enough of the hash, unless the table has shrunk to a hundredth. */
+/* The cell stores enough bits of the hash, unless the table has shrunk to about a hundredth. */
 static void encode_cell_if_wanted(void *context, const struct table_cell *cell)
 {
     const struct range_visit *visit = context;
@@ -260,8 +265,8 @@ static void encode_cell_if_wanted(void *context, const struct table_cell *cell)
     if (is_in_range && part_of(hash, visit->depth) & visit->parts) encode_cell(context, cell);
 }
 
-/* A range stands in all buckets whose numbers agree with its own as its hashes do; or, where the
- * table has shrunk, in one bucket among others. */
+/* If the table has grown, a range is spread over all buckets whose numbers have its low bits. If
+ * the table has shrunk, it shares one bucket with other ranges. */
 static void range_visit(const struct table *table, struct range_visit *visit)
 {
     visit->bucket = table_bucket_at(table, visit->range);
@@ -271,22 +276,22 @@ static void range_visit(const struct table *table, struct range_visit *visit)
     }
 }
 
-/* Those of these parts that are unread. With the last range the frame is gone. */
+/* Encodes those of `parts` that are unread. Frees the table's progress after its last range. */
 static void range_encode(struct snapshot_iterator *iterator, struct view *view, uint32_t slot,
                          size_t range, uint16_t parts)
 {
-    struct frame *frame = view->frames[slot];
-    parts &= (uint16_t)~frame->read[range];
+    struct table_progress *progress = view->tables[slot];
+    parts &= (uint16_t)~progress->read[range];
     if (parts == 0) return;
     const struct table *table = table_now(view, slot);
     struct range_visit visit = { .iterator = iterator,
                                  .key = { .db = view->db, .slot = slot },
                                  .range = range,
-                                 .depth = table_depth_at(&frame->shape, range),
+                                 .depth = table_depth_at(&progress->shape, range),
                                  .parts = parts };
     if (table != NULL) range_visit(table, &visit);
-    frame->read[range] |= parts;
-    if (frame->read[range] == ALL_PARTS && --frame->ranges_left == 0) table_done(view, slot);
+    progress->read[range] |= parts;
+    if (progress->read[range] == ALL_PARTS && --progress->ranges_left == 0) table_done(view, slot);
 }
 
 static void prefetch_cell(void *context, const struct table_cell *cell)
@@ -303,7 +308,7 @@ static void range_prefetch(const struct table *table, size_t range)
 
 /* ---- The walk ---- */
 
-/* False behind the last range. */
+/* Encodes the next range. Returns false if none is left. */
 static bool walk_step(struct snapshot_iterator *iterator)
 {
     while (iterator->walked != NULL && iterator->walked->tables_left == 0)
@@ -311,9 +316,9 @@ static bool walk_step(struct snapshot_iterator *iterator)
     struct view *view = iterator->walked;
     if (view == NULL) return false;
     uint32_t slot = view_next_slot(view);
-    struct frame *frame = frame_of(iterator, view, slot);
+    struct table_progress *progress = progress_of(iterator, view, slot);
     const struct table *table = table_now(view, slot);
-    size_t range = frame->next++, ahead = range + RANGES_AHEAD;
+    size_t range = progress->next++, ahead = range + RANGES_AHEAD;
     for (size_t first = 0; range == 0 && first < RANGES_AHEAD; first++)
         range_prefetch(table, first);
     table_prefetch_chain(table, ahead + RANGES_AHEAD);
@@ -326,10 +331,10 @@ static bool walk_step(struct snapshot_iterator *iterator)
 bool snapshot_iterator_read(struct snapshot_iterator *iterator, size_t bytes)
 {
     for (iterator->spent = 0; !iterator->is_ended && iterator->spent < bytes;) {
-        if (kept_read(&iterator->kept)) {
+        if (preserved_read(&iterator->preserved)) {
             iterator->spent += ITERATOR_PIECE_BYTES;
         } else if (!walk_step(iterator)) {
-            /* Rather no picture than one that has lost a key, or holds one twice. */
+            /* Aborting is better than a snapshot that lacks a key or contains one twice. */
             ensure(snapshot_iterator_progress(iterator).keys_done == iterator->progress.keys ||
                    TEST_HOOK(iterator->misses_changes));
             snapshot_iterator_end(iterator);
@@ -347,14 +352,14 @@ static const struct entry *entry_now(const struct keyspace *keyspace, const stru
     return cell == NULL ? NULL : table_cell_entry(cell);
 }
 
-/* The view for which the table that stands in this slot now is unread, or NULL. */
+/* Returns the iterator's view if it still has to read the table now in this slot, else NULL. */
 static struct view *view_that_needs(const struct snapshot_iterator *iterator, uint32_t db,
                                     uint32_t slot)
 {
     struct view *view = iterator->views_now[db];
     if (view == NULL || !bit_at(view->unread, slot)) return NULL;
-    const struct frame *frame = view->frames[slot];
-    return frame != NULL && frame->dropped.count > 0 ? NULL : view;
+    const struct table_progress *progress = view->tables[slot];
+    return progress != NULL && progress->dropped.count > 0 ? NULL : view;
 }
 
 void snapshot_iterators_save_key(struct keyspace *keyspace, const struct key *key)
@@ -363,26 +368,26 @@ void snapshot_iterators_save_key(struct keyspace *keyspace, const struct key *ke
          iterator = iterator->next) {
         struct view *view = view_that_needs(iterator, key->db, key->slot);
         if (view == NULL) continue;
-        const struct frame *frame = frame_of(iterator, view, key->slot);
-        size_t range = table_bucket_at(&frame->shape, key->hash);
+        const struct table_progress *progress = progress_of(iterator, view, key->slot);
+        size_t range = table_bucket_at(&progress->shape, key->hash);
         if (TEST_HOOK(iterator->misses_changes)) continue;
         uint64_t done = iterator->progress.keys_done;
-        uint16_t part = part_of(key->hash, table_depth_at(&frame->shape, range));
+        uint16_t part = part_of(key->hash, table_depth_at(&progress->shape, range));
         range_encode(iterator, view, key->slot, range, part);
         iterator->progress.keys_early += iterator->progress.keys_done - done;
     }
 }
 
-/* Saves the key; returns its collection if some picture has yet to read that, else NULL. */
+/* Encodes the key early. Returns its collection if an iterator still has to read it, else NULL. */
 static const void *value_needed(struct keyspace *keyspace, const struct key *key)
 {
     snapshot_iterators_save_key(keyspace, key);
     for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
          iterator = iterator->next) {
-        if (list_is_empty(&iterator->kept.large)) continue;
+        if (list_is_empty(&iterator->preserved.large)) continue;
         const struct entry *entry = entry_now(keyspace, key);
         if (entry == NULL || entry_type(entry) == VALUE_STRING) return NULL;
-        if (kept_has(&iterator->kept, entry_value(entry))) return entry_value(entry);
+        if (preserved_has(&iterator->preserved, entry_value(entry))) return entry_value(entry);
     }
     return NULL;
 }
@@ -393,20 +398,22 @@ void snapshot_iterators_before_edit(struct keyspace *keyspace, const struct key 
     if (value == NULL) return;
     for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
          iterator = iterator->next)
-        if (kept_has(&iterator->kept, value)) kept_finish(&iterator->kept, value);
+        if (preserved_has(&iterator->preserved, value))
+            preserved_finish(&iterator->preserved, value);
 }
 
-bool snapshot_iterators_make_way(struct keyspace *keyspace, const struct key *key, size_t *pieces)
+bool snapshot_iterators_prepare_edit(struct keyspace *keyspace, const struct key *key,
+                                     size_t *pieces)
 {
     const void *value = value_needed(keyspace, key);
     if (value == NULL) return true;
     for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
          iterator = iterator->next) {
-        while (kept_has(&iterator->kept, value)) {
+        while (preserved_has(&iterator->preserved, value)) {
             if (*pieces == 0) return false;
             --*pieces;
-            kept_hurry(&iterator->kept, value);
-            kept_read(&iterator->kept);
+            preserved_prioritize(&iterator->preserved, value);
+            preserved_read(&iterator->preserved);
         }
     }
     return true;
@@ -414,23 +421,23 @@ bool snapshot_iterators_make_way(struct keyspace *keyspace, const struct key *ke
 
 bool snapshot_iterators_adopt_value(struct keyspace *keyspace, enum value_type type, void *value)
 {
-    struct remains *remains = NULL;
+    struct shared_garbage *shared_garbage = NULL;
     for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
          iterator = iterator->next) {
-        if (!kept_has(&iterator->kept, value)) continue;
-        if (remains == NULL) {
+        if (!preserved_has(&iterator->preserved, value)) continue;
+        if (shared_garbage == NULL) {
             struct garbage *garbage = NULL;
             garbage_add_value(&garbage, type, value);
-            remains = remains_create(garbage);
+            shared_garbage = shared_garbage_create(garbage);
         }
-        kept_hold_value(&iterator->kept, value, remains);
+        preserved_pin_value(&iterator->preserved, value, shared_garbage);
     }
-    if (remains == NULL) return false;
-    remains_release(remains, keyspace);
+    if (shared_garbage == NULL) return false;
+    shared_garbage_release(shared_garbage, keyspace);
     return true;
 }
 
-/* ---- Whole tables: garbage stays as it is until it is freed, so a copy of its head does ---- */
+/* ---- Whole tables: garbage is unchanged until it is freed, so a copied header stays valid ---- */
 
 size_t snapshot_iterators_drop_database(struct keyspace *keyspace, uint32_t db)
 {
@@ -438,18 +445,19 @@ size_t snapshot_iterators_drop_database(struct keyspace *keyspace, uint32_t db)
     struct database before = *database;
     struct garbage *garbage = NULL;
     size_t count = database_drop_all(database, &garbage);
-    struct remains *remains = garbage == NULL ? NULL : remains_create(garbage);
+    struct shared_garbage *shared_garbage = garbage == NULL ? NULL : shared_garbage_create(garbage);
     for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
          iterator = iterator->next) {
         struct view *view = iterator->views_now[db];
-        if (remains != NULL)
-            kept_hold_tables(&iterator->kept, remains, view != NULL && view->tables_left > 0);
+        if (shared_garbage != NULL)
+            preserved_pin_tables(&iterator->preserved, shared_garbage,
+                                 view != NULL && view->tables_left > 0);
         if (view == NULL) continue;
         view->flushed = before;
         view->database = &view->flushed;
         iterator->views_now[db] = NULL;
     }
-    remains_release(remains, keyspace);
+    shared_garbage_release(shared_garbage, keyspace);
     return count;
 }
 
@@ -461,18 +469,18 @@ size_t snapshot_iterators_drop_slot(struct keyspace *keyspace, uint32_t db, uint
     for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
          iterator = iterator->next) {
         struct view *view = view_that_needs(iterator, db, slot);
-        if (view != NULL) frame_of(iterator, view, slot); /* while the table can be asked */
+        if (view != NULL) progress_of(iterator, view, slot); /* while the table can be asked */
     }
     struct garbage *garbage = NULL;
     size_t count = database_drop_slot(database, slot, &garbage);
-    struct remains *remains = remains_create(garbage);
+    struct shared_garbage *shared_garbage = shared_garbage_create(garbage);
     for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
          iterator = iterator->next) {
         struct view *view = view_that_needs(iterator, db, slot);
-        kept_hold_tables(&iterator->kept, remains, view != NULL);
-        if (view != NULL) view->frames[slot]->dropped = before;
+        preserved_pin_tables(&iterator->preserved, shared_garbage, view != NULL);
+        if (view != NULL) view->tables[slot]->dropped = before;
     }
-    remains_release(remains, keyspace);
+    shared_garbage_release(shared_garbage, keyspace);
     return count;
 }
 

@@ -1,13 +1,14 @@
-/* Pictures: the keys of some slots as they were at one moment, read out while writes go on.
+/* The snapshot iterator: reads the keys of some slots as they were at one point in time, while
+ * writes continue.
  *
- * Nothing is copied when a picture opens. Its owner reads it in slices, and whoever is about to
- * change a key that it still needs has that key encoded first. So the encoder sees every key of
- * the moment exactly once and no other, in any order of databases and slots, and it is called from
- * inside writes as well: it can refuse nothing and may not touch the keyspace. Keys whose time has
- * passed are in the picture, for their deletion is still to come in the stream.
+ * Nothing is copied when an iterator opens. Its owner reads it in slices. Before a write changes a
+ * key that the iterator still needs, that key is encoded. So the encoder sees every key of the
+ * snapshot exactly once and no other key, in any order of databases and slots. The encoder is also
+ * called from inside writes: it cannot fail and must not touch the keyspace. Expired keys are
+ * included, because their deletion is still to come in the replication stream.
  *
- * Open one between commands, where the data agree with the offset of the stream. Any number may be
- * open; flushes, SWAPDB, dropped slots and a replica's new data leave them whole. */
+ * Open an iterator between commands, when the data matches the replication offset. Any number may
+ * be open. Flushes, SWAPDB, dropped slots and a replica's full sync do not affect them. */
 #ifndef EIR_KEYSPACE_SNAPSHOT_ITERATOR_H
 #define EIR_KEYSPACE_SNAPSHOT_ITERATOR_H
 
@@ -16,10 +17,10 @@
 
 struct snapshot_iterator;
 
-/* About what one piece of a large collection should hold; smaller collections come whole. */
+/* The approximate size of one piece of a large collection. Smaller ones are encoded whole. */
 #define ITERATOR_PIECE_BYTES (16 * KIB)
 
-/* A key where it stood at the moment. */
+/* A key, with the database and slot that it had when the iterator opened. */
 struct snapshot_iterator_key {
     uint32_t db;
     uint32_t slot;
@@ -34,56 +35,59 @@ struct snapshot_iterator_table {
     size_t volatile_count;
 };
 
-/* Embedded in what its owner needs for encoding. */
+/* Callbacks, embedded in the owner's encoding state. */
 struct snapshot_iterator_encoder {
-    /* A whole key; returns about how many bytes that made. Strings of any size come here: a long
-     * one is best kept by reference (entry_string_shared), and stays as it is then. */
+    /* Encodes a whole key and returns the approximate number of bytes produced. Strings of any size
+     * come here. A long one is best kept by reference (entry_string_shared), which also keeps it
+     * unchanged. */
     size_t (*key)(struct snapshot_iterator_encoder *encoder,
                   const struct snapshot_iterator_key *key);
-    /* The next piece of a large collection; true when it was the last. One collection is under way
-     * at a time, and it neither changes nor moves, so a walk over it may be kept between calls.
-     * Whole keys may come between its pieces. NULL: large collections come whole, too. */
+    /* Encodes the next piece of a large collection; returns true after the last. Only one
+     * collection is in progress at a time, and it neither changes nor moves, so a cursor into it
+     * may be kept between calls. Whole keys may come between its pieces. If NULL, large collections
+     * are encoded whole too. */
     bool (*piece)(struct snapshot_iterator_encoder *encoder,
                   const struct snapshot_iterator_key *key, bool is_first);
-    /* Before the first key of a table. May be NULL. */
+    /* Called before the first key of a table. May be NULL. */
     void (*table)(struct snapshot_iterator_encoder *encoder,
                   const struct snapshot_iterator_table *table);
 };
 
 struct snapshot_iterator_options {
-    struct snapshot_iterator_encoder *encoder; /* borrowed until the picture is dropped */
+    struct snapshot_iterator_encoder *encoder; /* borrowed until the iterator is dropped */
     const uint8_t *slots;            /* bit slot % 8 of byte slot / 8, copied; NULL: all keys */
     bool TEST_FIELD(misses_changes); /* a planted bug, for tests of the simulator */
 };
 
-/* Of all databases. Does not call the encoder. */
+/* Covers all databases. Does not call the encoder. */
 struct snapshot_iterator *snapshot_iterator_open(struct keyspace *keyspace,
                                                  const struct snapshot_iterator_options *options);
-/* Has about so many bytes encoded (64 KiB take 50 to 100 microseconds). True when the picture is
- * complete: the encoder is not called any more. */
+/* Encodes about `bytes` bytes (64 KiB take 50 to 100 microseconds). Returns true when the snapshot
+ * is complete; the encoder is not called after that. */
 bool snapshot_iterator_read(struct snapshot_iterator *iterator, size_t bytes);
-/* Complete or not, and before its keyspace is destroyed. What only the picture kept joins the
- * keyspace's garbage. Does not call the encoder. NULL is allowed. */
+/* Frees an iterator, complete or not; call it before the keyspace is destroyed. Data that only this
+ * iterator kept alive joins the keyspace's garbage. Does not call the encoder. NULL is allowed. */
 void snapshot_iterator_drop(struct snapshot_iterator *iterator);
 
 struct snapshot_iterator_progress {
-    uint64_t keys;       /* in the picture */
+    uint64_t keys;       /* in the snapshot */
     uint64_t keys_done;  /* encoded */
-    uint64_t keys_early; /* of those: ahead of the reader, because of a write */
+    uint64_t keys_early; /* of those: encoded early because of a write */
 };
 struct snapshot_iterator_progress snapshot_iterator_progress(
     const struct snapshot_iterator *iterator);
 
-/* ---- For those who write ---- */
+/* ---- For writers ---- */
 
-/* Pictures that are open and not complete. */
+/* The number of open, incomplete iterators. */
 size_t snapshot_iterators_count(const struct keyspace *keyspace);
-/* Who edits a value that was not found by keyspace_find_for_write says so first. */
+/* Must be called before editing a value that was not found by keyspace_find_for_write. */
 void snapshot_iterators_before_edit(struct keyspace *keyspace, const struct key *key);
-/* An edit of a large collection that a picture needs has all of it encoded first, in one go. Who
- * can wait asks here instead, once a turn, until the answer is true. A call encodes `*pieces` at
- * most, and counts them down. */
+/* Editing a large collection that an iterator still needs encodes all of it first, in one step. A
+ * caller that can wait calls this instead, once per loop iteration, until it returns true. A call
+ * encodes at most `*pieces` pieces, and subtracts them from `*pieces`. */
 #define ITERATOR_PIECES_PER_TURN 8 /* a few tenths of a millisecond */
-bool snapshot_iterators_make_way(struct keyspace *keyspace, const struct key *key, size_t *pieces);
+bool snapshot_iterators_prepare_edit(struct keyspace *keyspace, const struct key *key,
+                                     size_t *pieces);
 
 #endif

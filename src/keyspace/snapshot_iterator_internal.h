@@ -1,4 +1,4 @@
-/* The inside of a picture, and what the rest of the keyspace tells pictures. */
+/* Internals of the snapshot iterator, and the hooks that the rest of the keyspace calls. */
 #ifndef EIR_KEYSPACE_SNAPSHOT_ITERATOR_INTERNAL_H
 #define EIR_KEYSPACE_SNAPSHOT_ITERATOR_INTERNAL_H
 
@@ -8,46 +8,48 @@
 
 /* ---- snapshot_preserved.c ---- */
 
-/* Garbage that pictures still read; the last of them lets it go. */
-struct remains;
+/* Reference-counted garbage that iterators still read. The last reference frees it. */
+struct shared_garbage;
 
-/* With the caller's reference. */
-struct remains *remains_create(struct garbage *garbage);
-void remains_release(struct remains *remains, struct keyspace *keyspace);
+/* The caller holds the first reference. */
+struct shared_garbage *shared_garbage_create(struct garbage *garbage);
+void shared_garbage_release(struct shared_garbage *shared_garbage, struct keyspace *keyspace);
 
-/* What a picture needs that does not stand in the keyspace as it did: large collections whose
- * turn has not come, and tables that were flushed. */
-struct kept {
+/* Data that an iterator needs but cannot read from the keyspace as it was: large collections that
+ * are queued for encoding, and tables that were flushed. */
+struct preserved {
     struct keyspace *keyspace;                 /* borrowed */
     struct snapshot_iterator_encoder *encoder; /* borrowed */
     struct list large;                         /* owned; in the order in which they are read */
     struct number_map large_by_value;
     bool is_first_begun;
     uint64_t large_done;
-    struct hold *for_tables; /* owned; until the picture ends */
-    struct hold *for_large;  /* owned; until no large collection is listed */
+    struct pin *for_tables; /* owned; until the iterator ends */
+    struct pin *for_large;  /* owned; until no large collection is queued */
 };
 
-void kept_init(struct kept *kept, struct keyspace *keyspace,
-               struct snapshot_iterator_encoder *encoder);
-void kept_fini(struct kept *kept);
-/* Lists the key if its value is a large collection; false: it is not. */
-bool kept_list(struct kept *kept, const struct snapshot_iterator_key *key);
-bool kept_has(const struct kept *kept, const void *value);
-/* One piece of the first collection; false when none is listed. */
-bool kept_read(struct kept *kept);
-/* A collection that is listed: is read as soon as can be; is encoded now; is in the remains. */
-void kept_hurry(struct kept *kept, const void *value);
-void kept_finish(struct kept *kept, const void *value);
-void kept_hold_value(struct kept *kept, const void *value, struct remains *remains);
-/* Tables have left the keyspace: the picture has yet to read some of them, or not. */
-void kept_hold_tables(struct kept *kept, struct remains *remains, bool is_unread);
+void preserved_init(struct preserved *preserved, struct keyspace *keyspace,
+                    struct snapshot_iterator_encoder *encoder);
+void preserved_fini(struct preserved *preserved);
+/* Queues the key and returns true if its value is a large collection. */
+bool preserved_add(struct preserved *preserved, const struct snapshot_iterator_key *key);
+bool preserved_has(const struct preserved *preserved, const void *value);
+/* Encodes one piece of the first queued collection. Returns false if the queue is empty. */
+bool preserved_read(struct preserved *preserved);
+/* For a queued collection: move it to the front; encode it now; pin the garbage that holds it. */
+void preserved_prioritize(struct preserved *preserved, const void *value);
+void preserved_finish(struct preserved *preserved, const void *value);
+void preserved_pin_value(struct preserved *preserved, const void *value,
+                         struct shared_garbage *shared_garbage);
+/* Called when tables have left the keyspace. `is_unread`: the iterator still needs some of them. */
+void preserved_pin_tables(struct preserved *preserved, struct shared_garbage *shared_garbage,
+                          bool is_unread);
 
 /* ---- snapshot_iterator.c ---- */
 
 void snapshot_iterators_save_key(struct keyspace *keyspace, const struct key *key);
 
-/* The key is about to come, go, or get another entry or text. */
+/* Called before the key is added, removed, or gets another entry or string. */
 static inline void snapshot_iterators_before_change(struct keyspace *keyspace,
                                                     const struct key *key)
 {
@@ -55,9 +57,10 @@ static inline void snapshot_iterators_before_change(struct keyspace *keyspace,
         snapshot_iterators_save_key(keyspace, key);
 }
 
-/* No key holds this object any more. True: pictures need it, and have taken it. */
+/* Called when no key refers to the object any more. Returns true if iterators still need it and
+ * have taken ownership. */
 bool snapshot_iterators_adopt_value(struct keyspace *keyspace, enum value_type type, void *value);
-/* As database_drop_all and database_drop_slot, but pictures keep what they need. */
+/* Like database_drop_all and database_drop_slot, but iterators keep the data that they need. */
 size_t snapshot_iterators_drop_database(struct keyspace *keyspace, uint32_t db);
 size_t snapshot_iterators_drop_slot(struct keyspace *keyspace, uint32_t db, uint32_t slot);
 void snapshot_iterators_swap(struct keyspace *keyspace, uint32_t first, uint32_t second);

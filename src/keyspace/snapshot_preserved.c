@@ -1,112 +1,115 @@
-/* What a picture keeps: large collections until their turn, and garbage that it still reads.
+/* Data that a snapshot iterator preserves: large collections that are queued for encoding, and
+ * garbage that it still has to read.
  *
- * A large collection is not encoded with its bucket, for a write to a small neighbour would pay
- * for it. The picture copies the entry alone and knows the object by its address from then on: the
- * key may be renamed, moved, deleted or given another time, at no cost. Only an edit of the object
- * has to wait for it. */
+ * A large collection is not encoded with its bucket, because a write to a small neighbouring key
+ * would pay for that. The iterator copies only the entry, and identifies the object by its address
+ * from then on. The key can then be renamed, moved, deleted or given another TTL at no cost. Only
+ * an edit of the object has to wait until it is encoded. */
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "keyspace/snapshot_iterator_internal.h"
 
 #define PARTS_SAMPLED 3
 
-struct remains {
+struct shared_garbage {
     struct garbage *garbage; /* owned; may be NULL */
     size_t references;
 };
 
-struct hold {
-    struct hold *next;
-    struct remains *remains; /* counted */
+struct pin {
+    struct pin *next;
+    struct shared_garbage *shared_garbage; /* holds a reference */
 };
 
 struct large {
     struct list_link link;
     struct snapshot_iterator_key key;
-    struct entry *shell;     /* owned, but not its object */
-    struct remains *remains; /* counted; NULL while a key holds the object */
+    struct entry *shell;                   /* owned, but not its object */
+    struct shared_garbage *shared_garbage; /* holds a reference; NULL while a key owns the object */
 };
 
 /* ---- Garbage that is still read ---- */
 
-struct remains *remains_create(struct garbage *garbage)
+struct shared_garbage *shared_garbage_create(struct garbage *garbage)
 {
-    struct remains *remains = memory_alloc(sizeof(*remains));
-    *remains = (struct remains){ .garbage = garbage, .references = 1 };
-    return remains;
+    struct shared_garbage *shared_garbage = memory_alloc(sizeof(*shared_garbage));
+    *shared_garbage = (struct shared_garbage){ .garbage = garbage, .references = 1 };
+    return shared_garbage;
 }
 
-void remains_release(struct remains *remains, struct keyspace *keyspace)
+void shared_garbage_release(struct shared_garbage *shared_garbage, struct keyspace *keyspace)
 {
-    if (remains == NULL || --remains->references > 0) return;
-    keyspace->garbage = garbage_join(keyspace->garbage, remains->garbage);
-    memory_free(remains);
+    if (shared_garbage == NULL || --shared_garbage->references > 0) return;
+    keyspace->garbage = garbage_join(keyspace->garbage, shared_garbage->garbage);
+    memory_free(shared_garbage);
 }
 
-static void holds_release(struct hold **first, struct keyspace *keyspace)
+static void pins_release(struct pin **first, struct keyspace *keyspace)
 {
     while (*first != NULL) {
-        struct hold *hold = *first;
-        *first = hold->next;
-        remains_release(hold->remains, keyspace);
-        memory_free(hold);
+        struct pin *pin = *first;
+        *first = pin->next;
+        shared_garbage_release(pin->shared_garbage, keyspace);
+        memory_free(pin);
     }
 }
 
-void kept_hold_tables(struct kept *kept, struct remains *remains, bool is_unread)
+void preserved_pin_tables(struct preserved *preserved, struct shared_garbage *shared_garbage,
+                          bool is_unread)
 {
-    /* RENAME and MOVE may have carried a listed object into any table. */
-    if (!is_unread && list_is_empty(&kept->large)) return;
-    struct hold **first = is_unread ? &kept->for_tables : &kept->for_large;
-    struct hold *hold = memory_alloc(sizeof(*hold));
-    *hold = (struct hold){ .next = *first, .remains = remains };
-    *first = hold;
-    remains->references++;
+    /* RENAME and MOVE may have moved a queued object into any table. */
+    if (!is_unread && list_is_empty(&preserved->large)) return;
+    struct pin **first = is_unread ? &preserved->for_tables : &preserved->for_large;
+    struct pin *pin = memory_alloc(sizeof(*pin));
+    *pin = (struct pin){ .next = *first, .shared_garbage = shared_garbage };
+    *first = pin;
+    shared_garbage->references++;
 }
 
 /* ---- Large collections ---- */
 
-void kept_init(struct kept *kept, struct keyspace *keyspace,
-               struct snapshot_iterator_encoder *encoder)
+void preserved_init(struct preserved *preserved, struct keyspace *keyspace,
+                    struct snapshot_iterator_encoder *encoder)
 {
-    *kept = (struct kept){ .keyspace = keyspace, .encoder = encoder };
-    list_init(&kept->large);
+    *preserved = (struct preserved){ .keyspace = keyspace, .encoder = encoder };
+    list_init(&preserved->large);
 }
 
-static struct large *large_first(const struct kept *kept)
+static struct large *large_first(const struct preserved *preserved)
 {
-    return LIST_FIRST(&kept->large, struct large, link);
+    return LIST_FIRST(&preserved->large, struct large, link);
 }
 
-static struct large *large_find(const struct kept *kept, const void *value)
+static struct large *large_find(const struct preserved *preserved, const void *value)
 {
-    return number_map_find(&kept->large_by_value, (uintptr_t)value);
+    return number_map_find(&preserved->large_by_value, (uintptr_t)value);
 }
 
-static void large_destroy(struct kept *kept, struct large *large)
+static void large_destroy(struct preserved *preserved, struct large *large)
 {
-    number_map_remove(&kept->large_by_value, (uintptr_t)entry_value(large->shell));
+    number_map_remove(&preserved->large_by_value, (uintptr_t)entry_value(large->shell));
     list_remove(&large->link);
     entry_free_shell(large->shell);
-    remains_release(large->remains, kept->keyspace);
+    shared_garbage_release(large->shared_garbage, preserved->keyspace);
     memory_free(large);
-    if (list_is_empty(&kept->large)) holds_release(&kept->for_large, kept->keyspace);
+    if (list_is_empty(&preserved->large)) pins_release(&preserved->for_large, preserved->keyspace);
 }
 
-void kept_fini(struct kept *kept)
+void preserved_fini(struct preserved *preserved)
 {
-    LIST_EACH(&kept->large, struct large, large, link) large_destroy(kept, large);
-    number_map_fini(&kept->large_by_value);
-    holds_release(&kept->for_tables, kept->keyspace);
+    LIST_EACH(&preserved->large, struct large, large, link) large_destroy(preserved, large);
+    number_map_fini(&preserved->large_by_value);
+    pins_release(&preserved->for_tables, preserved->keyspace);
 }
 
-bool kept_list(struct kept *kept, const struct snapshot_iterator_key *key)
+bool preserved_add(struct preserved *preserved, const struct snapshot_iterator_key *key)
 {
     const struct entry *entry = key->entry;
-    if (kept->encoder->piece == NULL) return false;
+    if (preserved->encoder->piece == NULL) return false;
     struct content content = entry_content(entry);
     ensure(content.type != VALUE_STRING);
-    if (value_free_effort(content.type, content.pointer) <= 1) return false; /* has no parts */
+    /* A single allocation. */
+    if (value_free_effort(content.type, content.pointer) <= 1) return false;
     if (value_memory(content.type, content.pointer, PARTS_SAMPLED) <= ITERATOR_PIECE_BYTES)
         return false;
 
@@ -115,53 +118,55 @@ bool kept_list(struct kept *kept, const struct snapshot_iterator_key *key)
         entry_create(NULL, entry_key(entry), &content, entry_expiry_ms(entry), entry_clock(entry));
     large->key =
         (struct snapshot_iterator_key){ .db = key->db, .slot = key->slot, .entry = large->shell };
-    list_append(&kept->large, &large->link);
-    number_map_put(&kept->large_by_value, (uintptr_t)content.pointer, large);
+    list_append(&preserved->large, &large->link);
+    number_map_put(&preserved->large_by_value, (uintptr_t)content.pointer, large);
     return true;
 }
 
-bool kept_has(const struct kept *kept, const void *value)
+bool preserved_has(const struct preserved *preserved, const void *value)
 {
-    return large_find(kept, value) != NULL;
+    return large_find(preserved, value) != NULL;
 }
 
-bool kept_read(struct kept *kept)
+bool preserved_read(struct preserved *preserved)
 {
-    struct large *large = large_first(kept);
+    struct large *large = large_first(preserved);
     if (large == NULL) return false;
-    kept->is_first_begun = !kept->encoder->piece(kept->encoder, &large->key, !kept->is_first_begun);
-    if (kept->is_first_begun) return true;
-    kept->large_done++;
-    large_destroy(kept, large);
+    preserved->is_first_begun =
+        !preserved->encoder->piece(preserved->encoder, &large->key, !preserved->is_first_begun);
+    if (preserved->is_first_begun) return true;
+    preserved->large_done++;
+    large_destroy(preserved, large);
     return true;
 }
 
-void kept_hurry(struct kept *kept, const void *value)
+void preserved_prioritize(struct preserved *preserved, const void *value)
 {
-    struct large *large = large_find(kept, value), *first = large_first(kept);
+    struct large *large = large_find(preserved, value), *first = large_first(preserved);
     ensure(large != NULL && first != NULL);
     if (large == first) return;
     list_remove(&large->link);
-    list_insert_before(kept->is_first_begun ? first->link.next : &first->link, &large->link);
+    list_insert_before(preserved->is_first_begun ? first->link.next : &first->link, &large->link);
 }
 
-void kept_finish(struct kept *kept, const void *value)
+void preserved_finish(struct preserved *preserved, const void *value)
 {
-    struct large *large = large_find(kept, value);
+    struct large *large = large_find(preserved, value);
     ensure(large != NULL);
-    if (large == large_first(kept) && kept->is_first_begun) {
-        while (kept->is_first_begun) kept_read(kept);
+    if (large == large_first(preserved) && preserved->is_first_begun) {
+        while (preserved->is_first_begun) preserved_read(preserved);
         return;
     }
-    kept->encoder->key(kept->encoder, &large->key);
-    kept->large_done++;
-    large_destroy(kept, large);
+    preserved->encoder->key(preserved->encoder, &large->key);
+    preserved->large_done++;
+    large_destroy(preserved, large);
 }
 
-void kept_hold_value(struct kept *kept, const void *value, struct remains *remains)
+void preserved_pin_value(struct preserved *preserved, const void *value,
+                         struct shared_garbage *shared_garbage)
 {
-    struct large *large = large_find(kept, value);
-    ensure(large != NULL && large->remains == NULL);
-    large->remains = remains;
-    remains->references++;
+    struct large *large = large_find(preserved, value);
+    ensure(large != NULL && large->shared_garbage == NULL);
+    large->shared_garbage = shared_garbage;
+    shared_garbage->references++;
 }

@@ -86,7 +86,7 @@ enum err daemon_begin(bool keeps_input)
     return ERR_NONE;
 }
 
-void daemon_tell_ready(void)
+void daemon_notify_ready(void)
 {
     enum err err = process_write_all(STDERR_FILENO, "", 1);
     (void)err; /* the parent has already exited */

@@ -9,6 +9,6 @@
  * returns; daemon.c describes how it exits. */
 NODISCARD enum err daemon_begin(bool keeps_input); /* standard input is still to be read */
 /* Called in the child: reports a successful startup, so that the parent exits. */
-void daemon_tell_ready(void);
+void daemon_notify_ready(void);
 
 #endif

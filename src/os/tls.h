@@ -54,7 +54,7 @@ enum tls_fit {
     TLS_FIT_COUNT
 };
 /* Why a peer with the same setup would fail that check (static text), or NULL if it passes. */
-const char *tls_setup_misfit(const struct tls_setup *setup, enum tls_fit fit);
+const char *tls_setup_check(const struct tls_setup *setup, enum tls_fit fit);
 /* A checksum of the content of all files. Symbolic links are followed. */
 uint64_t tls_files_digest(const struct tls_options *options);
 

@@ -18,7 +18,7 @@ struct certificate tls_setup_certificate(const struct tls_setup *setup, enum cer
     ensure_unreachable();
 }
 
-const char *tls_setup_misfit(const struct tls_setup *setup, enum tls_fit fit)
+const char *tls_setup_check(const struct tls_setup *setup, enum tls_fit fit)
 {
     ensure_unreachable();
 }

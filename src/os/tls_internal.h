@@ -21,7 +21,7 @@ struct tls_setup {
     SSL_CTX *accepting;  /* owned; NULL without a server certificate */
     SSL_CTX *connecting; /* owned */
     struct certificate certificates[CERTIFICATE_USE_COUNT];
-    const char *misfits[TLS_FIT_COUNT];
+    const char *check_errors[TLS_FIT_COUNT];
 };
 
 /* Runs a handshake in memory between the setup's two contexts, without verifying the issuers.

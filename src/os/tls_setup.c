@@ -85,7 +85,7 @@ static int verify(SSL_CTX *context, int purpose)
     return verdict != X509_V_OK ? verdict : X509_V_ERR_UNSPECIFIED;
 }
 
-static const char *misfit_of(SSL_CTX *context)
+static const char *trust_error(SSL_CTX *context)
 {
     int verdict = verify(context, 0);
     return verdict == X509_V_OK ? NULL : openssl.X509_verify_cert_error_string(verdict);
@@ -93,7 +93,7 @@ static const char *misfit_of(SSL_CTX *context)
 
 /* Intermediate CAs restrict the purpose too. The certificate is also checked on its own, because
  * its chain may end at a CA that only the peers know. */
-static const char *misuse_of(SSL_CTX *context, int purpose)
+static const char *purpose_error(SSL_CTX *context, int purpose)
 {
     bool fits =
         openssl.X509_check_purpose(openssl.SSL_CTX_get0_certificate(context), purpose, 0) > 0 &&
@@ -260,14 +260,14 @@ static bool make_accepting(struct tls_setup *setup, const struct tls_options *op
     if (is_given(options->client.certificate_file))
         shown[CERTIFICATE_CLIENT] = describe(openssl.SSL_CTX_get0_certificate(setup->connecting));
     shown[CERTIFICATE_CA] = first_to_expire(openssl.SSL_CTX_get_cert_store(context));
-    const char **misfits = setup->misfits;
-    misfits[TLS_FIT_CA] = misfit_of(context);
-    if (misfits[TLS_FIT_CA] == NULL) misfits[TLS_FIT_CA] = misfit_of(setup->connecting);
-    misfits[TLS_FIT_SERVER] = misuse_of(context, X509_PURPOSE_SSL_SERVER);
-    misfits[TLS_FIT_CLIENT] = misuse_of(setup->connecting, X509_PURPOSE_SSL_CLIENT);
+    const char **check_errors = setup->check_errors;
+    check_errors[TLS_FIT_CA] = trust_error(context);
+    if (check_errors[TLS_FIT_CA] == NULL) check_errors[TLS_FIT_CA] = trust_error(setup->connecting);
+    check_errors[TLS_FIT_SERVER] = purpose_error(context, X509_PURPOSE_SSL_SERVER);
+    check_errors[TLS_FIT_CLIENT] = purpose_error(setup->connecting, X509_PURPOSE_SSL_CLIENT);
     openssl.ERR_clear_error();
-    misfits[TLS_FIT_SERVER_HANDSHAKE] = tls_try_handshake(setup, TLS_ASKS_NOTHING);
-    misfits[TLS_FIT_CLIENT_HANDSHAKE] = tls_try_handshake(setup, TLS_NEEDS_CERTIFICATE);
+    check_errors[TLS_FIT_SERVER_HANDSHAKE] = tls_try_handshake(setup, TLS_ASKS_NOTHING);
+    check_errors[TLS_FIT_CLIENT_HANDSHAKE] = tls_try_handshake(setup, TLS_NEEDS_CERTIFICATE);
     return true;
 }
 
@@ -310,9 +310,9 @@ struct certificate tls_setup_certificate(const struct tls_setup *setup, enum cer
     return setup->certificates[use];
 }
 
-const char *tls_setup_misfit(const struct tls_setup *setup, enum tls_fit fit)
+const char *tls_setup_check(const struct tls_setup *setup, enum tls_fit fit)
 {
-    return setup->misfits[fit];
+    return setup->check_errors[fit];
 }
 
 /* The digests are summed, because a directory is listed in arbitrary order. */

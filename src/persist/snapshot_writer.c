@@ -51,7 +51,7 @@ static void put_string(struct rdb_writer *out, struct bytes text)
 {
     size_t reported = 0;
     if (out->is_compressed && text.size >= STRING_SHARE_MIN)
-        memory_waits_now(MEMORY_SNAPSHOTS, &reported, block_size_meanwhile(text.size));
+        memory_waits_now(MEMORY_SNAPSHOTS, &reported, block_size_growing(text.size));
     rdb_put_string(out, text);
     memory_waits_now(MEMORY_SNAPSHOTS, &reported, 0);
 }

@@ -9,10 +9,10 @@
 #include "base/log.h"
 #include "server/internal.h"
 
-#define INSISTS_MS     10000 /* longer than the node takes to reconnect */
-#define REPLACEMENT_MS 2000  /* a peer that hangs must not keep the plain links open */
+#define REQUIRES_TLS_MS 10000 /* longer than the node takes to reconnect */
+#define REPLACEMENT_MS  2000  /* a peer that hangs must not keep the plain links open */
 
-struct insisting {
+struct tls_only_peer {
     uint32_t peer;
     time_ms until_ms;
 };
@@ -23,10 +23,10 @@ uint32_t bus_gate_peer(const char *host, uint16_t port)
     return (uint32_t)crc64(port, bytes_text(host));
 }
 
-bool bus_gate_insists(struct server *server, uint32_t peer)
+bool bus_gate_requires_tls(struct server *server, uint32_t peer)
 {
-    struct buffer *list = &server->encryption.insisting; /* ordered by time */
-    const struct insisting *items = (const struct insisting *)list->data;
+    struct buffer *list = &server->encryption.tls_only_peers; /* ordered by time */
+    const struct tls_only_peer *items = (const struct tls_only_peer *)list->data;
     size_t ended = 0;
     bool is_found = false;
     for (size_t i = 0; i < list->size / sizeof(*items); i++) {
@@ -44,8 +44,8 @@ enum bus_verdict bus_gate_judge(struct server *server, struct connection *connec
     if (server->encryption.keyring.setup == NULL) return BUS_PLAIN;
     if (connection->is_ours) {
         if (first != TLS_ALERT) return BUS_PLAIN;
-        struct insisting item = { connection->peer, server->clock.now_ms + INSISTS_MS };
-        buffer_append(&server->encryption.insisting, bytes_of(&item, sizeof(item)));
+        struct tls_only_peer item = { connection->peer, server->clock.now_ms + REQUIRES_TLS_MS };
+        buffer_append(&server->encryption.tls_only_peers, bytes_of(&item, sizeof(item)));
         return BUS_REFUSED;
     }
     if (first == TLS_HANDSHAKE) return BUS_ENCRYPTED;

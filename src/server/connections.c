@@ -122,7 +122,7 @@ static bool wants_tls(struct server *server, const struct connection *connection
     const struct config *config = node_config(server->node);
     if (connection->kind == CONNECTION_PRIMARY) return config->tls_replication;
     if (connection->kind != CONNECTION_BUS) return config->tls_cluster;
-    return config->tls_cluster || bus_gate_insists(server, connection->peer);
+    return config->tls_cluster || bus_gate_requires_tls(server, connection->peer);
 }
 
 void connection_open(struct server *server, const struct node_effect *effect)

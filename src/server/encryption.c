@@ -17,7 +17,7 @@ void encryption_fini(struct server *server)
     worker_queues_destroy(encryption->queues);
     keyring_fini(&encryption->keyring);
     buffer_fini(&encryption->plain);
-    buffer_fini(&encryption->insisting);
+    buffer_fini(&encryption->tls_only_peers);
     number_list_fini(&encryption->ending);
 }
 

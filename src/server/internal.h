@@ -155,7 +155,7 @@ void encryption_after_turn(struct server *server);
 
 uint32_t bus_gate_peer(const char *host, uint16_t port);
 /* It has just refused a plain link, and we can do better. */
-bool bus_gate_insists(struct server *server, uint32_t peer);
+bool bus_gate_requires_tls(struct server *server, uint32_t peer);
 enum bus_verdict { BUS_PLAIN, BUS_ENCRYPTED, BUS_REFUSED };
 enum bus_verdict bus_gate_judge(struct server *server, struct connection *connection, char first);
 /* Links from before tls-cluster was set. */

@@ -80,9 +80,9 @@ static bool is_acceptable(struct reload *reload)
         [TLS_FIT_CLIENT_HANDSHAKE] = "fails a trial handshake as a client",
     };
     for (enum tls_fit fit = 0; fit < TLS_FIT_COUNT; fit++) {
-        const char *misfit = reload->must_fit[fit] ? tls_setup_misfit(reload->setup, fit) : NULL;
-        if (misfit == NULL) continue;
-        buffer_printf(&reload->why, "The certificate %s: %s", faults[fit], misfit);
+        const char *error = reload->must_fit[fit] ? tls_setup_check(reload->setup, fit) : NULL;
+        if (error == NULL) continue;
+        buffer_printf(&reload->why, "The certificate %s: %s", faults[fit], error);
         return false;
     }
     return true;
@@ -139,7 +139,7 @@ static struct reload *reload_create(const struct keyring *keyring, const struct 
      * certificate and a CA only for their clients, and never pass the CA check. */
     for (enum tls_fit fit = 0; fit < TLS_FIT_COUNT; fit++)
         reload->must_fit[fit] =
-            keyring->setup != NULL && tls_setup_misfit(keyring->setup, fit) == NULL;
+            keyring->setup != NULL && tls_setup_check(keyring->setup, fit) == NULL;
     reload->must_fit[TLS_FIT_CLIENT] &= is_verified_as_client(config);
     reload->must_fit[TLS_FIT_CLIENT_HANDSHAKE] &= is_verified_as_client(config);
     return reload;

@@ -158,8 +158,8 @@ static void listeners_add_former_bus(struct server *server)
     uint16_t port = node_saved_bus_port(server->node);
     if (port == 0 || port != port_of(node_config(server->node), FOR_FORMER_BUS)) return;
     if (!listeners_add_port(server, port, FOR_FORMER_BUS))
-        log_warning("Failed to listen on the former cluster bus port %u; continuing without "
-                    "it", port);
+        log_warning("Failed to listen on the former cluster bus port %u; continuing without it",
+                    port);
 }
 
 /* Those whose options are the same stay open: switching TLS on must refuse no client of the other

@@ -38,7 +38,7 @@ void manager_tell_ready(enum host_manager manager)
 {
     if (manager == HOST_SYSTEMD) host_notify("STATUS=Ready to accept connections\nREADY=1\n");
     if (manager == HOST_UPSTART) host_pause();
-    if (manager == HOST_PARENT) daemon_tell_ready();
+    if (manager == HOST_PARENT) daemon_notify_ready();
 }
 
 /* systemd waits so long for the next word, when the unit's own limit is over. A single large value,

@@ -91,7 +91,7 @@ static void answer_metrics(void *context, void *what, struct http_answer *answer
 static void answer_overdue(void *context, struct http_answer *answer)
 {
     answer->status = 200; /* Prometheus ignores the body of any other status */
-    answer_metrics(context, metrics_of_silence(silent_ms(context)), answer);
+    answer_metrics(context, metrics_while_blocked(silent_ms(context)), answer);
 }
 
 /* ---- on the event loop's thread ---------------------------------------------------------- */

@@ -18,7 +18,7 @@ struct encryption {
     struct list finished;         /* owned; this iteration's inputs borrow from them */
     struct buffer plain;          /* all bytes decrypted in this iteration */
     struct number_list ending;    /* connections to close once the node has their last bytes */
-    struct buffer insisting;      /* bus_gate.c: peers that have refused a plain link */
+    struct buffer tls_only_peers; /* bus_gate.c: peers that have refused a plain link */
     time_ms plain_ended_ms;       /* bus_gate.c: when plain links were last closed */
     time_ms next_watch_ms;
     time_ms failures_since_ms; /* for rate-limiting the log of failed handshakes */

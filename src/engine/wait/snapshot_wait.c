@@ -18,7 +18,7 @@ static bool request_must_wait(struct engine *engine, uint32_t db, const struct c
         const struct key_place *place = &engine->places.items[i];
         if (place->flags & (KEY_RO | KEY_OW)) continue;
         struct key key = keyspace_key(engine->keyspace, db, argv[place->index]);
-        if (!snapshot_iterators_make_way(engine->keyspace, &key, &engine->snapshot_wait.pieces))
+        if (!snapshot_iterators_prepare_edit(engine->keyspace, &key, &engine->snapshot_wait.pieces))
             return true;
     }
     return false;

@@ -1,5 +1,5 @@
-"""A long script on one server, or a primary and its replica: who is served meanwhile, how it ends,
-and that stream and files hold all of it or nothing."""
+"""A long script on one server, or a primary and its replica: which clients are served meanwhile,
+how it ends, and that the replication stream and the files hold all of its writes or none."""
 import glob
 import hashlib
 import signal

@@ -1,4 +1,4 @@
-"""A daemon's parent tells how the start went: by its exit status, and on the terminal."""
+"""A daemon's parent reports the result of the startup, by its exit status and on the terminal."""
 import os
 
 import eirtest

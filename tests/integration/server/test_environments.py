@@ -1,8 +1,8 @@
-"""The places in which people run a server: as the first process of a container, behind a filter of
-system calls, on a machine without IPv6 or /proc.
+"""Environments of a server: as the first process of a container, under a system call filter,
+on a host without IPv6 or /proc.
 
-Each place is a few lines of shell in front of the server's own command line. Those that need the
-rights of root to be made are skipped without them."""
+Each environment is a few lines of shell in front of the server's command line. Those that need
+root are skipped for other users."""
 import os
 import unittest
 

@@ -1,4 +1,4 @@
-"""A polite stop: nothing that was acknowledged is lost, and who waits hears of it or goes on."""
+"""Graceful shutdown: no acknowledged write is lost, and waiting clients get a reply."""
 import os
 import signal
 

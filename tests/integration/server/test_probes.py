@@ -1,4 +1,4 @@
-"""/live and /ready for supervisors, and the port that hands out the pages."""
+"""The health probes /live and /ready, and the HTTP server that serves them."""
 import errno
 import os
 import resource

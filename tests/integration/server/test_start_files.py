@@ -1,4 +1,4 @@
-"""Configuration files as people have them: from other servers, other editors, other times."""
+"""Real-world configuration files: from other servers, other editors and older versions."""
 import os
 
 import eirtest

@@ -1,6 +1,6 @@
-/* The ledger: every write that a client sent, what became of it, and which nodes hold it.
+/* The ledger: every write that a client sent, its outcome, and which nodes hold it.
  *
- * A write appends its own number to a key, so a value tells which writes were applied, how often
+ * A write appends its own number to a key, so a value shows which writes were applied, how often
  * and in which order. Keys come in groups that share a slot. ledger.c keeps the record, audit.c
  * compares it with what the nodes hold. The rules are in docs/internals/design.md, 18. */
 #ifndef EIR_TESTS_DEEP_LEDGER_H

@@ -38,7 +38,7 @@ bool look_is_healthy(struct deep *deep);
 /* Healthy, no keys wait to be dropped, and each replica has applied all that its primary wrote. */
 bool look_is_at_rest(struct deep *deep);
 
-/* A string of database 0; empty when absent. Borrowed until the node's next turn. */
+/* A string of database 0; empty when absent. Borrowed until the node runs again. */
 struct bytes look_value(struct deep *deep, unsigned who, const char *key);
 
 #endif

@@ -1,4 +1,4 @@
-/* Lines of INFO that clients take apart. */
+/* Tests INFO lines of key=value pairs, which clients split at commas. */
 #include "admin/info.h"
 
 #include "lib/suite.h"

@@ -1,4 +1,4 @@
-/* The text format of Prometheus: order, labels and what must be escaped in them, numbers. */
+/* Tests the Prometheus text format: grouping, labels and their escaping, and numbers. */
 #include "admin/metric_text.h"
 
 #include "lib/suite.h"
@@ -23,7 +23,7 @@ static void expect(struct metric_page *page, const char *text)
     metric_page_destroy(page);
 }
 
-START_TEST(samples_of_a_metric_stand_together_however_they_came)
+START_TEST(samples_are_grouped_by_metric_in_any_order_of_adding)
 {
     struct metric_page *page = metric_page_create();
     metric_label(page, &(struct metric_label){ "of", "a" }, 1);
@@ -117,7 +117,7 @@ START_TEST(a_sample_may_have_a_suffix_a_label_and_a_unit_of_its_own)
 }
 END_TEST
 
-START_TEST(a_spread_is_told_at_points_that_many_share)
+START_TEST(summaries_and_histograms_share_their_points)
 {
     static const struct metric times = { "times", "Times", METRIC_HISTOGRAM, NULL };
     static const struct metric parts = { "parts", "Parts", METRIC_SUMMARY, NULL };
@@ -152,11 +152,11 @@ END_TEST
 int main(void)
 {
     TCase *tests = tcase_create("metric_text");
-    tcase_add_test(tests, samples_of_a_metric_stand_together_however_they_came);
+    tcase_add_test(tests, samples_are_grouped_by_metric_in_any_order_of_adding);
     tcase_add_test(tests, no_text_breaks_out_of_its_label);
     tcase_add_test(tests, labels_are_utf8_whatever_they_were_made_of);
     tcase_add_test(tests, the_last_sample_of_a_series_counts);
     tcase_add_test(tests, a_sample_may_have_a_suffix_a_label_and_a_unit_of_its_own);
-    tcase_add_test(tests, a_spread_is_told_at_points_that_many_share);
+    tcase_add_test(tests, summaries_and_histograms_share_their_points);
     return suite_run("admin/metric_text", tests);
 }

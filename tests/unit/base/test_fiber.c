@@ -1,4 +1,4 @@
-/* A stack of its own: left in the middle, gone on with, used again. */
+/* Tests fibers: yielding, resuming and reuse. */
 #include "base/fiber.h"
 
 #include "lib/expect.h"
@@ -21,7 +21,7 @@ static int descend(struct steps *steps, int depth)
     memset(marks, depth, sizeof(marks));
     if (depth == 0) {
         steps->done++;
-        fiber_leave(steps->fiber);
+        fiber_yield(steps->fiber);
         return 0;
     }
     int sum = descend(steps, depth - 1) + depth;

@@ -1,4 +1,4 @@
-/* The map: what is put is found, what is removed is not, whatever the order. */
+/* Tests the integer hash map: insertions and removals in any order. */
 #include "base/ensure.h"
 #include "base/number_map.h"
 #include "base/prng.h"

@@ -1,4 +1,4 @@
-/* SORT: whatever part is asked for is that part of the whole. */
+/* Tests that SORT with LIMIT returns the same range as the fully sorted result. */
 #include "commands/commands.h"
 #include "unit/engine/runner.h"
 #include <stdio.h>
@@ -40,7 +40,7 @@ static void cut(const char *answer, int from, int to, struct buffer *into)
     }
 }
 
-START_TEST(a_part_is_what_stands_there_in_the_whole)
+START_TEST(a_limited_result_is_a_range_of_the_full_result)
 {
     static const char *const orders[] = { "",           "DESC",        "ALPHA",
                                           "ALPHA DESC", "BY weight_*", "BY weight_* ALPHA DESC" };
@@ -87,7 +87,7 @@ END_TEST
 
 int main(void)
 {
-    const TTest *tests[] = { a_part_is_what_stands_there_in_the_whole,
+    const TTest *tests[] = { a_limited_result_is_a_range_of_the_full_result,
                              numbers_rise_and_equal_ones_are_ordered_as_texts };
     return run_tests("sort", tests, COUNT_OF(tests), set_up, tear_down);
 }

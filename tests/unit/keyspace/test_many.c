@@ -1,4 +1,4 @@
-/* Many databases and many watchers: each is found through an index, and the indexes stay true. */
+/* Tests the indexes of databases and of watchers, with many of each. */
 #include "base/memory.h"
 #include "keyspace/inline.h"
 #include "keyspace/keyspace.h"

@@ -1,4 +1,4 @@
-/* Alarms, as they are used: in a loop. */
+/* Tests alarms in an event loop. */
 #include "os/alarm.h"
 
 #include "lib/suite.h"

@@ -1,4 +1,5 @@
-/* Crashes, each in a process of its own: how it ends, whatever becomes of the report. */
+/* Tests how a crashing process dies, even if its report fails. Each crash runs in its own
+ * process. */
 #include "os/crash.h"
 
 #include <check.h>
@@ -17,7 +18,7 @@ static void crash_again(void *context)
     abort();
 }
 
-/* What the report's own patience does when a lock is never given back. */
+/* Simulates the report's timeout, which fires when it blocks on a lock. */
 static void hang(void *context)
 {
     (void)context;

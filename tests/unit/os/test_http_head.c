@@ -1,4 +1,4 @@
-/* Heads of HTTP requests: what probes and monitors send, and what nobody should. */
+/* Tests the HTTP head parser with requests of probes and monitors, and with malformed ones. */
 #include "os/http_head.h"
 
 #include "lib/suite.h"

@@ -1,4 +1,4 @@
-/* Limits of control groups, in folders that look like those of a container. */
+/* Tests cgroup memory limits, in directories that imitate those of a container. */
 #include "os/memory_limit.h"
 
 #include "lib/suite.h"
@@ -13,7 +13,7 @@
 
 static char root[256];
 
-/* With the folders above it. */
+/* Also creates its parent directories. */
 static void put(const char *name, const char *content)
 {
     char path[1024];

@@ -1,4 +1,4 @@
-/* Names to addresses, with those that every machine knows. */
+/* Tests the resolver with host names that every machine knows. */
 #include "os/resolve.h"
 
 #include "os/process.h"
@@ -20,7 +20,7 @@ static struct resolved take(struct resolver *resolver)
     return answer;
 }
 
-START_TEST(everybody_who_asks_is_answered)
+START_TEST(every_request_gets_an_answer)
 {
     atomic_int wakes = 0;
     struct resolver *resolver = resolver_create(count_wake, &wakes);
@@ -79,7 +79,7 @@ int main(void)
 {
     Suite *suite = suite_create("resolve");
     TCase *tcase = tcase_create("resolve");
-    tcase_add_test(tcase, everybody_who_asks_is_answered);
+    tcase_add_test(tcase, every_request_gets_an_answer);
     tcase_add_test(tcase, a_name_that_cannot_be_says_why);
     tcase_add_test(tcase, shuffling_keeps_every_address);
     suite_add_tcase(suite, tcase);

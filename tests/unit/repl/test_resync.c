@@ -3,7 +3,7 @@
 
 #include "lib/suite.h"
 
-START_TEST(the_wait_doubles_up_to_a_limit_and_starts_anew_after_a_calm)
+START_TEST(the_delay_doubles_up_to_a_limit_and_is_reset_after_a_calm_period)
 {
     static const time_ms waits_s[] = { 1, 2, 4, 8, 16, 32, 64, 128, 256, 300, 300 };
     struct resync resync = { 0 };
@@ -21,6 +21,6 @@ END_TEST
 int main(void)
 {
     TCase *tests = tcase_create("all");
-    tcase_add_test(tests, the_wait_doubles_up_to_a_limit_and_starts_anew_after_a_calm);
+    tcase_add_test(tests, the_delay_doubles_up_to_a_limit_and_is_reset_after_a_calm_period);
     return suite_run("resync", tests);
 }

@@ -1,4 +1,4 @@
-/* Replies as values: what rows write is what a script reads, wherever it lies. */
+/* Tests the reply tape: a script reads what a command wrote, also across block boundaries. */
 #include "resp/tape.h"
 
 #include "base/memory.h"
@@ -58,7 +58,8 @@ START_TEST(every_kind_comes_back)
     resp_array(&writer, 4);
     tape_begin(&reader, &output);
     expect_text('+', BYTES("OK"));
-    expect_text('-', BYTES("ERR no\r\n")); /* whoever writes it as a line sees to that */
+    /* Line breaks are removed only when it is written as RESP. */
+    expect_text('-', BYTES("ERR no\r\n"));
     expect_value(':', INT64_MIN);
     expect_value('#', 1);
     expect_text(',', BYTES("0.1"));
@@ -91,7 +92,7 @@ START_TEST(the_older_protocol_knows_fewer_kinds)
 }
 END_TEST
 
-START_TEST(what_is_known_late_stands_first)
+START_TEST(a_header_that_is_written_late_is_read_first)
 {
     struct resp_writer writer = begin(2);
     resp_integer(&writer, 1);
@@ -131,7 +132,7 @@ int main(void)
     TCase *tcase = tcase_create("tape");
     tcase_add_test(tcase, every_kind_comes_back);
     tcase_add_test(tcase, the_older_protocol_knows_fewer_kinds);
-    tcase_add_test(tcase, what_is_known_late_stands_first);
+    tcase_add_test(tcase, a_header_that_is_written_late_is_read_first);
     tcase_add_test(tcase, large_texts_are_put_together);
     return suite_run("resp/tape", tcase);
 }
