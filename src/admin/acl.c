@@ -35,7 +35,7 @@ static void run_setuser(struct call *call)
     if (user != NULL) {
         reply_ok(call);
         acl_put(call->engine, user);
-        users_check_exposure(node_of(call));
+        acl_store_check_exposure(node_of(call));
     } else if (error.fault == ACL_FAULT_PARENTHESIS) {
         reply_error_format(call, "ERR %s starting at '%.*s'.", acl_fault_text(error.fault),
                            SHOWN(error.rule));
@@ -72,7 +72,7 @@ static void run_load(struct call *call)
 {
     if (!has_file(call)) return;
     struct buffer errors = { 0 };
-    if (users_load(node_of(call), &errors))
+    if (acl_store_load(node_of(call), &errors))
         reply_ok(call);
     else
         reply_error_format(call, "ERR %.*s", (int)errors.size, errors.data);
@@ -83,7 +83,7 @@ static void run_save(struct call *call)
 {
     if (!has_file(call)) return;
     struct node *node = node_of(call);
-    enum err err = users_save(node);
+    enum err err = acl_store_save(node);
     if (!err) {
         reply_ok(call);
         return;

@@ -225,9 +225,9 @@ static void run_setslot(struct call *call)
         reply_error(call, "ERR Please use SETSLOT only with masters.");
         return;
     }
-    if (!order.is_replicated && slot_jobs_run(&node->moves->jobs)) {
+    if (!order.is_replicated && slot_jobs_run(&node->migrations->jobs)) {
         reply_error_format(call, "ERR Slot %s in progress.",
-                           list_is_empty(&node->moves->jobs.imports) ? "export" : "import");
+                           list_is_empty(&node->migrations->jobs.imports) ? "export" : "import");
         return;
     }
     time_ms timeout_ms;
@@ -236,7 +236,7 @@ static void run_setslot(struct call *call)
     struct cluster_answer answer;
     if (!setslot_action(call, &order) || !try_order(call, &order, &answer)) return;
     call_changed(call);
-    moves_confirm(call, timeout_ms);
+    migrations_confirm(call, timeout_ms);
 }
 
 /* ---- members ------------------------------------------------------------------------------ */

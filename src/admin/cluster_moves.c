@@ -125,7 +125,7 @@ static bool read_group(struct call *call, uint32_t *at, struct slot_set *named, 
     if (owner != 0) return refuse(call, "ERR Slots are not served by this node.");
     SLOT_RANGES_EACH(&group->ranges, slot)
     {
-        if (slot_jobs_with_slot(&node_of(call)->moves->jobs.exports, slot) != NULL) {
+        if (slot_jobs_with_slot(&node_of(call)->migrations->jobs.exports, slot) != NULL) {
             reply_error_format(call, "ERR I am already migrating slot %u.", slot);
             return false;
         }
@@ -159,7 +159,7 @@ void cluster_migrateslots(struct call *call)
  * slots. */
 void cluster_cancelslotmigrations(struct call *call)
 {
-    struct list *exports = &node_of(call)->moves->jobs.exports;
+    struct list *exports = &node_of(call)->migrations->jobs.exports;
     if (list_is_empty(exports)) {
         reply_error(call, "ERR No migrations ongoing");
         return;
@@ -210,7 +210,7 @@ static void reply_job(struct call *call, const struct slot_job *job)
 
 void cluster_getslotmigrations(struct call *call)
 {
-    struct list *all = &node_of(call)->moves->jobs.all;
+    struct list *all = &node_of(call)->migrations->jobs.all;
     size_t count = 0;
     LIST_EACH(all, struct slot_job, job, link) count++;
     reply_array(call, count);
@@ -269,7 +269,7 @@ static bool may_import(struct call *call, const struct offer *offer)
         return refuse(call, "ERR Target node does not agree about current slot ownership");
     SLOT_RANGES_EACH(&offer->ranges, slot)
     {
-        if (slot_jobs_with_slot(&node->moves->jobs.imports, slot) != NULL)
+        if (slot_jobs_with_slot(&node->migrations->jobs.imports, slot) != NULL)
             return refuse(call, "ERR Slot is already being imported on the target by a different "
                                 "migration");
     }
@@ -282,7 +282,7 @@ static void establish(struct call *call)
     struct node *node = node_of(call);
     struct offer offer = { 0 };
     if (is_stream(call)) {
-        if (read_offer(call, &offer)) slot_follow_begin(node, &offer.name, &offer.ranges);
+        if (read_offer(call, &offer)) slot_replica_begin_import(node, &offer.name, &offer.ranges);
     } else if (may_take_part(call) && read_offer(call, &offer) && may_import(call, &offer)) {
         slot_import_start(node, call->session, &offer.name, &offer.source, &offer.ranges);
         call_changed(call);
@@ -311,7 +311,7 @@ static void finish(struct call *call)
     if (!is_valid || state.size == 0 || node_id_is_none(&name))
         reply_syntax_error(call);
     else if (is_stream(call))
-        slot_follow_finish(node_of(call), &name, end, message);
+        slot_replica_finish_import(node_of(call), &name, end, message);
     else
         reply_error(call, "ERR No such slot migration job");
 }

@@ -161,7 +161,7 @@ static void run_set(struct call *call)
 static void run_rewrite(struct call *call)
 {
     struct node *node = node_of(call);
-    enum err err = users_rewrite_config(node, false);
+    enum err err = acl_store_rewrite_config(node, false);
     if (err == ERR_NOT_FOUND) {
         reply_error(call, "ERR The server is running without a config file");
     } else if (err) {

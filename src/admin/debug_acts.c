@@ -85,7 +85,7 @@ void debug_replicate(struct call *call)
 void debug_config_rewrite(struct call *call)
 {
     struct node *node = node_of(call);
-    enum err err = users_rewrite_config(node, true);
+    enum err err = acl_store_rewrite_config(node, true);
     if (err)
         reply_error_format(call, "ERR CONFIG-REWRITE-FORCE-ALL failed: %s", err_text(err));
     else
@@ -119,7 +119,7 @@ void debug_restart(struct call *call)
     struct node *node = node_of(call);
     time_ms delay_ms;
     if (!delay_parse(call, &delay_ms)) return;
-    enum err err = users_rewrite_config(node, false);
+    enum err err = acl_store_rewrite_config(node, false);
     bool is_done = err == ERR_NONE || err == ERR_NOT_FOUND;
     if (is_done && node->config->save.count > 0)
         is_done = !snapshots_is_saving(node) && snapshots_save(node);

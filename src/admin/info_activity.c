@@ -278,7 +278,7 @@ static void print_upkeep(const struct node *node, struct info_sink *sink)
         { "latest_fork_usec", INT(0),
           GAUGE("latest_fork_seconds", "Duration of the last fork; always 0"), MICROSECONDS },
         { "total_forks", INT(0) },
-        { "migrate_cached_sockets", INT(key_migrations_link_count(&node->moves->keys)),
+        { "migrate_cached_sockets", INT(key_migrations_link_count(&node->migrations->keys)),
           GAUGE("migrate_cached_sockets_total", "Connections cached by MIGRATE") },
         { "slave_expires_tracked_keys", INT(engine_counters(node->engine)->own_keys),
           GAUGE("slave_expires_tracked_keys", "Keys that a writable replica expires itself") },

@@ -26,7 +26,7 @@ static void print_rewrites(struct node *node, struct info_sink *sink)
           GAUGE("aof_last_bgrewrite_status", "Whether the last AOF rewrite succeeded") },
         { "aof_rewrites", INT(rewrite->count) },
         { "aof_rewrites_consecutive_failures", INT(rewrite->failures) },
-        { "aof_last_write_status", STATE(node->aof->trouble == NULL, "ok", "err"),
+        { "aof_last_write_status", STATE(node->aof->failure == NULL, "ok", "err"),
           GAUGE("aof_last_write_status", "Whether the last AOF write succeeded") },
         { "aof_last_cow_size", INT(node->snapshots->last_base_memory),
           GAUGE("aof_last_cow_size_bytes", "Memory copied for the last AOF rewrite") },

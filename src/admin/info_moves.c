@@ -28,6 +28,6 @@ static void print_side(const struct slot_jobs *jobs, bool is_export, struct info
 
 void info_slot_migrations(const struct node *node, struct info_sink *sink)
 {
-    print_side(&node->moves->jobs, true, sink);
-    print_side(&node->moves->jobs, false, sink);
+    print_side(&node->migrations->jobs, true, sink);
+    print_side(&node->migrations->jobs, false, sink);
 }

@@ -263,8 +263,10 @@ static void print_shares(const struct node *node,
           GAUGE("mem_clients_normal", "Memory of client connections") },
         { "mem_cluster_links", INT(shares->cluster_links),
           GAUGE("mem_cluster_links_bytes", "Memory of cluster bus links") },
-        { "mem_cluster_slot_import", INT(slot_jobs_waiting_bytes(&node->moves->jobs.imports)) },
-        { "mem_cluster_slot_export", INT(slot_jobs_waiting_bytes(&node->moves->jobs.exports)) },
+        { "mem_cluster_slot_import",
+          INT(slot_jobs_waiting_bytes(&node->migrations->jobs.imports)) },
+        { "mem_cluster_slot_export",
+          INT(slot_jobs_waiting_bytes(&node->migrations->jobs.exports)) },
         { "mem_aof_buffer", INT(aof_unwritten(node)),
           GAUGE("mem_aof_buffer_bytes", "Memory of AOF data not yet written") },
     };
@@ -296,7 +298,7 @@ void info_memory(struct node *node, struct info_sink *sink)
     struct memory_stats stats;
     defrag_measure(&stats);
     struct memory_shares shares;
-    waiting_measure(node, &shares);
+    memory_shares_measure(node, &shares);
     char text[NUMBER_TEXT_MAX];
     const struct info_row total[] = {
         { "total_system_memory", INT(node->options.memory_total),

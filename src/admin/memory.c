@@ -91,8 +91,10 @@ static size_t reply_parts(struct call *call, const struct node *node,
         { "clients.slaves", (int64_t)shares->replicas },
         { "clients.normal", (int64_t)shares->clients },
         { "cluster.links", (int64_t)shares->cluster_links },
-        { "cluster.slot_import", slot_jobs_waiting_bytes(&node_of(call)->moves->jobs.imports) },
-        { "cluster.slot_export", slot_jobs_waiting_bytes(&node_of(call)->moves->jobs.exports) },
+        { "cluster.slot_import",
+          slot_jobs_waiting_bytes(&node_of(call)->migrations->jobs.imports) },
+        { "cluster.slot_export",
+          slot_jobs_waiting_bytes(&node_of(call)->migrations->jobs.exports) },
         { "aof.buffer", (int64_t)aof_unwritten(node) },
         { "lua.caches", (int64_t)scripts_look(node->scripts).texts_memory },
         { "functions.caches", (int64_t)scripts_look(node->scripts).libraries_memory },
@@ -163,7 +165,7 @@ static void memory_stats_command(struct call *call)
 {
     const struct node *node = node_of(call);
     struct memory_shares shares;
-    waiting_measure(node, &shares);
+    memory_shares_measure(node, &shares);
     struct output_mark mark = resp_begin(call->writer);
     size_t pairs = reply_parts(call, node, &shares);
     pairs += reply_keys(call, node, shares.overhead);
@@ -202,7 +204,7 @@ static void memory_purge_command(struct call *call)
 static void tell_buffers(const struct node *node, struct buffer *text)
 {
     struct memory_shares shares;
-    waiting_measure(node, &shares);
+    memory_shares_measure(node, &shares);
     unsigned replicas = primary_count_online(node->primary);
     unsigned clients = node->clients.count - MIN(node->clients.count, replicas);
     if (shares.clients > clients * CLIENT_MEMORY_USUAL)

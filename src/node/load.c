@@ -68,7 +68,7 @@ static enum err load_open(struct node *node, char *why)
         begin_stage(node, load->log->has_data ? LOAD_LOG : LOAD_NOTHING, load->log->replay.size);
         if (err || node->load_stage == LOAD_LOG) return err;
     } else {
-        aof_load_pass_over(node);
+        aof_load_warn_ignored(node);
     }
     enum err err = open_snapshot(node, why);
     return err == ERR_NOT_FOUND ? ERR_NONE : err;

@@ -49,7 +49,7 @@ void reconcile_slots(struct node *node)
         if (keys_in_slot(node, slot) == 0) continue;
         /* Half an import is no claim, even where nodes.conf was saved before it knew the source.
          * The job drops these keys when it ends. */
-        if (view.owner < 0 && slot_jobs_with_slot(&node->moves->jobs.imports, slot) != NULL)
+        if (view.owner < 0 && slot_jobs_with_slot(&node->migrations->jobs.imports, slot) != NULL)
             continue;
         slot_set_add(view.owner < 0 ? &free : &foreign, slot);
         *(view.owner < 0 ? &free_count : &foreign_count) += 1;

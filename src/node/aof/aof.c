@@ -1,11 +1,11 @@
-/* The append log in the loop: when records go to the writer and when they are synced, what is safe,
- * and what clients feel when the disk is slow or fails.
+/* The AOF on the event loop: when records go to the writer and are synced, what is reported to
+ * core/commit.c, and when writes must wait for a slow or failing disk.
  *
- * Records go only while no job is out. So the slower the disk, the larger the batches, and under
- * `always` all who wrote during one sync share the next.
+ * Records are handed over only while no job is in progress. So a slower disk gets larger batches,
+ * and under `always` all writes that arrive during one sync share the next.
  *
- * A writer's reply waits for that job under every policy: under `always` for its sync, else for its
- * write(2), so that a killed process loses nothing that it has acknowledged. */
+ * The reply to a write waits for that job under every policy: under `always` for its sync,
+ * otherwise for its write(2). So a killed process loses no write that it has acknowledged. */
 #include "node/aof/aof.h"
 
 #include "base/log.h"
@@ -19,17 +19,17 @@
 #include "node/snapshot/snapshots.h"
 #include "repl/primary.h"
 
-/* Between two jobs that nobody waits for, as on a replica. Waking a thread and being woken by it
- * costs as much as a whole turn. */
+/* The interval between two jobs that no reply waits for, as on a replica. Waking a thread and being
+ * woken by it costs as much as a whole turn. */
 #define WRITE_PERIOD_MS 2
-#define IDLE_PERIOD_MS  100 /* for marks without records */
+#define IDLE_PERIOD_MS  100 /* for annotations without records */
 #define RETRY_PERIOD_MS 250
 #define SYNC_PERIOD_MS  1000
 #define AGE_LIMIT_MS    2000
-/* A sync is begun early when this part of the queue is taken, so that a quick disk never fills it.
- */
+/* A sync starts early when 1/4 of the queue is used, so that the queue of a fast disk never
+ * fills. */
 #define QUEUE_SHARE_SYNCED 4
-/* A replica cannot make its writer wait: it gives its log up at so many times the limit. */
+/* A replica cannot slow its primary down: at this multiple of the limit it rewrites its AOF. */
 #define REPLICA_QUEUES 4
 /* A first base of less than this is written before the first client is served. */
 #define FOREGROUND_MAX (64 * MIB)
@@ -37,10 +37,10 @@
 static void aof_init(struct node *node)
 {
     struct aof *aof = node->aof;
-    struct aof_location home = { .disk = node->options.disk,
-                                 .directory = node->config->appenddirname,
-                                 .stem = node->config->appendfilename };
-    aof->writer = aof_writer_create(&home, node->options.process_id);
+    struct aof_location location = { .disk = node->options.disk,
+                                     .directory = node->config->appenddirname,
+                                     .stem = node->config->appendfilename };
+    aof->writer = aof_writer_create(&location, node->options.process_id);
     aof->status = aof_writer_status(aof->writer);
     list_init(&aof->deferred);
     aof->out_oldest_ms = TIME_NEVER;
@@ -54,7 +54,7 @@ static void aof_fini(struct node *node)
     aof_writer_destroy(node->aof->writer);
 }
 
-/* ---- at the start: nobody is served yet, so the loop may wait for the disk ----------------- */
+/* ---- startup: no client is served yet, so the loop may block on the disk ------------------- */
 
 enum err aof_resume(struct node *node, struct aof_loaded *found)
 {
@@ -70,7 +70,7 @@ enum err aof_resume(struct node *node, struct aof_loaded *found)
     aof_feed_start(node);
     aof_writer_end_rewrite(aof->writer, !node->config->aof_disable_auto_gc);
     aof_writer_put(aof->writer, aof_feed_take(node));
-    /* If this fails the data are served all the same, and it is tried again. */
+    /* If this fails, the data are still served and the flush is retried. */
     struct aof_flush flush = { .syncs = true,
                                .records_sync = true,
                                .wall_s = node->clock.wall_ms / 1000 };
@@ -96,16 +96,16 @@ enum err aof_begin(struct node *node, struct file *lock)
         log_notice("Creating the AOF from the loaded data: writers wait for it");
         return ERR_NONE;
     }
-    /* A disk that is too full for the log is no reason to keep the data from readers. */
+    /* The node starts and serves reads even if the disk is too full for the AOF. */
     aof->rewrite.last_err = aof_rewrite_now(node);
     if (aof->rewrite.last_err)
         log_warning("Can't create the AOF base file: %s", err_text(aof->rewrite.last_err));
     return ERR_NONE;
 }
 
-/* ---- what clients feel -------------------------------------------------------------------- */
+/* ---- effects on clients ------------------------------------------------------------------- */
 
-/* Up to which write the kernel has the records. Writes that changed nothing have none. */
+/* The last write whose record the kernel has. A write that changed nothing has no record. */
 static uint64_t written_writes(const struct node *node)
 {
     const struct aof *aof = node->aof;
@@ -120,7 +120,7 @@ static void report_progress(struct node *node)
     struct aof_progress progress = { .synced_offset = aof->status.safe_offset,
                                      .synced_write = aof->status.safe_writes,
                                      .written_write = written_writes(node),
-                                     .is_all_synced = aof_is_all_safe(node) };
+                                     .is_all_synced = aof_is_all_synced(node) };
     if (progress.is_all_synced) {
         progress.synced_offset = aof->feed.cursor.offset;
         progress.synced_write = MAX(progress.synced_write, aof->fed_writes);
@@ -137,12 +137,12 @@ static bool must_writers_wait(const struct node *node)
     return aof->policy != CONFIG_FSYNC_ALWAYS && aof_oldest_age_ms(node) >= AGE_LIMIT_MS;
 }
 
-/* The readers of a replica do not suffer from its disk: the primary has what they read. */
+/* A replica's replies do not wait for an AOF that cannot be written: its primary has the data. */
 static bool must_replies_wait(const struct node *node)
 {
     const struct aof *aof = node->aof;
     if (!aof->is_relied_on) return false;
-    return !node_is_replica(node) || (aof->state == AOF_ON && aof->trouble == NULL);
+    return !node_is_replica(node) || (aof->state == AOF_ON && aof->failure == NULL);
 }
 
 void aof_before_clients(struct node *node)
@@ -150,7 +150,7 @@ void aof_before_clients(struct node *node)
     struct aof *aof = node->aof;
     bool is_suspended = node->config->no_appendfsync_on_rewrite && snapshots_use_disk(node);
     aof->policy = is_suspended ? CONFIG_FSYNC_NO : node->config->appendfsync;
-    aof_look_for_trouble(node);
+    aof_check_health(node);
     commit_on_aof_policy(node, aof->policy, must_replies_wait(node));
     bool waits = must_writers_wait(node);
     aof->waits += waits && !wait_is_set(node->engine, WAIT_AOF_BACKLOG);
@@ -159,7 +159,7 @@ void aof_before_clients(struct node *node)
 
 /* ---- the turn ----------------------------------------------------------------------------- */
 
-/* A sync that takes long begins earlier, so that it ends a second after the last one began. */
+/* A slow sync starts earlier, so that it ends one second after the previous one started. */
 static time_ms sync_due_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;
@@ -173,8 +173,9 @@ static time_ms sync_due_ms(const struct node *node)
     return aof->sync_began_ms + SYNC_PERIOD_MS - MIN(2 * aof->sync_took_ms, SYNC_PERIOD_MS);
 }
 
-/* Under `always` the next batch usually brings a sync line; under `no` there is one a second. */
-static time_ms line_due_ms(const struct node *node)
+/* When a job is due only to write a sync record. Under `always` the next batch usually carries it;
+ * under `no` one is written each second. */
+static time_ms sync_record_due_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;
     if (!aof->status.is_sync_record_pending || aof->is_syncing) return TIME_NEVER;
@@ -188,36 +189,38 @@ static time_ms aof_deadline(const struct node *node)
     if (aof->feed.batch == NULL || aof->jobs > 0) return TIME_NEVER;
     if (aof->status.err) return aof->moved_ms + RETRY_PERIOD_MS;
     if (aof->policy == CONFIG_FSYNC_ALWAYS && aof->feed.batch->size > 0 &&
-        group_commit_waits(&aof->gather, node->options.ticks(), aof->fed_writes))
+        group_commit_waits(&aof->group_commit, node->options.ticks(), aof->fed_writes))
         return node->clock.now_ms + 1;
     if (aof->policy != CONFIG_FSYNC_ALWAYS && aof->feed.batch->size > 0 &&
         aof->fed_writes > aof->status.written_writes &&
         !commit_is_write_released(node, aof->fed_writes))
         return 0; /* a reply waits */
-    time_ms due_ms = MIN(sync_due_ms(node), line_due_ms(node));
-    if (aof->feed.batch->size > 0 || aof->saves_told != node->snapshots->saves)
+    time_ms due_ms = MIN(sync_due_ms(node), sync_record_due_ms(node));
+    if (aof->feed.batch->size > 0 || aof->saves_recorded != node->snapshots->saves)
         return MIN(due_ms, aof->handed_ms + WRITE_PERIOD_MS);
     if (aof->status.is_short || aof_feed_has_news(node))
         return MIN(due_ms, aof->handed_ms + IDLE_PERIOD_MS);
     return due_ms;
 }
 
-static void hand_over(struct node *node)
+static void submit_batch(struct node *node)
 {
     struct aof *aof = node->aof;
     time_ms now_ms = node->clock.now_ms;
-    bool tells = line_due_ms(node) <= now_ms;
+    bool writes_sync_record = sync_record_due_ms(node) <= now_ms;
     bool syncs = sync_due_ms(node) <= now_ms && aof->policy != CONFIG_FSYNC_ALWAYS;
     if (!aof->is_syncing) commit_on_aof_sync_started(node);
-    /* There all writers wait for the sync anyway. */
+    /* In these cases every write waits for the sync anyway, so one job appends and syncs. */
     bool is_one_job = aof->policy == CONFIG_FSYNC_ALWAYS || aof->status.err;
-    struct aof_order *order = is_one_job ? aof_order(node, syncs) : aof_order_append(node, syncs);
-    order->flush.records_sync |= tells;
-    if (tells) aof->sync_began_ms = now_ms;
+    struct aof_job *job =
+        is_one_job ? aof_job_submit(node, syncs) : aof_job_submit_append(node, syncs);
+    job->flush.records_sync |= writes_sync_record;
+    if (writes_sync_record) aof->sync_began_ms = now_ms;
 }
 
-/* Where writers cannot be made to wait, memory is bounded by beginning anew. */
-static bool is_hopeless(const struct node *node)
+/* Where writes cannot be made to wait, the queue is bounded by dropping it and rewriting the
+ * AOF. */
+static bool must_restart(const struct node *node)
 {
     if (node->aof->status.is_broken) return true;
     if (aof_queued(node) / REPLICA_QUEUES < (uint64_t)node->config->aof_queue_limit_bytes)
@@ -226,7 +229,7 @@ static bool is_hopeless(const struct node *node)
            (node_is_replica(node) || !node->aof->is_relied_on);
 }
 
-static void give_up(struct node *node)
+static void restart_by_rewrite(struct node *node)
 {
     const struct aof_status *status = &node->aof->status;
     const char *why = status->is_broken ? "an fsync has failed" : "the disk is too far behind";
@@ -239,9 +242,9 @@ static void give_up(struct node *node)
     node->aof->rewrite.next_ms = node->clock.now_ms + RETRY_PERIOD_MS;
 }
 
-static void then_switched_off(struct node *node, struct aof_order *order)
+static void then_switched_off(struct node *node, struct aof_job *job)
 {
-    (void)order;
+    (void)job;
     options_log_switched(node, true);
 }
 
@@ -260,7 +263,7 @@ static void follow_option(struct node *node)
     aof_set_state(node, AOF_OFF);
     aof->is_relied_on = false;
     bool is_idle = aof->rewrite.state == REWRITE_IDLE;
-    struct aof_order *last = is_idle ? aof_order_close(node) : aof_order(node, false);
+    struct aof_job *last = is_idle ? aof_job_submit_close(node) : aof_job_submit(node, false);
     last->then = then_switched_off;
 }
 
@@ -270,7 +273,7 @@ static void aof_turn(struct node *node)
     if (!node->has_begun) return;
     if (aof->has_finished) {
         if (aof->feed.batch != NULL) log_notice("Calling fsync() on the AOF file.");
-        aof_orders_release(node);
+        aof_jobs_release(node);
         aof_stop_recording(node);
         return;
     }
@@ -281,24 +284,24 @@ static void aof_turn(struct node *node)
         follow_option(node);
     if (aof->feed.batch != NULL) {
         aof_feed_collect(node);
-        if (is_hopeless(node)) give_up(node);
+        if (must_restart(node)) restart_by_rewrite(node);
     }
-    /* The backlog outlives the log that started it. */
+    /* The backlog stays allocated after the AOF that started it has stopped. */
     if (aof->feed.batch != NULL || aof->run > 0)
         backlog_set_idle(node->backlog,
                          primary_count_online(node->primary) == 0 && !node_is_replica(node));
-    /* Switching the log off is the way out of a disk that hangs. */
+    /* CONFIG SET appendonly no must succeed on a stalled disk, since it is the way to recover. */
     if (aof_is_stalled(node)) options_log_switched(node, aof->state == AOF_OFF);
     aof_rewrite_turn(node);
-    if (aof_deadline(node) <= node->clock.now_ms) hand_over(node);
+    if (aof_deadline(node) <= node->clock.now_ms) submit_batch(node);
     report_progress(node);
 }
 
-/* ---- the end ------------------------------------------------------------------------------ */
+/* ---- shutdown ----------------------------------------------------------------------------- */
 
-static void then_files_checked(struct node *node, struct aof_order *order)
+static void then_files_checked(struct node *node, struct aof_job *job)
 {
-    (void)order;
+    (void)job;
     node->aof->is_checking_files = false;
     node->aof->files_known_until_ms = node->clock.now_ms + SYNC_PERIOD_MS;
 }
@@ -311,9 +314,9 @@ bool aof_check_files(struct node *node)
     if (node->clock.now_ms < aof->files_known_until_ms) return true;
     if (aof->is_checking_files) return false;
     aof->is_checking_files = true;
-    struct aof_order *order = aof_order(node, false);
-    order->flush.checks_files = true;
-    order->then = then_files_checked;
+    struct aof_job *job = aof_job_submit(node, false);
+    job->flush.checks_files = true;
+    job->then = then_files_checked;
     return false;
 }
 
@@ -322,7 +325,7 @@ enum aof_flushing aof_flush(struct node *node)
     struct aof *aof = node->aof;
     if (aof->state == AOF_OFF) return AOF_FLUSHED;
     if (aof->feed.batch != NULL) aof_feed_collect(node);
-    if (aof_is_all_safe(node)) return AOF_FLUSHED;
+    if (aof_is_all_synced(node)) return AOF_FLUSHED;
     bool has_no_base = aof->state == AOF_NEEDS_BASE && aof->rewrite.last_err;
     if (aof->status.err || has_no_base || aof_is_stalled(node)) return AOF_FLUSH_FAILED;
     commit_request_sync(node);

@@ -19,7 +19,7 @@ enum rewrite_state {
     REWRITE_READY,     /* waits for the end of a turn */
     REWRITE_WRITING,
     REWRITE_COMMITTING,
-    REWRITE_TIDYING, /* old files are removed, or those of a failed attempt */
+    REWRITE_CLEANING, /* old files are removed, or those of a failed attempt */
 };
 
 struct aof_rewrite {
@@ -47,7 +47,7 @@ struct aof {
     bool is_relied_on;         /* it has been AOF_ON, or was enabled at startup */
     struct aof_writer *writer; /* owned; used by the worker while a job runs */
     struct aof_feed feed;
-    struct group_commit gather;
+    struct group_commit group_commit;
     struct aof_rewrite rewrite;
     uint64_t
         /* The last write (engine/wait/uncommitted.h) that is in the stream or the batch. */
@@ -68,12 +68,12 @@ struct aof {
     time_ms handed_ms;        /* when the last job was submitted */
     time_ms sync_began_ms;
     time_ms sync_took_ms;
-    uint64_t saves_told; /* how many saves have been followed by a sync record */
+    uint64_t saves_recorded; /* how many saves have been followed by a sync record */
     bool is_checking_files;
     time_ms files_known_until_ms; /* aof_check_files */
 
-    const char *trouble; /* static; why writes are refused, or NULL */
-    time_ms trouble_since_ms;
+    const char *failure; /* static; why writes are refused, or NULL */
+    time_ms failure_since_ms;
     bool takes_deletions; /* commands that free memory are still accepted */
     char misconf[128];
     uint64_t waits; /* how often writes began to wait */

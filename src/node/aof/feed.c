@@ -78,7 +78,7 @@ void aof_feed_collect(struct node *node)
 
 /* Adds a record that replicas do not get. The SELECT before it also tells a loader that the offset
  * is unknown until the next annotation. */
-static void add_private(struct node *node, const struct propagation *element)
+static void add_local_record(struct node *node, const struct propagation *element)
 {
     struct aof_feed *feed = &node->aof->feed;
     const struct lineage *lineage = backlog_lineage(node->backlog);
@@ -104,7 +104,7 @@ void aof_feed_element(struct node *node, const struct propagation *element)
     if (is_streamed)
         backlog_append_record(node->backlog, element->db, element->command);
     else if (is_logged)
-        add_private(node, element);
+        add_local_record(node, element);
     if (is_streamed && !is_logged) backlog_leave_out(node->backlog, element->command.size);
 
     /* MULTI and EXEC are the only records with one argument and no database. */

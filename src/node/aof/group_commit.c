@@ -7,28 +7,28 @@
 #define WAIT_MAX_NS 2000000
 #define SKIPS       8
 
-void group_commit_sync_begins(struct group_commit *gather, uint64_t now_ns, uint64_t writes)
+void group_commit_sync_begins(struct group_commit *group, uint64_t now_ns, uint64_t writes)
 {
-    bool was_in_vain = writes + gather->answered / 2 < gather->goal;
-    if (was_in_vain) gather->skips = SKIPS;
-    gather->goal = 0;
-    gather->began_ns = now_ns;
-    gather->answered = writes - gather->covered;
-    gather->covered = writes;
+    bool missed_goal = writes + group->answered / 2 < group->goal;
+    if (missed_goal) group->skips = SKIPS;
+    group->goal = 0;
+    group->began_ns = now_ns;
+    group->answered = writes - group->covered;
+    group->covered = writes;
 }
 
-void group_commit_sync_ended(struct group_commit *gather, uint64_t now_ns, uint64_t writes)
+void group_commit_sync_ended(struct group_commit *group, uint64_t now_ns, uint64_t writes)
 {
-    uint64_t took_ns = now_ns - gather->began_ns;
-    if (gather->skips > 0) {
-        gather->skips--;
+    uint64_t took_ns = now_ns - group->began_ns;
+    if (group->skips > 0) {
+        group->skips--;
     } else if (took_ns >= SYNC_MIN_NS) {
-        gather->goal = writes + gather->answered;
-        gather->until_ns = now_ns + MIN(took_ns, WAIT_MAX_NS);
+        group->goal = writes + group->answered;
+        group->until_ns = now_ns + MIN(took_ns, WAIT_MAX_NS);
     }
 }
 
-bool group_commit_waits(const struct group_commit *gather, uint64_t now_ns, uint64_t writes)
+bool group_commit_waits(const struct group_commit *group, uint64_t now_ns, uint64_t writes)
 {
-    return writes < gather->goal && now_ns < gather->until_ns;
+    return writes < group->goal && now_ns < group->until_ns;
 }

@@ -23,8 +23,8 @@ struct group_commit {
     unsigned skips; /* the wait is skipped after this many more syncs */
 };
 
-void group_commit_sync_begins(struct group_commit *gather, uint64_t now_ns, uint64_t writes);
-void group_commit_sync_ended(struct group_commit *gather, uint64_t now_ns, uint64_t writes);
-bool group_commit_waits(const struct group_commit *gather, uint64_t now_ns, uint64_t writes);
+void group_commit_sync_begins(struct group_commit *group, uint64_t now_ns, uint64_t writes);
+void group_commit_sync_ended(struct group_commit *group, uint64_t now_ns, uint64_t writes);
+bool group_commit_waits(const struct group_commit *group, uint64_t now_ns, uint64_t writes);
 
 #endif

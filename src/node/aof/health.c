@@ -1,5 +1,6 @@
-/* How far the disk is behind, and whether it fails: read off the writer's last status and the jobs
- * that are out. Trouble is a state, not an event, so it ends by itself when the disk is well. */
+/* AOF health: how far the disk is behind, and whether it is failing. Both are derived from the
+ * writer's last status and the jobs in progress, so a failure ends by itself when the disk
+ * recovers. */
 #include "base/log.h"
 #include "node/aof/jobs.h"
 #include "node/core/effects.h"
@@ -7,7 +8,7 @@
 #include "node/core/state.h"
 #include <stdio.h>
 
-/* ---- how things stand --------------------------------------------------------------------- */
+/* ---- the queue ---------------------------------------------------------------------------- */
 
 uint64_t aof_queued(const struct node *node)
 {
@@ -28,16 +29,17 @@ time_ms aof_oldest_age_ms(const struct node *node)
     return oldest_ms == TIME_NEVER ? 0 : node->clock.now_ms - oldest_ms;
 }
 
-bool aof_is_all_safe(const struct node *node)
+bool aof_is_all_synced(const struct node *node)
 {
     const struct aof *aof = node->aof;
     return aof->state == AOF_ON && !aof->status.err && !aof->status.is_unsynced &&
            aof_queued(node) == 0;
 }
 
-/* ---- trouble ------------------------------------------------------------------------------ */
+/* ---- failures ----------------------------------------------------------------------------- */
 
-/* Since when the disk owes an answer; appends that succeed say nothing of a sync that hangs. */
+/* Since when an operation has been pending. Successful appends do not show that a background sync
+ * is making progress. */
 static time_ms waits_since_ms(const struct aof *aof)
 {
     time_ms since_ms = aof->jobs > 0 ? aof->moved_ms : TIME_NEVER;
@@ -49,7 +51,7 @@ bool aof_is_stalled(const struct node *node)
     return waits_since_ms(node->aof) <= node->clock.now_ms - AOF_TIMEOUT_MS;
 }
 
-/* In the system's words where Valkey has them. */
+/* The text of strerror, for the errors where Valkey prints that. */
 static const char *text_of(enum err err)
 {
     if (err == ERR_NO_SPACE) return "No space left on device";
@@ -57,47 +59,47 @@ static const char *text_of(enum err err)
     return err == ERR_IO ? "Input/output error" : err_text(err);
 }
 
-static const char *find_trouble(const struct node *node)
+static const char *find_failure(const struct node *node)
 {
     const struct aof *aof = node->aof;
     if (!aof->is_relied_on) return NULL;
     if (aof->status.err) return text_of(aof->status.err);
     if (aof_is_stalled(node)) return "The disk does not answer";
     if (aof->state == AOF_NEEDS_BASE)
-        return aof->rewrite.last_err ? text_of(aof->rewrite.last_err) : aof->trouble;
+        return aof->rewrite.last_err ? text_of(aof->rewrite.last_err) : aof->failure;
     return aof->status.is_short ? text_of(ERR_NO_SPACE) : NULL;
 }
 
-void aof_look_for_trouble(struct node *node)
+void aof_check_health(struct node *node)
 {
     struct aof *aof = node->aof;
     uint64_t steps = aof_writer_steps(aof->writer);
     if (steps != aof->steps) aof->moved_ms = node->clock.now_ms;
     aof->steps = steps;
-    const char *trouble = find_trouble(node);
+    const char *failure = find_failure(node);
     bool takes_deletions =
-        trouble != NULL && aof->state == AOF_ON && !aof->status.err && !aof_is_stalled(node);
-    if (trouble == aof->trouble && takes_deletions == aof->takes_deletions) return;
-    if (trouble != NULL) {
+        failure != NULL && aof->state == AOF_ON && !aof->status.err && !aof_is_stalled(node);
+    if (failure == aof->failure && takes_deletions == aof->takes_deletions) return;
+    if (failure != NULL) {
         node_emit(node, takes_deletions ? EVENT_AOF_WRITE_FAILED_DELETES : EVENT_AOF_WRITE_FAILED,
-                  .cause = trouble);
+                  .cause = failure);
         snprintf(aof->misconf, sizeof(aof->misconf), "MISCONF Errors writing to the AOF file: %s",
-                 trouble);
+                 failure);
     } else if (aof->state != AOF_OFF) {
         node_emit(node, EVENT_AOF_WRITE_RECOVERED);
     }
-    if (aof->trouble == NULL)
-        aof->trouble_since_ms = aof_is_stalled(node) ? waits_since_ms(aof) : node->clock.now_ms;
-    aof->trouble = trouble;
+    if (aof->failure == NULL)
+        aof->failure_since_ms = aof_is_stalled(node) ? waits_since_ms(aof) : node->clock.now_ms;
+    aof->failure = failure;
     aof->takes_deletions = takes_deletions;
-    bool can_write = trouble == NULL || takes_deletions;
-    commit_on_aof_failure(node, can_write ? TIME_NEVER : aof->trouble_since_ms);
-    engine_set_misconf(node->engine, MISCONF_AOF, trouble != NULL ? aof->misconf : NULL,
+    bool can_write = failure == NULL || takes_deletions;
+    commit_on_aof_failure(node, can_write ? TIME_NEVER : aof->failure_since_ms);
+    engine_set_misconf(node->engine, MISCONF_AOF, failure != NULL ? aof->misconf : NULL,
                        takes_deletions);
 }
 
 unsigned aof_alarms(const struct node *node)
 {
-    if (node->aof->trouble == NULL) return 0;
-    return (unsigned)((node->clock.now_ms - node->aof->trouble_since_ms) / AOF_TIMEOUT_MS);
+    if (node->aof->failure == NULL) return 0;
+    return (unsigned)((node->clock.now_ms - node->aof->failure_since_ms) / AOF_TIMEOUT_MS);
 }

@@ -15,26 +15,26 @@ void aof_set_state(struct node *node, enum aof_state state)
     commit_on_aof_state(node, state);
 }
 
-static void order_run(struct node_job *job)
+static void job_run(struct node_job *work)
 {
-    struct aof_order *order = CONTAINER_OF(job, struct aof_order, job);
-    if (order->batch != NULL) aof_writer_put(order->writer, order->batch);
-    order->batch = NULL;
-    if (order->ends_sync) aof_writer_sync_ended(order->writer, order->sync_err);
-    aof_writer_flush(order->writer, &order->flush);
-    if (order->flush.begins_sync) order->sync = aof_writer_sync_begun(order->writer);
-    if (order->act != NULL) order->act(order);
-    order->status = aof_writer_status(order->writer);
+    struct aof_job *job = CONTAINER_OF(work, struct aof_job, work);
+    if (job->batch != NULL) aof_writer_put(job->writer, job->batch);
+    job->batch = NULL;
+    if (job->ends_sync) aof_writer_sync_ended(job->writer, job->sync_err);
+    aof_writer_flush(job->writer, &job->flush);
+    if (job->flush.begins_sync) job->sync = aof_writer_sync_begun(job->writer);
+    if (job->act != NULL) job->act(job);
+    job->status = aof_writer_status(job->writer);
 }
 
-static void order_done(struct node *node, struct node_job *job)
+static void job_done(struct node *node, struct node_job *work)
 {
-    struct aof_order *order = CONTAINER_OF(job, struct aof_order, job);
+    struct aof_job *job = CONTAINER_OF(work, struct aof_job, work);
     struct aof *aof = node->aof;
     ensure(aof->jobs > 0);
-    if (order->flush.syncs) {
+    if (job->flush.syncs) {
         aof->sync_jobs--;
-        group_commit_sync_ended(&aof->gather, node->options.ticks(), aof->fed_writes);
+        group_commit_sync_ended(&aof->group_commit, node->options.ticks(), aof->fed_writes);
         aof->sync_took_ms = node->clock.now_ms - aof->sync_began_ms;
     }
     aof->moved_ms = node->clock.now_ms;
@@ -42,72 +42,72 @@ static void order_done(struct node *node, struct node_job *job)
         aof->out_bytes = 0;
         aof->out_oldest_ms = TIME_NEVER;
     }
-    if (order->run == aof->run) {
-        if (order->status.failed_syncs > aof->status.failed_syncs && !order->status.err)
+    if (job->run == aof->run) {
+        if (job->status.failed_syncs > aof->status.failed_syncs && !job->status.err)
             log_warning("A sync of the AOF failed; what it covered was written to a new file");
-        aof->status = order->status;
+        aof->status = job->status;
     }
-    if (order->then != NULL) order->then(node, order);
+    if (job->then != NULL) job->then(node, job);
 }
 
-static void order_destroy(struct node_job *job)
+static void job_destroy(struct node_job *work)
 {
-    struct aof_order *order = CONTAINER_OF(job, struct aof_order, job);
-    aof_batch_destroy(order->batch);
-    aof_manifest_fini(&order->manifest);
-    memory_free(order);
+    struct aof_job *job = CONTAINER_OF(work, struct aof_job, work);
+    aof_batch_destroy(job->batch);
+    aof_manifest_fini(&job->manifest);
+    memory_free(job);
 }
 
-static struct aof_order *order_create(struct node *node, bool syncs, bool records_sync)
+static struct aof_job *job_create(struct node *node, bool syncs, bool records_sync)
 {
     struct aof *aof = node->aof;
-    struct aof_order *order = memory_alloc_zero(sizeof(*order));
-    order->job = (struct node_job){
-        .queue = QUEUE_AOF, .run = order_run, .done = order_done, .destroy = order_destroy
+    struct aof_job *job = memory_alloc_zero(sizeof(*job));
+    job->work = (struct node_job){
+        .queue = QUEUE_AOF, .run = job_run, .done = job_done, .destroy = job_destroy
     };
-    order->writer = aof->writer;
-    order->run = aof->run;
-    order->flush = (struct aof_flush){ .syncs = syncs,
-                                       .records_sync = records_sync,
-                                       .drops_written = aof->policy == CONFIG_FSYNC_NO,
-                                       .wall_s = node->clock.wall_ms / 1000 };
+    job->writer = aof->writer;
+    job->run = aof->run;
+    job->flush = (struct aof_flush){ .syncs = syncs,
+                                     .records_sync = records_sync,
+                                     .drops_written = aof->policy == CONFIG_FSYNC_NO,
+                                     .wall_s = node->clock.wall_ms / 1000 };
     if (aof->jobs++ == 0) aof->moved_ms = node->clock.now_ms;
     if (syncs) {
         aof->sync_jobs++;
-        group_commit_sync_begins(&aof->gather, node->options.ticks(), aof->fed_writes);
+        group_commit_sync_begins(&aof->group_commit, node->options.ticks(), aof->fed_writes);
         if (!aof->is_syncing) aof->sync_began_ms = node->clock.now_ms;
     }
-    return order;
+    return job;
 }
 
-static void order_take_batch(struct node *node, struct aof_order *order)
+static void job_take_batch(struct node *node, struct aof_job *job)
 {
     struct aof *aof = node->aof;
     /* Otherwise the next start would consider the snapshot newer than the AOF. */
-    order->flush.records_time = aof->saves_told != node->snapshots->saves;
-    aof->saves_told = node->snapshots->saves;
+    job->flush.records_time = aof->saves_recorded != node->snapshots->saves;
+    aof->saves_recorded = node->snapshots->saves;
     aof->handed_ms = node->clock.now_ms;
     if (aof->feed.batch == NULL) return;
-    order->batch = aof_feed_take(node);
-    aof->out_bytes += order->batch->size;
-    aof->out_oldest_ms = MIN(aof->out_oldest_ms, order->batch->since_ms);
+    job->batch = aof_feed_take(node);
+    aof->out_bytes += job->batch->size;
+    aof->out_oldest_ms = MIN(aof->out_oldest_ms, job->batch->since_ms);
 }
 
-struct aof_order *aof_order(struct node *node, bool syncs)
+struct aof_job *aof_job_submit(struct node *node, bool syncs)
 {
     struct aof *aof = node->aof;
     /* Only a successful sync ends a write error. */
     bool must_sync = syncs || aof->policy == CONFIG_FSYNC_ALWAYS || aof->status.err;
-    struct aof_order *order = order_create(node, must_sync, syncs);
-    order_take_batch(node, order);
+    struct aof_job *job = job_create(node, must_sync, syncs);
+    job_take_batch(node, job);
     if (aof->is_syncing)
-        list_append(&aof->deferred, &order->job.link);
+        list_append(&aof->deferred, &job->work.link);
     else
-        node_submit_job(node, &order->job);
-    return order;
+        node_submit_job(node, &job->work);
+    return job;
 }
 
-void aof_orders_release(struct node *node)
+void aof_jobs_release(struct node *node)
 {
     node->aof->is_syncing = false;
     LIST_EACH(&node->aof->deferred, struct node_job, job, link)
@@ -133,19 +133,19 @@ static void sync_run(struct node_job *job)
 }
 
 /* The job that reports the result carries no batch, since the deferred jobs have older records. */
-static void sync_done(struct node *node, struct node_job *job)
+static void sync_done(struct node *node, struct node_job *work)
 {
-    const struct sync_job *sync = CONTAINER_OF(job, struct sync_job, job);
+    const struct sync_job *sync = CONTAINER_OF(work, struct sync_job, job);
     struct aof *aof = node->aof;
     if (!aof->is_syncing) return; /* the process is exiting and has stopped the writer */
     aof->sync_took_ms = node->clock.now_ms - aof->sync_began_ms;
     aof->moved_ms = node->clock.now_ms;
-    struct aof_order *order = order_create(node, sync->err != ERR_NONE, true);
-    order->run = sync->run;
-    order->ends_sync = true;
-    order->sync_err = sync->err;
-    node_submit_job(node, &order->job);
-    aof_orders_release(node);
+    struct aof_job *job = job_create(node, sync->err != ERR_NONE, true);
+    job->run = sync->run;
+    job->ends_sync = true;
+    job->sync_err = sync->err;
+    node_submit_job(node, &job->work);
+    aof_jobs_release(node);
 }
 
 static void sync_destroy(struct node_job *job)
@@ -153,10 +153,10 @@ static void sync_destroy(struct node_job *job)
     memory_free(CONTAINER_OF(job, struct sync_job, job));
 }
 
-static void then_sync_begun(struct node *node, struct aof_order *order)
+static void then_sync_begun(struct node *node, struct aof_job *job)
 {
-    if (order->sync.file == NULL) {
-        aof_orders_release(node);
+    if (job->sync.file == NULL) {
+        aof_jobs_release(node);
         return;
     }
     struct sync_job *sync = memory_alloc(sizeof(*sync));
@@ -165,41 +165,40 @@ static void then_sync_begun(struct node *node, struct aof_order *order)
                  .run = sync_run,
                  .done = sync_done,
                  .destroy = sync_destroy },
-        .sync = order->sync,
-        .run = order->run,
+        .sync = job->sync,
+        .run = job->run,
     };
     node_submit_job(node, &sync->job);
 }
 
-struct aof_order *aof_order_append(struct node *node, bool begins_sync)
+struct aof_job *aof_job_submit_append(struct node *node, bool begins_sync)
 {
     struct aof *aof = node->aof;
     ensure(aof->jobs == 0);
     ensure(!begins_sync || !aof->is_syncing);
-    struct aof_order *order = order_create(node, false, false);
-    order_take_batch(node, order);
+    struct aof_job *job = job_create(node, false, false);
+    job_take_batch(node, job);
     if (begins_sync) {
-        order->flush.begins_sync = aof->is_syncing = true;
-        order->then = then_sync_begun;
+        job->flush.begins_sync = aof->is_syncing = true;
+        job->then = then_sync_begun;
         aof->sync_began_ms = node->clock.now_ms;
     }
-    node_submit_job(node, &order->job);
-    return order;
+    node_submit_job(node, &job->work);
+    return job;
 }
 
 /* ---- stopping ----------------------------------------------------------------------------- */
 
-static void act_stop(struct aof_order *order)
+static void act_stop(struct aof_job *job)
 {
-    order->err = aof_writer_status(order->writer).err;
-    aof_writer_stop(order->writer);
+    job->err = aof_writer_status(job->writer).err;
+    aof_writer_stop(job->writer);
 }
 
-static void then_stopped(struct node *node, struct aof_order *order)
+static void then_stopped(struct node *node, struct aof_job *job)
 {
     (void)node;
-    if (order->err)
-        log_warning("The AOF is left without its last records: %s", err_text(order->err));
+    if (job->err) log_warning("The AOF is left without its last records: %s", err_text(job->err));
 }
 
 void aof_stop_recording(struct node *node)
@@ -208,25 +207,25 @@ void aof_stop_recording(struct node *node)
     if (aof->state == AOF_ON) aof_set_state(node, AOF_NEEDS_BASE);
     if (aof->feed.batch == NULL) return;
     aof->run++;
-    struct aof_order *order = aof_order(node, true);
-    order->act = act_stop;
-    order->then = then_stopped;
+    struct aof_job *job = aof_job_submit(node, true);
+    job->act = act_stop;
+    job->then = then_stopped;
     aof_feed_stop(node);
     aof->status.is_broken = aof->status.lacks_files = false;
     aof->status.safe_offset = -1;
 }
 
-static void act_close(struct aof_order *order)
+static void act_close(struct aof_job *job)
 {
-    aof_writer_close(order->writer);
+    aof_writer_close(job->writer);
 }
 
-struct aof_order *aof_order_close(struct node *node)
+struct aof_job *aof_job_submit_close(struct node *node)
 {
     ensure(node->aof->feed.batch == NULL);
-    struct aof_order *order = aof_order(node, false);
-    order->act = act_close;
-    return order;
+    struct aof_job *job = aof_job_submit(node, false);
+    job->act = act_close;
+    return job;
 }
 
 void aof_rewrite_cancel(struct node *node)

@@ -6,12 +6,12 @@
 #include "node/core/job.h"
 
 /* Each job takes the current batch with it, and flushes. */
-struct aof_order {
-    struct node_job job;
+struct aof_job {
+    struct node_job work;
     /* Runs on the worker, after the flush; may be NULL. */
-    void (*act)(struct aof_order *order);
+    void (*act)(struct aof_job *job);
     /* Runs on the event loop, when the node has the new status; may be NULL. */
-    void (*then)(struct node *node, struct aof_order *order);
+    void (*then)(struct node *node, struct aof_job *job);
     struct aof_writer *writer; /* borrowed */
     struct aof_batch *batch;   /* owned until it runs; may be NULL */
     struct aof_flush flush;
@@ -34,25 +34,25 @@ struct aof_order {
 void aof_set_state(struct node *node, enum aof_state state);
 /* Submits a job. It runs after this turn, and after a background sync if one is in progress; until
  * then the caller may fill in more fields. */
-struct aof_order *aof_order(struct node *node, bool syncs);
+struct aof_job *aof_job_submit(struct node *node, bool syncs);
 /* Submits a job that only appends, and so need not wait for a background sync. No other job may be
  * in progress. */
-struct aof_order *aof_order_append(struct node *node, bool begins_sync);
+struct aof_job *aof_job_submit_append(struct node *node, bool begins_sync);
 /* Submits the deferred jobs, whether or not the background sync has ended. */
-void aof_orders_release(struct node *node);
+void aof_jobs_release(struct node *node);
 /* Syncs what was recorded, and records nothing more. */
 void aof_stop_recording(struct node *node);
 /* Submits a job that releases the directory's lock. */
-struct aof_order *aof_order_close(struct node *node);
+struct aof_job *aof_job_submit_close(struct node *node);
 /* Marks the output of a running rewrite as obsolete. */
 void aof_rewrite_cancel(struct node *node);
 
 /* ---- health.c ---- */
 
-bool aof_is_all_safe(const struct node *node);
+bool aof_is_all_synced(const struct node *node);
 /* True if a job has made no progress for AOF_TIMEOUT_MS. */
 bool aof_is_stalled(const struct node *node);
-void aof_look_for_trouble(struct node *node);
+void aof_check_health(struct node *node);
 
 /* ---- rewrite.c ---- */
 

@@ -21,15 +21,15 @@
 #include <stdio.h>
 
 /* The previous process may still be exiting: orchestrators start the next one early. */
-#define LOCK_PATIENCE_MS 10000
-#define LOCK_RETRY_MS    50
+#define LOCK_TIMEOUT_MS 10000
+#define LOCK_RETRY_MS   50
 /* The kernel takes file times from a clock that is up to one tick behind. */
 #define FILE_DATE_LAG_NS 50000000
 
-void aof_load_pass_over(const struct node *node)
+void aof_load_warn_ignored(const struct node *node)
 {
-    struct aof_location home = aof_home_of(node);
-    struct aof_path found = aof_directory_find(&home);
+    struct aof_location location = aof_location_of(node);
+    struct aof_path found = aof_directory_find(&location);
     if (found.text[0] == 0) return;
     log_warning("The append log %s is not loaded and left alone, because appendonly is no",
                 found.text);
@@ -37,47 +37,47 @@ void aof_load_pass_over(const struct node *node)
 
 static enum err take_lock(struct aof_load *load, const struct node *node, char *why)
 {
-    struct aof_location home = aof_home_of(node);
+    struct aof_location location = aof_location_of(node);
     char holder[AOF_HOLDER_SIZE];
     enum err err;
     for (time_ms waited_ms = 0;; waited_ms += LOCK_RETRY_MS) {
-        err = aof_lock(&home, node->options.process_id, &load->lock, holder);
-        if (err != ERR_LOCKED || waited_ms >= LOCK_PATIENCE_MS || node->options.wait_us == NULL)
+        err = aof_lock(&location, node->options.process_id, &load->lock, holder);
+        if (err != ERR_LOCKED || waited_ms >= LOCK_TIMEOUT_MS || node->options.wait_us == NULL)
             break;
         if (waited_ms == 0)
             log_warning("The append log in %s is in use by %s: waiting up to %d seconds",
-                        home.directory, holder, LOCK_PATIENCE_MS / 1000);
+                        location.directory, holder, LOCK_TIMEOUT_MS / 1000);
         node->options.wait_us((time_us)LOCK_RETRY_MS * 1000);
     }
     if (err == ERR_LOCKED)
         snprintf(why, AOF_REASON_SIZE,
                  "Fatal error: the append log in %.60s is locked by %s. Stop that server, or give "
                  "this one a 'dir' or 'appenddirname' of its own.",
-                 home.directory, holder);
+                 location.directory, holder);
     else if (err)
         snprintf(why, AOF_REASON_SIZE, "Can't open or create append-only dir %.100s: %s",
-                 home.directory, err_text(err));
+                 location.directory, err_text(err));
     return err;
 }
 
 static enum err check_unlisted(const struct aof_load *load, const struct node *node, char *why)
 {
-    struct aof_location home = aof_home_of(node);
-    struct aof_path unlisted = aof_directory_find_unlisted(&home, &load->manifest);
+    struct aof_location location = aof_location_of(node);
+    struct aof_path unlisted = aof_directory_find_unlisted(&location, &load->manifest);
     if (unlisted.text[0] == 0) return ERR_NONE;
     if (load->manifest.count == 0) {
         log_warning(
             "Found %s, but not the manifest %s. Nothing was changed. Put the manifest back; "
             "or, to start without the data of the AOF, run in %s: mv '%s' '%s.unused'",
-            unlisted.text, aof_manifest_path(&home).text, node->config->dir, home.directory,
-            home.directory);
+            unlisted.text, aof_manifest_path(&location).text, node->config->dir, location.directory,
+            location.directory);
         snprintf(why, AOF_REASON_SIZE, "Fatal error: the AOF has lost its manifest. Exiting.");
         return ERR_INVALID;
     }
     log_warning("%s holds data, but the manifest %s does not list it. Nothing was changed. Put the "
                 "right manifest back, or add the line 'file NAME seq NUMBER type i' ('type b' for "
                 "a base) in the order of the numbers.",
-                unlisted.text, aof_manifest_path(&home).text);
+                unlisted.text, aof_manifest_path(&location).text);
     log_warning("To start from the listed files alone, run in %s: mv '%s' '%s.unused'",
                 node->config->dir, unlisted.text, unlisted.text);
     snprintf(why, AOF_REASON_SIZE, "Fatal error: the AOF manifest is incomplete. Exiting.");
@@ -86,20 +86,20 @@ static enum err check_unlisted(const struct aof_load *load, const struct node *n
 
 enum err aof_load_open(struct aof_load *load, struct node *node, char *why)
 {
-    struct aof_location home = aof_home_of(node);
+    struct aof_location location = aof_location_of(node);
     enum err err = take_lock(load, node, why);
     if (err) return err;
     bool is_upgraded;
-    err = aof_directory_open(&home, &load->manifest, &is_upgraded, why);
+    err = aof_directory_open(&location, &load->manifest, &is_upgraded, why);
     if (err) {
-        log_warning("*** FATAL AOF MANIFEST FILE ERROR *** %s", aof_manifest_path(&home).text);
+        log_warning("*** FATAL AOF MANIFEST FILE ERROR *** %s", aof_manifest_path(&location).text);
         return err;
     }
     err = check_unlisted(load, node, why);
     if (err) return err;
     if (is_upgraded)
         log_notice("Successfully migrated an old-style AOF into the AOF directory (%s).",
-                   home.directory);
+                   location.directory);
     err = aof_replay_init(&load->replay, node, &load->manifest);
     if (err) snprintf(why, AOF_REASON_SIZE, "Fatal error loading the append log. Exiting.");
     load->has_data = !load->replay.is_done;
@@ -117,7 +117,7 @@ void aof_load_fini(struct aof_load *load, struct node *node)
 
 /* ---- choosing ----------------------------------------------------------------------------- */
 
-static void tell_alive(void *context, uint64_t bytes, uint64_t keys)
+static void report_alive(void *context, uint64_t bytes, uint64_t keys)
 {
     const struct node *node = context;
     (void)bytes;
@@ -129,7 +129,7 @@ static uint64_t data_digest(struct node *node, struct buffer *terms)
 {
     struct snapshot_options about;
     snapshots_describe(node, &about);
-    about.progress = tell_alive;
+    about.progress = report_alive;
     about.progress_context = node;
     return aof_data_digest(node->keyspace, &about, terms);
 }
@@ -157,9 +157,9 @@ static int64_t modified_ns(struct disk *disk, const char *path)
 static bool was_saved_later(const struct aof_replay *replay, int64_t created_s)
 {
     if (replay->summary.is_dated && created_s > replay->summary.written_s) return true;
-    int64_t log_ns =
-        modified_ns(replay->home.disk, aof_path(&replay->home, replay->part->name).text);
-    return log_ns > 0 && created_s > (log_ns + FILE_DATE_LAG_NS) / 1000000000;
+    int64_t aof_ns =
+        modified_ns(replay->location.disk, aof_path(&replay->location, replay->part->name).text);
+    return aof_ns > 0 && created_s > (aof_ns + FILE_DATE_LAG_NS) / 1000000000;
 }
 
 /* Could Valkey have saved the snapshot at shutdown? A server with the AOF enabled has an increment,
@@ -168,14 +168,14 @@ static bool may_be_of_shutdown(const struct aof_replay *replay,
                                const struct snapshot_lineage *snapshot)
 {
     const struct aof_part *last = replay->part;
-    return (last->kind == AOF_INCREMENT || strcmp(last->name, replay->home.stem) == 0) &&
+    return (last->kind == AOF_INCREMENT || strcmp(last->name, replay->location.stem) == 0) &&
            !data_epoch_is_known(&snapshot->epoch);
 }
 
 bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
 {
     const char *snapshot = node->config->dbfilename;
-    if (load->overrules_snapshot || aof_remembers_snapshot(&load->replay.home, snapshot))
+    if (load->overrules_snapshot || aof_remembers_snapshot(&load->replay.location, snapshot))
         return false;
     int64_t created_s;
     struct snapshot_lineage lineage;
@@ -192,7 +192,7 @@ bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
     if (load->age == AOF_IS_NEWER) return false;
     bool is_valkeys = !load->replay.summary.lineage.is_known;
     bool may_descend = is_valkeys && was_saved_later(&load->replay, created_s);
-    load->wins_in_doubt =
+    load->is_preferred =
         is_valkeys && (!may_descend || may_be_of_shutdown(&load->replay, &lineage));
     log_notice("The snapshot %s (Unix time %lld) may be younger than the append log (%lld%s): "
                "loading it to compare",
@@ -203,7 +203,7 @@ bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
     return true;
 }
 
-static enum err load_log_again(struct aof_load *load, struct node *node)
+static enum err load_aof_again(struct aof_load *load, struct node *node)
 {
     load->has_data = load->overrules_snapshot = true;
     data_flush(node);
@@ -227,14 +227,14 @@ static void compare_data(struct aof_load *load, struct node *node)
 enum err aof_load_choose(struct aof_load *load, struct node *node)
 {
     const char *snapshot = node->config->dbfilename;
-    const char *directory = load->replay.home.directory;
+    const char *directory = load->replay.location.directory;
     compare_data(load, node);
     if (load->has_data) log_notice("%s and the append log hold the same data", snapshot);
     if (load->has_data || load->age == AOF_SNAPSHOT_DESCENDS) return ERR_NONE;
-    if (load->wins_in_doubt) return load_log_again(load, node);
+    if (load->is_preferred) return load_aof_again(load, node);
     log_warning("The snapshot %s and the AOF %s hold different data, and nothing shows that one "
                 "continues the other. Nothing was changed.",
-                snapshot, aof_manifest_path(&load->replay.home).text);
+                snapshot, aof_manifest_path(&load->replay.location).text);
     log_warning("To start from the AOF, as Valkey would, run in %s: mv '%s' '%s.unused'",
                 node->config->dir, snapshot, snapshot);
     log_warning("To start from the snapshot, which is right if the data were last changed with "
@@ -254,8 +254,8 @@ static enum err cut_torn_end(const struct aof_replay *replay)
     log_warning("!!! Truncating the AOF %s at offset %llu !!!", name,
                 (unsigned long long)replay->tail.size);
     struct aof_cut cut;
-    enum err err =
-        aof_cut(replay->home.disk, aof_path(&replay->home, name).text, replay->tail.size, &cut);
+    enum err err = aof_cut(replay->location.disk, aof_path(&replay->location, name).text,
+                           replay->tail.size, &cut);
     if (err) {
         log_warning("Error truncating the AOF file %s: %s", name, err_text(err));
         return err;
@@ -272,8 +272,9 @@ static enum err cut_torn_end(const struct aof_replay *replay)
 static enum err sync_last_part(const struct aof_replay *replay)
 {
     struct file *file = NULL;
-    enum err err = disk_open(replay->home.disk, aof_path(&replay->home, replay->part->name).text,
-                             DISK_APPEND, &file);
+    enum err err =
+        disk_open(replay->location.disk, aof_path(&replay->location, replay->part->name).text,
+                  DISK_APPEND, &file);
     if (!err) err = file_sync(file);
     file_close(file);
     if (err)
@@ -297,7 +298,7 @@ static void set_snapshot_aside(const struct node *node)
                 node->config->appenddirname);
 }
 
-static enum err resume_log(struct aof_load *load, struct node *node)
+static enum err resume_aof(struct aof_load *load, struct node *node)
 {
     const struct aof_replay *replay = &load->replay;
     enum err err = replay->is_torn ? cut_torn_end(replay) : sync_last_part(replay);
@@ -311,37 +312,37 @@ static enum err resume_log(struct aof_load *load, struct node *node)
     found.tail.synced = found.tail.size;
     load->manifest = (struct aof_manifest){ 0 };
     load->lock = NULL;
-    aof_remember_snapshot(&replay->home, node->config->dbfilename);
+    aof_remember_snapshot(&replay->location, node->config->dbfilename);
     return aof_resume(node, &found);
 }
 
 /* Files without a manifest are set aside too, because the new AOF would reuse their names. */
-static enum err begin_log(struct aof_load *load, struct node *node)
+static enum err begin_aof(struct aof_load *load, struct node *node)
 {
-    const struct aof_location *home = &load->replay.home;
+    const struct aof_location *location = &load->replay.location;
     struct aof_path aside;
     enum err err =
-        aof_directory_set_aside(home, &load->manifest, node->clock.wall_ms / 1000, &aside);
+        aof_directory_set_aside(location, &load->manifest, node->clock.wall_ms / 1000, &aside);
     if (err) {
-        log_warning("Can't move the old append log from %s to %s: %s", home->directory, aside.text,
-                    err_text(err));
+        log_warning("Can't move the old append log from %s to %s: %s", location->directory,
+                    aside.text, err_text(err));
         return err;
     }
     if (aside.text[0] != 0)
         log_warning("The append log in %s %s: it was renamed to %s, and a new one begins",
-                    home->directory,
+                    location->directory,
                     load->manifest.count > 0 ? "is older than the snapshot" : "has no manifest",
                     aside.text);
     struct file *lock = load->lock;
     load->lock = NULL;
-    aof_remember_snapshot(home, node->config->dbfilename);
+    aof_remember_snapshot(location, node->config->dbfilename);
     return aof_begin(node, lock);
 }
 
 enum err aof_load_finish(struct aof_load *load, struct node *node)
 {
-    size_t removed = aof_directory_clean(&load->replay.home);
+    size_t removed = aof_directory_clean(&load->replay.location);
     if (removed > 0)
-        log_notice("Removed %zu temporary files from %s", removed, load->replay.home.directory);
-    return load->has_data ? resume_log(load, node) : begin_log(load, node);
+        log_notice("Removed %zu temporary files from %s", removed, load->replay.location.directory);
+    return load->has_data ? resume_aof(load, node) : begin_aof(load, node);
 }

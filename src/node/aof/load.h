@@ -11,14 +11,14 @@ struct aof_load {
     struct aof_replay replay;
     bool has_data; /* the node continues from the AOF, as far as is known yet */
     enum aof_age age;
-    bool wins_in_doubt;      /* Valkey wrote it last, and would load it */
+    bool is_preferred;       /* Valkey wrote it last, and would load it */
     bool overrules_snapshot; /* the AOF was chosen for that reason, and is loaded again */
     uint64_t digest;         /* of the AOF's data, while the snapshot is loaded instead */
     struct buffer terms;     /* the terms of that digest, if only keys can prove descent */
 };
 
 /* With `appendonly no`, instead of all other functions: warns if an AOF exists. */
-void aof_load_pass_over(const struct node *node);
+void aof_load_warn_ignored(const struct node *node);
 
 /* Waits for the lock. `why` has AOF_REASON_SIZE. */
 NODISCARD enum err aof_load_open(struct aof_load *load, struct node *node, char *why);

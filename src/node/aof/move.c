@@ -18,13 +18,13 @@ bool aof_move_begin(struct node *node)
     return true;
 }
 
-static void close_log(struct node *node)
+static void close_aof(struct node *node)
 {
     struct aof *aof = node->aof;
     aof_rewrite_cancel(node);
     if (aof->rewrite.state != REWRITE_IDLE || !node_keyspace_is_consistent(node)) return;
     aof_stop_recording(node);
-    (void)aof_order_close(node);
+    (void)aof_job_submit_close(node);
     /* A failure of the old disk may be the reason for the move. */
     aof->rewrite.next_ms = 0;
     aof->rewrite.last_err = ERR_NONE;
@@ -43,7 +43,7 @@ void aof_move_turn(struct node *node)
         aof->move = AOF_STAYS;
         options_applied(node, CONFIG_AREA_APPENDLOG);
     } else if (aof->move == AOF_MOVE_WAITS) {
-        close_log(node);
+        close_aof(node);
     } else if (aof->jobs == 0) {
         aof->move = AOF_MOVE_ASKED;
         snapshots_leave_directory(node);

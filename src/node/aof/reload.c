@@ -49,11 +49,12 @@ static enum err replace_data(struct node *node, struct aof_replay *replay)
 
 static enum err reload(struct node *node)
 {
-    struct aof_location home = aof_home_of(node);
+    struct aof_location location = aof_location_of(node);
     struct aof_manifest manifest;
     struct aof_replay replay = { 0 };
     char why[AOF_REASON_SIZE];
-    enum err err = aof_manifest_read(home.disk, aof_manifest_path(&home).text, &manifest, why);
+    enum err err =
+        aof_manifest_read(location.disk, aof_manifest_path(&location).text, &manifest, why);
     if (err) log_warning("DEBUG LOADAOF: %s", why);
     if (!err) err = aof_replay_init(&replay, node, &manifest);
     if (!err) err = replace_data(node, &replay);

@@ -11,7 +11,7 @@
 #define NAME_SHOWN_MAX 64
 #define SLICE_NS       5000000 /* limits time too: a short command can be expensive */
 
-struct aof_location aof_home_of(const struct node *node)
+struct aof_location aof_location_of(const struct node *node)
 {
     return (struct aof_location){ .disk = node->options.disk,
                                   .directory = node->config->appenddirname,
@@ -20,13 +20,13 @@ struct aof_location aof_home_of(const struct node *node)
 
 static enum err open_part(struct aof_replay *replay, const struct aof_part *part)
 {
-    enum err err = disk_open(replay->home.disk, aof_path(&replay->home, part->name).text, DISK_READ,
-                             &replay->file);
+    enum err err = disk_open(replay->location.disk, aof_path(&replay->location, part->name).text,
+                             DISK_READ, &replay->file);
     if (!err) err = file_size(replay->file, &replay->file_size);
     if (err == ERR_NOT_FOUND)
         log_warning("The AOF file %s doesn't exist, but %s names it. Put it back, or remove its "
                     "line to go on without its data.",
-                    part->name, aof_manifest_path(&replay->home).text);
+                    part->name, aof_manifest_path(&replay->location).text);
     else if (err)
         log_warning("Fatal error: can't open the append log file %s for reading: %s", part->name,
                     err_text(err));
@@ -49,7 +49,7 @@ enum err aof_replay_init(struct aof_replay *replay, struct node *node,
 {
     struct session_options options = { .kind = SESSION_LOADING, .fd = -1 };
     *replay =
-        (struct aof_replay){ .home = aof_home_of(node),
+        (struct aof_replay){ .location = aof_location_of(node),
                              .manifest = manifest,
                              .session = session_create(node->engine, &options, node->clock.now_ms),
                              .is_done = aof_manifest_next(manifest, NULL) == NULL };
@@ -111,7 +111,7 @@ static enum err begin_part(struct aof_replay *replay, struct node *node)
     return ERR_NONE;
 }
 
-static void tell_conversion(const struct aof_replay *replay)
+static void log_conversion(const struct aof_replay *replay)
 {
     char head[8];
     size_t got;
@@ -125,11 +125,12 @@ static enum err read_preamble(struct aof_replay *replay, struct node *node)
     struct rdb_load *rdb_load = &replay->rdb_load;
     enum err err = rdb_load_slice(rdb_load, node, replay->file);
     replay->loaded = replay->size_before + rdb_load->offset;
-    if (err) tell_conversion(replay);
+    if (err) log_conversion(replay);
     if (err)
         log_warning("Error reading the RDB base file %s, AOF loading aborted: %s. Restore it from "
                     "a backup or a replica, or see what 'eir-check --fix %s' can save.",
-                    replay->part->name, rdb_load->reason, aof_manifest_path(&replay->home).text);
+                    replay->part->name, rdb_load->reason,
+                    aof_manifest_path(&replay->location).text);
     if (err || !rdb_load->is_done) return err;
     aof_summary_set_time(&replay->summary, snapshot_reader_result(rdb_load->reader)->created_s);
     begin_commands(replay, node, rdb_load->offset);
@@ -181,12 +182,12 @@ static enum err refuse_damage(const struct aof_replay *replay, const struct aof_
     log_warning("Nothing was changed. Restore the log from a backup or a replica, or run "
                 "'eir-check --fix %s' (also named valkey-check-aof), which cuts it off at offset "
                 "%llu and keeps the rest beside it.%s",
-                aof_manifest_path(&replay->home).text, (unsigned long long)damage->valid_size,
+                aof_manifest_path(&replay->location).text, (unsigned long long)damage->valid_size,
                 other);
     return ERR_MALFORMED;
 }
 
-static enum err meet_damage(struct aof_replay *replay, struct node *node)
+static enum err handle_damage(struct aof_replay *replay, struct node *node)
 {
     const struct aof_damage *damage = &replay->reader->damage;
     bool may_cut = node->config->aof_load_truncated && is_in_last_part(replay) && !replay->is_torn;
@@ -261,11 +262,11 @@ static enum err read_commands(struct aof_replay *replay, struct node *node)
         case AOF_READ_ANNOTATION:
         case AOF_READ_OTHER: break;
         case AOF_READ_END: return end_part(replay, node);
-        case AOF_READ_DAMAGE: return meet_damage(replay, node);
+        case AOF_READ_DAMAGE: return handle_damage(replay, node);
         case AOF_READ_ERROR: return cannot_read(replay, reader->err);
         }
     }
-    pace_loaded(node, replay->summary.commands);
+    test_delay_loaded(node, replay->summary.commands);
     return ERR_NONE;
 }
 

@@ -18,7 +18,7 @@ struct aof_replay {
     struct aof_damage damage;    /* the reason for that */
     const struct aof_part *part; /* the current file; finally the last one */
 
-    struct aof_location home;
+    struct aof_location location;
     const struct aof_manifest *manifest; /* borrowed */
     struct session *session;             /* owned */
     struct file *file;                   /* owned; NULL between two files */
@@ -31,7 +31,7 @@ struct aof_replay {
     uint64_t refused_at;
 };
 
-struct aof_location aof_home_of(const struct node *node);
+struct aof_location aof_location_of(const struct node *node);
 /* Errors are logged, with advice. Always call `fini`; it also accepts a zeroed struct. */
 NODISCARD enum err aof_replay_init(struct aof_replay *replay, struct node *node,
                                    const struct aof_manifest *manifest);

@@ -1,10 +1,10 @@
-/* A new base for the append log.
+/* AOF rewrite: writes a new base file.
  *
  *   prepare -> the data as of one moment go to a temporary file,  -> commit -> remove history
  *              and records from that moment on to a new increment
  *
- * Until the commit the old base with all increments is the log, so a failure only removes the
- * temporary file. A first base differs in that its increment belongs to no log before. */
+ * Until the commit, the AOF consists of the old base and all increments, so a failure only removes
+ * the temporary file. For a first base, the increment belongs to no AOF until the commit. */
 #include "base/log.h"
 #include "node/aof/jobs.h"
 #include "node/core/effects.h"
@@ -20,7 +20,7 @@
 #define MINUTE_MS       INT64_C(60000)
 #define BACK_OFF_MAX_MS (60 * MINUTE_MS)
 #define AGAIN_MS        1000
-#define ANSWER_MS       2000 /* BGREWRITEAOF waits no longer to learn whether there is room */
+#define ANSWER_MS       2000 /* the longest that BGREWRITEAOF waits for the check of free space */
 
 #define STARTED_TEXT "Background append only file rewriting started"
 #define FAILED_TEXT                                                                                \
@@ -31,11 +31,11 @@ static void move_to(struct aof_rewrite *rewrite, enum rewrite_state next)
 {
     static const unsigned may_become[] = {
         [REWRITE_IDLE] = 1u << REWRITE_PREPARING,
-        [REWRITE_PREPARING] = 1u << REWRITE_READY | 1u << REWRITE_TIDYING,
-        [REWRITE_READY] = 1u << REWRITE_WRITING | 1u << REWRITE_TIDYING,
-        [REWRITE_WRITING] = 1u << REWRITE_COMMITTING | 1u << REWRITE_TIDYING,
-        [REWRITE_COMMITTING] = 1u << REWRITE_TIDYING,
-        [REWRITE_TIDYING] = 1u << REWRITE_IDLE,
+        [REWRITE_PREPARING] = 1u << REWRITE_READY | 1u << REWRITE_CLEANING,
+        [REWRITE_READY] = 1u << REWRITE_WRITING | 1u << REWRITE_CLEANING,
+        [REWRITE_WRITING] = 1u << REWRITE_COMMITTING | 1u << REWRITE_CLEANING,
+        [REWRITE_COMMITTING] = 1u << REWRITE_CLEANING,
+        [REWRITE_CLEANING] = 1u << REWRITE_IDLE,
     };
     ensure(may_become[rewrite->state] & 1u << next);
     rewrite->state = next;
@@ -72,44 +72,44 @@ static void answer_client(struct node *node, bool has_started)
     session_has_output(node->engine, session);
 }
 
-/* ---- the end ------------------------------------------------------------------------------ */
+/* ---- finishing ---------------------------------------------------------------------------- */
 
-static void act_forget(struct aof_order *order)
+static void act_forget(struct aof_job *job)
 {
-    aof_writer_end_rewrite(order->writer, order->removes_history);
-    aof_writer_flush(order->writer, &order->flush);
+    aof_writer_end_rewrite(job->writer, job->removes_history);
+    aof_writer_flush(job->writer, &job->flush);
 }
 
-static void then_forgotten(struct node *node, struct aof_order *order)
+static void then_forgotten(struct node *node, struct aof_job *job)
 {
-    (void)order;
+    (void)job;
     move_to(&node->aof->rewrite, REWRITE_IDLE);
     answer_client(node, false);
-    if (node->aof->state == AOF_OFF) (void)aof_order_close(node);
+    if (node->aof->state == AOF_OFF) (void)aof_job_submit_close(node);
 }
 
 static void forget(struct node *node)
 {
-    struct aof_order *order = aof_order(node, false);
-    order->act = act_forget;
-    order->then = then_forgotten;
-    order->removes_history = !node->config->aof_disable_auto_gc;
+    struct aof_job *job = aof_job_submit(node, false);
+    job->act = act_forget;
+    job->then = then_forgotten;
+    job->removes_history = !node->config->aof_disable_auto_gc;
 }
 
-/* Removing gigabytes takes seconds, for which no sync shall wait: so on a lane of its own. */
+/* Removing gigabytes takes seconds and must not delay a sync, so it runs on a separate queue. */
 struct removal {
     struct node_job job;
-    const struct aof_writer *writer; /* only asked for names */
+    const struct aof_writer *writer; /* used only for file names */
     struct aof_manifest manifest;    /* owned */
 };
 
 static void removal_run(struct node_job *job)
 {
     struct removal *removal = CONTAINER_OF(job, struct removal, job);
-    const struct aof_location *home = aof_writer_location(removal->writer);
-    aof_manifest_remove_history(&removal->manifest, home);
-    /* If it stays, the next rewrite or the next start takes it. */
-    enum err ignored = disk_remove(home->disk, aof_writer_base_path(removal->writer).text);
+    const struct aof_location *location = aof_writer_location(removal->writer);
+    aof_manifest_remove_history(&removal->manifest, location);
+    /* If this fails, the next rewrite or the next start removes the file. */
+    enum err ignored = disk_remove(location->disk, aof_writer_base_path(removal->writer).text);
     (void)ignored;
 }
 
@@ -127,11 +127,11 @@ static void removal_destroy(struct node_job *job)
 }
 
 /* `manifest` names the history; NULL: there is none. */
-static void tidy(struct node *node, const struct aof_manifest *manifest)
+static void clean_up(struct node *node, const struct aof_manifest *manifest)
 {
     struct aof_rewrite *rewrite = &node->aof->rewrite;
     bool has_files = rewrite->state >= REWRITE_WRITING;
-    move_to(rewrite, REWRITE_TIDYING);
+    move_to(rewrite, REWRITE_CLEANING);
     if (!has_files) {
         forget(node);
         return;
@@ -150,7 +150,7 @@ static void tidy(struct node *node, const struct aof_manifest *manifest)
 static time_ms back_off_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;
-    /* Writes are refused until one succeeds: no time to wait for minutes. */
+    /* Writes are refused until a rewrite succeeds, so the back-off must be short. */
     if (aof->state == AOF_NEEDS_BASE && aof->is_relied_on)
         return AGAIN_MS + 2 * (node->clock.now_ms - aof->rewrite.started_ms);
     if (aof->rewrite.failures < FAILURES_FREE) return AGAIN_MS;
@@ -169,39 +169,39 @@ static void fail(struct node *node, enum err err, const char *why)
     aof->rewrite.last_err = err;
     aof->rewrite.failures++;
     aof->rewrite.next_ms = node->clock.now_ms + back_off_ms(node);
-    /* A guess that was too low would be made again. */
+    /* A probe would repeat the size estimate that was too low, so it backs off as well. */
     if (aof->rewrite.state >= REWRITE_WRITING) aof->rewrite.next_probe_ms = aof->rewrite.next_ms;
     if (aof->state == AOF_NEEDS_BASE) aof_stop_recording(node);
-    tidy(node, NULL);
+    clean_up(node, NULL);
 }
 
-static void act_commit(struct aof_order *order)
+static void act_commit(struct aof_job *job)
 {
-    aof_directory_mark_unfinished(aof_writer_location(order->writer));
-    order->err = aof_writer_commit(order->writer, order->is_snapshot);
-    aof_writer_flush(order->writer, &order->flush);
-    order->manifest = aof_writer_copy_manifest(order->writer);
-    /* The new base has the node's data, whatever snapshot lies there. */
-    if (!order->err && !aof_writer_status(order->writer).err)
-        aof_remember_snapshot(aof_writer_location(order->writer), order->dbfilename);
+    aof_directory_mark_unfinished(aof_writer_location(job->writer));
+    job->err = aof_writer_commit(job->writer, job->is_snapshot);
+    aof_writer_flush(job->writer, &job->flush);
+    job->manifest = aof_writer_copy_manifest(job->writer);
+    /* The new base has the node's current data, so it supersedes any existing snapshot. */
+    if (!job->err && !aof_writer_status(job->writer).err)
+        aof_remember_snapshot(aof_writer_location(job->writer), job->dbfilename);
 }
 
-static void then_committed(struct node *node, struct aof_order *order)
+static void then_committed(struct node *node, struct aof_job *job)
 {
     struct aof *aof = node->aof;
-    /* Only a running log tries the manifest again. */
-    enum err err = order->err || aof->state != AOF_OFF ? order->err : order->status.err;
+    /* Only an enabled AOF retries a failed write of the manifest. */
+    enum err err = job->err || aof->state != AOF_OFF ? job->err : job->status.err;
     if (err && !aof->rewrite.is_cancelled) {
         fail(node, err, err_text(err));
         return;
     }
-    tidy(node, &order->manifest);
+    clean_up(node, &job->manifest);
     if (aof->rewrite.is_cancelled) return;
     node_emit(node, EVENT_AOF_REWRITE_FINISHED);
     aof->rewrite.last_err = ERR_NONE;
     aof->rewrite.failures = 0;
     aof->rewrite.next_ms = 0;
-    aof->rewrite.size_after = order->status.size;
+    aof->rewrite.size_after = job->status.size;
     if (aof->state != AOF_NEEDS_BASE) return;
     aof_set_state(node, AOF_ON);
     aof->is_relied_on = true;
@@ -212,35 +212,35 @@ static void base_written(struct node *node, enum err err)
     struct aof_rewrite *rewrite = &node->aof->rewrite;
     ensure(rewrite->state == REWRITE_WRITING);
     if (rewrite->is_cancelled) {
-        tidy(node, NULL);
+        clean_up(node, NULL);
     } else if (err) {
         fail(node, err, err_text(err));
     } else {
         log_notice("Background AOF rewrite terminated with success");
         move_to(rewrite, REWRITE_COMMITTING);
-        struct aof_order *order = aof_order(node, true);
-        bytes_to_text(bytes_text(node->config->dbfilename), order->dbfilename,
-                      sizeof(order->dbfilename));
-        order->act = act_commit;
-        order->then = then_committed;
-        order->is_snapshot = rewrite->is_snapshot;
+        struct aof_job *job = aof_job_submit(node, true);
+        bytes_to_text(bytes_text(node->config->dbfilename), job->dbfilename,
+                      sizeof(job->dbfilename));
+        job->act = act_commit;
+        job->then = then_committed;
+        job->is_snapshot = rewrite->is_snapshot;
     }
 }
 
-/* ---- the beginning ------------------------------------------------------------------------ */
+/* ---- starting ----------------------------------------------------------------------------- */
 
-/* Records from here on belong behind the new base. */
+/* Starts a new increment: later records follow the new base. */
 static void split(struct node *node)
 {
     struct aof *aof = node->aof;
-    /* A log that cannot be written is not continued, but replaced. */
+    /* An AOF that cannot be written is replaced, not continued. */
     if (aof->status.err) aof_stop_recording(node);
     if (!node_is_replica(node)) backlog_forget_db(node->backlog);
     if (aof->feed.batch != NULL)
-        (void)aof_order(node, false);
+        (void)aof_job_submit(node, false);
     else
         aof_feed_start(node);
-    aof_order(node, false)->batch->begins_file = true;
+    aof_job_submit(node, false)->batch->begins_file = true;
     aof->feed.stamped_s = 0;
 }
 
@@ -259,24 +259,25 @@ static void begin(struct node *node)
                          base_written);
 }
 
-static void act_make_room(struct aof_order *order)
+static void act_make_room(struct aof_job *job)
 {
-    aof_writer_make_room(order->writer, order->size);
+    aof_writer_make_room(job->writer, job->size);
 }
 
-static void then_room_made(struct node *node, struct aof_order *order)
+static void then_room_made(struct node *node, struct aof_job *job)
 {
-    (void)order;
+    (void)job;
     move_to(&node->aof->rewrite, REWRITE_READY);
 }
 
-static void act_open(struct aof_order *order)
+static void act_open(struct aof_job *job)
 {
-    order->err = aof_writer_open(order->writer, NULL, order->why);
-    if (!order->err) order->size = aof_writer_room(order->writer);
+    job->err = aof_writer_open(job->writer, NULL, job->why);
+    if (!job->err) job->size = aof_writer_room(job->writer);
 }
 
-/* Numbers as commands take up to about four times their memory. */
+/* Estimates the base, or returns 0 if it certainly fits: written as commands, numbers take up to
+ * about four times their size in memory. */
 static uint64_t guess_size(struct node *node, uint64_t room)
 {
     if (room / 4 > memory_used() + 16 * MIB || !node_keyspace_is_consistent(node)) return 0;
@@ -285,26 +286,26 @@ static uint64_t guess_size(struct node *node, uint64_t room)
                                   config->rdbcompression);
 }
 
-static void then_prepared(struct node *node, struct aof_order *order)
+static void then_prepared(struct node *node, struct aof_job *job)
 {
     struct aof *aof = node->aof;
-    if (order->err) {
-        fail(node, order->err, order->why);
+    if (job->err) {
+        fail(node, job->err, job->why);
         return;
     }
-    uint64_t size = guess_size(node, order->size);
-    if (aof->rewrite.is_probe && (size > order->size || size > aof->status.size / 2)) {
-        tidy(node, NULL);
+    uint64_t size = guess_size(node, job->size);
+    if (aof->rewrite.is_probe && (size > job->size || size > aof->status.size / 2)) {
+        clean_up(node, NULL);
         return;
     }
     aof->rewrite.is_probe = false;
-    if (size > order->size) {
+    if (size > job->size) {
         log_warning("A rewrite of the AOF needs about %llu bytes, and the disk has %llu",
-                    (unsigned long long)size, (unsigned long long)order->size);
+                    (unsigned long long)size, (unsigned long long)job->size);
         fail(node, ERR_NO_SPACE, "it would not fit, and is not begun");
         return;
     }
-    struct aof_order *next = aof_order(node, false);
+    struct aof_job *next = aof_job_submit(node, false);
     next->act = act_make_room;
     next->then = then_room_made;
     next->size = size;
@@ -318,23 +319,23 @@ static void prepare(struct node *node, bool is_probe)
     rewrite->is_asked_for = rewrite->is_cancelled = false;
     rewrite->started_ms = node->clock.now_ms;
     rewrite->next_probe_ms = node->clock.now_ms + AGAIN_MS;
-    struct aof_order *order = aof_order(node, false);
-    order->act = act_open;
-    order->then = then_prepared;
+    struct aof_job *job = aof_job_submit(node, false);
+    job->act = act_open;
+    job->then = then_prepared;
 }
 
-static void then_switched_on(struct node *node, struct aof_order *order)
+static void then_switched_on(struct node *node, struct aof_job *job)
 {
-    if (order->err) log_warning("The AOF cannot be switched on: %s", order->why);
-    options_log_switched(node, !order->err);
+    if (job->err) log_warning("The AOF cannot be switched on: %s", job->why);
+    options_log_switched(node, !job->err);
 }
 
 void aof_rewrite_switch_on(struct node *node)
 {
     node->aof->rewrite.last_err = ERR_NONE;
-    struct aof_order *order = aof_order(node, false);
-    order->act = act_open;
-    order->then = then_switched_on;
+    struct aof_job *job = aof_job_submit(node, false);
+    job->act = act_open;
+    job->then = then_switched_on;
 }
 
 static bool has_grown(const struct node *node)
@@ -377,7 +378,7 @@ void aof_rewrite_turn(struct node *node)
     } else if (aof->state == AOF_ON && node->config->auto_aof_rewrite_percentage > 0) {
         bool is_full = aof->status.is_short || aof->status.err == ERR_NO_SPACE;
         if (is_full ? now_ms >= rewrite->next_probe_ms
-                    : is_time && aof->trouble == NULL && has_grown(node))
+                    : is_time && aof->failure == NULL && has_grown(node))
             prepare(node, is_full);
     }
 }
@@ -420,7 +421,7 @@ void aof_rewrite_command(struct call *call)
         return;
     }
     rewrite->is_asked_for = true;
-    /* The answer waits for the lane, which knows whether there is room. */
+    /* The reply waits for the job that checks the free space. */
     bool is_muted = call->writer != &call->session->writer;
     if (may_begin(node) && !is_muted && !node->is_stopping && rewrite->state == REWRITE_IDLE &&
         call_block(call, BLOCK_HOST, TIME_NEVER, NULL))

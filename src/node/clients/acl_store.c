@@ -11,12 +11,12 @@
 #include "node/core/state.h"
 #include <stdio.h>
 
-struct users {
+struct acl_store {
     uint64_t requirepass_sets; /* changes of requirepass applied to the default user */
     bool is_open_to_all;       /* the warning about this was logged */
 };
 
-static struct users *users_of(const struct node *node)
+static struct acl_store *users_of(const struct node *node)
 {
     return service_state(node, &acl_store_service);
 }
@@ -36,9 +36,9 @@ static struct acl_user *create_unnamed_default(const struct node *node)
     return acl_user_create_default(NULL, requirepass_of(node), &terms);
 }
 
-void users_check_exposure(struct node *node)
+void acl_store_check_exposure(struct node *node)
 {
-    struct users *users = users_of(node);
+    struct acl_store *users = users_of(node);
     const struct acl_user *user = engine_acl(node->engine)->default_user;
     bool was_open = users->is_open_to_all;
     users->is_open_to_all = acl_user_is_open(user) && config_is_exposed(node->config);
@@ -49,16 +49,16 @@ void users_check_exposure(struct node *node)
                     user->may_do_all ? "read and destroy the data" : "act as the default user");
 }
 
-static void users_follow_config(struct node *node, enum config_stage stage, uint32_t areas)
+static void acl_store_follow_config(struct node *node, enum config_stage stage, uint32_t areas)
 {
     if (stage != CONFIG_STAGE_FINAL) return;
     if (users_of(node)->requirepass_sets != node->config->requirepass_sets)
         acl_require_password(node->engine, requirepass_of(node));
     users_of(node)->requirepass_sets = node->config->requirepass_sets;
-    users_check_exposure(node);
+    acl_store_check_exposure(node);
 }
 
-void users_certified(struct node *node, struct session *session, struct bytes names)
+void acl_store_on_certificate(struct node *node, struct session *session, struct bytes names)
 {
     if (session == NULL || session->kind != SESSION_CLIENT || names.size == 0) return;
     engine_begin(node->engine, node_engine_clock(node)); /* a refusal is logged with its time */
@@ -81,19 +81,19 @@ static void warn_of_default(const struct node *node, bool has_declared)
             "instead, until CONFIG SET requirepass gives a new one");
 }
 
-static void put_in_force(struct node *node, struct acl_users *users)
+static void install_users(struct node *node, struct acl_users *users)
 {
     bool has_declared = acl_users_count(users) > 0 || node->config->aclfile[0] != '\0';
     if (acl_users_find(users, ACL_DEFAULT_USER) == NULL)
         acl_users_put(users, create_unnamed_default(node));
     acl_adopt(node->engine, users);
     warn_of_default(node, has_declared);
-    users_check_exposure(node);
+    acl_store_check_exposure(node);
 }
 
 /* --- the ACL file ------------------------------------------------------------------------ */
 
-bool users_load(struct node *node, struct buffer *errors)
+bool acl_store_load(struct node *node, struct buffer *errors)
 {
     const char *path = node->config->aclfile;
     struct acl_terms terms = acl_terms_of(node->engine);
@@ -103,7 +103,7 @@ bool users_load(struct node *node, struct buffer *errors)
     bool is_read = !err && acl_users_read(&users, &terms, path, buffer_bytes(&text), errors);
     buffer_fini(&text);
     if (is_read)
-        put_in_force(node, &users);
+        install_users(node, &users);
     else if (err)
         buffer_printf(errors, "Error loading ACLs, opening file '%s': %s", path,
                       text_file_error(err));
@@ -114,7 +114,7 @@ bool users_load(struct node *node, struct buffer *errors)
     return is_read;
 }
 
-enum err users_save(struct node *node)
+enum err acl_store_save(struct node *node)
 {
     struct buffer text = { 0 };
     acl_users_print(&engine_acl(node->engine)->users, &text);
@@ -131,8 +131,8 @@ enum err users_save(struct node *node)
 /* A default user with all other permissions (keys by ~* or %RW~*) gets all channels unless its line
  * removes them: files of Redis 6 do not mention channels and mean all. This grants nothing new,
  * since such a user may run ACL SETUSER. NULL: the line declares another kind of user. */
-static struct acl_user *create_almighty_default(const struct config_user *line,
-                                                struct acl_terms terms)
+static struct acl_user *create_unrestricted_default(const struct config_user *line,
+                                                    struct acl_terms terms)
 {
     if (!bytes_equal(line->words[0], ACL_DEFAULT_USER)) return NULL;
     struct bytes *words = memory_alloc(line->count * sizeof(*words));
@@ -160,7 +160,7 @@ static struct acl_user *create_declared(const struct node *node, const struct co
     struct acl_terms terms = acl_terms_of(node->engine);
     struct acl_rules rules = { line->words + 1, line->count - 1 };
     struct acl_error error;
-    struct acl_user *user = create_almighty_default(line, terms);
+    struct acl_user *user = create_unrestricted_default(line, terms);
     if (user == NULL) user = acl_user_create(name, NULL, rules, &terms, &error);
     if (user != NULL) return user;
 
@@ -210,17 +210,18 @@ static bool lines_load(struct node *node)
     bool is_read = true;
     for (size_t i = 0; i < lines->count && is_read; i++)
         is_read = line_read(node, &lines->items[i], &users);
-    if (is_read) put_in_force(node, &users);
+    if (is_read) install_users(node, &users);
     acl_users_fini(&users);
     config_users_clear(lines);
     return is_read;
 }
 
-static bool users_open(struct node *node, char *why)
+static bool load_at_start(struct node *node, char *why)
 {
     struct buffer errors = { 0 };
     users_of(node)->requirepass_sets = node->config->requirepass_sets;
-    bool is_read = node->config->aclfile[0] != '\0' ? users_load(node, &errors) : lines_load(node);
+    bool is_read =
+        node->config->aclfile[0] != '\0' ? acl_store_load(node, &errors) : lines_load(node);
     if (errors.size > 0)
         log_warning("Aborting Valkey startup because of ACL errors: %.*s", (int)errors.size,
                     errors.data);
@@ -250,7 +251,7 @@ static void lines_of_users(const struct node *node, struct config *config)
     memory_free(sorted);
 }
 
-enum err users_rewrite_config(struct node *node, bool writes_all)
+enum err acl_store_rewrite_config(struct node *node, bool writes_all)
 {
     bool has_users = node->config->aclfile[0] == '\0';
     struct config *config = config_copy(node->config);
@@ -263,12 +264,12 @@ enum err users_rewrite_config(struct node *node, bool writes_all)
 
 static enum err acl_store_open(struct node *node, char *why)
 {
-    return users_open(node, why) ? ERR_NONE : ERR_INVALID;
+    return load_at_start(node, why) ? ERR_NONE : ERR_INVALID;
 }
 
 const struct service acl_store_service = {
     .name = "acl_store",
-    .size = sizeof(struct users),
+    .size = sizeof(struct acl_store),
     .open = acl_store_open,
-    .configure = users_follow_config,
+    .configure = acl_store_follow_config,
 };

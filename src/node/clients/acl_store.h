@@ -9,15 +9,15 @@ struct node;
 struct session;
 
 /* ACL LOAD: all or nothing. */
-bool users_load(struct node *node, struct buffer *errors);
+bool acl_store_load(struct node *node, struct buffer *errors);
 /* ACL SAVE. */
-NODISCARD enum err users_save(struct node *node);
+NODISCARD enum err acl_store_save(struct node *node);
 /* CONFIG REWRITE. It also writes the users, unless there is an ACL file. */
-NODISCARD enum err users_rewrite_config(struct node *node, bool writes_all);
+NODISCARD enum err acl_store_rewrite_config(struct node *node, bool writes_all);
 /* Logs a warning when the server has become reachable without a password. */
-void users_check_exposure(struct node *node);
+void acl_store_check_exposure(struct node *node);
 /* On NODE_SECURED, with the names in the client's certificate. The session may be NULL. */
-void users_certified(struct node *node, struct session *session, struct bytes names);
+void acl_store_on_certificate(struct node *node, struct session *session, struct bytes names);
 
 extern const struct service acl_store_service;
 

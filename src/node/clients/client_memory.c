@@ -62,7 +62,7 @@ void client_memory_measure(struct node *node, struct link *link)
     size_t memory = session_memory(session);
     size_t bucket = bucket_of(memory);
     bool is_replica = session->kind == SESSION_REPLICA;
-    /* Replicas share the blocks of the stream, which are counted once (waiting_measure). */
+    /* Replicas share the blocks of the stream, which are counted once (memory_shares_measure). */
     if (is_replica) memory -= session->output.shared_size;
     all->of[link->memory_is_replica] -= link->memory_counted;
     all->of[is_replica] += memory;
@@ -135,7 +135,7 @@ static void sample(struct node *node, struct link *link, struct client_peaks *pe
 {
     struct session *session = link->session;
     client_memory_measure(node, link);
-    waiting_look(node, link);
+    stalled_note_progress(node, link);
     peaks->input = MAX(peaks->input, session->input.capacity);
     peaks->output = MAX(peaks->output, session->output_peak);
     time_ms kept_ms = node->debug->peak_kept_ms != 0 ? node->debug->peak_kept_ms : PEAK_KEPT_MS;

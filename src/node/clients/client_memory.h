@@ -25,7 +25,7 @@ struct client_memory {
     bool is_exact; /* a limit is set, and every client is measured after each turn */
     struct client_peaks recent[CLIENT_RECENT_COUNT];
     uint64_t evicted;
-    time_ms waiting_due_ms; /* stalled.c does not check clients again before this */
+    time_ms stalled_due_ms; /* stalled.c does not check clients again before this */
 };
 
 /* maxmemory-clients in bytes; 0: none. */

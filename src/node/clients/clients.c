@@ -239,7 +239,7 @@ bool clients_are_heard(void *host, uint64_t *offset)
     const struct node *node = host;
     *offset = (uint64_t)backlog_lineage(node->backlog)->offset;
     if (node->aof->feed.batch != NULL) return true; /* the log hears a replica, too */
-    bool has_reader = backlog_is_started(node->backlog) || slot_jobs_run(&node->moves->jobs);
+    bool has_reader = backlog_is_started(node->backlog) || slot_jobs_run(&node->migrations->jobs);
     return has_reader && !node_is_replica(node);
 }
 
@@ -269,7 +269,7 @@ static void clients_take_ready(struct node *node)
 {
     bool is_bounded = client_memory_limit(node) > 0;
     commit_release_replies(node, clients_close);
-    waiting_check(node);
+    stalled_close_over_bound(node);
     engine_settle(node->engine);
     close_ended(node);
     take_ready(node, is_bounded);
@@ -281,12 +281,12 @@ static void clients_take_ready(struct node *node)
 static void clients_create(struct node *node)
 {
     list_init(&node->clients.ended);
-    waiting_warn(node, node->options.is_contained);
+    maxmemory_warn(node, node->options.is_contained);
 }
 
 static void clients_secured(struct node *node, struct link *link, struct bytes names)
 {
-    users_certified(node, link->session, names);
+    acl_store_on_certificate(node, link->session, names);
 }
 
 static const struct connection_handler client_connections = {

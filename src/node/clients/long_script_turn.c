@@ -1,5 +1,5 @@
-/* What a node decides about a long script in each turn: whether it goes on, what comes of KILL
- * FORCE, how long a stop waits for it, and what is made up for behind it. */
+/* Decisions about a long script in each turn: whether it continues, the outcome of KILL FORCE, how
+ * long a shutdown waits for it, and the work that was postponed until its end. */
 #include "node/clients/long_script_turn.h"
 
 #include "base/log.h"
@@ -19,7 +19,7 @@
 
 /* A replica that needs longer to catch up is not in sync. */
 #define CATCH_UP_MS 1000
-/* KILL FORCE is answered by then, whatever the others say. */
+/* KILL FORCE is answered within this time, whatever the other nodes do. */
 #define ANSWER_MS 5000
 
 static bool is_paused(const struct node *node)
@@ -60,7 +60,7 @@ static void force_here(struct node *node, const char *outcome)
     answer_force(node, outcome);
 }
 
-/* False: there is nobody to ask. */
+/* Starts a planned failover. False: no replica can take over. */
 static bool ask_for_successor(struct node *node)
 {
     if (node_is_replica(node) || primary_count_online(node->primary) == 0) return false;
@@ -71,7 +71,7 @@ static bool ask_for_successor(struct node *node)
         return true;
     }
     bus_tell_facts(node);
-    return is_paused(node); /* the core has found one */
+    return is_paused(node); /* the cluster core pauses writes if it has found one */
 }
 
 static void begin_force(struct node *node)
@@ -83,7 +83,7 @@ static void begin_force(struct node *node)
         force_here(node, "kept as one transaction, no replica can take over");
 }
 
-/* An heir may still win when the pause has ended; only a new lease proves that it has not. */
+/* A replica may still win its election after the pause; only a new lease proves that none has. */
 static void follow_force(struct node *node)
 {
     bool is_late = node->clock.now_ms >= node->long_script->hand_over_by_ms;
@@ -96,21 +96,22 @@ static void follow_force(struct node *node)
     }
 }
 
-/* ---- a stop ------------------------------------------------------------------------------- */
+/* ---- shutdown ----------------------------------------------------------------------------- */
 
-/* Half a script cannot be saved, so all since the last snapshot must be safe elsewhere. A replica
- * counts only in a cluster: without one it would take the old snapshot of its restarted primary. */
+/* A partly executed script cannot be saved, so all writes since the last snapshot must be stored
+ * elsewhere. A replica counts only in a cluster: otherwise it would sync the old snapshot from its
+ * restarted primary. */
 static bool may_stop_unsaved(const struct node *node)
 {
     if (node->stop->kind == STOP_NOSAVE || node->stop->is_forced) return true;
     if (node_is_replica(node)) return true;
     if (!stop_wants_save(node) && node->aof->state == AOF_OFF) return true;
     if (node->stop->kind == STOP_SAVE) return false;
-    if (node->aof->state == AOF_ON && node->aof->trouble == NULL) return true;
+    if (node->aof->state == AOF_ON && node->aof->failure == NULL) return true;
     return node->cluster != NULL && primary_count_online(node->primary) > 0;
 }
 
-static void end_for_stop(struct node *node)
+static void end_for_shutdown(struct node *node)
 {
     static const char error[] = "ERR Script ended: the server is shutting down.";
     const struct slices *slices = engine_slices(node->engine);
@@ -129,7 +130,7 @@ static void end_for_stop(struct node *node)
 
 /* ---- the turn ----------------------------------------------------------------------------- */
 
-static void tell_slow(struct node *node, const struct slices *slices)
+static void log_slow(struct node *node, const struct slices *slices)
 {
     if (node->clock.now_ms < busy_from_ms(node->engine)) return;
     if (node->long_script->told_slow == slices->long_count) return;
@@ -140,9 +141,9 @@ static void tell_slow(struct node *node, const struct slices *slices)
                 slices->script->is_function ? "FUNCTION" : "SCRIPT", slices->script->name);
 }
 
-/* A script that has written outlives the lease until a successor is heard of (bus.c): if there is
- * none, nothing could take its first half back. Its reply waits for a lease (core/commit.c). */
-static void end_without_right(struct node *node, const struct slices *slices)
+/* A script that has written continues past the lease until a successor is known (bus.c): without
+ * one, nothing could undo its writes so far. Its reply waits for a lease (core/commit.c). */
+static void end_if_not_permitted(struct node *node, const struct slices *slices)
 {
     const struct slot_set *lost = node->long_script->lost_slots;
     int32_t slot = slices->script->inner->slot;
@@ -154,8 +155,8 @@ static void end_without_right(struct node *node, const struct slices *slices)
         slices_cancel(node->engine, "CLUSTERDOWN Script ended: this node has lost its lease.");
 }
 
-/* The hand-over or the stop was called off, or an operator has made this node lead. */
-static void keep_if_leading(struct node *node)
+/* The failover or the shutdown was cancelled, or an operator has made this node a primary. */
+static void keep_if_primary(struct node *node)
 {
     if (node_is_replica(node) || node->is_stopping || is_paused(node)) return;
     node_emit(node, EVENT_SCRIPT_WRITES_KEPT);
@@ -166,15 +167,15 @@ static void keep_if_leading(struct node *node)
 static void long_script_before_turn(struct node *node)
 {
     struct slices *slices = engine_slices(node->engine);
-    if (slices->state == SLICES_UNDONE) keep_if_leading(node);
+    if (slices->state == SLICES_UNDONE) keep_if_primary(node);
     if (slices->state != SLICES_SUSPENDED) return;
-    tell_slow(node, slices);
-    /* Whoever takes over was told a final offset: the script's end would move it. */
+    log_slow(node, slices);
+    /* The successor was given a final offset, and the end of the script would advance it. */
     slices->is_held = node->long_script->hands_over || (is_paused(node) && !slices->began_paused);
-    if (!slices->is_held) end_without_right(node, slices);
+    if (!slices->is_held) end_if_not_permitted(node, slices);
 }
 
-/* A slot may have come back meanwhile, with the data of a new primary. */
+/* A slot may have been assigned to this shard again meanwhile, with the data of a new primary. */
 static void drop_lost_slots(struct node *node)
 {
     struct slot_set *lost = node->long_script->lost_slots;
@@ -194,7 +195,7 @@ static void long_script_after_turn(struct node *node)
     else if (engine_slices(node->engine)->forcer_id != 0)
         begin_force(node);
     else if (node->is_stopping && long_script_is_suspended(node))
-        end_for_stop(node);
+        end_for_shutdown(node);
     if (node->long_script->lost_slots != NULL && node_keyspace_is_consistent(node))
         drop_lost_slots(node);
 }

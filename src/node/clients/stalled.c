@@ -28,7 +28,7 @@ static size_t bound_of(const struct node *node)
     return memory_max == 0 ? 0 : MAX(memory_max / BOUND_PART, BOUND_MIN);
 }
 
-static size_t waiting_for_clients(void)
+static size_t client_buffer_bytes(void)
 {
     return memory_waiting(MEMORY_REPLIES) + memory_waiting(MEMORY_QUERIES);
 }
@@ -42,7 +42,7 @@ static bool waits_for_client(const struct session *session)
     return !has_more_to_do && (session->input.size > 0 || session->queue_count > 0);
 }
 
-void waiting_look(struct node *node, struct link *link)
+void stalled_note_progress(struct node *node, struct link *link)
 {
     const struct session *session = link->session;
     uint64_t moved = session->bytes_out;
@@ -53,7 +53,7 @@ void waiting_look(struct node *node, struct link *link)
     link->stalled_since_ms = node->clock.now_ms;
 }
 
-static void dismiss(struct node *node, struct link *link, size_t all)
+static void close_stalled(struct node *node, struct link *link, size_t all)
 {
     struct session *session = link->session;
     log_warning("Client id=%llu addr=%s name=%s closed: it took no byte for %lld s, with %zu bytes "
@@ -65,25 +65,25 @@ static void dismiss(struct node *node, struct link *link, size_t all)
     session_close(node->engine, session, SESSION_CLOSES_NOW);
 }
 
-void waiting_check(struct node *node)
+void stalled_close_over_bound(struct node *node)
 {
     size_t bound = bound_of(node);
-    if (bound == 0 || waiting_for_clients() <= bound) return;
-    if (node->clock.now_ms < node->client_memory->waiting_due_ms) return;
-    node->client_memory->waiting_due_ms = node->clock.now_ms + LOOK_PERIOD_MS;
+    if (bound == 0 || client_buffer_bytes() <= bound) return;
+    if (node->clock.now_ms < node->client_memory->stalled_due_ms) return;
+    node->client_memory->stalled_due_ms = node->clock.now_ms + LOOK_PERIOD_MS;
 
     /* Largest first, in the power-of-two buckets of client_memory.c. The memory of a closed client
      * is freed at the end of this turn. */
-    size_t all = waiting_for_clients();
+    size_t all = client_buffer_bytes();
     struct list *buckets = node->client_memory->buckets;
     for (size_t i = CLIENT_BUCKET_COUNT; i-- > 0;)
         LIST_EACH(&buckets[i], struct link, link, memory_link)
         {
             if (all <= bound) return;
-            waiting_look(node, link);
+            stalled_note_progress(node, link);
             if (node->clock.now_ms - link->stalled_since_ms < STALLED_MS) continue;
             if (link->session->close == SESSION_CLOSES_NOW) continue;
-            dismiss(node, link, all);
+            close_stalled(node, link, all);
             all -= MIN(all, link->memory_counted);
         }
 }
@@ -99,13 +99,13 @@ static size_t bus_links_memory(const struct node *node)
     return size;
 }
 
-void waiting_measure(const struct node *node, struct memory_shares *shares)
+void memory_shares_measure(const struct node *node, struct memory_shares *shares)
 {
     size_t stream = memory_waiting(MEMORY_STREAM);
     size_t replicas = node->client_memory->of[true];
     size_t backlog = MIN(backlog_memory(node->backlog), backlog_size_max(node->backlog));
     *shares = (struct memory_shares){
-        .uncounted = waiting_for_clients() + stream + memory_waiting(MEMORY_GARBAGE) +
+        .uncounted = client_buffer_bytes() + stream + memory_waiting(MEMORY_GARBAGE) +
                      memory_waiting(MEMORY_SNAPSHOTS),
         .backlog = backlog,
         .replication = backlog + stream,
@@ -136,7 +136,7 @@ static size_t largest_fitting_mib(size_t total)
     return MAX(MIN(by_part, by_bound), total / 2) / MIB;
 }
 
-void waiting_warn(const struct node *node, bool is_contained)
+void maxmemory_warn(const struct node *node, bool is_contained)
 {
     size_t fitting = largest_fitting_mib(node->options.memory_total);
     size_t memory_max = (size_t)node->config->maxmemory_bytes;

@@ -8,13 +8,13 @@ struct link;
 struct node;
 
 /* Notes whether the client has read or sent anything since the last call. */
-void waiting_look(struct node *node, struct link *link);
+void stalled_note_progress(struct node *node, struct link *link);
 /* At the end of a turn: while buffers are over the bound, closes stalled clients, largest first. */
-void waiting_check(struct node *node);
+void stalled_close_over_bound(struct node *node);
 
 /* At startup: warns if maxmemory is too large for the available memory, or is not set in a
  * container. */
-void waiting_warn(const struct node *node, bool is_contained);
+void maxmemory_warn(const struct node *node, bool is_contained);
 
 /* Memory by use, for INFO and MEMORY STATS. */
 struct memory_shares {
@@ -26,6 +26,6 @@ struct memory_shares {
     size_t clients;
     size_t cluster_links;
 };
-void waiting_measure(const struct node *node, struct memory_shares *shares);
+void memory_shares_measure(const struct node *node, struct memory_shares *shares);
 
 #endif

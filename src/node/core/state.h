@@ -71,7 +71,7 @@ struct node {
     struct follow *follow;
     struct limits *limits;
     struct load *load;
-    struct moves *moves;
+    struct migrations *migrations;
     struct long_script *long_script;
     struct secret *secret;
     struct snapshots *snapshots;

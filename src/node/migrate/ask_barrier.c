@@ -8,7 +8,7 @@
 
 void ask_barrier_raise(struct node *node)
 {
-    struct ask_barrier *barrier = &node->moves->ask_barrier;
+    struct ask_barrier *barrier = &node->migrations->ask_barrier;
     unsigned replicas = primary_count_online(node->primary);
     if (node->cluster == NULL || node_is_replica(node) || replicas == 0) return;
     /* The timeout does not restart, or a hung replica would block clients for as long as keys
@@ -27,7 +27,7 @@ static bool may_give_up(struct node *node, struct ask_barrier *barrier)
 {
     struct cluster_status status;
     cluster_status(node->cluster, &status);
-    if (node->clock.now_ms - barrier->raised_ms < REPLICA_PATIENCE_MS) {
+    if (node->clock.now_ms - barrier->raised_ms < REPLICA_ACK_TIMEOUT_MS) {
         barrier->lease_until_ms = status.lease_until_ms;
         return false;
     }
@@ -36,7 +36,7 @@ static bool may_give_up(struct node *node, struct ask_barrier *barrier)
 
 void ask_barrier_turn(struct node *node)
 {
-    struct ask_barrier *barrier = &node->moves->ask_barrier;
+    struct ask_barrier *barrier = &node->migrations->ask_barrier;
     ensure(barrier->is_up);
     if (!barrier->has_offset) barrier->goal.offset = backlog_lineage(node->backlog)->offset;
     barrier->has_offset = true;

@@ -11,7 +11,7 @@
 #include "node/core/commit.h"
 
 /* How long the source waits for a replica of its own, and one WAIT for those of the target. */
-#define REPLICA_PATIENCE_MS 1000
+#define REPLICA_ACK_TIMEOUT_MS 1000
 
 struct node;
 

@@ -21,9 +21,9 @@ static bool parse_state(struct bytes text, struct cluster_order *order)
     return (sign == '<' || sign == '>') && node_id_parse(bytes_from(text, digits + 1), &order->id);
 }
 
-void slot_states_take(struct node *node)
+void slot_aux_apply_states(struct node *node)
 {
-    struct bytes states = buffer_bytes(&node->moves->synced_states);
+    struct bytes states = buffer_bytes(&node->migrations->synced_states);
     node->follow->has_pending_aux = false;
     struct cluster_answer answer;
     struct cluster_order order = { .type = ORDER_SET_SLOT,

@@ -5,6 +5,6 @@
 struct node;
 
 /* Applies the states from a full sync. Those in a file are ignored, since nodes.conf is newer. */
-void slot_states_take(struct node *node);
+void slot_aux_apply_states(struct node *node);
 
 #endif

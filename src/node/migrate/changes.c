@@ -18,8 +18,8 @@ static void fail_flushed(struct slot_job *job)
 
 void slot_changes_flushed(struct node *node, unsigned slot)
 {
-    fail_flushed(slot_jobs_with_slot(&node->moves->jobs.exports, slot));
-    fail_flushed(slot_jobs_with_slot(&node->moves->jobs.imports, slot));
+    fail_flushed(slot_jobs_with_slot(&node->migrations->jobs.exports, slot));
+    fail_flushed(slot_jobs_with_slot(&node->migrations->jobs.imports, slot));
 }
 
 static bool is_flush(const struct node *node, const struct request *request)
@@ -28,11 +28,11 @@ static bool is_flush(const struct node *node, const struct request *request)
     return strcmp(name, "flushall") == 0 || strcmp(name, "flushdb") == 0;
 }
 
-static void tell_element(struct node *node, const struct propagation *element)
+static void forward_element(struct node *node, const struct propagation *element)
 {
-    struct slot_jobs *jobs = &node->moves->jobs;
+    struct slot_jobs *jobs = &node->migrations->jobs;
     if (list_is_empty(&jobs->exports) && element->argc > 2) return; /* no flush */
-    struct request *request = &node->moves->request;
+    struct request *request = &node->migrations->request;
     struct request_parser parser = { 0 };
     const struct request_limits limits = { .bulk_size_max = (int64_t)element->command.size };
     enum request_result result = request_parse(&parser, element->command, &limits, request);
@@ -48,10 +48,10 @@ static void tell_element(struct node *node, const struct propagation *element)
     LIST_EACH(&jobs->imports, struct slot_job, import, running_link) fail_flushed(import);
 }
 
-void slot_changes_tell(struct node *node)
+void slot_changes_forward(struct node *node)
 {
     for (size_t i = 0; i < engine_propagation_count(node->engine); i++) {
         struct propagation element = engine_propagation_at(node->engine, i);
-        tell_element(node, &element);
+        forward_element(node, &element);
     }
 }

@@ -5,7 +5,7 @@
 struct node;
 
 /* Processes the engine's propagation records; call it while a job runs. */
-void slot_changes_tell(struct node *node);
+void slot_changes_forward(struct node *node);
 /* CLUSTER FLUSHSLOT. */
 void slot_changes_flushed(struct node *node, unsigned slot);
 

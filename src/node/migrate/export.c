@@ -1,18 +1,19 @@
-/* An export, in Valkey's words (each behind CLUSTER SYNCSLOTS):
+/* Slot export: the source's side of an atomic slot migration. The protocol is Valkey's; each
+ * keyword is a subcommand of CLUSTER SYNCSLOTS.
  *
  *   source                                    target
  *   [AUTH]  ESTABLISH ...                ->
  *                                        <-   +OK
- *   ACK, the picture, SNAPSHOT-EOF       ->
+ *   ACK, the snapshot, SNAPSHOT-EOF      ->
  *   the changes since                    <-   REQUEST-PAUSE
- *   writers of the slots wait; PAUSED    ->
+ *   writes to the slots wait; PAUSED     ->
  *                                        <-   REQUEST-FAILOVER
  *   FAILOVER-GRANTED                     ->   claims the slots on the bus
  *
- * To an Eir target the source says CAPA eir. Its ACKs then tell how many bytes it has applied, so
- * that the pause begins when nothing waits in any buffer on the way, and it says why it gives up.
- * With REQUEST-FAILOVER 1 it says that it will ask the voters before it claims.
- */
+ * The source sends CAPA eir to an Eir target. That target's ACKs then carry the number of bytes
+ * applied, so that the pause begins when no data are buffered on the way, and it reports why it
+ * fails a job. By REQUEST-FAILOVER 1 it announces that it will ask the voters before it claims the
+ * slots. */
 #include "node/migrate/export.h"
 
 #include "base/memory.h"
@@ -27,25 +28,25 @@
 #include "node/migrate/stream.h"
 #include "node/migrate/throttle.h"
 
-/* Of the picture in one turn, and what may wait at the connection: half a millisecond of work. */
+/* Snapshot bytes encoded per turn, and queued at the connection: half a millisecond of work. */
 #define SLICE_BYTES (256 * KIB)
-/* Exports that read a picture at one time: each takes its slice of every turn. */
+/* How many exports may read a snapshot at once; each takes a slice of every turn. */
 #define COPYING_MAX 4
 /* Sent and not yet applied when the pause begins: a millisecond of the target's work. */
 #define UNAPPLIED_MAX (64 * KIB)
-/* A target that takes nothing for so long is held to the output limit of replicas. */
+/* After so long without progress at the target, the output limit of replicas applies. */
 #define STOPPED_MS 2000
 
 struct slot_export {
     connection_number connection;
-    struct session *shown; /* owned; stands for the connection in CLIENT LIST and CLIENT KILL */
-    bool is_eir;           /* the target */
-    bool was_primary;      /* the target, when the job began */
-    bool is_asked;         /* for the failover */
-    uint64_t applied_size; /* of the stream, as far as is known */
+    struct session *listed; /* owned; stands for the connection in CLIENT LIST and CLIENT KILL */
+    bool is_eir;            /* the target is an Eir node */
+    bool was_primary;       /* the target was a primary when the job began */
+    bool is_requested;      /* the target has sent REQUEST-FAILOVER */
+    uint64_t applied_size;  /* of the stream, as far as is known */
     struct login login;
     struct slot_stream stream;
-    struct slot_pace pace;
+    struct slot_throttle throttle;
     enum slot_lock lock;
     time_ms ack_due_ms;
     time_us read_due_us; /* rdb-key-save-delay */
@@ -62,17 +63,17 @@ void slot_export_start(struct node *node, const struct node_id *target, struct s
     export->is_eir = peer.is_eir;
     export->was_primary = peer.flags & NODE_PRIMARY;
     if (peer.address.ip[0] != '\0')
-        export->connection = target_connect(node, peer.address.ip,
-                                            address_port(&peer.address, node->config->tls_cluster));
+        export->connection = outbound_connect(
+            node, peer.address.ip, address_port(&peer.address, node->config->tls_cluster));
     slot_stream_init(&export->stream,
                      peer.is_eir && node->config->repl_compression != CONFIG_COMPRESSION_NO);
 }
 
-static void say(struct slot_export *export, const char *word, int64_t number)
+static void send_syncslots(struct slot_export *export, const char *subcommand, int64_t number)
 {
     struct buffer command = { 0 };
-    slot_job_write_word(&command, word, export->is_eir ? number : -1);
-    slot_stream_say(&export->stream, buffer_bytes(&command));
+    slot_job_write_syncslots(&command, subcommand, export->is_eir ? number : -1);
+    slot_stream_add_message(&export->stream, buffer_bytes(&command));
     buffer_fini(&command);
 }
 
@@ -98,7 +99,8 @@ static void establish(struct node *node, struct slot_job *job, struct link *link
     slot_job_move(node, job, EXPORT_ESTABLISHING);
 }
 
-static void show(struct node *node, struct slot_export *export, const struct link *link)
+static void create_listed_session(struct node *node, struct slot_export *export,
+                                  const struct link *link)
 {
     char address[LINK_ADDRESS_SIZE];
     char local[LINK_ADDRESS_SIZE];
@@ -107,15 +109,15 @@ static void show(struct node *node, struct slot_export *export, const struct lin
     struct session_options options = {
         .kind = SESSION_CLIENT, .address = address, .local_address = local, .fd = link->names.fd
     };
-    export->shown = session_create(node->engine, &options, node->clock.now_ms);
-    export->shown->flags |= SESSION_EXPORTS;
+    export->listed = session_create(node->engine, &options, node->clock.now_ms);
+    export->listed->flags |= SESSION_EXPORTS;
 }
 
-static void greet(struct node *node, struct slot_job *job, struct link *link)
+static void authenticate(struct node *node, struct slot_job *job, struct link *link)
 {
     if (!login_prepare(node, &job->export->login, &job->target, LOGIN_EXPORTS)) return;
     struct credentials credentials = login_credentials(node, &job->export->login);
-    show(node, job->export, link);
+    create_listed_session(node, job->export, link);
     if (credentials.password.size == 0) {
         establish(node, job, link);
         return;
@@ -145,7 +147,7 @@ static void take_refusal(struct slot_job *job, struct bytes line)
 
 static void take_line(struct node *node, struct slot_job *job, struct link *link, struct bytes line)
 {
-    /* A target that has dropped its password refuses the ticket, and needs none. */
+    /* A target whose password was removed refuses the ticket, but needs none. */
     bool is_ticket = job->state == EXPORT_AUTHENTICATING && job->export->login.has_ticket;
     if (line.data[0] == '-' && !is_ticket) {
         take_refusal(job, line);
@@ -154,73 +156,72 @@ static void take_line(struct node *node, struct slot_job *job, struct link *link
     } else if (job->state == EXPORT_ESTABLISHING) {
         static const char capa[] =
             "*4\r\n$7\r\nCLUSTER\r\n$9\r\nSYNCSLOTS\r\n$4\r\nCAPA\r\n$3\r\neir\r\n";
-        if (job->export->is_eir) slot_stream_say(&job->export->stream, bytes_text(capa));
+        if (job->export->is_eir) slot_stream_add_message(&job->export->stream, bytes_text(capa));
         slot_job_move(node, job, EXPORT_QUEUED);
     }
 }
 
-/* ---- what the target says ---- */
+/* ---- messages from the target ---- */
 
-/* Once the target may own the slots, no trouble of the connection lets writers go on. */
-static void break_off(struct slot_job *job, enum slot_job_end end, const char *why)
+/* Once the target may own the slots, a connection error must not end the job and resume writes. */
+static void fail_unless_granted(struct slot_job *job, enum slot_job_end end, const char *why)
 {
     if (job->state != EXPORT_GRANTED) slot_job_decide(job, end, "%s", why);
 }
 
-static void take_word(struct node *node, struct slot_job *job, const struct request *request)
+static void take_syncslots(struct node *node, struct slot_job *job, const struct request *request)
 {
     struct slot_export *export = job->export;
-    bool is_word = slot_job_is_word(request->argv, request->argc);
-    struct bytes word = is_word ? request->argv[2] : BYTES_EMPTY;
+    bool is_syncslots = slot_job_is_syncslots(request->argv, request->argc);
+    struct bytes subcommand = is_syncslots ? request->argv[2] : BYTES_EMPTY;
     int64_t size;
-    if (bytes_is_word(word, "ack")) {
+    if (bytes_is_word(subcommand, "ack")) {
         if (request->argc > 3 && number_parse(request->argv[3], &size))
             export->applied_size =
                 MIN(MAX((uint64_t)size, export->applied_size), export->stream.sent_size);
-    } else if (bytes_is_word(word, "request-pause") && job->state == EXPORT_STREAMING) {
+    } else if (bytes_is_word(subcommand, "request-pause") && job->state == EXPORT_STREAMING) {
         slot_job_move(node, job, EXPORT_CATCHING_UP);
-    } else if (bytes_is_word(word, "request-failover") && job->state == EXPORT_PAUSED) {
-        export->is_asked = true;
+    } else if (bytes_is_word(subcommand, "request-failover") && job->state == EXPORT_PAUSED) {
+        export->is_requested = true;
         job->is_voted = request->argc > 3 && bytes_is_word(request->argv[3], "1");
-    } else if (!bytes_is_word(word, "capa")) {
-        break_off(job, END_PROTOCOL, "Unexpected state machine transition");
+    } else if (!bytes_is_word(subcommand, "capa")) {
+        fail_unless_granted(job, END_PROTOCOL, "Unexpected state machine transition");
     }
 }
 
-/* Words are short: half a one is parsed again from its start. */
-static enum target_answer take_next(struct node *node, struct slot_job *job, struct link *link,
-                                    struct bytes *rest)
+/* Messages are short, so an incomplete one is parsed again from its start. */
+static enum outbound_answer take_next(struct node *node, struct slot_job *job, struct link *link,
+                                      struct bytes *rest)
 {
     if (rest->size == 0 || rest->data[0] != '*') {
         struct bytes line;
-        enum target_answer answer = target_take_answer(rest, &line);
+        enum outbound_answer answer = outbound_take_answer(rest, &line);
         if (answer == ANSWER_LINE) take_line(node, job, link, line);
         return answer;
     }
-    struct request *request = &node->moves->request;
+    struct request *request = &node->migrations->request;
     struct request_parser parser = { 0 };
     struct request_limits limits = { .is_unauthenticated = true, .bulk_size_max = TARGET_LINE_MAX };
     enum request_result result = request_parse(&parser, *rest, &limits, request);
     request_parser_fini(&parser);
-    if (result != REQUEST_READY)
-        return result == REQUEST_MORE ? ANSWER_INCOMPLETE : ANSWER_NONSENSE;
-    take_word(node, job, request);
+    if (result != REQUEST_READY) return result == REQUEST_MORE ? ANSWER_INCOMPLETE : ANSWER_INVALID;
+    take_syncslots(node, job, request);
     *rest = bytes_from(*rest, request->consumed);
     return ANSWER_LINE;
 }
 
 bool slot_exports_received(struct node *node, struct link *link)
 {
-    LIST_EACH(&node->moves->jobs.exports, struct slot_job, job, running_link)
+    LIST_EACH(&node->migrations->jobs.exports, struct slot_job, job, running_link)
     {
         if (job->export->connection != link->number) continue;
         slot_job_heard(node, job);
         struct bytes rest = buffer_bytes(&link->input);
-        enum target_answer answer = ANSWER_LINE;
+        enum outbound_answer answer = ANSWER_LINE;
         while (answer == ANSWER_LINE) answer = take_next(node, job, link, &rest);
         buffer_consume(&link->input, link->input.size - rest.size);
-        if (answer == ANSWER_NONSENSE) {
-            break_off(job, END_PROTOCOL, "The target's answer makes no sense");
+        if (answer == ANSWER_INVALID) {
+            fail_unless_granted(job, END_PROTOCOL, "The target's answer makes no sense");
             node_link_close(node, link);
         }
         return true;
@@ -232,7 +233,7 @@ bool slot_exports_received(struct node *node, struct link *link)
 
 static void open_iterator(struct node *node, struct slot_job *job)
 {
-    ensure(engine_propagation_count(node->engine) == 0); /* or it would come twice */
+    ensure(engine_propagation_count(node->engine) == 0); /* or those writes would be sent twice */
     struct snapshot_iterator_options options = { .slots = job->slots->bits,
                                                  .TEST_FIELD(misses_changes) =
                                                      TEST_HOOK(node->debug->slot_iterators_miss) };
@@ -270,19 +271,19 @@ static void send_slice(struct node *node, struct slot_job *job, struct link *lin
 static bool may_pause(const struct node *node, const struct slot_job *job, uint64_t behind)
 {
     int64_t allowed = node->config->slot_migration_max_failover_repl_bytes;
-    /* A key that MIGRATE takes elsewhere is still to be deleted. */
+    /* A key that MIGRATE has sent elsewhere must be deleted before the pause. */
     return (allowed < 0 || behind <= (uint64_t)allowed + UNAPPLIED_MAX) &&
            !wait_is_set(node->engine, WAIT_KEY_MIGRATION) && job->state == EXPORT_CATCHING_UP &&
-           !node->debug->prevents_slot_pause && slot_owner_may_give(node);
+           !node->debug->prevents_slot_pause && slot_handover_may_give(node);
 }
 
-static void pace(struct node *node, struct slot_job *job, const struct link *link)
+static void pause_or_throttle(struct node *node, struct slot_job *job, const struct link *link)
 {
     struct slot_export *export = job->export;
     const struct slot_stream *stream = &export->stream;
-    if (!export->is_eir) /* what has left is all that is known */
+    if (!export->is_eir) /* only the bytes sent are known */
         export->applied_size = stream->sent_size - MIN(link->output.size, stream->sent_size);
-    struct pace_facts facts = {
+    struct throttle_facts facts = {
         .written = stream->changes_size,
         .taken = export->applied_size,
         .behind = slot_stream_waiting(stream) + stream->sent_size - export->applied_size,
@@ -290,16 +291,16 @@ static void pace(struct node *node, struct slot_job *job, const struct link *lin
     };
     if (may_pause(node, job, facts.behind)) {
         lock_slots(node, job, SLOT_LOCKED);
-        job->listener = NULL; /* keys may still expire here: the new owner sees to that itself */
-        say(export, "PAUSED", -1);
+        job->listener = NULL; /* keys may still expire here; the new owner expires them itself */
+        send_syncslots(export, "PAUSED", -1);
         slot_job_move(node, job, EXPORT_PAUSED);
         return;
     }
-    bool waits = slot_pace_step(&export->pace, &facts, node->clock.now_ms);
+    bool waits = slot_throttle_step(&export->throttle, &facts, node->clock.now_ms);
     lock_slots(node, job, waits ? SLOT_THROTTLED : SLOT_UNLOCKED);
     int64_t limit = node->config->client_output_buffer_limit.of[CONFIG_CLIENT_REPLICA].hard_bytes;
     if (limit > 0 && stream->changes.size > (uint64_t)limit &&
-        node->clock.now_ms - export->pace.progress_ms > STOPPED_MS)
+        node->clock.now_ms - export->throttle.progress_ms > STOPPED_MS)
         slot_job_decide(job, END_MEMORY,
                         "The target takes nothing, and %zu bytes of changes wait for it: over the "
                         "client-output-buffer-limit of replicas",
@@ -309,21 +310,22 @@ static void pace(struct node *node, struct slot_job *job, const struct link *lin
 static void advance(struct node *node, struct slot_job *job, struct link *link, bool may_copy)
 {
     struct slot_export *export = job->export;
-    if (job->state == EXPORT_CONNECTING && link->is_up) greet(node, job, link);
-    if (export->shown != NULL) export->shown->active_ms = node->clock.now_ms;
+    if (job->state == EXPORT_CONNECTING && link->is_up) authenticate(node, job, link);
+    if (export->listed != NULL) export->listed->active_ms = node->clock.now_ms;
     if (job->state < EXPORT_QUEUED) return;
     if (node->clock.now_ms >= export->ack_due_ms && job->state != EXPORT_GRANTED) {
         export->ack_due_ms = node->clock.now_ms + SLOT_JOB_ACK_MS;
-        say(export, "ACK", -1);
+        send_syncslots(export, "ACK", -1);
     }
     if (job->state == EXPORT_QUEUED && may_copy) open_iterator(node, job);
     if (job->state == EXPORT_COPYING) read_iterator(node, job);
-    if (job->state < EXPORT_PAUSED) pace(node, job, link);
+    if (job->state < EXPORT_PAUSED) pause_or_throttle(node, job, link);
     uint64_t epoch;
-    if (job->state == EXPORT_PAUSED && export->is_asked && slot_owner_give(node, job, &epoch))
-        say(export, "FAILOVER-GRANTED", (int64_t)epoch);
+    if (job->state == EXPORT_PAUSED && export->is_requested &&
+        slot_handover_give(node, job, &epoch))
+        send_syncslots(export, "FAILOVER-GRANTED", (int64_t)epoch);
     if (job->state == EXPORT_GRANTED && job->is_voted)
-        lock_slots(node, job, SLOT_UNLOCKED); /* undecided.c */
+        lock_slots(node, job, SLOT_UNLOCKED); /* undecided.c blocks the clients from here on */
     send_slice(node, job, link);
 }
 
@@ -338,14 +340,14 @@ static bool share_shard(const struct node *node, ptrdiff_t one, ptrdiff_t other)
     return node_id_equal(&first.shard_id, &second.shard_id);
 }
 
-static void watch(struct node *node, struct slot_job *job, const struct link *link)
+static void check_outcome(struct node *node, struct slot_job *job, const struct link *link)
 {
     const struct config *config = node->config;
-    const struct session *shown = job->export->shown;
+    const struct session *listed = job->export->listed;
     ptrdiff_t owner = slot_ranges_owner(node, &job->ranges);
     ptrdiff_t target = cluster_peer_find(node->cluster, &job->target);
     time_ms now_ms = node->clock.now_ms;
-    if (slot_owner_is_undecided(node, job)) return;
+    if (slot_handover_is_undecided(node, job)) return;
     bool is_replaced = target > 0 && job->export->was_primary &&
                        cluster_peer_is_replaced(node->cluster, (size_t)target);
     bool is_taken_back = job->state == EXPORT_GRANTED && job->is_voted;
@@ -360,23 +362,24 @@ static void watch(struct node *node, struct slot_job *job, const struct link *li
     else if (is_taken_back)
         slot_job_decide(job, END_TIMEOUT, "Unpaused before failover completed");
     else if (link == NULL && job->state == EXPORT_CONNECTING)
-        break_off(job, END_CONNECTION, "Unable to connect to target node");
-    else if (link == NULL || (shown != NULL && shown->close != SESSION_STAYS))
-        break_off(job, END_CONNECTION,
-                  "Connection lost to target. Check CLUSTER GETSLOTMIGRATIONS on the target node "
-                  "for more information.");
+        fail_unless_granted(job, END_CONNECTION, "Unable to connect to target node");
+    else if (link == NULL || (listed != NULL && listed->close != SESSION_STAYS))
+        fail_unless_granted(
+            job, END_CONNECTION,
+            "Connection lost to target. Check CLUSTER GETSLOTMIGRATIONS on the target node "
+            "for more information.");
     else if (now_ms - job->heard_ms > config->repl_timeout_s * 1000)
-        break_off(job, END_TIMEOUT, "Timed out after too long with no interaction");
+        fail_unless_granted(job, END_TIMEOUT, "Timed out after too long with no interaction");
     else if (job->state == EXPORT_PAUSED &&
              now_ms - job->changed_ms >= 2 * config->cluster_manual_failover_timeout_ms)
-        break_off(job, END_TIMEOUT, "Timed out before streaming completed");
+        fail_unless_granted(job, END_TIMEOUT, "Timed out before streaming completed");
 }
 
 static void export_destroy(struct node *node, struct slot_job *job)
 {
     lock_slots(node, job, SLOT_UNLOCKED);
-    target_disconnect(node, job->export->connection);
-    if (job->export->shown != NULL) session_destroy(node->engine, job->export->shown);
+    outbound_disconnect(node, job->export->connection);
+    if (job->export->listed != NULL) session_destroy(node->engine, job->export->listed);
     slot_stream_fini(&job->export->stream);
     memory_free(job->export);
     job->export = NULL;
@@ -385,31 +388,32 @@ static void export_destroy(struct node *node, struct slot_job *job)
 
 void slot_exports_turn(struct node *node)
 {
-    struct list *exports = &node->moves->jobs.exports;
+    struct list *exports = &node->migrations->jobs.exports;
     unsigned copying = 0;
     LIST_EACH(exports, struct slot_job, job, running_link) copying += job->state == EXPORT_COPYING;
     LIST_EACH(exports, struct slot_job, job, running_link)
     {
         struct link *link = node_link_find(node, job->export->connection);
-        watch(node, job, link);
+        check_outcome(node, job, link);
         bool may_copy = job->state == EXPORT_QUEUED && copying++ < COPYING_MAX;
         if (!slot_job_is_decided(job) && link != NULL) advance(node, job, link, may_copy);
         if (!slot_job_is_decided(job)) continue;
-        /* Writers hear MOVED at once; the job is a success when its keys are gone. */
+        /* Clients get MOVED at once; the job ends as a success when its keys are deleted. */
         lock_slots(node, job, SLOT_UNLOCKED);
-        if (job->end == END_SUCCESS && node->moves->has_orphans && node->conf_writing->is_running)
+        if (job->end == END_SUCCESS && node->migrations->has_orphans &&
+            node->conf_writing->is_running)
             continue;
         export_destroy(node, job);
         slot_job_end(node, job);
     }
 }
 
-/* Time-outs are coarse: the turns of the node's cron see to them. */
+/* Timeouts need no deadline: they are checked in the turns of the node's cron. */
 time_ms slot_exports_deadline(const struct node *node)
 {
     time_ms now_ms = node->clock.now_ms;
     time_ms due_ms = TIME_NEVER;
-    LIST_EACH(&node->moves->jobs.exports, struct slot_job, job, running_link)
+    LIST_EACH(&node->migrations->jobs.exports, struct slot_job, job, running_link)
     {
         const struct slot_export *export = job->export;
         const struct link *link = node_link_find(node, export->connection);
@@ -417,14 +421,14 @@ time_ms slot_exports_deadline(const struct node *node)
         bool has_more = job->state == EXPORT_COPYING ? export->read_due_us <= now_ms * 1000
                                                      : slot_stream_waiting(&export->stream) > 0;
         if (has_more && link->output.size < SLICE_BYTES) return now_ms;
-        due_ms = now_ms + 1; /* no turn comes of a connection that has become free */
+        due_ms = now_ms + 1; /* a drained output causes no turn, so poll */
     }
     return due_ms;
 }
 
 void slot_exports_fini(struct node *node)
 {
-    LIST_EACH(&node->moves->jobs.exports, struct slot_job, job, running_link)
+    LIST_EACH(&node->migrations->jobs.exports, struct slot_job, job, running_link)
     {
         export_destroy(node, job);
     }

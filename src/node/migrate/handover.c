@@ -42,7 +42,7 @@ static uint64_t current_epoch(const struct node *node)
 
 /* A primary that may have been replaced must neither raise its epoch nor give slots away. The
  * cluster core takes part in one transfer at a time. */
-static bool is_in_office(const struct node *node)
+static bool is_confirmed_primary(const struct node *node)
 {
     struct transfer_view transfer;
     if (cluster_transfer_view(node->cluster, &transfer)) return false;
@@ -75,34 +75,34 @@ static void begin_transfer(struct node *node, const struct slot_job *job, uint64
     ensure(!answer.is_error);
 }
 
-bool slot_owner_is_undecided(const struct node *node, const struct slot_job *job)
+bool slot_handover_is_undecided(const struct node *node, const struct slot_job *job)
 {
     return cluster_slot_is_in_transfer(node->cluster, job->ranges.items[0].first);
 }
 
 /* ---- the target ---- */
 
-bool slot_owner_may_ask(const struct node *node, const struct slot_job *job)
+bool slot_handover_may_request(const struct node *node, const struct slot_job *job)
 {
-    LIST_EACH(&node->moves->jobs.exports, struct slot_job, other, running_link)
+    LIST_EACH(&node->migrations->jobs.exports, struct slot_job, other, running_link)
     {
         if (other->state == EXPORT_GRANTED) return false;
         if (other->state == EXPORT_PAUSED && node_id_compare(&other->name, &job->name) < 0)
             return false;
     }
     /* A second grant could come while the voters decide about the first. */
-    return is_in_office(node) &&
-           slot_jobs_in_state(&node->moves->jobs.imports, IMPORT_REQUESTED) == NULL;
+    return is_confirmed_primary(node) &&
+           slot_jobs_in_state(&node->migrations->jobs.imports, IMPORT_REQUESTED) == NULL;
 }
 
-void slot_owner_take(struct node *node, struct slot_job *job, uint64_t epoch)
+void slot_handover_take(struct node *node, struct slot_job *job, uint64_t epoch)
 {
     ensure(job->state == IMPORT_REQUESTED);
     if (!job->is_voted && node->clock.now_ms - job->changed_ms > GRANT_USED_MS) {
         slot_job_decide(job, END_TIMEOUT, "The failover was granted too late to be safe");
         return;
     }
-    if (!is_in_office(node)) {
+    if (!is_confirmed_primary(node)) {
         slot_job_decide(job, END_OWNER, "The target is stopping, or has lost its lease");
         return;
     }
@@ -120,17 +120,17 @@ void slot_owner_take(struct node *node, struct slot_job *job, uint64_t epoch)
 
 /* ---- the source ---- */
 
-bool slot_owner_may_give(const struct node *node)
+bool slot_handover_may_give(const struct node *node)
 {
-    return is_in_office(node) &&
-           slot_jobs_in_state(&node->moves->jobs.imports, IMPORT_REQUESTED) == NULL;
+    return is_confirmed_primary(node) &&
+           slot_jobs_in_state(&node->migrations->jobs.imports, IMPORT_REQUESTED) == NULL;
 }
 
 static bool give_with_votes(struct node *node, struct slot_job *job, uint64_t *epoch)
 {
     /* To take these slots back it would raise its epoch, and so claim those of the other job
      * too. */
-    if (slot_jobs_in_state(&node->moves->jobs.exports, EXPORT_GRANTED) != NULL) return false;
+    if (slot_jobs_in_state(&node->migrations->jobs.exports, EXPORT_GRANTED) != NULL) return false;
     struct cluster_status status;
     cluster_status(node->cluster, &status);
     *epoch = status.config_epoch;
@@ -141,10 +141,10 @@ static bool give_with_votes(struct node *node, struct slot_job *job, uint64_t *e
     return cluster_transfer_view(node->cluster, &transfer) && transfer.is_saved;
 }
 
-bool slot_owner_give(struct node *node, struct slot_job *job, uint64_t *epoch)
+bool slot_handover_give(struct node *node, struct slot_job *job, uint64_t *epoch)
 {
     ensure(job->state == EXPORT_PAUSED);
-    if (!slot_owner_may_give(node)) return false;
+    if (!slot_handover_may_give(node)) return false;
     if (job->is_voted) return give_with_votes(node, job, epoch);
     struct cluster_peer_view target;
     cluster_peer_view(node->cluster, (size_t)cluster_peer_find(node->cluster, &job->target),
@@ -159,13 +159,13 @@ bool slot_owner_give(struct node *node, struct slot_job *job, uint64_t *epoch)
                              .slot = job->ranges.items[0].first,
                              .until_ms = node->clock.now_ms + left_ms,
                              .until_wall_ms = node->clock.wall_ms + left_ms };
-    list_append(&node->moves->grants, &grant->link);
+    list_append(&node->migrations->grants, &grant->link);
     slot_job_move(node, job, EXPORT_GRANTED);
     *epoch = current_epoch(node);
     return true;
 }
 
-static bool has_possible_successor(const struct node *node, const struct grant *grant)
+static bool shard_has_other_owner(const struct node *node, const struct grant *grant)
 {
     for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
         struct cluster_peer_view peer;
@@ -180,7 +180,7 @@ static bool has_possible_successor(const struct node *node, const struct grant *
 
 static bool gives_to_others(const struct node *node, const struct grant *grant)
 {
-    LIST_EACH(&node->moves->jobs.exports, struct slot_job, job, running_link)
+    LIST_EACH(&node->migrations->jobs.exports, struct slot_job, job, running_link)
     {
         if (job->state == EXPORT_GRANTED && !node_id_equal(&job->target, &grant->target))
             return true;
@@ -189,7 +189,7 @@ static bool gives_to_others(const struct node *node, const struct grant *grant)
 }
 
 /* True when the grant can no longer take effect. `job` is NULL once the job has ended. */
-static bool settle(struct node *node, const struct grant *grant, struct slot_job *job)
+static bool resolve_grant(struct node *node, const struct grant *grant, struct slot_job *job)
 {
     ptrdiff_t index = cluster_peer_find(node->cluster, &grant->target);
     if (index < 0 || cluster_slot_owners(node->cluster)[grant->slot] != 0) return true;
@@ -198,10 +198,10 @@ static bool settle(struct node *node, const struct grant *grant, struct slot_job
     bool is_over = node->clock.now_ms >= grant->until_ms;
     if (is_over && job != NULL)
         slot_job_decide(job, END_TIMEOUT, "Unpaused before failover completed");
-    bool is_replaced = target.slot_count == 0 && has_possible_successor(node, grant);
+    bool is_replaced = target.slot_count == 0 && shard_has_other_owner(node, grant);
     if (!is_replaced && !(is_over && target.flags & NODE_FAIL))
         return is_over && target.pong_received_wall_ms > grant->until_wall_ms;
-    if (!is_in_office(node) || gives_to_others(node, grant)) return false;
+    if (!is_confirmed_primary(node) || gives_to_others(node, grant)) return false;
 
     struct cluster_answer answer;
     claim(node, &(struct slot_set){ { 0 } }, current_epoch(node) + 1, &answer);
@@ -209,19 +209,19 @@ static bool settle(struct node *node, const struct grant *grant, struct slot_job
     return true;
 }
 
-void slot_owner_turn(struct node *node)
+void slot_handover_turn(struct node *node)
 {
-    LIST_EACH(&node->moves->grants, struct grant, grant, link)
+    LIST_EACH(&node->migrations->grants, struct grant, grant, link)
     {
-        struct slot_job *job = slot_jobs_with_slot(&node->moves->jobs.exports, grant->slot);
+        struct slot_job *job = slot_jobs_with_slot(&node->migrations->jobs.exports, grant->slot);
         if (job != NULL && !node_id_equal(&job->name, &grant->job_name)) job = NULL;
-        if (!settle(node, grant, job)) continue;
+        if (!resolve_grant(node, grant, job)) continue;
         list_remove(&grant->link);
         memory_free(grant);
     }
 }
 
-void slot_owner_fini(struct node *node)
+void slot_handover_fini(struct node *node)
 {
-    LIST_EACH(&node->moves->grants, struct grant, grant, link) memory_free(grant);
+    LIST_EACH(&node->migrations->grants, struct grant, grant, link) memory_free(grant);
 }

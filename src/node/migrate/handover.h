@@ -8,22 +8,22 @@
 #include "node/migrate/jobs.h"
 
 /* The voters are deciding about the slots of this job. */
-bool slot_owner_is_undecided(const struct node *node, const struct slot_job *job);
+bool slot_handover_is_undecided(const struct node *node, const struct slot_job *job);
 
 /* ---- the target ---- */
 
-bool slot_owner_may_ask(const struct node *node, const struct slot_job *job);
+bool slot_handover_may_request(const struct node *node, const struct slot_job *job);
 /* Call when the source has granted the slots. `epoch` is its config epoch if the job is voted on,
  * else the highest that it knows (0: not sent). Decides the job, or moves it to IMPORT_CLAIMING. */
-void slot_owner_take(struct node *node, struct slot_job *job, uint64_t epoch);
+void slot_handover_take(struct node *node, struct slot_job *job, uint64_t epoch);
 
 /* ---- the source ---- */
 
-bool slot_owner_may_give(const struct node *node);
+bool slot_handover_may_give(const struct node *node);
 /* Records that the target may take the slots, and returns the epoch to send. False: not now. */
-bool slot_owner_give(struct node *node, struct slot_job *job, uint64_t *epoch);
+bool slot_handover_give(struct node *node, struct slot_job *job, uint64_t *epoch);
 /* Decides granted exports, and makes sure that a claim which comes too late loses. */
-void slot_owner_turn(struct node *node);
-void slot_owner_fini(struct node *node);
+void slot_handover_turn(struct node *node);
+void slot_handover_fini(struct node *node);
 
 #endif

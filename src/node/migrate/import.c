@@ -1,9 +1,9 @@
-/* An import; the conversation is drawn in export.c.
+/* Slot import: the target's side of an atomic slot migration. export.c shows the protocol.
  *
- * What comes is applied in slices, to hidden slots, and goes on to replicas and the append log
- * between an ESTABLISH and a FINISH. The source deletes its keys when it hears of the new owner,
- * and so do its replicas. So the target asks for the slots only when every replica that could be
- * elected in its place has the keys. */
+ * Received commands are applied in slices to hidden slots, and are propagated to the replicas and
+ * the AOF between an ESTABLISH and a FINISH. The source and its replicas delete their keys when
+ * they learn of the new owner. So the target requests the slots only when every replica that could
+ * be elected in its place has the keys. */
 #include "node/migrate/import.h"
 
 #include "base/compress.h"
@@ -26,7 +26,7 @@
 #define SLICE_BYTES (128 * KIB)
 /* The connection is not read while more than this waits. */
 #define RECEIVED_MAX (512 * KIB)
-/* Before the pause, replicas are waited for at least so long: a full sync may begin after 5 s. */
+/* The shortest wait for replicas before the pause: a full sync may start only after 5 s. */
 #define REPLICAS_AWAITED_MIN_MS 10000
 
 #define COMMAND_FAILED "Failed to process command during slot migration"
@@ -34,14 +34,14 @@
 struct slot_import {
     connection_number connection;
     struct session *applier;   /* owned */
-    struct buffer received;    /* as it came */
+    struct buffer received;    /* as received, possibly compressed */
     struct unpacker *unpacker; /* owned */
-    struct buffer commands;    /* unpacked */
+    struct buffer commands;    /* decompressed */
     struct request_parser parser;
-    size_t memory_told;
-    bool has_more; /* whole commands may wait */
-    bool is_eir;   /* the source said CAPA eir */
-    uint64_t applied_size, told_size;
+    size_t memory_reported;
+    bool has_more; /* more input may be ready to apply */
+    bool is_eir;   /* the source sent CAPA eir */
+    uint64_t applied_size, acked_size;
     time_ms ack_due_ms;
     int64_t offset; /* of our stream: what replicas must have before the job goes on */
 };
@@ -57,14 +57,14 @@ void slot_import_start(struct node *node, struct session *session, const struct 
     struct session_options options = { .kind = SESSION_PRIMARY, .fd = -1 };
     import->applier = session_create(node->engine, &options, node->clock.now_ms);
     session->flags |= SESSION_IMPORTS;
-    slot_follow_hide(node, job, true);
+    slot_replica_hide(node, job, true);
 }
 
-static void regulate(struct node *node, struct slot_job *job, struct link *link)
+static void control_flow(struct node *node, struct slot_job *job, struct link *link)
 {
     struct slot_import *import = job->import;
     job->waiting_bytes = import->received.size + import->commands.size;
-    memory_waits_now(MEMORY_QUERIES, &import->memory_told,
+    memory_waits_now(MEMORY_QUERIES, &import->memory_reported,
                      import->received.capacity + import->commands.capacity);
     bool is_full = import->received.size > RECEIVED_MAX;
     if (is_full == link->is_held) return;
@@ -76,34 +76,36 @@ void slot_import_received(struct node *node, struct link *link, struct bytes byt
 {
     node->traffic.net_slots_in += bytes.size;
     link->session->bytes_in += bytes.size;
-    LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
+    LIST_EACH(&node->migrations->jobs.imports, struct slot_job, job, running_link)
     {
         if (job->import == NULL || job->import->connection != link->number) continue;
         buffer_append(&job->import->received, bytes);
         slot_job_heard(node, job);
-        regulate(node, job, link);
+        control_flow(node, job, link);
     }
 }
 
-static void say(struct node *node, struct link *link, const char *word, int64_t number)
+static void send_syncslots(struct node *node, struct link *link, const char *subcommand,
+                           int64_t number)
 {
     struct buffer command = { 0 };
-    slot_job_write_word(&command, word, number);
+    slot_job_write_syncslots(&command, subcommand, number);
     output_append(&link->session->output, buffer_bytes(&command));
     session_has_output(node->engine, link->session);
     buffer_fini(&command);
 }
 
-/* ---- replicas and the append log ---- */
+/* ---- replicas and the AOF ---- */
 
-static void ask_copies(struct node *node, struct slot_import *import)
+static void request_copies(struct node *node, struct slot_import *import)
 {
     propagate_all(node);
     import->offset = backlog_lineage(node->backlog)->offset;
     commit_request_copies(node);
 }
 
-/* Nobody feels the wait before the pause, so it lasts until a dead replica is marked as failed. */
+/* Before the pause no client is blocked, so the wait may last until a dead replica is marked
+ * FAIL. */
 static time_ms replicas_awaited_ms(const struct node *node, const struct slot_job *job)
 {
     if (job->state == IMPORT_COMPLETE) return node->config->cluster_manual_failover_timeout_ms;
@@ -113,7 +115,8 @@ static time_ms replicas_awaited_ms(const struct node *node, const struct slot_jo
 static bool copies_are_ready(struct node *node, struct slot_job *job)
 {
     struct slot_import *import = job->import;
-    /* nodes.conf will say at once that the slots are here: after a power cut the keys must be. */
+    /* nodes.conf will assign the slots to this node at once, so the keys must survive a power
+     * cut. */
     if (!commit_is_synced_by_policy(node, import->offset)) return false;
     const struct node_id *late = commit_find_lagging_successor(node, import->offset);
     if (late != NULL && node->clock.now_ms - job->changed_ms >= replicas_awaited_ms(node, job))
@@ -124,27 +127,27 @@ static bool copies_are_ready(struct node *node, struct slot_job *job)
     return late == NULL;
 }
 
-/* ---- what the source says ---- */
+/* ---- messages from the source ---- */
 
-static void take_word(struct node *node, struct slot_job *job, const struct request *request)
+static void take_syncslots(struct node *node, struct slot_job *job, const struct request *request)
 {
     struct slot_import *import = job->import;
-    struct bytes word = request->argv[2];
-    if (bytes_is_word(word, "ack")) {
+    struct bytes subcommand = request->argv[2];
+    if (bytes_is_word(subcommand, "ack")) {
         if (job->state == IMPORT_ESTABLISHED) slot_job_move(node, job, IMPORT_COPYING);
-    } else if (bytes_is_word(word, "capa")) {
+    } else if (bytes_is_word(subcommand, "capa")) {
         for (uint32_t i = 3; i < request->argc; i++)
             import->is_eir |= bytes_is_word(request->argv[i], "eir");
-    } else if (bytes_is_word(word, "snapshot-eof") && job->state == IMPORT_COPYING) {
-        ask_copies(node, import);
+    } else if (bytes_is_word(subcommand, "snapshot-eof") && job->state == IMPORT_COPYING) {
+        request_copies(node, import);
         slot_job_move(node, job, IMPORT_COPIED);
-    } else if (bytes_is_word(word, "paused") && job->state == IMPORT_STREAMING) {
-        ask_copies(node, import);
+    } else if (bytes_is_word(subcommand, "paused") && job->state == IMPORT_STREAMING) {
+        request_copies(node, import);
         slot_job_move(node, job, IMPORT_COMPLETE);
-    } else if (bytes_is_word(word, "failover-granted") && job->state == IMPORT_REQUESTED) {
+    } else if (bytes_is_word(subcommand, "failover-granted") && job->state == IMPORT_REQUESTED) {
         int64_t epoch = 0;
         bool is_told = request->argc > 3 && number_parse(request->argv[3], &epoch) && epoch > 0;
-        slot_owner_take(node, job, is_told ? (uint64_t)epoch : 0);
+        slot_handover_take(node, job, is_told ? (uint64_t)epoch : 0);
     } else {
         slot_job_decide(job, END_PROTOCOL, "Unexpected state machine transition");
     }
@@ -171,7 +174,7 @@ static void take_command(struct node *node, struct slot_job *job, const struct r
     buffer_fini(&error);
 }
 
-/* False ends the job. */
+/* Checks the source's ACL permissions; on false the job is decided. */
 static bool has_permission(struct node *node, struct slot_job *job, struct session *source,
                            const struct request *request)
 {
@@ -183,7 +186,7 @@ static bool has_permission(struct node *node, struct slot_job *job, struct sessi
     return false;
 }
 
-/* A slice at a time: a few bytes may stand for very many. */
+/* Decompresses one slice at most, since a few bytes may expand to very many. */
 static void unpack_slice(struct slot_job *job)
 {
     struct slot_import *import = job->import;
@@ -208,7 +211,8 @@ static void apply_slice(struct node *node, struct slot_job *job, struct session 
     struct slot_import *import = job->import;
     size_t before = import->commands.size;
     unpack_slice(job);
-    /* Half a command counts, or a source would take a target for stopped behind a large value. */
+    /* A partial command counts, or during a large value the source would consider the target
+     * stalled. */
     import->applied_size += import->commands.size - before;
 
     struct request request;
@@ -225,8 +229,8 @@ static void apply_slice(struct node *node, struct slot_job *job, struct session 
         }
         rest = bytes_from(rest, request.consumed);
         if (result == REQUEST_SKIP || !has_permission(node, job, source, &request)) continue;
-        if (slot_job_is_word(request.argv, request.argc))
-            take_word(node, job, &request);
+        if (slot_job_is_syncslots(request.argv, request.argc))
+            take_syncslots(node, job, &request);
         else
             take_command(node, job, &request);
     }
@@ -239,7 +243,8 @@ static void apply_slice(struct node *node, struct slot_job *job, struct session 
         buffer_consume(&import->commands, import->commands.size - rest.size);
 }
 
-/* Behind ESTABLISH. Keys that an earlier owner or import left would mix with those that come. */
+/* Runs after ESTABLISH. Keys left by an earlier owner or import would mix with the imported
+ * ones. */
 static void begin(struct node *node, struct slot_job *job, struct link *link)
 {
     engine_take_input(node->engine, link->session, &job->import->commands);
@@ -252,14 +257,14 @@ static void advance(struct node *node, struct slot_job *job, struct link *link)
     apply_slice(node, job, link->session);
     if (slot_job_is_decided(job)) return;
     if (job->state == IMPORT_COPIED && copies_are_ready(node, job)) {
-        say(node, link, "REQUEST-PAUSE", -1);
+        send_syncslots(node, link, "REQUEST-PAUSE", -1);
         slot_job_move(node, job, IMPORT_STREAMING);
     }
     if (job->state == IMPORT_COMPLETE && !node->debug->prevents_slot_failover &&
-        copies_are_ready(node, job) && slot_owner_may_ask(node, job)) {
+        copies_are_ready(node, job) && slot_handover_may_request(node, job)) {
         size_t source = (size_t)cluster_peer_find(node->cluster, &job->source);
         job->is_voted = job->import->is_eir && cluster_can_transfer(node->cluster, source);
-        say(node, link, "REQUEST-FAILOVER", job->is_voted ? 1 : -1);
+        send_syncslots(node, link, "REQUEST-FAILOVER", job->is_voted ? 1 : -1);
         slot_job_move(node, job, IMPORT_REQUESTED);
     }
 }
@@ -267,19 +272,19 @@ static void advance(struct node *node, struct slot_job *job, struct link *link)
 static void acknowledge(struct node *node, struct slot_job *job, struct link *link)
 {
     struct slot_import *import = job->import;
-    bool has_news = import->is_eir && import->applied_size != import->told_size;
+    bool has_news = import->is_eir && import->applied_size != import->acked_size;
     link->session->active_ms = node->clock.now_ms;
-    /* The source may still be reading our +OK, and take what follows for a part of it. */
+    /* The source may still be reading the +OK, and would take what follows for a part of it. */
     if (job->state == IMPORT_ESTABLISHED) return;
     if (!has_news && node->clock.now_ms < import->ack_due_ms) return;
     import->ack_due_ms = node->clock.now_ms + SLOT_JOB_ACK_MS;
-    import->told_size = import->applied_size;
-    say(node, link, "ACK", import->is_eir ? (int64_t)import->applied_size : -1);
+    import->acked_size = import->applied_size;
+    send_syncslots(node, link, "ACK", import->is_eir ? (int64_t)import->applied_size : -1);
 }
 
 /* ---- the end ---- */
 
-static void watch(struct node *node, struct slot_job *job, const struct link *link)
+static void check_outcome(struct node *node, struct slot_job *job, const struct link *link)
 {
     ptrdiff_t source = cluster_peer_find(node->cluster, &job->source);
     if (node_is_replica(node))
@@ -298,7 +303,7 @@ static void import_destroy(struct node *node, struct slot_job *job)
 {
     struct slot_import *import = job->import;
     session_destroy(node->engine, import->applier);
-    memory_waits_now(MEMORY_QUERIES, &import->memory_told, 0);
+    memory_waits_now(MEMORY_QUERIES, &import->memory_reported, 0);
     buffer_fini(&import->received);
     buffer_fini(&import->commands);
     unpacker_destroy(import->unpacker);
@@ -307,9 +312,9 @@ static void import_destroy(struct node *node, struct slot_job *job)
     job->import = NULL;
 }
 
-/* An Eir source closes the connection itself when it has read why. Closed from here with its
- * commands unread, the connection would be reset, and the reason lost. */
-static void hang_up(struct node *node, struct slot_job *job, struct link *link)
+/* An Eir source closes the connection itself after reading the reason. Closing it here with unread
+ * input would reset it, and the reason would be lost. */
+static void disconnect(struct node *node, struct slot_job *job, struct link *link)
 {
     if (job->end == END_SUCCESS || job->end == END_TIMEOUT || !job->import->is_eir)
         session_close(node->engine, link->session, SESSION_CLOSES_FLUSHED);
@@ -317,7 +322,7 @@ static void hang_up(struct node *node, struct slot_job *job, struct link *link)
     resp_error_format(&link->session->writer, "ERR %s", job->message);
     session_has_output(node->engine, link->session);
     buffer_clear(&job->import->received);
-    regulate(node, job, link);
+    control_flow(node, job, link);
 }
 
 static bool is_with_my_shard(const struct node *node, const struct slot_job *job)
@@ -330,26 +335,27 @@ static void connected_turn(struct node *node, struct slot_job *job)
 {
     struct link *link = node_link_find(node, job->import->connection);
     if (job->state != IMPORT_CLAIMING) {
-        watch(node, job, link);
+        check_outcome(node, job, link);
         if (!slot_job_is_decided(job) && !engine_is_paused(node->engine)) advance(node, job, link);
     }
     if (job->state == IMPORT_CLAIMING) { /* the connection no longer matters */
-        if (slot_owner_is_undecided(node, job)) return;
+        if (slot_handover_is_undecided(node, job)) return;
         if (is_with_my_shard(node, job)) slot_job_decide(job, END_SUCCESS, "%s", "");
         slot_job_decide(job, END_OWNER, "No majority of the primaries confirmed the new owner");
     }
     if (!slot_job_is_decided(job)) {
         acknowledge(node, job, link);
-        regulate(node, job, link);
+        control_flow(node, job, link);
         return;
     }
-    if (link != NULL) hang_up(node, job, link);
+    if (link != NULL) disconnect(node, job, link);
     import_destroy(node, job);
     slot_job_move(node, job, IMPORT_CLEANING);
 }
 
-/* An heir, or a node that has restarted, finds a job that nobody will finish. Its primary, or it
- * itself, may have taken the slots as the last thing it did: what it owns, it keeps. */
+/* Ends a job without a connection, such as one that a promoted replica or a restarted node finds.
+ * The old primary or process may have taken the slots just before it ended, so slots that this node
+ * owns are kept. */
 static void conclude(struct node *node, struct slot_job *job)
 {
     if (slot_ranges_owner(node, &job->ranges) == 0) slot_job_decide(job, END_SUCCESS, "%s", "");
@@ -374,21 +380,22 @@ static void conclude(struct node *node, struct slot_job *job)
         bytes_text(job->message),
     };
     engine_propagate(node->engine, -1, COUNT_OF(argv), argv);
-    slot_follow_hide(node, job, false);
+    slot_replica_hide(node, job, false);
     slot_job_end(node, job);
 }
 
 void slot_imports_turn(struct node *node)
 {
-    LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
+    LIST_EACH(&node->migrations->jobs.imports, struct slot_job, job, running_link)
     {
         if (job->import != NULL) connected_turn(node, job);
-        if (job->import != NULL || slot_owner_is_undecided(node, job)) continue;
+        if (job->import != NULL || slot_handover_is_undecided(node, job)) continue;
         if (!node_is_replica(node)) {
-            /* One that may lack data has no say yet: its offset is compared with its replicas'. */
+            /* A node that may lack data must not write yet: its offset is being compared with those
+             * of its replicas. */
             if (!engine_is_paused(node->engine) && engine_permit(node->engine)->not_serving == NULL)
                 conclude(node, job);
-        } else if (job->state != IMPORT_ON_PRIMARY) { /* demoted: its heir clears up */
+        } else if (job->state != IMPORT_ON_PRIMARY) { /* demoted: the successor cleans up */
             job->source = job->target = (struct node_id){ { 0 } };
             slot_job_move(node, job, IMPORT_ON_PRIMARY);
         }
@@ -397,7 +404,7 @@ void slot_imports_turn(struct node *node)
 
 time_ms slot_imports_deadline(const struct node *node)
 {
-    LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
+    LIST_EACH(&node->migrations->jobs.imports, struct slot_job, job, running_link)
     {
         if (job->state == IMPORT_CLAIMING) continue;
         if (job->import != NULL && job->import->has_more && !engine_is_paused(node->engine))
@@ -408,7 +415,7 @@ time_ms slot_imports_deadline(const struct node *node)
 
 void slot_imports_fini(struct node *node)
 {
-    LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
+    LIST_EACH(&node->migrations->jobs.imports, struct slot_job, job, running_link)
     {
         if (job->import != NULL) import_destroy(node, job);
     }

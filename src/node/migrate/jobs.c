@@ -1,4 +1,4 @@
-/* The records of slot migrations. Every end passes slot_job_end, and so reaches log and metrics. */
+/* Records of slot migrations. Every job ends in slot_job_end, which logs and counts it. */
 #include "node/migrate/jobs.h"
 
 #include "base/log.h"
@@ -127,7 +127,7 @@ struct slot_job *slot_job_create(struct node *node, enum slot_job_state state,
                                  struct slot_ranges *ranges)
 {
     ensure(ranges->count > 0);
-    struct slot_jobs *jobs = &node->moves->jobs;
+    struct slot_jobs *jobs = &node->migrations->jobs;
     struct slot_job *job = memory_alloc_zero(sizeof(*job));
     job->name = *name;
     job->is_export = state < IMPORT_ESTABLISHED;
@@ -174,7 +174,7 @@ void slot_job_decide(struct slot_job *job, enum slot_job_end end, const char *fo
     va_start(arguments, format);
     vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
-    /* It may quote the other node, and stands in one line of the log or of an error. */
+    /* The text may quote the other node, and must stay on one line in the log or in an error. */
     for (char *at = text; *at != '\0'; at++)
         if (*at < ' ' || *at > '~') *at = '?';
     job->end = end;
@@ -184,13 +184,13 @@ void slot_job_decide(struct slot_job *job, enum slot_job_end end, const char *fo
 void slot_job_end(struct node *node, struct slot_job *job)
 {
     ensure(slot_job_is_decided(job));
-    struct slot_jobs *jobs = &node->moves->jobs;
+    struct slot_jobs *jobs = &node->migrations->jobs;
     slot_job_move(node, job, SLOT_JOB_ENDED);
     list_remove(&job->running_link);
     memory_free(job->slots);
     job->slots = NULL;
     job->waiting_bytes = 0;
-    if (!node->has_begun) { /* of an append log: long past */
+    if (!node->has_begun) { /* replayed from the AOF: it ended before this start */
         job_destroy(job);
         return;
     }
@@ -237,12 +237,12 @@ const char *slot_job_state_text(const struct slot_job *job)
     return job->end > END_CANCELLED ? "failed" : slot_job_end_text(job->end);
 }
 
-/* ---- what the two nodes say to each other ---- */
+/* ---- messages between source and target ---- */
 
-void slot_job_write_word(struct buffer *into, const char *word, int64_t number)
+void slot_job_write_syncslots(struct buffer *into, const char *subcommand, int64_t number)
 {
     char text[NUMBER_TEXT_MAX];
-    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("SYNCSLOTS"), bytes_text(word),
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("SYNCSLOTS"), bytes_text(subcommand),
                             bytes_of(text, number_print(number, text)) };
     resp_write_command(into, number < 0 ? 3 : 4, argv);
 }
@@ -265,7 +265,7 @@ void slot_job_write_establish(struct buffer *into, const struct slot_job *job)
     }
 }
 
-bool slot_job_is_word(const struct bytes *argv, uint32_t argc)
+bool slot_job_is_syncslots(const struct bytes *argv, uint32_t argc)
 {
     return argc >= 3 && bytes_is_word(argv[0], "cluster") && bytes_is_word(argv[1], "syncslots");
 }

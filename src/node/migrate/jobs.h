@@ -1,5 +1,5 @@
-/* Atomic slot migrations as an operator sees them: which there are, how far, and how they ended.
- * The work is in export.c at the source and in import.c at the target. */
+/* Slot migration jobs: their states, progress and outcomes, as an operator sees them. The work is
+ * done in export.c on the source and in import.c on the target. */
 #ifndef EIR_NODE_MIGRATE_JOBS_H
 #define EIR_NODE_MIGRATE_JOBS_H
 
@@ -9,7 +9,7 @@
 
 struct node;
 
-/* A job only moves down this list. */
+/* A job's state only advances in this order. */
 enum slot_job_state {
     EXPORT_CONNECTING,
     EXPORT_AUTHENTICATING,
@@ -39,7 +39,7 @@ enum slot_job_end {
     END_CONNECTION,
     END_TIMEOUT,
     END_FLUSHED,
-    END_OWNER, /* of the slots, or the role of either node, has changed */
+    END_OWNER, /* the slots' owner, or the role of either node, has changed */
     END_MEMORY,
     END_PROTOCOL,
     END_COUNT,
@@ -65,18 +65,18 @@ struct slot_job {
     struct list_link link;
     struct list_link running_link;
     struct node_id name;
-    struct node_id source, target; /* none where a replica only follows the job */
+    struct node_id source, target; /* zero on a replica, which only follows the job */
     bool is_export;
     bool is_voted; /* its owner changes by cluster/election/transfer.c, not by Valkey's rule */
     struct slot_ranges ranges;
-    struct slot_set *slots; /* owned; the same, while it runs */
+    struct slot_set *slots; /* owned; the ranges as a set, while the job runs */
     enum slot_job_state state;
     enum slot_job_end end;
-    char *message; /* owned; NULL: nothing has decided its end yet */
+    char *message; /* owned; NULL until the outcome is decided */
     time_ms created_wall_ms, changed_wall_ms, heard_wall_ms;
     time_ms changed_ms, heard_ms;
     size_t waiting_bytes;         /* to be sent, or applied */
-    struct slot_stream *listener; /* borrowed; is told the changes of the slots, unless NULL */
+    struct slot_stream *listener; /* borrowed; gets the writes to the slots, unless NULL */
     union {
         struct slot_export *export; /* owned by export.c */
         struct slot_import *import; /* owned by import.c; NULL: no connection */
@@ -85,7 +85,7 @@ struct slot_job {
 
 struct slot_jobs {
     struct list all;              /* newest first */
-    struct list exports, imports; /* that run */
+    struct list exports, imports; /* running jobs */
     size_t ended_count;           /* of those in `all` */
     uint64_t ends[2][END_COUNT];  /* since the start, by is_export */
 };
@@ -100,7 +100,7 @@ static inline bool slot_jobs_run(const struct slot_jobs *jobs)
 struct slot_job *slot_jobs_with_slot(const struct list *running, unsigned slot);
 struct slot_job *slot_jobs_in_state(const struct list *running, enum slot_job_state state);
 size_t slot_jobs_waiting_bytes(const struct list *running);
-/* Forgets the oldest that have ended, down to so many. */
+/* Removes the oldest ended jobs until `ended_max` are left. */
 void slot_jobs_trim(struct slot_jobs *jobs, size_t ended_max);
 
 /* Adopts the ranges. */
@@ -109,8 +109,8 @@ struct slot_job *slot_job_create(struct node *node, enum slot_job_state state,
                                  struct slot_ranges *ranges);
 void slot_job_move(const struct node *node, struct slot_job *job, enum slot_job_state next);
 void slot_job_heard(const struct node *node, struct slot_job *job);
-/* Says how it will end; the first reason stands. May be called from anywhere: the job's own turn
- * clears up, and then calls slot_job_end. */
+/* Decides the outcome; the first decision stands. It may be called from anywhere: the job cleans up
+ * in its own turn, and then calls slot_job_end. */
 void slot_job_decide(struct slot_job *job, enum slot_job_end end, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 static inline bool slot_job_is_decided(const struct slot_job *job)
@@ -118,18 +118,18 @@ static inline bool slot_job_is_decided(const struct slot_job *job)
     return job->message != NULL;
 }
 void slot_job_end(struct node *node, struct slot_job *job);
-/* The index of the node that owns all of these slots; -1: there is no one such. */
+/* The index of the node that owns all of these slots; -1: no single node does. */
 ptrdiff_t slot_ranges_owner(const struct node *node, const struct slot_ranges *ranges);
 
-const char *slot_job_state_text(const struct slot_job *job); /* Valkey's words */
+const char *slot_job_state_text(const struct slot_job *job); /* Valkey's names */
 const char *slot_job_end_text(enum slot_job_end end);
 
-/* ---- what the two nodes say to each other ---- */
+/* ---- messages between source and target ---- */
 
 #define SLOT_JOB_ACK_MS 1000
-/* CLUSTER SYNCSLOTS word [number]; a number is for Eir nodes only, and none is negative. */
-void slot_job_write_word(struct buffer *into, const char *word, int64_t number);
+/* Writes CLUSTER SYNCSLOTS subcommand [number]. Only Eir nodes take a number; negative: none. */
+void slot_job_write_syncslots(struct buffer *into, const char *subcommand, int64_t number);
 void slot_job_write_establish(struct buffer *into, const struct slot_job *job);
-bool slot_job_is_word(const struct bytes *argv, uint32_t argc);
+bool slot_job_is_syncslots(const struct bytes *argv, uint32_t argc);
 
 #endif

@@ -48,17 +48,17 @@ struct key_migration {
     uint32_t db;
     int64_t target_db;
     bool copies;
-    bool may_retry;         /* the connection was cached, and has not answered yet */
-    bool is_over;           /* no further reply is expected */
-    bool wait_is_due;       /* the reply to WAIT follows those for the keys */
-    struct node_id target;  /* the node whose replicas WAIT counts */
-    unsigned replicas;      /* how many WAIT was asked for */
-    uint32_t greetings_due; /* outstanding replies to AUTH and SELECT */
-    struct output restores; /* kept until those replies arrive */
-    struct buffer login;    /* the AUTH request, or empty */
-    struct buffer sent;     /* a copy of the RESTOREs sent, while may_retry */
-    struct buffer names;    /* the key names, concatenated */
-    struct bytes *keys;     /* owned; into `names` */
+    bool may_retry;             /* the connection was cached, and has not answered yet */
+    bool is_over;               /* no further reply is expected */
+    bool wait_is_due;           /* the reply to WAIT follows those for the keys */
+    struct node_id target;      /* the node whose replicas WAIT counts */
+    unsigned replicas;          /* how many WAIT was asked for */
+    uint32_t setup_replies_due; /* outstanding replies to AUTH and SELECT */
+    struct output restores;     /* kept until those replies arrive */
+    struct buffer login;        /* the AUTH request, or empty */
+    struct buffer sent;         /* a copy of the RESTOREs sent, while may_retry */
+    struct buffer names;        /* the key names, concatenated */
+    struct bytes *keys;         /* owned; into `names` */
     uint32_t key_count;
     uint32_t answer_count;
     struct bytes *removal; /* owned; DEL and the keys that have arrived */
@@ -75,13 +75,13 @@ struct key_migration {
 static void route_connect(struct node *node, struct route *route)
 {
     route->db = DB_UNKNOWN;
-    route->connection = target_connect(node, route->host, route->port);
+    route->connection = outbound_connect(node, route->host, route->port);
 }
 
 static struct route *route_take(struct node *node, const struct key_migration_plan *plan,
                                 bool *is_kept)
 {
-    struct key_migrations *key_migrations = &node->moves->keys;
+    struct key_migrations *key_migrations = &node->migrations->keys;
     LIST_EACH(&key_migrations->routes, struct route, kept, link)
     {
         if (kept->port != plan->port || strcmp(kept->host, plan->host) != 0) continue;
@@ -99,17 +99,17 @@ static struct route *route_take(struct node *node, const struct key_migration_pl
     return route;
 }
 
-static void routes_tidy(struct node *node)
+static void routes_trim(struct node *node)
 {
-    struct key_migrations *key_migrations = &node->moves->keys;
+    struct key_migrations *key_migrations = &node->migrations->keys;
     LIST_EACH(&key_migrations->routes, struct route, route, link)
     {
         /* Unsolicited input would be taken for the reply to the next key. */
         const struct link *link = node_link_find(node, route->connection);
-        bool is_sound = link != NULL && link->input.size == 0 && link->output.size == 0;
+        bool is_clean = link != NULL && link->input.size == 0 && link->output.size == 0;
         bool is_fresh = node->clock.now_ms - route->used_ms < ROUTE_KEPT_MS;
-        if (is_sound && is_fresh && key_migrations->route_count <= ROUTES_MAX) continue;
-        target_disconnect(node, route->connection);
+        if (is_clean && is_fresh && key_migrations->route_count <= ROUTES_MAX) continue;
+        outbound_disconnect(node, route->connection);
         list_remove(&route->link);
         key_migrations->route_count--;
         memory_free(route);
@@ -190,20 +190,20 @@ static void pack_wait(const struct node *node, struct key_migration *migration, 
     migration->target = *cluster_peer_id(node->cluster, (size_t)target);
     migration->replicas = replicas;
     /* WAIT must return well before this migration times out. A timeout of 0 would mean none. */
-    time_ms patience_ms = MAX(MIN(migration->timeout_ms / 2, REPLICA_PATIENCE_MS), 1);
+    time_ms wait_ms = MAX(MIN(migration->timeout_ms / 2, REPLICA_ACK_TIMEOUT_MS), 1);
     char count[NUMBER_TEXT_MAX], timeout[NUMBER_TEXT_MAX];
     struct bytes argv[] = { BYTES("WAIT"), bytes_of(count, number_print(replicas, count)),
-                            bytes_of(timeout, number_print(patience_ms, timeout)) };
+                            bytes_of(timeout, number_print(wait_ms, timeout)) };
     resp_output_command(into, COUNT_OF(argv), argv);
-    migration->waited_ms += patience_ms;
+    migration->waited_ms += wait_ms;
     migration->wait_is_due = true;
 }
 
-static void hold_keys(struct node *node, const struct key_migration *migration, bool is_held)
+static void lock_keys(struct node *node, const struct key_migration *migration, bool is_locked)
 {
     if (migration->copies) return; /* with COPY, a later write cannot be lost */
     for (uint32_t i = 0; i < migration->key_count; i++)
-        migration_lock_key(node->engine, migration->keys[i], is_held);
+        migration_lock_key(node->engine, migration->keys[i], is_locked);
 }
 
 static void send_keys(struct node *node, struct key_migration *migration, struct link *link)
@@ -227,13 +227,13 @@ static void pack_login(const struct call *call, const struct key_migration_plan 
     resp_write_command(into, 1 + plan->auth_count, argv);
 }
 
-static void greet(struct node *node, struct key_migration *migration)
+static void send_setup(struct node *node, struct key_migration *migration)
 {
     struct link *link = node_link_find(node, migration->route->connection);
-    migration->greetings_due = 0;
+    migration->setup_replies_due = 0;
     if (migration->login.size > 0) {
         output_append(&link->output, buffer_bytes(&migration->login));
-        migration->greetings_due++;
+        migration->setup_replies_due++;
     }
     if (migration->route->db == DB_UNKNOWN || migration->route->db != migration->target_db) {
         char number[NUMBER_TEXT_MAX];
@@ -241,9 +241,9 @@ static void greet(struct node *node, struct key_migration *migration)
                                 bytes_of(number, number_print(migration->target_db, number)) };
         resp_output_command(&link->output, COUNT_OF(argv), argv);
         migration->route->db = DB_UNKNOWN;
-        migration->greetings_due++;
+        migration->setup_replies_due++;
     }
-    if (migration->greetings_due == 0) send_keys(node, migration, link);
+    if (migration->setup_replies_due == 0) send_keys(node, migration, link);
     node_link_wants_send(node, link);
 }
 
@@ -270,15 +270,15 @@ void key_migrations_start(struct call *call, const struct key_migration_plan *pl
         migration->route = route_take(node, plan, &migration->may_retry);
         pack_login(call, plan, &migration->login);
         pack_wait(node, migration, &migration->restores);
-        hold_keys(node, migration, true);
-        greet(node, migration);
-        list_append(&node->moves->keys.flying, &migration->link);
+        lock_keys(node, migration, true);
+        send_setup(node, migration);
+        list_append(&node->migrations->keys.running, &migration->link);
         return;
     }
     key_migration_destroy(migration);
 }
 
-static void forgo_retry(struct key_migration *migration)
+static void disable_retry(struct key_migration *migration)
 {
     migration->may_retry = false;
     buffer_fini(&migration->sent);
@@ -291,22 +291,22 @@ static void retry(struct node *node, struct key_migration *migration)
            (migration->sent.size == 0) != (migration->restores.size == 0));
     if (migration->sent.size > 0)
         output_append(&migration->restores, buffer_bytes(&migration->sent));
-    forgo_retry(migration);
+    disable_retry(migration);
     route_connect(node, migration->route);
-    greet(node, migration);
+    send_setup(node, migration);
     migration->moved_ms = node->clock.now_ms;
 }
 
 /* ---- replies ---- */
 
-static void break_off(struct node *node, struct key_migration *migration)
+static void abort_migration(struct node *node, struct key_migration *migration)
 {
     const struct link *link = node_link_find(node, migration->route->connection);
     bool is_sent = link != NULL ? link->output.size == 0 : migration->unsent == 0;
     if (migration->error[0] == '\0')
         snprintf(migration->error, sizeof(migration->error),
                  "-IOERR error or timeout %s to target instance", is_sent ? "reading" : "writing");
-    target_disconnect(node, migration->route->connection);
+    outbound_disconnect(node, migration->route->connection);
     if (migration->wait_is_due) migration->removal_count = 1; /* all keys stay */
     migration->is_over = true;
 }
@@ -332,8 +332,8 @@ static void take_answer(struct node *node, struct key_migration *migration, stru
         snprintf(migration->error, sizeof(migration->error),
                  "-ERR Target instance replied with error: %.*s", (int)line.size - 1,
                  line.data + 1);
-    if (migration->greetings_due > 0) {
-        if (--migration->greetings_due > 0) return;
+    if (migration->setup_replies_due > 0) {
+        if (--migration->setup_replies_due > 0) return;
         migration->is_over = migration->error[0] != '\0';
         if (!migration->is_over) send_keys(node, migration, link);
         return;
@@ -368,21 +368,21 @@ static void wait_again(struct node *node, struct key_migration *migration, struc
 
 /* An error, as for a user without permission to WAIT, does not fail the migration unless a replica
  * may have taken over without the keys. UNBLOCKED means that one has. */
-static enum target_answer take_wait_answer(struct node *node, struct key_migration *migration,
-                                           struct link *link, struct bytes *rest)
+static enum outbound_answer take_wait_answer(struct node *node, struct key_migration *migration,
+                                             struct link *link, struct bytes *rest)
 {
     struct resp_head head;
     enum resp_result result = resp_head_read(*rest, &head);
     if (result == RESP_MORE && rest->size < TARGET_LINE_MAX) return ANSWER_INCOMPLETE;
     if (result != RESP_READY || (head.type != RESP_INTEGER && head.type != RESP_ERROR) ||
         bytes_starts_with(head.text, BYTES("UNBLOCKED")))
-        return ANSWER_NONSENSE;
+        return ANSWER_INVALID;
     enum commit_remote verdict = REMOTE_SUFFICIENT;
     if (head.type == RESP_INTEGER)
         verdict = commit_judge_remote(node, target_of(node, migration->keys[0]),
                                       migration->replicas, head.number);
     if (verdict != REMOTE_CONFIRMED && target_may_be_replaced(node, migration))
-        return ANSWER_NONSENSE;
+        return ANSWER_INVALID;
     *rest = bytes_from(*rest, head.consumed);
     migration->wait_is_due = false;
     if (verdict == REMOTE_SHORT) wait_again(node, migration, link);
@@ -394,34 +394,34 @@ static void take_answers(struct node *node, struct key_migration *migration, str
 {
     struct bytes rest = buffer_bytes(&link->input);
     struct bytes line;
-    enum target_answer answer = ANSWER_LINE;
+    enum outbound_answer answer = ANSWER_LINE;
     while (!migration->is_over && answer == ANSWER_LINE) {
         if (migration->answer_count == migration->key_count)
             answer = take_wait_answer(node, migration, link, &rest);
-        else if ((answer = target_take_answer(&rest, &line)) == ANSWER_LINE)
+        else if ((answer = outbound_take_answer(&rest, &line)) == ANSWER_LINE)
             take_answer(node, migration, link, line);
     }
     buffer_consume(&link->input, link->input.size - rest.size);
     migration->moved_ms = node->clock.now_ms;
-    if (answer == ANSWER_NONSENSE) break_off(node, migration);
+    if (answer == ANSWER_INVALID) abort_migration(node, migration);
 }
 
 void key_migrations_received(struct node *node, struct link *link)
 {
-    LIST_EACH(&node->moves->keys.flying, struct key_migration, migration, link)
+    LIST_EACH(&node->migrations->keys.running, struct key_migration, migration, link)
     {
         if (migration->route->connection != link->number || migration->is_over) continue;
         migration->unsent = link->output.size;
-        if (link->input.size > 0) forgo_retry(migration);
+        if (link->input.size > 0) disable_retry(migration);
         take_answers(node, migration, link);
         return;
     }
-    if (link->input.size > 0) target_disconnect(node, link->number); /* unsolicited input */
+    if (link->input.size > 0) outbound_disconnect(node, link->number); /* unsolicited input */
 }
 
 /* ---- finishing ---- */
 
-static void watch(struct node *node, struct key_migration *migration)
+static void check_progress(struct node *node, struct key_migration *migration)
 {
     if (migration->may_retry && node_link_find(node, migration->route->connection) == NULL)
         retry(node, migration);
@@ -431,12 +431,12 @@ static void watch(struct node *node, struct key_migration *migration)
         migration->moved_ms = node->clock.now_ms;
     }
     if (link == NULL || node->clock.now_ms - migration->moved_ms >= migration->timeout_ms)
-        break_off(node, migration);
+        abort_migration(node, migration);
 }
 
-static void land(struct node *node, struct key_migration *migration)
+static void finish(struct node *node, struct key_migration *migration)
 {
-    struct key_migrations *key_migrations = &node->moves->keys;
+    struct key_migrations *key_migrations = &node->migrations->keys;
     struct session *session = engine_session_find(node->engine, migration->session_id);
     const char *answer = migration->error[0] != '\0' ? migration->error : "+OK";
     if (migration->removal_count > 1) {
@@ -448,11 +448,11 @@ static void land(struct node *node, struct key_migration *migration)
             return;
         ask_barrier_raise(node);
     }
-    hold_keys(node, migration, false);
+    lock_keys(node, migration, false);
     /* The reply waits for the replicas too. Otherwise the next MIGRATE would raise the ASK barrier
      * again before any client had passed it. */
-    if (session != NULL && answer[0] == '+' && node->moves->ask_barrier.is_up)
-        commit_confirm(node, session, REPLICA_PATIENCE_MS);
+    if (session != NULL && answer[0] == '+' && node->migrations->ask_barrier.is_up)
+        commit_confirm(node, session, REPLICA_ACK_TIMEOUT_MS);
     else if (session != NULL)
         engine_answer_blocked(node->engine, session, answer);
     migration->route->used_ms = node->clock.now_ms;
@@ -465,18 +465,18 @@ static void land(struct node *node, struct key_migration *migration)
 
 void key_migrations_turn(struct node *node)
 {
-    LIST_EACH(&node->moves->keys.flying, struct key_migration, migration, link)
+    LIST_EACH(&node->migrations->keys.running, struct key_migration, migration, link)
     {
-        if (!migration->is_over) watch(node, migration);
-        if (migration->is_over) land(node, migration);
+        if (!migration->is_over) check_progress(node, migration);
+        if (migration->is_over) finish(node, migration);
     }
-    routes_tidy(node);
+    routes_trim(node);
 }
 
 time_ms key_migrations_deadline(const struct node *node)
 {
     time_ms due_ms = TIME_NEVER;
-    LIST_EACH(&node->moves->keys.flying, struct key_migration, migration, link)
+    LIST_EACH(&node->migrations->keys.running, struct key_migration, migration, link)
     {
         if (migration->is_over) continue;
         /* The timeout counts from the last byte sent, and only a turn can observe that progress. */
@@ -490,19 +490,19 @@ time_ms key_migrations_deadline(const struct node *node)
 size_t key_migrations_link_count(const struct key_migrations *key_migrations)
 {
     size_t count = key_migrations->route_count;
-    LIST_EACH(&key_migrations->flying, struct key_migration, migration, link) count++;
+    LIST_EACH(&key_migrations->running, struct key_migration, migration, link) count++;
     return count;
 }
 
 void key_migrations_init(struct key_migrations *key_migrations)
 {
-    list_init(&key_migrations->flying);
+    list_init(&key_migrations->running);
     list_init(&key_migrations->routes);
 }
 
 void key_migrations_fini(struct key_migrations *key_migrations)
 {
-    LIST_EACH(&key_migrations->flying, struct key_migration, migration, link)
+    LIST_EACH(&key_migrations->running, struct key_migration, migration, link)
     key_migration_destroy(migration);
     LIST_EACH(&key_migrations->routes, struct route, route, link) memory_free(route);
 }

@@ -26,7 +26,7 @@ struct key_migration_plan {
 };
 
 struct key_migrations {
-    struct list flying;
+    struct list running;
     struct list routes; /* cached connections, oldest first */
     size_t route_count;
 };

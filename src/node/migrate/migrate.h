@@ -10,7 +10,7 @@
 #include "node/migrate/keys.h"
 #include "node/migrate/quiesce.h"
 
-struct moves {
+struct migrations {
     struct key_migrations keys;
     struct ask_barrier ask_barrier;
     struct slot_jobs jobs;
@@ -18,8 +18,8 @@ struct moves {
     struct list grants;                  /* of handover.c */
     struct buffer import_aux, state_aux; /* of aux_write.c */
     struct buffer synced_states;         /* of a full sync, for aux_read.c */
-    struct slot_set slots_in_doubt;      /* of undecided.c */
-    bool has_doubt;
+    struct slot_set undecided_slots;     /* of undecided.c */
+    bool has_undecided;
     struct slot_set orphans; /* of replica.c */
     bool has_orphans;
     uint32_t orphans_generation; /* the permit in which the remaining ones had no owner */
@@ -27,7 +27,7 @@ struct moves {
 };
 
 /* Answers a propagated call with OK when the replicas have it, or after the timeout. */
-void moves_confirm(struct call *call, time_ms timeout_ms);
+void migrations_confirm(struct call *call, time_ms timeout_ms);
 
 extern const struct command node_migrate_row;
 

@@ -5,7 +5,7 @@
 #include "node/core/effects.h"
 #include "node/core/state.h"
 
-connection_number target_connect(struct node *node, const char *host, uint16_t port)
+connection_number outbound_connect(struct node *node, const char *host, uint16_t port)
 {
     struct link *link = node_link_create(node, CONNECTION_TARGET);
     struct node_effect *connect = node_add_effect(node, NODE_CONNECT);
@@ -16,19 +16,19 @@ connection_number target_connect(struct node *node, const char *host, uint16_t p
     return link->number;
 }
 
-void target_disconnect(struct node *node, connection_number connection)
+void outbound_disconnect(struct node *node, connection_number connection)
 {
     struct link *link = node_link_find(node, connection);
     if (link != NULL) node_link_close(node, link);
 }
 
-enum target_answer target_take_answer(struct bytes *rest, struct bytes *line)
+enum outbound_answer outbound_take_answer(struct bytes *rest, struct bytes *line)
 {
     if (rest->size == 0) return ANSWER_INCOMPLETE;
     ptrdiff_t end = bytes_index_of(*rest, '\n');
-    if (end < 0) return rest->size < REQUEST_LINE_MAX ? ANSWER_INCOMPLETE : ANSWER_NONSENSE;
-    if (end < 2 || rest->data[end - 1] != '\r') return ANSWER_NONSENSE;
+    if (end < 0) return rest->size < REQUEST_LINE_MAX ? ANSWER_INCOMPLETE : ANSWER_INVALID;
+    if (end < 2 || rest->data[end - 1] != '\r') return ANSWER_INVALID;
     *line = bytes_of(rest->data, (size_t)end - 1);
     *rest = bytes_from(*rest, (size_t)end + 1);
-    return line->data[0] == '-' || bytes_equal(*line, BYTES("+OK")) ? ANSWER_LINE : ANSWER_NONSENSE;
+    return line->data[0] == '-' || bytes_equal(*line, BYTES("+OK")) ? ANSWER_LINE : ANSWER_INVALID;
 }

@@ -16,14 +16,14 @@
 
 static time_ms waited_ms(const struct node *node)
 {
-    time_ms since_ms = node->moves->quiesce.since_ms;
+    time_ms since_ms = node->migrations->quiesce.since_ms;
     return since_ms == 0 ? 0 : node->clock.now_ms - since_ms;
 }
 
 bool quiesce_has_unfinished_writes(const struct node *node)
 {
     if (node_is_replica(node)) return false;
-    return !list_is_empty(&node->moves->keys.flying) ||
+    return !list_is_empty(&node->migrations->keys.running) ||
            (commit_deferred_count(node) > 0 && waited_ms(node) < REPLIES_AWAITED_MS);
 }
 
@@ -37,12 +37,12 @@ bool quiesce_delays_stop(const struct node *node)
 
 void quiesce_turn(struct node *node)
 {
-    struct moves *moves = node->moves;
+    struct migrations *migrations = node->migrations;
     bool is_wanted = (node->is_stopping && !node->stop->holds_writes && !node->stop->is_unsaved) ||
                      (node->cluster != NULL && cluster_failover_is_deferred(node->cluster));
     is_wanted &= !node_is_replica(node) && node_keyspace_is_consistent(node);
-    if (is_wanted != (moves->quiesce.since_ms != 0)) {
-        moves->quiesce.since_ms = is_wanted ? node->clock.now_ms : 0;
+    if (is_wanted != (migrations->quiesce.since_ms != 0)) {
+        migrations->quiesce.since_ms = is_wanted ? node->clock.now_ms : 0;
         wait_switch(node->engine, WAIT_QUIESCE, is_wanted);
     }
     /* Sending a reply causes no turn, so poll. */

@@ -1,5 +1,5 @@
-/* Who follows an import deletes nothing: the stream does that, before it says FINISH. A job that is
- * left over when the node leads is ended by import.c. */
+/* Imports as a replica follows them. A replica deletes no keys itself: the stream does that before
+ * FINISH. A job that is still open when the node becomes a primary is ended by import.c. */
 #include "node/migrate/replica.h"
 
 #include "keyspace/hidden.h"
@@ -8,7 +8,7 @@
 
 #define MESSAGE_MAX 400
 
-void slot_follow_hide(struct node *node, const struct slot_job *job, bool is_hidden)
+void slot_replica_hide(struct node *node, const struct slot_job *job, bool is_hidden)
 {
     SLOT_RANGES_EACH(&job->ranges, slot) keyspace_hide_slot(node->keyspace, slot, is_hidden);
 }
@@ -17,28 +17,29 @@ static void finish(struct node *node, struct slot_job *job, enum slot_job_end en
                    struct bytes message)
 {
     slot_job_decide(job, end, "%.*s", (int)MIN(message.size, MESSAGE_MAX), message.data);
-    slot_follow_hide(node, job, false);
-    /* Its claim may never be heard. */
-    SLOT_RANGES_EACH(&job->ranges, slot) slot_follow_note_orphans(node, slot);
+    slot_replica_hide(node, job, false);
+    /* The primary's claim may never reach the cluster, which would orphan the keys. */
+    SLOT_RANGES_EACH(&job->ranges, slot) slot_replica_note_orphans(node, slot);
     slot_job_end(node, job);
 }
 
-void slot_follow_begin(struct node *node, const struct node_id *name, struct slot_ranges *ranges)
+void slot_replica_begin_import(struct node *node, const struct node_id *name,
+                               struct slot_ranges *ranges)
 {
-    /* An heir that knew nothing of an import has never said that it ended. */
+    /* A new primary that did not know of an earlier import has never sent its FINISH. */
     SLOT_RANGES_EACH(ranges, slot)
     {
-        struct slot_job *old = slot_jobs_with_slot(&node->moves->jobs.imports, slot);
+        struct slot_job *old = slot_jobs_with_slot(&node->migrations->jobs.imports, slot);
         if (old != NULL && old->state == IMPORT_ON_PRIMARY)
             finish(node, old, END_OWNER, BYTES("Another import of its slots has begun"));
     }
-    slot_follow_hide(node, slot_job_create(node, IMPORT_ON_PRIMARY, name, NULL, ranges), true);
+    slot_replica_hide(node, slot_job_create(node, IMPORT_ON_PRIMARY, name, NULL, ranges), true);
 }
 
-bool slot_follow_finish(struct node *node, const struct node_id *name, enum slot_job_end end,
-                        struct bytes message)
+bool slot_replica_finish_import(struct node *node, const struct node_id *name,
+                                enum slot_job_end end, struct bytes message)
 {
-    LIST_EACH(&node->moves->jobs.imports, struct slot_job, job, running_link)
+    LIST_EACH(&node->migrations->jobs.imports, struct slot_job, job, running_link)
     {
         if (job->state != IMPORT_ON_PRIMARY || !node_id_equal(&job->name, name)) continue;
         finish(node, job, end, message);
@@ -47,8 +48,8 @@ bool slot_follow_finish(struct node *node, const struct node_id *name, enum slot
     return false;
 }
 
-void slot_follow_note_orphans(struct node *node, unsigned slot)
+void slot_replica_note_orphans(struct node *node, unsigned slot)
 {
-    slot_set_add(&node->moves->orphans, slot);
-    node->moves->has_orphans = true;
+    slot_set_add(&node->migrations->orphans, slot);
+    node->migrations->has_orphans = true;
 }

@@ -6,15 +6,16 @@
 #include "node/migrate/jobs.h"
 
 /* ESTABLISH. Adopts the ranges. */
-void slot_follow_begin(struct node *node, const struct node_id *name, struct slot_ranges *ranges);
+void slot_replica_begin_import(struct node *node, const struct node_id *name,
+                               struct slot_ranges *ranges);
 /* FINISH; false: there is no such job. */
-bool slot_follow_finish(struct node *node, const struct node_id *name, enum slot_job_end end,
-                        struct bytes message);
+bool slot_replica_finish_import(struct node *node, const struct node_id *name,
+                                enum slot_job_end end, struct bytes message);
 /* Hides or shows the job's slots; the importing primary uses this too. */
-void slot_follow_hide(struct node *node, const struct slot_job *job, bool is_hidden);
+void slot_replica_hide(struct node *node, const struct slot_job *job, bool is_hidden);
 
 /* Notes that the slot may have orphaned keys. A primary drops them once nodes.conf is written. A
  * replica drops them when it is promoted, in case its primary crashed before doing so. */
-void slot_follow_note_orphans(struct node *node, unsigned slot);
+void slot_replica_note_orphans(struct node *node, unsigned slot);
 
 #endif

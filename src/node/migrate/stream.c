@@ -123,7 +123,7 @@ uint64_t slot_stream_read(struct slot_stream *stream, size_t bytes)
     if (!is_complete) return keys;
     snapshot_iterator_drop(stream->iterator);
     stream->iterator = NULL;
-    slot_job_write_word(&stream->scratch, "SNAPSHOT-EOF", -1);
+    slot_job_write_syncslots(&stream->scratch, "SNAPSHOT-EOF", -1);
     scratch_to(stream, &stream->front);
     return keys;
 }
@@ -135,7 +135,7 @@ void slot_stream_change(struct slot_stream *stream, int32_t db, struct bytes com
     output_append(&stream->changes, command);
 }
 
-void slot_stream_say(struct slot_stream *stream, struct bytes command)
+void slot_stream_add_message(struct slot_stream *stream, struct bytes command)
 {
     bool is_behind = stream->iterator == NULL && stream->changes.size > 0;
     output_append(is_behind ? &stream->changes : &stream->front, command);

@@ -33,7 +33,7 @@ void slot_stream_open(struct slot_stream *stream, struct keyspace *keyspace,
 uint64_t slot_stream_read(struct slot_stream *stream, size_t bytes);
 void slot_stream_change(struct slot_stream *stream, int32_t db, struct bytes command);
 /* Queues a protocol message: after all changes, unless those still wait for the snapshot. */
-void slot_stream_say(struct slot_stream *stream, struct bytes command);
+void slot_stream_add_message(struct slot_stream *stream, struct bytes command);
 /* Moves up to `bytes` to the connection's output. */
 void slot_stream_send(struct slot_stream *stream, struct output *to, size_t bytes);
 

@@ -23,40 +23,44 @@
 #define JUDGED_MAX_MS 500
 #define STOPPED_MS    1000
 
-static time_ms longest_wait_ms(const struct slot_pace *pace)
+static time_ms longest_wait_ms(const struct slot_throttle *throttle)
 {
-    return (time_ms)WAIT_FIRST_MS << pace->doublings;
+    return (time_ms)WAIT_FIRST_MS << throttle->doublings;
 }
 
-static void count(struct slot_pace *pace, const struct pace_facts *facts, time_ms now_ms)
+static void count(struct slot_throttle *throttle, const struct throttle_facts *facts,
+                  time_ms now_ms)
 {
-    uint64_t taken = facts->taken - pace->seen.taken;
-    if (taken > 0 || facts->behind == 0) pace->progress_ms = now_ms;
-    pace->debt += facts->written - pace->seen.written;
-    pace->debt -= MIN(pace->debt, taken / (facts->behind > CROWDED_BYTES ? SHARE_CROWDED : SHARE));
-    pace->debt = MIN(pace->debt, facts->behind);
-    pace->seen = *facts;
+    uint64_t taken = facts->taken - throttle->seen.taken;
+    if (taken > 0 || facts->behind == 0) throttle->progress_ms = now_ms;
+    throttle->debt += facts->written - throttle->seen.written;
+    throttle->debt -=
+        MIN(throttle->debt, taken / (facts->behind > CROWDED_BYTES ? SHARE_CROWDED : SHARE));
+    throttle->debt = MIN(throttle->debt, facts->behind);
+    throttle->seen = *facts;
 }
 
-static void judge(struct slot_pace *pace, bool is_over, time_ms now_ms)
+static void judge(struct slot_throttle *throttle, bool is_over, time_ms now_ms)
 {
-    time_ms period_ms = MIN(JUDGED_AFTER * longest_wait_ms(pace), JUDGED_MAX_MS);
-    if (is_over && now_ms - pace->judged_ms < period_ms) return;
-    bool is_losing = pace->debt > pace->judged_debt && pace->progress_ms > pace->judged_ms;
-    if (is_over && is_losing && pace->doublings < DOUBLINGS_MAX) pace->doublings++;
-    pace->judged_ms = now_ms;
-    pace->judged_debt = pace->debt;
+    time_ms period_ms = MIN(JUDGED_AFTER * longest_wait_ms(throttle), JUDGED_MAX_MS);
+    if (is_over && now_ms - throttle->judged_ms < period_ms) return;
+    bool is_losing =
+        throttle->debt > throttle->judged_debt && throttle->progress_ms > throttle->judged_ms;
+    if (is_over && is_losing && throttle->doublings < DOUBLINGS_MAX) throttle->doublings++;
+    throttle->judged_ms = now_ms;
+    throttle->judged_debt = throttle->debt;
 }
 
-bool slot_pace_step(struct slot_pace *pace, const struct pace_facts *facts, time_ms now_ms)
+bool slot_throttle_step(struct slot_throttle *throttle, const struct throttle_facts *facts,
+                        time_ms now_ms)
 {
-    count(pace, facts, now_ms);
-    bool is_over = pace->debt > (facts->is_ending ? 0 : SLACK_BYTES) &&
-                   now_ms - pace->progress_ms < STOPPED_MS;
-    judge(pace, is_over, now_ms);
-    if (!is_over || (pace->until_ms != 0 && now_ms >= pace->until_ms))
-        pace->until_ms = 0;
-    else if (pace->until_ms == 0)
-        pace->until_ms = now_ms + longest_wait_ms(pace);
-    return pace->until_ms != 0;
+    count(throttle, facts, now_ms);
+    bool is_over = throttle->debt > (facts->is_ending ? 0 : SLACK_BYTES) &&
+                   now_ms - throttle->progress_ms < STOPPED_MS;
+    judge(throttle, is_over, now_ms);
+    if (!is_over || (throttle->until_ms != 0 && now_ms >= throttle->until_ms))
+        throttle->until_ms = 0;
+    else if (throttle->until_ms == 0)
+        throttle->until_ms = now_ms + longest_wait_ms(throttle);
+    return throttle->until_ms != 0;
 }

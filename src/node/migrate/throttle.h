@@ -6,7 +6,7 @@
 #include "base/units.h"
 
 /* Bytes of one export; the first two count from its start. */
-struct pace_facts {
+struct throttle_facts {
     uint64_t written; /* by clients */
     uint64_t taken;   /* by the target, including the snapshot */
     uint64_t behind;  /* the target has not got them yet */
@@ -14,8 +14,8 @@ struct pace_facts {
 };
 
 /* All zero at the start. */
-struct slot_pace {
-    struct pace_facts seen;
+struct slot_throttle {
+    struct throttle_facts seen;
     uint64_t debt;        /* bytes written beyond the writers' share */
     time_ms progress_ms;  /* when the target last took bytes, or had them all */
     time_ms until_ms;     /* writers wait; 0: they do not */
@@ -25,6 +25,7 @@ struct slot_pace {
 };
 
 /* Once a turn. True: writers wait in the next one, until `until_ms` at the most. */
-bool slot_pace_step(struct slot_pace *pace, const struct pace_facts *facts, time_ms now_ms);
+bool slot_throttle_step(struct slot_throttle *throttle, const struct throttle_facts *facts,
+                        time_ms now_ms);
 
 #endif

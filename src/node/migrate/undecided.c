@@ -9,19 +9,19 @@
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
 
-void slot_doubt_apply(struct node *node, struct permit *permit)
+void undecided_slots_apply(struct node *node, struct permit *permit)
 {
-    struct moves *moves = node->moves;
+    struct migrations *migrations = node->migrations;
     struct transfer_view transfer;
     bool is_open = cluster_transfer_view(node->cluster, &transfer);
     if (is_open) {
-        moves->slots_in_doubt = *transfer.slots;
-        moves->has_doubt = true;
+        migrations->undecided_slots = *transfer.slots;
+        migrations->has_undecided = true;
     }
     /* A target is about to claim the keys that it has, so they must not be flushed. */
     bool has_waiting = is_open && !transfer.is_source;
-    for (unsigned slot = 0; moves->has_doubt && slot < SLOT_COUNT; slot++) {
-        if (!slot_set_has(&moves->slots_in_doubt, slot)) continue;
+    for (unsigned slot = 0; migrations->has_undecided && slot < SLOT_COUNT; slot++) {
+        if (!slot_set_has(&migrations->undecided_slots, slot)) continue;
         if (permit->verdicts[slot] != SLOT_SERVED) continue;
         permit->verdicts[slot] = SLOT_WAIT;
         has_waiting = true;

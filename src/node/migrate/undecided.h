@@ -6,6 +6,6 @@ struct node;
 struct permit;
 
 /* Adjusts the permit's slot verdicts; call it whenever they are derived from the cluster view. */
-void slot_doubt_apply(struct node *node, struct permit *permit);
+void undecided_slots_apply(struct node *node, struct permit *permit);
 
 #endif

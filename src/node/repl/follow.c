@@ -357,7 +357,7 @@ void follow_load_bytes(struct node *node, struct bytes bytes)
         node->follow->incoming_failed = err != ERR_NONE || consumed < piece.size;
         if (node->options.give_way != NULL) node->options.give_way();
     }
-    pace_received(node, snapshot_reader_result(node->follow->incoming_reader)->keys_loaded);
+    test_delay_received(node, snapshot_reader_result(node->follow->incoming_reader)->keys_loaded);
 }
 
 static void load_failed(struct node *node, const char *reason)

@@ -8,8 +8,8 @@
 #define SLICE_BYTES (8 * KIB) /* about 10 microseconds of small keys */
 #define SLICES_MAX  256       /* per turn, whatever the clock says */
 /* From the minimum size on, a batch is worth waking two threads. */
-#define ROUND_BYTES_MIN (128 * KIB)
-#define ROUND_BYTES_MAX (1 * MIB)
+#define BATCH_BYTES_MIN (128 * KIB)
+#define BATCH_BYTES_MAX (1 * MIB)
 /* The iteration pauses when AHEAD_BYTES are unwritten. Client writes still add encoded keys; from
  * HURRY_BYTES on the worker stops compressing to keep up, trading file size for memory. */
 #define AHEAD_BYTES (1 * MIB)
@@ -22,19 +22,19 @@ static struct snapshot_jobs *snapshot_jobs_of(const struct node *node)
 
 /* ---- batches ---- */
 
-static void round_run(struct node_job *job)
+static void batch_run(struct node_job *job)
 {
     struct snapshot_job *snapshot = CONTAINER_OF(job, struct snapshot_job, job);
     const struct snapshot_job_target *target = snapshot->target;
     enum err err = snapshot->err;
     if (!err) err = snapshot_writer_run(snapshot->writer, &snapshot->chunks, snapshot->is_hurried);
     if (!err && snapshot->is_last) err = snapshot_writer_end(snapshot->writer);
-    if (!err && target->round != NULL) err = target->round(snapshot);
+    if (!err && target->after_batch != NULL) err = target->after_batch(snapshot);
     snapshot->is_closed = err || (snapshot->is_last && target->wants_bytes == NULL);
     snapshot->err = snapshot->is_closed ? target->close(snapshot, err) : ERR_NONE;
 }
 
-static void round_done(struct node *node, struct node_job *job)
+static void batch_done(struct node *node, struct node_job *job)
 {
     struct snapshot_job *snapshot = CONTAINER_OF(job, struct snapshot_job, job);
     if (snapshot->is_closed) {
@@ -56,7 +56,7 @@ static void snapshot_job_destroy(struct snapshot_job *snapshot)
     snapshot->target->destroy(snapshot);
 }
 
-static void round_over(struct node_job *job)
+static void batch_over(struct node_job *job)
 {
     struct snapshot_job *snapshot = CONTAINER_OF(job, struct snapshot_job, job);
     snapshot->is_out = false;
@@ -73,7 +73,7 @@ static time_ms not_before_ms(const struct snapshot_job *snapshot)
 }
 
 /* False: no batch is needed now. */
-static bool round_prepare(const struct node *node, struct snapshot_job *snapshot)
+static bool batch_prepare(const struct node *node, struct snapshot_job *snapshot)
 {
     snapshot->err = ERR_CLOSED;
     if (snapshot->encoder != NULL)
@@ -84,8 +84,8 @@ static bool round_prepare(const struct node *node, struct snapshot_job *snapshot
     bool is_wanted = snapshot->target->prepare != NULL && snapshot->target->prepare(snapshot);
     bool is_ending = snapshot->is_read && !snapshot->is_written;
     bool is_delayed = ready->size > 0 && node->clock.now_ms < not_before_ms(snapshot);
-    if (!is_wanted && !is_ending && !is_delayed && ready->size < ROUND_BYTES_MIN) return false;
-    chunks_move(&snapshot->chunks, ready, ROUND_BYTES_MAX);
+    if (!is_wanted && !is_ending && !is_delayed && ready->size < BATCH_BYTES_MIN) return false;
+    chunks_move(&snapshot->chunks, ready, BATCH_BYTES_MAX);
     snapshot->is_hurried = ready->size >= HURRY_BYTES;
     snapshot->is_last = is_ending && ready->size == 0;
     return true;
@@ -105,14 +105,14 @@ void snapshot_job_begin(struct node *node, struct snapshot_job *snapshot,
         .started_ms = node->clock.now_ms,
         .key_delay_us = node->config->rdb_key_save_delay_us,
         .job = { .queue = target->queue,
-                 .run = round_run,
-                 .done = round_done,
-                 .destroy = round_over },
+                 .run = batch_run,
+                 .done = batch_done,
+                 .destroy = batch_over },
         .writer = snapshot_writer_create(sink, options),
     };
     snapshot_writer_set_yield(snapshot->writer, node->options.give_way);
     if (list_is_empty(&snapshot_jobs->all))
-        job_budget_init(&snapshot_jobs->pace, node->options.ticks());
+        job_budget_init(&snapshot_jobs->budget, node->options.ticks());
     list_append(&snapshot_jobs->all, &snapshot->link);
     snapshot_jobs->begun++;
 }
@@ -201,7 +201,7 @@ static int64_t credit_now(struct node *node, uint64_t now)
         struct snapshot_job_shares own = shares_of(node, snapshot);
         if (own.due_percent > shares.due_percent) shares = own;
     }
-    return job_budget_begin(&snapshot_jobs->pace, shares, now, snapshot_jobs->commands != before);
+    return job_budget_begin(&snapshot_jobs->budget, shares, now, snapshot_jobs->commands != before);
 }
 
 static void snapshot_jobs_turn(struct node *node)
@@ -215,11 +215,11 @@ static void snapshot_jobs_turn(struct node *node)
         if (!snapshot_jobs_step(node)) break;
         now = node->options.ticks();
     }
-    job_budget_end(&snapshot_jobs->pace, now);
+    job_budget_end(&snapshot_jobs->budget, now);
     LIST_EACH(&snapshot_jobs->all, struct snapshot_job, snapshot, link)
     {
         snapshot->memory_peak = MAX(snapshot->memory_peak, snapshot_job_memory(snapshot));
-        if (snapshot->is_out || !round_prepare(node, snapshot)) continue;
+        if (snapshot->is_out || !batch_prepare(node, snapshot)) continue;
         snapshot->is_out = true;
         node_submit_job(node, &snapshot->job);
     }
@@ -237,7 +237,7 @@ static bool snapshot_jobs_are_busy(const struct node *node)
     {
         bool must_close = snapshot->encoder == NULL && !snapshot->is_out;
         if (must_close) return true;
-        if (!job_budget_rests(&snapshot_jobs_of(node)->pace) && can_step(node, snapshot))
+        if (!job_budget_rests(&snapshot_jobs_of(node)->budget) && can_step(node, snapshot))
             return true;
     }
     return false;

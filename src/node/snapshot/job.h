@@ -27,7 +27,7 @@ struct snapshot_job_target {
     /* Prepares a batch, while none is in progress. True: send it even without new bytes. */
     bool (*prepare)(struct snapshot_job *snapshot);
     /* Runs on the worker, after the batch's bytes are written. */
-    enum err (*round)(struct snapshot_job *snapshot);
+    enum err (*after_batch)(struct snapshot_job *snapshot);
     /* Runs on the event loop when the batch has returned. */
     void (*returned)(struct node *node, struct snapshot_job *snapshot);
     /* Runs once on the worker, with the result so far; returns the final result. */
@@ -62,7 +62,7 @@ struct snapshot_job {
 /* All snapshot jobs of a node. */
 struct snapshot_jobs {
     struct list all;
-    struct job_budget pace;
+    struct job_budget budget;
     uint64_t commands; /* the engine's command count at the last turn */
     uint64_t begun;    /* since the last reset */
     uint64_t keys_early, bytes_spilled;

@@ -26,12 +26,12 @@ struct job_budget {
     bool has_commands;        /* this turn */
 };
 
-void job_budget_init(struct job_budget *pace, uint64_t now_ns);
+void job_budget_init(struct job_budget *budget, uint64_t now_ns);
 /* For how long this turn may start slices; negative: it starts none. */
-int64_t job_budget_begin(struct job_budget *pace, struct snapshot_job_shares shares,
+int64_t job_budget_begin(struct job_budget *budget, struct snapshot_job_shares shares,
                          uint64_t now_ns, bool has_commands);
-void job_budget_end(struct job_budget *pace, uint64_t now_ns);
+void job_budget_end(struct job_budget *budget, uint64_t now_ns);
 /* True if the loop should sleep, for a millisecond or until the next request. */
-bool job_budget_rests(const struct job_budget *pace);
+bool job_budget_rests(const struct job_budget *budget);
 
 #endif

@@ -35,7 +35,8 @@ void rdb_load_fini(struct rdb_load *rdb_load)
 
 size_t rdb_load_slice_size(const struct node *node)
 {
-    return pace_load_slice(node, MIN(LOAD_SLICE, (size_t)node->config->loading_interval_bytes));
+    return test_delay_load_slice(node,
+                                 MIN(LOAD_SLICE, (size_t)node->config->loading_interval_bytes));
 }
 
 static enum err feed(struct rdb_load *rdb_load, struct file *file, size_t size)
@@ -80,7 +81,7 @@ static enum err take_result(struct rdb_load *rdb_load, struct node *node)
 enum err rdb_load_slice(struct rdb_load *rdb_load, struct node *node, struct file *file)
 {
     enum err err = feed(rdb_load, file, rdb_load_slice_size(node));
-    pace_loaded(node, snapshot_reader_result(rdb_load->reader)->keys_loaded);
+    test_delay_loaded(node, snapshot_reader_result(rdb_load->reader)->keys_loaded);
     if (err || !snapshot_reader_is_complete(rdb_load->reader)) return err;
     return take_result(rdb_load, node);
 }

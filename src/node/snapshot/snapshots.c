@@ -79,7 +79,7 @@ static bool save_to_disk(struct node *node)
 {
     struct snapshot_options options;
     snapshots_describe(node, &options);
-    pace_saving(node, &options);
+    test_delay_saving(node, &options);
     struct snapshot_error error = { .reason = "" };
     enum err err = snapshot_save(node->options.disk, file_name(node), node->options.process_id,
                                  node->keyspace, &options, &error);
@@ -387,7 +387,7 @@ enum err snapshots_base_now(struct node *node, const char *path, bool is_rdb)
     struct snapshot_file file;
     struct snapshot_error error;
     base_describe(node, is_rdb, &options);
-    pace_saving(node, &options);
+    test_delay_saving(node, &options);
     snapshot_file_init_in_place(&file, node->options.disk, path);
     enum err err = snapshot_write(&file.sink, node->keyspace, &options, &error);
     err = snapshot_file_end(&file, err, &error);

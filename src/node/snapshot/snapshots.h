@@ -8,7 +8,7 @@
 #include "persist/snapshot.h"
 
 /* The state of a per-key delay (test_delays.c). */
-struct pace {
+struct key_delay {
     uint64_t keys;
     double owed_us; /* delays that were too short to sleep for */
 };
@@ -37,8 +37,8 @@ struct snapshots {
     uint64_t dirty_saved; /* keyspace_dirty when the last snapshot was taken */
     uint64_t saves;
     size_t last_memory, last_base_memory; /* peak unwritten bytes of the last save and base */
-    struct pace loading_pace;
-    struct pace saving_pace;
+    struct key_delay loading_delay;
+    struct key_delay saving_delay;
 };
 
 /* In the foreground; false: failed (logged). */
@@ -73,11 +73,11 @@ void snapshots_base_cancel(struct node *node);
 NODISCARD enum err snapshots_base_now(struct node *node, const char *path, bool is_rdb);
 
 /* ---- test_delays.c ---- */
-void pace_saving(struct node *node, struct snapshot_options *options);
+void test_delay_saving(struct node *node, struct snapshot_options *options);
 /* How many bytes to load between two calls of test_delay_loaded. */
-size_t pace_load_slice(const struct node *node, size_t usual);
-void pace_loaded(struct node *node, uint64_t keys);
-void pace_received(struct node *node, uint64_t keys); /* of a full sync */
+size_t test_delay_load_slice(const struct node *node, size_t usual);
+void test_delay_loaded(struct node *node, uint64_t keys);
+void test_delay_received(struct node *node, uint64_t keys); /* of a full sync */
 
 extern const struct service snapshots_service;
 

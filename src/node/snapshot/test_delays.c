@@ -24,15 +24,15 @@ static int64_t load_delay(const struct node *node)
 }
 
 /* How long to sleep now that `keys` are done. That count restarts with each snapshot. */
-static time_us take_owed(struct pace *pace, int64_t delay_us, uint64_t keys)
+static time_us take_owed(struct key_delay *delay, int64_t delay_us, uint64_t keys)
 {
-    uint64_t more = keys >= pace->keys ? keys - pace->keys : keys;
+    uint64_t more = keys >= delay->keys ? keys - delay->keys : keys;
     double each_us = delay_us >= 0 ? (double)delay_us : -1.0 / (double)delay_us;
-    pace->keys = keys;
-    pace->owed_us += each_us * (double)more;
-    if (pace->owed_us < WAIT_US_MIN) return 0;
-    time_us due_us = (time_us)pace->owed_us;
-    pace->owed_us = 0;
+    delay->keys = keys;
+    delay->owed_us += each_us * (double)more;
+    if (delay->owed_us < WAIT_US_MIN) return 0;
+    time_us due_us = (time_us)delay->owed_us;
+    delay->owed_us = 0;
     return due_us;
 }
 
@@ -41,11 +41,11 @@ static void saved_more(void *context, uint64_t bytes, uint64_t keys)
     struct node *node = context;
     (void)bytes;
     if (node->options.goes_on != NULL) node->options.goes_on(node->options.shell);
-    time_us due_us = take_owed(&node->snapshots->saving_pace, save_delay(node), keys);
+    time_us due_us = take_owed(&node->snapshots->saving_delay, save_delay(node), keys);
     if (due_us > 0 && node->options.wait_us != NULL) node->options.wait_us(due_us);
 }
 
-void pace_saving(struct node *node, struct snapshot_options *options)
+void test_delay_saving(struct node *node, struct snapshot_options *options)
 {
     options->progress = saved_more;
     options->progress_context = node;
@@ -55,19 +55,19 @@ void pace_saving(struct node *node, struct snapshot_options *options)
 /* A slice of few keys, so that each delay is short. */
 #define SLOW_SLICE 256
 
-size_t pace_load_slice(const struct node *node, size_t usual)
+size_t test_delay_load_slice(const struct node *node, size_t usual)
 {
     return load_delay(node) == 0 ? usual : SLOW_SLICE;
 }
 
-void pace_loaded(struct node *node, uint64_t keys)
+void test_delay_loaded(struct node *node, uint64_t keys)
 {
-    time_us due_us = take_owed(&node->snapshots->loading_pace, load_delay(node), keys);
+    time_us due_us = take_owed(&node->snapshots->loading_delay, load_delay(node), keys);
     if (due_us > 0) node->load_resumes_ms = node->clock.now_ms + due_us / 1000;
 }
 
-void pace_received(struct node *node, uint64_t keys)
+void test_delay_received(struct node *node, uint64_t keys)
 {
-    time_us due_us = take_owed(&node->snapshots->loading_pace, load_delay(node), keys);
+    time_us due_us = take_owed(&node->snapshots->loading_delay, load_delay(node), keys);
     if (due_us > 0 && node->options.wait_us != NULL) node->options.wait_us(due_us);
 }

@@ -205,7 +205,8 @@ static const char *why_not_serving(struct deep *deep, unsigned who)
     cluster_status(cluster_of(deep, who), &status);
     if (!status.is_ok) return "says that the cluster is down";
     if (status.manual_failover_runs) return "is in a planned failover";
-    if (slot_jobs_run(&deep->nodes[who].node->moves->jobs)) return "has a running slot migration";
+    if (slot_jobs_run(&deep->nodes[who].node->migrations->jobs))
+        return "has a running slot migration";
     struct transfer_view transfer;
     if (cluster_transfer_view(cluster_of(deep, who), &transfer)) return "is in doubt about slots";
     if (look_is_primary(deep, who)) {
@@ -253,7 +254,8 @@ bool look_is_at_rest(struct deep *deep)
     if (!look_is_healthy(deep)) return false;
     for (unsigned who = 0; who < deep->node_count; who++) {
         if (deep->nodes[who].membership != MEMBER) continue;
-        if (look_is_primary(deep, who) && deep->nodes[who].node->moves->has_orphans) return false;
+        if (look_is_primary(deep, who) && deep->nodes[who].node->migrations->has_orphans)
+            return false;
         if (look_is_primary(deep, who)) continue;
         const struct node *primary = deep->nodes[look_primary_of(deep, who)].node;
         if (backlog_lineage(deep->nodes[who].node->backlog)->offset !=

@@ -53,7 +53,7 @@ static uint64_t signature_of(const struct deep *deep, unsigned slot)
         cluster_slot_view(node->cluster, slot, &view);
         signature = mix(signature, (uint64_t)view.owner << 8 | view.state);
         signature = mix(signature, keyspace_slot_count(node->keyspace, 0, slot));
-        const struct slot_job *job = LIST_FIRST(&node->moves->jobs.all, struct slot_job, link);
+        const struct slot_job *job = LIST_FIRST(&node->migrations->jobs.all, struct slot_job, link);
         if (job == NULL) continue;
         struct cluster_status status;
         cluster_status(node->cluster, &status);

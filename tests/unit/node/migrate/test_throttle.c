@@ -13,8 +13,8 @@ struct outcome {
 
 static struct outcome run(uint64_t written_a_ms, uint64_t taken_a_ms)
 {
-    struct slot_pace pace = { 0 };
-    struct pace_facts facts = { 0 };
+    struct slot_throttle pace = { 0 };
+    struct throttle_facts facts = { 0 };
     struct outcome outcome = { 0 };
     time_ms waited_ms = 0;
     for (time_ms now_ms = 1; now_ms < 200000 && outcome.ended_ms == 0; now_ms++) {
@@ -23,7 +23,7 @@ static struct outcome run(uint64_t written_a_ms, uint64_t taken_a_ms)
         facts.behind = SNAPSHOT_BYTES + facts.written - facts.taken;
         facts.is_ending = facts.taken >= SNAPSHOT_BYTES;
         if (facts.behind == 0) outcome.ended_ms = now_ms;
-        waited_ms = slot_pace_step(&pace, &facts, now_ms) ? waited_ms + 1 : 0;
+        waited_ms = slot_throttle_step(&pace, &facts, now_ms) ? waited_ms + 1 : 0;
         if (waited_ms > 0) outcome.last_wait_ms = now_ms;
         outcome.longest_wait_ms = MAX(outcome.longest_wait_ms, waited_ms);
     }
