@@ -53,9 +53,6 @@ SUBLAYERS = {
 # eir-cli, eir-benchmark and eir-check share nothing but tools/common.
 USES_ONLY = {"tools/benchmark": ["common"], "tools/check": ["common"], "tools/": ["common"]}
 
-# Directories whose files still use sub-directories above their own; --all shows where.
-UNLAYERED = ["node"]
-
 # The struct that holds all parts of a directory. Its header names every part, which is no use of
 # one; to name a part's field is a use of the header that defines the part.
 WHOLES = {"node": "src/node/core/state.h", "cluster": "src/cluster/state/internal.h",
@@ -321,7 +318,7 @@ def check_sublayers(tree: Tree) -> Iterator[Problem]:
                      if file.folder == folder and file.subdirectory not in heights]
         for file in strangers:
             yield Problem(file.path, 1, "%s/%s is not on the map" % (folder, file.subdirectory))
-        if strangers or folder in UNLAYERED and len(tree.sources) > 100 and "--all" not in sys.argv:
+        if strangers:
             continue
         calls = [(path, other, where) for path, others in uses(tree, folder).items()
                  for other, where in others.items()]
@@ -580,7 +577,7 @@ def check(root):
 
 def main():
     root = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-    root = next((word for word in sys.argv[1:] if word != "--all"), root)
+    root = sys.argv[1] if len(sys.argv) > 1 else root
     problems = check(root)
     for problem in problems:
         print(problem)
