@@ -1,4 +1,4 @@
-/* Loading at the start, from the append log or the snapshot: a slice a turn, so that clients hear
+/* Loading at startup, from the AOF or the snapshot. Each turn loads one slice, so that clients get
  * LOADING and the bus is answered meanwhile. */
 #ifndef EIR_NODE_LOAD_H
 #define EIR_NODE_LOAD_H
@@ -9,15 +9,15 @@ struct load {
     struct aof_load *log; /* owned; NULL: appendonly is off */
     struct file *file;    /* owned: the snapshot */
     struct rdb_load rdb_load;
-    uint64_t offset; /* of the stage at hand */
+    uint64_t offset; /* bytes loaded in the current stage */
     uint64_t size;
     time_ms started_ms;
     time_ms started_wall_ms;
-    time_ms told_ms;  /* progress, in the server's log */
+    time_ms told_ms;  /* when progress was last logged */
     time_ms ended_ms; /* 0: there was nothing to load */
 };
 
-/* Starts the services (their `begin`) if the data are loaded and that has not been done yet. */
+/* Calls the services' `begin`, once, as soon as the data is loaded. */
 void load_begin_services(struct node *node);
 
 struct load_progress {

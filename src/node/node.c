@@ -59,7 +59,8 @@
 
 /* The services. Each function of a row is called in this order: within each phase of a turn
  * (core/service.h), and when the node is created, opened and destroyed. A comment says what the
- * place of a row depends on. A service that depends on nothing goes last. */
+ * place of a row depends on. A new service goes last, unless it writes keys or changes the role in
+ * PHASE_AFTER_CLIENTS: then it goes before stop_service, and calls propagate_all after writing. */
 static const struct service *const services[] = {
     /* Opened first: ACL rules use the new names of commands, and nothing is loaded or locked for a
      * configuration that is refused. */
@@ -68,7 +69,8 @@ static const struct service *const services[] = {
     /* Its last slice starts the AOF, whose policy must then hold for the clients of that turn. */
     &load_service,
 
-    /* These may write to the stream or change the role, so they precede all that report either. */
+    /* From here to position_service, rows may write to the stream or change the role, so they
+     * precede those that report or send either. */
     &migrate_service,
     &long_script_service, /* before clients, which resume the script, and before failover, which
                              it may start */
@@ -94,7 +96,7 @@ static const struct service *const services[] = {
     &snapshots_service,
     &snapshot_jobs_service, /* gives those that have just started their first slice */
 
-    /* These have no work in a phase in which the order matters. */
+    /* Nothing depends on the order among these. */
     &clients_service,
     &limits_service,
     &client_memory_service,

@@ -1,15 +1,15 @@
-/* Whether a node is ready, as supervisors of containers mean it: they start the next node, or stop
- * it for an upgrade, only when this one is.
+/* Readiness, as container orchestrators mean it: they start the next node, or stop it for an
+ * upgrade, only when this one is ready.
  *
- * So two things must not be mixed up. A node that cannot serve yet though the others are there is
- * not ready: stopping another one now could lose data. One that waits for nodes that do not run is
- * ready: they would never be started.
+ * Two cases must be told apart. A node that cannot serve yet although the other nodes are running
+ * is not ready: stopping another node now could lose data. A node that waits for nodes that are not
+ * running is ready: otherwise they would never be started.
  *
- * At first both look the same, and the supervisor may ask at any moment: a node that comes back
- * without its files does not know its cluster, and has found it a tenth of a second later. So no
- * node says that others are missing before it has looked round. One that had them and lost them
- * says for a while that the cluster is down; but if the supervisor has taken them away, it starts
- * them only when this one is ready. */
+ * At first both cases look the same, and the orchestrator may ask at any moment: a node that
+ * restarts without its files does not know its cluster, and finds it a tenth of a second later. So
+ * a node assumes that others are missing only after a discovery period. A node that has had a
+ * healthy cluster and lost it reports the cluster as down for LOST_MS. After that it is ready,
+ * because an orchestrator that has removed the other nodes starts them only then. */
 #include "cluster/view.h"
 #include "node/core/state.h"
 #include "node/load.h"
@@ -18,9 +18,10 @@
 #include "repl/replica.h"
 #include <stdio.h>
 
-/* Seeds are tried four times by then, and a replica takes over from a primary without its data. */
+/* In this time the seeds are tried four times, and a replica takes over from a primary that
+ * restarted without its data. */
 #define LOOK_ROUND_MS 3000
-/* Longer than a process takes to come back by itself. */
+/* Longer than a process takes to restart without the orchestrator. */
 #define LOST_MS 60000
 
 static const char why_no_data[] = "the data of the primary are on their way";
@@ -39,9 +40,10 @@ static bool has_looked_round(const struct node *node)
     return node->clock.now_ms - since_ms >= LOOK_ROUND_MS;
 }
 
-/* Who has taken the connection runs, and its first answer may bring all that is missing: the look
- * round counts from there. Not for ever, since a proxy takes connections for nobody; and a look
- * that is over stays over, or each node that starts later would make this one unready. */
+/* A peer that has accepted the connection is running, and its first answer may bring all that is
+ * missing, so the discovery period starts again. This is bounded, since a proxy accepts connections
+ * for nodes that are down. A period that has ended never restarts, or each node that starts later
+ * would make this one unready. */
 static void await_answers(struct node *node)
 {
     if (has_looked_round(node) || node->clock.now_ms - look_began_ms(node) >= LOST_MS) return;
@@ -53,8 +55,8 @@ static void await_answers(struct node *node)
     }
 }
 
-/* Whether every known node is heard, or every one that has slots. What the cluster says of them is
- * no help at the start: there it takes them for well until the node timeout has passed. */
+/* Whether every known node is connected, or every slot owner. Failure flags are of no use at
+ * startup: peers count as healthy until the node timeout has passed. */
 static bool hears_all(const struct node *node, bool is_about_owners)
 {
     for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
@@ -66,7 +68,7 @@ static bool hears_all(const struct node *node, bool is_about_owners)
     return true;
 }
 
-/* Somebody has the data that this primary lacks: that copy must not be stopped now. */
+/* Whether a replica has the data that this primary lacks. That copy must not be stopped now. */
 static bool has_possible_successor(const struct node *node)
 {
     for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
@@ -78,7 +80,7 @@ static bool has_possible_successor(const struct node *node)
     return false;
 }
 
-/* Of a cluster that nobody has formed yet, or of all nodes after an outage. */
+/* True while a new cluster is not formed yet, or while nodes are missing after a full outage. */
 static bool waits_for_others(const struct node *node, const struct cluster_status *status)
 {
     if (!has_looked_round(node) || status->needs_operator) return false;
@@ -86,7 +88,7 @@ static bool waits_for_others(const struct node *node, const struct cluster_statu
     return !hears_all(node, false) && (status->serves || !has_possible_successor(node));
 }
 
-/* A replica that its primary refuses waits for an operator, not for data. */
+/* A replica that its primary refuses needs an operator, so the answer quotes the error. */
 static const char *why_not_synced(struct node *node, const struct replica_view *replica)
 {
     if (replica->error[0] == '\0' || replica->state == REPLICA_TRANSFER)
@@ -96,7 +98,7 @@ static const char *why_not_synced(struct node *node, const struct replica_view *
     return node->why_not_synced;
 }
 
-/* A primary that does not run is none of its business. */
+/* Without a cluster. A primary that is not running does not make its replica unready. */
 static const char *why_not_alone(struct node *node, const struct replica_view *replica)
 {
     if (replica->state == REPLICA_IDLE || replica->has_synced) return NULL;

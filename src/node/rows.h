@@ -1,4 +1,4 @@
-/* The commands of node/ itself: those that save and stop. */
+/* The commands of rows_server.c, which save the data and stop the server. */
 #ifndef EIR_NODE_ROWS_H
 #define EIR_NODE_ROWS_H
 

@@ -1,5 +1,4 @@
-/* The end of a node, as SIGTERM or SHUTDOWN ask for it: its state and who may begin, watch and
- * cancel it. */
+/* Graceful shutdown, as a signal or SHUTDOWN requests it. Its state is in core/lifecycle.h. */
 #ifndef EIR_NODE_STOP_H
 #define EIR_NODE_STOP_H
 
@@ -10,12 +9,12 @@ struct session;
 
 void stop_begin(struct node *node, enum stop_kind kind, bool is_now, bool is_forced);
 void stop_signal(struct node *node, int signal);
-/* Without its bus listener a node looks dead to others: it must be. Without that for clients it is
- * of no use, and whoever watches over the process starts it again. */
+/* Shuts down at once. Without its bus listener the node looks dead to the others, so it must not go
+ * on serving. Without its client listener it is useless, and a supervisor will restart it. */
 void stop_listener_lost(struct node *node);
-/* The session waits for the end, and is answered if that does not come. */
+/* The session waits for the exit, and gets an error if the shutdown fails or is aborted. */
 void stop_add_session(struct node *node, const struct session *session);
-/* False: nothing to call off. */
+/* Returns false if no shutdown is in progress. */
 bool stop_abort(struct node *node);
 
 extern const struct service stop_service;

@@ -1,7 +1,9 @@
-/* Links of the bus under a secret: when they prove it, and what waits until they have.
+/* Authentication of bus links: when a link proves the cluster secret, and which messages wait for
+ * it.
  *
- * Rounds run on open links, beside their other messages, so setting or changing the secret cuts
- * nothing. Unless it is required, they only count; and a Valkey node is never sent one. */
+ * Authentication rounds (cluster/codec/auth.h) run on open links, between their other messages, so
+ * setting or changing the secret closes no link. Unless cluster-secret-required is set, a failed
+ * round is only counted and logged. No round is ever started with a Valkey node. */
 #include "base/log.h"
 #include "base/memory.h"
 #include "cluster/view.h"
@@ -53,7 +55,8 @@ static void hand_out(struct node *node, struct link *link, struct buffer *out)
     buffer_fini(out);
 }
 
-/* The link stays, unless the secret is required. */
+/* Logs a failed round. Returns whether the link stays open: it does unless the secret is
+ * required. */
 static bool goes_on_unproved(struct node *node, const struct link *link, const char *why)
 {
     bool stays = !node->config->cluster_secret_required;
@@ -70,7 +73,7 @@ bool secret_tend(struct node *node, struct link *link)
     if (node->secret->version == 0 || !node_link_is_open_bus(link)) return true;
     struct link_secret *secret = secret_of(node, link);
     bool is_barred = secret_bars(node, link);
-    /* Nothing is said to a caller before it has spoken: it may yet begin with TLS. */
+    /* Nothing is sent on an accepted link before its first message: the peer may yet start TLS. */
     bool may_begin = link->speaks_eir || (is_barred && secret->proof.is_caller);
     if (may_begin && secret->version != node->secret->version) {
         struct buffer out = { 0 };
@@ -80,14 +83,14 @@ bool secret_tend(struct node *node, struct link *link)
         secret->due_ms = node->clock.now_ms + SECRET_ROUND_MS;
     }
     if (is_barred && secret->due_ms == 0) secret->due_ms = node->clock.now_ms + SECRET_ROUND_MS;
-    /* Who knew only a value that was withdrawn must not stay proved by keeping silent. */
+    /* A peer that knows only a withdrawn secret must not stay authenticated by not answering. */
     if (secret->due_ms == 0 || node->clock.now_ms < secret->due_ms) return true;
     secret->due_ms = 0;
     secret->proof.is_proved = false;
     return goes_on_unproved(node, link, "it gives no answer");
 }
 
-/* What was proved with an earlier password does not count for this one. */
+/* Authentication with an earlier password does not count for the current one. */
 static struct authenticator *password_for(struct node *node, struct link_secret *secret)
 {
     struct authenticator *authenticator = secret_password(node);
@@ -97,11 +100,11 @@ static struct authenticator *password_for(struct node *node, struct link_secret 
     return authenticator;
 }
 
-/* However it ends, the link stays: the password decides about logins, not about the bus. */
+/* A failed round leaves the link open: requirepass controls logins, not access to the bus. */
 static bool receive_for_password(struct node *node, struct link *link, struct bytes message)
 {
     struct link_secret *secret = link->secret;
-    /* We prove it when we need a ticket, never because a peer asks. */
+    /* This node proves the password when it needs a ticket, never because a peer asks. */
     if (secret->password.is_caller && secret->password.phase == AUTH_IDLE) return true;
     if (secret_bars(node, link)) return false;
     struct buffer out = { 0 };
@@ -123,7 +126,7 @@ bool secret_receive(struct node *node, struct link *link, struct bytes message)
     }
     if (auth_kind_of(message) == AUTH_BY_PASSWORD) return receive_for_password(node, link, message);
     link->speaks_eir = true;
-    if (secret->version == 0) secret->version = node->secret->version; /* it has begun for us */
+    if (secret->version == 0) secret->version = node->secret->version; /* the peer began */
     struct buffer out = { 0 };
     enum auth_result result =
         auth_receive(&secret->proof, &node->secret->authenticator, message, &out);
@@ -154,7 +157,8 @@ size_t secret_count_unproved(const struct node *node)
     for (uint32_t place = 0; place < node->links.count; place++) {
         const struct link *link = node->links.items[place];
         if (!node_link_is_open_bus(link) || link->is_for_heartbeats) continue;
-        /* One that is being proved anew counts: an operator waits for 0 between two steps. */
+        /* A link that is authenticating again counts too: between the steps of a secret rotation,
+         * the operator waits for this count to reach 0. */
         count += !is_proved(link) || link->secret->due_ms != 0 ||
                  link->secret->version != node->secret->version;
     }

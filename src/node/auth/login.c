@@ -1,9 +1,10 @@
-/* Logins between members: primaryauth if it is set, else a ticket from a proved link of the bus.
+/* Logins between cluster nodes: with primaryauth if it is set, else with a ticket from an
+ * authenticated bus link.
  *
- * cluster-secret is proved on every link anyway. requirepass is proved by the same rounds, but only
- * when a ticket is needed and only to the node that it is for: a proof lets its receiver guess at
- * the password offline, and passwords are often weak. Each end remembers which password a round
- * was for, so CONFIG SET requirepass needs no message. */
+ * Every bus link proves cluster-secret anyway. requirepass is proved by the same kind of round, but
+ * only when a ticket is needed and only to the node that the ticket is for: a proof lets its
+ * receiver guess the password offline, and passwords are often weak. Each end remembers which
+ * password a round was for, so CONFIG SET requirepass needs no message. */
 #include "node/auth/login.h"
 
 #include "cluster/view.h"
@@ -11,11 +12,12 @@
 #include "node/auth/secret.h"
 #include "node/core/state.h"
 
-/* After a start, the link of the bus comes up at about the same time as the connection that needs
- * the ticket. One that takes longer than this is down, and the login is tried without a ticket. */
+/* After a start, the bus link comes up at about the same time as the connection that needs the
+ * ticket. A link that takes longer than this counts as down, and the login is tried without a
+ * ticket. */
 #define LINK_PATIENCE_MS 2000
 
-/* Our own link to the peer, once the peer has said what it can do. */
+/* This node's outbound link to the peer, once the peer has announced its capabilities. */
 static struct link *link_to(const struct node *node, const struct node_id *peer)
 {
     for (uint32_t place = 0; place < node->links.count; place++) {
@@ -37,7 +39,7 @@ static bool make_ticket(struct login *login, struct auth *proof, const struct no
     return true;
 }
 
-/* False: a round is under way. */
+/* Returns false while an authentication round is running. */
 static bool try_link(struct node *node, struct login *login, struct link *link,
                      const struct node_id *peer)
 {
@@ -45,7 +47,7 @@ static bool try_link(struct node *node, struct login *login, struct link *link,
     if (make_ticket(login, secret_proved(node, link, AUTH_BY_SECRET), peer)) return true;
     if (node->config->requirepass.size == 0 || !link->takes_logins) return true;
     if (make_ticket(login, secret_proved(node, link, AUTH_BY_PASSWORD), peer)) return true;
-    if (login->has_asked) return true; /* its password is another one */
+    if (login->has_asked) return true; /* the peer has a different password */
     login->has_asked = true;
     secret_prove_password(node, link);
     return false;
@@ -61,7 +63,7 @@ bool login_prepare(struct node *node, struct login *login, const struct node_id 
     time_ms waited_ms = node->clock.now_ms - login->since_ms;
     struct link *link = link_to(node, peer);
     if (link == NULL) return waited_ms >= LINK_PATIENCE_MS;
-    /* The ticket of an earlier release lets a connection replicate, and bars it from importing. */
+    /* An earlier release lets a connection with a ticket replicate, but not import slots. */
     if (purpose == LOGIN_EXPORTS && !link->takes_logins) return true;
     return try_link(node, login, link, peer) || waited_ms >= SECRET_ROUND_MS;
 }
@@ -88,7 +90,7 @@ enum member_proof login_take_ticket(void *host, struct bytes ticket)
 {
     struct node *node = host;
     if (has_issued(node, AUTH_BY_SECRET, ticket)) return MEMBER_BY_SECRET;
-    /* A ticket opens nothing that AUTH with the password itself would not open. */
+    /* A ticket grants no access that AUTH with the password itself would not grant. */
     struct bytes password = config_secret_bytes(&node->config->requirepass);
     if (!acl_user_admits(engine_acl(node->engine)->default_user, password)) return MEMBER_NOT;
     return has_issued(node, AUTH_BY_PASSWORD, ticket) ? MEMBER_BY_PASSWORD : MEMBER_NOT;

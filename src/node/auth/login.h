@@ -1,4 +1,4 @@
-/* How this node logs in at another one, to replicate from it or to move slots to it. */
+/* Logins at other nodes, for replication and for slot migration. */
 #ifndef EIR_NODE_AUTH_LOGIN_H
 #define EIR_NODE_AUTH_LOGIN_H
 
@@ -12,13 +12,13 @@ enum login_purpose { LOGIN_REPLICATES, LOGIN_EXPORTS };
 /* The credentials for one connection. All zero before the first login_prepare. */
 struct login {
     time_ms since_ms;
-    bool has_asked; /* for a round that proves requirepass */
+    bool has_asked; /* a round for requirepass was started */
     bool has_ticket;
     char ticket[AUTH_TICKET_SIZE];
 };
 
-/* Gets a ticket for the member `peer` where one is needed and can be had. False:
- * that is not known yet; call again in a later turn. The wait is bounded. */
+/* Obtains a ticket for `peer` if one is needed and available. Returns false while that is
+ * undecided: call again in a later turn. The wait is bounded. */
 bool login_prepare(struct node *node, struct login *login, const struct node_id *peer,
                    enum login_purpose purpose);
 
@@ -30,7 +30,7 @@ struct credentials {
 };
 struct credentials login_credentials(const struct node *node, const struct login *login);
 
-/* The other side: what a ticket proves. `host` is the node. */
+/* On the receiving node: which secret a ticket proves. `host` is the node. */
 enum member_proof login_take_ticket(void *host, struct bytes ticket);
 
 #endif

@@ -1,4 +1,5 @@
-/* The values of the cluster's secret: from the option, or from a file that others keep current. */
+/* The cluster secret: its values come from cluster-secret, or from cluster-secret-file, which is
+ * read again periodically. */
 #include "node/auth/secret.h"
 
 #include "base/log.h"
@@ -12,7 +13,7 @@
 #define FILE_SIZE_MAX  (4 * KIB)
 #define READ_PERIOD_MS 2000
 
-/* Words between white space, so that line ends of any kind are no part of them. */
+/* Values are separated by white space, so no kind of line ending becomes part of one. */
 static const char *parse(struct bytes text, struct authenticator *into)
 {
     if (bytes_starts_with(text, TEXT_BOM)) text = bytes_from(text, TEXT_BOM.size);
@@ -62,7 +63,7 @@ const char *secret_configure(struct node *node)
                   ? "cluster-secret and cluster-secret-file exclude each other"
                   : read_file(node->options.disk, config->cluster_secret_file, &values);
     uint64_t file_name = crc64(0, bytes_text(config->cluster_secret_file));
-    if (why == pipe_was_read && file_name == node->secret->file_name) return NULL; /* they stay */
+    if (why == pipe_was_read && file_name == node->secret->file_name) return NULL; /* unchanged */
     if (why != NULL) return why;
     if (values.count == 0 && config->cluster_secret_required)
         return "cluster-secret-required needs cluster-secret or cluster-secret-file";
@@ -76,12 +77,12 @@ struct authenticator *secret_password(struct node *node)
 {
     struct authenticator *authenticator = &node->secret->password;
     struct bytes password = config_secret_bytes(&node->config->requirepass);
-    /* Anybody can ask for a nonce, which is an HMAC of this seed under the password. With a seed
-     * that could be worked out, as the node's own can, it would serve to guess the password. */
+    /* Any peer can ask for a nonce, which is an HMAC of this seed under the password. A predictable
+     * seed, such as the node's own, would let the peer guess the password offline. */
     if (authenticator->nonces.seed == 0)
         authenticator->nonces.seed =
             node->options.entropy != NULL ? node->options.entropy() : node->options.seed;
-    /* Not the plain digest: ACL LIST shows that one. */
+    /* The prefix makes this differ from the password's plain digest, which ACL LIST shows. */
     struct buffer text = { 0 };
     buffer_append_text(&text, "requirepass ");
     buffer_append(&text, password);
@@ -112,7 +113,7 @@ static void reading_done(struct node *node, struct node_job *job)
     const struct reading *reading = CONTAINER_OF(job, struct reading, job);
     struct secret *secret = node->secret;
     secret->is_reading = false;
-    /* CONFIG SET may have come in between. */
+    /* A CONFIG SET may have run while the file was being read. */
     if (reading->version != secret->version) return;
     if (strcmp(reading->name, node->config->cluster_secret_file) != 0) return;
     if (reading->why == NULL)
@@ -149,7 +150,8 @@ void secret_watch(struct node *node)
     node_submit_job(node, &reading->job);
 }
 
-/* CONFIG SET has taken the new values already, to be able to refuse them. */
+/* CONFIG SET takes the new values early, since it must be able to refuse them. If it then fails for
+ * another reason, the old ones are read again. */
 static void restore_if_undone(struct node *node, enum config_stage stage, uint32_t areas)
 {
     if (stage == CONFIG_STAGE_UNDONE && areas & CONFIG_AREA_SECRET) (void)secret_configure(node);

@@ -1,12 +1,13 @@
-/* cluster-secret: its values (secret.c), and what they mean for links (link_auth.c). */
+/* The cluster secret: its values (secret.c) and the authentication of bus links (link_auth.c). */
 #ifndef EIR_NODE_AUTH_SECRET_H
 #define EIR_NODE_AUTH_SECRET_H
 
 #include "cluster/codec/auth.h"
 #include "node/core/links.h"
 
-/* A caller that does not require the secret itself talks at once: two round trips of that. It also
- * bounds the answers to one that asks for round after round, and does not read. */
+/* The most bytes that are queued for a link before it is authenticated. A peer that does not
+ * require the secret sends messages at once, and this holds two round trips' worth. It also bounds
+ * the answers to a peer that requests round after round and does not read them. */
 #define SECRET_EARLY_MAX (256 * KIB)
 
 #define SECRET_ROUND_MS 10000 /* a round that takes longer has failed */
@@ -15,59 +16,60 @@ struct secret {
     struct authenticator authenticator;
     struct authenticator password; /* requirepass, as secret_password last saw it */
     uint64_t version;              /* counts changes of the values */
-    bool is_reading;               /* the file, beside the loop */
-    time_ms read_ms;               /* not again before */
-    const char *trouble;           /* with the file, as last logged; static */
-    uint64_t file_name;            /* a checksum of the name that the values came from */
+    bool is_reading;               /* a job is reading the file */
+    time_ms read_ms;               /* earliest time of the next read */
+    const char *trouble;           /* last logged error of the file; static */
+    uint64_t file_name;            /* checksum of the name of the values' file */
     time_ms warned_ms;
 };
 
-/* Of a link of the bus, from when the secret first matters to it. */
+/* The authentication state of a bus link, allocated when it is first needed. */
 struct link_secret {
     struct auth proof;
-    uint64_t version;    /* of the values that the last round was begun for */
-    time_ms due_ms;      /* unproved, unless a round has ended well by then; 0: none is awaited */
-    struct buffer early; /* messages that wait for that: from it, */
-    struct buffer late;  /* and for it */
+    uint64_t version;    /* of the values for which the last round began */
+    time_ms due_ms;      /* a round must succeed by then; 0: none is awaited */
+    struct buffer early; /* received messages that wait for authentication */
+    struct buffer late;  /* messages to send that wait for it */
     struct auth password;
-    uint8_t password_used[SHA256_SIZE]; /* by the last round of that */
+    uint8_t password_used[SHA256_SIZE]; /* by the last round for requirepass */
 };
 
 /* ---- secret.c ---- */
 
-/* Takes the values that the options give, at the start and for CONFIG SET. NULL, or why not
- * (static); nothing has changed then. */
+/* Takes the values from the configuration, at startup and for CONFIG SET. Returns NULL, or a static
+ * error text, in which case nothing has changed. */
 const char *secret_configure(struct node *node);
-/* Looks at cluster-secret-file now and then. */
+/* Reads cluster-secret-file again when that is due. */
 void secret_watch(struct node *node);
-/* The prover of the requirepass that is set now; it holds no value if there is none. */
+/* The authenticator for the current requirepass; it holds no value if there is none. */
 struct authenticator *secret_password(struct node *node);
 
 /* ---- link_auth.c ---- */
 
-/* Nothing but proofs may go over it, either way. */
+/* True while only authentication messages may pass over the link, in either direction. */
 bool secret_bars(const struct node *node, const struct link *link);
-/* Begins a round where one is due. False: the link must go. */
+/* Starts a round if one is due, and checks its deadline. Returns false if the link must close. */
 bool secret_tend(struct node *node, struct link *link);
-/* A message of cluster/codec/auth.h, and any other one while the link is barred. False: it must go.
- */
+/* Takes an authentication message, or any message while the link is blocked. Returns false if the
+ * link must close. */
 bool secret_receive(struct node *node, struct link *link, struct bytes message);
-/* A message for a link that is barred. */
+/* Queues an outgoing message for a blocked link. */
 void secret_keep(struct node *node, struct link *link, struct bytes message);
-/* When it no longer is: those go out, and what came meanwhile is the caller's. */
+/* Once the link is unblocked: sends the queued messages, and returns those that were received
+ * meanwhile. The caller owns the buffer. */
 struct buffer secret_release(struct node *node, struct link *link);
-/* Is the sender of a message another node than the one that has proved itself there? */
+/* Whether a message's sender differs from the node that authenticated on this link. */
 bool secret_is_other(const struct link *link, const struct node_id *sender);
-/* The link is released. */
+/* Frees the link's authentication state. */
 void secret_forget(struct link *link);
 size_t secret_count_unproved(const struct node *node);
 
-/* The link's proof of this kind if it holds for the present values, else NULL. */
+/* The link's authentication of this kind if it is valid for the current values, else NULL. */
 struct auth *secret_proved(struct node *node, struct link *link, enum auth_kind kind);
-/* Whether a round of either kind is under way or due on a link that we opened. The first
- * release never answers one, so only peers with EIR_CAN_LOGIN count. */
+/* Whether a round of either kind is running or due on an outbound link. Release 0.1 never answers
+ * one, so only peers with EIR_CAN_LOGIN count. */
 bool secret_is_proving(const struct node *node, const struct link *link);
-/* Begins a round for requirepass on such a link, whose peer must have EIR_CAN_LOGIN. */
+/* Starts a round for requirepass on an outbound link, whose peer must have EIR_CAN_LOGIN. */
 void secret_prove_password(struct node *node, struct link *link);
 
 extern const struct service secret_service;

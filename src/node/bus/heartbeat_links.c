@@ -1,4 +1,5 @@
-/* Links for heartbeats leave the node: how they are handed to the shell, and served there. */
+/* Heartbeat links: how the node passes one to the shell's responder thread, and how that thread
+ * serves it. */
 #include "node/bus/heartbeat_links.h"
 
 #include "cluster/codec/wire.h"
@@ -21,12 +22,13 @@ void heartbeat_links_hand_out(struct node *node, struct link *link, struct lease
     effect->connection = link->number;
     effect->grant = lease_grant_share(grant);
     buffer_init(&effect->first);
-    output_copy(&link->output, &effect->first); /* the last word of a proof, maybe */
+    output_copy(&link->output, &effect->first); /* may hold the last authentication message */
     write_and_destroy(lease_grant_welcome(), &effect->first);
     node_link_release(node, link);
 }
 
-/* The desk checks nobody. When the terms change on which links were let in, they come in anew. */
+/* The responder thread authenticates no peer. So when the conditions change under which links were
+ * admitted, their grants are revoked, and the peers connect again. */
 void promise_review_grants(struct node *node)
 {
     const struct config *config = node->config;

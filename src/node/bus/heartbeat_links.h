@@ -1,4 +1,4 @@
-/* Links on which heartbeats are answered: the shell serves them beside the node (NODE_RESPOND). */
+/* Heartbeat links, which the shell serves on a thread of its own (NODE_RESPOND). */
 #ifndef EIR_NODE_BUS_HEARTBEAT_LINKS_H
 #define EIR_NODE_BUS_HEARTBEAT_LINKS_H
 
@@ -8,12 +8,12 @@
 struct link;
 struct node;
 
-/* The node forgets the link. */
+/* Passes the connection to the responder thread, and releases the link. */
 void heartbeat_links_hand_out(struct node *node, struct link *link, struct lease_grant *grant);
 void promise_review_grants(struct node *node);
 
-/* For the shell's thread: takes whole questions out of `input`, and appends their answers. False:
- * close the link. */
+/* On the responder thread: consumes complete heartbeats from `input`, and appends their answers to
+ * `output`. Returns false if the link must close. */
 bool heartbeat_link_serve(struct lease_grant *grant, struct buffer *input, time_ms now_ms,
                           struct buffer *output);
 

@@ -1,4 +1,4 @@
-/* nodes.conf: the cluster core's memory on the disk. */
+/* Saving nodes.conf, the persistent state of the cluster core. */
 #ifndef EIR_NODE_BUS_NODES_CONF_H
 #define EIR_NODE_BUS_NODES_CONF_H
 
@@ -7,23 +7,23 @@
 
 struct node;
 
-/* One that the shell writes beside the loop. */
+/* The state of a background save. */
 struct conf_writing {
-    bool is_running;   /* its job is awaited */
-    bool is_stale;     /* something newer stands on the disk: what is being written is dropped */
-    bool wants_more;   /* it changed since */
-    bool needs_marker; /* if the process dies before that change is saved, the next one must know */
+    bool is_running;   /* its job has not returned yet */
+    bool is_stale;     /* a newer version is on disk: this one is discarded */
+    bool wants_more;   /* the state has changed again since the job began */
+    bool needs_marker; /* the next start must learn if that change was never saved */
 };
 
-/* Durable when it returns; false: it failed, and the core has been told. */
+/* Saves and syncs before it returns. On failure it tells the core and returns false. */
 bool nodes_conf_save(struct node *node);
-/* Durable one day; a failure is told to the core then. */
+/* Saves in the background. A failure is reported to the core when the job returns. */
 void nodes_conf_save_later(struct node *node);
-/* At the end: saves what is still on its way, and that the node has stopped cleanly. */
+/* At shutdown: saves pending changes, and records that the node stopped cleanly. */
 void nodes_conf_finish(struct node *node, bool are_files_synced);
-/* At start: removes what a save left half done; true if there was one. */
+/* At startup: removes the remains of an interrupted save, and returns whether there were any. */
 bool nodes_conf_tidy(struct node *node);
-/* At start, from the text of the file: see node_saved_bus_port. */
+/* At startup: takes the bus port from the file's text, for node_saved_bus_port. */
 void nodes_conf_note_port(struct node *node, struct bytes text);
 
 extern const struct service nodes_conf_service;

@@ -1,4 +1,4 @@
-/* The epoch of this node's data, kept up to date.
+/* The data epoch: the service that keeps the epoch of this node's data up to date.
  *
  * A primary writes its epoch into the replication stream, so that replicas, snapshots and the AOF
  * all learn it at the same offset. The shard id is not in the stream: a replica takes its own once
@@ -21,8 +21,9 @@ static void update_replica(struct node *node, const struct data_epoch *epoch, si
     if (view.state == REPLICA_CONNECTED && is_followed) backlog_set_epoch(node->backlog, epoch);
 }
 
-/* Only a primary that may write begins a history. One that was replaced while it was away leaves
- * its stream as it is, and can then continue from its successor without a full sync. */
+/* Only a primary that may accept writes starts a new epoch in the stream. One that was replaced
+ * while it was down leaves its stream unchanged, so that it can resume from its successor without a
+ * full sync. */
 static void update_primary(struct node *node, const struct data_epoch *epoch)
 {
     const struct permit *permit = engine_permit(node->engine);

@@ -1,4 +1,4 @@
-/* What each slot costs: counted for the slots of this node, or of its primary. */
+/* Per-slot statistics, which are counted for the slots of this node's shard. */
 #ifndef EIR_NODE_BUS_SLOT_STATS_H
 #define EIR_NODE_BUS_SLOT_STATS_H
 
@@ -6,7 +6,7 @@
 
 struct cluster;
 
-/* Whose slots they are: the place of this node, or of its primary, among the peers. */
+/* The peer index of the owner of those slots: this node, or its primary. */
 ptrdiff_t slot_stats_owner(const struct cluster *cluster);
 
 extern const struct service slot_stats_service;

@@ -10,8 +10,8 @@ enum load_stage {
     LOAD_OVER,
     LOAD_LOG,
     LOAD_SNAPSHOT,
-    LOAD_NOTHING, /* but a log is to begin */
-    LOAD_REFUSED, /* the process ends; half of the data are not served until then */
+    LOAD_NOTHING, /* there is no data, but an AOF must be created */
+    LOAD_REFUSED, /* loading failed: the process exits without serving partial data */
 };
 
 enum stop_kind { STOP_DEFAULT, STOP_SAVE, STOP_NOSAVE };
@@ -21,17 +21,17 @@ struct stop {
     enum stop_kind kind;
     bool is_forced;
     bool is_by_signal;           /* SIGKILL will follow */
-    struct number_list sessions; /* ids of those that are answered if it does not happen */
-    bool hand_over_done;         /* of slots; or there are none */
+    struct number_list sessions; /* ids of SHUTDOWN's callers, answered if it fails */
+    bool hand_over_done;         /* the planned failover is over, or not needed */
     time_ms hand_over_by_ms;
-    time_ms script_by_ms; /* a long script has until then to end by itself */
+    time_ms script_by_ms; /* a long script may run until then */
     bool holds_writes;
-    int64_t offset;         /* of the last write before that: the replicas must have it */
-    time_ms by_ms;          /* they are not waited for any longer */
-    bool is_waiting;        /* for replicas, and the log says so */
-    bool has_told_replicas; /* in the log, how many have everything */
-    bool is_unsaved;        /* the last save failed: writes are refused, */
-    time_ms save_again_ms;  /* and it is repeated then */
+    int64_t offset;         /* of the last write, which the replicas must have */
+    time_ms by_ms;          /* the wait for replicas ends then */
+    bool is_waiting;        /* the wait for replicas has been logged */
+    bool has_told_replicas; /* the number of replicas in sync has been logged */
+    bool is_unsaved;        /* the final save failed, and writes are refused */
+    time_ms save_again_ms;  /* when that save is retried */
 };
 
 #endif

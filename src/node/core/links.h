@@ -1,7 +1,7 @@
-/* Connections and their numbers, and what goes over them.
+/* The table of connections, and traffic counters.
  *
- * `struct links` is a dense table whose places are used again. Whoever reports on a node may walk
- * it: a link whose number is 0 is a free place. */
+ * `struct links` is a dense table whose entries (places) are reused. Code that reports on a node
+ * may iterate over it: a link whose number is 0 is a free place. */
 #ifndef EIR_NODE_CORE_LINKS_H
 #define EIR_NODE_CORE_LINKS_H
 
@@ -17,10 +17,10 @@ struct follower;
 /* One connection. */
 struct link {
     connection_number number; /* 0: the place is free */
-    uint32_t uses;            /* of the place */
+    uint32_t uses;            /* how often this place has been used */
     enum connection_kind kind;
-    bool is_closing; /* NODE_CLOSE or NODE_CLOSE_FLUSHED was said */
-    bool wants_send; /* stands in links.sends */
+    bool is_closing; /* NODE_CLOSE or NODE_CLOSE_FLUSHED was issued */
+    bool wants_send; /* it is listed in links.sends */
     bool is_held;
     uint8_t
         deferred_for; /* CLIENT: a bit for each condition that its replies wait for (commit.c) */
@@ -30,33 +30,33 @@ struct link {
     struct endpoint_names names;
 
     struct session *session;   /* CLIENT; owned by the engine */
-    struct follower *follower; /* CLIENT that spoke REPLCONF or PSYNC; owned by node->primary */
+    struct follower *follower; /* CLIENT that sent REPLCONF or PSYNC; owned by node->primary */
 
     time_ms over_soft_since_ms; /* CLIENT: over the soft limit of its output; 0: not */
 
-    /* CLIENT that sends no more, while its last requests wait: see clients.c */
+    /* CLIENT that has closed its side while its last requests wait: see clients.c */
     struct list_link ended_link;
-    bool is_gone; /* the shell has no such connection any more */
+    bool is_gone; /* the shell has closed the connection */
 
     /* CLIENT: see client_memory.c */
     struct list_link memory_link; /* in a bucket, unless it is protected */
     size_t memory_counted;
     uint8_t memory_bucket;
     bool memory_is_replica;
-    time_ms peak_until_ms; /* until then session->output_peak stands */
+    time_ms peak_until_ms; /* session->output_peak is kept until then */
 
     /* CLIENT: see clients/stalled.c */
-    uint64_t moved_bytes; /* how many when it was looked at last */
+    uint64_t moved_bytes; /* its count of transferred bytes at the last check */
     time_ms stalled_since_ms;
 
-    struct output output;   /* BUS, PRIMARY */
-    struct buffer input;    /* BUS: an unfinished message */
-    bool is_for_heartbeats; /* BUS: its other end is with a thread that only answers heartbeats */
-    link_number bus_link;   /* BUS: the cluster core's number */
-    bool speaks_eir;        /* BUS: a message has shown that the peer is one of ours */
-    bool has_spoken;        /* BUS: a message has shown what the peer can do, */
-    bool takes_logins;      /* and EIR_CAN_LOGIN was among it */
-    struct link_secret *secret; /* BUS: owned; NULL while no secret concerns it */
+    struct output output;       /* BUS, PRIMARY */
+    struct buffer input;        /* BUS: an unfinished message */
+    bool is_for_heartbeats;     /* BUS: the peer serves it on its heartbeat responder thread */
+    link_number bus_link;       /* BUS: the cluster core's number */
+    bool speaks_eir;            /* BUS: a message has shown that the peer runs Eir */
+    bool has_spoken;            /* BUS: the peer has announced its capabilities */
+    bool takes_logins;          /* BUS: those include EIR_CAN_LOGIN */
+    struct link_secret *secret; /* BUS: owned; NULL until authentication needs it */
     uint64_t repl_link;         /* PRIMARY: the replica core's number */
     uint32_t next_free;         /* while free */
 };
@@ -65,12 +65,12 @@ struct links {
     struct link **items; /* owned; by place */
     uint32_t count;
     uint32_t first_free;
-    uint32_t bus_count;       /* of them, to and from other nodes */
+    uint32_t bus_count;       /* of bus links, inbound and outbound */
     struct number_list sends; /* connections with something to send this turn */
 };
 
-/* Client connections and replication since the start, or since CONFIG RESETSTAT, which empties it
- * as a whole. The bus counts for itself (bus.h). */
+/* Counters of client and replication traffic since startup or CONFIG RESETSTAT, which zeroes the
+ * whole struct. The bus has its own counters (bus.h). */
 struct traffic {
     uint64_t net_in;
     uint64_t net_out;
@@ -78,12 +78,12 @@ struct traffic {
     uint64_t net_repl_out; /* of net_out, to replicas */
     uint64_t net_slots_in; /* of slot migrations */
     uint64_t net_slots_out;
-    uint64_t reads;         /* pieces that arrived, */
-    uint64_t writes;        /* and that went */
+    uint64_t reads;         /* completed reads */
+    uint64_t writes;        /* completed writes */
     uint64_t stream_errors; /* see stream_errors.c */
     uint64_t connections_received;
     uint64_t connections_rejected;
-    uint64_t clients_over_output;   /* closed for it */
+    uint64_t clients_over_output;   /* closed for client-output-buffer-limit */
     uint64_t bus_links_over_output; /* closed for cluster-link-sendbuf-limit */
     uint64_t clients_stalled;       /* closed, see clients/stalled.c */
 };
@@ -91,7 +91,7 @@ struct traffic {
 static inline bool node_link_is_open_bus(const struct link *link)
 {
     if (link->number == 0 || link->kind != CONNECTION_BUS || link->is_closing) return false;
-    return link->is_up || (link->bus_link & 1) == 0; /* those that we accepted are even */
+    return link->is_up || (link->bus_link & 1) == 0; /* accepted links have even numbers */
 }
 
 void node_links_init(struct node *node);
@@ -100,7 +100,7 @@ struct link *node_link_create(struct node *node, enum connection_kind kind);
 struct link *node_link_find(const struct node *node, connection_number number);
 /* Frees the place; sessions and followers of it must be gone. */
 void node_link_release(struct node *node, struct link *link);
-/* Says NODE_CLOSE and forgets it, whatever it is; cores are not told. */
+/* Issues NODE_CLOSE and releases the link, of any kind. The cores are not told. */
 void node_link_close(struct node *node, struct link *link);
 void node_link_close_flushed(struct node *node, struct link *link);
 /* There will be one NODE_SEND for it at the end of the turn. */

@@ -1,8 +1,9 @@
-/* A long script as the node's other parts meet it: they put their work off, or undo the script.
+/* Long scripts, as the other parts of a node deal with them: they postpone their work, or undo the
+ * script.
  *
- * There is no log of old values. A script is undone by taking the data of a node that has seen
- * nothing of it; until they are here, ours are neither served nor saved. They are not dropped
- * either: should that node die first, they are all that is left. */
+ * There is no undo log. A script is undone by a full sync from a node that has seen none of its
+ * writes. Until that has finished, the local data is neither served nor saved. It is not dropped
+ * either: if the other node dies first, it is the only copy. */
 #include "node/core/long_script.h"
 
 #include "engine/slices.h"
@@ -64,7 +65,7 @@ void long_script_drop_later(struct node *node, const struct slot_set *slots)
         if (slot_set_has(slots, slot)) slot_set_add(script->lost_slots, slot);
 }
 
-/* What is on its stack can only be given back by the script itself. */
+/* The script must run to its end to free what its stack refers to. */
 void long_script_fini(struct node *node)
 {
     if (long_script_is_suspended(node))

@@ -1,4 +1,4 @@
-/* From the configuration to the options of the cores. */
+/* Translation of the configuration into the options of the cores, and CONFIG SET's slow part. */
 #ifndef EIR_NODE_CORE_OPTIONS_H
 #define EIR_NODE_CORE_OPTIONS_H
 
@@ -12,13 +12,13 @@ struct node;
 struct primary_options;
 struct session;
 
-/* A CONFIG SET that waits for the shell, which carries out up to so many kinds of change. */
+/* A CONFIG SET that waits for the shell, which applies at most this many kinds of change. */
 #define CONFIG_CHANGE_PARTS 6
 struct config_change {
     struct config *before; /* owned; NULL: none waits */
     uint32_t areas;
-    uint64_t session_id;                     /* 0: nobody is told */
-    const char *blamed[CONFIG_CHANGE_PARTS]; /* by part, as options.c has them; NULL: not asked */
+    uint64_t session_id;                     /* 0: no client waits */
+    const char *blamed[CONFIG_CHANGE_PARTS]; /* the option that an error names, by part; or NULL */
 };
 
 void options_engine(const struct node *node, struct engine_settings *settings);
@@ -27,21 +27,21 @@ void options_primary(const struct node *node, struct primary_options *options);
 /* `seeds` must hold config->cluster_seeds.count entries. */
 void options_cluster(const struct node *node, struct cluster_options *options,
                      struct cluster_seed *seeds);
-/* After CONFIG SET: carries the new values to whom they concern. */
+/* After CONFIG SET: passes the new values to the cores and the services. */
 void options_apply(struct node *node, uint32_t areas);
-/* Listeners and the directory are the shell's: it is asked, and its answer may take the whole
- * change back. `before` is adopted; `session` waits for the reply. */
+/* The shell owns the listeners and the working directory. It is asked to apply the change, and its
+ * answer may undo all of it. `before` is adopted; `session` waits for the reply. */
 bool options_need_shell(uint32_t areas);
 void options_await_shell(struct node *node, struct session *session, uint32_t areas,
                          struct config *before, const struct bytes *pairs, size_t pair_count);
-void options_tell_shell(struct node *node); /* of the change that waits */
+void options_tell_shell(struct node *node); /* sends NODE_APPLY for the pending change */
 void options_applied(struct node *node, uint32_t failed_area);
-/* The same for `appendonly`, which the log's thread answers. */
+/* The same for `appendonly`, where the answer comes from the AOF's thread. */
 void options_await_log(struct node *node, struct session *session, uint32_t areas,
                        struct config *before);
 void options_log_switched(struct node *node, bool is_done);
 void options_forget_change(struct node *node);
-/* Tells the scripts of maxmemory-scripts. */
+/* Applies maxmemory-scripts. */
 void options_limit_scripts(struct node *node);
 
 #endif

@@ -81,16 +81,16 @@ enum node_effect_type {
     NODE_CLOSE_FLUSHED, /* when its output is sent, or fails to be: NODE_CLOSED follows then */
     NODE_HOLD,          /* do not read from it until NODE_UNHOLD */
     NODE_UNHOLD,
-    NODE_PREFER,  /* what it sends is heard first: others depend on it */
-    NODE_RESPOND, /* connection, seat, first: the node has forgotten it. Send `first` and serve it
-                  by bus/heartbeat_links.h, also during turns. Both are owned by who performs it */
+    NODE_PREFER,  /* read it before other clients: they depend on it */
+    NODE_RESPOND, /* connection, grant, first: the node has released it. Send `first` and serve it
+                     by bus/heartbeat_links.h, also during turns. The shell owns both */
     NODE_RESOLVE, /* token, host: answer NODE_RESOLVED */
     NODE_FREE,    /* garbage: free off-thread */
     NODE_TOUCH,   /* region: slabs_touch() off-thread, at the lowest priority */
-    NODE_RUN,     /* work, owned by who performs it: see job.h; answer NODE_RAN */
+    NODE_RUN,     /* work, owned by the shell: see job.h; answer NODE_RAN */
     NODE_APPLY,   /* listeners or directory changed: do what node_config now says; count: mask
                      of enum config_area; answer NODE_APPLIED */
-    NODE_STALL,   /* stand still for count milliseconds (DEBUG SLEEP) */
+    NODE_STALL,   /* sleep for count milliseconds (DEBUG SLEEP) */
     NODE_EXIT,    /* count: the exit code, or NODE_RESTARTS: the program is to be run again.
                      Everything that must be saved is saved */
 };
@@ -134,12 +134,12 @@ struct node_measures {
 /* Commands that a node is given from outside. */
 struct node_rows {
     const struct command *rows; /* closed by a row without a name */
-    /* Makes what stands in their place where there is no cluster; the node frees it. NULL: they
-     * are the same there. */
+    /* Creates the rows that replace them without a cluster; the node frees them. NULL: the same
+     * rows serve there. */
     struct command *(*create_alone)(void);
 };
 
-/* Open files besides connections: logs, snapshots, listeners and the like. */
+/* Open files other than connections: the log, AOF files, snapshots, listeners and the like. */
 #define NODE_FILES_RESERVED 32
 
 struct node_options {
@@ -152,13 +152,13 @@ struct node_options {
     void (*measure)(struct node_measures *measures); /* NULL: all zero */
     /* The used memory that a snapshot records. NULL: that of this process. */
     size_t (*snapshot_memory)(void);
-    /* Asks for room for so many open files; answers how many there may be. NULL: any number. */
+    /* Requests this limit of open files, and returns the limit in force. NULL: unlimited. */
     size_t (*raise_files)(size_t wanted);
-    /* Stands still, where a test tool asks for it. NULL: takes no time. */
+    /* Sleeps, for the delays that tests configure. NULL: returns at once. */
     void (*wait_us)(time_us duration_us);
-    /* Between the pieces of a snapshot, on any thread: others may have the core. May be NULL. */
+    /* Yields the CPU between the pieces of a snapshot, on any thread. May be NULL. */
     void (*give_way)(void);
-    /* Called now and then while a turn takes long but is no hang. NULL: nobody wants to know. */
+    /* Called periodically while a long turn makes progress, for a watchdog. May be NULL. */
     void (*goes_on)(void *shell);
     void *shell;
     const char *system;                      /* "Linux 6.1.0 x86_64"; printed */
@@ -175,10 +175,10 @@ struct node_options {
     bool TEST_FIELD(plants_kept_id); /* a restarted primary keeps its replication id */
 };
 
-/* The time since the last mark was spent on this part of the turn; INFO names the longest part of
+/* Attributes the time since the last mark to this part of the turn. INFO names the longest part of
  * the longest turn. */
 void node_mark(struct node *node, const char *part);
-/* The effects are done. */
+/* The shell has performed the turn's effects. */
 void node_turn_done(struct node *node);
 
 #endif

@@ -1,11 +1,11 @@
-/* What DEBUG has switched, for tests. */
+/* The switches that DEBUG subcommands set for tests. */
 #ifndef EIR_NODE_CORE_SWITCHES_H
 #define EIR_NODE_CORE_SWITCHES_H
 
 #include "base/test_hooks.h"
 #include "base/units.h"
 
-/* All zero: nothing. */
+/* All zero is normal operation. */
 struct debug_switches {
     bool skips_expire_cycle; /* SET-ACTIVE-EXPIRE 0 */
     bool pauses_cron;
@@ -14,13 +14,13 @@ struct debug_switches {
     bool scripts_may_debug;
     bool skips_random_ping;
     bool skips_reconnection;
-    bool drops_messages; /* of the bus: of this type, -2 being all */
+    bool drops_messages; /* bus messages of dropped_type; -2 means all */
     bool closes_on_drop;
     bool prevents_slot_pause; /* SLOTMIGRATION */
     bool prevents_slot_failover;
     bool TEST_FIELD(slot_iterators_miss); /* a planted bug: only the simulator sets it */
     int64_t dropped_type;
-    time_ms peak_kept_ms;  /* of the largest reply; 0: as usual */
+    time_ms peak_kept_ms;  /* how long a client's output peak is kept; 0: default */
     size_t list_plain_min; /* value_rules; 0: none */
 };
 

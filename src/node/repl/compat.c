@@ -1,12 +1,14 @@
-/* Functions beside the first release, which has none.
+/* Function libraries in a shard with release 0.1, which does not support them.
  *
- * It refuses a snapshot that holds a library, and skips FUNCTION LOAD in a stream without a word.
- * So as a replica it gets snapshots without libraries, and our log speaks for it. Once upgraded, it
- * has the right offset and still no library: a node that starts without any says so in its first
- * handshake, and a primary that has some gives it a full sync.
+ * Release 0.1 refuses a snapshot that holds a library, and silently skips FUNCTION LOAD in the
+ * replication stream. So such a replica gets snapshots without libraries, and the primary logs a
+ * warning. Once upgraded, the replica has the right offset and still no library. Therefore a node
+ * that starts without libraries says so in its first handshake, and a primary that has some gives
+ * it a full sync.
  *
- * Its handshake is that of a Valkey, which must get the libraries. Only the bus tells the two
- * apart; without a cluster it gets them too, and says in its own log why it cannot sync. */
+ * The handshake of 0.1 is the same as Valkey's, and Valkey must get the libraries. Only the bus
+ * tells the two apart. Without a cluster 0.1 gets them too, and its own log says why it cannot
+ * sync. */
 #include "node/repl/compat.h"
 
 #include "base/log.h"

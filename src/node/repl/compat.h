@@ -1,11 +1,11 @@
-/* Functions beside the first release, which has none. */
+/* Function libraries in a shard with release 0.1, which does not support them. */
 #ifndef EIR_NODE_REPL_COMPAT_H
 #define EIR_NODE_REPL_COMPAT_H
 
 struct follower;
 struct node;
 
-/* Before PSYNC is answered. */
+/* Decides whether the replica's snapshots hold libraries. Called before PSYNC is answered. */
 void old_release_meet(struct node *node, struct follower *follower);
 
 extern const struct service compat_service;

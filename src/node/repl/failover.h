@@ -1,4 +1,4 @@
-/* FAILOVER: a primary without a cluster hands over to one of its replicas. */
+/* FAILOVER: the planned failover of a primary without a cluster to one of its replicas. */
 #ifndef EIR_NODE_REPL_FAILOVER_H
 #define EIR_NODE_REPL_FAILOVER_H
 
@@ -9,9 +9,9 @@ struct node;
 
 enum failover_state {
     FAILOVER_NONE,
-    FAILOVER_BEGINNING, /* asked for in this turn */
+    FAILOVER_BEGINNING, /* requested in this turn */
     FAILOVER_WAITING,   /* writes wait until a replica has everything */
-    FAILOVER_ASKING,    /* it was, or is to be, asked to lead */
+    FAILOVER_ASKING,    /* that replica was, or is about to be, asked to become primary */
 };
 
 struct failover {
@@ -21,11 +21,11 @@ struct failover {
     uint16_t port;
     int64_t offset; /* that the replica must have */
     time_ms until_ms;
-    char refusal[128]; /* ASKING: why the replica will not lead; empty: it has not said so */
+    char refusal[128]; /* ASKING: why the replica refused; empty: it has not */
 };
 
 void failover_run(struct call *call);
-/* As FAILOVER TIMEOUT does. */
+/* Starts a failover to any replica, as FAILOVER TIMEOUT does. */
 void failover_begin_any(struct node *node, time_ms timeout_ms);
 const char *failover_state_text(const struct node *node);
 

@@ -1,4 +1,4 @@
-/* The feeding half of replication: replicas of ours. */
+/* The primary's side of replication: the connections of this node's replicas. */
 #ifndef EIR_NODE_REPL_FEED_H
 #define EIR_NODE_REPL_FEED_H
 
@@ -11,17 +11,17 @@ struct node;
 struct session;
 
 struct follower *feed_follower(struct node *node, struct session *session);
-/* False: it means another node, at our address. */
+/* False if the replica expects another node at this node's address. */
 bool feed_may_serve(const struct node *node, const struct follower *follower);
 /* Fills in `has_successor` and `successor_offset`, which must be zero. */
 void feed_find_successor(const struct node *node, struct cluster_facts *facts);
 void feed_facts(struct node *node);
 void feed_flush(struct node *node);
-/* The end of a turn: what is due, then what was appended to the stream. */
+/* At the end of a turn: runs due timers, then sends what was appended to the stream. */
 void feed_turn(struct node *node);
 void feed_timer(struct node *node);
 void feed_closed(struct node *node, struct link *link);
-/* The data are replaced without the stream: our replicas need a full sync. After
+/* The data is replaced outside the stream, so the replicas need a full sync. Call it after
  * aof_data_replaced. */
 void feed_data_replaced(struct node *node);
 

@@ -1,14 +1,14 @@
-/* Full syncs: who shares a picture with whom, and those that go through the snapshot's file.
+/* Full syncs: which replicas share a snapshot, and the syncs that go through the snapshot file.
  *
- * Replicas that begin in one turn and want the same bytes share them. The picture opens at the end
- * of a turn, when everything that was executed is in the backlog, so that the offset told to the
- * replicas is exactly what the data hold. */
+ * Replicas that start in the same turn and want the same format share one snapshot. It starts at
+ * the end of a turn, when every executed write is in the backlog, so that the offset sent to the
+ * replicas matches the data exactly. */
 #include "node/repl/full_sync.h"
 
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
 
-/* Each open picture costs writers a look, and holds some megabytes. More wait for a place. */
+/* Each open snapshot adds a check to every write, and holds some megabytes. Further syncs wait. */
 #define STREAMS_MAX 16
 #define SHARERS_MAX 64
 #define FILE_SLICE  (256 * KIB)
@@ -71,14 +71,14 @@ void syncs_start(struct node *node, uint64_t job, const struct repl_snapshot *wa
     list_append(&syncs_of(node)->waiting, &sync->link);
 }
 
-/* A save is worth finishing without replicas; a stream is not. */
+/* A save to the file continues without replicas; a streamed snapshot is stopped. */
 void syncs_stop(struct node *node, uint64_t job)
 {
     syncs_forget(syncs_of(node), job);
     sync_stream_stop(node, job);
 }
 
-/* ---- Through the file: for replicas that want a length first ---- */
+/* ---- through the file: for replicas that need the length first ---- */
 
 static void file_saved(struct node *node, const char *name)
 {
@@ -134,7 +134,7 @@ static void file_send_slice(struct node *node, struct sync *sync)
     memory_free(slice);
 }
 
-/* ---- As it is made ---- */
+/* ---- streamed while it is encoded (diskless) ---- */
 
 static bool is_same(const struct repl_snapshot *a, const struct repl_snapshot *b)
 {
@@ -151,7 +151,7 @@ static void stream_begin(struct node *node, struct repl_snapshot wanted)
     {
         if (count == SHARERS_MAX || !is_same(&sync->wanted, &wanted)) continue;
         jobs[count++] = sync->job;
-        tell(node, sync, PRIMARY_SNAPSHOT_STARTED); /* +FULLRESYNC, with the offset of now */
+        tell(node, sync, PRIMARY_SNAPSHOT_STARTED); /* +FULLRESYNC, with the current offset */
         sync_destroy(sync);
     }
     struct snapshot_options options;
@@ -164,7 +164,7 @@ static void stream_begin(struct node *node, struct repl_snapshot wanted)
     sync_stream_begin(node, &options, jobs, count);
 }
 
-/* ---- The turn ---- */
+/* ---- the turn ---- */
 
 static const struct sync *next_to_begin(const struct node *node)
 {

@@ -1,4 +1,4 @@
-/* Full syncs: the snapshots that the feeding half of replication asks for, one job a replica. */
+/* Full syncs: the snapshots that the primary core requests, one job for each replica. */
 #ifndef EIR_NODE_REPL_FULL_SYNC_H
 #define EIR_NODE_REPL_FULL_SYNC_H
 
@@ -6,11 +6,11 @@
 #include "persist/snapshot.h"
 #include "repl/primary.h"
 
-/* A part of the node. */
+/* Each sync is owned by one of the first three lists, until a stream takes it over. */
 struct syncs {
-    struct list waiting; /* owned, as the others: for their picture, */
-    struct list saving;  /* for the file that is being saved, */
-    struct list sending; /* or they are sent that file */
+    struct list waiting; /* its snapshot has not started */
+    struct list saving;  /* the snapshot file is being saved */
+    struct list sending; /* the file is being sent */
     struct list streams; /* borrowed; of sync_stream.c */
     size_t stream_count;
 };
@@ -21,12 +21,12 @@ bool syncs_are_busy(const struct node *node);
 
 /* ---- sync_stream.c ---- */
 
-/* Tells the feeding half, with the time. */
+/* Steps the primary core with this event and the current time. */
 void sync_tell(struct node *node, struct primary_event event);
-/* One picture for these jobs, of the data as they are now. */
+/* Streams one point-in-time snapshot of the current data to all these jobs. */
 void sync_stream_begin(struct node *node, const struct snapshot_options *options,
                        const uint64_t *jobs, size_t count);
-/* Nothing happens when the job is no stream's. */
+/* Does nothing if the job belongs to no stream. */
 void sync_stream_stop(struct node *node, uint64_t job);
 
 extern const struct service full_sync_service;

@@ -1,11 +1,11 @@
-/* Marks in the replication stream say when it had which length.
+/* Replication lag, computed from samples of the stream's offset over time.
  *
- * Writes are not touched by this: the cron makes the marks, and only while the stream grows. The
- * first one is the last that replicas have confirmed, so what they lack was written after it. When
- * there is no room, every other one of the rest is dropped: long ages are known as well as short
- * ones, in proportion.
+ * Writes pay nothing for this: the cron takes the samples, and adds one only when the stream has
+ * grown. The first sample is the last one that a replica has acknowledged, so what the replicas
+ * lack was written after it. When the array is full, every second sample is dropped, so the error
+ * stays proportional to the age.
  *
- * A replica confirms once a second, so an age of up to a second is nothing but that. */
+ * A replica acknowledges once a second, so an age of up to a second is normal. */
 #include "node/repl/lag.h"
 
 #include "node/core/state.h"
@@ -14,16 +14,16 @@
 
 #define LAG_MARKS 256
 
-/* The last time that the stream ended there. */
+/* The last time at which the stream ended at this offset. */
 struct replication_lag_mark {
     int64_t offset;
     time_ms ms;
 };
 
 struct replication_lag {
-    struct replication_lag_mark marks[LAG_MARKS]; /* both rise */
+    struct replication_lag_mark marks[LAG_MARKS]; /* offsets and times both increase */
     size_t count;
-    int64_t confirmed; /* the offset that some replica has confirmed, or that came from a primary */
+    int64_t confirmed; /* acknowledged by some replica, or received from a primary */
 };
 
 static void take_confirmed(void *context, const struct follower_view *view)
@@ -53,13 +53,14 @@ static void replication_lag_cron(struct node *node)
     const struct replication_lag_mark mark = { backlog_lineage(node->backlog)->offset,
                                                node->clock.now_ms };
     primary_each(node->primary, node->clock.now_ms, take_confirmed, &lag->confirmed);
-    /* What came from a primary is there as well; another stream may be shorter. */
+    /* A replica's data is on its primary too. After a change of history the stream may be
+     * shorter. */
     if (node_is_replica(node) || lag->confirmed > mark.offset || lag->count == 0) {
         lag->confirmed = mark.offset;
         lag->count = 0;
     }
     if (lag->count > 0 && lag->marks[lag->count - 1].offset == mark.offset)
-        lag->count--; /* still of this length: the next byte is younger than now */
+        lag->count--; /* no growth: the next byte will be younger than now */
     if (lag->count == LAG_MARKS) drop_every_other(lag);
     lag->marks[lag->count++] = mark;
     drop_confirmed(lag);

@@ -1,4 +1,4 @@
-/* How long the oldest write has stood on this node alone: what would be lost if it died now. */
+/* Replication lag: the age and size of the writes that would be lost if this node died now. */
 #ifndef EIR_NODE_REPL_LAG_H
 #define EIR_NODE_REPL_LAG_H
 
@@ -7,8 +7,8 @@
 struct node;
 
 struct replication_lag_view {
-    time_ms age_ms; /* of the oldest byte that no replica has confirmed; 0: there is none */
-    int64_t bytes;  /* that none has */
+    time_ms age_ms; /* of the oldest byte that no replica has acknowledged; 0: none */
+    int64_t bytes;  /* that no replica has acknowledged */
 };
 
 void replication_lag_look(struct node *node, struct replication_lag_view *view);

@@ -1,10 +1,10 @@
-/* What the two replication cores want, done. */
+/* The replication service, which performs the effects of the primary core and the replica core. */
 #ifndef EIR_NODE_REPL_REPLICATION_H
 #define EIR_NODE_REPL_REPLICATION_H
 
 struct node;
 
-/* Whoever stepped a core says so. */
+/* Performs the pending effects. Call it after stepping either core. */
 void repl_perform(struct node *node);
 
 extern const struct service replication_service;

@@ -1,7 +1,8 @@
-/* An error that nobody reads is counted and logged, and may end the process.
+/* Errors of commands from the primary or the AOF. No client reads them, so they are counted and
+ * logged, and may end the process (propagation-error-behavior).
  *
- * If it shows that this server does not understand a write of its primary, the replica no longer
- * has the primary's data, and the replica core is told (replica_refuse). */
+ * If an error shows that this server does not understand a write of its primary, the replica has
+ * diverged from the primary, and the replica core is told (replica_refuse). */
 #include "node/repl/stream_errors.h"
 
 #include "base/log.h"
@@ -15,9 +16,9 @@
 #define NAME_SHOWN_MAX 64
 #define TEXT_SHOWN_MAX 160
 
-/* An unknown option has no error of its own: it may be taken for a bad number, a bad stream id, or
- * a syntax error. So the errors are listed that come from what a key holds, as they do after local
- * writes to a writable replica, and all others count as not understood. */
+/* An unknown command option has no error of its own: it may be reported as a bad number, a bad
+ * stream id or a syntax error. So this lists the errors that depend on a key's content, as they
+ * occur after local writes to a writable replica, and all others count as not understood. */
 static bool comes_from_data(const struct command *command, struct bytes error)
 {
     static const char *const beginnings[] = {
@@ -70,7 +71,7 @@ void stream_errors_note(const struct call *call, struct bytes error)
     struct node *node = node_of(call);
     struct follow *follow = node->follow;
     bool is_of_primary = call->session == follow->stream_session;
-    /* The import of a slot move has such a session too, and fails its job. */
+    /* A slot import has such a session too, but an error there fails the import job. */
     if (!is_of_primary && call->session->kind != SESSION_LOADING) return;
     enum config_propagation behavior = node->config->propagation_error_behavior;
     bool panics =

@@ -1,4 +1,4 @@
-/* Commands of the primary's stream, or of the AOF, that fail here. */
+/* Errors of commands from the primary's stream or the AOF. */
 #ifndef EIR_NODE_REPL_STREAM_ERRORS_H
 #define EIR_NODE_REPL_STREAM_ERRORS_H
 
@@ -6,7 +6,7 @@
 
 struct call;
 
-/* For the engine: such a call has been answered with this error, which no client will read. */
+/* The engine's callback: such a call got this error, which no client will read. */
 void stream_errors_note(const struct call *call, struct bytes error);
 
 #endif
