@@ -182,7 +182,7 @@ static const struct config_row rows[] = {
       .text = "One or two shared secrets that authenticate nodes on the cluster bus. A node "
               "authenticates with the first and accepts both.",
       .more = "Authenticated nodes need no ACL user to replicate or migrate slots. The secret does "
-              "not encrypt traffic: see docs/encryption.md." },
+              "not encrypt traffic: see docs/security.md." },
     { .name = "cluster-secret-file", .kind = &config_text, CONFIG_FIELD(cluster_secret_file),
       .preset = "", .flags = CONFIG_OURS, .area = CONFIG_AREA_SECRET,
       .text = "File that holds the cluster secrets, one per line, instead of cluster-secret. It is "

@@ -65,7 +65,7 @@ static const struct config_row rows[] = {
               "at startup.",
       .more = "If only a snapshot exists, the AOF starts from it. When enabled with CONFIG SET, "
               "the AOF protects the data once its first rewrite has finished. See "
-              "docs/append-log.md." },
+              "docs/persistence.md." },
     { .name = "appendfilename", .kind = &config_text, CONFIG_FIELD(appendfilename),
       .preset = "appendonly.aof", .check = config_check_log_name, .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_APPENDLOG,

@@ -6,8 +6,8 @@
 - A row without `.unused` names a field of struct config, and code must read that field. Comments
   and the printing of INFO do not count, unless the option is there to be printed.
 - What node/core/options.c copies from the configuration into a core must be read in that core.
-- An INFO field whose value is a constant number is named in docs/info.md, under "Constant fields";
-  and what is named there is a constant.
+- An INFO field whose value is a constant number is named in docs/compatibility.md, under "Constant
+  fields"; and what is named there is a constant.
 """
 import glob
 import os
@@ -54,13 +54,14 @@ def check_options(paths):
 
 def check_constants(paths):
     constants = set(CONSTANT.findall(text_of(paths("src/admin/info*.c"))))
-    section = text_of(paths("docs/info.md")).split("## Constant fields")[1].split("\n## ")[0]
+    page = text_of(paths("docs/compatibility.md"))
+    section = page.split("## Constant fields")[1].split("\n## ")[0]
     cells = "".join(line.split("|")[1] for line in section.splitlines() if line.startswith("|"))
     declared = set(re.findall(r"`(\w+)`", cells))
     for name in sorted(constants - declared):
-        yield f"INFO's {name} is a constant, and docs/info.md does not say so"
+        yield f"INFO's {name} is a constant, and docs/compatibility.md does not say so"
     for name in sorted(declared - constants):
-        yield f"docs/info.md calls {name} a constant, which it is not"
+        yield f"docs/compatibility.md calls {name} a constant, which it is not"
 
 
 def main():

@@ -8,6 +8,9 @@ test('tree/config', python, args: [files('check_config.py'), meson.project_sourc
 test('tree/events', python, args: [files('check_events.py'), meson.project_source_root()],
   suite: 'tree', env: tree_env)
 test('tree/checker', python, args: [files('test_check_tree.py')], suite: 'tree', env: tree_env)
+test('tree/docs', python, args: [files('check_docs.py'), meson.project_source_root()],
+  suite: 'tree', env: tree_env)
+test('tree/docs_checker', python, args: [files('test_check_docs.py')], suite: 'tree', env: tree_env)
 test('tree/summary', python, args: [files('test_summary.py')], suite: 'tree', env: tree_env)
 test('tree/lint', python, args: [files('test_lint.py')], suite: 'tree', env: tree_env)
 test('tree/chaos_checker', python, args: [files('test_chaos_checker.py')], suite: 'tree', env: tree_env)

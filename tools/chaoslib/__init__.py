@@ -1,4 +1,4 @@
-"""The parts of tools/chaos; docs/chaos.md is its manual.
+"""The parts of tools/chaos; docs/internals/testing.md is its manual.
 
     run       one run: form a cluster, start clients, inject a fault, audit, repeat
     faults    the kinds of fault, one row each

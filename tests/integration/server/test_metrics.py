@@ -16,7 +16,7 @@ import eirtest
 from eirtest import wait_until
 from pages import PagesCase, ask
 
-MANUAL = os.path.join(eirtest.ROOT, "docs", "metrics.md")
+MANUAL = os.path.join(eirtest.ROOT, "docs", "monitoring.md")
 DATA = os.path.join(eirtest.ROOT, "tests", "data", "metrics.txt")
 EXPORTER = shutil.which("prometheus-redis-exporter")
 PROMETHEUS, PROMTOOL = shutil.which("prometheus"), shutil.which("promtool")
@@ -82,10 +82,28 @@ class Metrics(MetricsCase):
         node.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
         self.expect_names(self.metrics(node), "cluster")
         wait_until(lambda: self.metrics(node).value("redis_cluster_state") == 1)
+
+    def test_the_manual_explains_each_field_and_metric_of_eir(self):
+        node = self.start_with_pages(cluster_enabled="yes", appendonly="yes",
+                                     enable_debug_command="yes")
+        node.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        wait_until(lambda: self.metrics(node).value("redis_cluster_state") == 1)
+        primary = self.start_with_pages()
+        replica = self.start_with_pages(replicaof=("127.0.0.1", primary.port))
+        with node.client() as client:
+            client.call("DEBUG", "SLEEP", 0.02)
+            client.call("BLPOP", "k", 0.01)
+            names = set(client.cluster_info())
+        for server in (node, primary, replica):
+            with server.client() as client:
+                names |= set(client.info("everything")) | set(self.metrics(server).types)
+        self.assertEqual({"eir_slow_turns_0", "eir_wait_keys", "eir_sync_error"} - names, set())
         with open(MANUAL, encoding="utf-8") as manual:
-            explained = set(re.findall(r"`(eir_\w+)", manual.read()))
-        ours = {name for name in self.metrics(node).types if name.startswith("eir_")}
-        self.assertLessEqual(ours, explained)
+            explained = re.findall(r"`(eir_\w+)", manual.read())
+        # The manual writes the variable part of a name in capitals: eir_slow_turns_N.
+        pattern = "|".join(re.sub(r"[A-Z]+", r"\\w+", name) for name in explained)
+        self.assertEqual([name for name in names
+                          if name.startswith("eir_") and not re.fullmatch(pattern, name)], [])
 
     def test_values_are_those_of_info_in_the_unit_of_the_name(self):
         server = self.start_with_pages(maxmemory="100mb",

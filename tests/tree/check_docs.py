@@ -1,0 +1,184 @@
+#!/usr/bin/python3
+"""Checks the manual against itself and against the source.
+
+    tests/tree/check_docs.py [ROOT]
+
+- Links lead to files and headings that exist, and the README links to every page.
+- A page that a file of the tree cites exists, and so does a path that a page names.
+- troubleshooting.md has every CLUSTERDOWN reason, and what it quotes as a message is in the source.
+- monitoring.md has every INFO field, metric and wait reason of Eir's own, and no others.
+- compatibility.md has every option of Eir's own.
+- internals/bus.md has the names and numbers of the codec.
+
+tests/integration/packaging/test_docs.py runs the manual's commands.
+"""
+import functools
+import pathlib
+import re
+import sys
+from typing import Callable, Iterable, Iterator
+
+TROUBLESHOOTING = "docs/troubleshooting.md"
+MONITORING = "docs/monitoring.md"
+BUS = "docs/internals/bus.md"
+# All text in this file is part of the reason "The cluster is forming".
+FORMATION_REPORT = "src/cluster/placement/formation_report.c"
+
+STRING = r'"(?:\\.|[^"\\\n])*"'
+STRINGS = r"%s(?:[\s\\]*%s)*" % (STRING, STRING)
+C_TOKEN = re.compile(r"/\*.*?\*/|#include[^\n]*|'(?:\\.|[^'\\])'|(%s)" % STRINGS, re.S)
+# The other reasons are assigned to *why_not, directly or from a constant named why_something.
+WHY_NOT = re.compile(r"(?:\*why_not|const char why_\w+\[\]) =\s*(%s)" % STRINGS)
+
+
+class Tree:
+    """The text files that the checks read, by their path from the root."""
+
+    def __init__(self, root: pathlib.Path) -> None:
+        self.root = root
+        paths = [root / "README.md", root / "valkey.conf", root / "meson_options.txt"]
+        for name in (".ci", "deps", "docs", "packaging", "src", "tests", "tools"):
+            paths += sorted((root / name).rglob("*"))
+        self.texts = {str(path.relative_to(root)): path.read_text("utf-8", "replace")
+                      for path in paths if path.is_file() and path.suffix != ".pyc"}
+        self.pages = [path for path in self.texts if path.endswith(".md")]
+
+    def sources(self, *prefixes: str) -> list[str]:
+        return [text for path, text in self.texts.items()
+                if path.startswith(prefixes) and path.endswith((".c", ".h", ".def"))]
+
+
+def joined(strings: str) -> str:
+    return "".join(part[1:-1] for part in re.findall(STRING, strings))
+
+
+@functools.cache
+def literals_of(source: str) -> list[str]:
+    """The string literals of a C source, with adjacent ones joined."""
+    return [joined(found) for found in C_TOKEN.findall(source) if found]
+
+
+def literals(sources: Iterable[str]) -> list[str]:
+    return [text for source in sources for text in literals_of(source)]
+
+
+@functools.cache
+def prose(page: str) -> str:
+    return re.sub(r"(?ms)^```.*?^```$", "", page)
+
+
+def first_cells(page: str, heading: str) -> list[str]:
+    """What stands in backticks in the first column of the tables that call it `heading`."""
+    tables = re.findall(r"(?m)^\| %s \|.*\n((?:\|.*\n)+)" % heading, page)
+    cells = [row.split("|")[1] for table in tables for row in table.splitlines()]
+    return re.findall(r"`([^`]+)`", " ".join(cells))
+
+
+def check_links(tree: Tree) -> Iterator[str]:
+    for page in tree.pages:
+        for path, anchor in re.findall(r"\]\((?!https?:)([^)#]*)#?([^)]*)\)",
+                                       prose(tree.texts[page])):
+            target = (tree.root / page).parent / path if path else tree.root / page
+            if not target.exists():
+                yield f"{page}: the link to {path} leads to no file"
+            elif anchor:
+                headings = re.findall(r"(?m)^#+ (.*)", prose(target.read_text("utf-8")))
+                if anchor not in [re.sub(r"[^\w -]", "", text.lower()).replace(" ", "-")
+                                  for text in headings]:
+                    yield f"{page}: {path or page} has no heading #{anchor}"
+        if page.startswith("docs/") and f"({page})" not in tree.texts["README.md"]:
+            yield f"README.md does not link to {page}"
+
+
+def check_citations(tree: Tree) -> Iterator[str]:
+    for path, text in tree.texts.items():
+        cited = re.findall(r"docs/[\w/-]+\.md\b", text)
+        if path == "README.md" or path.startswith("docs/"):
+            cited += re.findall(r"(?<![\w/])(?:src|tests|tools|packaging)/[\w./-]*\w", text)
+        for name in sorted(set(cited)):
+            if not (tree.root / name).exists():
+                yield f"{path} cites {name}, which does not exist"
+
+
+def check_clusterdown(tree: Tree) -> Iterator[str]:
+    errors = [text.removeprefix("CLUSTERDOWN ") for text in literals(tree.sources("src/"))
+              if text.startswith("CLUSTERDOWN ")]
+    own = [joined(found) for source in tree.sources("src/cluster/")
+           for found in WHY_NOT.findall(source)]
+    forming = literals(tree.sources(FORMATION_REPORT))
+    if not (errors and own and forming):
+        yield "a kind of CLUSTERDOWN reason is no longer found in src/: adapt check_docs.py"
+    quoted = "\n".join(first_cells(tree.texts[TROUBLESHOOTING], "Message"))
+    for reason in errors + own + forming:
+        for piece in re.split(r"%[\w.*]+", reason):
+            piece = piece.strip(" ;:,")
+            if re.search(r"\w \w", piece) and piece not in quoted:
+                yield f"{TROUBLESHOOTING} lacks the CLUSTERDOWN reason '{piece}'"
+
+
+def check_quotes(tree: Tree) -> Iterator[str]:
+    """A quote may have placeholders, such as <address>."""
+    source = "\n".join(literals(tree.sources("src/")))
+    for quote in first_cells(tree.texts[TROUBLESHOOTING], "Message"):
+        if not all(piece.strip() in source for piece in re.split(r"<\w+>", quote)):
+            yield f"{TROUBLESHOOTING} quotes '{quote}', which is not in src/"
+
+
+def compare(page: str, what: str, in_page: set[str], in_source: set[str]) -> Iterator[str]:
+    for name in sorted(in_source - in_page):
+        yield f"{page} lacks the {what} {name}"
+    for name in sorted(in_page - in_source):
+        yield f"{page} has the {what} {name}, and the source does not"
+
+
+def check_monitoring(tree: Tree) -> Iterator[str]:
+    page = tree.texts[MONITORING]
+    # The variable end of a name is in capitals in the page, and missing in the source.
+    names = {text for text in literals(tree.sources("src/admin/", "src/server/"))
+             if re.fullmatch(r"eir_\w+", text)}
+    yield from compare(MONITORING, "name", set(re.findall(r"`(eir_[a-z0-9_]+)", page)), names)
+    reasons = re.findall(r'\.name = "(\w+)"', tree.texts["src/engine/wait/reasons.c"])
+    yield from compare(MONITORING, "wait reason", set(first_cells(page, "Reason")), set(reasons))
+
+
+def check_options(tree: Tree) -> Iterator[str]:
+    listed = first_cells(tree.texts["docs/compatibility.md"], "Option")
+    for entry in tree.texts["valkey.conf"].split("\n\n"):
+        if "Valkey does not have this option" in entry.replace("\n# ", " "):
+            name = entry.splitlines()[-1].split()[1]
+            if name not in listed:
+                yield f"docs/compatibility.md lacks Eir's own option {name}"
+
+
+def check_bus(tree: Tree) -> Iterator[str]:
+    codec = "\n".join(tree.sources("src/cluster/codec/"))
+    enums = "\n".join(re.findall(r"(?s)enum eir_(?:type|flag|capability) \{.*?\};", codec))
+    in_source = re.findall(r"(EIR_\w+) = (\d+)", enums)
+    in_page = re.findall(r"(?m)^\| `(EIR_\w+)` \| (\d+) \|", tree.texts[BUS])
+    yield from compare(BUS, "number", set(map(" = ".join, in_page)),
+                       set(map(" = ".join, in_source)))
+    for number in re.findall(r"#define WIRE_TYPE_\w+ +(0x\w+)", codec):
+        if number not in tree.texts[BUS]:
+            yield f"{BUS} lacks the message type {number}"
+
+
+CHECKS: list[Callable[[Tree], Iterator[str]]] = [
+    check_links, check_citations, check_clusterdown, check_quotes, check_monitoring, check_options,
+    check_bus]
+
+
+def check(tree: Tree) -> list[str]:
+    return [problem for rule in CHECKS for problem in rule(tree)]
+
+
+def main() -> int:
+    root = pathlib.Path(sys.argv[1]) if len(sys.argv) > 1 else pathlib.Path(__file__).parents[2]
+    problems = check(Tree(root))
+    for problem in problems:
+        print(problem)
+    print(f"{len(problems)} faults in the manual")
+    return 1 if problems else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
