@@ -1,4 +1,4 @@
-/* What a node says of itself when it crashed. */
+/* The sections of a crash report that describe the node. */
 #include "admin/admin.h"
 #include "admin/info.h"
 #include "base/memory.h"
@@ -39,7 +39,7 @@ static void report_config(struct node *node, struct buffer *into)
 
 bool admin_report(struct node *node, unsigned part, struct buffer *into)
 {
-    /* The most telling first: any of them may be the last. */
+    /* The most useful section comes first, since any of them may crash. */
     static const struct {
         const char *title;
         void (*print)(struct node *node, struct buffer *into);

@@ -1,5 +1,4 @@
-/* Byte-order marks, line ends, comments and UTF-8: the same rules for every file that users write.
- */
+/* Byte-order marks, line ends, comments and UTF-8: one set of rules for all files users write. */
 #include "base/text.h"
 
 struct bytes text_skip_bom(struct bytes text)

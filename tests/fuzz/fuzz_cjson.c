@@ -9,8 +9,7 @@ static const char check[] =
     "local is_written, json = pcall(cjson.encode, value)\n"
     "if is_read and is_written then\n"
     "  local again = cjson.encode(cjson.decode(json))\n"
-    "  if #again ~= #json then error(json .. ' became ' .. again) end\n" /* keys may change places
-                                                                          */
+    "  if #again ~= #json then error(json .. ' became ' .. again) end\n" /* key order may change */
     "end\n";
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,5 +1,5 @@
-/* Stories of who may own a slot, and write to it: an owner that nobody knows well, owners that come
- * slowly, by force, or after a moment without any network. */
+/* Scenarios of slot ownership and the right to write: a missed epoch, two election winners with
+ * slow disks, forced failovers, and a short total network outage. */
 #include "sim/story_test.h"
 
 #include <string.h>
@@ -20,13 +20,13 @@ static struct sim *healthy_world(struct sim_options options)
     return sim;
 }
 
-/* --- an epoch that the heir has not heard of --- */
+/* --- an epoch that the successor has missed --- */
 
 START_TEST(a_replica_that_missed_its_primarys_last_epoch_learns_it_and_wins)
 {
     struct sim *sim = healthy_world((struct sim_options){
         .primaries = 3, .replicas = 1, .seed = (uint64_t)_i, .node_timeout_ms = 5000 });
-    sim_cut(sim, PRIMARY(0), REPLICA(0, 0)); /* what it says from now on, it says to voters only */
+    sim_cut(sim, PRIMARY(0), REPLICA(0, 0)); /* from now on its packets reach only the voters */
     struct cluster_order bump = { .type = ORDER_BUMP_EPOCH };
     ck_assert(sim_order(sim, PRIMARY(0), &bump, NULL));
     sim_run(sim, 20);
@@ -73,16 +73,16 @@ START_TEST(a_winner_whose_save_takes_long_writes_nothing_that_a_later_one_discar
     wait_for(sim, first_has_votes, 2000, PRIMARY(1));
     unsigned first = voted_for(sim, 1);
     sim_set_disk(sim, first, false, 500);
-    if (!sim_run_until(sim, second_has_votes, 1000)) { /* that save was through already */
+    if (!sim_run_until(sim, second_has_votes, 1000)) { /* that save had already finished */
         sim_destroy(sim);
         return;
     }
     unsigned second = voted_for(sim, 2);
     ck_assert_uint_ne(first, second);
-    sim_set_disk(sim, first, false, 0); /* one save took so long, not each */
+    sim_set_disk(sim, first, false, 0); /* only one save was slow */
     sim_set_disk(sim, second, false, 500);
     uint64_t before = sim_offset(sim, first);
-    sim_run(sim, 400); /* the first one is back, the second one's save is still on its way */
+    sim_run(sim, 400); /* the first is back; the second's save is still pending */
     uint64_t written = sim_offset(sim, first) - before;
     sim_set_disk(sim, second, false, 0);
     wait_for(sim, sim_is_healthy, 10000, second);
@@ -91,9 +91,9 @@ START_TEST(a_winner_whose_save_takes_long_writes_nothing_that_a_later_one_discar
 }
 END_TEST
 
-/* The later winner died before anybody heard of it. It may come back, and own the slots by its
- * newer epoch: so the first one writes nothing that would be lost then, until its epoch is the
- * newer one. */
+/* The later winner died before any node learned of its win. It may return and own the slots by its
+ * newer epoch. So the first winner must accept no write that would then be lost, until its own
+ * epoch is the newer one. */
 START_TEST(a_winner_that_a_dead_one_may_overrule_waits_for_it_or_for_an_operator)
 {
     struct sim *sim = healthy_world((struct sim_options){ .primaries = 3,
@@ -110,7 +110,7 @@ START_TEST(a_winner_that_a_dead_one_may_overrule_waits_for_it_or_for_an_operator
     if (has_second) sim_power_off(sim, voted_for(sim, 2));
     uint64_t before = sim_offset(sim, first);
     sim_run(sim, 2000);
-    if (!sim_is_primary(sim, first)) { /* the second one was heard after all */
+    if (!sim_is_primary(sim, first)) { /* the second winner's claim got through after all */
         sim_destroy(sim);
         return;
     }
@@ -195,7 +195,7 @@ START_TEST(after_a_moment_without_network_the_cluster_serves_at_once)
 }
 END_TEST
 
-START_TEST(a_primary_that_nobody_replaced_serves_as_soon_as_it_is_heard_again)
+START_TEST(an_unreplaced_primary_serves_as_soon_as_it_is_reachable_again)
 {
     struct sim *sim = healthy_world(
         (struct sim_options){ .primaries = 5, .seed = (uint64_t)_i, .node_timeout_ms = 3000 });
@@ -223,7 +223,7 @@ int main(void)
     tcase_add_loop_test(
         tcase, a_forced_failover_waits_until_a_primary_that_cannot_hear_of_it_has_stopped, 1, 11);
     tcase_add_loop_test(tcase, after_a_moment_without_network_the_cluster_serves_at_once, 1, 11);
-    tcase_add_loop_test(tcase, a_primary_that_nobody_replaced_serves_as_soon_as_it_is_heard_again,
-                        1, 11);
+    tcase_add_loop_test(tcase, an_unreplaced_primary_serves_as_soon_as_it_is_reachable_again, 1,
+                        11);
     return run_stories(tcase, "owners");
 }

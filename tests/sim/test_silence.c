@@ -1,4 +1,5 @@
-/* Stories of the silence timeout, at default options: dark is dead, busy and a hiccup are not. */
+/* Scenarios of the heartbeat timeout (cluster-silence-timeout) with default options. An unreachable
+ * primary is replaced; a busy one, or one behind a short network outage, is not. */
 #include "sim/story_test.h"
 #include "sim/world.h"
 
@@ -11,7 +12,8 @@ static struct sim *world_of(int seed, unsigned primaries, unsigned classic)
                                                         .node_timeout_ms = 15000,
                                                         .silence_timeout_ms = 2000 });
     wait_for(sim, sim_is_healthy, 10000, PRIMARY(0));
-    /* These files are of an earlier version, whose promises lasted a node timeout. */
+    /* The nodes start from files of an earlier version, whose lease grants lasted a node
+     * timeout. */
     sim_run(sim, 15000 + 37 * seed);
     sim_mark(sim);
     return sim;
@@ -29,12 +31,12 @@ static struct lease_view lease_of(struct sim *sim, sim_who who)
     return view;
 }
 
-static void expect_heir(struct sim *sim, unsigned shard, time_ms within_ms)
+static void expect_successor(struct sim *sim, unsigned shard, time_ms within_ms)
 {
     sim_run(sim, within_ms);
-    sim_who heir = REPLICA(shard, 0);
-    ck_assert_msg(sim_is_primary(sim, heir), "%.3000s", sim_trace(sim, heir));
-    struct lease_view view = lease_of(sim, heir);
+    sim_who successor = REPLICA(shard, 0);
+    ck_assert_msg(sim_is_primary(sim, successor), "%.3000s", sim_trace(sim, successor));
+    struct lease_view view = lease_of(sim, successor);
     ck_assert_uint_ge(view.by_heartbeat + view.by_ping, view.needed);
 }
 
@@ -52,37 +54,37 @@ static void end_without_failure(struct sim *sim)
     end(sim);
 }
 
-START_TEST(dark_machines_are_replaced_one_right_after_the_other)
+START_TEST(unreachable_hosts_are_replaced_one_right_after_the_other)
 {
     struct sim *sim = world(_i);
     sim_power_off(sim, PRIMARY(0));
-    expect_heir(sim, 0, 2300);
+    expect_successor(sim, 0, 2300);
     sim_isolate(sim, PRIMARY(1));
-    expect_heir(sim, 1, 2500);
+    expect_successor(sim, 1, 2500);
     sim_freeze(sim, PRIMARY(2), 10000);
-    expect_heir(sim, 2, 2500);
+    expect_successor(sim, 2, 2500);
     end(sim);
 }
 END_TEST
 
-START_TEST(a_voter_that_restarted_abstains_no_longer_than_its_promises_last)
+START_TEST(a_restarted_voter_abstains_no_longer_than_its_lease_grants_last)
 {
     struct sim *sim = world_of(_i, 3, 0);
     sim_crash(sim, PRIMARY(1));
     sim_restart(sim, PRIMARY(1), RESTART_WITH_DATA);
     sim_run(sim, 500);
     sim_power_off(sim, PRIMARY(0));
-    expect_heir(sim, 0, 2500);
+    expect_successor(sim, 0, 2500);
     end(sim);
 }
 END_TEST
 
-START_TEST(a_primary_that_is_only_deaf_or_only_mute_is_replaced)
+START_TEST(a_primary_that_can_only_send_or_only_receive_is_replaced)
 {
     struct sim *sim = world(_i);
     for (unsigned other = 1; other < sim_node_count(sim); other++)
         sim_cut(sim, _i % 2 ? other : 0, _i % 2 ? 0 : other);
-    expect_heir(sim, 0, 4000);
+    expect_successor(sim, 0, 4000);
     end(sim);
 }
 END_TEST
@@ -108,7 +110,7 @@ START_TEST(a_loop_that_hangs_is_replaced_after_thirty_seconds)
     sim_keep_busy(sim, PRIMARY(0), 60000);
     sim_run(sim, 30000);
     ck_assert(!sim_is_primary(sim, REPLICA(0, 0)));
-    expect_heir(sim, 0, 3000);
+    expect_successor(sim, 0, 3000);
     end(sim);
 }
 END_TEST
@@ -129,7 +131,7 @@ START_TEST(a_network_that_comes_back_node_by_node_costs_no_failover)
 }
 END_TEST
 
-START_TEST(a_failure_from_silence_ends_everywhere_when_the_node_is_heard)
+START_TEST(a_failure_by_timeout_is_cleared_everywhere_when_the_node_returns)
 {
     struct sim *sim = world(_i);
     sim_set_disk(sim, REPLICA(0, 0), true, 0); /* it is current, but cannot ask for votes */
@@ -165,9 +167,9 @@ START_TEST(a_primary_without_a_successor_has_the_node_timeout_for_failure_and_le
     sim_restart(sim, REPLICA(0, 0), RESTART_WITH_DATA);
     sim_run(sim, 3000);
     ck_assert_ptr_nonnull(sim_trace_lacks(sim, PRIMARY(1), "Primary node 0 marked FAIL"));
-    /* The long promises do not slow down the failover that is possible now. */
+    /* The long lease grants must not delay the failover that is possible now. */
     sim_power_off(sim, PRIMARY(0));
-    expect_heir(sim, 0, 2500);
+    expect_successor(sim, 0, 2500);
     end(sim);
 }
 END_TEST
@@ -190,7 +192,7 @@ START_TEST(a_replica_that_is_behind_takes_over_only_after_the_node_timeout)
     sim_isolate(sim, PRIMARY(0));
     expect_writes_for(sim, PRIMARY(0), 10);
     ck_assert(!sim_is_primary(sim, REPLICA(0, 0)));
-    expect_heir(sim, 0, 8000);
+    expect_successor(sim, 0, 8000);
     end(sim);
 }
 END_TEST
@@ -208,7 +210,7 @@ START_TEST(a_forced_failover_waits_for_a_long_lease_also_at_voters_that_restarte
     }
     sim_run(sim, 3000);
     ck_assert(sim_failover(sim, REPLICA(0, 0), FAILOVER_FORCE));
-    expect_heir(sim, 0, 18000);
+    expect_successor(sim, 0, 18000);
     end(sim);
 }
 END_TEST
@@ -240,31 +242,32 @@ START_TEST(where_elections_need_valkey_voters_leases_stay_long)
 }
 END_TEST
 
-/* The two links of a pair come back at different times after a cut, so old words follow new. */
-START_TEST(a_late_word_of_the_former_primary_raises_no_epoch)
+/* The two links of a pair reconnect at different times after a cut, so old messages can follow
+ * new. */
+START_TEST(a_late_message_of_the_former_primary_raises_no_epoch)
 {
     struct sim *sim = world(_i);
     sim_isolate(sim, PRIMARY(0));
-    expect_heir(sim, 0, 2500);
+    expect_successor(sim, 0, 2500);
     sim_heal(sim);
     sim_run(sim, 10000);
     struct cluster_status before, after;
     sim_status(sim, REPLICA(0, 0), &before);
 
-    struct sim_node *heir = sim_node(sim, REPLICA(0, 0));
+    struct sim_node *successor = sim_node(sim, REPLICA(0, 0));
     struct cluster_message *late = message_create(MESSAGE_PONG);
     late->sender = sim_id(sim, PRIMARY(0));
     late->flags = NODE_PRIMARY;
     late->current_epoch = late->config_epoch = 1;
     struct sim_input input = { .type = CLUSTER_RECEIVED, .message = late };
-    LIST_EACH(&heir->links_list, struct link_place, place, in_list)
+    LIST_EACH(&successor->links_list, struct link_place, place, in_list)
     {
         const struct link_end *ends = place->link->ends;
         if (ends[0].node == 0 && ends[1].is_known && ends[1].grant == NULL)
             input.number = ends[1].number;
     }
     ck_assert_uint_ne(input.number, 0);
-    node_input(sim, heir, input);
+    node_input(sim, successor, input);
     sim_status(sim, REPLICA(0, 0), &after);
     ck_assert_uint_eq(after.config_epoch, before.config_epoch);
     end(sim);
@@ -274,14 +277,15 @@ END_TEST
 int main(void)
 {
     TCase *tcase = tcase_create("silence");
-    tcase_add_loop_test(tcase, dark_machines_are_replaced_one_right_after_the_other, 0, 9);
-    tcase_add_loop_test(tcase, a_voter_that_restarted_abstains_no_longer_than_its_promises_last, 0,
+    tcase_add_loop_test(tcase, unreachable_hosts_are_replaced_one_right_after_the_other, 0, 9);
+    tcase_add_loop_test(tcase, a_restarted_voter_abstains_no_longer_than_its_lease_grants_last, 0,
                         4);
-    tcase_add_loop_test(tcase, a_primary_that_is_only_deaf_or_only_mute_is_replaced, 0, 6);
+    tcase_add_loop_test(tcase, a_primary_that_can_only_send_or_only_receive_is_replaced, 0, 6);
     tcase_add_loop_test(tcase, busy_voters_are_not_replaced_and_stop_nobody, 0, 4);
     tcase_add_loop_test(tcase, a_loop_that_hangs_is_replaced_after_thirty_seconds, 0, 3);
     tcase_add_loop_test(tcase, a_network_that_comes_back_node_by_node_costs_no_failover, 0, 9);
-    tcase_add_loop_test(tcase, a_failure_from_silence_ends_everywhere_when_the_node_is_heard, 0, 9);
+    tcase_add_loop_test(tcase, a_failure_by_timeout_is_cleared_everywhere_when_the_node_returns, 0,
+                        9);
     tcase_add_loop_test(
         tcase, a_primary_without_a_successor_has_the_node_timeout_for_failure_and_lease, 0, 3);
     tcase_add_loop_test(
@@ -292,6 +296,6 @@ int main(void)
         tcase, a_forced_failover_waits_for_a_long_lease_also_at_voters_that_restarted, 0, 4);
     tcase_add_loop_test(tcase, the_timeout_is_changed_node_by_node_and_writes_go_on, 0, 3);
     tcase_add_loop_test(tcase, where_elections_need_valkey_voters_leases_stay_long, 0, 2);
-    tcase_add_loop_test(tcase, a_late_word_of_the_former_primary_raises_no_epoch, 0, 6);
+    tcase_add_loop_test(tcase, a_late_message_of_the_former_primary_raises_no_epoch, 0, 6);
     return run_stories(tcase, "silence");
 }

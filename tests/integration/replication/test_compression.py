@@ -70,7 +70,7 @@ class Files(eirtest.TestCase):
     def test_damage_is_refused(self):
         content, _ = self.saved("lz4")
         flipped = content[:-6] + bytes([content[-6] ^ 1]) + content[-5:]
-        for damaged, why in ((flipped, "damaged"), (content[:-1], "unexpected end of file"),
+        for damaged, why in ((flipped, "corrupt"), (content[:-1], "unexpected end of file"),
                              (STREAM + content[7:], "unexpected kind")):
             server = self.server_on(damaged)
             self.refuse_to_start(server)

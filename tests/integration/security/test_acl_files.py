@@ -8,7 +8,7 @@ from environments import Place, may_unshare
 from machines import Machine, Node, may_make_networks
 
 SAMPLE = pathlib.Path(eirtest.ROOT, "tests/data/released/acl/users.acl")
-OPEN = "every local client has full access"
+OPEN = "the default user is open"
 
 
 def write(server, name, text):
@@ -52,9 +52,11 @@ class AclFile(Place):
             self.assertEqual(server.client().ask("PING").code, "NOAUTH")
             admin.call("ACL", "LOAD")
         self.assertNotIn(OPEN, server.log())
+        self.assertNotIn("The default user has no password", server.log())
 
     def test_an_open_default_is_a_warning(self):
-        self.assertIn(OPEN, self.start_server(loglevel="warning").log())
+        plain = self.start_server(loglevel="warning")
+        self.assertIn("The default user has no password", plain.log())
         for text, password in ("user a on >x", ""), ("user default on nopass +ping", "secret"):
             server, _ = self.with_file(text, requirepass=password, loglevel="warning")
             self.assertIn(OPEN, server.start().log())
