@@ -20,24 +20,24 @@
 
 /* In this time the seeds are tried four times, and a replica takes over from a primary that
  * restarted without its data. */
-#define LOOK_ROUND_MS 3000
+#define DISCOVERY_MS 3000
 /* Longer than a process takes to restart without the orchestrator. */
 #define LOST_MS 60000
 
 static const char why_no_data[] = "the data of the primary are on their way";
 static const char why_no_stream[] = "the primary is there, but its stream does not flow";
 
-static time_ms look_began_ms(const struct node *node)
+static time_ms discovery_began_ms(const struct node *node)
 {
     return MAX(node->started.now_ms, node->load->ended_ms);
 }
 
-static bool has_looked_round(const struct node *node)
+static bool is_discovery_over(const struct node *node)
 {
-    time_ms since_ms = MAX(look_began_ms(node), node->awaited_ms);
-    time_ms well_ms = node->well_ms;
-    if (well_ms != 0) return node->clock.now_ms - well_ms >= LOST_MS;
-    return node->clock.now_ms - since_ms >= LOOK_ROUND_MS;
+    time_ms since_ms = MAX(discovery_began_ms(node), node->answer_awaited_ms);
+    time_ms healthy_ms = node->healthy_ms;
+    if (healthy_ms != 0) return node->clock.now_ms - healthy_ms >= LOST_MS;
+    return node->clock.now_ms - since_ms >= DISCOVERY_MS;
 }
 
 /* A peer that has accepted the connection is running, and its first answer may bring all that is
@@ -46,22 +46,22 @@ static bool has_looked_round(const struct node *node)
  * would make this one unready. */
 static void await_answers(struct node *node)
 {
-    if (has_looked_round(node) || node->clock.now_ms - look_began_ms(node) >= LOST_MS) return;
+    if (is_discovery_over(node) || node->clock.now_ms - discovery_began_ms(node) >= LOST_MS) return;
     for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
         struct cluster_peer_view peer;
         cluster_peer_view(node->cluster, i, &peer);
         if (peer.flags & (NODE_PFAIL | NODE_FAIL)) continue;
-        if (peer.is_connected && !peer.has_answered) node->awaited_ms = node->clock.now_ms;
+        if (peer.is_connected && !peer.has_answered) node->answer_awaited_ms = node->clock.now_ms;
     }
 }
 
 /* Whether every known node is connected, or every slot owner. Failure flags are of no use at
  * startup: peers count as healthy until the node timeout has passed. */
-static bool hears_all(const struct node *node, bool is_about_owners)
+static bool are_all_connected(const struct node *node, bool only_slot_owners)
 {
     for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
         struct cluster_peer_view peer;
-        if (is_about_owners && cluster_peer_slot_count(node->cluster, i) == 0) continue;
+        if (only_slot_owners && cluster_peer_slot_count(node->cluster, i) == 0) continue;
         cluster_peer_view(node->cluster, i, &peer);
         if (!peer.is_connected) return false;
     }
@@ -83,9 +83,9 @@ static bool has_possible_successor(const struct node *node)
 /* True while a new cluster is not formed yet, or while nodes are missing after a full outage. */
 static bool waits_for_others(const struct node *node, const struct cluster_status *status)
 {
-    if (!has_looked_round(node) || status->needs_operator) return false;
+    if (!is_discovery_over(node) || status->needs_operator) return false;
     if (status->size == 0) return true;
-    return !hears_all(node, false) && (status->serves || !has_possible_successor(node));
+    return !are_all_connected(node, false) && (status->serves || !has_possible_successor(node));
 }
 
 /* A replica that its primary refuses needs an operator, so the answer quotes the error. */
@@ -99,14 +99,14 @@ static const char *why_not_synced(struct node *node, const struct replica_view *
 }
 
 /* Without a cluster. A primary that is not running does not make its replica unready. */
-static const char *why_not_alone(struct node *node, const struct replica_view *replica)
+static const char *why_not_standalone(struct node *node, const struct replica_view *replica)
 {
     if (replica->state == REPLICA_IDLE || replica->has_synced) return NULL;
-    return replica->last_io_ms != 0 || !has_looked_round(node) ? why_not_synced(node, replica)
-                                                               : NULL;
+    return replica->last_io_ms != 0 || !is_discovery_over(node) ? why_not_synced(node, replica)
+                                                                : NULL;
 }
 
-static const char *why_not_following(struct node *node, const struct replica_view *replica)
+static const char *why_not_replicating(struct node *node, const struct replica_view *replica)
 {
     ptrdiff_t primary = cluster_peer_primary(node->cluster, 0);
     if (primary < 0 || replica->state == REPLICA_CONNECTED) return NULL;
@@ -120,15 +120,15 @@ static const char *why_not_in_cluster(struct node *node, const struct replica_vi
     if (replica->state == REPLICA_TRANSFER) return why_no_data;
     struct cluster_status status;
     cluster_status(node->cluster, &status);
-    bool is_well = status.is_ok && status.serves;
-    if (is_well && (node->well_ms != 0 || hears_all(node, true))) {
-        node->well_ms = node->clock.now_ms;
+    bool is_healthy = status.is_ok && status.serves;
+    if (is_healthy && (node->healthy_ms != 0 || are_all_connected(node, true))) {
+        node->healthy_ms = node->clock.now_ms;
         if (status.looks_for_place) return "it has no part in the cluster yet";
-        return why_not_following(node, replica);
+        return why_not_replicating(node, replica);
     }
     await_answers(node);
     if (waits_for_others(node, &status)) return NULL;
-    if (is_well) return "it has not heard the others yet";
+    if (is_healthy) return "it has not heard the others yet";
     return status.serves ? "the cluster is down" : status.why_not;
 }
 
@@ -138,7 +138,7 @@ const char *node_why_not_ready(struct node *node)
     if (node->is_stopping) return "the server is stopping";
     struct replica_view replica;
     replica_look(node->replica, &replica);
-    return node->cluster == NULL ? why_not_alone(node, &replica)
+    return node->cluster == NULL ? why_not_standalone(node, &replica)
                                  : why_not_in_cluster(node, &replica);
 }
 

@@ -1,9 +1,9 @@
-/* After loading: the slots of this node, and those of the keys in its snapshot, brought together.
+/* Reconciliation after loading: the loaded keys are matched with the slots in nodes.conf.
  *
- * A snapshot may be older than nodes.conf: what moved away since belongs to others, who may have
- * changed or deleted it. One that comes from a server without a cluster brings its slots along;
- * but where a cluster forms by itself (cluster-seeds), it alone gives slots out. A replica obeys
- * its primary in all of this. */
+ * A snapshot may be older than nodes.conf: slots that have moved since belong to other nodes, which
+ * may have changed or deleted their keys. A snapshot from a server without a cluster makes this
+ * node take the slots of its keys, unless the cluster forms automatically (cluster-seeds), in which
+ * case only the formation assigns slots. A replica does none of this: it follows its primary. */
 #include "node/reconcile.h"
 
 #include "cluster/view.h"
@@ -47,8 +47,8 @@ void reconcile_slots(struct node *node)
         if (view.owner == 0 || view.state == SLOT_IMPORTING) continue;
         if (cluster_slot_is_in_transfer(node->cluster, slot)) continue;
         if (keys_in_slot(node, slot) == 0) continue;
-        /* Half an import is no claim, even where nodes.conf was saved before it knew the source.
-         * The job drops these keys when it ends. */
+        /* An unfinished import gives no claim to the slot, even if nodes.conf was saved before it
+         * named the source. The import job drops these keys when it ends. */
         if (view.owner < 0 && slot_jobs_with_slot(&node->migrations->jobs.imports, slot) != NULL)
             continue;
         slot_set_add(view.owner < 0 ? &free : &foreign, slot);

@@ -24,8 +24,8 @@ struct stop {
     struct number_list sessions; /* ids of SHUTDOWN's callers, answered if it fails */
     bool hand_over_done;         /* the planned failover is over, or not needed */
     time_ms hand_over_by_ms;
-    time_ms script_by_ms; /* a long script may run until then */
-    bool holds_writes;
+    time_ms script_by_ms;   /* a long script may run until then */
+    bool holds_writes;      /* writes are paused (WAIT_SHUTDOWN) */
     int64_t offset;         /* of the last write, which the replicas must have */
     time_ms by_ms;          /* the wait for replicas ends then */
     bool is_waiting;        /* the wait for replicas has been logged */

@@ -19,11 +19,10 @@ struct link {
     connection_number number; /* 0: the place is free */
     uint32_t uses;            /* how often this place has been used */
     enum connection_kind kind;
-    bool is_closing; /* NODE_CLOSE or NODE_CLOSE_FLUSHED was issued */
-    bool wants_send; /* it is listed in links.sends */
-    bool is_held;
-    uint8_t
-        deferred_for; /* CLIENT: a bit for each condition that its replies wait for (commit.c) */
+    bool is_closing;      /* NODE_CLOSE or NODE_CLOSE_FLUSHED was issued */
+    bool wants_send;      /* it is listed in links.sends */
+    bool is_held;         /* reading from it is suspended (NODE_HOLD) */
+    uint8_t deferred_for; /* CLIENT: a bit for each condition that its replies wait for */
     time_ms created_wall_ms;
     bool is_up;      /* BUS, PRIMARY: a connection that we made is established */
     bool is_secured; /* NODE_SECURED has come */

@@ -1,9 +1,9 @@
-/* A node from inside: its cores, its parts, and small facts that many ask for.
+/* The state of a node: its cores, its services' structs, and a few common predicates.
  *
- * The files of this folder work on it, and admin/ reads it to say how things are; the shell knows
- * node.h alone. A part is the struct of one file, and stands in that file's header: others may read
- * it, and change it through the functions there. Parts are pointed to, so that only who asks for
- * one must know it; what every request touches is here as a whole. */
+ * The files of node/ work on it, and admin/ reads it for its reports; the shell uses only node.h. A
+ * part's struct is defined in that part's header: others may read it, and change it through the
+ * functions there. Most parts are pointers, so that only their users need their headers; what every
+ * request touches is embedded. */
 #ifndef EIR_NODE_CORE_STATE_H
 #define EIR_NODE_CORE_STATE_H
 
@@ -28,18 +28,20 @@ struct lease_history {
 struct node {
     uint32_t magic; /* first: call_host checks it */
     struct node_clock clock;
-    struct node_effects *effects; /* of the turn at hand; NULL between turns */
+    struct node_effects *effects; /* of the current turn; NULL between turns */
     uint64_t turn;                /* its number */
-    struct node_options options;  /* as they came: what the shell is, and can do */
+    struct node_options options;  /* as given to node_create */
     struct config *config;        /* owned */
     struct prng prng;
     char run_id[40];
     char node_id[NODE_ID_SIZE + 1]; /* in the cluster; empty without one */
     struct node_clock started;
-    time_ms well_ms;          /* readiness.c: when the cluster was last ok and heard; 0: not yet */
-    time_ms awaited_ms;       /* ... and when a node that runs last owed it a first answer */
-    char why_not_synced[256]; /* readiness.c: its last answer that quotes the sync error */
     size_t memory_at_start;
+
+    /* For readiness.c. */
+    time_ms healthy_ms;        /* when the cluster was last healthy; 0: never */
+    time_ms answer_awaited_ms; /* when a peer's first answer was last pending */
+    char why_not_synced[256];  /* the last answer that quotes the sync error */
 
     /* The cores, owned. */
     struct engine *engine;
@@ -56,7 +58,7 @@ struct node {
     struct traffic traffic;
     struct turns turns;
 
-    /* The other parts; where no header is named, it has the part's name. */
+    /* The other parts. Where no header is named, it has the part's name. */
     struct aof *aof;
     struct aof_reload *aof_reload;
     struct bus *bus;
@@ -79,16 +81,16 @@ struct node {
     struct syncs *syncs; /* full_sync.h */
     struct events *events;
 
-    /* How far it is, and what is still to be done. */
+    /* Progress, and pending work. */
     time_ms cron_ms;         /* when it last ran */
     time_ms next_cron_ms;    /* at the latest */
     time_ms client_heard_ms; /* replicas do not count */
-    bool has_begun;          /* the data are loaded and the role of nodes.conf is taken up */
+    bool has_begun;          /* the data is loaded and the services have begun */
     enum load_stage load_stage;
     time_ms load_resumes_ms; /* loading waits until then (snapshot/test_delays.c) */
     bool is_stopping;
-    bool has_lineage;       /* the data at hand have a place in a stream: loaded with it, or led */
-    bool has_data_files;    /* at start there was a snapshot or a nodes.conf */
+    bool has_lineage;       /* the data has a replication position: loaded, synced, or as primary */
+    bool has_data_files;    /* a snapshot or a nodes.conf existed at startup */
     bool has_had_libraries; /* repl/compat.c */
     bool permit_is_stale;
     struct lease_history lease;
@@ -110,11 +112,11 @@ static inline struct node *node_of(const struct call *call)
 struct engine_clock node_engine_clock(const struct node *node);
 bool node_is_replica(const struct node *node);
 bool node_is_loading(const struct node *node);
-/* The shutdown that is under way ends with a snapshot. */
+/* Whether the current shutdown ends with a snapshot. */
 bool stop_wants_save(const struct node *node);
 bool node_has_keys(const struct node *node);
-/* False while the data may hold a part of a script: between its slices, and from its undoing until
- * the full sync. Then nothing reads, changes, saves or hands over keys. */
+/* False while the keyspace may hold only some of a script's writes: while the script is suspended,
+ * and from its undoing until the full sync. Nothing may read, change, save or migrate keys then. */
 bool node_keyspace_is_consistent(const struct node *node);
 
 #endif

@@ -12,16 +12,16 @@
 #include "repl/backlog.h"
 #include "repl/primary.h"
 
-#define LAG_MARKS 256
+#define LAG_SAMPLES 256
 
 /* The last time at which the stream ended at this offset. */
-struct replication_lag_mark {
+struct lag_sample {
     int64_t offset;
     time_ms ms;
 };
 
 struct replication_lag {
-    struct replication_lag_mark marks[LAG_MARKS]; /* offsets and times both increase */
+    struct lag_sample samples[LAG_SAMPLES]; /* offsets and times both increase */
     size_t count;
     int64_t confirmed; /* acknowledged by some replica, or received from a primary */
 };
@@ -35,34 +35,33 @@ static void take_confirmed(void *context, const struct follower_view *view)
 static void drop_every_other(struct replication_lag *lag)
 {
     size_t kept = 1;
-    for (size_t i = 2; i < lag->count; i += 2) lag->marks[kept++] = lag->marks[i];
+    for (size_t i = 2; i < lag->count; i += 2) lag->samples[kept++] = lag->samples[i];
     lag->count = kept;
 }
 
 static void drop_confirmed(struct replication_lag *lag)
 {
     size_t gone = 0;
-    while (gone + 1 < lag->count && lag->marks[gone + 1].offset <= lag->confirmed) gone++;
+    while (gone + 1 < lag->count && lag->samples[gone + 1].offset <= lag->confirmed) gone++;
     lag->count -= gone;
-    memmove(lag->marks, lag->marks + gone, lag->count * sizeof(*lag->marks));
+    memmove(lag->samples, lag->samples + gone, lag->count * sizeof(*lag->samples));
 }
 
 static void replication_lag_cron(struct node *node)
 {
     struct replication_lag *lag = service_state(node, &replication_lag_service);
-    const struct replication_lag_mark mark = { backlog_lineage(node->backlog)->offset,
-                                               node->clock.now_ms };
+    const struct lag_sample sample = { backlog_lineage(node->backlog)->offset, node->clock.now_ms };
     primary_each(node->primary, node->clock.now_ms, take_confirmed, &lag->confirmed);
     /* A replica's data is on its primary too. After a change of history the stream may be
      * shorter. */
-    if (node_is_replica(node) || lag->confirmed > mark.offset || lag->count == 0) {
-        lag->confirmed = mark.offset;
+    if (node_is_replica(node) || lag->confirmed > sample.offset || lag->count == 0) {
+        lag->confirmed = sample.offset;
         lag->count = 0;
     }
-    if (lag->count > 0 && lag->marks[lag->count - 1].offset == mark.offset)
+    if (lag->count > 0 && lag->samples[lag->count - 1].offset == sample.offset)
         lag->count--; /* no growth: the next byte will be younger than now */
-    if (lag->count == LAG_MARKS) drop_every_other(lag);
-    lag->marks[lag->count++] = mark;
+    if (lag->count == LAG_SAMPLES) drop_every_other(lag);
+    lag->samples[lag->count++] = sample;
     drop_confirmed(lag);
 }
 
@@ -72,7 +71,7 @@ void replication_lag_look(struct node *node, struct replication_lag_view *view)
     const struct replication_lag *lag = service_state(node, &replication_lag_service);
     int64_t bytes = backlog_lineage(node->backlog)->offset - lag->confirmed;
     *view = (struct replication_lag_view){ .bytes = bytes };
-    if (bytes > 0) view->age_ms = node->clock.now_ms - lag->marks[0].ms;
+    if (bytes > 0) view->age_ms = node->clock.now_ms - lag->samples[0].ms;
 }
 
 const struct service replication_lag_service = {

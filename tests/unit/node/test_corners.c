@@ -1,4 +1,4 @@
-/* Corners of commands and scripts that need a whole node, in virtual time. */
+/* Corner cases of commands and scripts that need a whole node, in virtual time. */
 #include "lib/log_shell.h"
 #include <stdio.h>
 
@@ -18,7 +18,7 @@ static void tear_down(void)
     memory_disk_destroy(disk);
 }
 
-/* What the last of these inline requests answers must hold this text. */
+/* The reply to the last of these inline requests must contain this text. */
 static void expect_part(const char *lines, const char *part)
 {
     char request[512];

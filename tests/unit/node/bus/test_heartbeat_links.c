@@ -1,4 +1,5 @@
-/* The desk by itself: bytes of any kind, and a core that votes while the thread promises. */
+/* The heartbeat responder alone: malformed input, and a core that votes while the responder thread
+ * grants leases. */
 #include "cluster/codec/wire.h"
 #include "lib/suite.h"
 #include "node/bus/heartbeat_links.h"
@@ -13,7 +14,7 @@ static void write_question(struct buffer *into)
     message_destroy(question);
 }
 
-START_TEST(a_question_in_two_pieces_is_answered_with_its_own_time)
+START_TEST(a_heartbeat_in_two_pieces_is_answered_with_its_own_time)
 {
     struct lease_grant *grant = lease_grant_create();
     struct buffer whole = { 0 }, input = { 0 }, output = { 0 };
@@ -42,7 +43,7 @@ START_TEST(a_question_in_two_pieces_is_answered_with_its_own_time)
 }
 END_TEST
 
-START_TEST(a_question_with_any_byte_changed_is_answered_or_ends_the_link)
+START_TEST(a_heartbeat_with_any_byte_changed_is_answered_or_ends_the_link)
 {
     struct lease_grant *grant = lease_grant_create();
     lease_grant_instruct(grant, 2000, 1000);
@@ -51,7 +52,7 @@ START_TEST(a_question_with_any_byte_changed_is_answered_or_ends_the_link)
         write_question(&input);
         input.data[change / 256] = (char)change;
         bool stays = heartbeat_link_serve(grant, &input, 1000, &output);
-        /* With a length up to that of an extended question, the rest is awaited. */
+        /* With a length up to that of an extended heartbeat, the rest is awaited. */
         bool is_half = input.size > 7 && input.data[7] > WIRE_QUESTION_SIZE &&
                        input.data[7] <= WIRE_QUESTION_MAX;
         ck_assert(stays == (output.size > 0 || is_half));
@@ -82,7 +83,7 @@ static void *keep_answering(void *context)
     return NULL;
 }
 
-START_TEST(no_promise_leaves_that_the_core_has_not_seen)
+START_TEST(no_lease_grant_is_sent_that_the_core_has_not_seen)
 {
     struct race race = { .grant = lease_grant_create() };
     pthread_t thread;
@@ -103,9 +104,9 @@ END_TEST
 int main(void)
 {
     TCase *tests = tcase_create("seats");
-    tcase_add_loop_test(tests, a_question_in_two_pieces_is_answered_with_its_own_time, 1,
+    tcase_add_loop_test(tests, a_heartbeat_in_two_pieces_is_answered_with_its_own_time, 1,
                         WIRE_QUESTION_SIZE);
-    tcase_add_test(tests, a_question_with_any_byte_changed_is_answered_or_ends_the_link);
-    tcase_add_test(tests, no_promise_leaves_that_the_core_has_not_seen);
+    tcase_add_test(tests, a_heartbeat_with_any_byte_changed_is_answered_or_ends_the_link);
+    tcase_add_test(tests, no_lease_grant_is_sent_that_the_core_has_not_seen);
     return suite_run("seats", tests);
 }
