@@ -24,8 +24,8 @@
 /* Longer than a process takes to restart without the orchestrator. */
 #define LOST_MS 60000
 
-static const char why_no_data[] = "the data of the primary are on their way";
-static const char why_no_stream[] = "the primary is there, but its stream does not flow";
+static const char why_no_data[] = "the replica has not finished its sync with the primary";
+static const char why_no_stream[] = "the primary is up, but the replication link is down";
 
 static time_ms discovery_began_ms(const struct node *node)
 {
@@ -123,18 +123,18 @@ static const char *why_not_in_cluster(struct node *node, const struct replica_vi
     bool is_healthy = status.is_ok && status.serves;
     if (is_healthy && (node->healthy_ms != 0 || are_all_connected(node, true))) {
         node->healthy_ms = node->clock.now_ms;
-        if (status.looks_for_place) return "it has no part in the cluster yet";
+        if (status.looks_for_place) return "the node has no role in the cluster yet";
         return why_not_replicating(node, replica);
     }
     await_answers(node);
     if (waits_for_others(node, &status)) return NULL;
-    if (is_healthy) return "it has not heard the others yet";
+    if (is_healthy) return "the node is not connected to all slot owners yet";
     return status.serves ? "the cluster is down" : status.why_not;
 }
 
 const char *node_why_not_ready(struct node *node)
 {
-    if (node_is_loading(node)) return "the data are being loaded";
+    if (node_is_loading(node)) return "the dataset is being loaded";
     if (node->is_stopping) return "the server is stopping";
     struct replica_view replica;
     replica_look(node->replica, &replica);

@@ -53,7 +53,7 @@ void long_script_undo(struct node *node, const char *error)
 
 void long_script_forget(struct node *node)
 {
-    long_script_undo(node, "ERR Script ended: the data of this node are dropped.");
+    long_script_undo(node, "ERR Script ended: this node is discarding its dataset.");
     if (!node_keyspace_is_consistent(node)) slices_forget_undone(node->engine);
 }
 
@@ -69,6 +69,6 @@ void long_script_drop_later(struct node *node, const struct slot_set *slots)
 void long_script_fini(struct node *node)
 {
     if (long_script_is_suspended(node))
-        slices_undo(node->engine, "ERR Script ended with the server.");
+        slices_undo(node->engine, "ERR Script ended: the server is exiting.");
     memory_free(node->long_script->lost_slots);
 }

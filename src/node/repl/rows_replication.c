@@ -53,7 +53,7 @@ static void run_psync(struct call *call)
     struct follower *follower = feed_follower(node, call->session);
     if (!feed_may_serve(node, follower)) {
         reply_error(call,
-                    "NOMASTERLINK Can't SYNC: I have no slots, and you are no replica of mine");
+                    "NOMASTERLINK Can't SYNC: this node is not the primary of your shard");
         return;
     }
     old_release_meet(node, follower);
