@@ -103,10 +103,10 @@ END_TEST
 
 int main(void)
 {
-    TCase *tests = tcase_create("seats");
+    TCase *tests = tcase_create("heartbeat_links");
     tcase_add_loop_test(tests, a_heartbeat_in_two_pieces_is_answered_with_its_own_time, 1,
                         WIRE_QUESTION_SIZE);
     tcase_add_test(tests, a_heartbeat_with_any_byte_changed_is_answered_or_ends_the_link);
     tcase_add_test(tests, no_lease_grant_is_sent_that_the_core_has_not_seen);
-    return suite_run("seats", tests);
+    return suite_run("heartbeat_links", tests);
 }
