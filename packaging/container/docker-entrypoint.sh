@@ -8,7 +8,7 @@ set -eu
 user=valkey
 configuration=/usr/local/etc/valkey/valkey.conf
 
-tell() {
+warn() {
     echo "docker-entrypoint.sh: $*" >&2
 }
 
@@ -45,7 +45,7 @@ elif $as_user test -w . 2> /dev/null; then
 elif ! $as_user true 2> /dev/null; then
     # Changing the user fails without capabilities, or in a user namespace that lacks this user. Root
     # has no special privileges then, so it may run the server.
-    tell "cannot switch to the user $user; continuing as root"
+    warn "cannot switch to the user $user; continuing as root"
     as_user=
 fi
 
@@ -53,12 +53,12 @@ fi
 # be outside the volume. Skip this if the working directory is /.
 if [ -n "$as_user" ] && [ "$(pwd)" != / ] &&
     ! find . ! -user "$user" -exec chown -h "$user" {} + 2> /dev/null; then
-    tell "cannot change the owner of some files in $(pwd) to $user"
+    warn "cannot change the owner of some files in $(pwd) to $user"
 fi
 
 # Only warn: a cache without persistence needs no writable directory.
 if [ $may_write = no ] && ! $as_user test -w .; then
-    tell "$(pwd) is not writable for ${as_user:+the user $user, }uid $($as_user id -u):" \
+    warn "$(pwd) is not writable for ${as_user:+the user $user, }uid $($as_user id -u):" \
         "the server cannot save there"
 fi
 

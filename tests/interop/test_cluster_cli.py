@@ -1,8 +1,7 @@
-"""eir-cli --cluster beside valkey-cli --cluster: the same words, and the same clusters afterwards.
+"""Compares eir-cli --cluster with valkey-cli --cluster: their output and the resulting clusters.
 
-Verbs that only look are run by both on one cluster. Verbs that change something run on two clusters
-of the same shape, one each; nodes there have their ids by chance, and are listed by them, so lines
-are compared without their order.
+Both programs run the read-only subcommands on one cluster. For the others, each gets its own
+cluster of the same shape. Nodes are listed by their random ids, so line order is ignored.
 """
 import json
 import os
@@ -110,7 +109,7 @@ class Looking:
         self.same("import", self.place, "--cluster-from", "bogus")
         self.same("import", self.place, "--cluster-from", place(self.nodes[1]))
 
-    def test_wrong_words(self):
+    def test_wrong_arguments(self):
         for words in (["bogus"], ["create"], ["create", "127.0.0.1"], ["check"],
                       ["check", "127.0.0.1"], ["check", "127.0.0.1", "port"],
                       ["add-node", self.place], ["del-node", self.place], ["call", self.place],
@@ -169,7 +168,7 @@ class Changing:
         return sorted(line for line in text.split("\n") if line.strip("."))
 
     def both(self, *words):
-        """Words may be functions of the nodes. The output of eir-cli."""
+        """Arguments may be functions of the nodes. Returns the output of eir-cli."""
         runs = [(nodes, Tool(program, *[word(nodes) if callable(word) else word for word in words]))
                 for program, nodes in self.clusters.items()]
         seen = []
@@ -244,7 +243,7 @@ class Passwords(eirtest.TestCase):
 @eirtest.needs_peer
 class Backups(eirtest.TestCase):
     def found(self, program, node):
-        """What was said, and the folder: its files, and what stands in nodes.json."""
+        """Returns the output, the directory's files, and the contents of nodes.json."""
         with tempfile.TemporaryDirectory() as folder:
             done = run(program, "backup", place(node), folder)
             names = {name: os.path.getsize(os.path.join(folder, name)) > 100
@@ -252,7 +251,7 @@ class Backups(eirtest.TestCase):
             with open(os.path.join(folder, "nodes.json"), encoding="utf-8") as file:
                 return done.out.replace(folder, "FOLDER"), done.status, names, json.load(file)
 
-    def test_folders_are_the_same(self):
+    def test_directories_are_the_same(self):
         nodes = start_nodes(self, [VALKEY], 4)
         create(nodes)
         fill(nodes, 100)

@@ -1,4 +1,4 @@
-"""eir-cli as people and scripts run it, beside valkey-cli where there is one.
+"""Runs eir-cli as users and scripts do, and compares it with valkey-cli if that is available.
 
     class Keys(cli.TestCase):
         def test_keys_are_listed(self):

@@ -1,5 +1,5 @@
-"""eir-cli --cluster and valkey-cli --cluster, run as people and scripts do: words in, questions
-answered when they are asked, and what was printed with names in place of ids and ports.
+"""Runs eir-cli --cluster and valkey-cli --cluster, answers their prompts, and returns their
+output with placeholders for ids and ports.
 
 valkey-cli reads all of its input at the first question, so an answer must not come before that; and
 it asks for ever where the input ends.

@@ -9,7 +9,7 @@
 #include "resp/reply.h"
 #include <stdio.h>
 
-#define ROUND      250 /* pipelined requests of each kind */
+#define BATCH      250 /* pipelined requests of each kind */
 #define VALUE_SIZE 5
 #define SECOND     1000000000u
 
@@ -23,7 +23,7 @@ static uint64_t key_below(struct prng *prng, uint64_t count)
 static void append_requests(struct buffer *requests, struct prng *prng, uint64_t key_count,
                             bool is_set)
 {
-    for (int i = 0; i < ROUND; ++i) {
+    for (int i = 0; i < BATCH; ++i) {
         char name[32];
         char value[VALUE_SIZE];
         int size = snprintf(name, sizeof(name), "lru:%llu",
@@ -40,7 +40,7 @@ struct cache_use {
     uint64_t misses;
 };
 
-static bool run_round(struct cli_link *link, struct prng *prng, struct cache_use *use)
+static bool run_batch(struct cli_link *link, struct prng *prng, struct cache_use *use)
 {
     struct buffer requests = { 0 };
     append_requests(&requests, prng, link->options->lru_keys, true);
@@ -49,14 +49,14 @@ static bool run_round(struct cli_link *link, struct prng *prng, struct cache_use
     buffer_fini(&requests);
     /* Read even if sending failed: a server often sends an error before it closes the
      * connection. */
-    for (int i = 0; i < 2 * ROUND; ++i) {
+    for (int i = 0; i < 2 * BATCH; ++i) {
         struct resp_value *value;
         enum err read_err = cli_link_read_reply(link, &value);
         if (!err) err = read_err;
         if (read_err) break;
         bool is_refused = value->type == RESP_ERROR;
         if (is_refused) fprintf(stderr, "Error: %s\n", value->text.data);
-        if (i >= ROUND) ++*(value->type == RESP_NULL ? &use->misses : &use->hits);
+        if (i >= BATCH) ++*(value->type == RESP_NULL ? &use->misses : &use->hits);
         resp_value_destroy(value);
         if (is_refused) return false;
     }
@@ -70,7 +70,7 @@ int cli_lru_test(struct cli_link *link)
     struct cache_use use = { 0 };
     prng_init(&prng, clock_entropy());
     if (cli_link_open(link)) return 1;
-    for (uint64_t start = clock_ticks(); run_round(link, &prng, &use);) {
+    for (uint64_t start = clock_ticks(); run_batch(link, &prng, &use);) {
         uint64_t passed = clock_ticks() - start;
         if (passed < SECOND) continue;
         double gets = (double)(use.hits + use.misses);

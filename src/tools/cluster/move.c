@@ -205,8 +205,9 @@ static void print_dots(struct console *console, size_t count)
 {
     char dots[256];
     memset(dots, '.', sizeof(dots));
-    for (size_t said = 0; said < count; said += sizeof(dots))
-        console_print(console, CONSOLE_PLAIN, "%.*s", (int)MIN(count - said, sizeof(dots)), dots);
+    for (size_t printed = 0; printed < count; printed += sizeof(dots))
+        console_print(console, CONSOLE_PLAIN, "%.*s", (int)MIN(count - printed, sizeof(dots)),
+                      dots);
 }
 
 static bool move_keys_of(struct mover *mover, struct server *from, struct server *to, size_t slot,

@@ -1,5 +1,5 @@
-"""The cluster of packaging/container/compose.yaml, without containers: the commands that stand
-there go through the image's entry point, as they would, but each service is a port here."""
+"""Tests the cluster of packaging/container/compose.yaml without containers. Its commands run
+through the image's entry point, with a port in place of each service."""
 import os
 import re
 import shlex

@@ -1,5 +1,5 @@
-"""The entry point of the container image, as a shell script: in front of a program that tells how
-it was called. (tools/image tries the image itself.)"""
+"""Tests the container's entry point with a stand-in program that reports how it was called.
+tools/image tests the image itself."""
 import os
 import shutil
 import subprocess
@@ -17,7 +17,7 @@ is_root = unittest.skipUnless(os.getuid() == 0, "only root can become somebody e
 
 class EntryPoint(unittest.TestCase):
     def setUp(self):
-        # Not below a folder that other users cannot enter.
+        # Not below a directory that other users cannot enter.
         self.place = tempfile.mkdtemp(prefix="eirtest-")
         self.addCleanup(shutil.rmtree, self.place)
         os.chmod(self.place, 0o755)
@@ -87,7 +87,7 @@ class EntryPoint(unittest.TestCase):
         self.assertEqual(self.start(mask=0o027)[2], 0o027)
 
     @is_root
-    def test_root_gives_its_place_and_the_files_to_the_user(self):
+    def test_root_changes_the_owner_of_the_files_and_drops_privileges(self):
         outside = self.write(self.settings, "outside", "")
         inside = self.write(self.data, "dump.rdb", "")
         os.symlink(outside, os.path.join(self.data, "link"))
@@ -106,7 +106,7 @@ class EntryPoint(unittest.TestCase):
         self.assertIn("continuing as root", warnings[0])
 
     @is_root
-    def test_a_folder_that_cannot_be_written_to_is_told_and_no_reason_to_stop(self):
+    def test_an_unwritable_directory_only_causes_a_warning(self):
         somebody = ["setpriv", "--reuid=12345", "--regid=12345", "--clear-groups", "--"]
         words, uid, _, warnings = self.start("my.conf", before=somebody)
         self.assertEqual((words, uid), (["valkey-server", "<my.conf>"], 12345))

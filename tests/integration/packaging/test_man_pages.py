@@ -1,5 +1,5 @@
-"""Pages of the manual are printed from what the programs say: nothing of that may be missing there,
-and `man` must understand them."""
+"""Tests the generated manual pages: they list every option, and groff formats them without
+warnings."""
 import os
 import re
 import shutil

@@ -1,5 +1,5 @@
-"""What the Debian package asks of systemd. debhelper makes the maintainer scripts by the package's
-rules; nothing is compiled or installed, and none of the scripts is run."""
+"""Tests the Debian package's contents and its calls to systemd. debhelper generates the
+maintainer scripts from the package's rules; nothing is compiled, installed or run."""
 import pathlib
 import re
 import shutil

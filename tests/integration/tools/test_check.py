@@ -1,7 +1,8 @@
-"""eir-check beside valkey-check-rdb: on sound files the same words, on broken ones the same place.
+"""Compares eir-check with valkey-check-rdb: the same output for valid files, and the same error
+position for damaged ones.
 
-What is ours alone is left out of the comparison: the line that says what our reader found, and the
-one about files that a node here would refuse. Of the other side that is its log."""
+The comparison ignores eir-check's two extra lines (the reader's explanation, and that a server
+would refuse the file), and the log lines of valkey-check-rdb."""
 import glob
 import json
 import os
@@ -105,7 +106,7 @@ class Check(Files):
         found = json.loads(run(eirtest.eir_check(), path, "--json")[1])
         self.assertEqual((found["functions"], found.get("obstacle")), (1, None))
 
-    def test_a_sound_file_that_no_node_here_loads_is_told(self):
+    def test_a_valid_file_that_eir_cannot_load_is_reported(self):
         path = self.path
         with open(path, "wb") as file:  # one key, whose value is a module's
             file.write(b"VALKEY080\x07\x01k\x81" + bytes(8) + b"\x00\xff" + bytes(8))
@@ -114,7 +115,7 @@ class Check(Files):
         self.assertIn("module", found["obstacle"])
         self.assertEqual(run(eirtest.eir_check(), path)[0], 0)
 
-    def test_figures_go_into_a_file(self):
+    def test_statistics_go_into_a_file(self):
         path = os.path.join(SAMPLES, "rdb", "strings.rdb")
         printed = run(eirtest.eir_check(), path, "--stats")[1]
         said = run(eirtest.eir_check(), path, "--stats", "--output", self.path)[1]
@@ -125,7 +126,7 @@ class Check(Files):
         path = self.write(snapshot(record(0, b"k", string(b"v")), magic=b"VALKEY081"))
         self.assertIn("RDB looks OK! ", run(eirtest.eir_check(), path)[1])
 
-    def test_what_a_file_says_cannot_speak_to_the_terminal(self):
+    def test_control_characters_in_a_file_are_escaped(self):
         path = self.write(snapshot(b"\xfa" + string(b"a\x1b[2J") + string(b"b\nc")))
         self.assertIn("AUX FIELD a\\x1b[2J = 'b\\x0ac'\n", run(eirtest.eir_check(), path)[1])
 
@@ -151,14 +152,14 @@ class Beside(Files):
         ours, theirs = self.both(path, *options)
         self.assertEqual(ours, theirs, (path, options))
 
-    def test_sound_files(self):
+    def test_valid_files(self):
         samples = glob.glob(os.path.join(SAMPLES, "**", "*.rdb"), recursive=True)
         samples.remove(os.path.join(SAMPLES, "released", "lz4", "dump.rdb"))  # Valkey 9.2's form
         self.assertGreater(len(samples), 10)
         for path in samples:
             self.compare(path)
 
-    def test_figures_of_every_type(self):
+    def test_statistics_of_every_type(self):
         for server in (self.start_server(), self.start_peer()):
             path = self.saved_by(server)
             for form in ("table", "info", "csv"):

@@ -1,4 +1,4 @@
-"""eir-check on append logs, beside valkey-check-aof, and what it mends."""
+"""Tests eir-check on AOFs, compared with valkey-check-aof, and its repairs."""
 import json
 import os
 import subprocess
@@ -10,7 +10,7 @@ from log_files import BASE, INCREMENT, MANIFEST, records
 SET = records("SELECT 0", "SET k log")
 
 
-class Mending(log_files.TestCase):
+class Repair(log_files.TestCase):
     def check(self, *words, code=0, answer="", program=None):
         done = subprocess.run([program or eirtest.eir_check(), *words], cwd=self.server.folder,
                               input=answer, text=True, capture_output=True, check=False)
@@ -18,7 +18,7 @@ class Mending(log_files.TestCase):
         return done.stdout
 
     @eirtest.needs_peer
-    def test_words_and_results_are_those_of_valkey_check_aof(self):
+    def test_output_and_results_are_those_of_valkey_check_aof(self):
         os.symlink(os.path.abspath(eirtest.eir_check()), self.path("valkey-check-aof"))
         stamped = records("#TS:10") + SET + records("#TS:20", "MULTI", "DEL k", "EXEC")
         until = "--truncate-to-timestamp"
@@ -36,7 +36,7 @@ class Mending(log_files.TestCase):
                                 + [self.get(INCREMENT)])
                 self.assertEqual(*seen)
 
-    def test_the_way_out_that_the_server_names_leads_out(self):
+    def test_the_repair_that_the_server_suggests_works(self):
         data = self.write_log("SET a 1", "SET b value", "SET c 3")
         report = json.loads(self.check("--json", MANIFEST))
         self.assertEqual((report["verdict"], report["commands"]), ("good", 3))
@@ -55,7 +55,7 @@ class Mending(log_files.TestCase):
         self.check("--accept-edits", MANIFEST)
         self.loads_to(a="1", b="2")
 
-    def test_neither_a_log_in_use_nor_an_earlier_file_is_cut(self):
+    def test_neither_an_aof_in_use_nor_an_earlier_file_is_cut(self):
         self.server.start()
         for name in (MANIFEST, INCREMENT, BASE):
             self.assertIn("process %d" % self.server.process.pid, self.check("--fix", name, code=1))

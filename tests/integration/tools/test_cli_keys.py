@@ -1,4 +1,4 @@
-"""eir-cli looks over the keys of a server: --scan, --bigkeys, --memkeys, --hotkeys."""
+"""Tests the modes of eir-cli that scan keys: --scan, --bigkeys, --memkeys, --hotkeys."""
 import json
 import signal
 import subprocess

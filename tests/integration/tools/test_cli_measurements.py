@@ -1,4 +1,4 @@
-"""eir-cli measures: --stat, --latency and its kin, --intrinsic-latency, --lru-test."""
+"""Tests the measuring modes of eir-cli: --stat, --latency*, --intrinsic-latency, --lru-test."""
 import json
 import re
 import subprocess

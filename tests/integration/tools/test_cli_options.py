@@ -95,7 +95,7 @@ class Options(cli.TestCase):
             with self.subTest(server=server.name, words=filled, data=data):
                 self.same(server, *filled, data=data, before=self.scene(server), mask=sorted_lines)
 
-    def test_words_print_the_same_as_in_valkey_cli(self):
+    def test_arguments_print_the_same_as_in_valkey_cli(self):
         self.servers_with_sockets = self.servers(unixsocket="socket")
         for words in SAME:
             self.check(words)
@@ -150,7 +150,7 @@ class Options(cli.TestCase):
 class Replies(cli.TestCase):
     """What a server may answer to a single command."""
 
-    def test_a_reply_that_is_none_is_an_error(self):
+    def test_a_malformed_reply_is_an_error(self):
         for reply in (b"HTTP/1.1 400 Bad Request\r\n\r\n", b"$-5\r\n", b"$99999999999999999999\r\n",
                       b"*2\r\n:1\r\n", b"$5\r\nab", b"+PO", b"", b"$" + b"1" * 100000):
             with self.subTest(reply=reply), cli.Mock(reply) as mock:

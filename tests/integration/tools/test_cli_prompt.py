@@ -216,7 +216,7 @@ class Listening(PromptCase):
         self.assertEqual(prompt.end(), 0)
 
 
-class ForEyes(PromptCase):
+class TerminalOutput(PromptCase):
     def test_keys_cannot_steer_the_terminal(self):
         server = self.start_server()
         server.call("SET", "key\x1b[2J", "value\x1b[2J")

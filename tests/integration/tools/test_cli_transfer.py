@@ -1,4 +1,4 @@
-"""eir-cli moves data in one go: --rdb, --functions-rdb, --replica, --pipe."""
+"""Tests the bulk transfers of eir-cli: --rdb, --functions-rdb, --replica, --pipe."""
 import os
 import re
 import resource
@@ -167,7 +167,7 @@ class Snapshots(cli.TestCase):
         with server.client() as client:
             self.assertEqual(client.info("stats")["sync_full"], "0")
 
-    def test_a_link_and_the_rights_of_a_file_stay(self):
+    def test_a_link_and_the_permissions_of_a_file_stay(self):
         server = self.start_server(repl_diskless_sync_delay=0)
         self.write_old()
         os.chmod(self.path, 0o600)
@@ -239,7 +239,7 @@ class Pipe(cli.TestCase):
                 self.assertEqual(done.status, 1)
                 self.assertTrue(done.err)
 
-    def test_silence_has_an_end(self):
+    def test_a_silent_server_times_out(self):
         with cli.Mock(cli.stay_silent) as mock:
             done = self.ours(mock, "--pipe", "--pipe-timeout", "1", data=b"PING\r\n")
             self.assertEqual(done.status, 1)

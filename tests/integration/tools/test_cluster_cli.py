@@ -1,5 +1,5 @@
-"""eir-cli --cluster on clusters of Eir nodes: every verb, what it prints for programs, and what it
-says to bad input. Comparisons with valkey-cli are in tests/interop/test_cluster_cli.py."""
+"""Tests eir-cli --cluster on Eir nodes: every subcommand, its JSON output, and bad input.
+Comparisons with valkey-cli are in tests/interop/test_cluster_cli.py."""
 import json
 import os
 import signal
@@ -40,7 +40,7 @@ class TestCase(eirtest.TestCase):
 
     @staticmethod
     def settle(nodes):
-        """The next verb finds all nodes of one opinion."""
+        """All nodes agree when the next subcommand runs."""
         def views():
             return {tuple(sorted((row["id"], row["primary"], *row["slots"])
                                  for row in cluster_nodes(node.client()))) for node in nodes}
@@ -55,7 +55,7 @@ class TestCase(eirtest.TestCase):
         return json.loads(done.out)
 
 
-class Verbs(TestCase):
+class Subcommands(TestCase):
     def test_a_cluster_is_created_reported_and_called(self):
         nodes = self.create(6, replicas=1)
         with eirtest.ClusterClient([nodes[0].port]) as client:
@@ -164,15 +164,15 @@ class Verbs(TestCase):
         self.assertIn("should not be a cluster node",
                       eir(*words[:-1], place(self.nodes[1]), status=1))
 
-    def test_the_help_names_every_verb(self):
+    def test_the_help_names_every_subcommand(self):
         out = eir("help", status=1)
-        for verb in ("create", "check", "info", "fix", "reshard", "rebalance", "add-node",
+        for name in ("create", "check", "info", "fix", "reshard", "rebalance", "add-node",
                      "del-node", "call", "set-timeout", "import", "backup"):
-            self.assertIn("\n  %s " % verb, out)
+            self.assertIn("\n  %s " % name, out)
 
 
 class Truth(TestCase):
-    def test_stray_keys_are_found_and_brought_home(self):
+    def test_orphaned_keys_are_found_and_moved_to_the_owner(self):
         owner, other, _ = self.create(cluster_databases=2)
         for database, slot in enumerate((7, 8)):
             key = eirtest.key_in_slot(slot)
@@ -224,7 +224,7 @@ class Truth(TestCase):
 
 class Creating(TestCase):
     def refuse(self, *words, **options):
-        """Nobody has been told anything."""
+        """No node has been changed."""
         out = eir("create", *words, status=1, **options)
         self.assertEqual([known_nodes(node) for node in self.nodes], [1] * len(self.nodes))
         self.assertEqual([owned_slots(node.client()) for node in self.nodes],
@@ -245,7 +245,7 @@ class Creating(TestCase):
         self.assertIn("At least 4 nodes are required",
                       self.refuse(*places, "--cluster-replicas", 3, "--cluster-yes"))
 
-    def test_a_node_with_data_or_with_company(self):
+    def test_a_node_with_data_or_with_peers(self):
         nodes = self.start_nodes(4, cluster_require_full_coverage="no")
         full, slot = nodes[3], eirtest.key_slot("a")
         full.call("CLUSTER", "ADDSLOTS", slot)
@@ -273,7 +273,7 @@ class Creating(TestCase):
         self.assertIn("No progress for 1000 ms", str(done))
         self.assertIn("%s (bus port %d)" % (place(nodes[2]), port), str(done))
 
-    def test_no_is_an_answer_and_so_is_silence(self):
+    def test_answering_no_or_nothing_changes_nothing(self):
         places = [place(node) for node in self.start_nodes(3)]
         for answers in (["no"], ["YES"], [""], []):
             self.assertIn("Can I set the above configuration", eir("create", *places,

@@ -1,5 +1,5 @@
-/* Work that writing and reading a snapshot save themselves. No round trip would notice if it were
- * done after all, or left out where it pays. */
+/* Tests the optimizations of snapshot writing and reading: skipped compression and prefetching. A
+ * round trip would pass even if they stopped working. */
 #include "base/prng.h"
 #include "lib/suite.h"
 #include "persist/internal.h"
@@ -51,7 +51,7 @@ START_TEST(compressing_pauses_behind_much_noise_and_comes_back_when_it_pays)
 }
 END_TEST
 
-/* In octal, which ends by itself. */
+/* Octal escapes, which unlike hex escapes have a fixed length. */
 #define ONE_STRING_EACH                                                                            \
     "\0\1a\2hi"                  /* a string */                                                    \
     "\37412345678\0\1b\301\1\1"  /* with an expiry, as an integer */                               \
@@ -59,7 +59,7 @@ END_TEST
     "\371\5\20\1c\3???"          /* a small hash with a frequency */
 #define A_LARGE_SET "\2\1d"
 
-START_TEST(the_scout_steps_over_single_strings_and_stays_within_its_input)
+START_TEST(prefetching_steps_over_single_strings_and_stays_within_its_input)
 {
     struct keyspace *keyspace =
         keyspace_create(&(struct keyspace_options){ .database_count = 1, .is_clustered = _i });
@@ -77,7 +77,7 @@ int main(void)
 {
     TCase *tests = tcase_create("shortcuts");
     tcase_add_test(tests, compressing_pauses_behind_much_noise_and_comes_back_when_it_pays);
-    tcase_add_loop_test(tests, the_scout_steps_over_single_strings_and_stays_within_its_input, 0,
+    tcase_add_loop_test(tests, prefetching_steps_over_single_strings_and_stays_within_its_input, 0,
                         2);
     return suite_run("persist/snapshot_shortcuts", tests);
 }

@@ -1,4 +1,4 @@
-/* The spool: every reader gets every byte, whatever the disk does to what is spilled. */
+/* Tests the spool: every reader gets every byte, however the disk fails. */
 #include "base/ensure.h"
 #include "base/hash.h"
 #include "base/memory.h"

@@ -1,4 +1,5 @@
-/* A file of commands, damaged at every byte; and the folder, with a power cut at every step. */
+/* Tests the AOF reader with damage at every byte, and the AOF directory with a power cut at every
+ * step. */
 #include "base/crc32c.h"
 #include "lib/memory_disk.h"
 #include "lib/suite.h"
@@ -148,7 +149,7 @@ static enum err upgrade(void)
     enum err err = disk_make_directory(location.disk, location.directory);
     if (!err || err == ERR_EXISTS)
         err = aof_directory_open(&location, &manifest, &is_upgraded, why);
-    ck_assert(err || manifest.count == 1); /* never "there is no log" */
+    ck_assert(err || manifest.count == 1); /* never "there is no AOF" */
     aof_manifest_fini(&manifest);
     return err;
 }

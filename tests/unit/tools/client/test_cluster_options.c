@@ -1,4 +1,4 @@
-/* The words behind --cluster. */
+/* Tests the parser of the arguments and options of --cluster. */
 #include "tools/client/cluster_options.h"
 
 #include "lib/suite.h"
@@ -60,12 +60,13 @@ START_TEST(wrong_values_are_refused)
 }
 END_TEST
 
-START_TEST(a_subcommand_takes_words_once)
+START_TEST(a_subcommand_takes_arguments_once)
 {
     struct cluster_options options;
     char *argv[] = { "a:1", "b:2", "--cluster-yes", "c:3" };
     cluster_options_init(&options);
-    ck_assert_uint_eq(cluster_options_take_words(&options, 4, argv), 0); /* there is no verb yet */
+    /* There is no subcommand yet. */
+    ck_assert_uint_eq(cluster_options_take_words(&options, 4, argv), 0);
     options.subcommand = "create";
     ck_assert_uint_eq(cluster_options_take_words(&options, 4, argv), 2);
     ck_assert_uint_eq(cluster_options_take_words(&options, 1, argv + 3), 0);
@@ -79,6 +80,6 @@ int main(void)
     tcase_add_test(tests, options_take_their_values);
     tcase_add_test(tests, weights_go_on_to_the_next_option);
     tcase_add_test(tests, wrong_values_are_refused);
-    tcase_add_test(tests, a_subcommand_takes_words_once);
+    tcase_add_test(tests, a_subcommand_takes_arguments_once);
     return suite_run("tools/cluster_options", tests);
 }

@@ -1,4 +1,4 @@
-/* CLUSTER NODES, read: what stands in it, and what must not. */
+/* Tests the parser of CLUSTER NODES with valid and malformed text. */
 #include "tools/client/members.h"
 
 #include "base/memory.h"
@@ -60,7 +60,7 @@ START_TEST(what_is_no_cluster_is_refused)
         ID_A " 10.0.0.1@17000 master - 0 0 3 connected\n",          /* no port */
         ID_A " 10.0.0.1:70000@17000 master - 0 0 3 connected\n",    /* no such port */
         ID_A " 10.0.0.1:7000@99999 master - 0 0 3 connected\n",
-        ID_A " \033[2J:7000@17000 master - 0 0 3 connected\n", /* for a terminal */
+        ID_A " \033[2J:7000@17000 master - 0 0 3 connected\n", /* a terminal escape sequence */
         ID_A " 10.0.0.1:7000@17000 master - 0 0 x connected\n",
         ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected 16384\n", /* no such slot */
         ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected 0-16384\n",
@@ -102,7 +102,7 @@ START_TEST(only_owners_of_slots_make_views_differ)
     digest_of(ID_A " 10.0.0.1:7000@17000 myself,master - 0 0 3 connected 0-8\n" ID_B
                    " 10.0.0.1:7001@17001 master - 0 0 4 connected 9-16383\n",
               first);
-    /* Another order, another epoch, ranges cut up, a node more: nobody owns another slot. */
+    /* A different order and epoch, split ranges and an extra node, but the same slot owners. */
     digest_of(ID_B " 10.0.0.1:7001@17001 myself,master - 0 9 5 connected 9-99 100-16383\n" ID_C
                    " 10.0.0.1:7002@17002 slave " ID_B " 0 0 5 connected\n" ID_A
                    " 10.0.0.1:7000@17000 master - 0 0 3 connected 0-8\n",

@@ -1,4 +1,4 @@
-/* Sets of slots, and the three ways in which people read them. */
+/* Tests slot sets and their three text formats. */
 #include "tools/client/slots.h"
 
 #include "lib/suite.h"

@@ -1,5 +1,5 @@
-/* How many slots go where. Expected moves are those that valkey-cli --cluster rebalance and reshard
- * print for clusters with the same slots. */
+/* Tests the planning of slot transfers. The expected moves are those that valkey-cli --cluster
+ * rebalance and reshard print for clusters with the same slots. */
 #include "tools/cluster/balance.h"
 
 #include "base/prng.h"
@@ -56,7 +56,8 @@ START_TEST(moves_are_those_of_valkey_cli)
 }
 END_TEST
 
-/* Random clusters: nobody gives what he has not, everybody is within a slot of his part. */
+/* Random clusters: no primary gives more slots than it has, and each ends within a slot of its
+ * share. */
 START_TEST(every_plan_ends_in_balance)
 {
     struct prng prng;
@@ -80,7 +81,7 @@ START_TEST(every_plan_ends_in_balance)
         }
         for (size_t i = 0; i < count; ++i) {
             double part = SLOT_COUNT * shares[i].weight / total;
-            /* What rounding leaves over, a slot a primary at most, may stay with one of them. */
+            /* The rounding remainder, at most one slot per primary, may stay with one of them. */
             expect((double)shares[i].slot_count > part - 1);
             expect((double)shares[i].slot_count < part + (double)count);
         }

@@ -1,5 +1,5 @@
-/* Who becomes what in a new cluster. Expected plans are those that valkey-cli --cluster create
- * prints for the same nodes; tests/interop/test_cluster_plans.py compares the two. */
+/* Tests the layout of a new cluster. The expected plans are those that valkey-cli --cluster create
+ * prints for the same nodes; tests/interop/test_cluster_cli.py compares the two. */
 #include "tools/cluster/layout.h"
 
 #include "base/memory.h"
@@ -7,7 +7,7 @@
 
 #define NODES_MAX 64
 
-/* Nodes are letters: each stands for its host. "0>3" says that node 3 follows node 0. */
+/* Each letter is a node and names its host. "0>3" means that node 3 replicates node 0. */
 struct plan {
     const char *nodes;
     size_t replicas;
@@ -109,8 +109,8 @@ START_TEST(an_exchange_parts_replicas_from_their_primaries)
 }
 END_TEST
 
-/* Two hosts cannot keep two replicas and their primary apart: the replicas stand together, which is
- * the smaller evil. */
+/* Two hosts cannot separate a primary and two replicas. The replicas share a host, which costs
+ * less. */
 START_TEST(replicas_share_a_host_rather_than_that_of_their_primary)
 {
     struct layout layout = layout_of("aaaabbaab", 2);
@@ -121,7 +121,7 @@ START_TEST(replicas_share_a_host_rather_than_that_of_their_primary)
         size_t followers = 0;
         for (size_t j = 0; j < layout.replica_count; ++j)
             followers += layout.nodes[layout.replicas[j]].primary == layout.primaries[i];
-        ck_assert_uint_eq(followers, 2); /* an exchange takes nothing from anybody */
+        ck_assert_uint_eq(followers, 2); /* a swap keeps each primary's replica count */
     }
     layout_fini(&layout);
 

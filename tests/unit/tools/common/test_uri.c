@@ -1,4 +1,4 @@
-/* URIs as applications keep them. */
+/* Tests the URI parser with the forms that applications use. */
 #include "tools/common/uri.h"
 
 #include "lib/suite.h"

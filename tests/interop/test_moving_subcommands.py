@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Every verb of --cluster that moves keys, with both command-line tools, on our nodes."""
+"""Every subcommand of --cluster that moves keys, with both command-line tools, on our nodes."""
 import glob
 import subprocess
 
@@ -8,9 +8,9 @@ from eirtest import key_in_slot, wait_until
 from slot_moves import reshard, wait_whole
 
 
-class Verbs(eirtest.TestCase):
+class Subcommands(eirtest.TestCase):
     def life_of_a_shard(self, cli):
-        def verb(*words):
+        def subcommand(*words):
             done = subprocess.run([cli, "--cluster", *words, "--cluster-yes"], text=True,
                                   capture_output=True, check=False)
             self.assertEqual(done.returncode, 0, done.stdout[-2000:] + done.stderr)
@@ -28,12 +28,12 @@ class Verbs(eirtest.TestCase):
         first = "127.0.0.1:%d" % one.port
         keys = [key_in_slot(slot) + str(n) for slot in (0, 1, 2, 3, 9000) for n in range(25)]
         lone.client().pipeline([("SET", key, key) for key in keys])
-        verb("import", first, "--cluster-from", "127.0.0.1:%d" % lone.port)
+        subcommand("import", first, "--cluster-from", "127.0.0.1:%d" % lone.port)
         self.assertEqual(lone.call("DBSIZE"), 0)
 
         new = self.start_server(**cluster.options)
         name = new.client().text("CLUSTER", "MYID")
-        verb("add-node", "127.0.0.1:%d" % new.port, first)
+        subcommand("add-node", "127.0.0.1:%d" % new.port, first)
         wait_until(lambda: name.encode() in cluster.nodes[1].call("CLUSTER", "NODES"))
         cluster.nodes.append(new)
         expect_all_keys()
@@ -43,16 +43,16 @@ class Verbs(eirtest.TestCase):
         new.call("CLUSTER", "SETSLOT", 3, "IMPORTING", one.call("CLUSTER", "MYID"))
         one.call("CLUSTER", "SETSLOT", 3, "MIGRATING", name)
         one.call("MIGRATE", "127.0.0.1", new.port, keys[75], 0, 60000)
-        verb("fix", first)
+        subcommand("fix", first)
         expect_all_keys()
-        verb("check", first)
+        subcommand("check", first)
 
-        verb("rebalance", first, "--cluster-weight", name + "=0")
+        subcommand("rebalance", first, "--cluster-weight", name + "=0")
         expect_all_keys()
-        verb("del-node", first, name)
+        subcommand("del-node", first, name)
         cluster.nodes.remove(new)
         expect_all_keys()
-        verb("backup", first, lone.folder)
+        subcommand("backup", first, lone.folder)
         copies = [self.start_server(dir=lone.folder, dbfilename=file).call("DBSIZE")
                   for file in glob.glob("*.rdb", root_dir=lone.folder)]
         self.assertEqual(sorted(copies), [25, 100])
