@@ -31,7 +31,7 @@
 #define QUEUE_SHARE_SYNCED 4
 /* A replica cannot slow its primary down: at this multiple of the limit it rewrites its AOF. */
 #define REPLICA_QUEUES 4
-/* A first base of less than this is written before the first client is served. */
+/* A first base for less data than this is written before the first client is served. */
 #define FOREGROUND_MAX (64 * MIB)
 
 static void aof_init(struct node *node)

@@ -157,8 +157,8 @@ static void match_replica(void *context, const struct follower_view *view)
 }
 
 /* The replicas are taken from the cluster view, because a partitioned one has no connection. One in
- * its first full sync counts too: it can be elected once it has loaded a possibly older snapshot.
- */
+ * its first full sync counts too: it can be elected as soon as it has loaded a snapshot, which may
+ * be older than the offset. */
 const struct node_id *commit_find_lagging_successor(const struct node *node, int64_t offset)
 {
     unsigned unnamed = 0;

@@ -71,9 +71,9 @@ void commit_on_flush_saved(struct node *node);
 
 /* ---- requests for progress ---- */
 
-/* Has the replicas acknowledge at once (REPLCONF GETACK), not at their next period. */
+/* Asks the replicas to acknowledge at once (REPLCONF GETACK), not at their next period. */
 void commit_request_acks(struct node *node);
-/* Has the AOF sync at once, under any appendfsync policy. */
+/* Asks the AOF to sync at once, under any appendfsync policy. */
 void commit_request_sync(struct node *node);
 bool commit_is_sync_requested(const struct node *node);
 /* Requests all that commit_is_synced_by_policy and commit_find_lagging_successor depend on. */
@@ -127,8 +127,8 @@ void commit_turn(struct node *node);
 
 /* Defers the link's replies that depend on a write which the AOF does not have yet, if any. */
 void commit_defer_for_aof(struct node *node, struct link *link);
-/* Defers the replies of all clients that ran a command in this turn, until commit_on_flush_saved.
- */
+/* Until commit_on_flush_saved, defers the replies of all clients that ran a command in this
+ * turn. */
 void commit_defer_for_snapshot(struct node *node);
 /* The lease ended during this turn: defers the replies of all clients that wrote in it until there
  * is a new lease, and removes their sends from the turn's effects. */

@@ -10,7 +10,7 @@
 #include "base/units.h"
 #include "node/core/commit.h"
 
-/* How long the source waits for a replica of its own, and one WAIT for those of the target. */
+/* How long the source waits for its own replicas; also the longest WAIT for the target's. */
 #define REPLICA_ACK_TIMEOUT_MS 1000
 
 struct node;

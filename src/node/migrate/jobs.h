@@ -35,7 +35,7 @@ enum slot_job_state {
 enum slot_job_end {
     END_SUCCESS,
     END_CANCELLED,
-    END_REFUSED, /* by the other node */
+    END_REFUSED, /* refused by the other node */
     END_CONNECTION,
     END_TIMEOUT,
     END_FLUSHED,

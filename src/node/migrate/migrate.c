@@ -163,7 +163,7 @@ static void migrations_take_records(struct node *node)
     if (slot_jobs_run(&node->migrations->jobs)) slot_changes_forward(node);
 }
 
-/* Not those that a failover or a restart has ended, whose keys are about to be dropped. */
+/* Ignores imports that a failover or a restart has ended: their keys are about to be dropped. */
 static bool has_live_imports(const struct node *node)
 {
     LIST_EACH(&node->migrations->jobs.imports, struct slot_job, job, running_link)
@@ -174,8 +174,8 @@ static bool has_live_imports(const struct node *node)
     return false;
 }
 
-/* A shutdown or a disk alarm starts a planned failover. Neither is reported while MIGRATE has keys
- * in flight: see quiesce.c. */
+/* A shutdown or a disk alarm starts a planned failover. Neither is reported while a MIGRATE is in
+ * progress: see quiesce.c. */
 static void migrations_add_facts(const struct node *node, struct cluster_facts *facts,
                                  const struct cluster_facts *told)
 {

@@ -5,7 +5,7 @@
 
 #include "base/units.h"
 
-/* Bytes of one export; the first two count from its start. */
+/* Byte counts of one export; the first two are totals since its start. */
 struct throttle_facts {
     uint64_t written; /* by clients */
     uint64_t taken;   /* by the target, including the snapshot */
