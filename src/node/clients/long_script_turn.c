@@ -88,7 +88,7 @@ static void follow_force(struct node *node)
 {
     bool is_late = node->clock.now_ms >= node->long_script->hand_over_by_ms;
     if (node->failover->state != FAILOVER_NONE) {
-        if (is_late) answer_force(node, "undecided, the replica that shall take over is silent");
+        if (is_late) answer_force(node, "undecided, the chosen replica has not answered");
     } else if (node_is_replica(node)) {
         answer_force(node, "undone, a replica has taken over");
     } else if (!is_paused(node) && (has_lease(node) || is_late)) {

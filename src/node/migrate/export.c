@@ -136,7 +136,7 @@ static void take_refusal(struct slot_job *job, struct bytes line)
     const char *when = job->state == EXPORT_AUTHENTICATING ? "Failed to AUTH to target node"
                        : job->state == EXPORT_ESTABLISHING
                            ? "Received error during handshake to target"
-                           : "The target gave up";
+                           : "The target aborted the migration";
     bool is_old = bytes_starts_with(line, BYTES("-ERR unknown subcommand"));
     const char *advice = is_old ? " The target is too old: upgrade it, or use --cluster reshard."
                          : bytes_starts_with(line, BYTES("-NOAUTH"))
@@ -221,7 +221,7 @@ bool slot_exports_received(struct node *node, struct link *link)
         while (answer == ANSWER_LINE) answer = take_next(node, job, link, &rest);
         buffer_consume(&link->input, link->input.size - rest.size);
         if (answer == ANSWER_INVALID) {
-            fail_unless_granted(job, END_PROTOCOL, "The target's answer makes no sense");
+            fail_unless_granted(job, END_PROTOCOL, "The target sent an invalid reply");
             node_link_close(node, link);
         }
         return true;
@@ -302,8 +302,8 @@ static void pause_or_throttle(struct node *node, struct slot_job *job, const str
     if (limit > 0 && stream->changes.size > (uint64_t)limit &&
         node->clock.now_ms - export->throttle.progress_ms > STOPPED_MS)
         slot_job_decide(job, END_MEMORY,
-                        "The target takes nothing, and %zu bytes of changes wait for it: over the "
-                        "client-output-buffer-limit of replicas",
+                        "The target has stopped reading, and the %zu bytes of changes queued for "
+                        "it exceed the client-output-buffer-limit of replicas",
                         stream->changes.size);
 }
 

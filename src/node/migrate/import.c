@@ -163,7 +163,8 @@ static void take_command(struct node *node, struct slot_job *job, const struct r
         slot_job_decide(job, END_MEMORY, "Ran out of memory (OOM) during slot import");
         break;
     case IMPORT_FOREIGN:
-        slot_job_decide(job, END_PROTOCOL, COMMAND_FAILED ". %.*s is no known write to its slots",
+        slot_job_decide(job, END_PROTOCOL,
+                        COMMAND_FAILED ". %.*s is not a known write to the migrating slots",
                         (int)name.size, name.data);
         break;
     case IMPORT_FAILED:
@@ -224,7 +225,7 @@ static void apply_slice(struct node *node, struct slot_job *job, struct session 
         enum request_result result = request_parse(&import->parser, rest, &limits, &request);
         if (result == REQUEST_MORE) break;
         if (result != REQUEST_READY && result != REQUEST_SKIP) {
-            slot_job_decide(job, END_PROTOCOL, "The source sent something that is no command");
+            slot_job_decide(job, END_PROTOCOL, "The source sent an invalid command");
             break;
         }
         rest = bytes_from(rest, request.consumed);
