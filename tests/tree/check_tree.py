@@ -15,7 +15,7 @@ from typing import Iterator
 
 # --- The rules ---
 
-LAYERS = {
+LAYERS: dict[str, list[str]] = {
     "base": [],
     "os": ["base"],
     "resp": ["base"],
@@ -41,7 +41,7 @@ LAYERS = {
 
 # The sub-directories of a directory, from the bottom up: a file may use its own and those before
 # it. "" is the directory itself. Names in one tuple are one layer, and may use each other.
-SUBLAYERS = {
+SUBLAYERS: dict[str, list] = {
     "node": ["core", "snapshot", "aof", "auth", "repl", "bus", "migrate", "clients", ""],
     "cluster": ["codec", "state", "liveness", "gossip", "election", "placement", ""],
     "persist": ["", "aof"],
@@ -74,7 +74,7 @@ CLOCK_DOOR = ["src/os/clock.c"]
 SYSTEM_DOOR = ["src/os/"]
 PRINTERS = ["src/base/log.c", "src/base/ensure.c", "src/base/memory.c", "src/os/", "src/tools/",
             "src/main.c"]
-CALLS = {
+CALLS: dict[str, list[str]] = {
     "malloc calloc realloc free reallocarray aligned_alloc posix_memalign strdup strndup asprintf "
     "vasprintf alloca": MEMORY_DOOR,
     "time gettimeofday clock_gettime clock ftime localtime localtime_r gmtime gmtime_r mktime "

@@ -1,4 +1,5 @@
-"""Which files tools/lint has linters read, and what it says when its list is behind the tree."""
+"""Tests of tools/lint: which files it checks, and what it says when its list is out of date."""
+import json
 import os
 import shutil
 import subprocess
@@ -66,6 +67,28 @@ class Lint(unittest.TestCase):
         self.assertEqual(status, 1)
         self.assertEqual([line.split(": ")[0] for line in lines],
                          ["tests/new.py:2", "tools/program:3"])
+
+    @unittest.skipUnless(shutil.which("mypy"), "mypy is not installed")
+    def test_types_are_checked_in_all_python_but_tests(self):
+        wrong = 'def f():\n    return len(1)\n'
+        bare = "def f():\n    pass\n"
+        self.write({"tests/lib/a.py": wrong, "tests/data/wrong.py": wrong, "tools/bare.py": bare,
+                    "packaging/new.py": bare, LIST: "tests/data/wrong.py\ntools/bare.py\n"})
+        status, lines = self.lint("mypy")
+        self.assertEqual((status, {line.split(":")[0] for line in lines}),
+                         (1, {"packaging/new.py", "tests/data/wrong.py"}))
+
+    @unittest.skipUnless(shutil.which("clang-tidy"), "clang-tidy is not installed")
+    def test_a_clean_file_is_checked_again_when_its_header_changes(self):
+        row = {"directory": self.root, "file": "src/a.c", "command": "cc -o a.o -c src/a.c"}
+        self.write({"src/a.c": '#include "a.h"\nint f(int a) { return a / N; }\n', LIST: "",
+                    "src/a.h": "#define N 1\n", "build/compile_commands.json": json.dumps([row]),
+                    ".clang-tidy": "Checks: clang-analyzer-core.*\n"})
+        words = "--build", os.path.join(self.root, "build"), "clang-tidy"
+        self.assertEqual(self.lint(*words), (0, []))
+        self.assertEqual(len(os.listdir(os.path.join(self.root, "build/clang-tidy-clean"))), 1)
+        self.write({"src/a.h": "#define N 0\n"})
+        self.assertEqual([self.lint(*words)[0] for _ in range(2)], [1, 1])
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ FAR_MS = 4102444800000  # the year 2100: nothing in here ends while somebody tes
 CLUSTER_KEYS = 200
 
 
-def fill(client):
+def fill(client: eirtest.Client) -> None:
     """Every type, small and large, with all that belongs to it."""
     for size in (3, 1000):
         name = "small" if size == 3 else "large"
@@ -41,7 +41,7 @@ def fill(client):
     client.call("SET", "elsewhere", "in another database")
 
 
-def save(server, folder):
+def save(server: eirtest.Server, folder: str) -> None:
     """SAVE, and what a killed process leaves, without its log."""
     server.call("SAVE")
     server.signal(signal.SIGKILL)
@@ -52,7 +52,7 @@ def save(server, folder):
             shutil.copy(os.path.join(server.folder, name), folder)
 
 
-def main():
+def main() -> None:
     program, release = os.path.abspath(sys.argv[1]), sys.argv[2]
     here = os.path.join(os.path.dirname(os.path.abspath(__file__)), release)
     alone = eirtest.Server(program).start()

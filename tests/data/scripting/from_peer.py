@@ -8,15 +8,15 @@ answers.txt has each script and, in the line below, the bytes of its reply in RE
 they need no key, no command and no sandbox, so that a bare interpreter can answer them. A line that
 starts with # is a heading.
 """
+import io
 import os
 import socket
 import sys
-from typing import BinaryIO
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
 
-def read_reply(file: BinaryIO) -> bytes:
+def read_reply(file: io.BufferedIOBase) -> bytes:
     line = file.readline()
     if line[:1] == b"$" and int(line[1:]) >= 0:
         return line + file.read(int(line[1:]) + 2)
@@ -25,7 +25,7 @@ def read_reply(file: BinaryIO) -> bytes:
     return line
 
 
-def ask(file: BinaryIO, script: bytes) -> bytes:
+def ask(file: io.BufferedIOBase, script: bytes) -> bytes:
     words = [b"EVAL", script, b"0"]
     file.write(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words))
     file.flush()
