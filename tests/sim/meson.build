@@ -57,5 +57,5 @@ sim_huge = executable('sim_huge', 'test_huge.c',
   include_directories: [src_inc, tests_inc], link_with: sim_world,
   dependencies: [hooks_deps['cluster'], base_dep])
 huge = get_option('b_sanitize') == 'none' ? ['thousand', '1000'] : ['three-hundred', '300']
-test('sim/' + huge[0] + '-nodes', sim_huge, args: [huge[1]], suite: 'sim', timeout: 900,
-  priority: 10)
+test('sim/' + huge[0] + '-nodes', sim_huge, args: [huge[1]], suite: ['sim', 'long'],
+  timeout: 900, priority: 10)

@@ -25,7 +25,8 @@ deep_runs = {
     '--plant', 'snapshot-misses-change'],
 }
 foreach name, arguments : deep_runs
-  test('deep ' + name, deep_program, args: arguments, suite: 'sim', timeout: 600)
+  test('deep ' + name, deep_program, args: arguments, timeout: 600,
+    suite: '--sweep' in arguments ? ['sim', 'long'] : 'sim') # tools/test --quick leaves out long
 endforeach
 
 hooks_env = process_env
