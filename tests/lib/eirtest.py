@@ -641,6 +641,8 @@ def main():
     """Runs the cases of the calling file; exits with 77 when every one was skipped."""
     program = unittest.main(module="__main__", exit=False, verbosity=2)
     result = program.result
+    for case, reason in result.skipped:  # for summary.py
+        print("\nSkipped %s: %s" % (case.id().split()[0].removeprefix("__main__."), reason))
     if not result.wasSuccessful():
         sys.exit(1)
     if result.testsRun > 0 and len(result.skipped) == result.testsRun:

@@ -1,9 +1,12 @@
-"""Adds up what `meson test` has left in its logs: summary.py BUILD_FOLDER...
+"""Adds up what `meson test` has left in its logs: summary.py [--allowed-skips FILE] BUILD_FOLDER...
 
 A meson test is a program with several cases in it: where its output says how many there were
 (Check, unittest), those are counted, else the program counts as one. Prints a line for each suite
 and, last, "N passed, N failed, N skipped"; exits with 1 when anything failed or nothing ran.
+With --allowed-skips, a skipped test or case that FILE does not list counts as failed.
 """
+import argparse
+import fnmatch
 import json
 import os
 import re
@@ -63,23 +66,47 @@ def read(folder):
 
 
 def suite_of(entry):
-    """"eir:unit / base/bytes" belongs to unit."""
-    match = re.match(r"(?:[^:/]*:)?(\S+) / ", entry["name"])
+    """"eir:unit / base/bytes" belongs to unit, and "eir:sim+long / x" to sim."""
+    match = re.match(r"(?:[^:/]*:)?([^\s+]+)\S* / ", entry["name"])
     return match.group(1) if match else "other"
 
 
-def summarize(folders):
+def read_allowed_skips(path):
+    """[(build, case, message)], patterns as in the shell: see .ci/allowed_skips.txt."""
+    with open(path, encoding="utf-8") as file:
+        lines = [line for line in file if line.strip() and not line.startswith("#")]
+    return [tuple(field.strip() for field in line.split("|", 2)) for line in lines]
+
+
+def unlisted_skips(entry, folder, allowed):
+    """One text for each skip that is not allowed. Only eirtest.main() names its skipped cases; a
+    skip without a name is never allowed."""
+    named = re.findall(r"^Skipped (\S+): (.*)", entry.get("stdout", ""), re.M)
+    build = os.path.basename(os.path.normpath(folder))
+    found = ["%s: %s" % skip for skip in named
+             if not any(all(map(fnmatch.fnmatchcase, (build, *skip), row)) for row in allowed)]
+    output = (entry.get("stdout", "") + entry.get("stderr", "")).strip()
+    return found + [output.rpartition("\n")[2]] * (count(entry)[SKIPPED] - len(named))
+
+
+def summarize(folders, allowed_skips=None):
     """(lines to print, exit status)"""
     total, suites, broken = [0, 0, 0], {}, []
     for folder in folders:
         for entry in read(folder):
             counts = count(entry)
+            if counts[FAILED]:
+                broken.append("%s (%s) in %s" % (entry["name"], entry["result"], folder))
+            if allowed_skips is not None:
+                for skip in unlisted_skips(entry, folder, allowed_skips):
+                    counts[SKIPPED] = max(counts[SKIPPED] - 1, 0)
+                    counts[FAILED] += 1
+                    broken.append("%s in %s has a skip that is not allowed: %s"
+                                  % (entry["name"], folder, skip))
             suite = suites.setdefault(suite_of(entry), [0, 0, 0])
             for index, number in enumerate(counts):
                 total[index] += number
                 suite[index] += number
-            if counts[FAILED]:
-                broken.append("%s (%s) in %s" % (entry["name"], entry["result"], folder))
     lines = ["%-12s %d passed, %d failed, %d skipped" % (name, *counts)
              for name, counts in sorted(suites.items())]
     lines += ["failed: %s" % line for line in broken]
@@ -88,7 +115,11 @@ def summarize(folders):
 
 
 def main():
-    lines, status = summarize(sys.argv[1:])
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--allowed-skips", type=read_allowed_skips, metavar="FILE")
+    parser.add_argument("folders", nargs="*")
+    options = parser.parse_args()
+    lines, status = summarize(options.folders, options.allowed_skips)
     print("\n" + "\n".join(lines))
     return status
 

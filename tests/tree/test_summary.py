@@ -35,14 +35,14 @@ class Summary(unittest.TestCase):
         for result in ("FAIL", "TIMEOUT", "ERROR", "INTERRUPT", "UNEXPECTEDPASS"):
             self.assertEqual(self.count(result, CHECK % (100, 7, 0, 0))[summary.FAILED], 1)
 
-    def summarize(self, entries):
+    def summarize(self, entries, allowed_skips=None):
         with tempfile.TemporaryDirectory() as folder:
             if entries is not None:
                 os.mkdir(os.path.join(folder, "meson-logs"))
                 with open(os.path.join(folder, "meson-logs", "testlog.json"), "w",
                           encoding="utf-8") as log:
                     log.writelines(json.dumps(entry) + "\n" for entry in entries)
-            return summary.summarize([folder])
+            return summary.summarize([folder], allowed_skips)
 
     def test_the_last_line_and_the_status_tell_the_whole(self):
         good = {"name": "eir:unit / a", "result": "OK", "stdout": CHECK % (100, 7, 0, 0)}
@@ -52,6 +52,30 @@ class Summary(unittest.TestCase):
         lines, status = self.summarize([good, bad])
         self.assertEqual((lines[-1], status), ("7 passed, 1 failed, 0 skipped", 1))
         self.assertTrue(any("eir:sim / b (FAIL)" in line for line in lines))
+
+    def test_a_skip_that_is_not_listed_is_a_failure(self):
+        def last_line(stdout, *allowed):
+            entry = {"name": "eir:integration / a", "result": "OK", "stdout": stdout,
+                     "stderr": "Ran 3 tests in 1s\n\nOK (skipped=1)\n"}
+            lines, status = self.summarize([entry], allowed)
+            return lines[-1], status
+        named = "Skipped A.test_b: no IPv6\n"
+        self.assertEqual(last_line(named, ("*", "A.*", "no IPv6")),
+                         ("2 passed, 0 failed, 1 skipped", 0))
+        failed = ("2 passed, 1 failed, 0 skipped", 1)
+        for row in ("other-build", "*", "*"), ("*", "B.*", "*"), ("*", "*", "no npm"):
+            self.assertEqual(last_line(named, row), failed)
+        self.assertEqual(last_line(named), failed)
+        self.assertEqual(last_line("", ("*", "*", "*")), failed)
+
+    def test_a_skipped_program_is_a_failure(self):
+        entries = [{"name": "a", "result": "OK"}, {"name": "b", "result": "SKIP"}]
+        self.assertEqual(self.summarize(entries)[1], 0)
+        self.assertEqual(self.summarize(entries, [])[1], 1)
+
+    def test_a_test_of_several_suites_counts_for_the_first(self):
+        self.assertEqual(summary.suite_of({"name": "eir:sim+long / a"}), "sim")
+        self.assertEqual(summary.suite_of({"name": "builds / clang, a"}), "builds")
 
     def test_nothing_at_all_is_a_failure(self):
         self.assertEqual(self.summarize([])[1], 1)

@@ -46,7 +46,7 @@ class Receiver:
         self.socket.close()
 
 
-class Pictures(eirtest.TestCase):
+class Snapshots(eirtest.TestCase):
     def filled(self, **options):
         server = self.start_server(**{"repl_diskless_sync_delay": 0, "rdbcompression": "no",
                                       "save": [""], **options})

@@ -1,4 +1,5 @@
 """The loop: which back end runs, and what INFO says of its turns."""
+import os
 import socket
 import threading
 
@@ -39,6 +40,14 @@ class BackEnds(eirtest.TestCase):
 
     def test_io_uring_where_the_kernel_has_it(self):
         self.check("io_uring", ["io_uring", "epoll"])
+
+    def test_the_back_end_that_the_suite_asks_for_is_in_use(self):
+        """The server falls back to epoll, so a run with --loop io_uring may not test io_uring."""
+        asked = os.environ.get("EIR_LOOP")
+        used = self.start_server().client().info("server")["multiplexing_api"]
+        if (asked, used) == ("io_uring", "epoll"):
+            self.skipTest("this build or this kernel has no io_uring")
+        self.assertIn(used, [asked] if asked else ["io_uring", "epoll"])
 
     def test_auto_takes_what_there_is(self):
         self.check("auto", ["io_uring", "epoll"])
