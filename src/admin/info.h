@@ -74,7 +74,7 @@ void info_slot_migrations(const struct node *node, struct info_sink *sink);
 void info_clients(struct node *node, struct info_sink *sink);
 void info_waits(struct node *node, struct info_sink *sink); /* part of Clients: info_waits.c */
 void info_persistence(struct node *node, struct info_sink *sink);
-void info_append_log(struct node *node, struct info_sink *sink); /* a part of it, in info_aof.c */
+void info_aof(struct node *node, struct info_sink *sink); /* a part of it, in info_aof.c */
 void info_stats(struct node *node, struct info_sink *sink);
 void info_turns(struct node *node, struct info_sink *sink); /* a part of it, in info_turns.c */
 void info_long_script(struct node *node, struct info_sink *sink); /* another, in its own file */

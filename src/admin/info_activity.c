@@ -173,7 +173,7 @@ void info_persistence(struct node *node, struct info_sink *sink)
     };
     info_add(sink, rows, COUNT_OF(rows));
     print_snapshots(node, sink);
-    info_append_log(node, sink);
+    info_aof(node, sink);
     if (node_is_loading(node)) print_loading(node, sink);
     print_snapshot_jobs(node, sink);
 }

@@ -76,7 +76,7 @@ static void print_file(struct node *node, struct info_sink *sink)
     info_add(sink, rows, COUNT_OF(rows));
 }
 
-void info_append_log(struct node *node, struct info_sink *sink)
+void info_aof(struct node *node, struct info_sink *sink)
 {
     print_rewrites(node, sink);
     if (node->config->appendonly || sink->page != NULL) print_file(node, sink);
