@@ -1,4 +1,5 @@
-/* The source of a migration is obeyed like a primary, but only within the slots that it brings. */
+/* Slot import: the source's commands are applied like a primary's, but only to the migrating
+ * slots. */
 #include "engine/import.h"
 
 #include "base/memory.h"
@@ -32,8 +33,9 @@ const char *engine_name_written(const struct engine *engine, const struct reques
     return entry == NULL ? "" : entry->command->name;
 }
 
-/* Keys are evicted for an import only when it has succeeded. Until then it may take the node over
- * maxmemory by what can be evicted afterwards, and by a quarter at most: a cache is always full. */
+/* Keys are evicted for an import only after it has succeeded. Until then it may exceed maxmemory by
+ * what can be evicted afterwards, and by a quarter at most. Without this allowance a cache, which
+ * is always full, could never import. */
 static bool has_room(const struct engine *engine)
 {
     size_t limit = engine->settings.memory_max;
@@ -95,23 +97,23 @@ enum import_result engine_import(struct engine *engine, struct session *session,
 
 bool engine_import_is_allowed(struct engine *engine, struct session *source,
                               const struct session *applier, const struct request *request,
-                              struct buffer *lack)
+                              struct buffer *denial)
 {
     if (!(source->flags & SESSION_RESTRICTED)) return true;
     struct command_entry *entry = find_valid(engine, request);
-    if (entry == NULL) return true; /* nobody may: engine_import says so */
+    if (entry == NULL) return true; /* engine_import rejects it for every user */
     struct acl_request asked = { entry, request->argv, request->argc, (uint32_t)applier->db };
     struct acl_verdict verdict = acl_check(engine, source->user, &asked);
     if (!verdict.reason) return true;
     struct call call;
     call_init(&call, engine, source, entry, request->argv, request->argc);
     acl_log_refusal(&call, verdict);
-    /* This goes into the logs of two servers, and names of keys do not belong there. */
+    /* The text is logged by both servers, so it must not contain the key. */
     if (verdict.reason == ACL_DENIED_KEY)
-        buffer_printf(lack, "User %s has no permissions to access a key (ACL LOG names it)",
+        buffer_printf(denial, "User %s has no permissions to access a key (ACL LOG names it)",
                       source->user->name);
     else
-        acl_explain(source->user, &asked, verdict, lack);
+        acl_explain(source->user, &asked, verdict, denial);
     return false;
 }
 

@@ -1,4 +1,4 @@
-/* A script's call of a command: what stands against it, in Valkey's order and words. */
+/* Commands called by a script: the checks, in Valkey's order and with Valkey's errors. */
 #include "engine/inner.h"
 
 #include "engine/internal.h"
@@ -18,19 +18,19 @@ static const char *refused_by_cluster(const struct permit *permit, uint32_t flag
     return NULL;
 }
 
-/* The call comes with the slot of the declared keys, and leaves with that of its own. */
+/* On entry call->slot is the slot of the declared keys; on return it is that of the call's keys. */
 static const char *refused_by_slot(struct engine *engine, struct call *call, struct inner *inner)
 {
     if (!engine->permit.is_cluster) return NULL;
     struct slot_keys keys = refusal_slot_of(engine, call->entry, call->argv, call->argc);
     if (keys.slot < 0) return NULL;
     const char *text = refused_by_cluster(&engine->permit, call->entry->flags);
-    /* One that began under the lease reads what was current when it was called. */
+    /* A script that began under the lease reads data that were current when it was called. */
     if (text == NULL && engine->permit.reads_need_lease && !engine_slices(engine)->began_leased &&
         !permit_has_lease(&engine->permit, engine->clock.now_ms))
         text = "CLUSTERDOWN The cluster is down";
     if (text != NULL && !inner->has_written) return text;
-    /* If the declared slot is only arriving, the caller was let in for having said ASKING. */
+    /* If the declared slot is being imported, the caller was admitted because it sent ASKING. */
     call->session->flags &= ~(uint32_t)SESSION_ASKING;
     if (keys.slot == call->slot) call->session->flags |= SESSION_ASKING;
     call->slot = keys.slot;
@@ -43,7 +43,7 @@ static const char *refused_by_slot(struct engine *engine, struct call *call, str
     return NULL;
 }
 
-/* What was written cannot be taken back, so a script that has begun to write goes on. */
+/* Writes cannot be rolled back, so a script that has begun to write is allowed to continue. */
 static const char *refused_by_state(const struct engine *engine, uint32_t flags,
                                     const struct inner *inner)
 {
@@ -70,26 +70,26 @@ static const char *refused_by_state(const struct engine *engine, uint32_t flags,
     return NULL;
 }
 
-/* A word that its command does not know gets the usual text. */
+/* An unknown subcommand gets the same error as outside a script. */
 static void refuse_unknown(struct call *call)
 {
     if (command_table_find(&call->engine->table, call->argv[0]) != NULL)
         reply_unknown_command(call);
-    else if (call_arg_is(call, 0, "module")) /* no script could call it where it exists */
+    else if (call_arg_is(call, 0, "module")) /* Valkey denies it to scripts too */
         reply_error(call, not_allowed);
     else
         reply_error(call, "ERR Unknown command called from script");
 }
 
-/* The script stood in a primary's stream or in an append log, as servers before Redis 7 wrote
- * them: it has happened already, and is handed on as it came. */
+/* True if the script comes from the replication stream or an AOF, where servers before Redis 7 put
+ * whole scripts. It was already executed there, and is propagated unchanged. */
 static bool is_replayed(const struct engine *engine)
 {
     return engine->running->kind == SESSION_PRIMARY || engine->running->kind == SESSION_LOADING;
 }
 
-/* What test suites call after DEBUG SET-DISABLE-DENY-SCRIPTS. Anything else that is denied could
- * take the data, the session or the interpreter away from under the script. */
+/* The commands that test suites call after DEBUG SET-DISABLE-DENY-SCRIPTS. Any other denied command
+ * could destroy the data, the session or the interpreter while the script uses them. */
 static bool is_for_tests(const struct call *call)
 {
     static const char *const debug_words[] = {
@@ -102,7 +102,7 @@ static bool is_for_tests(const struct call *call)
     return false;
 }
 
-/* What no script may do, whoever runs it and whenever. */
+/* Errors that depend on the command alone, not on the user or the server's state. */
 static const char *refused_by_row(const struct call *call)
 {
     const struct command_entry *entry = call->entry;
@@ -110,12 +110,12 @@ static const char *refused_by_row(const struct call *call)
         return "ERR Wrong number of args calling command from script";
     if (call->engine->settings.scripts_may_debug && is_for_tests(call)) return NULL;
     if (entry->flags & CMD_NO_SCRIPT) return not_allowed;
-    /* An order to the cluster may change the node's role, which nothing does inside a script. */
+    /* A cluster command may change the node's role, which must not happen inside a script. */
     if (entry->flags & CMD_LAST && entry->flags & CMD_ADMIN) return not_allowed;
     return NULL;
 }
 
-/* True: answered. */
+/* Returns true if the call was refused and answered. */
 static bool refuse(struct engine *engine, struct call *call, struct inner *inner)
 {
     const char *text = slices_before_command(engine);

@@ -1,7 +1,7 @@
-/* Commands that a script calls: they run within the command that runs the script.
+/* Commands called by a script. They run inside the command that runs the script.
  *
- * What stands against them is decided here, call by call, since a script's first words do not say
- * what it will do. The reply is a value on a tape (resp/tape.h), an error like any other. */
+ * Each call is checked separately, because what a script will do is not known when it starts. The
+ * reply, even an error, is a value on a tape (resp/tape.h). */
 #ifndef EIR_ENGINE_INNER_H
 #define EIR_ENGINE_INNER_H
 
@@ -13,15 +13,15 @@ enum inner_flag {
     INNER_ONE_SLOT = 1 << 2,      /* all keys of all its commands share a slot */
 };
 
-/* One run of a script. */
+/* The state of one execution of a script. */
 struct inner {
     struct session *session; /* borrowed; of kind SESSION_SCRIPT: its database and protocol */
     uint32_t flags;          /* enum inner_flag */
-    int32_t slot;            /* of the keys so far, those that were declared included; -1: none */
-    uint32_t readers;        /* enum inner_reader: who is told what it writes */
-    bool has_written;        /* a command that writes has run: what follows belongs to it */
+    int32_t slot;            /* of the keys so far, including the declared ones; -1: none */
+    uint32_t readers;        /* enum inner_reader: where its writes are propagated */
+    bool has_written;        /* a write has run, so later writes must be allowed too */
     bool has_crossed;        /* it has used keys of more than one slot */
-    bool has_failed;         /* the last one answered an error */
+    bool has_failed;         /* the last command replied with an error */
     struct output *replies;  /* borrowed */
 };
 
@@ -31,11 +31,11 @@ enum inner_reader {
     INNER_ALL_READERS = INNER_LOG | INNER_REPLICAS,
 };
 
-/* Runs the command, or answers why not. */
+/* Runs the command, or replies with the error that refuses it. */
 void inner_run(struct call *outer, struct inner *inner, const struct bytes *argv, uint32_t argc);
-/* Is there a command, or subcommand, of this name? */
+/* True if a command or subcommand of this name exists. */
 bool inner_knows(const struct engine *engine, const struct bytes *argv, uint32_t argc);
-/* May the script's caller run this command, which is known? Nothing is logged. */
+/* True if the script's caller may run this command, which must exist. Nothing is logged. */
 bool inner_has_permission(struct engine *engine, const struct inner *inner,
                           const struct bytes *argv, uint32_t argc);
 

@@ -1,18 +1,19 @@
-/* What a session has received and not yet executed.
+/* A session's query buffer: bytes that were received and not yet executed.
  *
- * Bytes are copied here only when they must wait. Of what is executed nothing moves until it is
- * more than what is left, for a long pipeline is worked off in many small slices. Half a request
- * begins at the buffer's start and gets memory of its own size, which its value then keeps. */
+ * Bytes are copied here only when they must wait. Executed bytes are removed only when they
+ * outnumber the remaining ones, because a long pipeline is executed in many small slices. A partial
+ * request starts at the beginning of the buffer and gets an allocation of its own size, which the
+ * stored value can then take over. */
 #include "engine/input.h"
 #include "engine/internal.h"
 
-/* A connection is not read while so much waits, and read again when little is left: it should not
- * run dry before more can come. */
+/* Reading is suspended at UNREAD_FULL and resumed below UNREAD_LOW, so that the buffer does not run
+ * empty before more input can arrive. */
 #define UNREAD_FULL (64 * KIB)
 #define UNREAD_LOW  (16 * KIB)
 /* Memory that an empty buffer keeps. */
 #define INPUT_KEPT (16 * KIB)
-/* Memory that half a request gets before its bytes are there. */
+/* Memory that a partial request may reserve before its bytes have arrived. */
 #define AHEAD_MIN (256 * KIB)
 
 struct request_limits request_limits_of(const struct engine *engine, const struct session *session)
@@ -21,9 +22,9 @@ struct request_limits request_limits_of(const struct engine *engine, const struc
                                     .bulk_size_max = engine->settings.bulk_size_max };
 }
 
-/* Where `coming` bytes of so many that are wanted find no room, it is made for all of them, but
- * never for more than twice what is there: a length is quickly said, and who wants our memory must
- * send half of it. */
+/* If `coming` bytes do not fit, reserves room for all `wanted` bytes, but beyond AHEAD_MIN never
+ * more than twice what has arrived. Announcing a length costs a client nothing; this way it must
+ * send half of the memory that it makes the server allocate. */
 static void reserve_wanted(struct buffer *input, size_t wanted, size_t coming)
 {
     if (input->capacity - input->size >= coming) return;
@@ -32,14 +33,14 @@ static void reserve_wanted(struct buffer *input, size_t wanted, size_t coming)
     buffer_reserve_towards(input, MAX(coming, MIN(wanted, ahead)), wanted);
 }
 
-void input_append(struct session *session, struct bytes bytes, bool is_half)
+void input_append(struct session *session, struct bytes bytes, bool is_partial)
 {
-    if (is_half && session->input.size == 0)
+    if (is_partial && session->input.size == 0)
         reserve_wanted(&session->input, session->parser.needed, bytes.size);
     buffer_append(&session->input, bytes);
 }
 
-void input_drop(struct session *session, size_t count, bool is_half)
+void input_drop(struct session *session, size_t count, bool is_partial)
 {
     struct buffer *input = &session->input;
     if (input->size == 0) { /* its only request has taken the memory (batch_item_source) */
@@ -47,7 +48,7 @@ void input_drop(struct session *session, size_t count, bool is_half)
         return;
     }
     session->input_start += count;
-    if (session_unread(session) > session->input_start && !is_half) return;
+    if (session_unread(session) > session->input_start && !is_partial) return;
     buffer_consume(input, session->input_start);
     session->input_start = 0;
 }
@@ -56,15 +57,15 @@ void input_clear(struct engine *engine, struct session *session)
 {
     buffer_clear(&session->input);
     session->input_start = 0;
-    input_look(engine, session);
+    input_update_flow(engine, session);
 }
 
-void input_look(struct engine *engine, struct session *session)
+void input_update_flow(struct engine *engine, struct session *session)
 {
     size_t unread = session_unread(session);
     if (unread == 0) buffer_trim(&session->input, INPUT_KEPT);
     bool is_full = unread >= (session->is_full ? UNREAD_LOW : UNREAD_FULL) &&
-                   unread >= session->parser.needed; /* else it waits for the rest */
+                   unread >= session->parser.needed; /* else the request needs more input */
     if (is_full == session->is_full) return;
     session->is_full = is_full;
     if (!list_link_is_in(&session->flow_link)) list_append(&engine->flow, &session->flow_link);
@@ -83,21 +84,22 @@ static bool is_direct(const struct session *session)
            !list_link_is_in(&session->work_link) && session->fed_pieces == 1;
 }
 
-/* Half a request waits in its buffer, and nothing else. */
-static bool is_torn(const struct session *session)
+/* True if the buffer holds a partial request and nothing else. */
+static bool has_partial_request(const struct session *session)
 {
     return session->parser.needed > session->input.size && session->input.size > 0 &&
            session->blocked.reason == BLOCK_NONE;
 }
 
-/* Bytes that join half a request, if there is room, though it asks for less. Where it cannot say
- * how much is missing (a line without an end), as many as it has: each look begins at the line's
- * start, and a line whose end is at hand must not look too long. */
-#define TORN_STEP 64
+/* The minimum number of bytes appended to a partial request, if they fit, even if the parser asks
+ * for fewer. If the missing length is unknown (an unterminated line), the buffer's size is doubled
+ * instead: each parse restarts at the beginning of the line, and a line whose end has already
+ * arrived must not be taken for too long. */
+#define PARTIAL_STEP 64
 
-/* As much of the bytes joins the half request as makes it whole; answers how much. So what follows
- * it need not be copied. */
-static size_t join_torn(struct engine *engine, struct session *session, struct bytes bytes)
+/* Appends only the bytes that complete the partial request, so that the following ones need not be
+ * copied. Returns their number. */
+static size_t complete_partial(struct engine *engine, struct session *session, struct bytes bytes)
 {
     struct request *request = &engine->batch.request;
     struct request_limits limits = request_limits_of(engine, session);
@@ -108,7 +110,7 @@ static size_t join_torn(struct engine *engine, struct session *session, struct b
         bool is_known = session->parser.needed > input->size + 1;
         size_t wanted = is_known ? session->parser.needed - input->size : input->size;
         reserve_wanted(input, wanted, MIN(wanted, bytes.size - joined));
-        wanted = MAX(wanted, MIN((size_t)TORN_STEP, input->capacity - input->size));
+        wanted = MAX(wanted, MIN((size_t)PARTIAL_STEP, input->capacity - input->size));
         size_t taken = MIN(wanted, bytes.size - joined);
         buffer_append(input, bytes_of(bytes.data + joined, taken));
         joined += taken;
@@ -126,13 +128,14 @@ static size_t join_torn(struct engine *engine, struct session *session, struct b
 struct bytes input_keep(struct engine *engine, struct session *session, struct bytes bytes)
 {
     if (is_direct(session)) return bytes;
-    size_t kept = is_torn(session) ? join_torn(engine, session, bytes) : 0;
-    /* What follows is read where it lies if it is the only piece: another one would follow it. */
+    size_t kept = has_partial_request(session) ? complete_partial(engine, session, bytes) : 0;
+    /* The rest is parsed in place only if this is the turn's only piece; a later piece would have
+     * to come after it. */
     if (kept == 0 || session->fed_pieces > 1) {
         buffer_append(&session->input, bytes_from(bytes, kept));
         kept = bytes.size;
     }
-    input_look(engine, session);
+    input_update_flow(engine, session);
     if (session->blocked.reason == BLOCK_NONE && !list_link_is_in(&session->work_link))
         list_append(&engine->work, &session->work_link);
     return bytes_from(bytes, kept);

@@ -1,4 +1,5 @@
-/* What stands against running a command here and now. For the files of the engine. */
+/* Admission of a command: the error, redirect or wait that applies to it. Internal to the
+ * engine. */
 #ifndef EIR_ENGINE_REFUSAL_H
 #define EIR_ENGINE_REFUSAL_H
 
@@ -9,7 +10,7 @@ struct refusal {
     time_ms until_ms;
     int32_t slot;
     bool is_crossing; /* of several slots */
-    bool is_redirect; /* told as it is, by EXEC too */
+    bool is_redirect; /* sent unchanged, even in reply to EXEC */
     char text[512];   /* the whole error; empty: permitted */
 };
 void refusal_find(struct engine *engine, const struct call *call, struct refusal *refusal);
@@ -22,11 +23,12 @@ struct slot_keys {
 struct slot_keys refusal_slot_of(struct engine *engine, const struct command_entry *entry,
                                  const struct bytes *argv, uint32_t argc);
 bool refusal_serves(struct engine *engine, const struct call *call, const struct slot_keys *keys);
-/* Flags of rows against which the state of the server has something. A row that has none of them is
- * refused by nothing but its slot, whichever way it runs: what is missing here refuses nobody, so
- * no refusal can be forgotten by plain.c alone. */
+/* The command flags that the server's state may refuse or delay. A command with none of them is
+ * checked only for its slot, on the slow path as on the fast one. A condition that is missing here
+ * therefore has no effect on either path, and plain.c alone cannot forget one. */
 uint32_t refusal_stops(const struct engine *engine);
-/* The same for who waits for keys of this slot: does its command still belong here? */
+/* For a client blocked on keys of this slot: the error or redirect, if it may no longer wait
+ * here. */
 void refusal_of_waiting(struct engine *engine, const struct session *session, uint32_t flags,
                         int32_t slot, struct refusal *refusal);
 

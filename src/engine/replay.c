@@ -1,15 +1,15 @@
-/* What of a log is run. A command that answers an error is passed over, as a replica does it; one
- * that cannot be a command of this server ends the loading, for data would be missing. */
+/* Replaying an AOF. A command that replies with an error is skipped, as on a replica. An unknown or
+ * malformed command ends the loading, because data would be missing. */
 #include "engine/replay.h"
 
 #include "base/ensure.h"
 #include "engine/internal.h"
 
-static bool belongs_in_log(const struct command_entry *entry)
+static bool belongs_in_aof(const struct command_entry *entry)
 {
     if (entry->flags & (CMD_IS_MIGRATE | CMD_PUBSUB)) return false;
     if (entry->flags & (CMD_WRITE | CMD_MAY_REPLICATE)) return true;
-    /* Logs from before Redis 7 hold scripts in the place of their effects. */
+    /* An AOF from before Redis 7 contains scripts instead of their effects. */
     return strcmp(entry->name, "script|load") == 0 || strcmp(entry->name, "cluster|syncslots") == 0;
 }
 
@@ -20,11 +20,11 @@ enum replay_result engine_replay(struct engine *engine, struct session *session,
     const struct command_entry *entry = engine_find_streamed(engine, argv, argc);
     if (entry == NULL) return REPLAY_UNKNOWN_COMMAND;
     if (!command_takes(entry->command, argc)) return REPLAY_WRONG_ARITY;
-    if (belongs_in_log(entry)) engine_execute(engine, session, argv, argc);
+    if (belongs_in_aof(entry)) engine_execute(engine, session, argv, argc);
     return REPLAY_DONE;
 }
 
-/* Names are short: a loop is quicker than a call. */
+/* Names are short, so a loop is faster than a call. */
 static inline bool is_same_name(struct bytes a, struct bytes b)
 {
     if (a.size != b.size) return false;
@@ -37,14 +37,15 @@ bool engine_replay_run(struct engine *engine, struct session *session,
                        const struct request_run *run)
 {
     ensure(session->kind == SESSION_LOADING);
-    /* A batch serves who waits for a key, which would take elements out of the past. */
+    /* A batch serves clients blocked on keys, which would pop elements from an intermediate
+     * state. */
     if (engine->counters.keys_awaited > 0) return false;
     const struct bytes *argv = run->argv;
     const struct bytes *before = NULL;
     for (uint32_t i = 0; i < run->count; before = argv, argv += run->argc[i++]) {
         if (i > 0 && run->argc[i] == run->argc[i - 1] && is_same_name(argv[0], before[0])) continue;
         const struct command_entry *entry = engine_find_streamed(engine, argv, run->argc[i]);
-        if (entry == NULL || entry->parent != NULL || !belongs_in_log(entry)) return false;
+        if (entry == NULL || entry->parent != NULL || !belongs_in_aof(entry)) return false;
         if (!command_takes(entry->command, run->argc[i])) return false;
     }
     size_t done = engine_execute_run(engine, session, run);

@@ -1,5 +1,5 @@
-/* Commands out of an append log. A file is no client: only what may change data is run, so that a
- * SHUTDOWN or REPLICAOF that got into it does nothing. */
+/* Replaying commands from an AOF. Only commands that may change data are run, so that a SHUTDOWN or
+ * REPLICAOF that got into the file does nothing. */
 #ifndef EIR_ENGINE_REPLAY_H
 #define EIR_ENGINE_REPLAY_H
 
@@ -7,10 +7,11 @@
 
 enum replay_result { REPLAY_DONE, REPLAY_UNKNOWN_COMMAND, REPLAY_WRONG_ARITY };
 
-/* `session` is of the kind SESSION_LOADING. */
+/* `session` must be of kind SESSION_LOADING. */
 enum replay_result engine_replay(struct engine *engine, struct session *session,
                                  const struct bytes *argv, uint32_t argc);
-/* As a batch. False: nothing was done, for some of it must go through engine_replay. */
+/* Replays many commands as a batch. Returns false, having run none, if any of them must go through
+ * engine_replay. */
 bool engine_replay_run(struct engine *engine, struct session *session,
                        const struct request_run *run);
 

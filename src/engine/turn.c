@@ -357,7 +357,7 @@ static void feed_finish(struct engine *engine, struct feed *feed, struct list *w
         input_append(session, bytes_from(feed->view, feed->executed), is_half);
     else
         input_drop(session, feed->executed, is_half);
-    input_look(engine, session);
+    input_update_flow(engine, session);
     /* Of a request that is under way its known size counts, so that chance has no part in it. */
     size_t wanted = feed->wants_more ? session->parser.needed : 0;
     if (MAX(session_unread(session), wanted) > engine->settings.query_buffer_max) {

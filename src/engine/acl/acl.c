@@ -1,7 +1,7 @@
-/* The users in force, and the sessions that point to them.
+/* The active ACL users, and the sessions that point to them.
  *
- * A user that is replaced lives until every session has been pointed to its successor. That is one
- * walk over the sessions for a change, and no look-up for any command. */
+ * A replaced user is freed after every session has been pointed to its replacement. A change
+ * therefore costs one pass over the sessions, and a command needs no look-up of its user. */
 #include "engine/acl/acl.h"
 
 #include "engine/internal.h"
@@ -40,7 +40,7 @@ void acl_fini(struct engine *engine)
 
 /* --- sessions ---------------------------------------------------------------------------- */
 
-static void session_become(struct session *session, const struct acl_user *user)
+static void session_set_user(struct session *session, const struct acl_user *user)
 {
     session->user = user;
     session->flags &= ~(uint32_t)SESSION_RESTRICTED;
@@ -51,14 +51,15 @@ void acl_session_begin(struct engine *engine, struct session *session)
 {
     const struct acl_user *user = engine->acl.default_user;
     bool has_user = session->kind == SESSION_CLIENT || session->kind == SESSION_REPLICA;
-    if (has_user) session_become(session, user);
+    if (has_user) session_set_user(session, user);
     session->is_authenticated = session->has_logged_in = !has_user || acl_user_is_open(user);
 }
 
-/* One that has proved the secret has no user, so no change of rights reaches it. */
+/* A node that authenticates with the cluster secret has no user, so ACL changes do not affect
+ * it. */
 static bool log_in_member(struct engine *engine, struct session *session, struct bytes ticket)
 {
-    /* The rest of the transaction would run with no user whose rights could be asked. */
+    /* The rest of the transaction would run without a user to check permissions against. */
     if (session->flags & SESSION_EXECUTING) return false;
     if (engine->is_member == NULL) return false;
     enum member_proof proof = engine->is_member(engine->host, ticket);
@@ -66,7 +67,7 @@ static bool log_in_member(struct engine *engine, struct session *session, struct
     session->user = NULL;
     session->flags &= ~(uint32_t)SESSION_RESTRICTED;
     session->flags |= SESSION_REPLICATES | SESSION_MEMBER;
-    if (proof == MEMBER_BY_PASSWORD) session_become(session, engine->acl.default_user);
+    if (proof == MEMBER_BY_PASSWORD) session_set_user(session, engine->acl.default_user);
     session->is_authenticated = session->has_logged_in = true;
     return true;
 }
@@ -77,7 +78,7 @@ bool acl_session_log_in(struct engine *engine, struct session *session, struct b
     if (bytes_equal(name, BYTES(ENGINE_MEMBER))) return log_in_member(engine, session, password);
     const struct acl_user *user = acl_users_find(&engine->acl.users, name);
     if (!acl_user_admits(user, password)) return false;
-    if (session->user != NULL) session_become(session, user);
+    if (session->user != NULL) session_set_user(session, user);
     session->is_authenticated = session->has_logged_in = true;
     return true;
 }
@@ -90,19 +91,19 @@ void acl_session_certified(struct engine *engine, struct session *session, struc
         last = name;
         const struct acl_user *user = acl_users_find(&engine->acl.users, name);
         if (user == NULL || !user->is_on) continue;
-        session_become(session, user);
+        session_set_user(session, user);
         session->is_authenticated = session->has_logged_in = true;
         return;
     }
     if (last.size > 0) acl_log_certificate(engine, session, last);
 }
 
-/* `user` has the place of the session's own; NULL: nobody has. */
-static void session_follow(struct engine *engine, struct session *session,
+/* `user` replaces the session's user; NULL means that the user was deleted. */
+static void session_update(struct engine *engine, struct session *session,
                            const struct acl_user *user)
 {
-    session_become(session, user != NULL ? user : engine->acl.nobody);
-    /* Who never logged in is served as long as a new connection would be, and no longer. */
+    session_set_user(session, user != NULL ? user : engine->acl.nobody);
+    /* A client that never authenticated is served only as long as a new connection would be. */
     if (!session->has_logged_in) session->is_authenticated = acl_user_is_open(session->user);
     if (user != NULL && acl_allows_subscriptions(user, session)) return;
     pubsub_drop_session(engine, session);
@@ -110,7 +111,7 @@ static void session_follow(struct engine *engine, struct session *session,
                   session == engine->running ? SESSION_CLOSES_FLUSHED : SESSION_CLOSES_NOW);
 }
 
-static void list_follow(struct engine *engine, struct list *sessions, const struct acl_user *only)
+static void list_update(struct engine *engine, struct list *sessions, const struct acl_user *only)
 {
     struct acl *acl = &engine->acl;
     LIST_EACH(sessions, struct session, session, link)
@@ -118,17 +119,17 @@ static void list_follow(struct engine *engine, struct list *sessions, const stru
         const struct acl_user *old = session->user;
         if (old == NULL || old == acl->nobody || (only != NULL && old != only)) continue;
         const struct acl_user *user = acl_users_find(&acl->users, bytes_text(old->name));
-        if (user != old) session_follow(engine, session, user);
+        if (user != old) session_update(engine, session, user);
     }
 }
 
-/* Those of one user that was replaced, or (NULL) all. */
-static void sessions_follow(struct engine *engine, const struct acl_user *only)
+/* Updates the sessions of one replaced user, or all sessions if `only` is NULL. */
+static void sessions_update(struct engine *engine, const struct acl_user *only)
 {
     engine->acl.default_user = acl_users_find(&engine->acl.users, ACL_DEFAULT_USER);
     ensure(engine->acl.default_user != NULL);
-    list_follow(engine, &engine->sessions, only);
-    list_follow(engine, &engine->detached, only); /* a script may outlive its caller's connection */
+    list_update(engine, &engine->sessions, only);
+    list_update(engine, &engine->detached, only); /* a script may outlive its caller's connection */
 }
 
 /* --- changes ----------------------------------------------------------------------------- */
@@ -139,22 +140,22 @@ void acl_put(struct engine *engine, struct acl_user *user)
     struct acl_user *old = acl_users_take(&acl->users, bytes_text(user->name));
     acl_users_put(&acl->users, user);
     acl->unsaved ^= acl_user_fingerprint(old) ^ acl_user_fingerprint(user);
-    if (old != NULL) sessions_follow(engine, old);
+    if (old != NULL) sessions_update(engine, old);
     acl_user_destroy(old);
 }
 
 size_t acl_delete(struct engine *engine, const struct bytes *names, size_t count)
 {
-    struct acl_users gone = { 0 };
+    struct acl_users removed = { 0 };
     for (size_t i = 0; i < count; i++) {
         struct acl_user *user = acl_users_take(&engine->acl.users, names[i]);
         if (user == NULL) continue;
         engine->acl.unsaved ^= acl_user_fingerprint(user);
-        acl_users_put(&gone, user);
+        acl_users_put(&removed, user);
     }
-    size_t deleted = acl_users_count(&gone);
-    if (deleted > 0) sessions_follow(engine, NULL);
-    acl_users_fini(&gone);
+    size_t deleted = acl_users_count(&removed);
+    if (deleted > 0) sessions_update(engine, NULL);
+    acl_users_fini(&removed);
     return deleted;
 }
 
@@ -163,7 +164,7 @@ void acl_adopt(struct engine *engine, struct acl_users *users)
     struct acl_users old = engine->acl.users;
     engine->acl.users = *users;
     *users = (struct acl_users){ 0 };
-    sessions_follow(engine, NULL);
+    sessions_update(engine, NULL);
     acl_users_fini(&old);
     acl_saved(engine);
 }

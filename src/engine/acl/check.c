@@ -1,8 +1,8 @@
-/* May this user run this request? All that is known of the command comes from its row.
+/* The ACL check of a request. Everything that it needs about the command comes from its row.
  *
- * One selector must allow all of it. Where none does, the refusal is that of the selector which
- * came furthest. Arguments that make no sense (a count of keys beyond the end, a database that does
- * not exist) name nothing here: the row answers them with its own error and touches nothing. */
+ * One selector must allow the whole request. If none does, the denial is that of the selector which
+ * passed the most checks. Invalid arguments (a key count beyond the end, a database that does not
+ * exist) are ignored here: the command rejects them with its own error and touches nothing. */
 #include "base/number.h"
 #include "engine/internal.h"
 
@@ -10,7 +10,7 @@ static const struct acl_verdict allowed = { ACL_ALLOWED, 0 };
 
 /* --- databases --------------------------------------------------------------------------- */
 
-/* The first argument that names a database which is not the selector's; 0: none does. */
+/* Returns the index of the first argument that names a database outside the selector, or 0. */
 static uint32_t foreign_database(const struct engine *engine, const struct acl_selector *selector,
                                  const struct acl_request *request)
 {
@@ -52,7 +52,8 @@ static struct acl_verdict check_databases(const struct engine *engine,
 
 /* --- keys and channels ------------------------------------------------------------------- */
 
-/* A key of which nothing is given away or changed (EXISTS) needs either kind of access: no mark. */
+/* A key whose value is neither returned nor changed (EXISTS) needs read or write access, whichever
+ * the user has, so no mark is required. */
 static uint8_t access_of(uint32_t key_flags)
 {
     return (key_flags & KEY_ACCESS ? ACL_READS : 0) |
@@ -63,7 +64,7 @@ static struct acl_verdict check_keys(struct engine *engine, const struct acl_sel
                                      const struct acl_request *request)
 {
     const struct command_entry *entry = request->entry;
-    /* Nearly always there is one key, and what is done to it does not matter to its pattern. */
+    /* The usual case: one key, matched by a pattern that allows both reads and writes. */
     if (entry->key_shape == KEYS_ONE && (uint32_t)entry->key_first < request->argc &&
         acl_words_match(&selector->keys, request->argv[entry->key_first], ACL_READS_AND_WRITES))
         return allowed;
@@ -79,7 +80,8 @@ static struct acl_verdict check_keys(struct engine *engine, const struct acl_sel
     return allowed;
 }
 
-/* A pattern must be one of the selector's own: `a?` matches the text `a*`, which reaches more. */
+/* A subscription pattern must equal one of the selector's. Matching is not enough: `a?` matches the
+ * text `a*`, which covers more channels. */
 static bool has_channel(const struct acl_selector *selector, struct bytes name, bool is_pattern)
 {
     if (selector->has_all_channels) return true;
@@ -120,7 +122,7 @@ bool acl_allows_subscriptions(const struct acl_user *user, const struct session 
 
 /* --- a request --------------------------------------------------------------------------- */
 
-/* What may be said before logging in may be said by every user. */
+/* Commands that are allowed before authentication are allowed to every user. */
 static bool has_command(const struct acl_selector *selector, const struct acl_request *request)
 {
     const struct command_entry *entry = request->entry;
@@ -138,7 +140,7 @@ static struct acl_verdict check_selector(struct engine *engine, const struct acl
     if (!selector->has_all_databases) verdict = check_databases(engine, selector, request);
     if (verdict.reason) return verdict;
     if (!has_command(selector, request)) return (struct acl_verdict){ ACL_DENIED_COMMAND, 0 };
-    /* Only a script that asks beforehand comes with too few arguments to look at. */
+    /* Only a script's advance check (acl_check_cmd) can pass too few arguments. */
     if (request->argc < (uint32_t)MAX(entry->command->arity, -entry->command->arity))
         return allowed;
     if (!selector->has_all_keys && entry->key_shape != KEYS_ABSENT)

@@ -1,14 +1,14 @@
-/* Rules about commands are kept as text, for that is what ACL LIST shows, and compiled from it.
+/* ACL command rules are stored as text, which ACL LIST shows, and compiled from that text.
  *
- * The last rule that covers a command decides. So the text is read backwards, once: a rule sets
- * the bits that no later one has set, and is dropped if a later one has the same name. */
+ * The last rule that covers a command decides. The text is therefore read backwards, once: a rule
+ * sets the bits that no later rule has set, and is dropped if a later rule has the same name. */
 #include "engine/acl/commands.h"
 
 #include "base/ensure.h"
 #include "base/memory.h"
 
-/* Commands of Valkey that this server lacks. Rules name them, mostly to forbid them, and a file
- * with such a rule must load: it is kept, and covers nothing. */
+/* Valkey commands that Eir does not have. ACL files name them, mostly to forbid them, and such a
+ * file must load. The rule is kept and covers nothing. */
 static const char *const absent[] = {
     "module",        "module|help",   "module|list",  "module|load",
     "module|loadex", "module|unload", "script|debug",
@@ -30,7 +30,7 @@ bool acl_is_one_word(struct bytes text)
     return true;
 }
 
-/* Rules call a command by its own name, whatever rename-command made of it. */
+/* Rules use a command's original name, regardless of rename-command. */
 static const struct command_entry *entry_named(const struct command_table *table, struct bytes name)
 {
     ptrdiff_t bar = bytes_index_of(name, '|');
@@ -100,7 +100,7 @@ enum acl_fault acl_commands_apply(struct acl_commands *commands, const struct co
 
 /* --- compiling --------------------------------------------------------------------------- */
 
-/* What the rules behind the one at hand have said. */
+/* What the rules after the current one have decided. */
 struct later {
     struct command_set decided;
     struct command_set named; /* by their own name, or by that of their parent */
@@ -129,7 +129,7 @@ static bool is_replaced(const struct later *later, const struct subject *subject
            (bar >= 0 && acl_words_marks(&later->others, bytes_of(name.data, (size_t)bar)) != 0);
 }
 
-/* False: the rule is dropped. */
+/* Returns false if the rule is to be dropped. */
 static bool rule_compile(struct acl_commands *commands, const struct command_table *table,
                          struct bytes rule, struct later *later)
 {
@@ -163,7 +163,7 @@ void acl_commands_compile(struct acl_commands *commands, const struct command_ta
     commands->allowed = (struct command_set){ { 0 } };
     acl_words_fini(&commands->first_arguments);
 
-    size_t kept = old.size; /* the rules that stay are gathered at the end of the text */
+    size_t kept = old.size; /* the remaining rules are collected at the end of the text */
     for (size_t end = old.size; end > 0;) {
         size_t space = end - 1;
         while (old.data[space] != ' ') space--;
@@ -185,7 +185,7 @@ void acl_commands_compile(struct acl_commands *commands, const struct command_ta
     buffer_fini(&old);
 }
 
-/* --- asking ------------------------------------------------------------------------------ */
+/* --- queries ----------------------------------------------------------------------------- */
 
 bool acl_commands_are_all(const struct acl_commands *commands)
 {

@@ -1,21 +1,21 @@
-/* The text of an ACL file: a line `user NAME RULE...` for each user.
+/* The ACL file: one line `user NAME RULE...` for each user.
  *
- * Spaces and tabs separate words, and there are no quotes. Only a whole line can be a comment:
- * within one, # begins a password's hash. What ACL SAVE writes loads in Valkey too. */
+ * Spaces and tabs separate words, and there are no quotes. Only a whole line can be a comment,
+ * because # within a line begins a password hash. Valkey can load what ACL SAVE writes. */
 #include "base/memory.h"
 #include "base/text.h"
 #include "engine/acl/users.h"
 
-#define WRONG_LINES_MAX 1000 /* then it is no ACL file at all, and nobody reads on */
-#define SHOWN_MAX       128  /* bytes of a name or a rule that an error repeats */
-#define WORDS_MAX       (ACL_USER_BYTES_MAX / sizeof(struct bytes))
+#define INVALID_LINES_MAX 1000 /* with this many it is not an ACL file, and reading stops */
+#define SHOWN_MAX         128  /* bytes of a name or a rule that an error repeats */
+#define WORDS_MAX         (ACL_USER_BYTES_MAX / sizeof(struct bytes))
 
 struct reader {
     struct acl_users *users;
     const struct acl_terms *terms;
     const char *path;
     struct buffer *errors;
-    size_t number;       /* of the line at hand */
+    size_t number;       /* of the current line */
     struct bytes *words; /* owned; of that line */
     size_t count;
     size_t capacity;
@@ -30,10 +30,10 @@ static void word_add(struct reader *reader, struct bytes word)
     reader->words[reader->count++] = word;
 }
 
-/* `tab` separates words besides the space. False: too many words. */
+/* Splits at spaces and at `tab`. Returns false if there are too many words. */
 static bool line_split(struct reader *reader, struct bytes line, char tab)
 {
-    /* The empty name is a name, and this is how its line is written. */
+    /* The empty string is a valid user name, and its line is written like this. */
     bool is_nameless =
         bytes_starts_with(line, BYTES("user  on ")) || bytes_starts_with(line, BYTES("user  off "));
     reader->count = 0;
@@ -47,7 +47,7 @@ static bool line_split(struct reader *reader, struct bytes line, char tab)
     return true;
 }
 
-/* Errors go into the log, and from there onto terminals. */
+/* Replaces control characters: errors go to the log, and from there to terminals. */
 static void append_shown(struct buffer *into, struct bytes text)
 {
     for (size_t i = 0; i < MIN(text.size, SHOWN_MAX); i++)
@@ -102,7 +102,7 @@ static bool line_read(struct reader *reader, struct bytes line)
         return false;
     }
     struct bytes name = reader->words[1];
-    if (!acl_is_one_word(name)) { /* not repeated: behind a tab may stand a password */
+    if (!acl_is_one_word(name)) { /* not quoted: a password may follow a tab */
         buffer_printf(reader->errors, "%s:%zu: username contains invalid characters. ",
                       reader->path, reader->number);
         return false;
@@ -117,7 +117,7 @@ static bool line_read(struct reader *reader, struct bytes line)
     struct acl_rules rules = { reader->words + 2, reader->count - 2 };
     struct acl_user *user = acl_user_create(name, NULL, rules, reader->terms, &error);
     bool is_read = user != NULL || refuse_rule(reader, &error);
-    /* The name of a wrong line is taken all the same, so that its duplicate is told at once. */
+    /* The name of an invalid line is still registered, so that a duplicate is reported too. */
     if (!is_read)
         user = acl_user_create(name, NULL, (struct acl_rules){ 0 }, reader->terms, &error);
     acl_users_put(reader->users, user);
@@ -128,19 +128,19 @@ bool acl_users_read(struct acl_users *users, const struct acl_terms *terms, cons
                     struct bytes text, struct buffer *errors)
 {
     struct reader reader = { .users = users, .terms = terms, .path = path, .errors = errors };
-    size_t wrong = 0;
+    size_t invalid = 0;
     if (text_is_utf16(text)) {
         buffer_printf(errors, "%s " TEXT_IS_UTF16 ". ", path);
         return false;
     }
-    for (struct bytes line; wrong < WRONG_LINES_MAX && text_next_line(&text, &line);) {
+    for (struct bytes line; invalid < INVALID_LINES_MAX && text_next_line(&text, &line);) {
         reader.number++;
-        line = bytes_trim(text_skip_bom(line)); /* of any line: files are joined with cat */
-        if (line.size > 0 && !text_is_comment(line) && !line_read(&reader, line)) wrong++;
+        line = bytes_trim(text_skip_bom(line)); /* on any line: files are joined with cat */
+        if (line.size > 0 && !text_is_comment(line) && !line_read(&reader, line)) invalid++;
     }
-    if (wrong == WRONG_LINES_MAX) buffer_append_text(errors, "Further lines were not read. ");
+    if (invalid == INVALID_LINES_MAX) buffer_append_text(errors, "Further lines were not read. ");
     memory_free(reader.words);
-    return wrong == 0;
+    return invalid == 0;
 }
 
 void acl_users_print(const struct acl_users *users, struct buffer *into)

@@ -1,18 +1,19 @@
-/* Refusals: what the client is told, and what ACL LOG remembers of them. */
+/* ACL denials: the error for the client, and the entries of ACL LOG. */
 #include "engine/builtin/client.h"
 #include "engine/internal.h"
 
-/* A refusal counts as a repeat of one of the ten latest entries, within a minute, as measured on
- * Valkey. So it costs the same however long the log is. */
+/* A denial is merged with an equal one among the ten latest entries within a minute, as measured on
+ * Valkey. Its cost therefore does not depend on the length of the log. */
 #define REPEAT_ENTRIES 10
 #define REPEAT_MS      60000
-/* Of a key or a name. Who has no right at all must not fill the memory by being refused. */
+/* The stored length of a key or name. A client without permissions must not be able to fill the
+ * memory with denials. */
 #define TEXT_MAX (16 * KIB)
 
 static const struct {
     const char *name;    /* in the log */
-    const char *lack;    /* to the client: without the name, which would end up in its logs */
-    const char *at_exec; /* the same when the command was allowed as it was queued */
+    const char *error;   /* for the client: omits the name, which would end up in its logs */
+    const char *at_exec; /* the same if the command was still allowed when it was queued */
 } reasons[ACL_REASON_COUNT] = {
     [ACL_DENIED_DATABASE] = { "database", "No permissions to access database", "no permission" },
     [ACL_DENIED_COMMAND] = { "command", NULL,
@@ -172,15 +173,15 @@ void acl_log_reply(struct call *call, size_t count_max)
     }
 }
 
-/* --- what the client is told ------------------------------------------------------------- */
+/* --- errors for the client --------------------------------------------------------------- */
 
-#define LACKS_COMMAND "User %s has no permissions to run the '%s' command"
+#define COMMAND_DENIED "User %s has no permissions to run the '%s' command"
 
 void acl_explain(const struct acl_user *user, const struct acl_request *request,
                  struct acl_verdict verdict, struct buffer *into)
 {
     if (verdict.reason == ACL_DENIED_COMMAND) {
-        buffer_printf(into, LACKS_COMMAND, user->name, request->entry->name);
+        buffer_printf(into, COMMAND_DENIED, user->name, request->entry->name);
         return;
     }
     bool is_database = verdict.reason == ACL_DENIED_DATABASE;
@@ -190,7 +191,7 @@ void acl_explain(const struct acl_user *user, const struct acl_request *request,
     if (!is_database) buffer_printf(into, "' %s", reasons[verdict.reason].name);
 }
 
-static const char *opening_of(const struct call *call)
+static const char *error_prefix_of(const struct call *call)
 {
     if (call->session->kind == SESSION_SCRIPT) return "ERR ACL failure in script:";
     return call->entry->flags & CMD_IS_EXEC ? "EXECABORT Transaction discarded because of: NOPERM"
@@ -209,9 +210,9 @@ void acl_refuse(struct call *call, struct acl_verdict verdict)
                            "the following reason: %s",
                            reasons[verdict.reason].at_exec);
     else if (verdict.reason == ACL_DENIED_COMMAND)
-        reply_error_format(call, "%s " LACKS_COMMAND, opening_of(call), user, command);
+        reply_error_format(call, "%s " COMMAND_DENIED, error_prefix_of(call), user, command);
     else
-        reply_error_format(call, "%s %s", opening_of(call), reasons[verdict.reason].lack);
+        reply_error_format(call, "%s %s", error_prefix_of(call), reasons[verdict.reason].error);
 }
 
 bool acl_permit(struct call *call)

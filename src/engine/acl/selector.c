@@ -1,4 +1,4 @@
-/* Rules about keys, channels and databases: read into a selector, and printed from it. */
+/* ACL rules for keys, channels and databases: parsing them into a selector, and printing it. */
 #include "engine/acl/selector.h"
 
 #include "base/memory.h"
@@ -83,7 +83,8 @@ static enum acl_fault databases_reset(struct acl_selector *selector, bool has_al
     return ACL_FAULT_NONE;
 }
 
-/* Valkey takes spaces, a sign and zeros before the digits, and tells "too large" from "none". */
+/* Valkey accepts spaces, a sign and zeros before the digits, and distinguishes a number that is too
+ * large from a syntax error. */
 static enum acl_fault database_read(struct bytes text, uint32_t *db)
 {
     size_t at = 0;
@@ -154,7 +155,7 @@ void acl_selector_compile(struct acl_selector *selector, const struct acl_terms 
     acl_words_pack(&selector->channels);
 }
 
-/* --- asking ------------------------------------------------------------------------------ */
+/* --- queries ----------------------------------------------------------------------------- */
 
 bool acl_selector_allows_all(const struct acl_selector *selector)
 {
@@ -175,8 +176,8 @@ size_t acl_selector_size(const struct acl_selector *selector)
 
 /* --- printing ---------------------------------------------------------------------------- */
 
-/* Between parentheses a word that ends with one would end the selector when it is read again, and
- * what follows would count as the user's own rules. */
+/* Inside parentheses, a word that ends in ')' must be quoted. Otherwise it would end the selector
+ * when it is parsed again, and the rest would become top-level rules of the user. */
 static void word_print(const char *sign, struct bytes text, enum acl_style style,
                        struct buffer *into)
 {
@@ -203,9 +204,9 @@ static void keys_print(const struct acl_selector *selector, enum acl_style style
         struct bytes pattern = acl_word_at(keys, i);
         uint8_t access = keys->items[i].marks;
         /* No pattern may follow ~*, but any may follow its other spelling. */
-        bool would_bar = style != ACL_AS_FIELD && access == ACL_READS_AND_WRITES &&
-                         i + 1 < keys->count && bytes_equal(pattern, BYTES("*"));
-        word_print(would_bar ? "%RW~" : signs[access], pattern, style, into);
+        bool needs_long_form = style != ACL_AS_FIELD && access == ACL_READS_AND_WRITES &&
+                               i + 1 < keys->count && bytes_equal(pattern, BYTES("*"));
+        word_print(needs_long_form ? "%RW~" : signs[access], pattern, style, into);
     }
 }
 
@@ -214,7 +215,7 @@ static void channels_print(const struct acl_selector *selector, enum acl_style s
 {
     if (selector->has_all_channels)
         buffer_append_text(into, " &*");
-    else if (style != ACL_AS_FIELD) /* whatever acl-pubsub-default is where it is read */
+    else if (style != ACL_AS_FIELD) /* independent of the reader's acl-pubsub-default */
         buffer_append_text(into, " resetchannels");
     for (uint32_t i = 0; i < selector->channels.count; i++)
         word_print("&", acl_word_at(&selector->channels, i), style, into);

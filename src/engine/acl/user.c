@@ -1,4 +1,4 @@
-/* Rules about a user as a whole: on and off, passwords, selectors. */
+/* ACL rules that apply to a user as a whole: on and off, passwords, selectors. */
 #include "engine/acl/user.h"
 
 #include "base/digest.h"
@@ -38,7 +38,8 @@ static bool is_password_sign(char c)
     return c == '>' || c == '<' || c == '#' || c == '!';
 }
 
-/* A word that is no rule at all is often a password without its sign, or its second half. */
+/* A word that is not a rule at all is often a password without its prefix, or the second half of
+ * one. */
 bool acl_error_may_be_quoted(const struct acl_error *error)
 {
     for (size_t i = 0; i < error->rule.size; i++)
@@ -85,8 +86,8 @@ static enum acl_fault password_rule(struct acl_user *user, char sign, struct byt
     return ACL_FAULT_NONE;
 }
 
-/* The password is hashed even where there is no such user, and all bytes of every digest are
- * compared. */
+/* Against timing attacks, the password is hashed even if there is no such user, and all bytes of
+ * every digest are compared. */
 bool acl_user_admits(const struct acl_user *user, struct bytes password)
 {
     uint8_t digest[SHA256_SIZE];
@@ -100,7 +101,7 @@ bool acl_user_admits(const struct acl_user *user, struct bytes password)
 
 /* --- rules ------------------------------------------------------------------------------- */
 
-/* Room doubles whenever the count reaches a power of two; user_compile gives the rest back. */
+/* The array doubles whenever the count reaches a power of two; user_compile frees the excess. */
 static struct acl_selector *selector_append(struct acl_user *user)
 {
     size_t count = user->selector_count++;
@@ -124,7 +125,7 @@ static void user_reset(struct acl_user *user, const struct acl_terms *terms)
     acl_selector_init(selector_append(user), terms);
 }
 
-/* What stands between the parentheses is split like an inline request, quotes included. */
+/* The text between the parentheses is split like an inline request, including quotes. */
 static enum acl_fault selector_rule(struct acl_user *user, const struct acl_terms *terms,
                                     struct bytes inside)
 {
@@ -140,7 +141,7 @@ static enum acl_fault selector_rule(struct acl_user *user, const struct acl_term
     return fault;
 }
 
-/* False: it is none of the words that speak of the whole user. */
+/* Returns false if the rule is not a keyword that applies to the whole user. */
 static bool word_rule(struct acl_user *user, const struct acl_terms *terms, struct bytes rule)
 {
     if (bytes_is_word(rule, "on"))
@@ -172,8 +173,8 @@ static enum acl_fault rule_apply(struct acl_user *user, const struct acl_terms *
     return fault == ACL_FAULT_SYNTAX && word_rule(user, terms, rule) ? ACL_FAULT_NONE : fault;
 }
 
-/* How many words the rule at this place has: a selector may be spread over several. 0: it never
- * ends. */
+/* Returns the number of words of the rule at this index, since a selector may span several. Returns
+ * 0 if its parenthesis is never closed. */
 static size_t rule_length(struct acl_rules rules, size_t at)
 {
     if (rules.words[at].size == 0 || rules.words[at].data[0] != '(') return 1;
@@ -192,10 +193,10 @@ static size_t user_size(const struct acl_user *user)
     return size;
 }
 
-/* What is found before any rule is read, and before memory is taken for it. A user that is full
- * must still take `reset`, so what it has counts only where a rule may add to it. */
-static bool rules_are_whole(const struct acl_user *user, struct acl_rules rules,
-                            struct acl_error *error)
+/* Checks parentheses and size before any rule is applied and memory is allocated for it. A user at
+ * the size limit must still accept `reset`, so keywords are exempt from the limit. */
+static bool rules_are_well_formed(const struct acl_user *user, struct acl_rules rules,
+                                  struct acl_error *error)
 {
     size_t size = user_size(user);
     for (size_t at = 0, length; at < rules.count; at += length) {
@@ -235,8 +236,8 @@ static bool rules_apply(struct acl_user *user, struct acl_rules rules,
 
 /* --- a user ------------------------------------------------------------------------------ */
 
-static struct acl_user *chunks_create(struct bytes name, const struct acl_user *before,
-                                      const struct acl_terms *terms)
+static struct acl_user *user_copy(struct bytes name, const struct acl_user *before,
+                                  const struct acl_terms *terms)
 {
     ensure(acl_is_one_word(name));
     struct acl_user *user = memory_alloc_zero(sizeof(*user) + name.size + 1);
@@ -270,8 +271,8 @@ struct acl_user *acl_user_create(struct bytes name, const struct acl_user *befor
                                  struct acl_error *error)
 {
     *error = (struct acl_error){ .fault = ACL_FAULT_NONE };
-    struct acl_user *user = chunks_create(name, before, terms);
-    if (rules_are_whole(user, rules, error) && rules_apply(user, rules, terms, error))
+    struct acl_user *user = user_copy(name, before, terms);
+    if (rules_are_well_formed(user, rules, error) && rules_apply(user, rules, terms, error))
         return user_compile(user, terms);
     acl_user_destroy(user);
     return NULL;
@@ -281,7 +282,7 @@ struct acl_user *acl_user_create_default(const struct acl_user *before, struct b
                                          const struct acl_terms *terms)
 {
     static const char *const everything[] = { "on", "~*", "&*", "+@all" };
-    struct acl_user *user = chunks_create(ACL_DEFAULT_USER, before, terms);
+    struct acl_user *user = user_copy(ACL_DEFAULT_USER, before, terms);
     for (size_t i = 0; i < COUNT_OF(everything) && before == NULL; i++)
         rule_apply(user, terms, bytes_text(everything[i]));
     passwords_reset(user, true);

@@ -1,6 +1,6 @@
-/* A user: how it logs in, and its selectors.
+/* An ACL user: its passwords and its selectors.
  *
- * A user never changes. Rules make a new one of it, so one wrong rule leaves all as it was. */
+ * A user is immutable. Applying rules creates a new one, so an invalid rule changes nothing. */
 #ifndef EIR_ENGINE_ACL_USER_H
 #define EIR_ENGINE_ACL_USER_H
 
@@ -10,11 +10,11 @@
 #define ACL_USER_BYTES_MAX (64 * MIB) /* of the rules of one user */
 
 struct acl_user {
-    struct acl_selector *selectors; /* owned; the first has the user's own rules */
+    struct acl_selector *selectors; /* owned; the first holds the top-level rules */
     uint32_t selector_count;
     bool is_on;
     bool takes_any_password;    /* nopass */
-    bool may_do_all;            /* nothing need be checked */
+    bool may_do_all;            /* its requests need no check */
     struct acl_words passwords; /* the SHA-256 of each */
     char name[];
 };
@@ -26,33 +26,34 @@ struct acl_rules {
 
 struct acl_error {
     enum acl_fault fault;
-    struct buffer rule; /* the caller gives it back */
+    struct buffer rule; /* the caller frees it */
 };
 const char *acl_fault_text(enum acl_fault fault);
-/* False where the rule may be or hold a password: it is not for a log. */
+/* False if the rule may contain a password, and so must not be logged. */
 bool acl_error_may_be_quoted(const struct acl_error *error);
 
-/* A user that was `before` (NULL: off, and without any right) and then got the rules. NULL when one
- * of them is wrong. The name is one word (acl_is_one_word). */
+/* Returns a copy of `before` (NULL: a disabled user without permissions) with the rules applied, or
+ * NULL if a rule is invalid. The name must satisfy acl_is_one_word. */
 struct acl_user *acl_user_create(struct bytes name, const struct acl_user *before,
                                  struct acl_rules rules, const struct acl_terms *terms,
                                  struct acl_error *error);
-/* What requirepass makes of `before`; NULL: of the default user that may do everything. */
+/* Returns a copy of `before` (NULL: a default user with all permissions) with requirepass
+ * applied. */
 struct acl_user *acl_user_create_default(const struct acl_user *before, struct bytes requirepass,
                                          const struct acl_terms *terms);
 void acl_user_destroy(struct acl_user *user); /* NULL is allowed */
 
-/* May it log in so? The time taken does not depend on what is wrong; the user may be NULL. */
+/* Checks a login. The time taken does not reveal why it fails. The user may be NULL. */
 bool acl_user_admits(const struct acl_user *user, struct bytes password);
 static inline bool acl_user_is_open(const struct acl_user *user)
 {
     return user->is_on && user->takes_any_password;
 }
 
-/* Its line of ACL LIST, without a line end: words with one space between them. */
+/* Prints the user's line of ACL LIST, with single spaces and without a line end. */
 void acl_user_print(const struct acl_user *user, struct buffer *into);
 void acl_user_print_password(const struct acl_user *user, uint32_t index, struct buffer *into);
-/* The same for users with the same line; 0 for NULL. */
+/* A hash of that line; 0 for NULL. */
 uint64_t acl_user_fingerprint(const struct acl_user *user);
 
 #endif

@@ -1,4 +1,4 @@
-/* A table of users. */
+/* The table of ACL users, by name. */
 #include "engine/acl/users.h"
 
 #include "base/ensure.h"
@@ -11,7 +11,8 @@ static struct bytes name_of(const void *entry)
     return bytes_text(((const struct acl_user *)entry)->name);
 }
 
-/* Strangers look names up, but only administrators put them in: the hash needs no secret. */
+/* Any client can look names up, but only administrators insert them, so the hash needs no secret
+ * key. */
 static const struct table_rules rules = { .key_of = name_of };
 
 static uint64_t hash_of(struct bytes name)

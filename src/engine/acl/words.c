@@ -1,4 +1,4 @@
-/* A list of words without repeats, and matching a text against them as patterns. */
+/* An ordered set of strings for ACL rules, and matching a text against them as glob patterns. */
 #include "engine/acl/words.h"
 
 #include "base/ensure.h"
@@ -6,7 +6,7 @@
 #include "base/hash.h"
 #include "base/memory.h"
 
-#define INDEXED_FROM 64 /* in a shorter list a walk is as quick as a hash */
+#define INDEXED_FROM 64 /* in a shorter list a scan is as fast as a hash */
 
 void acl_words_fini(struct acl_words *words)
 {
@@ -21,8 +21,8 @@ static bool is_at(const struct acl_words *words, uint32_t index, struct bytes wo
     return bytes_equal_inline(acl_word_at(words, index), word);
 }
 
-/* Where the latest item with this word is named, or would be. The hash needs no secret: whoever
- * chooses the words may also shut the server down. */
+/* Returns the index cell of the latest item with this word, or the empty cell for it. The hash
+ * needs no secret key: a client that can choose the words can also shut the server down. */
 static uint32_t *place_of(const struct acl_words *words, struct bytes word)
 {
     static const struct hash_key key = { { 0, 0 } };
@@ -42,7 +42,7 @@ static struct acl_word *find(const struct acl_words *words, struct bytes word)
     return number > 0 && words->items[number - 1].marks != 0 ? &words->items[number - 1] : NULL;
 }
 
-/* A packed list is full, so its first edit comes through here and finds an index. */
+/* A packed list has no spare capacity, so its first edit grows it here, which builds the index. */
 static void make_room(struct acl_words *words)
 {
     if (words->count < words->capacity) return;
@@ -79,7 +79,7 @@ bool acl_words_add(struct acl_words *words, struct bytes word, uint8_t marks)
         .is_prefix = literal + 1 == word.size && word.data[literal] == '*',
         .marks = marks,
     };
-    buffer_reserve(&words->text, word.size + 1); /* the empty word points somewhere, too */
+    buffer_reserve(&words->text, word.size + 1); /* the empty word needs a valid pointer too */
     buffer_append(&words->text, word);
     if (words->index != NULL) *place_of(words, word) = words->count;
     return true;
@@ -127,8 +127,8 @@ void acl_words_pack(struct acl_words *words)
     *words = packed;
 }
 
-/* Nearly every pattern is "name:*", and those of one user tend to differ at the start of the name
- * or at its end ("app:1:", "app:2:"): two bytes turn most of them down without a call. */
+/* Nearly every pattern has the form "name:*", and a user's patterns tend to differ at the start or
+ * the end of the name ("app:1:", "app:2:"). Comparing two bytes rejects most without a call. */
 static inline bool begins_with(struct bytes text, const char *literal, size_t size)
 {
     if (size > text.size) return false;
@@ -143,7 +143,7 @@ bool acl_words_match(const struct acl_words *words, struct bytes text, uint8_t m
         const struct acl_word *word = &words->items[i];
         if (!begins_with(text, words->text.data + word->at, word->literal)) continue;
         if ((word->marks & marks) != marks) continue;
-        if (text.size == 0 && word->size > 0) continue; /* as in Valkey: not even by a star */
+        if (text.size == 0 && word->size > 0) continue; /* as in Valkey, even for "*" */
         if (word->is_prefix) return true;
         struct bytes rest = bytes_from(acl_word_at(words, i), word->literal);
         if (glob_matches(rest, bytes_from(text, word->literal))) return true;

@@ -1,19 +1,19 @@
-/* Words in the order of their arrival, each once: a user's patterns, or its passwords.
+/* An ordered set of strings, for an ACL user's patterns or password hashes.
  *
- * They stand in one block, because a check walks all of them and a server may have thousands of
- * such lists. An index exists only while a long list is edited. */
+ * The strings are stored in one block, because a check scans all of them and a server may have
+ * thousands of such lists. A hash index exists only while a long list is being edited. */
 #ifndef EIR_ENGINE_ACL_WORDS_H
 #define EIR_ENGINE_ACL_WORDS_H
 
 #include "base/buffer.h"
 
 struct acl_word {
-    uint32_t at; /* in the text */
+    uint32_t at; /* offset in `text` */
     uint32_t size;
-    /* Read as a pattern, it begins with so many bytes that stand for themselves. */
+    /* The number of leading bytes without a wildcard. */
     uint32_t literal;
-    bool is_prefix; /* nothing but a star follows those */
-    uint8_t marks;  /* bits of the owner's; 0: the word was removed */
+    bool is_prefix; /* only a star follows those bytes */
+    uint8_t marks;  /* bits defined by the list's owner; 0: the word was removed */
 };
 
 /* All zero is a valid empty list. */
@@ -32,20 +32,20 @@ static inline struct bytes acl_word_at(const struct acl_words *words, uint32_t i
     return bytes_of(words->text.data + words->items[index].at, words->items[index].size);
 }
 
-/* Empty and valid afterwards. */
+/* Leaves a valid empty list. */
 void acl_words_fini(struct acl_words *words);
-/* Adds the word, or the marks to those that it has. True when it is new. */
+/* Adds the word, or adds the marks to an existing one. Returns true if the word is new. */
 bool acl_words_add(struct acl_words *words, struct bytes word, uint8_t marks);
-/* False when it was not there. */
+/* Returns false if the word was not in the list. */
 bool acl_words_remove(struct acl_words *words, struct bytes word);
-/* 0: it is not there. */
+/* Returns 0 if the word is not in the list. */
 uint8_t acl_words_marks(const struct acl_words *words, struct bytes word);
-/* Without what was removed, and without spare room. */
+/* Returns a copy without removed words and without spare capacity. */
 struct acl_words acl_words_copy(const struct acl_words *words);
-/* The same in place, when editing is over. */
+/* The same in place; call it when editing is finished. */
 void acl_words_pack(struct acl_words *words);
 
-/* Is the text matched by one of the patterns that have all of these marks? The list is packed. */
+/* True if a pattern that has all of these marks matches the text. The list must be packed. */
 bool acl_words_match(const struct acl_words *words, struct bytes text, uint8_t marks);
 
 #endif

@@ -1,6 +1,6 @@
-/* What the report of a crash says of clients and of the request that ran.
+/* The crash report's sections on clients and on the running request.
  *
- * Lengths instead of contents: a report is sent to strangers. */
+ * They show lengths instead of contents, because a report is sent to third parties. */
 #include "engine/builtin/client.h"
 #include "engine/internal.h"
 
@@ -9,7 +9,7 @@ static bool is_secret(struct bytes word)
     return bytes_starts_with(word, BYTES("name=")) || bytes_starts_with(word, BYTES("user="));
 }
 
-/* The line of CLIENT LIST without the names that people gave. */
+/* Prints the line of CLIENT LIST with the client name and the user name redacted. */
 static void print_client(struct engine *engine, struct session *session, struct buffer *into)
 {
     struct call call;
@@ -41,7 +41,7 @@ void engine_report_clients(struct engine *engine, struct buffer *into)
         print_client(engine, session, into);
 }
 
-/* What of the batch runs is the first item of its connection that is not done. */
+/* The running request is the first batch item of the running session that has not been executed. */
 static const struct batch_item *running_item(const struct engine *engine)
 {
     const struct batch *batch = &engine->batch;

@@ -1,5 +1,5 @@
-/* The second half of a call that waited for another server. No row runs then, so what the engine
- * does around one is done here. */
+/* Deferred replies: completing a call that waited for another server. No command is running then,
+ * so the engine's bookkeeping around a command is repeated here. */
 #include "engine/wait/deferred.h"
 
 #include "engine/internal.h"

@@ -1,18 +1,19 @@
-/* Calls that the host completes in a later turn, when another server has answered. */
+/* Deferred replies: calls that the node completes in a later turn, when another server has
+ * answered. */
 #ifndef EIR_ENGINE_WAIT_DEFERRED_H
 #define EIR_ENGINE_WAIT_DEFERRED_H
 
 #include "engine/call.h"
 
-/* Leaves the answer to engine_answer_blocked. False where something must run behind the call at
- * once: in a script, and in a transaction that goes on. */
+/* Leaves the reply to engine_answer_blocked. Returns false if another command must run right after
+ * the call: in a script, or in a transaction unless the call is its last command. */
 bool call_defer_reply(struct call *call);
-/* Keys have arrived elsewhere: deletes them as DEL would, on behalf of the session (or NULL).
- * `argv` is that command. False while writes are paused: nothing was done. */
+/* Deletes migrated keys as DEL would, on behalf of the session (or NULL). `argv` is that DEL
+ * command. Returns false, having done nothing, while writes are paused. */
 bool engine_delete_moved(struct engine *engine, struct session *session, uint32_t db, uint32_t argc,
                          const struct bytes *argv);
-/* The answer to a call that was blocked for the host: an error if it begins with '-', else a
- * status behind '+'. The session goes on. */
+/* Sends the deferred reply and unblocks the session. `line` is an error if it begins with '-', and
+ * a status if it begins with '+'. */
 void engine_answer_blocked(struct engine *engine, struct session *session, const char *line);
 
 #endif

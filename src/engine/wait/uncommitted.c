@@ -1,7 +1,7 @@
-/* Writes that are not safe yet, by key, and the replies that tell of them.
+/* Uncommitted writes by key, and the replies that depend on them.
  *
- * Keys are known by their 64-bit hash alone, whatever their database: that covers MOVE and COPY,
- * and a mistake only makes a reader wait for one sync. */
+ * Keys are identified by their 64-bit hash alone, regardless of their database. That covers MOVE
+ * and COPY, and a false match only makes a reader wait for one sync. */
 #include "engine/wait/uncommitted.h"
 
 #include "base/ensure.h"
@@ -21,9 +21,9 @@ struct uncommitted {
     uint64_t last;
     uint64_t last_whole;
     uint64_t last_of_all; /* the last write that named no key: FLUSHALL, SWAPDB, FUNCTION LOAD */
-    uint64_t safe;
+    uint64_t committed;
     struct number_map by_hash;
-    struct list keys; /* owned; by their writes */
+    struct list keys; /* owned; ordered by write number */
 };
 
 struct uncommitted *uncommitted_create(void)
@@ -35,7 +35,7 @@ struct uncommitted *uncommitted_create(void)
 
 static void forget_until(struct uncommitted *uncommitted, uint64_t write)
 {
-    uncommitted->safe = MAX(uncommitted->safe, write);
+    uncommitted->committed = MAX(uncommitted->committed, write);
     LIST_EACH(&uncommitted->keys, struct uncommitted_key, key, link)
     {
         if (key->write > write) return;
@@ -75,7 +75,7 @@ void engine_writes_are_safe(struct engine *engine, uint64_t write)
 
 uint64_t engine_safe_write(const struct engine *engine)
 {
-    return engine->uncommitted->safe;
+    return engine->uncommitted->committed;
 }
 
 /* ---- calls -------------------------------------------------------------------------------- */
@@ -99,7 +99,7 @@ static void key_written(struct uncommitted *uncommitted, uint64_t hash)
     list_append(&uncommitted->keys, &key->link);
 }
 
-/* Into engine->places; how many. */
+/* Fills engine->places, and returns the number of keys. */
 static uint32_t find_keys(struct engine *engine, const struct call *call)
 {
     if (call->entry->key_shape == KEYS_ABSENT) return 0;
@@ -124,9 +124,9 @@ static uint64_t note_write(struct engine *engine, const struct call *call)
 static uint64_t last_write_seen(struct engine *engine, const struct call *call)
 {
     const struct uncommitted *uncommitted = engine->uncommitted;
-    if (uncommitted->safe == uncommitted->last) return 0;
+    if (uncommitted->committed == uncommitted->last) return 0;
     uint32_t count = find_keys(engine, call);
-    /* KEYS, SCAN and DBSIZE look at all keys, SORT_RO at those that its patterns make up. */
+    /* KEYS, SCAN and DBSIZE depend on all keys, SORT_RO on keys derived from its patterns. */
     if (count == 0 || strcmp(call->command->name, "sort_ro") == 0) return uncommitted->last;
     uint64_t write = uncommitted->last_of_all;
     for (uint32_t i = 0; i < count; i++) {
@@ -137,8 +137,8 @@ static uint64_t last_write_seen(struct engine *engine, const struct call *call)
     return write;
 }
 
-/* Scripts and transactions are judged by their calls. A write that changes nothing counts too: its
- * answer (SETNX: 0) rests on what was written before. */
+/* Scripts and transactions are tracked through their individual calls. A write that changes nothing
+ * counts too: its reply (SETNX: 0) depends on earlier writes. */
 void uncommitted_note_call(struct engine *engine, const struct call *call, struct session *caller)
 {
     uint32_t flags = call->entry->flags;
@@ -149,7 +149,7 @@ void uncommitted_note_call(struct engine *engine, const struct call *call, struc
     caller->uncommitted_write = MAX(caller->uncommitted_write, write);
 }
 
-/* Nobody waits for the replies to a primary's stream. */
+/* Commands from the replication stream or the AOF get no reply, so they are not numbered. */
 void uncommitted_note_write(struct engine *engine, const struct call *call, struct session *caller)
 {
     struct uncommitted *uncommitted = engine->uncommitted;
@@ -167,7 +167,7 @@ void uncommitted_note_evicted(struct engine *engine, struct bytes key)
 
 /* ---- replies ------------------------------------------------------------------------------ */
 
-/* Those before `first` are safe. */
+/* The items before `first` are committed. */
 struct uncommitted_replies {
     size_t first, count, capacity;
     struct uncommitted_reply items[];
@@ -212,7 +212,7 @@ void uncommitted_note_reply(struct engine *engine, struct session *session, uint
                                        .count = 1 };
     session->uncommitted_write = 0;
     engine->uncommitted->last_whole = MAX(engine->uncommitted->last_whole, reply.write);
-    if (reply.write <= engine->uncommitted->safe || reply.to <= reply.from) return;
+    if (reply.write <= engine->uncommitted->committed || reply.to <= reply.from) return;
     if (!reply_join(session, &reply)) *reply_add(session) = reply;
 }
 
@@ -222,7 +222,7 @@ const struct uncommitted_reply *session_first_uncommitted(const struct engine *e
     struct uncommitted_replies *replies = session->uncommitted;
     if (replies == NULL) return NULL;
     for (; replies->first < replies->count; replies->first++)
-        if (replies->items[replies->first].write > engine->uncommitted->safe)
+        if (replies->items[replies->first].write > engine->uncommitted->committed)
             return &replies->items[replies->first];
     memory_free(replies);
     session->uncommitted = NULL;
@@ -234,7 +234,8 @@ time_ms session_uncommitted_since_ms(const struct engine *engine, const struct s
     const struct uncommitted_replies *replies = session->uncommitted;
     if (replies == NULL) return TIME_NEVER;
     for (size_t i = replies->first; i < replies->count; i++)
-        if (replies->items[i].write > engine->uncommitted->safe) return replies->items[i].since_ms;
+        if (replies->items[i].write > engine->uncommitted->committed)
+            return replies->items[i].since_ms;
     return TIME_NEVER;
 }
 
