@@ -4,7 +4,7 @@
 #include "admin/rows.h"
 #include "base/log.h"
 #include "base/memory.h"
-#include "engine/slices.h"
+#include "engine/coroutine.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
 #include "node/core/state.h"
@@ -16,8 +16,9 @@ static bool debug_is_allowed(struct call *call)
 {
     const struct node *node = node_of(call);
     enum config_who who = node->config->enable_debug_command;
-    const struct slices *slices = engine_slices(call->engine);
-    const struct session *caller = slices->state == SLICES_INSIDE ? slices->caller : call->session;
+    const struct script_coroutine *coroutine = engine_coroutine(call->engine);
+    const struct session *caller =
+        coroutine->state == COROUTINE_RUNNING ? coroutine->caller : call->session;
     const char *address = caller->address;
     bool is_local = (caller->flags & SESSION_UNIX) != 0 ||
                     strncmp(address, "127.", 4) == 0 || strncmp(address, "[::1]", 5) == 0;

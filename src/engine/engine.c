@@ -45,7 +45,7 @@ struct engine *engine_create(const struct engine_options *options)
     waits_init(&engine->waits);
     list_init(&engine->paused);
     list_init(&engine->last);
-    list_init(&engine->slicer.waiting);
+    list_init(&engine->runner.waiting);
     list_init(&engine->monitors);
     heap_init(&engine->deadlines);
     output_init(&engine->nowhere);
@@ -80,7 +80,7 @@ void engine_destroy(struct engine *engine)
     ensure(engine->magic == ENGINE_MAGIC);
     LIST_EACH(&engine->sessions, struct session, session, link) session_destroy(engine, session);
     LIST_EACH(&engine->detached, struct session, session, link) session_destroy(engine, session);
-    slices_fini(engine);
+    coroutine_fini(engine);
     acl_fini(engine);
     command_table_fini(&engine->table);
     memory_free(engine->places.items);

@@ -138,7 +138,7 @@ static enum executed wait_for_it(struct engine *engine, struct session *session,
 static bool may_expire(const struct engine *engine)
 {
     const struct permit *permit = &engine->permit;
-    if (slices_are_open(&engine->slicer.shown)) return false;
+    if (coroutine_is_unfinished(&engine->runner.coroutine)) return false;
     return !permit->is_replica && !permit->is_loading && !engine->waits.has_pause &&
            !engine->settings.is_importing;
 }
@@ -289,7 +289,7 @@ static bool waits_for_end(const struct engine *engine, const struct session *ses
 static enum executed check_call(struct engine *engine, struct call *call, struct refusal *refusal)
 {
     struct session *session = call->session;
-    bool is_open = slices_are_open(&engine->slicer.shown);
+    bool is_open = coroutine_is_unfinished(&engine->runner.coroutine);
     enum busy_verdict busy = is_open ? busy_judge(engine, call) : BUSY_PASSES;
     if (busy == BUSY_WAITS) {
         busy_wait(engine, session);
@@ -375,7 +375,7 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
     if (session->flags & SESSION_ASKING) end_asking(session, &call);
     if (session->flags & SESSION_CACHING) end_caching(session, item->entry);
     if (session->uncommitted_write != 0 && outer == NULL &&
-        !session->is_suspended) /* else slices.c */
+        !session->is_suspended) /* else coroutine.c */
         uncommitted_note_reply(engine, session, reply_from);
     finish_output(engine, session, outer);
     if (engine->stall_ns > 0 && outer == NULL) pass_time(engine);

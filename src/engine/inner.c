@@ -26,7 +26,8 @@ static const char *refused_by_slot(struct engine *engine, struct call *call, str
     if (keys.slot < 0) return NULL;
     const char *text = refused_by_cluster(&engine->permit, call->entry->flags);
     /* A script that began under the lease reads data that were current when it was called. */
-    if (text == NULL && engine->permit.reads_need_lease && !engine_slices(engine)->began_leased &&
+    if (text == NULL && engine->permit.reads_need_lease &&
+        !engine_coroutine(engine)->began_leased &&
         !permit_has_lease(&engine->permit, engine->clock.now_ms))
         text = "CLUSTERDOWN The cluster is down";
     if (text != NULL && !inner->has_written) return text;
@@ -118,7 +119,7 @@ static const char *refused_by_row(const struct call *call)
 /* Returns true if the call was refused and answered. */
 static bool refuse(struct engine *engine, struct call *call, struct inner *inner)
 {
-    const char *text = slices_before_command(engine);
+    const char *text = coroutine_before_command(engine);
     if (text == NULL) text = refused_by_row(call);
     if (text == NULL && !is_replayed(engine)) {
         if (engine->running->flags & SESSION_RESTRICTED && !acl_permit(call)) return true;
@@ -129,10 +130,10 @@ static bool refuse(struct engine *engine, struct call *call, struct inner *inner
     return text != NULL;
 }
 
-static void offer_declared(const struct slicer *slicer, struct call *call)
+static void offer_declared(const struct coroutine_runner *runner, struct call *call)
 {
-    const struct key *key = &slicer->declared;
-    if (!slicer->has_declared || !call->entry->is_plain) return;
+    const struct key *key = &runner->declared;
+    if (!runner->has_declared || !call->entry->is_plain) return;
     uint32_t index = (uint32_t)call->entry->key_first;
     if (index >= call->argc || key->db != (uint32_t)call->session->db) return;
     if (!bytes_equal(key->bytes, call->argv[index])) return;
@@ -163,7 +164,7 @@ void inner_run(struct call *outer, struct inner *inner, const struct bytes *argv
     }
     if (call.entry->flags & CMD_WRITE) {
         inner->has_written = true;
-        slices_count_write(engine);
+        coroutine_count_write(engine);
         if (engine->permit.needs_lease) session_mark_write(engine, outer->session);
     }
     if (is_replayed(engine)) inner->readers = 0;
@@ -171,7 +172,7 @@ void inner_run(struct call *outer, struct inner *inner, const struct bytes *argv
                                  (inner->readers & INNER_REPLICAS ? 0 : SPARES_REPLICAS);
     size_t request_bytes = engine->request_bytes;
     engine->request_bytes = 0; /* a large request is logged once, not for each call */
-    offer_declared(&engine->slicer, &call);
+    offer_declared(&engine->runner, &call);
     engine_run_call(engine, &call);
     engine->request_bytes = request_bytes;
     engine->propagation.spared = 0;

@@ -9,10 +9,10 @@
 #include "engine/builtin/latency.h"
 #include "engine/builtin/slot_counts.h"
 #include "engine/call.h"
+#include "engine/coroutine_runner.h"
 #include "engine/pubsub/pubsub.h"
 #include "engine/pubsub/tracking.h"
 #include "engine/refusal.h"
-#include "engine/slicer.h"
 #include "engine/table.h"
 #include "engine/wait/blocking.h"
 #include "engine/wait/migration_locks.h"
@@ -64,7 +64,7 @@ struct propagation_list {
     uint32_t group_depth;
     size_t group_start;
     size_t first; /* records before it were handed on, and stay until none is held */
-    size_t held;  /* the last so many are of a script that is not done (slices.c) */
+    size_t held;  /* the last so many are of a script that is not done (coroutine.c) */
 };
 
 /* What room.c remembers from round to round. */
@@ -154,7 +154,7 @@ struct engine {
 
     struct acl acl;
     struct room room;
-    struct slicer slicer;
+    struct coroutine_runner runner;
     struct uncommitted *uncommitted; /* owned */
     struct slot_counts slot_counts;
     struct notable notable;

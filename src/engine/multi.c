@@ -103,10 +103,10 @@ static void run_queue(struct call *exec)
         call_init(&call, engine, session, queued->entry, queued->argv, queued->argc);
         call.slot = exec->slot;
         call.writer = session->close == SESSION_STAYS ? exec->writer : &engine->nowhere_writer;
-        if (engine->slicer.cancelled != NULL) break; /* slices.c answers for all of it */
+        if (engine->runner.cancelled != NULL) break; /* coroutine.c answers for all of it */
         /* Rules, user and database may all have changed since it was queued. */
         if (session->flags & SESSION_RESTRICTED && !acl_permit(&call)) continue;
-        if (queued->entry->flags & CMD_WRITE) slices_count_write(engine);
+        if (queued->entry->flags & CMD_WRITE) coroutine_count_write(engine);
         engine_run_call(engine, &call);
     }
     propagation_group_end(engine);

@@ -364,7 +364,7 @@ uint32_t refusal_stops(const struct engine *engine)
     const struct permit *permit = &engine->permit;
     bool is_in_order = !permit->is_loading && !permit->is_stale && permit->not_serving == NULL &&
                        !permit->is_cluster_down;
-    if (!is_in_order || slices_are_open(&engine->slicer.shown)) return STOPS_ALL;
+    if (!is_in_order || coroutine_is_unfinished(&engine->runner.coroutine)) return STOPS_ALL;
     uint32_t stops = engine->waits.mask;
     if (permit->misconf != NULL) stops |= CMD_WRITE | CMD_IN_MISCONF;
     if (permit->is_replica || permit->lacks_replicas) stops |= CMD_WRITE;

@@ -73,7 +73,7 @@ static void make_room(struct engine *engine)
 
 void room_check(struct engine *engine)
 {
-    if (slices_are_open(&engine->slicer.shown)) return;
+    if (coroutine_is_unfinished(&engine->runner.coroutine)) return;
     engine->room.is_lacking = false;
     if (memory_over(engine) == 0) {
         engine->room.is_evicting = false;

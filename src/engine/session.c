@@ -54,8 +54,8 @@ struct session *engine_take_ready(struct engine *engine)
 struct resp_writer *session_push_writer(struct engine *engine, struct session *session)
 {
     if (session != engine->running && session->is_suspended) {
-        engine->slicer.pushes.protocol = session->writer.protocol;
-        return &engine->slicer.pushes;
+        engine->runner.pushes.protocol = session->writer.protocol;
+        return &engine->runner.pushes;
     }
     if (session != engine->running) {
         session_has_output(engine, session);

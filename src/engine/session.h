@@ -92,7 +92,7 @@ enum block_reason {
     BLOCK_NONE,
     BLOCK_PAUSED, /* its next command waits, unparsed, for a reason of wait/reasons.h */
     BLOCK_LAST,   /* the same, until the turn ends: CMD_LAST */
-    BLOCK_SCRIPT, /* the same, until scripts let it; or its own is midway (slices.h) */
+    BLOCK_SCRIPT, /* the same, until scripts let it; or its own is suspended (coroutine.h) */
     BLOCK_KEYS,   /* BLPOP and its family */
     BLOCK_WAIT,   /* WAIT, WAITAOF */
     BLOCK_HOST,   /* a row of the folders above answers later */

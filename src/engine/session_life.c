@@ -95,7 +95,7 @@ static void leave_to_script(struct engine *engine, struct session *session)
     session->connection = 0;
     session->host = NULL;
     session->close = SESSION_CLOSES_NOW;
-    engine->slicer.is_orphan = true;
+    engine->runner.is_orphan = true;
 }
 
 void session_destroy(struct engine *engine, struct session *session)

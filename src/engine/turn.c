@@ -54,16 +54,16 @@ time_ms engine_deadline(const struct engine *engine)
     if (engine_is_busy(engine)) return engine->clock.now_ms;
     if (engine->room.is_evicting) return engine->clock.now_ms + 1;
     time_ms due_ms = heap_due_ms(&engine->deadlines);
-    if (slices_are_open(&engine->slicer.shown)) return due_ms;
+    if (coroutine_is_unfinished(&engine->runner.coroutine)) return due_ms;
     return engine->waiting.is_ready ? MIN(due_ms, engine->waiting.retry_ms) : due_ms;
 }
 
 bool engine_is_busy(const struct engine *engine)
 {
-    const struct slicer *slicer = &engine->slicer;
+    const struct coroutine_runner *runner = &engine->runner;
     if (!list_is_empty(&engine->work)) return true;
-    if (slicer->shown.state == SLICES_SUSPENDED) return !slicer->shown.is_held;
-    return !list_is_empty(&slicer->waiting);
+    if (runner->coroutine.state == COROUTINE_SUSPENDED) return !runner->coroutine.is_frozen;
+    return !list_is_empty(&runner->waiting);
 }
 
 /* --- a batch ----------------------------------------------------------------------------- */
@@ -75,10 +75,10 @@ static void run_long(struct engine *engine, struct batch_item *item)
     const struct keyspace *keyspace = engine->keyspace;
     const struct bytes *argv = engine->batch.argv + item->argv_at;
     engine->request_bytes = item->end - feed->executed;
-    /* While slices are open no other script gets as far as its row (busy.c). */
-    bool is_sliced =
-        request_runs_script(feed->session, item->entry) && !slices_are_open(&engine->slicer.shown);
-    bool must_wait = is_sliced ? !slices_start(engine, feed->session, item, argv)
+    /* While a script is suspended no other script gets as far as its row (busy.c). */
+    bool is_coroutine = request_runs_script(feed->session, item->entry) &&
+                        !coroutine_is_unfinished(&engine->runner.coroutine);
+    bool must_wait = is_coroutine ? !coroutine_start(engine, feed->session, item, argv)
                                : engine_run_request(engine, feed->session, item, argv) == MUST_WAIT;
     if (must_wait)
         feed->is_halted = true;
@@ -459,7 +459,7 @@ void engine_turn(struct engine *engine, struct engine_clock clock,
     engine->turn++;
     engine_begin(engine, clock);
     engine->plain.is_known = false;
-    slices_turn(engine);
+    coroutine_turn(engine);
     handle_timeouts(engine);
     if (engine->waiting.is_ready) blocking_serve(engine);
     if (engine->settings.memory_max > 0)

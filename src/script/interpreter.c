@@ -6,7 +6,7 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
-#include "engine/slices.h"
+#include "engine/coroutine.h"
 
 /* Garbage counts as used memory and could cause keys to be evicted. Up to this much is left to the
  * incremental collector. */
@@ -40,8 +40,8 @@ void interpreter_pause(lua_State *lua)
     if (interpreter->scripts->run == NULL) return;
     int count = lua_gethookcount(lua);
     if (interpreter->memory >= INTERPRETER_LARGE) count = MIN(count, HOOK_INSTRUCTIONS_LARGE);
-    if (!slices_go_on(engine)) {
-        slices_pause(engine);
+    if (!coroutine_poll(engine)) {
+        coroutine_yield_if_due(engine);
         count = 1;
     }
     if (count != lua_gethookcount(lua)) lua_sethook(lua, lua_gethook(lua), LUA_MASKCOUNT, count);
@@ -174,7 +174,7 @@ void interpreter_collect(lua_State *lua)
     }
     /* A gigabyte takes seconds, so yield between steps. Two cycles are needed, because the current
      * one may have marked objects that are garbage now. */
-    for (int cycles = 0; cycles < 2; slices_pause(interpreter->scripts->engine))
+    for (int cycles = 0; cycles < 2; coroutine_yield_if_due(interpreter->scripts->engine))
         cycles += run_collector(lua, LUA_GCSTEP, 0);
 }
 

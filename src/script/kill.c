@@ -4,34 +4,34 @@
 #include "script/internal.h"
 
 /* Blocks the caller. The node decides whether the script's writes can be undone, and replies. */
-static void force(struct call *call, struct slices *slices)
+static void force(struct call *call, struct script_coroutine *coroutine)
 {
-    if (slices->forcer_id != 0) {
+    if (coroutine->forcer_id != 0) {
         reply_error(call, "ERR The script is already being killed.");
     } else if (call_block(call, BLOCK_HOST, TIME_NEVER, NULL)) {
         call->session->blocked.is_muted = call->writer != &call->session->writer;
-        slices->forcer_id = call->session->id;
+        coroutine->forcer_id = call->session->id;
     }
 }
 
 static void kill_running(struct call *call, const char *ending)
 {
-    struct slices *slices = engine_slices(call->engine);
+    struct script_coroutine *coroutine = engine_coroutine(call->engine);
     bool is_forced = call->argc == 3 && call_arg_is(call, 2, "force");
     /* FORCE may have the effect of SHUTDOWN NOSAVE, so it needs that permission. */
     if (is_forced && !acl_permit_also(call, "shutdown")) return;
     if (call->argc > 2 && !is_forced) {
         reply_wrong_arity(call);
-    } else if (slices->state != SLICES_SUSPENDED) {
+    } else if (coroutine->state != COROUTINE_SUSPENDED) {
         reply_error(call, "NOTBUSY No scripts in execution right now.");
     } else if (is_forced) {
-        force(call, slices);
-    } else if (slices->script->inner->has_written) {
+        force(call, coroutine);
+    } else if (coroutine->script->inner->has_written) {
         reply_error(call, "UNKILLABLE Sorry the script already executed write commands against the "
                           "dataset. You can either wait the script termination or kill the server "
                           "in a hard way using the SHUTDOWN NOSAVE command.");
     } else {
-        slices->script->ending = ending;
+        coroutine->script->ending = ending;
         reply_ok(call);
     }
 }
@@ -48,18 +48,18 @@ void function_kill(struct call *call)
 
 void function_reply_running(struct call *call)
 {
-    const struct slices *slices = engine_slices(call->engine);
-    if (slices->state != SLICES_SUSPENDED) {
+    const struct script_coroutine *coroutine = engine_coroutine(call->engine);
+    if (coroutine->state != COROUTINE_SUSPENDED) {
         reply_null(call);
         return;
     }
     const struct call *running = call_scripts(call)->run->call;
     reply_map(call, 3);
     reply_text(call, "name");
-    reply_text(call, slices->script->name);
+    reply_text(call, coroutine->script->name);
     reply_text(call, "command");
     reply_array(call, running->argc);
     for (uint32_t i = 0; i < running->argc; i++) reply_bytes(call, call_arg(running, i));
     reply_text(call, "duration_ms");
-    reply_integer(call, call->now_ms - slices->script->started_ms);
+    reply_integer(call, call->now_ms - coroutine->script->started_ms);
 }

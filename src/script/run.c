@@ -1,5 +1,5 @@
-/* The server side of a script run. The engine runs the whole request in a fiber (engine/slices.h),
- * so this code is sequential however often the script yields. */
+/* The server side of a script run. The engine runs the whole request in a fiber
+ * (engine/coroutine.h), so this code is sequential however often the script yields. */
 #include "script/internal.h"
 
 #include "base/ensure.h"
@@ -33,20 +33,20 @@ static size_t own_memory(const struct scripts *scripts)
 void script_run(struct interpreter *interpreter, struct run *run)
 {
     struct scripts *scripts = interpreter->scripts;
-    struct sliced_script sliced = { .name = run->name,
-                                    .is_function = run->is_function,
-                                    .inner = &run->inner,
-                                    .own_memory = own_memory,
-                                    .own_memory_max = scripts->memory_max };
+    struct running_script sliced = { .name = run->name,
+                                     .is_function = run->is_function,
+                                     .inner = &run->inner,
+                                     .own_memory = own_memory,
+                                     .own_memory_max = scripts->memory_max };
     struct output_mark start = resp_begin(run->call->writer);
     ensure(scripts->run == NULL);
     scripts->run = run;
     steps_watch(interpreter->lua);
-    slices_script_begin(scripts->engine, &sliced);
+    coroutine_script_begin(scripts->engine, &sliced);
     script_invoke(interpreter, run);
     if (sliced.ending != NULL) reply_ended(run, sliced.ending, start);
     /* For CLUSTER SLOT-STATS: a script that declared no key is charged to the slot that it used. */
     if (run->call->slot < 0 && !run->inner.has_crossed) run->call->slot = run->inner.slot;
-    slices_script_end(scripts->engine);
+    coroutine_script_end(scripts->engine);
     scripts->run = NULL;
 }

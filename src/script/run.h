@@ -2,7 +2,7 @@
 #ifndef EIR_SCRIPT_RUN_H
 #define EIR_SCRIPT_RUN_H
 
-#include "engine/slices.h"
+#include "engine/coroutine.h"
 
 struct interpreter;
 struct lua_State;

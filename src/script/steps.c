@@ -34,7 +34,7 @@ void script_steps(lua_State *lua, uint32_t count)
     struct scripts *scripts = interpreter_of(lua)->scripts;
     if (scripts->run == NULL)
         interpreter_check_deadline(lua, count);
-    else if (!slices_go_on(scripts->engine))
+    else if (!coroutine_poll(scripts->engine))
         raise_end(lua, scripts->run);
     else
         steps_watch(lua);

@@ -28,7 +28,7 @@ const char *acl_fault_text(enum acl_fault fault)
         return "The password hash must be exactly 64 characters and contain only lowercase "
                "hexadecimal characters";
     case ACL_FAULT_PARENTHESIS: return "Unmatched parenthesis in acl selector";
-    case ACL_FAULT_TOO_LARGE: return "The rules of one user may take 64 MiB at most";
+    case ACL_FAULT_TOO_LARGE: return "The rules of one user must not exceed 64 MiB";
     }
     ensure_unreachable();
 }

@@ -178,16 +178,16 @@ static void latency_graph(struct call *call)
 /* --- DOCTOR ------------------------------------------------------------------------------ */
 
 static const char *const advice[LATENCY_EVENTS] = {
-    [LATENCY_COMMAND] = "Commands that look at many elements stop everybody else meanwhile: "
-                        "SLOWLOG GET names them.",
-    [LATENCY_FAST_COMMAND] = "A fast command was slow: the process did not get the processor, or "
+    [LATENCY_COMMAND] = "Commands that process many elements block all other clients: use "
+                        "SLOWLOG GET to find them.",
+    [LATENCY_FAST_COMMAND] = "A fast command was slow: the process was not scheduled on a CPU, or "
                              "its memory was swapped out.",
-    [LATENCY_FORK] = "Forking takes long with much memory: huge pages of the kernel make it slow, "
-                     "and so do some virtual machines.",
-    [LATENCY_EXPIRE_CYCLE] = "Many keys end at the same time: spread their expiry, or lower "
-                             "active-expire-effort.",
-    [LATENCY_EVICTION_CYCLE] = "Room is made in large steps: lower maxmemory-eviction-tenacity, or "
-                               "write smaller values.",
+    [LATENCY_FORK] = "Forking is slow with a large dataset, especially with transparent huge pages "
+                     "and on some virtual machines.",
+    [LATENCY_EXPIRE_CYCLE] = "Many keys expire at the same time: spread their expiry times, or "
+                             "lower active-expire-effort.",
+    [LATENCY_EVICTION_CYCLE] = "Eviction runs in large batches: lower maxmemory-eviction-tenacity, "
+                               "or write smaller values.",
 };
 
 static void doctor_event(const struct latency_track *track, int number, const char *name,

@@ -109,7 +109,7 @@ static bool serve_key(struct engine *engine, struct awaited_key *key)
 void blocking_serve(struct engine *engine)
 {
     struct waiting *waiting = &engine->waiting;
-    if (slices_are_open(&engine->slicer.shown)) return;
+    if (coroutine_is_unfinished(&engine->runner.coroutine)) return;
     bool is_done = true;
     waiting->retry_ms = 0;
     while (is_done && !list_is_empty(&waiting->ready)) {

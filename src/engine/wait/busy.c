@@ -1,9 +1,9 @@
-/* Other clients while a script is midway: they are served, wait, or are told BUSY. */
+/* Requests of other clients while a script is suspended: they run, wait, or get BUSY. */
 #include "engine/internal.h"
 
 time_ms busy_from_ms(const struct engine *engine)
 {
-    time_ms started_ms = engine->slicer.shown.started_ms;
+    time_ms started_ms = engine->runner.coroutine.started_ms;
     time_ms threshold_ms = engine->settings.busy_threshold_ms;
     bool is_never = threshold_ms == 0 || threshold_ms >= TIME_NEVER - started_ms;
     return is_never ? TIME_NEVER : started_ms + threshold_ms;
@@ -11,9 +11,9 @@ time_ms busy_from_ms(const struct engine *engine)
 
 const char *busy_text(const struct engine *engine)
 {
-    if (engine->slicer.shown.state == SLICES_UNDONE)
+    if (engine->runner.coroutine.state == COROUTINE_ABORTED)
         return "LOADING Valkey is loading the dataset in memory";
-    if (engine->slicer.shown.script->is_function)
+    if (engine->runner.coroutine.script->is_function)
         return "BUSY Valkey is busy running a script. You can only call FUNCTION KILL or SHUTDOWN "
                "NOSAVE.";
     return "BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN "
@@ -34,7 +34,7 @@ static bool shutdown_needs_data(const struct call *call)
     return true;
 }
 
-/* The flag is Valkey's, and COMMAND shows it; where we go beyond it, names decide. */
+/* CMD_ALLOW_BUSY follows Valkey, since COMMAND shows it. Eir's additions are therefore by name. */
 static bool passes(const struct call *call, bool is_function, bool is_late)
 {
     if (is_named(call, "info") || is_named(call, "client|list") || is_named(call, "client|kill"))
@@ -42,12 +42,13 @@ static bool passes(const struct call *call, bool is_function, bool is_late)
     if (is_named(call, "script|kill")) return !is_function;
     if (is_named(call, "function|kill") || is_named(call, "function|stats")) return is_function;
     if (is_named(call, "shutdown")) return !is_late || !shutdown_needs_data(call);
-    /* It looks at keys, and the script's next write would fail a transaction for nothing. */
+    /* WATCH waits at first: the script's next write would needlessly fail the transaction. */
     if (is_named(call, "watch")) return is_late;
     return call->entry->flags & CMD_ALLOW_BUSY;
 }
 
-/* Of the rows that save or load, REPLICAOF and its like are the way out, and are CMD_STALE. */
+/* Among the commands that save or load, REPLICAOF and similar ones must run, because they are how
+ * an operator recovers. They have CMD_STALE. */
 static bool needs_consistent_keyspace(const struct call *call)
 {
     uint32_t flags = call->entry->flags;
@@ -58,10 +59,10 @@ static bool needs_consistent_keyspace(const struct call *call)
 
 enum busy_verdict busy_judge(const struct engine *engine, const struct call *call)
 {
-    if (engine->slicer.shown.state == SLICES_UNDONE)
+    if (engine->runner.coroutine.state == COROUTINE_ABORTED)
         return needs_consistent_keyspace(call) ? BUSY_REFUSES : BUSY_PASSES;
-    const struct sliced_script *script = engine->slicer.shown.script;
-    /* Whoever was told that the script is killed must not hear BUSY next. */
+    const struct running_script *script = engine->runner.coroutine.script;
+    /* A client that was told that the script is killed must not get BUSY afterwards. */
     bool is_late = engine->clock.now_ms >= busy_from_ms(engine) && script->ending == NULL;
     if (passes(call, script->is_function, is_late)) return BUSY_PASSES;
     return is_late ? BUSY_REFUSES : BUSY_WAITS;
@@ -70,9 +71,9 @@ enum busy_verdict busy_judge(const struct engine *engine, const struct call *cal
 void busy_wait(struct engine *engine, struct session *session)
 {
     time_ms until_ms = TIME_NEVER;
-    if (engine->slicer.shown.state == SLICES_SUSPENDED)
+    if (engine->runner.coroutine.state == COROUTINE_SUSPENDED)
         until_ms = MAX(busy_from_ms(engine), engine->clock.now_ms + 1);
     session_block(engine, session, BLOCK_SCRIPT, until_ms, NULL);
     wait_statistics_begin(engine, session, WAIT_SCRIPT);
-    list_append(&engine->slicer.waiting, &session->blocked.link);
+    list_append(&engine->runner.waiting, &session->blocked.link);
 }

@@ -3,7 +3,7 @@
 #include "node/clients/long_script_turn.h"
 
 #include "base/log.h"
-#include "engine/slices.h"
+#include "engine/coroutine.h"
 #include "node/aof/aof.h"
 #include "node/bus/bus.h"
 #include "node/core/data.h"
@@ -36,12 +36,12 @@ static bool has_lease(const struct node *node)
 
 static void answer_force(struct node *node, const char *outcome)
 {
-    struct slices *slices = engine_slices(node->engine);
-    struct session *forcer = engine_session_find(node->engine, slices->forcer_id);
+    struct script_coroutine *coroutine = engine_coroutine(node->engine);
+    struct session *forcer = engine_session_find(node->engine, coroutine->forcer_id);
     const char *story = node->long_script->story;
-    node_emit(node, EVENT_SCRIPT_FORCE_KILLED, .count = (int64_t)slices->forcer_id,
+    node_emit(node, EVENT_SCRIPT_FORCE_KILLED, .count = (int64_t)coroutine->forcer_id,
               .cause = outcome, .quote = bytes_text(story));
-    slices->forcer_id = 0;
+    coroutine->forcer_id = 0;
     node->long_script->hands_over = false;
     if (forcer == NULL || forcer->blocked.reason != BLOCK_HOST) return;
     bool is_muted = forcer->blocked.is_muted;
@@ -56,7 +56,7 @@ static void answer_force(struct node *node, const char *outcome)
 static void force_here(struct node *node, const char *outcome)
 {
     if (long_script_is_suspended(node))
-        engine_slices(node->engine)->script->ending = long_script_forced_text(node);
+        engine_coroutine(node->engine)->script->ending = long_script_forced_text(node);
     answer_force(node, outcome);
 }
 
@@ -77,7 +77,7 @@ static bool ask_for_successor(struct node *node)
 static void begin_force(struct node *node)
 {
     long_script_describe(node, node->long_script->story);
-    if (engine_slices(node->engine)->write_count == 0)
+    if (engine_coroutine(node->engine)->write_count == 0)
         force_here(node, "killed, nothing to undo");
     else if (!ask_for_successor(node))
         force_here(node, "kept as one transaction, no replica can take over");
@@ -114,45 +114,45 @@ static bool may_stop_unsaved(const struct node *node)
 static void end_for_shutdown(struct node *node)
 {
     static const char error[] = "ERR Script ended: the server is shutting down.";
-    const struct slices *slices = engine_slices(node->engine);
+    const struct script_coroutine *coroutine = engine_coroutine(node->engine);
     if (node->clock.now_ms < node->stop->script_by_ms) return;
-    if (slices->write_count == 0) {
-        slices_cancel(node->engine, error);
+    if (coroutine->write_count == 0) {
+        coroutine_cancel(node->engine, error);
     } else if (may_stop_unsaved(node)) {
         long_script_undo(node, error);
-    } else if (node->long_script->told_stop != slices->long_count) {
-        node->long_script->told_stop = slices->long_count;
+    } else if (node->long_script->told_stop != coroutine->long_count) {
+        node->long_script->told_stop = coroutine->long_count;
         log_warning("The shutdown waits for a script that has written: half of it cannot be saved. "
                     "%s KILL FORCE ends the script, SHUTDOWN NOSAVE exits without saving.",
-                    slices->script->is_function ? "FUNCTION" : "SCRIPT");
+                    coroutine->script->is_function ? "FUNCTION" : "SCRIPT");
     }
 }
 
 /* ---- the turn ----------------------------------------------------------------------------- */
 
-static void log_slow(struct node *node, const struct slices *slices)
+static void log_slow(struct node *node, const struct script_coroutine *coroutine)
 {
     if (node->clock.now_ms < busy_from_ms(node->engine)) return;
-    if (node->long_script->told_slow == slices->long_count) return;
-    node->long_script->told_slow = slices->long_count;
+    if (node->long_script->told_slow == coroutine->long_count) return;
+    node->long_script->told_slow = coroutine->long_count;
     log_warning("Slow script detected: still in execution after %lld milliseconds. You can try "
                 "killing the script using the %s KILL command. Script name is: %.200s.",
-                (long long)(node->clock.now_ms - slices->started_ms),
-                slices->script->is_function ? "FUNCTION" : "SCRIPT", slices->script->name);
+                (long long)(node->clock.now_ms - coroutine->started_ms),
+                coroutine->script->is_function ? "FUNCTION" : "SCRIPT", coroutine->script->name);
 }
 
 /* A script that has written continues past the lease until a successor is known (bus.c): without
  * one, nothing could undo its writes so far. Its reply waits for a lease (core/commit.c). */
-static void end_if_not_permitted(struct node *node, const struct slices *slices)
+static void end_if_not_permitted(struct node *node, const struct script_coroutine *coroutine)
 {
     const struct slot_set *lost = node->long_script->lost_slots;
-    int32_t slot = slices->script->inner->slot;
-    bool has_lapsed = slices->began_leased && !has_lease(node) &&
+    int32_t slot = coroutine->script->inner->slot;
+    bool has_lapsed = coroutine->began_leased && !has_lease(node) &&
                       node->clock.now_ms >= wait_until_ms(node->engine, WAIT_LEASE);
     if (lost != NULL && slot >= 0 && slot_set_has(lost, (unsigned)slot))
-        slices_cancel(node->engine, "TRYAGAIN Script ended: its slot has another owner now.");
-    else if (has_lapsed && slices->write_count == 0)
-        slices_cancel(node->engine, "CLUSTERDOWN Script ended: this node has lost its lease.");
+        coroutine_cancel(node->engine, "TRYAGAIN Script ended: its slot has another owner now.");
+    else if (has_lapsed && coroutine->write_count == 0)
+        coroutine_cancel(node->engine, "CLUSTERDOWN Script ended: this node has lost its lease.");
 }
 
 /* The failover or the shutdown was cancelled, or an operator has made this node a primary. */
@@ -160,19 +160,20 @@ static void keep_if_primary(struct node *node)
 {
     if (node_is_replica(node) || node->is_stopping || is_paused(node)) return;
     node_emit(node, EVENT_SCRIPT_WRITES_KEPT);
-    slices_keep_undone(node->engine);
+    coroutine_keep_aborted(node->engine);
     replica_set_diverged(node->replica, false);
 }
 
 static void long_script_before_turn(struct node *node)
 {
-    struct slices *slices = engine_slices(node->engine);
-    if (slices->state == SLICES_UNDONE) keep_if_primary(node);
-    if (slices->state != SLICES_SUSPENDED) return;
-    log_slow(node, slices);
+    struct script_coroutine *coroutine = engine_coroutine(node->engine);
+    if (coroutine->state == COROUTINE_ABORTED) keep_if_primary(node);
+    if (coroutine->state != COROUTINE_SUSPENDED) return;
+    log_slow(node, coroutine);
     /* The successor was given a final offset, and the end of the script would advance it. */
-    slices->is_held = node->long_script->hands_over || (is_paused(node) && !slices->began_paused);
-    if (!slices->is_held) end_if_not_permitted(node, slices);
+    coroutine->is_frozen =
+        node->long_script->hands_over || (is_paused(node) && !coroutine->began_paused);
+    if (!coroutine->is_frozen) end_if_not_permitted(node, coroutine);
 }
 
 /* A slot may have been assigned to this shard again meanwhile, with the data of a new primary. */
@@ -192,7 +193,7 @@ static void long_script_after_turn(struct node *node)
 {
     if (node->long_script->hands_over)
         follow_force(node);
-    else if (engine_slices(node->engine)->forcer_id != 0)
+    else if (engine_coroutine(node->engine)->forcer_id != 0)
         begin_force(node);
     else if (node->is_stopping && long_script_is_suspended(node))
         end_for_shutdown(node);

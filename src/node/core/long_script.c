@@ -6,7 +6,7 @@
  * either: if the other node dies first, it is the only copy. */
 #include "node/core/long_script.h"
 
-#include "engine/slices.h"
+#include "engine/coroutine.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
 #include "node/core/state.h"
@@ -15,24 +15,24 @@
 
 bool long_script_is_suspended(const struct node *node)
 {
-    return engine_slices(node->engine)->state == SLICES_SUSPENDED;
+    return engine_coroutine(node->engine)->state == COROUTINE_SUSPENDED;
 }
 
 void long_script_describe(const struct node *node, char story[SCRIPT_STORY_SIZE])
 {
-    const struct slices *slices = engine_slices(node->engine);
-    const struct session *caller = slices->caller;
-    (void)snprintf(story, SCRIPT_STORY_SIZE,
-                   "%llu write%s of %s %.80s, client id=%llu addr=%s name=%.64s user=%.64s",
-                   (unsigned long long)slices->write_count, slices->write_count == 1 ? "" : "s",
-                   slices->script->is_function ? "function" : "script", slices->script->name,
-                   (unsigned long long)caller->id, caller->address, caller->name,
-                   session_user_name(caller));
+    const struct script_coroutine *coroutine = engine_coroutine(node->engine);
+    const struct session *caller = coroutine->caller;
+    (void)snprintf(
+        story, SCRIPT_STORY_SIZE,
+        "%llu write%s of %s %.80s, client id=%llu addr=%s name=%.64s user=%.64s",
+        (unsigned long long)coroutine->write_count, coroutine->write_count == 1 ? "" : "s",
+        coroutine->script->is_function ? "function" : "script", coroutine->script->name,
+        (unsigned long long)caller->id, caller->address, caller->name, session_user_name(caller));
 }
 
 const char *long_script_forced_text(const struct node *node)
 {
-    return engine_slices(node->engine)->script->is_function
+    return engine_coroutine(node->engine)->script->is_function
                ? "ERR Script killed by user with FUNCTION KILL FORCE."
                : "ERR Script killed by user with SCRIPT KILL FORCE.";
 }
@@ -45,7 +45,7 @@ void long_script_undo(struct node *node, const char *error)
     long_script_describe(node, story);
     node_emit(node, EVENT_SCRIPT_UNDONE, .cause = strchr(error, ' ') + 1,
               .quote = bytes_text(story));
-    slices_undo(node->engine, error);
+    coroutine_abort(node->engine, error);
     if (node_keyspace_is_consistent(node)) return;
     replica_set_diverged(node->replica, true);
     node->has_lineage = false;
@@ -54,7 +54,7 @@ void long_script_undo(struct node *node, const char *error)
 void long_script_forget(struct node *node)
 {
     long_script_undo(node, "ERR Script ended: this node is discarding its dataset.");
-    if (!node_keyspace_is_consistent(node)) slices_forget_undone(node->engine);
+    if (!node_keyspace_is_consistent(node)) coroutine_discard_aborted(node->engine);
 }
 
 void long_script_drop_later(struct node *node, const struct slot_set *slots)
@@ -69,6 +69,6 @@ void long_script_drop_later(struct node *node, const struct slot_set *slots)
 void long_script_fini(struct node *node)
 {
     if (long_script_is_suspended(node))
-        slices_undo(node->engine, "ERR Script ended: the server is exiting.");
+        coroutine_abort(node->engine, "ERR Script ended: the server is exiting.");
     memory_free(node->long_script->lost_slots);
 }

@@ -1,5 +1,5 @@
-/* The node's state while a script runs for more than one slice (engine/slices.h), and the functions
- * that end such a script. docs/internals/design.md gives the reasons. */
+/* The node's state while a script runs for more than one slice (engine/coroutine.h), and the
+ * functions that end such a script. docs/internals/design.md gives the reasons. */
 #ifndef EIR_NODE_CORE_LONG_SCRIPT_H
 #define EIR_NODE_CORE_LONG_SCRIPT_H
 

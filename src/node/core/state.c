@@ -1,7 +1,7 @@
 /* Small facts about the node that many of its files ask for. */
 #include "node/core/state.h"
 
-#include "engine/slices.h"
+#include "engine/coroutine.h"
 #include "repl/replica.h"
 
 struct engine_clock node_engine_clock(const struct node *node)
@@ -35,5 +35,5 @@ bool node_has_keys(const struct node *node)
 
 bool node_keyspace_is_consistent(const struct node *node)
 {
-    return !slices_are_open(engine_slices(node->engine));
+    return !coroutine_is_unfinished(engine_coroutine(node->engine));
 }

@@ -1,0 +1,86 @@
+/* The script coroutine: a request that runs a script (EVAL, FCALL, or a transaction with one)
+ * executes on its own stack, and yields to the event loop after each time slice.
+ *
+ *   COROUTINE_NONE -> COROUTINE_RUNNING <-> COROUTINE_SUSPENDED -> COROUTINE_ABORTED
+ *        ^-------------------'                                            |
+ *        '----------------------------------------------------------------'
+ *
+ * Nearly all finish in their first slice, and the node sees only COROUTINE_NONE. While one is
+ * suspended, the engine runs only commands that touch no data (wait/busy.c), and withholds the
+ * request's records from the replication stream, the AOF and the bus. There is at most one such
+ * request at a time. */
+#ifndef EIR_ENGINE_COROUTINE_H
+#define EIR_ENGINE_COROUTINE_H
+
+#include "engine/inner.h"
+
+struct scripts;
+
+enum coroutine_state {
+    COROUTINE_NONE,
+    COROUTINE_RUNNING,   /* a slice is running */
+    COROUTINE_SUSPENDED, /* between two slices */
+    COROUTINE_ABORTED,   /* ended early; its writes are only in the keyspace: see coroutine_abort */
+};
+
+/* The script that is running; the interpreter owns this struct. */
+struct running_script {
+    const char *name; /* borrowed: its digest, or the function's name */
+    bool is_function;
+    const struct inner *inner;
+    const char *ending; /* the error with which it must end; NULL: it continues */
+    time_ms started_ms;
+    size_t memory_max; /* for the data, set at its first write; 0: no limit */
+    size_t (*own_memory)(const struct scripts *scripts); /* used by the interpreters now */
+    size_t own_memory_max;
+};
+
+/* What the node sees of the coroutine. Only `state` and the counts are valid at all times. */
+struct script_coroutine {
+    enum coroutine_state state;
+    struct session *caller;
+    struct running_script *script;
+    time_ms started_ms;   /* of the request */
+    uint64_t write_count; /* write commands of the whole request */
+    uint64_t forcer_id;   /* the session blocked in KILL FORCE, which the node answers; or 0 */
+    bool is_frozen;       /* set by the node: the coroutine is not resumed */
+    bool began_paused;    /* writes were paused at its start, so it cannot write */
+    bool began_leased;
+    uint64_t long_count;  /* requests that took more than one slice */
+    uint64_t ended_count; /* scripts that were ended early */
+};
+
+/* True if the keyspace may hold a part of a script's writes, and the caller is not that script. */
+static inline bool coroutine_is_unfinished(const struct script_coroutine *coroutine)
+{
+    return coroutine->state >= COROUTINE_SUSPENDED;
+}
+
+/* --- for the interpreter (coroutine_script.c) -------------------------------------------- */
+
+void coroutine_script_begin(struct engine *engine, struct running_script *script);
+void coroutine_script_end(struct engine *engine);
+/* To be called every few microseconds of a script. If the slice is used up, it yields and returns
+ * in the next one. Returns false if the script must end; its `ending` says why. */
+bool coroutine_poll(struct engine *engine);
+/* The same for work that must be done even if the script is ending, such as freeing its memory. */
+void coroutine_yield_if_due(struct engine *engine);
+
+/* --- for the node (coroutine.c) ---------------------------------------------------------- */
+
+struct script_coroutine *engine_coroutine(struct engine *engine);
+/* For a suspended request that has written nothing: it ends in its next slice, and the rest of its
+ * transaction does not run. */
+void coroutine_cancel(struct engine *engine, const char *error);
+/* Ends a suspended request at once. If it has written, its records stay withheld
+ * (COROUTINE_ABORTED) until the node discards them, because the data are replaced, or decides to
+ * keep them. */
+void coroutine_abort(struct engine *engine, const char *error);
+void coroutine_discard_aborted(struct engine *engine);
+void coroutine_keep_aborted(struct engine *engine);
+
+/* wait/busy.c: the time from which other clients get BUSY, and the text of that error. */
+time_ms busy_from_ms(const struct engine *engine);
+const char *busy_text(const struct engine *engine);
+
+#endif

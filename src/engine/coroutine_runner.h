@@ -1,0 +1,76 @@
+/* The engine's private state for running the script coroutine (coroutine.h). */
+#ifndef EIR_ENGINE_COROUTINE_RUNNER_H
+#define EIR_ENGINE_COROUTINE_RUNNER_H
+
+#include "engine/batch.h"
+#include "engine/coroutine.h"
+
+/* An event loop iteration costs a few microseconds, which is under 1 % of a slice. */
+#define SLICE_NS 1000000
+
+/* The engine's per-request state. It is swapped at each switch, so requests that run between two
+ * slices have their own, and the clock stands still only for the script. */
+struct request_context {
+    struct engine_clock clock;
+    struct access access;
+    struct session *running;
+    uint64_t begin_ticks;
+    uint64_t request_ticks;
+    uint64_t stall_ns;
+    size_t request_bytes;
+    struct output nowhere;
+    struct resp_writer nowhere_writer;
+    struct output after;
+};
+
+struct coroutine_runner {
+    struct script_coroutine coroutine;
+    struct fiber *fiber; /* owned; NULL until the first script */
+    struct batch_item item;
+    struct buffer arguments;      /* item.argc times struct bytes, then their data */
+    struct output_mark reply;     /* where the reply of a transaction begins */
+    uint64_t reply_from;          /* the same for any request, as wait/uncommitted.h counts */
+    bool must_wait;               /* the request has not run */
+    const char *cancelled;        /* the error of the whole request; NULL: it continues */
+    bool is_orphan;               /* the caller has disconnected: destroy its session at the end */
+    struct request_context other; /* suspended: the request's; running: the turn's */
+    struct resp_writer pushes;    /* suspended: pushes that follow the caller's reply */
+    time_ms slice_ms;             /* when the current slice began, */
+    uint64_t slice_ticks;         /* by both clocks */
+
+    uint64_t spent_ns;   /* on scripts in this turn */
+    uint64_t last_id;    /* the session whose script ran last */
+    struct list waiting; /* BLOCK_SCRIPT, in the order of arrival */
+    struct key declared; /* the request's first key, as the batch looked it up */
+    bool has_declared;
+};
+
+/* coroutine.c */
+static inline bool request_runs_script(const struct session *session,
+                                       const struct command_entry *entry)
+{
+    if (entry == NULL || !(entry->flags & (CMD_RUNS | CMD_IS_EXEC))) return false;
+    if (session->kind != SESSION_CLIENT) return false;
+    if (entry->flags & CMD_IS_EXEC) return session->queue_flags_any & CMD_RUNS;
+    return !(session->flags & SESSION_MULTI);
+}
+/* Runs the request's first slice. Returns false if the request must wait and has not run. */
+bool coroutine_start(struct engine *engine, struct session *session, const struct batch_item *item,
+                     const struct bytes *argv);
+/* At the start of a turn: runs the next slice, and wakes the waiting clients after the last one. */
+void coroutine_turn(struct engine *engine);
+void coroutine_fini(struct engine *engine);
+
+/* coroutine_script.c: called before each command of a script. Returns the error that ends the
+ * script instead, or NULL. */
+const char *coroutine_before_command(struct engine *engine);
+/* Called before each write command of a script or of its transaction. */
+void coroutine_count_write(struct engine *engine);
+
+/* wait/busy.c: what happens to another client's request while the coroutine is unfinished. */
+enum busy_verdict { BUSY_PASSES, BUSY_WAITS, BUSY_REFUSES };
+enum busy_verdict busy_judge(const struct engine *engine, const struct call *call);
+/* Blocks the session until scripts allow its request to run, or until BUSY is due. */
+void busy_wait(struct engine *engine, struct session *session);
+
+#endif

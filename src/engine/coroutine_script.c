@@ -1,0 +1,98 @@
+/* The script coroutine as the interpreter sees it: yielding, and learning that the script must end.
+ *
+ * A script from the AOF or the replication stream never yields: it was already executed once, and
+ * must be repeated as a whole. */
+#include "base/fiber.h"
+#include "engine/internal.h"
+
+#define OVERRUN_PART 10 /* of maxmemory */
+
+/* Memory in use, without what the script frees when it ends: the interpreter's memory and the
+ * records for the replication stream. maxmemory-scripts bounds each of the two. */
+static size_t data_memory(const struct engine *engine, const struct running_script *script)
+{
+    const struct propagation_list *list = &engine->propagation;
+    size_t records = memory_class(list->bytes.capacity) +
+                     memory_class(list->capacity * sizeof(*list->records)) +
+                     memory_class(engine->pubsub.publication_bytes.capacity);
+    size_t transient = script->own_memory(engine->scripts) + MIN(records, script->own_memory_max);
+    size_t used = memory_lasting();
+    return used - MIN(used, transient);
+}
+
+/* The first comparison is cheap, and nearly always decides. */
+static bool has_overrun(const struct engine *engine, const struct running_script *script)
+{
+    return script->memory_max > 0 && memory_lasting() > script->memory_max &&
+           data_memory(engine, script) > script->memory_max;
+}
+
+static bool poll_at(struct engine *engine, uint64_t ticks)
+{
+    struct coroutine_runner *runner = &engine->runner;
+    if (runner->coroutine.state != COROUTINE_RUNNING) return true;
+    struct running_script *script = runner->coroutine.script;
+    if (script->ending != NULL) return false;
+    if (has_overrun(engine, script))
+        script->ending = "OOM Script ended: used memory exceeded 'maxmemory' by a tenth. Its "
+                         "earlier writes are not rolled back.";
+    else if (ticks - runner->slice_ticks >= SLICE_NS)
+        fiber_yield(runner->fiber);
+    return script->ending == NULL;
+}
+
+bool coroutine_poll(struct engine *engine)
+{
+    engine->ticks_last = engine->ticks(); /* Lua's time is not charged to the next command */
+    return poll_at(engine, engine->ticks_last);
+}
+
+void coroutine_yield_if_due(struct engine *engine)
+{
+    struct coroutine_runner *runner = &engine->runner;
+    if (runner->coroutine.state != COROUTINE_RUNNING || runner->coroutine.script == NULL) return;
+    if (engine->ticks() - runner->slice_ticks >= SLICE_NS) fiber_yield(runner->fiber);
+}
+
+/* The previous command has just read the clock. */
+const char *coroutine_before_command(struct engine *engine)
+{
+    return poll_at(engine, engine->ticks_last) ? NULL : engine->runner.coroutine.script->ending;
+}
+
+void coroutine_script_begin(struct engine *engine, struct running_script *script)
+{
+    script->started_ms = engine->runner.slice_ms;
+    engine->runner.coroutine.script = script;
+    (void)poll_at(engine, engine->ticks_last); /* a transaction's scripts share one slice */
+}
+
+void coroutine_script_end(struct engine *engine)
+{
+    struct script_coroutine *coroutine = &engine->runner.coroutine;
+    coroutine->ended_count += coroutine->script->ending != NULL;
+    coroutine->script = NULL;
+}
+
+/* Nothing is evicted during a script, so one that adds data forever would exhaust the memory. If
+ * the node is already above maxmemory, the script may add a tenth of what is in use. */
+static size_t overrun_limit(size_t memory_max, size_t used)
+{
+    size_t start = MAX(memory_max, used);
+    return start + MAX(start / OVERRUN_PART, (size_t)MIB);
+}
+
+void coroutine_count_write(struct engine *engine)
+{
+    struct script_coroutine *coroutine = &engine->runner.coroutine;
+    if (coroutine->state != COROUTINE_RUNNING) return;
+    coroutine->write_count++;
+    const struct engine_settings *settings = &engine->settings;
+    if (settings->memory_max == 0 || coroutine->script == NULL) return;
+    if (engine->permit.is_replica && settings->replica_ignores_memory) return;
+    struct running_script *script = coroutine->script;
+    if (script->memory_max > 0 || script->inner->flags & INNER_PASSES_MEMORY) return;
+    size_t used = memory_lasting();
+    if (used > settings->memory_max) used = data_memory(engine, script);
+    script->memory_max = overrun_limit(settings->memory_max, used);
+}
