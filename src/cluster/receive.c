@@ -28,11 +28,25 @@ static void apply_flags(struct cluster *cluster, struct peer *sender,
     cluster_changed(cluster);
 }
 
+/* A replica shows itself as a primary. Without slots it was reset; in this node's own shard, the
+ * event of following it tells the failover. */
+static void emit_promotion(struct cluster *cluster, const struct peer *sender,
+                           const struct cluster_message *message)
+{
+    ensure(peer_is_replica(sender));
+    struct event_slots slots = event_slot_set(slot_map_set(message->slots));
+    if (slots.count == 0 || sender->primary == peer_shard_primary(cluster->me)) return;
+    cluster_emit(cluster, EVENT_NODE_PROMOTED, .node = event_peer(sender), .slots = slots,
+                 .other = event_peer(sender->primary), .epoch = message->config_epoch);
+}
+
 static void apply_role(struct cluster *cluster, struct peer *sender,
                        const struct cluster_message *message)
 {
     if (node_id_is_none(&message->primary_id)) {
-        if (peer_is_replica(sender)) peer_set_primary(cluster, sender, NULL);
+        if (!peer_is_replica(sender)) return;
+        emit_promotion(cluster, sender, message);
+        peer_set_primary(cluster, sender, NULL);
         return;
     }
     struct peer *primary = peers_find(cluster, &message->primary_id);

@@ -106,7 +106,7 @@ bool node_describe_loading(const struct node *node, char *text, size_t capacity)
     char size[NUMBER_TEXT_MAX];
     number_print_human(load->size, size);
     snprintf(text, capacity, "Loading the %s: %.0f%% of %s, about %lld s left",
-             node->load_stage == LOAD_LOG ? "append log" : "snapshot", progress.percent, size,
+             node->load_stage == LOAD_LOG ? "AOF" : "snapshot", progress.percent, size,
              (long long)progress.left_s);
     return true;
 }
@@ -152,7 +152,7 @@ static enum err snapshot_slice(struct node *node)
         log_warning("Fatal error loading the DB, check server logs. Exiting. %s: %s",
                     node->config->dbfilename, load->rdb_load.reason);
     bool has_rival = load->log != NULL && load->log->has_data;
-    if (err && has_rival) log_warning("To start from the append log, move that file away.");
+    if (err && has_rival) log_warning("To start from the AOF, move that file away.");
     if (err || !load->rdb_load.is_done) return err;
     tell_loaded(node, "disk");
     if (has_rival) err = aof_load_choose(load->log, node);
@@ -181,7 +181,7 @@ static enum err log_slice(struct node *node)
     if (!wants_snapshot) return finish(node, &replay->summary.lineage);
     char why[AOF_REASON_SIZE];
     err = open_snapshot(node, why);
-    if (err) log_warning("%s. To start from the append log, move that file away.", why);
+    if (err) log_warning("%s. To start from the AOF, move that file away.", why);
     return err;
 }
 

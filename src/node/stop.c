@@ -208,9 +208,9 @@ static void save_failed(struct node *node, time_ms took_ms)
         return;
     }
     if (!stop->is_unsaved)
-        log_warning("Writes are refused, and the save is repeated until it succeeds: whoever sent "
-                    "the signal may kill the process soon. SHUTDOWN ABORT goes on serving, "
-                    "SHUTDOWN NOSAVE ends without saving.");
+        log_warning("Writes are refused and the save is retried until it succeeds, since the "
+                    "sender of the signal may kill the process soon. SHUTDOWN ABORT resumes "
+                    "service, SHUTDOWN NOSAVE exits without saving.");
     answer_sessions(node);
     stop->save_again_ms = node->clock.now_ms + SAVE_AGAIN_MS + 2 * took_ms;
     stop->is_unsaved = true;
@@ -222,7 +222,8 @@ static void save_failed(struct node *node, time_ms took_ms)
 static bool stop_save(struct node *node)
 {
     if (!node_keyspace_is_consistent(node)) {
-        log_warning("No final RDB snapshot is saved: the data hold a part of a script.");
+        log_warning("No final RDB snapshot is saved: the data hold the partial writes of a "
+                    "script.");
         return true;
     }
     uint64_t start = node->options.ticks();
@@ -243,7 +244,7 @@ static bool stop_flush_log(struct node *node)
     if (node_is_replica(node) && (!needs_base || node->clock.now_ms >= stop->by_ms)) return true;
     enum aof_flushing flushing = aof_flush(node);
     if (flushing != AOF_FLUSH_FAILED) return flushing == AOF_FLUSHED;
-    log_warning("The last writes cannot be put into the AOF.");
+    log_warning("Failed to write the last changes to the AOF.");
     if (stop->is_forced || stop->kind == STOP_NOSAVE || stop_wants_save(node)) return true;
     if (node_is_replica(node)) return true;
     save_failed(node, 0);

@@ -827,7 +827,7 @@ void replica_step(struct replica *replica, const struct replica_event *event,
                        effects);
         break;
     case REPLICA_LINK_DOWN:
-        if (is_of_link) link_ended(replica, "closed", event->now_ms, effects);
+        if (is_of_link) link_ended(replica, "the connection was closed", event->now_ms, effects);
         break;
     case REPLICA_RECEIVED:
         if (is_of_link) replica_received(replica, event->bytes, event->now_ms, effects);

@@ -345,6 +345,8 @@ static void check(struct cluster *cluster)
                      .other_offset = (int64_t)lineage->record.offset);
     else if (lineage->boot_id == BOOT_IN_DOUBT && find_heirs(cluster).known > 0)
         cluster_emit(cluster, EVENT_RESTART_UNCLEAN);
+    else if (cluster->me->replica_count > 0)
+        cluster_emit(cluster, EVENT_RESTART_CHECK_STARTED);
     if (lineage->is_boot_unsaved) cluster_save_now(cluster, SAVE_AND_WAIT);
     look_for_heir(cluster);
 }

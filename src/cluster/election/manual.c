@@ -267,14 +267,14 @@ static void resume(struct cluster *cluster)
 
 /* --- a node that stops --- */
 
-static void handed_over(struct cluster *cluster, const char *how)
+static void handed_over(struct cluster *cluster, const char *failure)
 {
     struct manual_failover *manual = &cluster->manual;
     ensure(cluster->facts.is_stopping);
     if (manual->is_handed_over) return;
     manual->is_handed_over = true;
     manual->is_handing_over = false;
-    cluster_emit(cluster, EVENT_SHUTDOWN_CONTINUES, .cause = how);
+    if (failure != NULL) cluster_emit(cluster, EVENT_SHUTDOWN_WITHOUT_FAILOVER, .cause = failure);
     effects_add(cluster, CLUSTER_HANDED_OVER);
 }
 
@@ -321,7 +321,7 @@ static void on_stopping(struct cluster *cluster)
         if (manual_is_running(cluster)) forget(cluster);
         me->flags |= NODE_NOFAILOVER;
         cluster->pong_to_all = true;
-        handed_over(cluster, "this node owns no slots");
+        handed_over(cluster, NULL);
         return;
     }
     struct peer *heir = find_heir(cluster);
@@ -447,7 +447,7 @@ void manual_on_role_changed(struct cluster *cluster)
     if (!cluster->facts.is_stopping) return;
     /* Handed over; or promoted while stopping, which goes round once more. */
     if (peer_is_owner(cluster->me) && !manual->is_handed_over) on_stopping(cluster);
-    else handed_over(cluster, "a replica has taken over");
+    else handed_over(cluster, NULL);
 }
 
 void manual_on_peer_removed(struct cluster *cluster, struct peer *peer)

@@ -93,7 +93,7 @@ enum err aof_begin(struct node *node, struct file *lock)
     aof_set_state(node, AOF_NEEDS_BASE);
     aof->is_relied_on = true;
     if (node_has_keys(node) && memory_used() > node->memory_at_start + FOREGROUND_MAX) {
-        log_notice("Creating the AOF from the loaded data: writers wait for it");
+        log_notice("Creating the AOF from the loaded data; writes wait until it is complete");
         return ERR_NONE;
     }
     /* The node starts and serves reads even if the disk is too full for the AOF. */

@@ -44,7 +44,8 @@ static void job_done(struct node *node, struct node_job *work)
     }
     if (job->run == aof->run) {
         if (job->status.failed_syncs > aof->status.failed_syncs && !job->status.err)
-            log_warning("A sync of the AOF failed; what it covered was written to a new file");
+            log_warning("An fsync of the AOF failed; the affected writes were written again to a "
+                        "new file");
         aof->status = job->status;
     }
     if (job->then != NULL) job->then(node, job);
@@ -198,7 +199,8 @@ static void act_stop(struct aof_job *job)
 static void then_stopped(struct node *node, struct aof_job *job)
 {
     (void)node;
-    if (job->err) log_warning("The AOF is left without its last records: %s", err_text(job->err));
+    if (job->err)
+        log_warning("Failed to write the last records to the AOF: %s", err_text(job->err));
 }
 
 void aof_stop_recording(struct node *node)

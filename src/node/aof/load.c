@@ -31,8 +31,7 @@ void aof_load_warn_ignored(const struct node *node)
     struct aof_location location = aof_location_of(node);
     struct aof_path found = aof_directory_find(&location);
     if (found.text[0] == 0) return;
-    log_warning("The append log %s is not loaded and left alone, because appendonly is no",
-                found.text);
+    log_warning("The AOF %s is left alone and not loaded, because appendonly is no", found.text);
 }
 
 static enum err take_lock(struct aof_load *load, const struct node *node, char *why)
@@ -45,14 +44,14 @@ static enum err take_lock(struct aof_load *load, const struct node *node, char *
         if (err != ERR_LOCKED || waited_ms >= LOCK_TIMEOUT_MS || node->options.wait_us == NULL)
             break;
         if (waited_ms == 0)
-            log_warning("The append log in %s is in use by %s: waiting up to %d seconds",
+            log_warning("The AOF in %s is in use by %s: waiting up to %d seconds",
                         location.directory, holder, LOCK_TIMEOUT_MS / 1000);
         node->options.wait_us((time_us)LOCK_RETRY_MS * 1000);
     }
     if (err == ERR_LOCKED)
         snprintf(why, AOF_REASON_SIZE,
-                 "Fatal error: the append log in %.60s is locked by %s. Stop that server, or give "
-                 "this one a 'dir' or 'appenddirname' of its own.",
+                 "Fatal error: the AOF in %.60s is locked by %s. Stop that server, or give this "
+                 "one a 'dir' or 'appenddirname' of its own.",
                  location.directory, holder);
     else if (err)
         snprintf(why, AOF_REASON_SIZE, "Can't open or create append-only dir %.100s: %s",
@@ -74,9 +73,9 @@ static enum err check_unlisted(const struct aof_load *load, const struct node *n
         snprintf(why, AOF_REASON_SIZE, "Fatal error: the AOF has lost its manifest. Exiting.");
         return ERR_INVALID;
     }
-    log_warning("%s holds data, but the manifest %s does not list it. Nothing was changed. Put the "
-                "right manifest back, or add the line 'file NAME seq NUMBER type i' ('type b' for "
-                "a base) in the order of the numbers.",
+    log_warning("The file %s holds data, but the manifest %s does not list it. Nothing was "
+                "changed. Put the right manifest back, or add the line 'file NAME seq NUMBER "
+                "type i' ('type b' for a base) in the order of the numbers.",
                 unlisted.text, aof_manifest_path(&location).text);
     log_warning("To start from the listed files alone, run in %s: mv '%s' '%s.unused'",
                 node->config->dir, unlisted.text, unlisted.text);
@@ -101,7 +100,7 @@ enum err aof_load_open(struct aof_load *load, struct node *node, char *why)
         log_notice("Successfully migrated an old-style AOF into the AOF directory (%s).",
                    location.directory);
     err = aof_replay_init(&load->replay, node, &load->manifest);
-    if (err) snprintf(why, AOF_REASON_SIZE, "Fatal error loading the append log. Exiting.");
+    if (err) snprintf(why, AOF_REASON_SIZE, "Fatal error loading the AOF. Exiting.");
     load->has_data = !load->replay.is_done;
     return err;
 }
@@ -182,7 +181,7 @@ bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
     enum err err = rdb_load_peek(node, snapshot, &created_s, &lineage);
     if (err == ERR_NOT_FOUND) return false;
     if (err == ERR_MALFORMED || err == ERR_TRUNCATED) {
-        log_warning("%s is no snapshot (%s): going on with the append log", snapshot,
+        log_warning("The file %s is not a valid snapshot (%s): continuing with the AOF", snapshot,
                     err_text(err));
         return false;
     }
@@ -194,8 +193,8 @@ bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
     bool may_descend = is_valkeys && was_saved_later(&load->replay, created_s);
     load->is_preferred =
         is_valkeys && (!may_descend || may_be_of_shutdown(&load->replay, &lineage));
-    log_notice("The snapshot %s (Unix time %lld) may be younger than the append log (%lld%s): "
-               "loading it to compare",
+    log_notice("The snapshot %s (Unix time %lld) may be newer than the AOF (%lld%s): loading it "
+               "to compare",
                snapshot, (long long)created_s, (long long)load->replay.summary.written_s,
                load->replay.summary.is_dated ? "" : " or later");
     load->digest = data_digest(node, may_descend ? &load->terms : NULL);
@@ -229,7 +228,7 @@ enum err aof_load_choose(struct aof_load *load, struct node *node)
     const char *snapshot = node->config->dbfilename;
     const char *directory = load->replay.location.directory;
     compare_data(load, node);
-    if (load->has_data) log_notice("%s and the append log hold the same data", snapshot);
+    if (load->has_data) log_notice("The snapshot %s and the AOF hold the same data", snapshot);
     if (load->has_data || load->age == AOF_SNAPSHOT_DESCENDS) return ERR_NONE;
     if (load->is_preferred) return load_aof_again(load, node);
     log_warning("The snapshot %s and the AOF %s hold different data, and nothing shows that one "
@@ -290,8 +289,8 @@ static void set_snapshot_aside(const struct node *node)
     snprintf(aside.text, sizeof(aside.text), "%s.replaced-%lld", snapshot,
              (long long)(node->clock.wall_ms / 1000));
     enum err err = disk_rename(node->options.disk, snapshot, aside.text);
-    log_warning("The snapshot %s holds other data than the AOF. The AOF was loaded, as Valkey "
-                "would do, and the snapshot %s renamed to %s",
+    log_warning("The snapshot %s holds different data from the AOF. The AOF was loaded, as "
+                "Valkey would do, and the snapshot %s renamed to %s",
                 snapshot, err ? "could not be" : "was", aside.text);
     log_warning("If the data were last changed with 'appendonly no', the snapshot is the right "
                 "one: stop the server, give the snapshot its name back, and move %s away",
@@ -324,12 +323,12 @@ static enum err begin_aof(struct aof_load *load, struct node *node)
     enum err err =
         aof_directory_set_aside(location, &load->manifest, node->clock.wall_ms / 1000, &aside);
     if (err) {
-        log_warning("Can't move the old append log from %s to %s: %s", location->directory,
-                    aside.text, err_text(err));
+        log_warning("Can't move the old AOF from %s to %s: %s", location->directory, aside.text,
+                    err_text(err));
         return err;
     }
     if (aside.text[0] != 0)
-        log_warning("The append log in %s %s: it was renamed to %s, and a new one begins",
+        log_warning("The AOF in %s %s: it was renamed to %s, and a new one begins",
                     location->directory,
                     load->manifest.count > 0 ? "is older than the snapshot" : "has no manifest",
                     aside.text);

@@ -76,7 +76,7 @@ static void aof_reload_turn(struct node *node)
     struct session *session = engine_session_find(node->engine, pending->session_id);
     pending->session_id = 0;
     if (session == NULL || session->blocked.reason != BLOCK_HOST) return;
-    if (!is_ready) log_warning("DEBUG LOADAOF: the log did not catch up with the writes");
+    if (!is_ready) log_warning("DEBUG LOADAOF: the AOF did not catch up with the writes");
     if (is_ready && !reload(node))
         resp_simple(&session->writer, "OK");
     else

@@ -179,7 +179,7 @@ static enum err refuse_damage(const struct aof_replay *replay, const struct aof_
         other = " With 'aof-load-truncated yes' the server does that itself.";
     else if (damage->fault == AOF_FAULT_CHECKSUM)
         other = " If the file was edited on purpose, use --accept-edits in the place of --fix.";
-    log_warning("Nothing was changed. Restore the log from a backup or a replica, or run "
+    log_warning("Nothing was changed. Restore the AOF from a backup or a replica, or run "
                 "'eir-check --fix %s' (also named valkey-check-aof), which cuts it off at offset "
                 "%llu and keeps the rest beside it.%s",
                 aof_manifest_path(&replay->location).text, (unsigned long long)damage->valid_size,
@@ -222,7 +222,7 @@ static void run_one(struct aof_replay *replay, struct node *node, const struct b
     size_t quote_at = refusal->size;
     buffer_append_quoted(refusal, bytes_of(argv[0].data, MIN(argv[0].size, NAME_SHOWN_MAX)));
     refusal->data[quote_at] = refusal->data[refusal->size - 1] = '\'';
-    buffer_append_text(refusal, ". Let the server that wrote the log rewrite it (BGREWRITEAOF).");
+    buffer_append_text(refusal, ". Let the server that wrote the AOF rewrite it (BGREWRITEAOF).");
 }
 
 static void run_step(struct aof_replay *replay, struct node *node, enum aof_step step)

@@ -300,9 +300,10 @@ static void then_prepared(struct node *node, struct aof_job *job)
     }
     aof->rewrite.is_probe = false;
     if (size > job->size) {
-        log_warning("A rewrite of the AOF needs about %llu bytes, and the disk has %llu",
+        log_warning("A rewrite of the AOF needs about %llu bytes, but the disk has only %llu "
+                    "free. Free some space",
                     (unsigned long long)size, (unsigned long long)job->size);
-        fail(node, ERR_NO_SPACE, "it would not fit, and is not begun");
+        fail(node, ERR_NO_SPACE, "not enough free disk space to start it");
         return;
     }
     struct aof_job *next = aof_job_submit(node, false);

@@ -63,8 +63,9 @@ static bool goes_on_unproved(struct node *node, const struct link *link, const c
     if (node->secret->authenticator.count == 0 || node->clock.now_ms < node->secret->warned_ms)
         return stays;
     node->secret->warned_ms = node->clock.now_ms + WARN_PERIOD_MS;
-    log_warning("The cluster secret is not proved with %s:%u: %s%s", link->names.remote_ip,
-                link->names.remote_port, why, stays ? "" : "; link closed");
+    log_warning("Cluster bus peer %s:%u failed to authenticate: %s%s. Give all nodes the same "
+                "cluster-secret",
+                link->names.remote_ip, link->names.remote_port, why, stays ? "" : "; link closed");
     return stays;
 }
 
@@ -87,7 +88,7 @@ bool secret_tend(struct node *node, struct link *link)
     if (secret->due_ms == 0 || node->clock.now_ms < secret->due_ms) return true;
     secret->due_ms = 0;
     secret->proof.is_proved = false;
-    return goes_on_unproved(node, link, "it gives no answer");
+    return goes_on_unproved(node, link, "it does not answer the challenge");
 }
 
 /* Authentication with an earlier password does not count for the current one. */
@@ -120,7 +121,7 @@ bool secret_receive(struct node *node, struct link *link, struct bytes message)
         secret->early.size + message.size + link->output.size > SECRET_EARLY_MAX)
         return false;
     if (!auth_is_message(message)) {
-        if (!link->speaks_eir) return goes_on_unproved(node, link, "it is no node of Eir");
+        if (!link->speaks_eir) return goes_on_unproved(node, link, "it is not an Eir node");
         buffer_append(&secret->early, message);
         return secret_tend(node, link);
     }
@@ -132,8 +133,10 @@ bool secret_receive(struct node *node, struct link *link, struct bytes message)
         auth_receive(&secret->proof, &node->secret->authenticator, message, &out);
     hand_out(node, link, &out);
     if (result != AUTH_CONTINUES) secret->due_ms = 0;
-    if (result == AUTH_WRONG) return goes_on_unproved(node, link, "its proof is wrong");
-    if (result == AUTH_REFUSED) return goes_on_unproved(node, link, "it has none, or another one");
+    if (result == AUTH_WRONG)
+        return goes_on_unproved(node, link, "its response to the challenge is wrong");
+    if (result == AUTH_REFUSED)
+        return goes_on_unproved(node, link, "it has no secret or a different one");
     return true;
 }
 

@@ -119,7 +119,7 @@ static void reading_done(struct node *node, struct node_job *job)
     if (reading->why == NULL)
         take(secret, &reading->values);
     else if (reading->why != secret->trouble && reading->why != pipe_was_read)
-        log_warning("The cluster secret stays as it is: %s", reading->why);
+        log_warning("The cluster secret stays unchanged: %s", reading->why);
     secret->trouble = reading->why;
 }
 

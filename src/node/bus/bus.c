@@ -429,7 +429,7 @@ static void bus_cut_backlogs(struct node *node)
     for (uint32_t place = 0; limit > 0 && place < node->links.count; place++) {
         struct link *link = node->links.items[place];
         if (!node_link_is_open_bus(link) || link->output.size <= limit) continue;
-        log_warning("Cluster link with %s:%u closed: %zu bytes wait on it, more than "
+        log_warning("Cluster link with %s:%u closed: %zu bytes were queued on it, more than "
                     "cluster-link-sendbuf-limit",
                     link->names.remote_ip, link->names.remote_port, (size_t)link->output.size);
         node->traffic.bus_links_over_output++;
@@ -468,7 +468,7 @@ static size_t bus_decode(struct node *node, connection_number number, struct byt
         if (result == WIRE_MORE) return used_all;
         if (result == WIRE_CLOSE) {
             struct link *link = node_link_find(node, number);
-            log_verbose("A bus message that makes no sense came from %s: link closed",
+            log_verbose("Invalid cluster bus message from %s: link closed",
                         link->names.remote_ip);
             bus_cut(node, link);
             return SIZE_MAX;

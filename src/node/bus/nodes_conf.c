@@ -132,14 +132,14 @@ void nodes_conf_finish(struct node *node, bool are_files_synced)
     bool is_behind = writing->wants_more || (writing->is_running && !writing->is_stale);
     if (are_files_synced && cluster_note_clean_stop(node->cluster)) is_behind = true;
     if (is_behind && !nodes_conf_save(node))
-        log_warning("What changed last in %s is lost", node->config->cluster_config_file);
+        log_warning("The latest changes to %s were not saved", node->config->cluster_config_file);
 }
 
 bool nodes_conf_tidy(struct node *node)
 {
     char *name = name_of_later(node);
     enum err err = disk_remove(node->options.disk, name);
-    if (!err) log_verbose("%s of an earlier run is removed", name);
+    if (!err) log_verbose("Removed %s, left by an earlier run", name);
     memory_free(name);
     return !err;
 }

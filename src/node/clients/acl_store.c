@@ -72,13 +72,14 @@ static void warn_of_default(const struct node *node, bool has_declared)
     const struct acl_user *user = engine_acl(node->engine)->default_user;
     struct bytes requirepass = requirepass_of(node);
     if (acl_user_is_open(user) && has_declared)
-        log_warning("WARNING: the default user is open: it needs no password%s, and whoever "
-                    "connects has its rights. Give it one, or declare 'user default off'",
+        log_warning("WARNING: the default user is open: it needs no password%s, and every client "
+                    "that connects has its permissions. Give it a password, or declare 'user "
+                    "default off'",
                     requirepass.size > 0 ? " although requirepass is set" : "");
     else if (requirepass.size > 0 && !acl_user_admits(user, requirepass))
         log_warning(
-            "requirepass lets nobody in: the passwords of the line 'user default ...' count "
-            "instead, until CONFIG SET requirepass gives a new one");
+            "The value of requirepass is ignored: the passwords in the line 'user default ...' "
+            "apply instead, until CONFIG SET requirepass sets a new one");
 }
 
 static void install_users(struct node *node, struct acl_users *users)

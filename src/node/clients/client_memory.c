@@ -109,7 +109,8 @@ bool client_memory_evict(struct node *node)
     while (limit > 0 && all->of[false] > limit) {
         struct link *link = largest(all);
         if (link == NULL) break; /* the others are protected */
-        log_notice("Evicting client id=%llu addr=%s name=%s: it takes %zu bytes, all of them %zu",
+        log_notice("Evicting client id=%llu addr=%s name=%s: it uses %zu bytes; all clients use "
+                   "%zu, more than maxmemory-clients",
                    (unsigned long long)link->session->id, link->session->address,
                    link->session->name, link->memory_counted, all->of[false]);
         all->evicted++;

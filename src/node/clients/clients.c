@@ -61,7 +61,8 @@ static bool drop_oldest_ended(struct node *node)
 {
     struct link *link = LIST_FIRST(&node->clients.ended, struct link, ended_link);
     if (link == NULL) return false;
-    log_verbose("Client id=%llu addr=%s had closed; its requests are dropped for maxclients",
+    log_verbose("Client id=%llu addr=%s has disconnected; its pending requests are dropped to "
+                "stay within maxclients",
                 (unsigned long long)link->session->id, link->session->address);
     list_remove(&link->ended_link);
     session_close(node->engine, link->session, SESSION_CLOSES_NOW);

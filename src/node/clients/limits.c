@@ -30,7 +30,8 @@ static bool is_over(int64_t limit_bytes, size_t size)
 
 static void report_over(struct node *node, const struct session *session, size_t size)
 {
-    log_warning("Client id=%llu addr=%s closed: %zu bytes of output waited, over the limit",
+    log_warning("Client id=%llu addr=%s closed: %zu bytes of replies were queued, more than "
+                "client-output-buffer-limit allows",
                 (unsigned long long)session->id, session->address, size);
     node->traffic.clients_over_output++;
 }
@@ -47,8 +48,9 @@ void limits_tell_fault(struct node *node, struct session *session)
     } else if (node->limits->browser_told_ms == 0 ||
                now_ms - node->limits->browser_told_ms >= BROWSER_MS) {
         node->limits->browser_told_ms = now_ms;
-        log_warning("Possible SECURITY ATTACK detected: client id=%llu addr=%s speaks HTTP, as a "
-                    "browser does that was lured here. Its connection is closed.",
+        log_warning("Possible SECURITY ATTACK detected: client id=%llu addr=%s sent an HTTP "
+                    "request, which may be a cross-protocol attack through a browser. Its "
+                    "connection is closed.",
                     id, session->address);
     }
 }

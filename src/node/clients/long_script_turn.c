@@ -122,8 +122,9 @@ static void end_for_shutdown(struct node *node)
         long_script_undo(node, error);
     } else if (node->long_script->told_stop != coroutine->long_count) {
         node->long_script->told_stop = coroutine->long_count;
-        log_warning("The shutdown waits for a script that has written: half of it cannot be saved. "
-                    "%s KILL FORCE ends the script, SHUTDOWN NOSAVE exits without saving.",
+        log_warning("The shutdown waits for a script that has written: its partial writes cannot "
+                    "be saved. %s KILL FORCE ends the script, SHUTDOWN NOSAVE exits without "
+                    "saving.",
                     coroutine->script->is_function ? "FUNCTION" : "SCRIPT");
     }
 }

@@ -51,8 +51,7 @@ static bool renames_apply(struct node *node, char *why)
             report(rename, err, why);
             return false;
         }
-        log_notice("rename-command %s: this server has no such command, it is switched off already",
-                   rename->from);
+        log_notice("Ignoring rename-command %s: this server has no such command", rename->from);
     }
     return true;
 }

@@ -56,8 +56,9 @@ void stalled_note_progress(struct node *node, struct link *link)
 static void close_stalled(struct node *node, struct link *link, size_t all)
 {
     struct session *session = link->session;
-    log_warning("Client id=%llu addr=%s name=%s closed: it took no byte for %lld s, with %zu bytes "
-                "waiting for it, and %zu for all clients, over their bound of %zu",
+    log_warning("Client id=%llu addr=%s name=%s closed: it has not read its replies for %lld s; "
+                "%zu bytes were queued for it and %zu for all clients, more than the limit of "
+                "%zu",
                 (unsigned long long)session->id, session->address, session->name,
                 (long long)(node->clock.now_ms - link->stalled_since_ms) / 1000,
                 link->memory_counted, all, bound_of(node));
@@ -144,12 +145,12 @@ void maxmemory_warn(const struct node *node, bool is_contained)
     number_print_human(node->options.memory_total, all);
     number_print_human(memory_max, wanted);
     if (memory_max == 0 && is_contained)
-        log_warning("maxmemory is not set, and this container may have %s: the system ends the "
-                    "server when its data outgrow that. 'maxmemory %zumb' leaves room for buffers "
-                    "and for saving.",
+        log_warning("The container's memory limit is %s and maxmemory is not set: the kernel "
+                    "kills the server when its data outgrow the limit. 'maxmemory %zumb' leaves "
+                    "room for buffers and for saving.",
                     all, fitting);
     else if (node->options.memory_total > 0 && memory_max / MIB > fitting)
-        log_warning("maxmemory is %s of the %s that there are, which leaves too little for buffers "
-                    "and for saving: the system may end the server. 'maxmemory %zumb' would fit.",
+        log_warning("With maxmemory at %s of %s available, too little is left for buffers and "
+                    "for saving: the kernel may kill the server. 'maxmemory %zumb' would fit.",
                     wanted, all, fitting);
 }

@@ -516,7 +516,9 @@ void commit_defer_for_lease(struct node *node)
     }
     if (count == 0) return;
     node->commit->are_slots_lost = false; /* an earlier loss does not concern these writes */
-    log_verbose("The lease ended during a turn: %zu clients wait for the next one", count);
+    log_verbose("The lease expired during an event loop iteration: %zu clients wait for the next "
+                "one",
+                count);
     remove_sends_without_lease(node);
 }
 

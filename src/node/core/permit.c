@@ -230,6 +230,8 @@ void permit_refresh(struct node *node)
     node->permit_is_stale = false;
     engine_permit_changed(node->engine);
 
+    /* A cluster node starts in the state "fail": that is no change, and must not be logged. */
+    if (node->cluster != NULL && !permit->is_cluster) permit->is_cluster_down = true;
     permit->is_cluster = node->cluster != NULL;
     permit->is_replica = view.state != REPLICA_IDLE;
     permit->redirect[0] = '\0';

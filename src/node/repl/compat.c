@@ -38,8 +38,8 @@ static bool is_old(const struct node *node, const struct follower_view *view)
 static void warn_if_old(void *node, const struct follower_view *view)
 {
     if (!is_old(node, view)) return;
-    log_warning("Replica %s:%u runs a release without functions: it gets all keys and no library. "
-                "Upgrade it: if it takes over before that, the libraries are lost.",
+    log_warning("Replica %s:%u runs a release without functions: it receives all keys but no "
+                "libraries. Upgrade it: if it takes over before that, the libraries are lost.",
                 view->ip, view->port);
 }
 
@@ -55,10 +55,9 @@ static void old_release_turn(struct node *node)
     node->has_had_libraries = true;
     replica_doubt_libraries(node->replica, false);
     log_warning(
-        "Functions are in use from now on. The first release of Eir (ad034d2) cannot load "
-        "files that hold them, and as a replica gets none: upgrade replicas first. To go "
-        "back, keep FUNCTION DUMP, then run FUNCTION FLUSH on each primary and SAVE on each "
-        "node.");
+        "Functions are in use from now on. Eir 0.1 cannot load files that hold them, and as a "
+        "replica receives none: upgrade replicas first. To go back, keep FUNCTION DUMP, then run "
+        "FUNCTION FLUSH on each primary and SAVE on each node.");
     primary_each(node->primary, node->clock.now_ms, warn_if_old, node);
 }
 

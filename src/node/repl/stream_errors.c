@@ -86,6 +86,7 @@ void stream_errors_note(const struct call *call, struct bytes error)
     log_error(node, call, error);
     if (!panics) return;
     follow->has_panicked = true;
-    log_warning("Exiting because of that error, as propagation-error-behavior demands");
+    log_warning("Exiting after an error in a propagated command, as propagation-error-behavior "
+                "requires");
     node_add_effect(node, NODE_EXIT)->count = 1;
 }

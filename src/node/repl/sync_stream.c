@@ -103,8 +103,8 @@ static void stream_returned(struct node *node, struct snapshot_job *snapshot)
     node->snapshots->snapshot_jobs.bytes_spilled += spool->spilled - stream->spilled;
     stream->spilled = spool->spilled;
     if (spool->refusal && !stream->is_cramped)
-        log_warning("A full sync goes on at the pace of its slowest replica: what that has not "
-                    "taken cannot go to the disk (%s)",
+        log_warning("A full sync is slowed to the pace of its slowest replica: the data that it "
+                    "has not read cannot be spilled to disk (%s)",
                     spool->refusal == ERR_TOO_LARGE ? "repl-spill-limit"
                                                     : err_text(spool->refusal));
     stream->is_cramped = spool->refusal != ERR_NONE;
@@ -214,7 +214,9 @@ static void stream_ended(struct node *node, struct snapshot_job *snapshot, enum 
     struct sync_stream *stream = STREAM_OF(snapshot);
     node->syncs->stream_count--;
     const char *why = snapshot->error.reason[0] != '\0' ? snapshot->error.reason : err_text(err);
-    if (err == ERR_TOO_LARGE) why = "more than 1 GB waits for replicas, and cannot go to the disk";
+    if (err == ERR_TOO_LARGE)
+        why = "more than 1 GB is queued for replicas and cannot be spilled "
+              "to disk";
     if (err != ERR_CLOSED) log_warning("Background transfer error: %s", why);
     for (size_t i = 0; i < stream->count; i++) {
         uint64_t job = stream->receivers[i].job;
@@ -273,7 +275,7 @@ void sync_stream_begin(struct node *node, const struct snapshot_options *options
     memory_waits_now(MEMORY_SNAPSHOTS, &stream->memory_told, 2 * count * PORTION_BYTES);
     list_append(&node->syncs->streams, &stream->link);
     node->syncs->stream_count++;
-    log_notice("Background RDB transfer started by pid %ld to %zu replicas",
-               node->options.process_id, count);
+    log_notice("Background RDB transfer started by pid %ld to %zu replica%s",
+               node->options.process_id, count, count == 1 ? "" : "s");
     snapshot_job_begin(node, &stream->snapshot, &stream_target, &stream->spool.sink, options);
 }

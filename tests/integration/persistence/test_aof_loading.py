@@ -294,7 +294,7 @@ class Snapshots(log_files.TestCase):
             self.server.start().call("SAVE")
             self.assertEqual(self.server.call("INCR", "n"), number)
             (self.server.kill if number % 2 else self.server.stop)()
-        self.assertNotIn("may be younger", self.server.log())
+        self.assertNotIn("may be newer", self.server.log())
 
     def test_with_appendonly_no_an_aof_is_left_alone_with_one_warning(self):
         self.put_log(SET)

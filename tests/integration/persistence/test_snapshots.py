@@ -95,7 +95,7 @@ class Snapshots(eirtest.TestCase):
         digest = primary.call("DEBUG", "DIGEST")
         slow = Receiver(self, primary).wait_begun()
         self.touch_all(primary)
-        wait_until(lambda: "cannot go to the disk (repl-spill-limit)" in primary.log())
+        wait_until(lambda: "cannot be spilled to disk (repl-spill-limit)" in primary.log())
         self.assertEqual(self.digest_of(slow.snapshot()), digest)
         self.assertEqual(field(primary, "evicted_keys"), 0)
 

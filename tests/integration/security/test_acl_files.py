@@ -187,7 +187,7 @@ class UserLines(eirtest.TestCase):
             client = server.start().client(password="a")
             self.assertEqual(client.pipeline([("PUBLISH", "c", 1), ("SET", "", 1)]), [0, "OK"])
             self.assertEqual(client.ask("AUTH", "b").code, "WRONGPASS")
-            self.assertIn("requirepass lets nobody in", server.log())
+            self.assertIn("The value of requirepass is ignored", server.log())
 
     def test_rules_call_a_renamed_command_by_its_own_name(self):
         server = self.with_lines('rename-command GET fetch\nrename-command KEYS ""\n'

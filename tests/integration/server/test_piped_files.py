@@ -60,7 +60,7 @@ class Pipes(EncryptedCase):
                                    cluster_secret_file=self.pipe_with("secret", "sesame\r\n"))
         server.call("CONFIG", "SET", "cluster-secret-required", "no")
         server.call("CONFIG", "SET", "cluster-secret-required", "yes")
-        self.assertNotIn("stays as it is", server.log())
+        self.assertNotIn("stays unchanged", server.log())
         self.assertEqual(server.stop(), 0)
 
     def test_a_private_key_stays(self):
