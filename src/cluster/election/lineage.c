@@ -279,8 +279,8 @@ static void look_for_heir(struct cluster *cluster)
      * until that one has been silent for a node timeout (gossip/duplicate_id.c). Its links end at
      * that very moment, so it is remembered. */
     time_ms patience_ms = UNSURE_MS;
-    if (heirs.silent > 0) lineage->has_met_silent = true;
-    if (lineage->has_met_silent)
+    if (heirs.silent > 0) lineage->silent_ms = cluster->now_ms;
+    if (lineage->silent_ms != 0)
         patience_ms = MAX(patience_ms, cluster->options.node_timeout_ms * 5 / 4 + LOOK_MS);
     bool is_tired = lineage->is_unsure && cluster->now_ms - lineage->lost_ms >= patience_ms;
     if (is_tired && lineage->boot_id != BOOT_IN_DOUBT && heirs.best == NULL && heirs.classic == 0) {
@@ -290,11 +290,12 @@ static void look_for_heir(struct cluster *cluster)
     cluster_deadline_set(cluster, DEADLINE_LINEAGE,
                          cluster->now_ms + (lineage->is_unsure ? LOOK_UNSURE_MS : LOOK_MS));
     ask_for_positions(cluster);
-    /* The first replica to answer need not be the best: the others get a moment, and longer if it
-     * may hold an older history. */
+    /* The first replica to answer need not be the best. The others are waited for briefly if they
+     * cannot be reached, and longer if one is connected or the first may hold an older history. */
     bool is_attached = heirs.best != NULL && position_of(cluster, heirs.best).is_attached;
-    time_ms moment_ms = is_attached ? ASK_MS : patience_ms;
-    bool are_all_in = heirs.unheard == 0 || cluster->now_ms - lineage->lost_ms >= moment_ms;
+    time_ms quiet_ms = cluster->now_ms - MAX(lineage->lost_ms, lineage->silent_ms);
+    bool are_all_in = heirs.unheard == 0 || (is_attached && quiet_ms >= ASK_MS) ||
+                      cluster->now_ms - lineage->lost_ms >= patience_ms;
     /* If it has restarted like me, a confirmed write may be left on the absent replica alone. */
     bool may_lack = !lineage->is_unsure || lineage->boot_id == BOOT_IN_DOUBT;
     if (may_lack && heirs.unheard > 0 && heirs.best != NULL && has_restarted(cluster, heirs.best))
@@ -316,7 +317,7 @@ static void begin_loss(struct cluster *cluster, bool is_unsure)
     ensure(!cluster->shown.is_data_lost);
     lineage->is_unsure = is_unsure;
     cluster->shown.is_data_lost = true;
-    lineage->has_met_silent = false;
+    lineage->silent_ms = 0;
     lineage->lost_ms = cluster->now_ms;
     lineage->asked_ms = cluster->now_ms - ASK_MS;
     lineage->questioned_ms = cluster->now_ms - LOOK_MS;

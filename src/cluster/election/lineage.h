@@ -25,7 +25,7 @@ struct lineage_record {
 
 struct lineage {
     bool is_unsure;  /* the data are only perhaps lost (struct shown): a replica may be ahead */
-    bool has_met_silent; /* ... and a replica took a connection, but did not answer */
+    time_ms silent_ms; /* when a replica was last connected without having answered; 0: never */
     bool is_boot_unsaved; /* nodes.conf had another boot_id at the start */
     uint64_t boot_id;     /* for nodes.conf; 0: the node has stopped cleanly */
     uint64_t loaded_offset; /* that of the files, if deletions have followed the load; else 0 */

@@ -96,6 +96,25 @@ START_TEST(a_restarted_replica_does_not_take_over_while_another_one_is_absent)
 }
 END_TEST
 
+START_TEST(a_replica_that_is_connected_and_slow_to_answer_is_waited_for)
+{
+    struct toy *toy = toy_settled(9, 3, 1);
+    toy->nodes[SECOND].facts.is_loading = true; /* it does not report its position */
+    toy_set_offset(toy, SECOND, 1100);
+    toy_run(toy, 2000);
+    toy_crash(toy, 0);
+    toy->nodes[0].facts = (struct cluster_facts){ 0 };
+    toy_restart(toy, 0);
+    ck_assert_int_eq(toy_await(toy, FIRST, 0, 1500), -1);
+    if (_i == 0) {
+        toy->nodes[SECOND].facts.is_loading = false;
+        toy_facts(toy, SECOND);
+    }
+    ck_assert_int_ge(toy_await(toy, _i == 0 ? SECOND : FIRST, 0, 20000), 0);
+    toy_destroy(toy);
+}
+END_TEST
+
 START_TEST(a_primary_that_is_elected_again_after_a_forced_failover_gets_its_lease_at_once)
 {
     struct toy *toy = toy_settled(6, 3, 1);
@@ -136,6 +155,7 @@ int main(void)
     tcase_add_test(tests, a_restarted_replica_does_not_take_over_while_another_one_is_absent);
     tcase_add_test(tests,
                    a_primary_that_is_elected_again_after_a_forced_failover_gets_its_lease_at_once);
+    tcase_add_loop_test(tests, a_replica_that_is_connected_and_slow_to_answer_is_waited_for, 0, 2);
     tcase_add_loop_test(tests, a_stranger_at_the_address_of_a_member_is_not_met, 0, 3);
     return suite_run("succession", tests);
 }
