@@ -62,7 +62,7 @@ static void carry_out(struct call *call, struct config_set_result *result)
     bool switches_log =
         node->has_begun && node->config->appendonly != (node->aof->state != AOF_OFF);
     if (!blocks && switches_log && call_block(call, BLOCK_HOST, TIME_NEVER, NULL)) {
-        options_await_log(node, call->session, result->areas, result->before);
+        options_await_aof(node, call->session, result->areas, result->before);
         return;
     }
     if (!blocks) {
@@ -78,7 +78,7 @@ static void carry_out(struct call *call, struct config_set_result *result)
     if (!waits) reply_ok(call);
     if (strcmp(node->config->dir, result->before->dir) != 0 && aof_move_begin(node)) return;
     if (result->areas & CONFIG_AREA_DIRECTORY) snapshots_leave_directory(node);
-    options_tell_shell(node);
+    options_send_to_shell(node);
 }
 
 /* Values of passwords are not for MONITOR and the logs. */

@@ -35,7 +35,7 @@ static void print_pause(const struct node *node, struct info_sink *sink)
     bool is_all = !is_by_us && wait_stops(engine, WAIT_CLIENT_PAUSE) == STOPS_ALL;
     const struct info_row rows[] = {
         { "paused_reason", TEXT(!is_paused                 ? "none"
-                                : node->stop->holds_writes ? "shutdown_in_progress"
+                                : node->stop.pauses_writes ? "shutdown_in_progress"
                                 : is_by_us                 ? "failover_in_progress"
                                                            : "client_pause") },
         { "paused_actions", TEXT(!is_paused ? "none" : is_all ? "all" : "write") },

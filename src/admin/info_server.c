@@ -95,7 +95,7 @@ void info_server(struct node *node, struct info_sink *sink)
     info_add(sink, rows, COUNT_OF(rows));
     print_listeners(node, sink);
     const struct info_row stopping = {
-        "shutdown_in_milliseconds", INT(MAX(node->stop->by_ms - node->clock.now_ms, 0)),
+        "shutdown_in_milliseconds", INT(MAX(node->stop.by_ms - node->clock.now_ms, 0)),
     };
     if (node->is_stopping) info_add(sink, &stopping, 1);
 }

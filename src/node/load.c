@@ -1,8 +1,8 @@
-/* The stages of loading, and what the node knows of its replication stream afterwards.
+/* Loading at startup: its stages, and the replication position that the node has afterwards.
  *
- *     LOAD_LOG ----------------------------------> over
+ *     LOAD_AOF ----------------------------------> over
  *        '-> may be older -> LOAD_SNAPSHOT ------> over
- *                               '-> differs from Valkey's AOF -> LOAD_LOG -> over
+ *                               '-> differs from Valkey's AOF -> LOAD_AOF -> over
  *
  * Nothing is overwritten before all is loaded. */
 #include "node/load.h"
@@ -21,7 +21,7 @@
 #include "node/snapshot/snapshots.h"
 #include <stdio.h>
 
-#define TELL_PERIOD_MS 2000
+#define PROGRESS_PERIOD_MS 2000
 
 static void begin_stage(struct node *node, enum load_stage stage, uint64_t size)
 {
@@ -30,11 +30,11 @@ static void begin_stage(struct node *node, enum load_stage stage, uint64_t size)
     engine_set_loading(node->engine, LOADING_FILES, true);
     load->size = size;
     load->offset = 0;
-    load->started_ms = load->told_ms = node->clock.now_ms;
+    load->started_ms = load->logged_ms = node->clock.now_ms;
     load->started_wall_ms = node->clock.wall_ms;
 }
 
-static bool may_follow(const struct config *config)
+static bool may_be_replica(const struct config *config)
 {
     return config->cluster_enabled || config->replicaof.host[0] != 0;
 }
@@ -51,9 +51,10 @@ static enum err open_snapshot(struct node *node, char *why)
                  config->dbfilename, err_text(err));
         return err;
     }
-    /* A clustered node does not know yet whether it will be a replica; keys past their time are
-     * invisible until the primary that it then is removes them. A log must see them go, too. */
-    rdb_load_init(&load->rdb_load, node, may_follow(config) || node->load_stage == LOAD_LOG);
+    /* A cluster node does not know yet whether it will be a replica, so it keeps expired keys. They
+     * are invisible until its primary, or the node itself as a primary, deletes them. An AOF must
+     * record those deletions too. */
+    rdb_load_init(&load->rdb_load, node, may_be_replica(config) || node->load_stage == LOAD_AOF);
     begin_stage(node, LOAD_SNAPSHOT, size);
     node->has_data_files = true;
     return ERR_NONE;
@@ -63,10 +64,10 @@ static enum err load_open(struct node *node, char *why)
 {
     struct load *load = node->load;
     if (node->config->appendonly) {
-        load->log = memory_alloc_zero(sizeof(*load->log));
-        enum err err = aof_load_open(load->log, node, why);
-        begin_stage(node, load->log->has_data ? LOAD_LOG : LOAD_NOTHING, load->log->replay.size);
-        if (err || node->load_stage == LOAD_LOG) return err;
+        load->aof = memory_alloc_zero(sizeof(*load->aof));
+        enum err err = aof_load_open(load->aof, node, why);
+        begin_stage(node, load->aof->has_data ? LOAD_AOF : LOAD_NOTHING, load->aof->replay.size);
+        if (err || node->load_stage == LOAD_AOF) return err;
     } else {
         aof_load_warn_ignored(node);
     }
@@ -77,8 +78,8 @@ static enum err load_open(struct node *node, char *why)
 static void load_fini(struct node *node)
 {
     struct load *load = node->load;
-    if (load->log != NULL) aof_load_fini(load->log, node);
-    memory_free(load->log);
+    if (load->aof != NULL) aof_load_fini(load->aof, node);
+    memory_free(load->aof);
     file_close(load->file);
     rdb_load_fini(&load->rdb_load);
     *load = (struct load){ .ended_ms = load->ended_ms };
@@ -101,25 +102,25 @@ struct load_progress load_progress(const struct node *node)
 bool node_describe_loading(const struct node *node, char *text, size_t capacity)
 {
     const struct load *load = node->load;
-    if (node->load_stage != LOAD_LOG && node->load_stage != LOAD_SNAPSHOT) return false;
+    if (node->load_stage != LOAD_AOF && node->load_stage != LOAD_SNAPSHOT) return false;
     struct load_progress progress = load_progress(node);
     char size[NUMBER_TEXT_MAX];
     number_print_human(load->size, size);
     snprintf(text, capacity, "Loading the %s: %.0f%% of %s, about %lld s left",
-             node->load_stage == LOAD_LOG ? "AOF" : "snapshot", progress.percent, size,
+             node->load_stage == LOAD_AOF ? "AOF" : "snapshot", progress.percent, size,
              (long long)progress.left_s);
     return true;
 }
 
-static void tell_progress(struct node *node)
+static void log_progress(struct node *node)
 {
     char text[128];
-    if (node->clock.now_ms - node->load->told_ms < TELL_PERIOD_MS) return;
-    node->load->told_ms = node->clock.now_ms;
+    if (node->clock.now_ms - node->load->logged_ms < PROGRESS_PERIOD_MS) return;
+    node->load->logged_ms = node->clock.now_ms;
     if (node_describe_loading(node, text, sizeof(text))) log_notice("%s", text);
 }
 
-static void tell_loaded(struct node *node, const char *source)
+static void log_loaded(struct node *node, const char *source)
 {
     node->load->ended_ms = node->clock.now_ms;
     log_notice("DB loaded from %s: %.3f seconds", source,
@@ -132,7 +133,7 @@ static enum err finish(struct node *node, const struct snapshot_lineage *lineage
 {
     struct load *load = node->load;
     if (lineage != NULL && lineage->is_known) follow_take_lineage(node, lineage);
-    enum err err = load->log != NULL ? aof_load_finish(load->log, node) : ERR_NONE;
+    enum err err = load->aof != NULL ? aof_load_finish(load->aof, node) : ERR_NONE;
     if (err) return err;
     load_fini(node);
     reconcile_slots(node);
@@ -151,32 +152,32 @@ static enum err snapshot_slice(struct node *node)
     if (err)
         log_warning("Fatal error loading the DB, check server logs. Exiting. %s: %s",
                     node->config->dbfilename, load->rdb_load.reason);
-    bool has_rival = load->log != NULL && load->log->has_data;
-    if (err && has_rival) log_warning("To start from the AOF, move that file away.");
+    bool has_aof = load->aof != NULL && load->aof->has_data;
+    if (err && has_aof) log_warning("To start from the AOF, move that file away.");
     if (err || !load->rdb_load.is_done) return err;
-    tell_loaded(node, "disk");
-    if (has_rival) err = aof_load_choose(load->log, node);
-    if (!err && has_rival && load->log->overrules_snapshot) {
-        begin_stage(node, LOAD_LOG, load->log->replay.size);
+    log_loaded(node, "disk");
+    if (has_aof) err = aof_load_choose(load->aof, node);
+    if (!err && has_aof && load->aof->overrules_snapshot) {
+        begin_stage(node, LOAD_AOF, load->aof->replay.size);
         return ERR_NONE;
     }
     if (!err) err = finish(node, &snapshot_reader_result(load->rdb_load.reader)->lineage);
-    if (!err && !has_rival && !may_follow(node->config)) data_expire_loaded(node);
+    if (!err && !has_aof && !may_be_replica(node->config)) data_expire_loaded(node);
     return err;
 }
 
-static enum err log_slice(struct node *node)
+static enum err aof_slice(struct node *node)
 {
     struct load *load = node->load;
-    struct aof_replay *replay = &load->log->replay;
+    struct aof_replay *replay = &load->aof->replay;
     enum err err = aof_replay_slice(replay, node);
     load->offset = replay->loaded;
     if (err || !replay->is_done) return err;
-    tell_loaded(node, "append only file");
-    /* What was replayed was no client's, and is no change that a snapshot is due for. */
+    log_loaded(node, "append only file");
+    /* Replayed commands count neither in the command statistics nor towards a save point. */
     engine_statistics_reset(node->engine);
     node->has_data_files = node->has_data_files || node_has_keys(node);
-    bool wants_snapshot = aof_load_wants_snapshot(load->log, node);
+    bool wants_snapshot = aof_load_wants_snapshot(load->aof, node);
     node->snapshots->dirty_saved = keyspace_dirty(node->keyspace);
     if (!wants_snapshot) return finish(node, &replay->summary.lineage);
     char why[AOF_REASON_SIZE];
@@ -192,12 +193,12 @@ static void load_slice(struct node *node)
         node->next_cron_ms = MIN(node->next_cron_ms, node->load_resumes_ms);
         return;
     }
-    /* The time that it waited for the lock says nothing of the time left. */
+    /* The time spent waiting for the lock must not enter the estimate of the time left. */
     if (load->offset == 0) begin_stage(node, node->load_stage, load->size);
-    tell_progress(node);
+    log_progress(node);
     enum err err = ERR_NONE;
     switch (node->load_stage) {
-    case LOAD_LOG: err = log_slice(node); break;
+    case LOAD_AOF: err = aof_slice(node); break;
     case LOAD_SNAPSHOT: err = snapshot_slice(node); break;
     case LOAD_NOTHING: err = finish(node, NULL); break;
     case LOAD_OVER:
@@ -223,7 +224,7 @@ static void load_turn(struct node *node)
 {
     if (!node_is_loading(node)) return;
     load_slice(node);
-    load_begin_services(node); /* now, or a client would find a replica without its role */
+    load_begin_services(node); /* now, or a client would find a replica acting as a primary */
     node_mark(node, "loading");
 }
 

@@ -6,15 +6,15 @@
 #include "node/snapshot/rdb_load.h"
 
 struct load {
-    struct aof_load *log; /* owned; NULL: appendonly is off */
+    struct aof_load *aof; /* owned; NULL: appendonly is off */
     struct file *file;    /* owned: the snapshot */
     struct rdb_load rdb_load;
     uint64_t offset; /* bytes loaded in the current stage */
     uint64_t size;
     time_ms started_ms;
     time_ms started_wall_ms;
-    time_ms told_ms;  /* when progress was last logged */
-    time_ms ended_ms; /* 0: there was nothing to load */
+    time_ms logged_ms; /* when progress was last logged */
+    time_ms ended_ms;  /* 0: there was nothing to load */
 };
 
 /* Calls the services' `begin`, once, as soon as the data is loaded. */

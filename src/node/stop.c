@@ -58,7 +58,7 @@ void stop_signal(struct node *node, int signal)
     if (words & CONFIG_SHUTDOWN_NOSAVE) kind = STOP_NOSAVE;
     bool is_now = node->is_stopping || (words & CONFIG_SHUTDOWN_NOW) != 0;
     stop_begin(node, kind, is_now, (words & CONFIG_SHUTDOWN_FORCE) != 0);
-    node->stop->is_by_signal = true;
+    node->stop.is_by_signal = true;
 }
 
 void stop_listener_lost(struct node *node)
@@ -71,18 +71,18 @@ void stop_listener_lost(struct node *node)
  * into the stream behind it, before the pause keeps everything out. */
 static void hold_writes(struct node *node)
 {
-    if (node->stop->holds_writes || node->stop->is_unsaved || node_is_replica(node)) return;
-    node->stop->offset = backlog_lineage(node->backlog)->offset;
+    if (node->stop.pauses_writes || node->stop.is_unsaved || node_is_replica(node)) return;
+    node->stop.offset = backlog_lineage(node->backlog)->offset;
     commit_request_acks(node);
     feed_flush(node);
-    node->stop->holds_writes = true;
+    node->stop.pauses_writes = true;
     permit_pause(node, WAIT_SHUTDOWN, TIME_NEVER);
 }
 
 void stop_begin(struct node *node, enum stop_kind kind, bool is_now, bool is_forced)
 {
     log_notice("User requested shutdown...");
-    struct stop *stop = node->stop;
+    struct stop *stop = &node->stop;
     time_ms now_ms = node->clock.now_ms;
     time_ms by_ms = now_ms + (is_now ? 0 : node->config->shutdown_timeout_s * 1000);
     time_ms hand_over_by_ms = now_ms + (is_now ? 0 : HAND_OVER_MS);
@@ -103,13 +103,13 @@ void stop_begin(struct node *node, enum stop_kind kind, bool is_now, bool is_for
 
 void stop_add_session(struct node *node, const struct session *session)
 {
-    number_list_add(&node->stop->sessions, session->id);
+    number_list_add(&node->stop.sessions, session->id);
 }
 
 /* The clients of SHUTDOWN hear that it did not happen. */
 static void answer_sessions(struct node *node)
 {
-    struct number_list *sessions = &node->stop->sessions;
+    struct number_list *sessions = &node->stop.sessions;
     for (size_t i = 0; i < sessions->count; i++) {
         struct session *session = engine_session_find(node->engine, sessions->items[i]);
         if (session == NULL) continue;
@@ -122,8 +122,8 @@ static void answer_sessions(struct node *node)
 
 static void stop_fini(struct node *node)
 {
-    number_list_fini(&node->stop->sessions);
-    *node->stop = (struct stop){ .is_waiting = false };
+    number_list_fini(&node->stop.sessions);
+    node->stop = (struct stop){ .is_waiting = false };
 }
 
 /* Everything goes on as if nobody had said a word. */
@@ -170,29 +170,29 @@ static void look_at_replica(void *context, const struct follower_view *view)
 
 static struct catching_up look_at_replicas(const struct node *node, bool is_logged)
 {
-    struct catching_up replicas = { .offset = node->stop->offset, .is_logged = is_logged };
+    struct catching_up replicas = { .offset = node->stop.offset, .is_logged = is_logged };
     primary_each(node->primary, node->clock.now_ms, look_at_replica, &replicas);
     return replicas;
 }
 
 static bool stop_must_wait(struct node *node)
 {
-    struct stop *stop = node->stop;
+    struct stop *stop = &node->stop;
     time_ms now_ms = node->clock.now_ms;
     if (!stop->hand_over_done && now_ms < stop->hand_over_by_ms) return true;
-    if (!stop->holds_writes || node_is_replica(node)) return false;
+    if (!stop->pauses_writes || node_is_replica(node)) return false;
     struct catching_up replicas = look_at_replicas(node, false);
     if (replicas.in_sync < replicas.count && now_ms < stop->by_ms) {
         if (!stop->is_waiting) log_notice("Waiting for replicas before shutting down.");
         stop->is_waiting = true;
         return true;
     }
-    if (replicas.count > 0 && !stop->has_told_replicas) {
+    if (replicas.count > 0 && !stop->has_logged_replicas) {
         replicas = look_at_replicas(node, true);
         log_notice("%u of %u replicas are in sync when shutting down.", replicas.in_sync,
                    replicas.count);
     }
-    stop->has_told_replicas = true;
+    stop->has_logged_replicas = true;
     return false;
 }
 
@@ -200,7 +200,7 @@ static bool stop_must_wait(struct node *node)
 
 static void save_failed(struct node *node, time_ms took_ms)
 {
-    struct stop *stop = node->stop;
+    struct stop *stop = &node->stop;
     log_warning("Error trying to save the DB, can't exit.");
     log_warning("Errors trying to shut down the server. Check the logs for more information.");
     if (!stop->is_by_signal) {
@@ -214,7 +214,7 @@ static void save_failed(struct node *node, time_ms took_ms)
     answer_sessions(node);
     stop->save_again_ms = node->clock.now_ms + SAVE_AGAIN_MS + 2 * took_ms;
     stop->is_unsaved = true;
-    stop->holds_writes = false; /* who waits is refused now */
+    stop->pauses_writes = false; /* who waits is refused now */
     engine_set_misconf(node->engine, MISCONF_SHUTDOWN, UNSAVED_TEXT, false);
     permit_resume(node, WAIT_SHUTDOWN);
 }
@@ -228,7 +228,7 @@ static bool stop_save(struct node *node)
     }
     uint64_t start = node->options.ticks();
     log_notice("Saving the final RDB snapshot before exiting.");
-    if (snapshots_save(node) || node->stop->is_forced) return true;
+    if (snapshots_save(node) || node->stop.is_forced) return true;
     save_failed(node, (time_ms)((node->options.ticks() - start) / 1000000));
     return false;
 }
@@ -237,7 +237,7 @@ static bool stop_save(struct node *node)
  * the data in its place. A replica's stream never rests: its last records go with aof_finish. */
 static bool stop_flush_log(struct node *node)
 {
-    const struct stop *stop = node->stop;
+    const struct stop *stop = &node->stop;
     if (!stop->is_forced && !aof_check_files(node)) return false;
     bool needs_base = node->aof->state == AOF_NEEDS_BASE;
     if (needs_base && (stop->is_forced || !node_keyspace_is_consistent(node))) return true;
@@ -257,7 +257,7 @@ static void stop_turn(struct node *node)
     time_ms now_ms = node->clock.now_ms;
     /* long_script_turn.c and quiesce.c say for how long. */
     if (long_script_is_suspended(node) || quiesce_delays_stop(node)) {
-        if (!node->stop->holds_writes) node->stop->hand_over_by_ms = now_ms + HAND_OVER_MS;
+        if (!node->stop.pauses_writes) node->stop.hand_over_by_ms = now_ms + HAND_OVER_MS;
         return;
     }
     hold_writes(node);
@@ -265,8 +265,8 @@ static void stop_turn(struct node *node)
         node->next_cron_ms = MIN(node->next_cron_ms, now_ms + 5);
         return;
     }
-    if (now_ms < node->stop->save_again_ms) {
-        node->next_cron_ms = MIN(node->next_cron_ms, node->stop->save_again_ms);
+    if (now_ms < node->stop.save_again_ms) {
+        node->next_cron_ms = MIN(node->next_cron_ms, node->stop.save_again_ms);
         return;
     }
     if (!stop_flush_log(node)) return;
@@ -286,7 +286,6 @@ static void stop_turn(struct node *node)
 
 const struct service stop_service = {
     .name = "stop",
-    SERVICE_FIELD(stop),
     .destroy = stop_fini,
     .turn[PHASE_AFTER_CLIENTS] = stop_turn,
 };

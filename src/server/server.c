@@ -249,7 +249,7 @@ static void server_measure(struct node_measures *measures)
 }
 
 /* In the middle of a turn, or before the first. */
-static void server_goes_on(void *shell)
+static void server_on_progress(void *shell)
 {
     struct server *server = shell;
     manager_ask_patience(server->manager, server->node, clock_now_ms(), &server->patience_asked_ms);
@@ -265,8 +265,8 @@ static bool server_create_node(struct server *server, struct config *config)
         .measure = server_measure,
         .raise_files = process_raise_file_limit,
         .wait_us = process_wait,
-        .give_way = thread_yield,
-        .goes_on = server_goes_on,
+        .yield = thread_yield,
+        .on_progress = server_on_progress,
         .shell = server,
         .rows = admin_rows,
         .system = server->system,
@@ -425,7 +425,8 @@ int server_run(struct config *config, struct log_file *log_file, struct face *fa
     server->exit_code = 1;
     if (is_open) {
         log_notice("Server initialized");
-        if (!node_is_ready(server->node)) server_goes_on(server); /* the first read may be slow */
+        if (!node_is_ready(server->node))
+            server_on_progress(server); /* the first read may be slow */
         while (!server->wants_exit) server_turn(server);
         manager_tell_end(server->manager);
         const struct config *at_end = node_config(server->node);

@@ -245,7 +245,7 @@ static void restart_by_rewrite(struct node *node)
 static void then_switched_off(struct node *node, struct aof_job *job)
 {
     (void)job;
-    options_log_switched(node, true);
+    options_aof_switched(node, true);
 }
 
 static void follow_option(struct node *node)
@@ -291,7 +291,7 @@ static void aof_turn(struct node *node)
         backlog_set_idle(node->backlog,
                          primary_count_online(node->primary) == 0 && !node_is_replica(node));
     /* CONFIG SET appendonly no must succeed on a stalled disk, since it is the way to recover. */
-    if (aof_is_stalled(node)) options_log_switched(node, aof->state == AOF_OFF);
+    if (aof_is_stalled(node)) options_aof_switched(node, aof->state == AOF_OFF);
     aof_rewrite_turn(node);
     if (aof_deadline(node) <= node->clock.now_ms) submit_batch(node);
     report_progress(node);

@@ -121,7 +121,7 @@ static void report_alive(void *context, uint64_t bytes, uint64_t keys)
     const struct node *node = context;
     (void)bytes;
     (void)keys;
-    if (node->options.goes_on != NULL) node->options.goes_on(node->options.shell);
+    if (node->options.on_progress != NULL) node->options.on_progress(node->options.shell);
 }
 
 static uint64_t data_digest(struct node *node, struct buffer *terms)

@@ -47,6 +47,6 @@ void aof_move_turn(struct node *node)
     } else if (aof->jobs == 0) {
         aof->move = AOF_MOVE_ASKED;
         snapshots_leave_directory(node);
-        options_tell_shell(node);
+        options_send_to_shell(node);
     }
 }

@@ -328,7 +328,7 @@ static void prepare(struct node *node, bool is_probe)
 static void then_switched_on(struct node *node, struct aof_job *job)
 {
     if (job->err) log_warning("The AOF cannot be switched on: %s", job->why);
-    options_log_switched(node, !job->err);
+    options_aof_switched(node, !job->err);
 }
 
 void aof_rewrite_switch_on(struct node *node)

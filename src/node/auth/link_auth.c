@@ -17,12 +17,12 @@ static bool is_proved(const struct link *link)
     return link->secret != NULL && link->secret->proof.is_proved;
 }
 
-bool secret_bars(const struct node *node, const struct link *link)
+bool secret_blocks(const struct node *node, const struct link *link)
 {
     return node->config->cluster_secret_required && !is_proved(link);
 }
 
-bool secret_is_other(const struct link *link, const struct node_id *sender)
+bool secret_is_other_sender(const struct link *link, const struct node_id *sender)
 {
     return is_proved(link) && memcmp(link->secret->proof.peer.hex, sender->hex, NODE_ID_SIZE) != 0;
 }
@@ -47,7 +47,7 @@ void secret_forget(struct link *link)
     link->secret = NULL;
 }
 
-static void hand_out(struct node *node, struct link *link, struct buffer *out)
+static void send_buffer(struct node *node, struct link *link, struct buffer *out)
 {
     if (out->size == 0) return;
     output_append(&link->output, buffer_bytes(out));
@@ -57,7 +57,7 @@ static void hand_out(struct node *node, struct link *link, struct buffer *out)
 
 /* Logs a failed round. Returns whether the link stays open: it does unless the secret is
  * required. */
-static bool goes_on_unproved(struct node *node, const struct link *link, const char *why)
+static bool handle_failed_round(struct node *node, const struct link *link, const char *why)
 {
     bool stays = !node->config->cluster_secret_required;
     if (node->secret->authenticator.count == 0 || node->clock.now_ms < node->secret->warned_ms)
@@ -69,26 +69,26 @@ static bool goes_on_unproved(struct node *node, const struct link *link, const c
     return stays;
 }
 
-bool secret_tend(struct node *node, struct link *link)
+bool secret_check_link(struct node *node, struct link *link)
 {
     if (node->secret->version == 0 || !node_link_is_open_bus(link)) return true;
     struct link_secret *secret = secret_of(node, link);
-    bool is_barred = secret_bars(node, link);
+    bool is_blocked = secret_blocks(node, link);
     /* Nothing is sent on an accepted link before its first message: the peer may yet start TLS. */
-    bool may_begin = link->speaks_eir || (is_barred && secret->proof.is_caller);
+    bool may_begin = link->speaks_eir || (is_blocked && secret->proof.is_caller);
     if (may_begin && secret->version != node->secret->version) {
         struct buffer out = { 0 };
         auth_begin(&secret->proof, &node->secret->authenticator, &out);
-        hand_out(node, link, &out);
+        send_buffer(node, link, &out);
         secret->version = node->secret->version;
         secret->due_ms = node->clock.now_ms + SECRET_ROUND_MS;
     }
-    if (is_barred && secret->due_ms == 0) secret->due_ms = node->clock.now_ms + SECRET_ROUND_MS;
+    if (is_blocked && secret->due_ms == 0) secret->due_ms = node->clock.now_ms + SECRET_ROUND_MS;
     /* A peer that knows only a withdrawn secret must not stay authenticated by not answering. */
     if (secret->due_ms == 0 || node->clock.now_ms < secret->due_ms) return true;
     secret->due_ms = 0;
     secret->proof.is_proved = false;
-    return goes_on_unproved(node, link, "it does not answer the challenge");
+    return handle_failed_round(node, link, "it does not answer the challenge");
 }
 
 /* Authentication with an earlier password does not count for the current one. */
@@ -107,23 +107,23 @@ static bool receive_for_password(struct node *node, struct link *link, struct by
     struct link_secret *secret = link->secret;
     /* This node proves the password when it needs a ticket, never because a peer asks. */
     if (secret->password.is_caller && secret->password.phase == AUTH_IDLE) return true;
-    if (secret_bars(node, link)) return false;
+    if (secret_blocks(node, link)) return false;
     struct buffer out = { 0 };
     (void)auth_receive(&secret->password, password_for(node, secret), message, &out);
-    hand_out(node, link, &out);
+    send_buffer(node, link, &out);
     return true;
 }
 
 bool secret_receive(struct node *node, struct link *link, struct bytes message)
 {
     struct link_secret *secret = secret_of(node, link);
-    if (secret_bars(node, link) &&
+    if (secret_blocks(node, link) &&
         secret->early.size + message.size + link->output.size > SECRET_EARLY_MAX)
         return false;
     if (!auth_is_message(message)) {
-        if (!link->speaks_eir) return goes_on_unproved(node, link, "it is not an Eir node");
+        if (!link->speaks_eir) return handle_failed_round(node, link, "it is not an Eir node");
         buffer_append(&secret->early, message);
-        return secret_tend(node, link);
+        return secret_check_link(node, link);
     }
     if (auth_kind_of(message) == AUTH_BY_PASSWORD) return receive_for_password(node, link, message);
     link->speaks_eir = true;
@@ -131,24 +131,24 @@ bool secret_receive(struct node *node, struct link *link, struct bytes message)
     struct buffer out = { 0 };
     enum auth_result result =
         auth_receive(&secret->proof, &node->secret->authenticator, message, &out);
-    hand_out(node, link, &out);
+    send_buffer(node, link, &out);
     if (result != AUTH_CONTINUES) secret->due_ms = 0;
     if (result == AUTH_WRONG)
-        return goes_on_unproved(node, link, "its response to the challenge is wrong");
+        return handle_failed_round(node, link, "its response to the challenge is wrong");
     if (result == AUTH_REFUSED)
-        return goes_on_unproved(node, link, "it has no secret or a different one");
+        return handle_failed_round(node, link, "it has no secret or a different one");
     return true;
 }
 
-void secret_keep(struct node *node, struct link *link, struct bytes message)
+void secret_queue(struct node *node, struct link *link, struct bytes message)
 {
     buffer_append(&secret_of(node, link)->late, message);
 }
 
-struct buffer secret_release(struct node *node, struct link *link)
+struct buffer secret_unblock(struct node *node, struct link *link)
 {
-    if (link->secret == NULL || secret_bars(node, link)) return (struct buffer){ 0 };
-    hand_out(node, link, &link->secret->late);
+    if (link->secret == NULL || secret_blocks(node, link)) return (struct buffer){ 0 };
+    send_buffer(node, link, &link->secret->late);
     struct buffer early = link->secret->early;
     buffer_init(&link->secret->early);
     return early;
@@ -194,5 +194,5 @@ void secret_prove_password(struct node *node, struct link *link)
     ensure(secret->password.is_caller);
     struct buffer out = { 0 };
     auth_begin(&secret->password, password_for(node, secret), &out);
-    hand_out(node, link, &out);
+    send_buffer(node, link, &out);
 }

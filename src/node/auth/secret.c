@@ -34,7 +34,7 @@ static const char *read_file(struct disk *disk, const char *name, struct authent
     struct buffer text = { 0 };
     enum err err = disk_read_whole(disk, name, FILE_SIZE_MAX, &text);
     if (err == ERR_CLOSED) return pipe_was_read;
-    const char *why = err ? "cluster-secret-file cannot be read, or has more than 4 KB"
+    const char *why = err ? "cluster-secret-file cannot be read, or is larger than 4 KB"
                           : parse(buffer_bytes(&text), into);
     buffer_fini(&text);
     /* A file that is being written is empty for a moment. */
@@ -60,7 +60,7 @@ const char *secret_configure(struct node *node)
         why = parse(bytes_text(config->cluster_secret.items[i]), &values);
     if (config->cluster_secret_file[0] != 0)
         why = values.count > 0
-                  ? "cluster-secret and cluster-secret-file exclude each other"
+                  ? "cluster-secret and cluster-secret-file cannot both be set"
                   : read_file(node->options.disk, config->cluster_secret_file, &values);
     uint64_t file_name = crc64(0, bytes_text(config->cluster_secret_file));
     if (why == pipe_was_read && file_name == node->secret->file_name) return NULL; /* unchanged */

@@ -47,19 +47,19 @@ struct authenticator *secret_password(struct node *node);
 /* ---- link_auth.c ---- */
 
 /* True while only authentication messages may pass over the link, in either direction. */
-bool secret_bars(const struct node *node, const struct link *link);
+bool secret_blocks(const struct node *node, const struct link *link);
 /* Starts a round if one is due, and checks its deadline. Returns false if the link must close. */
-bool secret_tend(struct node *node, struct link *link);
+bool secret_check_link(struct node *node, struct link *link);
 /* Takes an authentication message, or any message while the link is blocked. Returns false if the
  * link must close. */
 bool secret_receive(struct node *node, struct link *link, struct bytes message);
 /* Queues an outgoing message for a blocked link. */
-void secret_keep(struct node *node, struct link *link, struct bytes message);
+void secret_queue(struct node *node, struct link *link, struct bytes message);
 /* Once the link is unblocked: sends the queued messages, and returns those that were received
  * meanwhile. The caller owns the buffer. */
-struct buffer secret_release(struct node *node, struct link *link);
+struct buffer secret_unblock(struct node *node, struct link *link);
 /* Whether a message's sender differs from the node that authenticated on this link. */
-bool secret_is_other(const struct link *link, const struct node_id *sender);
+bool secret_is_other_sender(const struct link *link, const struct node_id *sender);
 /* Frees the link's authentication state. */
 void secret_forget(struct link *link);
 size_t secret_count_unproved(const struct node *node);

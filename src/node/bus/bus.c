@@ -68,8 +68,8 @@ static void bus_send(struct node *node, const struct cluster_effect *effect)
     else
         wire_encode(effect->message, &bytes);
     if (is_publication(effect->message)) node->bus->pubsub_bytes_out += bytes.size;
-    if (secret_bars(node, link))
-        secret_keep(node, link, buffer_bytes(&bytes));
+    if (secret_blocks(node, link))
+        secret_queue(node, link, buffer_bytes(&bytes));
     else
         output_append(&link->output, buffer_bytes(&bytes));
     buffer_fini(&bytes);
@@ -182,7 +182,7 @@ static void bus_perform_one(struct node *node, const struct cluster_effect *effe
         node->permit_is_stale = true;
         break;
     case CLUSTER_DELIVER: bus_deliver(node, effect->message); break;
-    case CLUSTER_HANDED_OVER: node->stop->hand_over_done = true; break;
+    case CLUSTER_HANDED_OVER: node->stop.hand_over_done = true; break;
     case CLUSTER_EMIT: node_emit_event(node, effect->event); break;
     }
 }
@@ -300,7 +300,7 @@ static void bus_take_accepted(struct node *node)
 static void bus_connected(struct node *node, struct link *link)
 {
     link->is_up = true;
-    (void)secret_tend(node, link); /* nothing is overdue yet */
+    (void)secret_check_link(node, link); /* nothing is overdue yet */
     bus_link_up(node, link, false);
 }
 
@@ -364,7 +364,7 @@ static bool bus_message(struct node *node, connection_number number,
         if (node->debug->closes_on_drop) bus_cut(node, link);
         return !node->debug->closes_on_drop;
     }
-    if (!message->is_light && secret_is_other(link, &message->sender)) {
+    if (!message->is_light && secret_is_other_sender(link, &message->sender)) {
         message_destroy(message);
         bus_cut(node, link);
         return false;
@@ -384,7 +384,7 @@ static bool bus_message(struct node *node, connection_number number,
 /* Only members of the cluster may send something large. */
 static bool bus_claims_too_much(const struct node *node, connection_number number, size_t size)
 {
-    if (secret_bars(node, node_link_find(node, number))) return size > SECRET_EARLY_MAX;
+    if (secret_blocks(node, node_link_find(node, number))) return size > SECRET_EARLY_MAX;
     if (size <= WIRE_MESSAGE_MAX) return false;
     struct node_id id;
     return !cluster_link_peer(node->cluster, node_link_find(node, number)->bus_link, &id);
@@ -394,7 +394,7 @@ static bool bus_claims_too_much(const struct node *node, connection_number numbe
 static bool bus_catch_up(struct node *node, struct link *link)
 {
     connection_number number = link->number;
-    struct buffer early = secret_release(node, link);
+    struct buffer early = secret_unblock(node, link);
     bool is_there = true;
     for (size_t at = 0, used = 0; is_there && at < early.size; at += used) {
         struct cluster_message *message;
@@ -414,7 +414,7 @@ static bool bus_admit(struct node *node, struct link *link, struct bytes bytes,
         link->has_spoken = true;
         link->takes_logins = message->eir.is_present && message->eir.capabilities & EIR_CAN_LOGIN;
     }
-    if (!secret_bars(node, link) && !auth_is_message(bytes))
+    if (!secret_blocks(node, link) && !auth_is_message(bytes))
         return message == NULL || bus_message(node, link->number, message);
     if (message != NULL) message_destroy(message);
     if (secret_receive(node, link, bytes)) return bus_catch_up(node, link);
@@ -443,13 +443,13 @@ static void bus_cron(struct node *node)
 {
     if (node->cluster == NULL) return;
     bus_cut_backlogs(node);
-    promise_review_grants(node);
+    heartbeat_links_review_grants(node);
     if (node->secret->version == 0) return;
     secret_watch(node);
     for (uint32_t place = 0; place < node->links.count; place++) {
         struct link *link = node->links.items[place];
         if (link->number == 0 || link->kind != CONNECTION_BUS) continue;
-        if (secret_tend(node, link))
+        if (secret_check_link(node, link))
             (void)bus_catch_up(node, link); /* it may no longer be required */
         else
             bus_cut(node, link);

@@ -15,7 +15,7 @@ struct bus {
     struct number_map bus_links; /* struct link by the core's number */
     link_number next_inbound;
     struct number_list accepted; /* links not yet reported to the core */
-    uint64_t lease_grant_terms;  /* promise_review_grants */
+    uint64_t lease_grant_terms;  /* heartbeat_links_review_grants */
     uint16_t saved_port;         /* node_saved_bus_port */
     uint64_t bytes_in;
     uint64_t bytes_out;

@@ -17,7 +17,7 @@ static void write_and_destroy(struct cluster_message *message, struct buffer *ou
 
 void heartbeat_links_hand_out(struct node *node, struct link *link, struct lease_grant *grant)
 {
-    ensure(!secret_bars(node, link));
+    ensure(!secret_blocks(node, link));
     struct node_effect *effect = node_add_effect(node, NODE_RESPOND);
     effect->connection = link->number;
     effect->grant = lease_grant_share(grant);
@@ -29,7 +29,7 @@ void heartbeat_links_hand_out(struct node *node, struct link *link, struct lease
 
 /* The responder thread authenticates no peer. So when the conditions change under which links were
  * admitted, their grants are revoked, and the peers connect again. */
-void promise_review_grants(struct node *node)
+void heartbeat_links_review_grants(struct node *node)
 {
     const struct config *config = node->config;
     uint64_t terms = node->secret->version;

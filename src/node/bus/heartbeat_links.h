@@ -10,7 +10,7 @@ struct node;
 
 /* Passes the connection to the responder thread, and releases the link. */
 void heartbeat_links_hand_out(struct node *node, struct link *link, struct lease_grant *grant);
-void promise_review_grants(struct node *node);
+void heartbeat_links_review_grants(struct node *node);
 
 /* On the responder thread: consumes complete heartbeats from `input`, and appends their answers to
  * `output`. Returns false if the link must close. */

@@ -31,7 +31,7 @@ static void update_primary(struct node *node, const struct data_epoch *epoch)
     if (permit->not_serving != NULL || engine_stream_is_paused(node->engine)) return;
     if (!permit_has_lease(permit, node->clock.now_ms)) return;
     primary_write_epoch(node->primary, epoch);
-    node->has_lineage = node->follow->has_led = true;
+    node->has_lineage = node->follow->has_been_primary = true;
 }
 
 static void position_turn(struct node *node)

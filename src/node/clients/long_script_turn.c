@@ -38,17 +38,17 @@ static void answer_force(struct node *node, const char *outcome)
 {
     struct script_coroutine *coroutine = engine_coroutine(node->engine);
     struct session *forcer = engine_session_find(node->engine, coroutine->forcer_id);
-    const char *story = node->long_script->story;
+    const char *description = node->long_script->description;
     node_emit(node, EVENT_SCRIPT_FORCE_KILLED, .count = (int64_t)coroutine->forcer_id,
-              .cause = outcome, .quote = bytes_text(story));
+              .cause = outcome, .quote = bytes_text(description));
     coroutine->forcer_id = 0;
     node->long_script->hands_over = false;
     if (forcer == NULL || forcer->blocked.reason != BLOCK_HOST) return;
     bool is_muted = forcer->blocked.is_muted;
     session_unblock(node->engine, forcer);
     if (is_muted) return;
-    char text[SCRIPT_STORY_SIZE + 100];
-    (void)snprintf(text, sizeof(text), "OK %s: %s", outcome, story);
+    char text[SCRIPT_DESCRIPTION_SIZE + 100];
+    (void)snprintf(text, sizeof(text), "OK %s: %s", outcome, description);
     resp_simple(&forcer->writer, text);
     session_has_output(node->engine, forcer);
 }
@@ -76,7 +76,7 @@ static bool ask_for_successor(struct node *node)
 
 static void begin_force(struct node *node)
 {
-    long_script_describe(node, node->long_script->story);
+    long_script_describe(node, node->long_script->description);
     if (engine_coroutine(node->engine)->write_count == 0)
         force_here(node, "killed, nothing to undo");
     else if (!ask_for_successor(node))
@@ -103,10 +103,10 @@ static void follow_force(struct node *node)
  * restarted primary. */
 static bool may_stop_unsaved(const struct node *node)
 {
-    if (node->stop->kind == STOP_NOSAVE || node->stop->is_forced) return true;
+    if (node->stop.kind == STOP_NOSAVE || node->stop.is_forced) return true;
     if (node_is_replica(node)) return true;
     if (!stop_wants_save(node) && node->aof->state == AOF_OFF) return true;
-    if (node->stop->kind == STOP_SAVE) return false;
+    if (node->stop.kind == STOP_SAVE) return false;
     if (node->aof->state == AOF_ON && node->aof->failure == NULL) return true;
     return node->cluster != NULL && primary_count_online(node->primary) > 0;
 }
@@ -115,13 +115,13 @@ static void end_for_shutdown(struct node *node)
 {
     static const char error[] = "ERR Script ended: the server is shutting down.";
     const struct script_coroutine *coroutine = engine_coroutine(node->engine);
-    if (node->clock.now_ms < node->stop->script_by_ms) return;
+    if (node->clock.now_ms < node->stop.script_by_ms) return;
     if (coroutine->write_count == 0) {
         coroutine_cancel(node->engine, error);
     } else if (may_stop_unsaved(node)) {
         long_script_undo(node, error);
-    } else if (node->long_script->told_stop != coroutine->long_count) {
-        node->long_script->told_stop = coroutine->long_count;
+    } else if (node->long_script->logged_stop != coroutine->long_count) {
+        node->long_script->logged_stop = coroutine->long_count;
         log_warning("The shutdown waits for a script that has written: its partial writes cannot "
                     "be saved. %s KILL FORCE ends the script, SHUTDOWN NOSAVE exits without "
                     "saving.",
@@ -134,8 +134,8 @@ static void end_for_shutdown(struct node *node)
 static void log_slow(struct node *node, const struct script_coroutine *coroutine)
 {
     if (node->clock.now_ms < busy_from_ms(node->engine)) return;
-    if (node->long_script->told_slow == coroutine->long_count) return;
-    node->long_script->told_slow = coroutine->long_count;
+    if (node->long_script->logged_slow == coroutine->long_count) return;
+    node->long_script->logged_slow = coroutine->long_count;
     log_warning("Slow script detected: still in execution after %lld milliseconds. You can try "
                 "killing the script using the %s KILL command. Script name is: %.200s.",
                 (long long)(node->clock.now_ms - coroutine->started_ms),

@@ -155,7 +155,7 @@ void data_drop_slots(struct node *node, const struct slot_set *slots)
 }
 
 /* What a snapshot holds for modules cannot be kept: the next one that we write will lack it. */
-void data_tell_skipped(struct node *node, const struct snapshot_result *result)
+void data_warn_of_skipped(struct node *node, const struct snapshot_result *result)
 {
     if (result->modules_skipped == 0) return;
     node_emit(node, EVENT_MODULE_DATA_SKIPPED, .count = (int64_t)result->modules_skipped);

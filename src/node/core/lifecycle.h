@@ -8,7 +8,7 @@
 
 enum load_stage {
     LOAD_OVER,
-    LOAD_LOG,
+    LOAD_AOF,
     LOAD_SNAPSHOT,
     LOAD_NOTHING, /* there is no data, but an AOF must be created */
     LOAD_REFUSED, /* loading failed: the process exits without serving partial data */
@@ -24,14 +24,14 @@ struct stop {
     struct number_list sessions; /* ids of SHUTDOWN's callers, answered if it fails */
     bool hand_over_done;         /* the planned failover is over, or not needed */
     time_ms hand_over_by_ms;
-    time_ms script_by_ms;   /* a long script may run until then */
-    bool holds_writes;      /* writes are paused (WAIT_SHUTDOWN) */
-    int64_t offset;         /* of the last write, which the replicas must have */
-    time_ms by_ms;          /* the wait for replicas ends then */
-    bool is_waiting;        /* the wait for replicas has been logged */
-    bool has_told_replicas; /* the number of replicas in sync has been logged */
-    bool is_unsaved;        /* the final save failed, and writes are refused */
-    time_ms save_again_ms;  /* when that save is retried */
+    time_ms script_by_ms;     /* a long script may run until then */
+    bool pauses_writes;       /* writes are paused (WAIT_SHUTDOWN) */
+    int64_t offset;           /* of the last write, which the replicas must have */
+    time_ms by_ms;            /* the wait for replicas ends then */
+    bool is_waiting;          /* the wait for replicas has been logged */
+    bool has_logged_replicas; /* the number of replicas in sync has been logged */
+    bool is_unsaved;          /* the final save failed, and writes are refused */
+    time_ms save_again_ms;    /* when that save is retried */
 };
 
 #endif

@@ -18,12 +18,12 @@ bool long_script_is_suspended(const struct node *node)
     return engine_coroutine(node->engine)->state == COROUTINE_SUSPENDED;
 }
 
-void long_script_describe(const struct node *node, char story[SCRIPT_STORY_SIZE])
+void long_script_describe(const struct node *node, char description[SCRIPT_DESCRIPTION_SIZE])
 {
     const struct script_coroutine *coroutine = engine_coroutine(node->engine);
     const struct session *caller = coroutine->caller;
     (void)snprintf(
-        story, SCRIPT_STORY_SIZE,
+        description, SCRIPT_DESCRIPTION_SIZE,
         "%llu write%s of %s %.80s, client id=%llu addr=%s name=%.64s user=%.64s",
         (unsigned long long)coroutine->write_count, coroutine->write_count == 1 ? "" : "s",
         coroutine->script->is_function ? "function" : "script", coroutine->script->name,
@@ -41,10 +41,10 @@ void long_script_undo(struct node *node, const char *error)
 {
     if (!long_script_is_suspended(node)) return;
     if (node->long_script->hands_over) error = long_script_forced_text(node);
-    char story[SCRIPT_STORY_SIZE];
-    long_script_describe(node, story);
+    char description[SCRIPT_DESCRIPTION_SIZE];
+    long_script_describe(node, description);
     node_emit(node, EVENT_SCRIPT_UNDONE, .cause = strchr(error, ' ') + 1,
-              .quote = bytes_text(story));
+              .quote = bytes_text(description));
     coroutine_abort(node->engine, error);
     if (node_keyspace_is_consistent(node)) return;
     replica_set_diverged(node->replica, true);

@@ -7,26 +7,27 @@
 
 struct node;
 
-#define SCRIPT_STORY_SIZE 400
+#define SCRIPT_DESCRIPTION_SIZE 400
 /* TRYAGAIN tells clients that they may retry. */
 #define SCRIPT_ROLE_TEXT "TRYAGAIN Script ended: this node is changing its role."
 
 struct long_script {
-    uint64_t told_slow;          /* long_count of the last script that was logged as slow */
-    uint64_t told_stop;          /* of the last one logged as delaying a shutdown */
+    uint64_t logged_slow;        /* long_count of the last script that was logged as slow */
+    uint64_t logged_stop;        /* of the last one logged as delaying a shutdown */
     struct slot_set *lost_slots; /* owned; their keys are still to be dropped; NULL: none */
 
     /* KILL FORCE, while a replica is asked to take over. */
     bool hands_over;
     time_ms hand_over_by_ms;
-    char story[SCRIPT_STORY_SIZE]; /* kept: the script may end before the reply is due */
+    char
+        description[SCRIPT_DESCRIPTION_SIZE]; /* kept: the script may end before the reply is due */
 };
 
 /* ---- for other parts, whose work a suspended script may interrupt ---- */
 
 bool long_script_is_suspended(const struct node *node);
 /* "2 writes of script DIGEST, client id=7 addr=... name=... user=...". */
-void long_script_describe(const struct node *node, char story[SCRIPT_STORY_SIZE]);
+void long_script_describe(const struct node *node, char description[SCRIPT_DESCRIPTION_SIZE]);
 /* The error that the script's caller gets after KILL FORCE. */
 const char *long_script_forced_text(const struct node *node);
 /* Ends the suspended script, if there is one, because the node's role changes. No client sees its

@@ -289,7 +289,7 @@ void options_await_shell(struct node *node, struct session *session, uint32_t ar
         change->blamed[i] = config_set_blamed(pairs, pair_count, parts_of_shell[i].area);
 }
 
-void options_tell_shell(struct node *node)
+void options_send_to_shell(struct node *node)
 {
     node_add_effect(node, NODE_APPLY)->count = (int)(node->change->areas & AREAS_OF_SHELL);
 }
@@ -345,7 +345,7 @@ void options_applied(struct node *node, uint32_t failed_area)
     options_forget_change(node);
 }
 
-void options_await_log(struct node *node, struct session *session, uint32_t areas,
+void options_await_aof(struct node *node, struct session *session, uint32_t areas,
                        struct config *before)
 {
     ensure(node->change->before == NULL && !options_need_shell(areas));
@@ -353,7 +353,7 @@ void options_await_log(struct node *node, struct session *session, uint32_t area
         (struct config_change){ .before = before, .areas = areas, .session_id = session->id };
 }
 
-void options_log_switched(struct node *node, bool is_done)
+void options_aof_switched(struct node *node, bool is_done)
 {
     if (!options_need_shell(node->change->areas))
         options_applied(node, is_done ? 0 : CONFIG_AREA_APPENDLOG);

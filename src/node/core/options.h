@@ -34,12 +34,12 @@ void options_apply(struct node *node, uint32_t areas);
 bool options_need_shell(uint32_t areas);
 void options_await_shell(struct node *node, struct session *session, uint32_t areas,
                          struct config *before, const struct bytes *pairs, size_t pair_count);
-void options_tell_shell(struct node *node); /* sends NODE_APPLY for the pending change */
+void options_send_to_shell(struct node *node); /* sends NODE_APPLY for the pending change */
 void options_applied(struct node *node, uint32_t failed_area);
 /* The same for `appendonly`, where the answer comes from the AOF's thread. */
-void options_await_log(struct node *node, struct session *session, uint32_t areas,
+void options_await_aof(struct node *node, struct session *session, uint32_t areas,
                        struct config *before);
-void options_log_switched(struct node *node, bool is_done);
+void options_aof_switched(struct node *node, bool is_done);
 void options_forget_change(struct node *node);
 /* Applies maxmemory-scripts. */
 void options_limit_scripts(struct node *node);

@@ -157,9 +157,9 @@ struct node_options {
     /* Sleeps, for the delays that tests configure. NULL: returns at once. */
     void (*wait_us)(time_us duration_us);
     /* Yields the CPU between the pieces of a snapshot, on any thread. May be NULL. */
-    void (*give_way)(void);
+    void (*yield)(void);
     /* Called periodically while a long turn makes progress, for a watchdog. May be NULL. */
-    void (*goes_on)(void *shell);
+    void (*on_progress)(void *shell);
     void *shell;
     const char *system;                      /* "Linux 6.1.0 x86_64"; printed */
     const char *loop;                        /* name of the loop's back end; printed */

@@ -24,8 +24,8 @@ bool node_is_loading(const struct node *node)
 bool stop_wants_save(const struct node *node)
 {
     if (node_is_loading(node)) return false; /* half of the data must not replace all of it */
-    if (node->stop->kind == STOP_NOSAVE) return false;
-    return node->stop->kind == STOP_SAVE || node->config->save.count > 0;
+    if (node->stop.kind == STOP_NOSAVE) return false;
+    return node->stop.kind == STOP_SAVE || node->config->save.count > 0;
 }
 
 bool node_has_keys(const struct node *node)

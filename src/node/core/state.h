@@ -77,7 +77,6 @@ struct node {
     struct long_script *long_script;
     struct secret *secret;
     struct snapshots *snapshots;
-    struct stop *stop;
     struct syncs *syncs; /* full_sync.h */
     struct events *events;
 
@@ -89,6 +88,7 @@ struct node {
     enum load_stage load_stage;
     time_ms load_resumes_ms; /* loading waits until then (snapshot/test_delays.c) */
     bool is_stopping;
+    struct stop stop;
     bool has_lineage;       /* the data has a replication position: loaded, synced, or as primary */
     bool has_data_files;    /* a snapshot or a nodes.conf existed at startup */
     bool has_had_libraries; /* repl/compat.c */

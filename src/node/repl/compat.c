@@ -43,13 +43,13 @@ static void warn_if_old(void *node, const struct follower_view *view)
                 view->ip, view->port);
 }
 
-static void old_release_begin(struct node *node)
+static void compat_begin(struct node *node)
 {
     node->has_had_libraries = has_libraries(node);
     replica_doubt_libraries(node->replica, node->has_lineage && !node->has_had_libraries);
 }
 
-static void old_release_turn(struct node *node)
+static void compat_turn(struct node *node)
 {
     if (node->has_had_libraries || !node->has_begun || !has_libraries(node)) return;
     node->has_had_libraries = true;
@@ -61,7 +61,7 @@ static void old_release_turn(struct node *node)
     primary_each(node->primary, node->clock.now_ms, warn_if_old, node);
 }
 
-void old_release_meet(struct node *node, struct follower *follower)
+void compat_offer_libraries(struct node *node, struct follower *follower)
 {
     if (!has_libraries(node)) return;
     struct follower_view view;
@@ -72,6 +72,6 @@ void old_release_meet(struct node *node, struct follower *follower)
 
 const struct service compat_service = {
     .name = "compat",
-    .begin = old_release_begin,
-    .turn[PHASE_AFTER_CLIENTS] = old_release_turn,
+    .begin = compat_begin,
+    .turn[PHASE_AFTER_CLIENTS] = compat_turn,
 };

@@ -6,7 +6,7 @@ struct follower;
 struct node;
 
 /* Decides whether the replica's snapshots hold libraries. Called before PSYNC is answered. */
-void old_release_meet(struct node *node, struct follower *follower);
+void compat_offer_libraries(struct node *node, struct follower *follower);
 
 extern const struct service compat_service;
 

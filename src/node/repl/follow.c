@@ -355,7 +355,7 @@ void follow_load_bytes(struct node *node, struct bytes bytes)
         size_t consumed;
         enum err err = snapshot_reader_feed(node->follow->incoming_reader, piece, &consumed);
         node->follow->incoming_failed = err != ERR_NONE || consumed < piece.size;
-        if (node->options.give_way != NULL) node->options.give_way();
+        if (node->options.yield != NULL) node->options.yield();
     }
     test_delay_received(node, snapshot_reader_result(node->follow->incoming_reader)->keys_loaded);
 }
@@ -392,7 +392,7 @@ void follow_load_end(struct node *node)
     event.epoch = result->lineage.epoch;
     node_emit(node, EVENT_FULL_SYNC_LOADED, .count = (int64_t)result->keys_loaded);
     data_note_load(node, result);
-    data_tell_skipped(node, result);
+    data_warn_of_skipped(node, result);
     long_script_forget(node);
     aof_data_replaced(node);
     data_adopt(node, node->follow->incoming);

@@ -23,9 +23,9 @@ struct follow {
     struct snapshot_reader *incoming_reader; /* owned */
     bool incoming_waits; /* it is complete, but a script or CLIENT PAUSE delays the swap */
     bool incoming_failed;
-    bool has_pending_aux; /* a service has yet to act on the auxiliary fields of the full sync */
-    bool has_led;         /* this process has accepted writes as a cluster primary */
-    time_ms log_error_ms; /* stream_errors.c: earliest time of the next log line */
+    bool has_pending_aux;  /* a service has yet to act on the auxiliary fields of the full sync */
+    bool has_been_primary; /* this process has accepted writes as a cluster primary */
+    time_ms log_error_ms;  /* stream_errors.c: earliest time of the next log line */
     bool has_panicked;
     bool has_own_id; /* it forked its replication id at startup, and has not been a replica since */
 };

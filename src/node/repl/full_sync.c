@@ -33,9 +33,9 @@ static void sync_destroy(struct sync *sync)
     memory_free(sync);
 }
 
-static void tell(struct node *node, const struct sync *sync, enum primary_event_type type)
+static void report(struct node *node, const struct sync *sync, enum primary_event_type type)
 {
-    sync_tell(node, (struct primary_event){ .type = type, .job = sync->job });
+    sync_step_primary(node, (struct primary_event){ .type = type, .job = sync->job });
 }
 
 static void syncs_init(struct node *node)
@@ -87,13 +87,13 @@ static void file_saved(struct node *node, const char *name)
         struct primary_event sized = { .type = PRIMARY_SNAPSHOT_SIZE, .job = sync->job };
         if (name == NULL || disk_open(node->options.disk, name, DISK_READ, &sync->file) ||
             file_size(sync->file, &sized.size)) {
-            tell(node, sync, PRIMARY_SNAPSHOT_FAILED);
+            report(node, sync, PRIMARY_SNAPSHOT_FAILED);
             sync_destroy(sync);
             continue;
         }
         list_remove(&sync->link);
         list_append(&syncs_of(node)->sending, &sync->link);
-        sync_tell(node, sized);
+        sync_step_primary(node, sized);
     }
     /* The replicas read it through their open descriptors. */
     const struct config *config = node->config;
@@ -112,7 +112,7 @@ static void file_begin(struct node *node)
         may_pack &= sync->wanted.is_packed;
         list_remove(&sync->link);
         list_append(&syncs_of(node)->saving, &sync->link);
-        tell(node, sync, PRIMARY_SNAPSHOT_STARTED);
+        report(node, sync, PRIMARY_SNAPSHOT_STARTED);
     }
     snapshots_save_for_replicas(node, may_pack, file_saved);
 }
@@ -124,11 +124,11 @@ static void file_send_slice(struct node *node, struct sync *sync)
     enum err err = file_read(sync->file, sync->at, slice, FILE_SLICE, &got);
     sync->at += got;
     if (!err && got > 0) {
-        sync_tell(node, (struct primary_event){ .type = PRIMARY_SNAPSHOT_BYTES,
-                                                .job = sync->job,
-                                                .bytes = bytes_of(slice, got) });
+        sync_step_primary(node, (struct primary_event){ .type = PRIMARY_SNAPSHOT_BYTES,
+                                                        .job = sync->job,
+                                                        .bytes = bytes_of(slice, got) });
     } else {
-        tell(node, sync, err ? PRIMARY_SNAPSHOT_FAILED : PRIMARY_SNAPSHOT_DONE);
+        report(node, sync, err ? PRIMARY_SNAPSHOT_FAILED : PRIMARY_SNAPSHOT_DONE);
         sync_destroy(sync);
     }
     memory_free(slice);
@@ -151,7 +151,7 @@ static void stream_begin(struct node *node, struct repl_snapshot wanted)
     {
         if (count == SHARERS_MAX || !is_same(&sync->wanted, &wanted)) continue;
         jobs[count++] = sync->job;
-        tell(node, sync, PRIMARY_SNAPSHOT_STARTED); /* +FULLRESYNC, with the current offset */
+        report(node, sync, PRIMARY_SNAPSHOT_STARTED); /* +FULLRESYNC, with the current offset */
         sync_destroy(sync);
     }
     struct snapshot_options options;

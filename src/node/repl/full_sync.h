@@ -22,7 +22,7 @@ bool syncs_are_busy(const struct node *node);
 /* ---- sync_stream.c ---- */
 
 /* Steps the primary core with this event and the current time. */
-void sync_tell(struct node *node, struct primary_event event);
+void sync_step_primary(struct node *node, struct primary_event event);
 /* Streams one point-in-time snapshot of the current data to all these jobs. */
 void sync_stream_begin(struct node *node, const struct snapshot_options *options,
                        const uint64_t *jobs, size_t count);

@@ -157,7 +157,7 @@ static void repl_add_facts(const struct node *node, struct cluster_facts *facts,
     facts->link_is_up = view.state == REPLICA_CONNECTED;
     /* What was loaded from disk may lack writes that this node had confirmed. A handshake or the
      * beginning of a full sync does not make that current. */
-    facts->link_active_ms = view.has_synced || node->follow->has_led ? view.last_io_ms : 0;
+    facts->link_active_ms = view.has_synced || node->follow->has_been_primary ? view.last_io_ms : 0;
     facts->has_synced = view.has_synced || node->has_lineage;
     facts->has_diverged = backlog_has_diverged(node->backlog);
     facts->is_drained = view.is_drained;

@@ -56,7 +56,7 @@ static void run_psync(struct call *call)
                     "NOMASTERLINK Can't SYNC: this node is not the primary of your shard");
         return;
     }
-    old_release_meet(node, follower);
+    compat_offer_libraries(node, follower);
     uint32_t argc = call->argc;
     enum psync_result result =
         primary_psync(node->primary, follower, argc, call->argv, call->now_ms, node->repl_effects);

@@ -1,8 +1,9 @@
-/* A capture whose target is replicas: each reads the same spool, at its own pace.
+/* Diskless full syncs: a snapshot job that writes to a spool, which each replica reads at its own
+ * speed.
  *
- * The picture is read as fast as the fastest of them takes it. What the others have not taken, and
- * what writes bring forward while all are slow, is spilled. Only where that cannot be does the
- * slowest set the pace. */
+ * The snapshot is encoded as fast as the fastest replica reads. What the others have not read yet
+ * is spilled to disk, and so are keys that writes force to be encoded early while all replicas are
+ * slow. Only if spilling fails does the slowest replica set the speed. */
 #include "base/log.h"
 #include "node/core/state.h"
 #include "node/repl/full_sync.h"
@@ -11,22 +12,23 @@
 
 #include <stdio.h>
 
-#define PORTION_BYTES (1 * MIB)  /* out of the spool, in a round */
-#define HANDED_BYTES  (16 * KIB) /* to a connection, in a slice */
+#define PORTION_BYTES (1 * MIB)  /* read from the spool in one batch */
+#define HANDED_BYTES  (16 * KIB) /* passed to a connection in one slice */
 #define SPOOL_USUAL   (8 * MIB)
 #define SPOOL_MAX     (1 * GIB) /* twice the longest string that is allowed by default */
-/* Of changes: the default soft limit of replicas. Where more is allowed, it is still memory. */
-#define PILE_USUAL (64 * MIB)
+/* The budget for writes that accumulate during a sync: the default soft output limit of replicas. A
+ * higher limit does not raise it, since the writes still take memory. */
+#define PENDING_USUAL (64 * MIB)
 
 struct receiver {
-    uint64_t job; /* 0: done, or gone */
+    uint64_t job; /* 0: finished or disconnected */
     struct buffer ready;
-    size_t handed; /* of that */
+    size_t handed; /* bytes of `ready` passed to the connection */
     bool has_next;
-    uint64_t lag; /* behind the spool's end when the last round came back */
+    uint64_t lag; /* bytes behind the spool's end after the last batch */
 
-    /* Set before a round. The thread has `at`, and `next` if it is asked for. */
-    bool is_there, is_asking;
+    /* Set before a batch. During it the thread owns `at`, and `next` if is_asking. */
+    bool is_attached, is_asking;
     uint64_t at;
     struct buffer next;
 };
@@ -34,26 +36,26 @@ struct receiver {
 struct sync_stream {
     struct snapshot_job snapshot;
     struct list_link link;
-    struct spool spool; /* the thread's in a round */
-    uint64_t spilled;   /* of that, as last seen */
-    int64_t offset;     /* of the replication stream at the picture's moment */
-    bool is_cramped;
-    size_t memory_told;
+    struct spool spool; /* owned by the thread during a batch */
+    uint64_t spilled;   /* the spool's count of spilled bytes, as last seen */
+    int64_t offset;     /* of the replication stream when the snapshot started */
+    bool cannot_spill;
+    size_t memory_reported;
     size_t count;
     struct receiver receivers[];
 };
 
 #define STREAM_OF(pointer) CONTAINER_OF(pointer, struct sync_stream, snapshot)
 
-void sync_tell(struct node *node, struct primary_event event)
+void sync_step_primary(struct node *node, struct primary_event event)
 {
     event.now_ms = node->clock.now_ms;
     primary_step(node->primary, &event, node->repl_effects);
 }
 
-/* ---- On the thread ---- */
+/* ---- on the worker thread ---- */
 
-static enum err stream_round(struct snapshot_job *snapshot)
+static enum err stream_after_batch(struct snapshot_job *snapshot)
 {
     struct sync_stream *stream = STREAM_OF(snapshot);
     uint64_t slowest = stream->spool.end;
@@ -64,7 +66,7 @@ static enum err stream_round(struct snapshot_job *snapshot)
             if (err) return err;
             receiver->at += receiver->next.size;
         }
-        if (receiver->is_there) slowest = MIN(slowest, receiver->at);
+        if (receiver->is_attached) slowest = MIN(slowest, receiver->at);
     }
     spool_release(&stream->spool, slowest);
     return ERR_NONE;
@@ -72,11 +74,11 @@ static enum err stream_round(struct snapshot_job *snapshot)
 
 static enum err stream_close(struct snapshot_job *snapshot, enum err err)
 {
-    spool_fini(&STREAM_OF(snapshot)->spool); /* a large file takes long to go */
+    spool_fini(&STREAM_OF(snapshot)->spool); /* removing a large file takes long */
     return err;
 }
 
-/* ---- Between rounds ---- */
+/* ---- between batches ---- */
 
 static bool stream_prepare(struct snapshot_job *snapshot)
 {
@@ -84,8 +86,8 @@ static bool stream_prepare(struct snapshot_job *snapshot)
     bool is_wanted = false;
     for (size_t i = 0; i < stream->count; i++) {
         struct receiver *receiver = &stream->receivers[i];
-        receiver->is_there = receiver->job != 0;
-        receiver->is_asking = receiver->is_there && !receiver->has_next;
+        receiver->is_attached = receiver->job != 0;
+        receiver->is_asking = receiver->is_attached && !receiver->has_next;
         is_wanted |= receiver->is_asking && receiver->lag > 0;
     }
     return is_wanted;
@@ -102,29 +104,29 @@ static void stream_returned(struct node *node, struct snapshot_job *snapshot)
     }
     node->snapshots->snapshot_jobs.bytes_spilled += spool->spilled - stream->spilled;
     stream->spilled = spool->spilled;
-    if (spool->refusal && !stream->is_cramped)
+    if (spool->refusal && !stream->cannot_spill)
         log_warning("A full sync is slowed to the pace of its slowest replica: the data that it "
                     "has not read cannot be spilled to disk (%s)",
                     spool->refusal == ERR_TOO_LARGE ? "repl-spill-limit"
                                                     : err_text(spool->refusal));
-    stream->is_cramped = spool->refusal != ERR_NONE;
+    stream->cannot_spill = spool->refusal != ERR_NONE;
 }
 
-/* ---- In any turn ---- */
+/* ---- in any turn ---- */
 
-/* The changes that wait for the end of a sync pile up while it lasts, and past the output limit of
- * replicas it was all in vain. So it is urgent when a larger part of the room is used than of the
- * keys is done. */
+/* Writes accumulate until the sync ends, and if they exceed the replicas' output limit, the sync
+ * fails. So it is urgent when the used share of that budget is larger than the finished share of
+ * the keys. */
 static bool stream_is_urgent(const struct node *node, const struct snapshot_job *snapshot)
 {
     const struct config_output_limit *limit =
         &node->config->client_output_buffer_limit.of[CONFIG_CLIENT_REPLICA];
-    int64_t room = PILE_USUAL;
+    int64_t room = PENDING_USUAL;
     if (limit->soft_bytes > 0) room = MIN(room, limit->soft_bytes);
     if (limit->hard_bytes > 0) room = MIN(room, limit->hard_bytes / 2);
-    int64_t piled = backlog_lineage(node->backlog)->offset - STREAM_OF(snapshot)->offset;
+    int64_t pending = backlog_lineage(node->backlog)->offset - STREAM_OF(snapshot)->offset;
     struct snapshot_iterator_progress progress = snapshot_encoder_progress(snapshot->encoder);
-    return (double)piled * (double)progress.keys > (double)room * (double)progress.keys_done;
+    return (double)pending * (double)progress.keys > (double)room * (double)progress.keys_done;
 }
 
 static bool stream_wants_bytes(const struct snapshot_job *snapshot)
@@ -136,7 +138,7 @@ static bool stream_wants_bytes(const struct snapshot_job *snapshot)
         least = MIN(least, stream->receivers[i].lag);
         most = MAX(most, stream->receivers[i].lag);
     }
-    return (stream->is_cramped ? most : least) < PORTION_BYTES;
+    return (stream->cannot_spill ? most : least) < PORTION_BYTES;
 }
 
 static bool receiver_has_bytes(const struct receiver *receiver)
@@ -190,7 +192,7 @@ static void stream_work(struct node *node, struct snapshot_job *snapshot)
             event.type = PRIMARY_SNAPSHOT_DONE;
             sync_stream_stop(node, receiver->job);
         }
-        sync_tell(node, event);
+        sync_step_primary(node, event);
     }
 }
 
@@ -207,7 +209,7 @@ void sync_stream_stop(struct node *node, uint64_t job)
     }
 }
 
-/* ---- Beginning and end ---- */
+/* ---- start and end ---- */
 
 static void stream_ended(struct node *node, struct snapshot_job *snapshot, enum err err)
 {
@@ -221,7 +223,8 @@ static void stream_ended(struct node *node, struct snapshot_job *snapshot, enum 
     for (size_t i = 0; i < stream->count; i++) {
         uint64_t job = stream->receivers[i].job;
         if (job != 0)
-            sync_tell(node, (struct primary_event){ .type = PRIMARY_SNAPSHOT_FAILED, .job = job });
+            sync_step_primary(
+                node, (struct primary_event){ .type = PRIMARY_SNAPSHOT_FAILED, .job = job });
     }
 }
 
@@ -234,7 +237,7 @@ static void stream_destroy(struct snapshot_job *snapshot)
         buffer_fini(&stream->receivers[i].ready);
         buffer_fini(&stream->receivers[i].next);
     }
-    memory_waits_now(MEMORY_SNAPSHOTS, &stream->memory_told, 0);
+    memory_waits_now(MEMORY_SNAPSHOTS, &stream->memory_reported, 0);
     memory_free(stream);
 }
 
@@ -246,7 +249,7 @@ static const struct snapshot_job_target stream_target = {
     .has_work = stream_has_work,
     .work = stream_work,
     .prepare = stream_prepare,
-    .after_batch = stream_round,
+    .after_batch = stream_after_batch,
     .returned = stream_returned,
     .close = stream_close,
     .ended = stream_ended,
@@ -272,7 +275,7 @@ void sync_stream_begin(struct node *node, const struct snapshot_options *options
         buffer_reserve(&stream->receivers[i].ready, PORTION_BYTES);
         buffer_reserve(&stream->receivers[i].next, PORTION_BYTES);
     }
-    memory_waits_now(MEMORY_SNAPSHOTS, &stream->memory_told, 2 * count * PORTION_BYTES);
+    memory_waits_now(MEMORY_SNAPSHOTS, &stream->memory_reported, 2 * count * PORTION_BYTES);
     list_append(&node->syncs->streams, &stream->link);
     node->syncs->stream_count++;
     log_notice("Background RDB transfer started by pid %ld to %zu replica%s",

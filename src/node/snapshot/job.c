@@ -110,7 +110,7 @@ void snapshot_job_begin(struct node *node, struct snapshot_job *snapshot,
                  .destroy = batch_over },
         .writer = snapshot_writer_create(sink, options),
     };
-    snapshot_writer_set_yield(snapshot->writer, node->options.give_way);
+    snapshot_writer_set_yield(snapshot->writer, node->options.yield);
     if (list_is_empty(&snapshot_jobs->all))
         job_budget_init(&snapshot_jobs->budget, node->options.ticks());
     list_append(&snapshot_jobs->all, &snapshot->link);

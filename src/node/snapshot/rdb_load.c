@@ -73,7 +73,7 @@ static enum err take_result(struct rdb_load *rdb_load, struct node *node)
                                MIN(MAX(result->created_s, 0), node->clock.wall_ms / 1000)));
     log_notice("Done loading RDB, keys loaded: %llu, keys expired: %llu.",
                (unsigned long long)result->keys_loaded, (unsigned long long)result->keys_expired);
-    data_tell_skipped(node, result);
+    data_warn_of_skipped(node, result);
     rdb_load->is_done = true;
     return ERR_NONE;
 }

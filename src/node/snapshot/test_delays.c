@@ -40,7 +40,7 @@ static void saved_more(void *context, uint64_t bytes, uint64_t keys)
 {
     struct node *node = context;
     (void)bytes;
-    if (node->options.goes_on != NULL) node->options.goes_on(node->options.shell);
+    if (node->options.on_progress != NULL) node->options.on_progress(node->options.shell);
     time_us due_us = take_owed(&node->snapshots->saving_delay, save_delay(node), keys);
     if (due_us > 0 && node->options.wait_us != NULL) node->options.wait_us(due_us);
 }
