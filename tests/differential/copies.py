@@ -4,9 +4,9 @@ import os
 import shutil
 from typing import Any, Callable
 
+import aof_files
 import contents
 import eirtest
-import log_files
 
 
 class Copies:
@@ -54,7 +54,7 @@ class Copies:
                       state_of(eir.port)))
         for server in (self.ours, valkey):
             server.call("CONFIG", "SET", "aof-use-rdb-preamble", "no")
-            log_files.rewrite(server)
+            aof_files.rewrite(server)
             server.restart()
         return found + [("a base of commands", state_of(valkey.port), state_of(self.ours.port))]
 

@@ -7,5 +7,5 @@ foreach protocol : ['2', '3']
     args: [files('scripts.py'), '--seed', protocol, '--scripts', '2000', '--protocol', protocol],
     suite: 'interop', env: process_env, depends: process_programs, timeout: 600)
 endforeach
-test('differential/rights', python, args: [files('rights.py')],
+test('differential/acl', python, args: [files('acl.py')],
   suite: 'interop', env: process_env, depends: process_programs, timeout: 600)

@@ -41,7 +41,7 @@ TOKENS = [b"NX", b"XX", b"GT", b"LT", b"EX", b"PX", b"KEEPTTL", b"GET", b"COUNT"
 
 # Never sent: they end the server or the connection, change its kind, or wait.
 EXCLUDED = {
-    "acl|setuser", "acl|deluser", "acl|dryrun",  # rights.py sends these, with rules that are some
+    "acl|setuser", "acl|deluser", "acl|dryrun",  # acl.py sends these, with rules that are some
     "shutdown", "debug", "replicaof", "slaveof", "sync", "psync", "replconf", "monitor", "quit",
     "subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe",
     "hello", "reset", "client|kill", "client|pause", "client|reply", "client|no-evict",

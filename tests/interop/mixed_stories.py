@@ -1,4 +1,4 @@
-"""Stories of mixed clusters that are told with several kinds of nodes: Valkey's, earlier ones."""
+"""Scenarios of mixed clusters, shared by the tests with Valkey and with earlier releases."""
 import eirtest
 from mixed import (VALKEY, TestCase, Writer, content, fill, info, kind_of, node_id, program_of,
                    wait_agreed, wait_caught_up, wait_role, wait_serving)

@@ -1,5 +1,5 @@
-"""eir-cli --cluster moves keys between Valkey nodes and repairs clusters: nothing may be lost, and
-nobody who reads or writes beside it may notice."""
+"""eir-cli --cluster moves keys between Valkey nodes and repairs clusters: no key may be lost, and
+concurrent clients may see no error."""
 import os
 import signal
 import tempfile

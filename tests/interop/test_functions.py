@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Functions travel between Eir and Valkey, and Valkey does what the tests of scripts expect."""
+"""Functions are exchanged between Eir and Valkey, and Valkey passes the shared script tests."""
 import os
 import shutil
 import subprocess

@@ -1,4 +1,4 @@
-"""A rolling upgrade from the first release with functions in use, and the way back."""
+"""A rolling upgrade from release 0.1 with functions in use, and the downgrade."""
 import eirtest
 import mixed_stories
 from eirtest import wait_until

@@ -1,6 +1,5 @@
-"""Nodes of each release and of this one are one cluster: they form it, replicate, vote for each
-other and move slots, and a cluster is upgraded under a writing client. Every later release has to
-keep that."""
+"""Mixed clusters of every release and this one: the nodes form a cluster, replicate, vote for each
+other and migrate slots, and a cluster is upgraded while a client writes."""
 import eirtest
 import mixed_stories
 from mixed import (EIR, RELEASED, SECOND_RELEASE, fill, kind_of, program_of, wait_agreed,

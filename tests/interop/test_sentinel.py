@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Valkey's Sentinel watches our servers: it finds the replicas, and replaces a dead primary."""
+"""Valkey's Sentinel monitors Eir servers: it finds the replicas, and replaces a failed primary."""
 import os
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The configuration that Debian ships for Valkey, with other paths only, starts our server."""
+"""Eir starts with the configuration that Debian ships for Valkey, with only the paths changed."""
 import os
 import re
 import sys

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Slots move between our nodes and Valkey's, both ways and by both means, with a replica of the
-other kind behind each; and among nodes of the first release."""
+"""Slot migration between Eir and Valkey, in both directions and by both methods, each primary with
+a replica of the other kind; and among nodes of release 0.1."""
 import pathlib
 
 import eirtest

@@ -5,7 +5,7 @@ import subprocess
 import time
 
 MONTH = 30 * 86400
-# `openssl ca` is the one command that takes both ends of a life to the second in every version.
+# Only `openssl ca` takes both ends of the validity, to the second, in every version.
 SETTINGS = """[ca]
 default_ca = ours
 [ours]
@@ -32,7 +32,7 @@ def context_of(ca: str, identity: tuple[str, str] | None) -> ssl.SSLContext:
 
 
 class Authority:
-    """A CA in a folder of its own, and one certificate that serves nodes and clients alike."""
+    """A CA in its own directory, and one certificate for both nodes and clients."""
 
     def __init__(self, folder: str, rsa: bool = False) -> None:
         self.folder = folder
@@ -62,7 +62,7 @@ class Authority:
 
     def issue(self, name: str, begins: int = -60, ends: int = MONTH,
               uris: tuple[str, ...] = (), uses: str = "") -> tuple[str, str]:
-        """Paths of a new certificate and its key; its life is in seconds from now."""
+        """Paths of a new certificate and its key; the validity is in seconds from now."""
         names = ["IP:127.0.0.1", "DNS:localhost", *("URI:" + uri for uri in uris)]
         return self._make(name, begins, ends, ["-cert", "ca.crt"],
                           ["subjectAltName=" + ",".join(names),
@@ -72,10 +72,10 @@ class Authority:
         return context_of(self.ca, self.identity)
 
     def options(self) -> dict[str, str]:
-        """For a server."""
+        """The TLS options of a server."""
         return {"tls-cert-file": self.identity[0], "tls-key-file": self.identity[1],
                 "tls-ca-cert-file": self.ca}
 
     def words(self) -> list[str]:
-        """For eir-cli and its kin."""
+        """The TLS arguments of eir-cli and the other tools."""
         return ["--tls", "--cacert", self.ca, "--cert", self.identity[0], "--key", self.identity[1]]

@@ -5,8 +5,8 @@
             for server in self.servers():
                 self.same(server, "--scan", "--pattern", "a*")
 
-`same` runs the same words with both clients and compares what they print and how they end; without
-a peer it only runs ours, and answers with that, so that a test can say more about it.
+`same` runs both clients with the same arguments and compares their output and exit status. Without
+a peer it runs only eir-cli. It returns eir-cli's result, for further assertions.
 """
 import collections
 import os
@@ -24,7 +24,7 @@ Done = collections.namedtuple("Done", "out err status")
 
 
 def run(program, *args, data=b"", env=None, seconds=30.0 * eirtest.PATIENCE):
-    """A client with these words, until it ends."""
+    """Runs a client with these arguments until it exits."""
     done = subprocess.run([program, *map(str, args)], input=data, capture_output=True, check=False,
                           timeout=seconds, env={**os.environ, **(env or {})})
     return Done(done.stdout, done.stderr, done.returncode)
@@ -32,7 +32,7 @@ def run(program, *args, data=b"", env=None, seconds=30.0 * eirtest.PATIENCE):
 
 class TestCase(eirtest.TestCase):
     def servers(self, **options):
-        """One of ours, and one of Valkey's if there is a peer."""
+        """An Eir server, and a Valkey server if there is a peer."""
         programs = [eirtest.eir_server(), eirtest.peer("valkey-server")]
         return [self.start_server(program=program, **options) for program in programs if program]
 
@@ -40,7 +40,7 @@ class TestCase(eirtest.TestCase):
         return run(eirtest.eir_cli(), "-p", server.port, *args, **options)
 
     def same(self, server, *args, mask=lambda text: text, before=lambda: None, **options):
-        """What ours did; `mask` makes equal what may differ, `before` sets the scene for both."""
+        """The result of eir-cli. `mask` hides what may differ; `before` runs before each client."""
         done = []
         for program in (eirtest.eir_cli(), eirtest.peer("valkey-cli")):
             if program:
@@ -68,7 +68,7 @@ class Prompt:
         os.write(self.fd, text.encode())
 
     def expect(self, text, seconds=10.0 * eirtest.PATIENCE):
-        """Reads until the text has come; forgets what was before it, and returns that."""
+        """Reads until the text arrives. Returns and consumes the output before it."""
         deadline = time.monotonic() + seconds
         while text not in self.text:
             ready, _, _ = select.select([self.fd], [], [], max(0, deadline - time.monotonic()))
@@ -83,11 +83,11 @@ class Prompt:
         return before
 
     def wait(self):
-        """The exit status, when it ends by itself; what it prints until then stays in `text`."""
+        """Waits for the exit status; the output until then stays in `text`."""
         try:
             while piece := os.read(self.fd, 4096):
                 self.text += piece.decode(errors="replace")
-        except OSError:  # that is how a terminal says that nobody holds it any more
+        except OSError:  # the other end of the terminal is closed
             pass
         _, status = os.waitpid(self.pid, 0)
         os.close(self.fd)
@@ -105,8 +105,8 @@ def stay_silent(connection):
 
 
 class Mock:
-    """A server that answers each request with the next of `replies`, whatever was asked, and then
-    hangs up. A reply may be a function that gets the connection."""
+    """A server that answers each request with the next of `replies`, and then disconnects. A reply
+    may be a function that gets the connection."""
 
     def __init__(self, *replies):
         self.replies = replies

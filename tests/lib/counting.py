@@ -1,8 +1,7 @@
-"""Clients that write as fast as they can, and know what was acknowledged.
+"""Clients that write as fast as they can, and record what was acknowledged.
 
-Each counts its own key up, a pipeline at a time. The stream of writes is one sequence, so whoever
-has the last acknowledged number has every write before it.
-"""
+Each increments its own key, a pipeline at a time. The writes form one sequence, so a server that
+has the last acknowledged value has every write before it."""
 import socket
 import threading
 
@@ -12,7 +11,7 @@ PIPELINE = 100
 
 
 class Counter(threading.Thread):
-    """INCR of one key without a pause, until the connection ends: by end(), or with its server."""
+    """Sends INCR for one key without a pause, until end() or until the server disconnects."""
 
     def __init__(self, server, key, pipeline=PIPELINE):
         super().__init__(daemon=True)

@@ -1,4 +1,4 @@
-"""Servers and clusters that speak TLS alone, on the port that tests know them by."""
+"""Servers and clusters that accept only TLS, on the port that tests use for them."""
 import os
 import tempfile
 
@@ -53,7 +53,7 @@ class ClusterCase(EncryptedCase):
         cluster.wait_ok()
 
     def begin_counting(self, cluster):
-        """A client at each primary that tries nothing again."""
+        """Starts a client at each primary that never retries."""
         keys = [key_in_slot(slot) for slot in (0, 8000, 16000)]
         counters = [counting.Counter(cluster.primary_of(key_slot(key)), key, 1) for key in keys]
         for counter in counters:

@@ -1,5 +1,5 @@
-"""Servers in a place of their own: a few lines of shell stand in front of the command line, and
-make namespaces, mounts and filters."""
+"""Servers in a special environment: a few lines of shell before the command line set up namespaces,
+mounts and system call filters."""
 import os
 import shlex
 import subprocess
@@ -9,7 +9,7 @@ from eirtest import wait_until
 
 
 def may_unshare():
-    """Namespaces of mounts, processes and networks can be made here."""
+    """Whether mount, process and network namespaces can be created here."""
     done = subprocess.run("unshare -mnpf --mount-proc mount -t tmpfs none /mnt".split(),
                           stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False)
     return done.returncode == 0
@@ -17,13 +17,13 @@ def may_unshare():
 
 class Place(eirtest.TestCase):
     def place_server(self, script, prefix="", **options):
-        """A server, not started yet, whose program is a script: `script` runs first, with $FOLDER,
-        and then becomes the server, by $WITH if that is set; `prefix` is what the script itself is
-        run by."""
+        """A server, not started yet, whose program is a shell script. `script` runs first, with
+        $FOLDER set, and then executes the server, through $WITH if that is set. `prefix` is the
+        command that runs the script."""
         server = self.new_server(**options)
         inner = "FOLDER=%s\n%s\nexec $WITH %s \"$@\"" % (shlex.quote(server.folder), script,
                                                          shlex.quote(eirtest.eir_server()))
-        path = os.path.join(server.folder, "eir-server")  # so named, it gets the loop under test
+        path = os.path.join(server.folder, "eir-server")  # with this name, EIR_LOOP applies to it
         with open(path, "w", encoding="utf-8") as file:
             file.write("#!/bin/sh\nexec %s sh -c %s sh \"$@\"\n" % (prefix, shlex.quote(inner)))
         os.chmod(path, 0o755)
@@ -31,7 +31,7 @@ class Place(eirtest.TestCase):
         return server
 
     def save(self, server):
-        """BGSAVE ends, and well."""
+        """Checks that a BGSAVE succeeds."""
         with server.client() as client:
             client.call("SET", "k", "v")
             client.call("BGSAVE")

@@ -1,9 +1,9 @@
-"""Scripts that stay half done for as long as a test wants."""
+"""Scripts that stay suspended for as long as a test wants."""
 import eirtest
 from eirtest import ReplyError, wait_until
 
 LOOP = "while true do end"
-# Statistics are all that a script can see change: it waits until somebody has said CLIENT GETNAME.
+# A script sees only statistics change, so it waits until a client has sent CLIENT GETNAME.
 GATE = "while not redis.call('info', 'commandstats'):find('getname') do end "
 TWO_WRITES = f"redis.call('set', KEYS[1], 'one') {GATE} return redis.call('set', KEYS[2], 'two')"
 KEYS = ("{k}first", "{k}second")
@@ -24,7 +24,7 @@ def wait_running(server, writes=0):
 
 
 def begin(server, *words, writes=0):
-    """The client whose request is midway now."""
+    """Returns the client whose script is now suspended."""
     client = server.client(timeout=120)
     client.send(*words)
     wait_running(server, writes)
@@ -49,7 +49,7 @@ def waiting(server, *words):
 
 
 def written(server):
-    """What the two keys hold, as soon as this primary or replica tells."""
+    """The values of the two keys, as soon as this primary or replica answers."""
     with server.client() as client:
         client.ask("READONLY")
         return wait_until(lambda: client.call("MGET", *KEYS))

@@ -14,7 +14,7 @@ def may_make_networks():
 
 
 class Machine:
-    """A namespace, held by a process that sleeps."""
+    """A network namespace, kept alive by a sleeping process."""
 
     def __init__(self, address):
         self.address = address
@@ -39,7 +39,7 @@ class Machine:
 
 
 class Node(eirtest.Server):
-    """A server that runs on a machine of its own, and is asked over that machine's loopback."""
+    """A server on its own simulated host; requests go over that host's loopback."""
 
     def __init__(self, machine, **options):
         self.machine = machine

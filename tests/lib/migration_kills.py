@@ -18,7 +18,7 @@ def kill_and_restart(cluster: Cluster, victim: Server, chance: random.Random) ->
 
 
 def move_to(cluster: Cluster, home: int, during: Callable[[Server, Server], None]) -> None:
-    """Until the slots are with the owner of the slot `home`; the first try is disturbed."""
+    """Migrates the slots to the owner of slot `home`; `during` disturbs the first attempt."""
     tries = 0
 
     def is_there() -> bool:
@@ -37,7 +37,7 @@ def move_to(cluster: Cluster, home: int, during: Callable[[Server, Server], None
 
 def moves_with_kills(cluster: Cluster, rounds: int, is_within: bool, seed: int,
                      progress: Callable[[str], None] = lambda text: None) -> dict[str, Any]:
-    """There and back so many times, with a kill -9 behind each move or within it."""
+    """Migrates back and forth `rounds` times, with a kill -9 after or during each migration."""
     chance = random.Random(seed)
     states: dict[str, int] = {}
 

@@ -16,7 +16,7 @@ LIBRARIES = ("ioredis@5", "redis@5")
 
 
 def modules(libraries=LIBRARIES):
-    """Folder with the libraries, installed once for this user; None where that is impossible."""
+    """The directory with the libraries, installed once per user; None if that fails."""
     if not shutil.which("npm") or not shutil.which("node"):
         return None
     name = "eirtest-npm-%d-%08x" % (os.getuid(), zlib.crc32(" ".join(libraries).encode()))
@@ -40,7 +40,7 @@ def modules(libraries=LIBRARIES):
 
 
 class NodeProcess:
-    """node_client.js at work."""
+    """A running node_client.js."""
 
     def __init__(self, library, folder, keys_file, ports):
         environment = dict(os.environ, NODE_PATH=os.path.join(folder, "node_modules"))

@@ -1,4 +1,4 @@
-"""The pages of http-port, as tests ask for them."""
+"""HTTP requests to http-port, for tests."""
 import http.client
 
 import eirtest
@@ -18,13 +18,13 @@ def ask(port, path, method="GET", headers=None):
 
 class PagesCase(eirtest.TestCase):
     def start_with_pages(self, wait=True, **options):
-        """A server with an http port, which is its `pages`."""
+        """Starts a server with http-port, whose number is in its attribute `pages`."""
         pages = eirtest.free_port()
         server = self.new_server(http_port=pages, http_bind="127.0.0.1", **options)
         server.pages = pages
         return server.start(wait=wait)
 
     def wait_page(self, server, path, status, text=""):
-        """The page has this status, and says this."""
+        """Checks the status and the text of a page."""
         wait_until(lambda: ask(server.pages, path)[0] == status, 20, "%s is %d" % (path, status))
         self.assertIn(text, ask(server.pages, path)[1])

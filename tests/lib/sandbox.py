@@ -1,11 +1,11 @@
 #!/usr/bin/python3
-"""Becomes a program behind filters of system calls, as service managers and containers set them.
+"""Executes a program under system call filters, as service managers and containers set them.
 
-    sandbox.py RULE... -- PROGRAM [WORD...]
+    sandbox.py RULE... -- PROGRAM [ARGUMENT...]
 
     UNIT        a systemd unit: what its SystemCallFilter, MemoryDenyWriteExecute and
                 RestrictAddressFamilies say. A call that is not allowed kills the process.
-    NAME=ERROR  this call fails so: io_uring_setup=EPERM; socket6 is a socket for IPv6
+    NAME=ERROR  this call fails with that error: io_uring_setup=EPERM; socket6 is a socket for IPv6
     NAME=KILL   this call kills the process
 
 Needs python3-seccomp, and for a unit systemd-analyze, which knows what its groups stand for. Ends
@@ -21,12 +21,12 @@ try:
 except ImportError:
     sys.exit(77)
 
-# Filters add up: the kernel does the worst that any of them says. So exceptions are filters of
+# Filters stack: the kernel takes the strictest action of any. So exceptions are filters of
 # their own, which allow everything else.
 
 
 def calls_of(group, known):
-    """The system calls in a group; what stands in it by a name of its own is a group as well."""
+    """The system calls of a group, including those of nested groups."""
     calls = set()
     for word in known.get(group, []):
         calls |= calls_of(word, known) if word.startswith("@") else {word}
@@ -49,7 +49,7 @@ def read_groups():
 
 
 def allow_only(lines):
-    """The first line says what is allowed; one that begins with ~ takes something from that."""
+    """The first line lists the allowed calls; a line that begins with ~ removes some."""
     known, allowed = read_groups(), calls_of("@default", read_groups())
     for line in lines:
         words = line.lstrip("~").split()

@@ -1,4 +1,4 @@
-"""What scripts and functions do in a server, for test cases that run with Eir and with Valkey."""
+"""Test cases of scripts and functions that run with both Eir and Valkey."""
 from typing import Any
 
 import eirtest

@@ -1,4 +1,4 @@
-"""What tests of moving slots share: jobs, data of every type, and writers that can be checked."""
+"""Helpers for tests of slot migration: jobs, data of every type, and writers with an audit."""
 from __future__ import annotations
 
 import random
@@ -21,7 +21,7 @@ def jobs(node: Server) -> list[Job]:
 
 
 def wait_state(node: Server, *states: str) -> Job:
-    """Its newest job, once that is in one of these states."""
+    """Waits until the node's newest job is in one of these states, and returns it."""
     def look() -> Job | None:
         return next((job for job in jobs(node)[:1] if job["state"] in states), None)
     found: Job = wait_until(look, 20, "the job of %s is %s" % (node.name, " or ".join(states)))
@@ -47,7 +47,7 @@ def reshard(cli: str, source: Server, target: Server, count: int) -> None:
 
 
 def wait_whole(cluster: eirtest.Cluster) -> None:
-    """All agree on the owners, and every replica is online."""
+    """Waits until all nodes agree on the owners, and every replica is online."""
     def is_whole() -> bool:
         views = {str([(row[0], row[1], row[2][2]) for row in node.call("CLUSTER", "SLOTS")])
                  for node in cluster.nodes}
@@ -59,7 +59,7 @@ def wait_whole(cluster: eirtest.Cluster) -> None:
 
 
 def fill_types(node: Server, slot: int, db: int = 0) -> None:
-    """Eight keys: every type, small and large, with times."""
+    """Writes eight keys: every type, small and large, with expiry times."""
     tag = eirtest.key_in_slot(slot)
     many = range(2000)
     with node.client() as client:
@@ -81,7 +81,7 @@ def read_types(node: Server, slot: int, db: int = 0) -> list[Any]:
         if client.pipeline([("READONLY",), ("SELECT", db),
                             ("CLUSTER", "COUNTKEYSINSLOT", slot)])[2] == 0:
             return []
-        ends = round(client.call("EXPIRETIME", tag + "text"), -3)  # MIGRATE sends what is left
+        ends = round(client.call("EXPIRETIME", tag + "text"), -3)  # MIGRATE sends the TTL
         return [ends] + [client.call(word, tag + name, *rest) for word, name, *rest in [
             ("GET", "text"), ("GET", "number"), ("LRANGE", "list", 0, -1),
             ("SCARD", "set"), ("ZRANGE", "zset", 0, 9, "WITHSCORES"), ("ZCARD", "zset"),
@@ -90,8 +90,8 @@ def read_types(node: Server, slot: int, db: int = 0) -> list[Any]:
 
 
 class Appender(threading.Thread):
-    """Pushes numbers that never repeat to a list in each slot, in pipelines that end with WAIT 1.
-    So every single write can be looked for afterwards, and one that was applied twice shows."""
+    """Pushes unique numbers to a list in each slot, in pipelines that end with WAIT 1, so that an
+    audit can find both lost and duplicated writes."""
 
     def __init__(self, cluster: eirtest.Cluster, slots: range, name: str = "log") -> None:
         super().__init__(daemon=True)
@@ -112,7 +112,7 @@ class Appender(threading.Thread):
         self.join()
 
     def _write(self, client: eirtest.Client) -> int | None:
-        """One pipeline; the port that it was sent on to, if any."""
+        """Sends one pipeline. Returns the port that it was redirected to, if any."""
         writes = [("RPUSH", key, self.number + i)
                   for i, key in enumerate(random.choices(self.keys, k=100))]
         self.number += len(writes)

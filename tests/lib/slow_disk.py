@@ -32,12 +32,12 @@ class SlowDisk:
         self._folder.cleanup()
 
     def take(self, seconds: float) -> None:
-        """How long a sync takes, the one at hand included."""
+        """Sets how long a sync takes, including one that is in progress."""
         self._knobs[_DELAY_US] = int(seconds * 1e6)
 
     def fail(self, times: int) -> None:
         self._knobs[_FAILURES] = times
 
     def synced_size(self) -> int:
-        """What a power cut would leave of the increment."""
+        """The part of the incremental file that would survive a power loss."""
         return self._knobs[_SYNCED_SIZE]

@@ -8,14 +8,14 @@ import eirtest
 
 SANDBOX = os.path.join(eirtest.ROOT, "tests", "lib", "sandbox.py")
 
-# What the service unit says that Debian ships for valkey-server, as far as a filter can be set.
+# The filters of the service unit that Debian ships for valkey-server.
 UNIT = """
 MemoryDenyWriteExecute=true
 RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX
 SystemCallFilter=@system-service
 SystemCallFilter=~ @privileged @resources
 """
-# And what that of our own package says.
+# The service unit of Eir's own package.
 OWN_UNIT = os.path.join(eirtest.ROOT, "packaging", "debian", "service.in")
 
 
@@ -27,7 +27,7 @@ def write_unit(folder):
 
 
 def may_filter():
-    """The Python of the system has what sandbox.py needs, whatever Python runs this."""
+    """Whether sandbox.py works here; it uses the system's Python, whichever runs the test."""
     with tempfile.TemporaryDirectory() as folder:
         done = subprocess.run([SANDBOX, write_unit(folder), "--", "true"], check=False)
     return done.returncode == 0

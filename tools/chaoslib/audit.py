@@ -1,7 +1,7 @@
-"""Between two faults: waits until the cluster is healthy, and records every copy of the keys.
+"""The audit between two faults: waits for a healthy cluster and records every copy of the keys.
 
 A later full sync would hide a replica that has diverged, and a loss should be charged to the fault
-that caused it, so this is done after every fault and not only at the end."""
+that caused it, so the audit runs after every fault and not only at the end."""
 from collections.abc import Iterable
 
 from resp_client import ReplyError, key_in_slot, key_slot
@@ -39,7 +39,8 @@ class Auditor:
         self.writes_audited = 0
 
     def audit(self, is_last: bool = False) -> list[Shard]:
-        """Reads the older keys and what was written since the last audit; at last, everything."""
+        """Reads the older keys and those written since the last audit; the final audit reads
+        all."""
         count = len(self.history.writes)
         keys = {write.key for write in self.history.writes[0 if is_last else self.writes_audited:]}
         self.writes_audited = count
@@ -55,7 +56,7 @@ class Auditor:
         for shard in self.cluster.healthy_shards():
             with shard.primary.connect() as client:
                 for key in sorted(key for key in keys if shard.owns(key_slot(key))):
-                    # Only an audit vouches for these, so the reply is not recorded.
+                    # Only audits check these keys, so the reply is not recorded.
                     value, now = next(self.workload.values), self.workload.now()
                     self.history.writes.append(
                         Write(key, value, shard.primary.index, now, now, UNKNOWN))
@@ -81,7 +82,7 @@ class Auditor:
                 return  # `record` will see the change
             for replica in shard.replicas:
                 if replica_offset(replica, shard.primary) < offset:
-                    raise NotYet("%s stays behind %s" % (replica, shard.primary))
+                    raise NotYet("%s does not catch up with %s" % (replica, shard.primary))
         self.cluster.retry(check_caught_up)
         replicas = {replica.index: read_lists(replica, keys) for replica in shard.replicas}
         after = read_lists(shard.primary, keys)

@@ -28,7 +28,7 @@ class Outage(NamedTuple):
 
 @dataclasses.dataclass
 class Key:
-    """All that the history says about one key."""
+    """Everything that the history records about one key."""
     name: str
     writes: dict[int, Write] = dataclasses.field(default_factory=dict)  # by value
     reads: list[Read] = dataclasses.field(default_factory=list)
@@ -44,7 +44,7 @@ class Key:
                       key=lambda write: write.end)
 
     def lists(self) -> Iterator[tuple[float, Values]]:
-        """The lists that were seen, without those that merely begin another one."""
+        """The observed lists, without those that are a prefix of another."""
         seen = [(read.end, read.values) for read in self.reads]
         seen += [(time, values) for time, copies in self.audits
                  for values in (copies.primary, *copies.replicas.values())]
@@ -114,8 +114,8 @@ def duplicated_writes(key: Key) -> Found:
 
 
 def reordered_writes(key: Key) -> Found:
-    """A write is executed once, so every list that has it has it where its reply said, and before
-    all writes that were sent after that reply."""
+    """A write is executed once, so every list that contains it has it at the position that its
+    reply gave, and before all writes that were sent after that reply."""
     found = {}
     for time, values in key.lists():
         latest_start = float("-inf")
@@ -129,7 +129,7 @@ def reordered_writes(key: Key) -> Found:
                 found[value] = time, "holds %s at position %d; its reply said %d" % (
                     describe(write), position, write.position)
             elif write.outcome == ACKNOWLEDGED and write.end < latest_start:
-                found[value] = time, "holds %s behind one that was sent later" % describe(write)
+                found[value] = time, "holds %s after one that was sent later" % describe(write)
             latest_start = max(latest_start, write.start)
     yield from found.values()
 
@@ -159,7 +159,7 @@ def stale_reads(key: Key) -> Found:
     for read in key.reads:
         count = bisect.bisect_left(ends, read.start)
         if count == 0 or furthest[count - 1].value in read.values:
-            continue  # the usual case, which spares a look at every earlier write
+            continue  # the usual case, which avoids a scan of all earlier writes
         for write in surviving[:count]:
             is_same_primary = (read.node, read.epoch) == (write.node, write.epoch)
             if (is_same_primary or is_superseded(read, write)) and write.value not in read.values:
@@ -242,7 +242,7 @@ def lane_outages(writes: list[Write]) -> Iterator[Outage]:
 
 
 def find_outages(history: History) -> list[Outage]:
-    """The times in which some slot took no write from any client; they do not overlap."""
+    """The disjoint periods in which some slot accepted no write from any client."""
     lanes = collections.defaultdict(list)
     for write in history.writes:
         if lane := lane_of(write.key):

@@ -20,7 +20,7 @@ from .nodes import PORT, Node
 from .topology import Cluster
 
 LANES_PER_SHARD = 2
-WRITES_PER_KEY = 60  # about; then a lane takes a new key, so that reads stay short
+WRITES_PER_KEY = 60  # roughly; then a lane takes a new key, so that reads stay short
 TIMEOUT_SECONDS = 0.5
 WAIT_MS = 100
 REDIRECTS_MAX = 3
@@ -30,7 +30,7 @@ REFUSALS = ("MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "MASTERDOWN", 
 
 @functools.lru_cache(maxsize=65536)  # so the reads of a history share their numbers in memory
 def value_of(word: bytes) -> int:
-    """-1 stands for anything that is no number: no client has sent that."""
+    """-1 stands for a value that is not a number, which no client has sent."""
     return int(word) if word.isdigit() else -1
 
 
@@ -39,7 +39,7 @@ def values_of(reply: list[bytes]) -> Values:
 
 
 class Workload:
-    """What the clients of one cluster share."""
+    """The state that the clients of one cluster share."""
 
     def __init__(self, cluster: Cluster, history: History, rate: float, began: float) -> None:
         self.cluster, self.history, self.began = cluster, history, began
@@ -87,7 +87,7 @@ class LaneClient(threading.Thread):
             with self.home.network.inside(self.home.index):
                 while not workload.is_over.wait(self.random.uniform(0, 2 * workload.pause_seconds)):
                     self.operate()
-        except Exception as error:  # a history with a hole must not be judged
+        except Exception as error:  # an incomplete history must not be checked
             workload.errors.append(error)
         for connection in self.connections.values():
             connection.close()

@@ -1,7 +1,7 @@
 """The kinds of fault. To add one, write a function that injects and ends it, and a row in FAULTS.
 
 Each begins in a healthy cluster whose replicas are in sync, and none may destroy the data of all
-nodes of a shard. That is why the checker needs no excuse for a confirmed write that is lost."""
+nodes of a shard. So the checker never has to allow the loss of a confirmed write."""
 import contextlib
 import dataclasses
 import random
@@ -14,12 +14,12 @@ from .network import Network, packets
 from .nodes import BUS_PORT, PORT, Node
 from .topology import Cluster, NotYet, Shard, owner_of, view_of
 
-FAILOVER_SECONDS = 6.0  # a server gives a manual failover up after five
+FAILOVER_SECONDS = 6.0  # a server aborts a manual failover after five
 
 
 @dataclasses.dataclass
 class Scene:
-    """What a fault works with."""
+    """The cluster and the random source that a fault uses."""
     cluster: Cluster
     network: Network
     shards: list[Shard]  # as they were before the fault
@@ -45,14 +45,14 @@ class Scene:
         return [node.index for node in self.cluster.nodes if node not in nodes]
 
     def hold(self) -> None:
-        """Lets a fault last: too short for any timeout, past Eir's 2 s, or past all of them."""
+        """Waits out a fault: below all timeouts, past Eir's 2 s, or past all of them."""
         spans = [(0.0, 1.0), (2.0, 6.0), (self.node_timeout + 2, self.node_timeout * 1.5 + 3)]
         seconds = self.random.uniform(*self.random.choices(spans, (3, 5, 2))[0])
         self.tell("wait %.1f s" % seconds)
         time.sleep(seconds)
 
     def moment(self) -> None:
-        """0.3 ms to 0.3 s, each order of magnitude as often: the steps of a move are short."""
+        """0.3 ms to 0.3 s, log-uniform: the steps of a slot migration are short."""
         time.sleep(0.3 * 10 ** self.random.uniform(-3, 0))
 
     def command(self, node: Node, *words: object) -> None:
@@ -214,7 +214,7 @@ def migrate(scene: Scene, disturbances: tuple[Disturbance, ...] = ()) -> None:
     victim = scene.random.choice([source, target, target]).primary
     disturbance = scene.random.choice(disturbances) if disturbances else None
     with contextlib.ExitStack() as stack:
-        if disturbance is bus_cut:  # data still flow, and the new owner's claim goes unheard
+        if disturbance is bus_cut:  # data still flow, but the new owner's claim does not arrive
             stack.enter_context(bus_cut(scene, victim))
         scene.command(source.primary, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot,
                       "NODE", target_id)

@@ -1,8 +1,8 @@
-"""What a run records. Times are seconds of one monotonic clock.
+"""The records of a run. Times are seconds of one monotonic clock.
 
 Every key is a list, and every write appends a value that is never sent again. A read therefore
 shows which writes a node has, and in which order. `start` is taken before a request is sent and
-`end` after its reply has come, so a slow client only widens the interval."""
+`end` after its reply has arrived, so a slow client only widens the interval."""
 import dataclasses
 import json
 from typing import NamedTuple, TextIO
@@ -69,7 +69,7 @@ class Incident(NamedTuple):
 
 @dataclasses.dataclass
 class History:
-    """Of one cluster. Threads only append to these lists."""
+    """The history of one cluster. Threads only append to these lists."""
     writes: list[Write] = dataclasses.field(default_factory=list)
     reads: list[Read] = dataclasses.field(default_factory=list)
     audits: list[Audit] = dataclasses.field(default_factory=list)

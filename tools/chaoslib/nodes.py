@@ -81,7 +81,7 @@ class Node:
                 start_new_session=True)
 
     def has_crashed(self) -> bool:
-        """Whether it ended by itself. That is noted once, and it can then be started again."""
+        """Whether the server exited by itself. That is recorded once; it can then be restarted."""
         if self.process is None or self.process.poll() is None:
             return False
         self.crashes.append("%s ended with status %d:\n%s"
@@ -94,7 +94,7 @@ class Node:
             self.process.send_signal(number)
 
     def kill(self) -> None:
-        """With its children, such as one that writes a snapshot."""
+        """Includes its child processes, such as one that writes a snapshot."""
         if self.has_crashed() or self.process is None:
             return
         os.killpg(self.process.pid, signal.SIGKILL)

@@ -15,7 +15,7 @@ def episode_at(history: History, time: float) -> Episode | None:
 
 
 def findings_of(history: History) -> list[dict[str, Any]]:
-    """One for each kind of anomaly and fault, with its first example."""
+    """One finding for each kind of anomaly and fault, with its first example."""
     findings: dict[tuple[str, int], dict[str, Any]] = {}
     for anomaly in find_anomalies(history):
         episode = episode_at(history, anomaly.time) or Episode(0, "none", [], 0, 0)
@@ -34,7 +34,7 @@ def summarize(histories: list[History]) -> dict[str, Any]:
     outages: dict[str, list[float]] = collections.defaultdict(list)
     for history in histories:
         for outage in find_outages(history):
-            # A write may have begun just before the fault that held it up.
+            # A write may have begun just before the fault that delayed it.
             episode = episode_at(history, (outage.start + outage.end) / 2)
             outages[episode.kind if episode else "none"].append(outage.end - outage.start)
     writes = [write for history in histories for write in history.writes if lane_of(write.key)]

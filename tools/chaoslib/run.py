@@ -30,7 +30,7 @@ class Settings(NamedTuple):
     faults: list[Fault]  # empty: all that fit
     seed: int
     seconds: float
-    rounds: int | None  # of all faults; takes the place of `seconds`
+    rounds: int | None  # of all faults; replaces `seconds`
     rate: float
     recovery_seconds: float
 
@@ -196,7 +196,7 @@ class Run:
             node.crashes.clear()
 
     def keep(self, directory: str) -> None:
-        """Copies the logs there, and writes the histories."""
+        """Copies the logs into the directory, and writes the histories there."""
         for node in self.nodes:
             if os.path.exists(node.log_path):
                 shutil.copy(node.log_path, directory)

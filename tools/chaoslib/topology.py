@@ -1,4 +1,4 @@
-"""The cluster as an operator sees it: who owns and follows what, and whether all is well again."""
+"""The topology as an operator sees it: slot owners, their replicas, and the cluster's health."""
 import time
 from collections.abc import Callable
 from typing import NamedTuple, TypeVar
@@ -18,7 +18,7 @@ class NotYet(Exception):
 
 
 class NoRecovery(Exception):
-    """The last NotYet, when the time is up."""
+    """The last NotYet, raised at the deadline."""
 
 
 class Member(NamedTuple):
@@ -108,8 +108,8 @@ class Cluster:
         return nodes, views[0]
 
     def shards(self) -> list[Shard]:
-        """By their lowest slot. NotYet unless all nodes agree and serve, and replicas are in sync.
-        """
+        """The shards by lowest slot. NotYet unless all nodes agree and serve, with replicas in
+        sync."""
         nodes, view = self.agreed_view()
         shards = [Shard(nodes[name], tuple(node for other, node in nodes.items()
                                            if view[other].primary == name),

@@ -1,4 +1,4 @@
-"""What users cost, for tools/figures: checking their requests, and loading many of them."""
+"""Benchmarks of ACLs: the cost of checking a request, and of loading many users."""
 import argparse
 import contextlib
 import hashlib
@@ -100,7 +100,7 @@ def _loading(program: str, files: dict[str, str]) -> Figures:
 
 
 def _instructions(program: str, words: str, **options: Any) -> float:
-    """Two runs of different length: start and end cancel out."""
+    """Uses two runs of different length, so that startup and shutdown cancel out."""
     totals = []
     for count in 16000, 176000:
         server = eirtest.Server("valgrind", loop_backend="epoll", **options)
@@ -114,7 +114,7 @@ def _instructions(program: str, words: str, **options: Any) -> float:
 
 
 def figure_instructions(_: argparse.Namespace) -> dict[str, Any]:
-    """EIR_BEFORE may name another build of ours."""
+    """EIR_BEFORE may name another build of Eir to compare with."""
     if not shutil.which("valgrind"):
         return {"skipped": "valgrind is not installed"}
     figures, ours = {}, eirtest.eir_server()

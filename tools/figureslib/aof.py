@@ -1,4 +1,4 @@
-"""Figures of the running append log, for tools/figures: each beside Valkey, turn by turn."""
+"""Benchmarks of the AOF. Runs of Eir and of Valkey alternate."""
 import argparse
 import bisect
 import contextlib
@@ -55,7 +55,7 @@ def _rate(server: Any, words: str) -> float:
 
 
 def _cpu_s(server: Any) -> float:
-    """Of all its threads."""
+    """CPU time of all threads of the server."""
     info = server.client().info("cpu")
     return float(info["used_cpu_sys"]) + float(info["used_cpu_user"])
 
@@ -84,7 +84,7 @@ def _cpu(program: str) -> Figures:
 
 
 def _always(program: str, is_unix: bool) -> Figures:
-    """Over loopback the clients' own TCP is the limit; a unix socket shows more of the server."""
+    """Over loopback the clients' TCP is the bottleneck; a unix socket shows more of the server."""
     with SlowDisk() as disk, _server(program, environment=disk.environment, unixsocket="socket",
                                      appendfsync="always") as server:
         disk.take(0.001)
@@ -105,7 +105,7 @@ def _always(program: str, is_unix: bool) -> Figures:
 
 
 def _worst_loss_s(program: str, sync_s: float) -> float:
-    """A cut is imagined at each acknowledgement: how old is the oldest write that it would take?"""
+    """Assumes a power loss at each acknowledgement, and finds the age of the oldest lost write."""
     with SlowDisk() as disk, _server(program, environment=disk.environment) as server:
         disk.take(sync_s)
         client = server.client()
@@ -160,7 +160,7 @@ def _rewrite(program: str, keys: int) -> Figures:
 
 
 def _load(sets: int, rounds: int) -> dict[str, Any]:
-    """From the start of the process to its first PONG, on one log that is in the page cache."""
+    """Time from the start of the process to its first PONG, with an AOF in the page cache."""
     with _server(eirtest.eir_server()) as server:
         _rate(server, "-t set -r %d -d 16 -c 8 -P 500 -n %d" % (sets, sets))
         keys = server.call("DBSIZE")

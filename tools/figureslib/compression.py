@@ -1,4 +1,4 @@
-"""tools/figures compression: a full sync of text values over a slow link, with and without LZ4."""
+"""Benchmark of a full sync of text values over a slow link, with and without LZ4."""
 import argparse
 import contextlib
 import json
@@ -26,7 +26,7 @@ def record(chance: random.Random) -> str:
 
 
 def carry(source: socket.socket, sink: socket.socket) -> None:
-    """One direction of the link. Time in which it stood idle is not saved up, beyond a buffer."""
+    """One direction of the link. Unused bandwidth accumulates only up to one buffer."""
     free_at = 0.0
     with contextlib.suppress(OSError):
         while piece := source.recv(1 << 16):

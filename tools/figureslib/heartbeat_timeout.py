@@ -1,4 +1,4 @@
-"""Figures of machines that go dark, and of those that only seem to, for tools/figures."""
+"""Benchmarks of failure detection: unreachable hosts, and nodes that are only busy or paused."""
 import argparse
 import contextlib
 import glob
@@ -13,9 +13,9 @@ import threading
 import time
 from typing import Any, Callable
 
-import darkness
 import eirtest
 import node_libraries
+import outages
 
 LONG_S = 20
 
@@ -35,41 +35,41 @@ def _rounds(count: int, measure: Callable[[], float]) -> dict[str, Any]:
 
 
 def _leave_network() -> None:
-    if not darkness.enter_own_network():
-        sys.exit("this figure needs nft, ip and the right to make a network namespace")
+    if not outages.enter_own_network():
+        sys.exit("this benchmark needs nft, ip and permission to create a network namespace")
 
 
 def _replacements(fault: Any, rounds: int) -> dict[str, Any]:
     modules = node_libraries.modules()
     _leave_network()
-    with darkness.wired_cluster() as cluster, darkness.writers(cluster, modules) as wait:
+    with outages.wired_cluster() as cluster, outages.writers(cluster, modules) as wait:
         return {"writers": "python3-redis" + (", ioredis" if modules else ""),
                 "to the first accepted write":
-                _rounds(rounds, lambda: darkness.replace_once(cluster, fault, wait))}
+                _rounds(rounds, lambda: outages.replace_once(cluster, fault, wait))}
 
 
 def figure_cut(arguments: argparse.Namespace) -> dict[str, Any]:
-    return _replacements(darkness.cut, arguments.rounds or 30)
+    return _replacements(outages.cut, arguments.rounds or 30)
 
 
 def figure_frozen(arguments: argparse.Namespace) -> dict[str, Any]:
-    return _replacements(darkness.stopped, arguments.rounds or 30)
+    return _replacements(outages.stopped, arguments.rounds or 30)
 
 
 def figure_hiccup(arguments: argparse.Namespace) -> dict[str, Any]:
     _leave_network()
-    with darkness.wired_cluster() as cluster:
-        before = darkness.epochs_of(cluster)
+    with outages.wired_cluster() as cluster:
+        before = outages.epochs_of(cluster)
 
         def once() -> float:
-            darkness.wait_whole(cluster)
-            return darkness.hiccup_once(cluster, 3)
+            outages.wait_whole(cluster)
+            return outages.hiccup_once(cluster, 3)
         return {"writes again after": _rounds(arguments.rounds or 10, once),
-                "any election": darkness.epochs_of(cluster) != before}
+                "any election": outages.epochs_of(cluster) != before}
 
 
 def _spent(cluster: Any) -> tuple[int, int, int]:
-    """Bytes in all TCP streams of the namespace, those with their packets' headers, and CPU ns."""
+    """Bytes of all TCP streams in the namespace, the same with packet headers, and CPU ns."""
     sockets = subprocess.run(["ss", "-tiHn"], capture_output=True, text=True, check=True).stdout
     with open("/proc/thread-self/net/dev", encoding="ascii") as file:
         packets = int(file.read().split("lo:")[1].split()[0])
@@ -107,7 +107,7 @@ def figure_idle(arguments: argparse.Namespace) -> dict[str, Any]:
 
 
 def _long_keys(node: Any) -> None:
-    """Long names that a pattern nearly matches everywhere; as many as take the time."""
+    """Adds long keys that a pattern nearly matches everywhere, until a scan takes long enough."""
     tag = eirtest.key_in_slot(min(eirtest.owned_slots(node.client())))
     names: list[str] = []
     with node.client(timeout=120) as client:
@@ -141,7 +141,7 @@ def _stutter(cluster: Any, ends: threading.Event) -> None:
     while not ends.wait(0.9):
         with contextlib.ExitStack() as stack:
             for node in random.sample(cluster.nodes, 3):
-                stack.enter_context(darkness.stopped(node))
+                stack.enter_context(outages.stopped(node))
             time.sleep(0.1)
 
 
@@ -149,7 +149,7 @@ def figure_troubled(arguments: argparse.Namespace) -> dict[str, Any]:
     troubles = {"full sync": _full_sync, "DEBUG SLEEP": _sleep, "snapshot": _snapshot,
                 "KEYS": _long_keys}
     took: dict[str, list[float]] = {}
-    with darkness.wired_cluster() as cluster, contextlib.ExitStack() as stack:
+    with outages.wired_cluster() as cluster, contextlib.ExitStack() as stack:
         for _ in range(0 if arguments.busy_machine else os.cpu_count() or 2):
             burner = stack.enter_context(subprocess.Popen([sys.executable, "-c", "while 1: pass"]))
             stack.callback(burner.kill)
@@ -159,7 +159,7 @@ def figure_troubled(arguments: argparse.Namespace) -> dict[str, Any]:
         stutter.start()
         stack.callback(stutter.join)
         stack.callback(ends.set)
-        wait_for_writes = stack.enter_context(darkness.writers(cluster, None))
+        wait_for_writes = stack.enter_context(outages.writers(cluster, None))
         begun = time.monotonic()
         for name, trouble in itertools.cycle(troubles.items()):
             start = time.monotonic()

@@ -1,4 +1,4 @@
-"""tools/figures moves, reshard and moves-kills: slots on the move in a cluster of 3 + 3."""
+"""Benchmarks of slot migration in a cluster of 3 + 3 nodes: moves, reshard and moves-kills."""
 from __future__ import annotations
 
 import argparse
@@ -70,7 +70,7 @@ def write_until_told(port: int, rate: int, size: int, count: int) -> None:
         asked, replies = time.monotonic(), b""
         link.send_bytes(random.choice(batches))
         while replies.count(b"\n") < size:
-            replies += link.socket.recv(1 << 20) or sys.exit("the server has gone")
+            replies += link.socket.recv(1 << 20) or sys.exit("the server closed the connection")
         longest = max(longest, time.monotonic() - asked)
         written += size
         if b"-MOVED" in replies:
@@ -87,7 +87,7 @@ def timed(work: Callable[[], bool], source: Server, rate: int, size: int, count:
         try:
             start = time.monotonic()
             result = {"done": work(), "seconds": time.monotonic() - start}
-            time.sleep(0.05)  # what the source does behind the move is a part of the wait
+            time.sleep(0.05)  # the source's cleanup after the migration is part of the wait
         finally:
             load.terminate()
         return {**result, **json.loads(load.stdout.read())}

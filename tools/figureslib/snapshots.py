@@ -1,9 +1,8 @@
-"""tools/figures bgsave and fullsync: what a snapshot costs the clients of its server.
+"""Benchmarks bgsave and fullsync: what a snapshot costs the clients of its server.
 
 Keys hold 64 bytes. Readers and writers are two eir-benchmark processes on random keys, and the
-latencies are the readers'. Windows with and without a snapshot take turns; each figure is the
-median of its windows. Nothing is pinned to a core. Files go to TMPDIR.
-"""
+latencies are the readers'. Windows with and without a snapshot alternate; each result is the median
+of its windows. Nothing is pinned to a core. Files go to TMPDIR."""
 import argparse
 import contextlib
 import json
@@ -20,7 +19,7 @@ import eirtest
 
 WINDOW_S = 2
 WINDOWS = 7
-POLL_S = 0.25  # each look takes a core for 0.4 ms: twenty a second would be the p99.9 themselves
+POLL_S = 0.25  # each sample takes a core for 0.4 ms: twenty a second would set the p99.9
 PLAIN_BYTES_A_SECOND = 40_000_000  # about what a save writes under these loads
 LOADS = {  # options of the readers and of the writers
     "one reader, 100 SET a second": ("-c 1", "-c 1 --rps 100"),
@@ -71,12 +70,12 @@ def window(server: eirtest.Server, keys: int, load: str,
            meanwhile: Callable[[], None] | None = None) -> Figures:
     readers, writers = (benchmark(server, keys, "-t %s --duration %d %s" % (test, WINDOW_S, words))
                         for test, words in zip(("get", "set"), LOADS[load]))
-    time.sleep(0.05)  # they connect
+    time.sleep(0.05)  # until they have connected
     while readers.poll() is None:
         if meanwhile:
             meanwhile()
         else:
-            is_saving(server)  # asking takes a core from somebody: in all windows alike
+            is_saving(server)  # sampling costs CPU, so all windows do it alike
         time.sleep(POLL_S)
     read, written = (json.loads(one.communicate()[0])["tests"][0] for one in (readers, writers))
     print(".", end="", file=sys.stderr, flush=True)
@@ -106,7 +105,7 @@ def window_saving(server: eirtest.Server, keys: int, load: str) -> Figures:
 
 
 def window_plain_file(server: eirtest.Server, keys: int, load: str) -> Figures:
-    """The machine's part: the server saves nothing, and we write as much, with as many syncs."""
+    """The baseline: the server saves nothing, and this process writes and syncs as much."""
     is_over = threading.Event()
 
     def write() -> None:
@@ -140,7 +139,7 @@ def whole_save(server: eirtest.Server, keys: int, loads: list[str]) -> Figures:
         for client in clients:
             client.kill()
             client.communicate()
-    if info(server, "stats")["total_forks"] != "0":  # what a child copied is not its parent's
+    if info(server, "stats")["total_forks"] != "0":  # a child's copies are counted apart
         most += int(info(server, "persistence")["rdb_last_cow_size"])
     return {"seconds": round(time.monotonic() - started, 1),
             "extra memory %": round(100 * (most - before) / before, 1)}
@@ -164,7 +163,7 @@ def figure_bgsave(arguments: argparse.Namespace) -> dict[str, object]:
 
 
 def sync_once(server: eirtest.Server, keys: int, load: str) -> Figures:
-    """Under the load from the first moment to the last."""
+    """Measures a full sync that is under load from start to end."""
     with running(server.program) as replica:
         times: list[float] = []
 
@@ -184,7 +183,7 @@ def sync_once(server: eirtest.Server, keys: int, load: str) -> Figures:
 
 
 def window_sending(server: eirtest.Server, keys: int, load: str) -> Figures:
-    """The primary's part alone, as with a replica on another machine: the reader loads nothing."""
+    """The primary's cost alone, as with a remote replica: the receiver discards the data."""
     with subprocess.Popen([eirtest.eir_cli(), "-p", str(server.port), "--rdb", "-"],
                           stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as reader:
         figures = window(server, keys, load)

@@ -1,7 +1,7 @@
-"""tools/figures tls: requests, new connections, a storm of handshakes, and idle connections.
+"""Benchmarks of TLS: requests, new connections, a burst of handshakes, and idle connections.
 
-Certificates are RSA 2048 and shown by both sides. Each server has one core, all its threads
-together; the clients have another."""
+Certificates are RSA 2048, and both sides present one. Each server has one core for all its threads;
+the clients have another."""
 import argparse
 import csv
 import json
@@ -22,7 +22,7 @@ STORM = 1000
 
 
 def with_peers_openssl(peer: str, folder: str) -> str:
-    """A program that starts ours as tools/get-peer starts Valkey, and so with the same library."""
+    """A launcher that starts Eir as tools/get-peer starts Valkey, with the same OpenSSL."""
     with open(peer, "rb") as file:
         launcher = file.read(4096).split(b'"')
     if not launcher[0].startswith(b"#!"):
@@ -51,7 +51,7 @@ class Subject:
         return float(next(csv.DictReader(said.splitlines()))["rps"])
 
     def p99_in_a_storm(self) -> float:
-        """PINGs, until all have the server's answer to their hello: the part that it signs."""
+        """Sends PINGs until every connection has the signed reply to its ClientHello."""
         context, out = self.authority.context(), ssl.MemoryBIO()
         try:
             context.wrap_bio(ssl.MemoryBIO(), out, server_hostname="localhost").do_handshake()
@@ -90,7 +90,7 @@ class Subject:
 
             while greeted() < count:
                 if idle.poll() is not None:
-                    raise SystemExit("%d connections cannot be had" % count)
+                    raise SystemExit("cannot open %d connections" % count)
                 time.sleep(0.2)
         grown = self.resident() - before
         idle.kill()
@@ -99,7 +99,7 @@ class Subject:
 
 
 def cpu_a_request(programs: dict[str, str], authority: Authority) -> dict[str, object]:
-    """In the benchmark's own short turns: a virtual core's speed drifts within seconds."""
+    """Alternates in short rounds, because a virtual core's speed drifts within seconds."""
     print("\r\033[KCPU a request", end="", file=sys.stderr, flush=True)
     said = subprocess.run([eirtest.eir_benchmark(), "--server", programs["eir"], "--compare",
                            programs["valkey"], *authority.words(),

@@ -8,8 +8,8 @@ import os
 import shutil
 import sys
 
+import aof_files
 import eirtest
-import log_files
 from make import fill
 
 LIBRARY = "#!lua name=sample\nserver.register_function('seven', function() return 7 end)"
@@ -21,7 +21,7 @@ def write(program: str, preamble: str, folder: str) -> dict[str, str]:
     try:
         fill(server.start().client())
         server.call("FUNCTION", "LOAD", LIBRARY)
-        log_files.rewrite(server)
+        aof_files.rewrite(server)
         server.call("INCR", "number")
         client = server.restart().client()
         client.pipeline([("MULTI",), ("INCR", "number"), ("SELECT", 2), ("INCR", "n"), ("EXEC",),

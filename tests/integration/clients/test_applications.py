@@ -1,5 +1,5 @@
-"""Queues, locks and limiters that live on scripts: alone, and in a cluster whose primary dies while
-they work. Its successor knows none of their scripts."""
+"""Libraries for queues, locks and rate limits that depend on scripts: standalone, and in a cluster
+whose primary crashes while they work. The successor has none of their scripts cached."""
 import collections
 import os
 import subprocess

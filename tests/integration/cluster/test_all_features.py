@@ -1,8 +1,9 @@
-"""Everything together: TLS, secret, users, scripts, the log, LZ4, snapshots, moving slots, deaths.
+"""All features together: TLS, cluster-secret, ACLs, scripts, AOF, LZ4, snapshots, slot migration
+and crashes.
 
-Functions move money between two accounts of a slot and count their runs. Whatever happens around
-them, the sum stays and no confirmed run is missing. EIR_STEPS and EIR_SEED make other histories.
-"""
+Functions move money between two accounts of a slot and count their runs. Under every fault the sum
+must stay the same, and no confirmed run may be lost. EIR_STEPS and EIR_SEED select other
+histories."""
 import os
 import random
 import threading

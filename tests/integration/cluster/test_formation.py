@@ -1,4 +1,4 @@
-"""What a node that cannot form says, and what a node shows of its peers and links."""
+"""Cluster formation: the diagnostics of a node that cannot form, and its peers and links."""
 import os
 import signal
 import socket

@@ -1,6 +1,6 @@
-"""Nodes that know each other by name: looked up at each try, every address tried.
+"""Hostnames of nodes: they are resolved at each attempt, and every address is tried.
 
-The names stand in a file of hosts of the test's own, where namespaces can be made."""
+The names are in a private hosts file, which needs a mount namespace."""
 import os
 import unittest
 

@@ -1,4 +1,4 @@
-"""Which process is which node: nodes that share a port, and a data folder that was copied."""
+"""Node identity: nodes that share a port, and a data directory that was copied."""
 import os
 import shutil
 
@@ -37,7 +37,7 @@ class Identity(eirtest.TestCase):
         moves = [line for line in nodes[1].log().splitlines() if "now 127.0.0.1:" in line]
         self.assertLessEqual(len(moves), 2, moves)  # before it had heard where it is
 
-    def test_of_a_node_and_a_copy_of_its_folder_the_first_serves(self):
+    def test_of_a_node_and_a_copy_of_its_directory_the_first_serves(self):
         cluster = self.start_cluster(save=["3600 1"])
         first = cluster.primary_of(0)
         key = eirtest.key_in_slot(0)

@@ -1,6 +1,6 @@
-"""A cluster over several machines, as the README starts it: no password, protected mode on.
+"""A cluster on several hosts, without a password and with protected mode on.
 
-Each machine is a network namespace with loopback and one address, on a bridge in another namespace,
+Each host is a network namespace with loopback and one address, on a bridge in another namespace,
 which stands for the rest of the network. All of them end with the test."""
 import unittest
 

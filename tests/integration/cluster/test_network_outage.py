@@ -1,7 +1,7 @@
-"""A cluster that loses all of its network for a moment goes on as if nothing had been.
+"""A short outage of the whole network: afterwards the cluster continues unchanged.
 
-The test takes itself and its servers into a network namespace of their own, and switches the
-loopback interface there off and on. Where that is not allowed it is skipped."""
+The test moves itself and its servers into a new network namespace, and takes the loopback interface
+there down and up. It is skipped where that is not allowed."""
 import ctypes
 import fcntl
 import socket

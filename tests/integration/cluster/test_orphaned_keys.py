@@ -1,4 +1,4 @@
-"""A cluster node starts with a snapshot that does not fit its slots."""
+"""A cluster node starts with a snapshot whose keys do not match its slots."""
 import os
 import shutil
 

@@ -1,6 +1,6 @@
 """A primary that imports its first slot is protected and replaced like any other."""
-import darkness
 import eirtest
+import outages
 from eirtest import wait_until
 
 SLOT = 0
@@ -40,10 +40,10 @@ class FirstSlot(eirtest.TestCase):
 
     def test_one_that_stands_still_is_replaced_and_reads_nothing_stale(self):
         source, target, replica = self.import_a_key()
-        wait_until(lambda: darkness.lease_of(target)["by_heartbeat"] == 3)
-        self.assertEqual(darkness.lease_of(target)["needed"], 2)
+        wait_until(lambda: outages.lease_of(target)["by_heartbeat"] == 3)
+        self.assertEqual(outages.lease_of(target)["needed"], 2)
         with target.client() as client:
-            with darkness.stopped(target):
+            with outages.stopped(target):
                 wait_until(lambda: is_primary(replica))
                 self.assertEqual(ask(replica, "SET", KEY, "new"), "OK")
                 client.send("ASKING")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""MIGRATE between our servers, and towards a target that answers when and what the test says."""
+"""MIGRATE between Eir servers, and to a mock target whose replies and timing the test controls."""
 import pathlib
 import socket
 

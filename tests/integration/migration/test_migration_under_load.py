@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""Slots move while client libraries write, and while nodes are killed.
-`tools/figures moves-kills` runs the second at its full size."""
+"""Slot migration while client libraries write, and while nodes are killed.
+
+`tools/figures moves-kills` runs the latter at full size."""
 import json
 import os
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""CLUSTER MIGRATESLOTS between our nodes: what is seen meanwhile, and the ways in which it ends."""
+"""CLUSTER MIGRATESLOTS between Eir nodes: what clients see meanwhile, and how a job can end."""
 import pathlib
 import random
 import shutil

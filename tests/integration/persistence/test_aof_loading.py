@@ -7,15 +7,15 @@ import shutil
 import socket
 import subprocess
 
+import aof_files
 import eirtest
-import log_files
 from eirtest import wait_until
-from log_files import BASE, INCREMENT, MANIFEST, REPLICATION_ID, records, snapshot, wait_rewritten
+from aof_files import BASE, INCREMENT, MANIFEST, REPLICATION_ID, records, snapshot, wait_rewritten
 
 SET = records("SELECT 0", "SET k log")
 
 
-class Loading(log_files.TestCase):
+class Loading(aof_files.TestCase):
     def test_files_come_in_their_order_and_each_begins_in_database_0(self):
         self.put_log(records("APPEND k 1", "SELECT 2", "SET other x"),
                      records("MULTI", "#TS:5", "APPEND k 2", "EXEC", "# a remark"),
@@ -119,7 +119,7 @@ class Loading(log_files.TestCase):
             self.assertEqual(client.call("FCALL", "seven", 0), 7)
 
 
-class Damage(log_files.TestCase):
+class Damage(aof_files.TestCase):
     def is_cut(self, valid, end):
         self.put_log(valid + end)
         self.server.options["aof-load-truncated"] = "no"
@@ -196,7 +196,7 @@ class Damage(log_files.TestCase):
             self.refused("1.incr.aof", "at offset", "eir-check --fix")
 
 
-class Snapshots(log_files.TestCase):
+class Snapshots(aof_files.TestCase):
     def test_switching_on_starts_the_aof_from_the_snapshot(self):
         self.put("dump.rdb", snapshot(4000000000, k="old"))  # of a machine whose clock is ahead
         self.write_log("SET new 1")
@@ -234,7 +234,7 @@ class Snapshots(log_files.TestCase):
             self.write_log("SET k log")
             self.put("dump.rdb", snapshot(4000000000, **keys))
             self.refused("dump.rdb", MANIFEST)
-            log_files.choose(self.server, source)
+            aof_files.choose(self.server, source)
             self.loads_to(**keys or {"k": "log"})
 
     def test_beside_records_without_times_the_date_of_their_file_counts(self):
@@ -312,7 +312,7 @@ class Snapshots(log_files.TestCase):
         self.assertEqual([self.get(name) for name in self.names("appendonlydir.*/*")], [SET])
 
 
-class Unlisted(log_files.TestCase):
+class Unlisted(aof_files.TestCase):
     def test_a_manifest_that_lost_a_line_is_no_start(self):
         for count, lost in (1, 0), (1, 1), (3, 2), (3, 3):
             self.put_log(*[SET] * count, base=snapshot(1, old="1"))
@@ -323,7 +323,7 @@ class Unlisted(log_files.TestCase):
             done = subprocess.run([eirtest.eir_check(), self.path(MANIFEST)], capture_output=True,
                                   check=False, text=True)
             self.assertEqual((done.returncode, name in done.stdout), (1, True))
-        log_files.choose(self.server, "listed files")
+        aof_files.choose(self.server, "listed files")
         self.loads_to(old="1", k="log")
 
     def test_what_a_crash_in_a_rewrite_leaves_starts_and_is_not_overwritten(self):
@@ -335,7 +335,7 @@ class Unlisted(log_files.TestCase):
                 self.put_log(SET, base=base)
                 for name, data in left.items():
                     self.put("appendonlydir/appendonly.aof." + name, data)
-                log_files.rewrite(self.server.start())
+                aof_files.rewrite(self.server.start())
                 self.server.stop()
                 self.loads_to(k="log")
                 self.assertEqual([self.get(name) for name in self.names("*/*.unlisted-1")],
@@ -350,7 +350,7 @@ class Unlisted(log_files.TestCase):
         self.assertEqual(self.get(INCREMENT + ".unlisted-1"), SET)
 
 
-class Lock(log_files.TestCase):
+class Lock(aof_files.TestCase):
     def test_a_second_process_waits_and_then_names_the_holder(self):
         self.server.start().call("SET", "k", "v")
         self.put("appendonlydir/temp-appendonly.aof.base", b"half")
@@ -369,7 +369,7 @@ class Lock(log_files.TestCase):
         self.assertEqual(self.names("*/temp-*"), [])
 
 
-class Replication(log_files.TestCase):
+class Replication(aof_files.TestCase):
     def setUp(self):
         super().setUp()
         self.server.options.update({"repl-diskless-sync-delay": 0, "appendfsync": "always",
@@ -394,7 +394,7 @@ class Replication(log_files.TestCase):
             self.client.call("INCR", "n")
             self.replica.start()
             self.agree(full=1)
-            log_files.rewrite(self.replica)
+            aof_files.rewrite(self.replica)
 
     def test_a_primary_begins_a_new_id_where_its_aof_ends(self):
         before = self.client.info("replication")

@@ -1,4 +1,4 @@
-"""What earlier releases stored opens, whole: the samples of tests/data/released, on copies."""
+"""Files of earlier releases load completely: tested on copies of tests/data/released."""
 import glob
 import json
 import os

@@ -1,4 +1,4 @@
-"""Snapshots without fork: several at once, under writes, for slow receivers, and given up."""
+"""Snapshots without fork: concurrent ones, under writes, for slow receivers, and aborted."""
 import os
 import random
 import socket

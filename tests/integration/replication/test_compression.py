@@ -1,4 +1,4 @@
-"""LZ4 for snapshots, full syncs and the stream: who gets it, who does not, and what damage does."""
+"""LZ4 for snapshots, full syncs and the replication stream: negotiation, and damaged data."""
 import os
 import shutil
 import socket

@@ -1,4 +1,4 @@
-"""A replica equals its primary, or says that it does not."""
+"""Divergence: a replica has the same data as its primary, or reports that it does not."""
 import os
 import shutil
 import socket

@@ -1,4 +1,4 @@
-"""Positions with real processes: the epoch in stream, snapshot and AOF, and whom it protects."""
+"""Replication positions: the epoch in stream, snapshot and AOF, and the data that it protects."""
 import pathlib
 import shutil
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The guards around scripts: what they can reach, change, allocate and nest."""
+"""The script sandbox: limits on what scripts can access, change, allocate and nest."""
 import select
 
 import eirtest

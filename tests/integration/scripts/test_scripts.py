@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Scripts and functions in a server: the common stories, and what only Eir does."""
+"""Scripts and functions: the cases shared with Valkey, and behaviour that only Eir has."""
 import json
 import os
 import subprocess

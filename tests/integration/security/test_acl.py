@@ -1,4 +1,4 @@
-"""Users at work: logging in, changes under connected clients, scripts, the log, secrets."""
+"""ACL users: authentication, changes while clients are connected, scripts, the log, secrets."""
 import hashlib
 import signal
 
@@ -40,7 +40,7 @@ class LoggingIn(Users):
         self.assertEqual(client.ask("PING").code, "NOPERM")
         self.assertEqual(self.admin.call("CLIENT", "KILL", "USER", "u"), 1)
 
-    def test_rights_change_in_the_middle_of_a_pipeline(self):
+    def test_permissions_change_in_the_middle_of_a_pipeline(self):
         self.change("on nopass +get ~a")
         self.change("resetkeys ~b", "default")
         replies = self.server.client().pipeline([
@@ -138,7 +138,7 @@ class Changes(Users):
 
 
 class Scripts(Users):
-    def test_scripts_and_functions_have_the_rights_of_their_caller(self):
+    def test_scripts_and_functions_have_the_permissions_of_their_caller(self):
         client = self.user("+@scripting +get +sort ~a")
         self.admin.call("FUNCTION", "LOAD", "#!lua name=l\nserver.register_function('f', "
                         "function(keys, words) return server.pcall(unpack(words)) end)")

@@ -1,8 +1,8 @@
-"""No command runs for a user who may not run it, whatever its arguments: over all rows.
+"""ACL checks of all commands: none runs for a user without permission, whatever its arguments.
 
-The rows and their syntax are read from the server, so a new command is covered by being declared.
-What a request did is judged by its effects, not by the code that finds its keys. EIR_ACL_ROUNDS
-says how many requests each row gets."""
+The commands and their syntax are read from the server, so a new command is covered once it is
+declared. A request is judged by its effects, not by the code that finds its keys. EIR_ACL_ROUNDS
+sets the number of requests for each command."""
 import os
 import sys
 

@@ -1,5 +1,5 @@
-"""Users of few rights between servers and in real clients: replication, failover, moving keys and
-slots, what the Kubernetes operator does, and the way from the first release to users and back."""
+"""Users with few ACL permissions, between servers and in client libraries: replication, failover,
+key and slot migration, the Kubernetes operator's commands, and the upgrade from 0.1 and back."""
 import hashlib
 import logging
 import os
@@ -136,7 +136,7 @@ class Servers(Case):
         wait_until(lambda: is_linked(first))
         self.assertEqual(wait_until(lambda: log_in(nodes[1], "new").call("INCR", "k")), 2)
 
-    def test_neither_the_stream_nor_the_append_log_is_refused(self):
+    def test_neither_the_stream_nor_the_aof_is_refused(self):
         primary = self.start_server(aclfile=self.acl_file(), appendonly="yes")
         closed = self.acl_file("user default on nopass +ping +info +debug")
         replica = self.start_server(aclfile=closed, replicaof=("127.0.0.1", primary.port),
@@ -204,7 +204,7 @@ class Servers(Case):
         self.assertEqual(target.call("GET", key), b"v")
 
     @eirtest.needs_peer
-    def test_the_same_rights_move_a_slot_to_valkey_and_back(self):
+    def test_the_same_permissions_move_a_slot_to_valkey_and_back(self):
         *nodes, key = self.two_shards(programs=[None, eirtest.peer("valkey-server")])
         for source, target in nodes, nodes[::-1]:
             target.call("ACL", "SETUSER", "_replication", *FOR_SLOTS)

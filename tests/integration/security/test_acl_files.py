@@ -1,4 +1,4 @@
-"""Users in files: the ACL file, `user` lines, and that nobody gets in by accident."""
+"""ACL users in files: the ACL file, `user` lines, and that no mistake grants access."""
 import os
 import pathlib
 import unittest

@@ -1,4 +1,4 @@
-"""cluster-secret: who is let onto the bus, changing it under load, and replicas without users."""
+"""cluster-secret: admission to the bus, changing it under load, and replicas without ACL users."""
 import os
 import shutil
 
@@ -68,7 +68,7 @@ class Secret(ClusterCase):
         left.call("CONFIG", "SET", "cluster-secret", "new")
         cluster.wait_ok()
 
-    def test_no_change_of_rights_cuts_replication(self):
+    def test_no_change_of_permissions_cuts_replication(self):
         cluster = self.start_cluster(cluster_secret="sesame")
         primary = cluster.primary_of(0)
         with primary.client() as admin:

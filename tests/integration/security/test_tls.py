@@ -1,4 +1,4 @@
-"""TLS of one server: who gets in, what arrives, options, renewal, and the tools."""
+"""TLS on one server: client authentication, data transfer, options, renewal, and the tools."""
 import json
 import os
 import pathlib
@@ -211,7 +211,7 @@ class Options(EncryptedCase):
         with server.client() as client:
             self.assertEqual(client.socket.cipher()[0], "ECDHE-ECDSA-AES128-GCM-SHA256")
 
-    def test_a_locked_key_and_a_folder_of_authorities(self):
+    def test_a_locked_key_and_a_directory_of_authorities(self):
         key = os.path.join(self.folder, "locked.key")
         subprocess.run(["openssl", "pkey", "-in", self.authority.identity[1], "-aes128", "-passout",
                         "pass:sesame", "-out", key], check=True)

@@ -1,4 +1,4 @@
-"""Clusters over TLS: clients, failover, Valkey among us, certificates that end, changing over."""
+"""Clusters over TLS: clients, failover, Valkey nodes, expiring certificates, switching to TLS."""
 import json
 import os
 import shutil
@@ -8,8 +8,8 @@ import subprocess
 import time
 from unittest import mock
 
-import darkness
 import eirtest
+import outages
 from node_libraries import NodeClientTests
 from certificates import context_of
 from eirtest import Writer, wait_until
@@ -27,11 +27,11 @@ class NodeClients(NodeClientTests, ClusterCase):
 class Clusters(ClusterCase):
     def test_heartbeats_are_answered_beside_a_busy_loop(self):
         cluster = self.start_encrypted_cluster()
-        darkness.wait_whole(cluster)
+        outages.wait_whole(cluster)
         free, busy, _ = cluster.primaries()
         with busy.client() as client:
             client.send("DEBUG", "SLEEP", 20)
-            wait_until(lambda: darkness.lease_of(free)["busy"] == 1)
+            wait_until(lambda: outages.lease_of(free)["busy"] == 1)
 
     def test_python_redis_over_a_failover(self):
         try:

@@ -1,5 +1,4 @@
-"""A crash leaves a report that can be sent in, without anybody's data, and is still a crash to
-whoever watches the process."""
+"""Crash reports: they contain no user data, and a supervisor still sees the process crash."""
 import os
 import re
 import signal

@@ -1,5 +1,5 @@
-"""Files of other users in the server's directory, filters that kill for chown, and file systems
-with other rules for locks."""
+"""File permissions: files of other users in the server's directory, system call filters that kill
+on chown, and file systems with other locking rules."""
 import fcntl
 import os
 import pathlib

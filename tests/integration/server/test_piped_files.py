@@ -1,4 +1,4 @@
-"""The server's files as editors save them and as shells pipe them."""
+"""Configuration and ACL files in the forms that editors save and that shells pipe."""
 import os
 import pathlib
 import threading

@@ -3,14 +3,14 @@ import json
 import os
 import subprocess
 
+import aof_files
 import eirtest
-import log_files
-from log_files import BASE, INCREMENT, MANIFEST, records
+from aof_files import BASE, INCREMENT, MANIFEST, records
 
 SET = records("SELECT 0", "SET k log")
 
 
-class Repair(log_files.TestCase):
+class Repair(aof_files.TestCase):
     def check(self, *words, code=0, answer="", program=None):
         done = subprocess.run([program or eirtest.eir_check(), *words], cwd=self.server.folder,
                               input=answer, text=True, capture_output=True, check=False)

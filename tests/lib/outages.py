@@ -1,7 +1,7 @@
-"""Clusters whose cables can be cut without a word, and client libraries that write meanwhile.
+"""Clusters whose nodes can be made unreachable, and client libraries that write meanwhile.
 
-All of it lives in a network namespace that this process makes. Each node has an address of its own
-there, whose packets nftables drops on arrival. At 127.0.0.1 a test reaches it even then."""
+Everything runs in a network namespace that this process creates. Each node has its own address
+there, whose packets nftables can drop silently. A test can still reach the node at 127.0.0.1."""
 import contextlib
 import ctypes
 import os
@@ -19,8 +19,8 @@ CLONE_NEWNET = 0x40000000
 KEY = eirtest.key_in_slot(0)
 _own_network: Optional[str] = None
 
-# Each prints a dot for an acknowledged write. A library without a timeout would wait for the dark
-# machine as long as TCP does.
+# Each prints a dot for an acknowledged write. A library without a timeout would wait for an
+# unreachable host as long as TCP does.
 PYTHON_WRITER = """
 import sys, time, redis.cluster
 nodes = lambda: [redis.cluster.ClusterNode(word.split(":")[0], int(word.split(":")[1]))
@@ -71,7 +71,7 @@ def address_of(node: Any) -> str:
 
 @contextlib.contextmanager
 def dropped(*matches: str) -> Iterator[None]:
-    """Packets that fit one of these nftables expressions do not arrive."""
+    """Drops the packets that match one of these nftables expressions."""
     _nft("table ip dark {\nchain arriving {\ntype filter hook input priority 0\n%s}\n}\n"
          % "".join(match + " drop\n" for match in matches))
     try:
@@ -102,7 +102,7 @@ def lease_of(node: Any) -> dict[str, int]:
 
 
 def has_short_lease(node: Any) -> bool:
-    """A primary without a current replica has one of the node timeout."""
+    """A primary without an up-to-date replica has a lease as long as the node timeout."""
     with node.client() as client:
         info = client.cluster_info()
     return 0 < int(info["eir_lease_left_ms"]) <= int(info["eir_silence_timeout_ms"])
@@ -116,7 +116,7 @@ def wait_whole(cluster: Any) -> None:
 
 
 def epochs_of(cluster: Any) -> set[str]:
-    """They rise with every attempt at an election."""
+    """The current epochs, which rise with every election attempt."""
     return {node.client().cluster_info()["cluster_current_epoch"] for node in cluster.nodes}
 
 

@@ -1,4 +1,4 @@
-"""The files of an append log, as tests make, read and damage them."""
+"""AOF files: helpers that create, read and damage them."""
 import glob
 import os
 import re
@@ -15,7 +15,7 @@ REPLICATION_ID = "ab" * 20
 
 
 def records(*lines: str) -> bytes:
-    """A command of each line; one that begins with # is a comment."""
+    """Encodes each line as a command; a line that begins with # is an annotation."""
     def record(words: list[bytes]) -> bytes:
         return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(w), w) for w in words)
     return b"".join(line.encode() + b"\r\n" if line[0] == "#" else record(line.encode().split())
@@ -23,7 +23,7 @@ def records(*lines: str) -> bytes:
 
 
 def snapshot(created: int, offset: Optional[int] = None, **keys: str) -> bytes:
-    """Of short strings, without a checksum; with an offset, in the stream REPLICATION_ID."""
+    """An RDB of short strings, without a checksum; an offset refers to REPLICATION_ID."""
     def text(word: str) -> bytes:
         return bytes([len(word)]) + word.encode()
     fields = {"ctime": str(created)}
@@ -35,7 +35,7 @@ def snapshot(created: int, offset: Optional[int] = None, **keys: str) -> bytes:
 
 
 class TestCase(eirtest.TestCase):
-    """Has a server with `appendonly yes` that is not started yet."""
+    """A test case with a server that has `appendonly yes` and is not started yet."""
 
     def setUp(self) -> None:
         super().setUp()
@@ -69,7 +69,7 @@ class TestCase(eirtest.TestCase):
         self.put(MANIFEST, lines.encode())
 
     def write_log(self, *lines: str) -> bytes:
-        """By the server, a sync for each command: the increment after its stop."""
+        """Has the server run and sync each command. Returns the incremental file after its stop."""
         self.server.options["appendfsync"] = "always"
         self.server.start()
         for line in lines:
@@ -78,14 +78,14 @@ class TestCase(eirtest.TestCase):
         return self.get(INCREMENT)
 
     def loads_to(self, **keys: str) -> None:
-        """Starts, finds exactly these strings, and stops."""
+        """Starts the server, checks that it has exactly these strings, and stops it."""
         with self.server.start().client() as client:
             found = {key.decode(): client.text("GET", key) for key in client.call("KEYS", "*")}
         self.assertEqual(found, keys)
         self.assertEqual(self.server.stop(), 0)
 
     def refused(self, *parts: str) -> None:
-        """It does not start, says so, and changes no file."""
+        """Checks that the server refuses to start, logs why, and changes no file."""
         def files() -> dict[str, bytes]:
             return {name: self.get(name) for name in self.names("*/*") + self.names("*.rdb")}
         before = files()
@@ -97,7 +97,7 @@ class TestCase(eirtest.TestCase):
 
 
 def choose(server: Any, source: str) -> None:
-    """Runs the command that a refused start has given for the "AOF" or the "snapshot"."""
+    """Runs the repair command that a refused start logged for the "AOF" or the "snapshot"."""
     folder, command = re.findall("To start from the %s.* run in (.*): (.*)" % source,
                                  server.log())[-1]
     subprocess.run(command, shell=True, cwd=folder, check=True)

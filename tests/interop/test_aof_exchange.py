@@ -1,10 +1,10 @@
-"""One folder with an append log, and Eir, Valkey and the first release on it in turns."""
+"""AOF compatibility: Eir, Valkey and release 0.1 take turns on one AOF directory."""
 import glob
 import os
 import time
 
+import aof_files
 import eirtest
-import log_files
 import mixed_stories
 from eirtest import wait_until
 from mixed import EIR, RELEASED, VALKEY, kind_of, program_of, wait_agreed, wait_serving
@@ -19,7 +19,7 @@ VALUES = [
 
 
 @eirtest.needs_peer
-class Alone(log_files.TestCase):
+class Alone(aof_files.TestCase):
     def test_each_goes_on_with_what_the_other_wrote(self):
         self.server.options.update(save="3600 1", appendfilename="it's a log")
         for number, kind in enumerate([VALKEY, EIR] * 4):
@@ -27,7 +27,7 @@ class Alone(log_files.TestCase):
             self.server.options["aof-use-rdb-preamble"] = "yes" if number < 4 else "no"
             client = self.server.start().client()
             if number in (2, 3, 4, 5):
-                log_files.rewrite(self.server)
+                aof_files.rewrite(self.server)
             self.assertEqual(len(client.call("FUNCTION", "LIST")), number)
             client.call("FUNCTION", "LOAD", "#!lua name=l%d\nserver.register_function("
                         "'f%d', function() end)" % (number, number))
@@ -48,7 +48,7 @@ class Alone(log_files.TestCase):
             client.pipeline([("SELECT", 6), ("XGROUP", "CREATE", "k", "g", "$"),
                              ("XGROUP", "CREATECONSUMER", "k", "g", "idle"),
                              ("XCLAIM", "k", "g", "c", 0, "1-1", "TIME", 5, "FORCE")])
-            log_files.rewrite(server)
+            aof_files.rewrite(server)
             bases.append(self.get(server.folder + "/appendonlydir/appendonly.aof.2.base.aof"))
         self.assertEqual(*(base.split(b"*") for base in bases))
 
@@ -90,7 +90,7 @@ class Rolling(mixed_stories.InPlace):
         if kind_of(node) == RELEASED:
             wait_until(lambda: int(time.time()) > self.stopped.get(node, 0))  # times are seconds
         else:
-            log_files.wait_rewritten(node)
+            aof_files.wait_rewritten(node)
         if RELEASED in (kind, kind_of(node)):
             node.call("SAVE")
         self.assertEqual(node.stop(), 0)
@@ -99,7 +99,7 @@ class Rolling(mixed_stories.InPlace):
         try:
             node.start()
         except AssertionError:  # it went through another stream: only the operator knows
-            log_files.choose(node, "snapshot")
+            aof_files.choose(node, "snapshot")
             node.start()
         self.assertGreater(node.call("DBSIZE"), 100)
         wait_serving(nodes)
@@ -116,7 +116,7 @@ class Rolling(mixed_stories.InPlace):
         self.assertEqual(self.roll(VALKEY, [EIR, VALKEY]), [0] * 6)
 
     @eirtest.needs_released
-    def test_from_the_first_release_and_back_and_past_the_log_that_it_ignored(self):
+    def test_from_the_first_release_and_back_and_past_the_aof_that_it_ignored(self):
         self.assertEqual(self.roll(RELEASED, [EIR, RELEASED, EIR]), [1] * 6)
 
 

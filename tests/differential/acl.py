@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-"""Users of random rights on Eir and on Valkey: the same rules, the same refused, the same LOG.
+"""Random ACL permissions on Eir and on Valkey: the same rules, refusals and ACL LOG.
 
-    tests/differential/rights.py [--seed 1] [--users 150]
+    tests/differential/acl.py [--seed 1] [--users 150]
 
 Each user gets random rules, a few of them wrong, and more in the middle of its stream. Its requests
 are those of streams.py, alone, in transactions and from scripts. Commands that cannot be sent
-(SHUTDOWN, SUBSCRIBE) are asked by ACL DRYRUN. Of replies only refusals are compared: data are the
-business of differential.py. Exit 1 at a difference.
+(SHUTDOWN, SUBSCRIBE) are asked by ACL DRYRUN. Only refusals are compared; differential.py compares
+the data. Exits with 1 at a difference.
 """
 import argparse
 import os
@@ -93,7 +93,7 @@ def requests_of(generator: streams.Generator) -> list[Words]:
             continue
         if name == "watch" or b"536870911" in words or b"4294967295" in words:
             continue  # EXEC would depend on the data; half a gigabyte would be filled
-        # Our scripts give no orders to the cluster, whatever their rights.
+        # In Eir, scripts cannot run cluster commands, whatever their permissions.
         scripted = words if name.startswith("cluster|") else ["EVAL", CALL, 0, *words]
         requests.append(chance.choices([
             words, scripted, ["MULTI"], ["EXEC"], ["SELECT", chance.randrange(3)],
