@@ -173,7 +173,7 @@ static bool serves(const struct cluster *cluster, const char **why_not)
     if (!duplicate_id_serves(cluster, why_not)) return false;
     if (!formation_serves(cluster, why_not) || !lineage_serves(cluster, why_not)) return false;
     if (!cluster->save_failed) return true;
-    *why_not = "nodes.conf cannot be saved";
+    *why_not = "This node cannot save nodes.conf: check its disk and directory";
     return false;
 }
 

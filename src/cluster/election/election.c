@@ -62,15 +62,18 @@ static void move_to(struct cluster *cluster, enum election_state state, time_ms 
 const char *election_why_not(const struct candidate *candidate)
 {
     ensure(candidate->age_ms >= 0);
-    if (candidate->is_stopping) return "this node stops";
+    if (candidate->is_stopping) return "this node is shutting down";
     if (candidate->is_forced) return NULL; /* who orders it knows what is left */
     if (!candidate->has_synced) return "this replica has not completed a sync in this shard";
     if (candidate->has_diverged) return "this replica could not apply a write of its primary";
     if (candidate->is_manual) return NULL;
-    if (candidate->has_nofailover) return "nofailover is set";
+    if (candidate->has_nofailover) return "cluster-replica-no-failover is set";
     if (candidate->age_max_ms == TIME_NEVER) return NULL;
-    if (!candidate->has_age) return "the age of the data is unknown";
-    return candidate->age_ms > candidate->age_max_ms ? "data too old" : NULL;
+    if (!candidate->has_age)
+        return "the age of this replica's data is unknown; CLUSTER FAILOVER FORCE overrides that";
+    if (candidate->age_ms <= candidate->age_max_ms) return NULL;
+    return "this replica's data are older than cluster-replica-validity-factor allows; "
+           "CLUSTER FAILOVER FORCE overrides that";
 }
 
 static const char *why_not(const struct cluster *cluster, enum election_kind kind)
@@ -97,7 +100,7 @@ static const char *why_not(const struct cluster *cluster, enum election_kind kin
     const struct peer *primary = cluster->me->primary;
     bool is_failure = kind == ELECTION_FAILURE && primary != NULL;
     if (is_failure && !peer_is_owner(primary) && !first_slot_is_awaited(cluster))
-        return "my primary owns no slots";
+        return "the primary owns no slots";
     /* Its data are better than none, but its primary gets a node timeout to come back. */
     bool is_long_gone = is_failure && cluster->now_ms >= options->node_timeout_ms +
                                           MAX(primary->data_received_ms, primary->created_ms);
@@ -394,7 +397,7 @@ const char *election_obstacle(const struct cluster *cluster, enum election_kind 
 {
     const char *reason = why_not(cluster, kind);
     if (reason != NULL) return reason;
-    if (!sees_quorum(cluster)) return "no quorum of voters is in sight";
+    if (!sees_quorum(cluster)) return "no majority of the voters is reachable";
     if (kind == ELECTION_FAILURE && leaves_it_to_sibling(cluster))
         return "another replica has newer data";
     return NULL;

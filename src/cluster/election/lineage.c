@@ -44,11 +44,14 @@
 #define MUTE_MS        1000 /* an Eir replica may still be about to connect */
 #define BOOT_IN_DOUBT  1    /* equals no boot id, so the doubt outlasts another restart */
 
-static const char why_unchecked[] = "its data are not loaded yet";
-static const char why_unsure[] = "it restarted: looking whether a replica has newer data";
-static const char why_unclean[] = "it did not stop cleanly: waiting for every replica, since one "
-                                  "may have newer data (or CLUSTER SERVE-EMPTY)";
-static const char why_lost[] = "the data of its slots are missing: a replica shall take over";
+static const char why_unchecked[] = "This node has not loaded its data yet";
+static const char why_unsure[] = "This node has restarted and is checking whether a replica has "
+                                 "newer data";
+static const char why_unclean[] = "This node did not shut down cleanly and waits for every "
+                                  "replica, since one may have newer data. If one is gone for "
+                                  "good, run CLUSTER SERVE-EMPTY";
+static const char why_lost[] = "The data of this node's slots are missing; it waits for a "
+                               "replica to take over. If none can, run CLUSTER SERVE-EMPTY";
 
 static bool id_is_none(const char id[40])
 {

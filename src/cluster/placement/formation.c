@@ -752,7 +752,8 @@ const char *formation_on_manual_order(struct cluster *cluster)
     formation->exclusion = EXCLUSION_NONE;
     if (!formation_is_open(cluster)) return NULL;
     if (formation->agreement.phase >= FORMATION_LOCKED) {
-        return "ERR This node has locked a formation: wait for it, or use CLUSTER RESET";
+        return "ERR This node has agreed to form a cluster: wait until it has formed, or run "
+               "CLUSTER RESET";
     }
     ensure(formation->has_agreement);
     cluster_emit(cluster, EVENT_FORMATION_LEFT);

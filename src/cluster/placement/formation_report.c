@@ -87,7 +87,7 @@ static void print_peers(const struct cluster *cluster, struct report *report)
         [OBSTACLE_VALKEY] = { " is a Valkey or Redis node whose cluster may own slots", true },
         [OBSTACLE_SHAPE] = { "", true },
         [OBSTACLE_DATA] = { " has keys or data files", true },
-        [OBSTACLE_NOT_FORMING] = { " was configured by hand or was in a cluster before", true },
+        [OBSTACLE_NOT_FORMING] = { " was configured manually or was in a cluster before", true },
         [OBSTACLE_NAME] = { " has another cluster-name" },
     };
     const struct peer *first[OBSTACLE_COUNT] = { 0 };
@@ -149,8 +149,8 @@ static void print_seeds_in(const struct cluster *cluster, struct report *report,
     if (state == SEED_OTHER_SECRET || state == SEED_NO_BUS) report->needs_operator = true;
     /* Those ignore the request for a proof, so they look like an Eir node that hangs. */
     if (state == SEED_SILENT && cluster->options.requires_secret)
-        buffer_append_text(&report->text, ": if it is Valkey or Redis, it cannot prove the "
-                                          "cluster-secret that this node requires");
+        buffer_append_text(&report->text, ": if it is Valkey or Redis, it cannot authenticate "
+                                          "with the cluster-secret that this node requires");
 }
 
 static void print_seeds(const struct cluster *cluster, struct report *report)
@@ -228,7 +228,8 @@ static void print_open(const struct cluster *cluster, struct report *report)
     print_awaited(cluster, report);
     if (agreement->phase < FORMATION_LOCKED) print_peers(cluster, report);
     if (cluster->now_ms < formation->owner_awaited_until_ms)
-        buffer_append_text(&report->text, "; a node that owns slots has called this address");
+        buffer_append_text(&report->text, "; a node that owns slots has connected to this "
+                                          "address");
     print_seeds(cluster, report);
 }
 

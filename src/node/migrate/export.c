@@ -356,7 +356,7 @@ static void check_outcome(struct node *node, struct slot_job *job, const struct 
     else if (owner != 0 || node_is_replica(node))
         slot_job_decide(job, END_OWNER, "Slots are no longer owned by myself");
     else if (target < 0)
-        slot_job_decide(job, END_OWNER, "The target node was forgotten");
+        slot_job_decide(job, END_OWNER, "The target node was removed by CLUSTER FORGET");
     else if (is_replaced && (job->state != EXPORT_GRANTED || is_taken_back))
         slot_job_decide(job, END_OWNER, "A failover occurred at the target");
     else if (is_taken_back)

@@ -78,7 +78,7 @@ START_TEST(without_a_quorum_nobody_wins_and_epochs_do_not_run_away)
     toy_watch(toy, 15000);
     ck_assert(!toy_owns(toy, 3, 0));
     ck_assert_uint_le(toy_status(toy, 3).current_epoch, before + 3);
-    ck_assert(toy_trace_has(toy, 3, "no quorum of voters is in sight"));
+    ck_assert(toy_trace_has(toy, 3, "no majority of the voters is reachable"));
     toy_restart(toy, 1);
     toy_restart(toy, 2);
     ck_assert_int_ge(toy_await(toy, 3, 0, 6000), 0);
@@ -247,11 +247,11 @@ START_TEST(who_may_stand_is_said_in_words)
     struct candidate candidate = { .has_synced = true, .has_age = true, .age_max_ms = 1000 };
     ck_assert_ptr_null(election_why_not(&candidate));
     candidate.age_ms = 1001;
-    ck_assert_str_eq(election_why_not(&candidate), "data too old");
+    ck_assert_ptr_nonnull(strstr(election_why_not(&candidate), "data are older than"));
     candidate.age_max_ms = TIME_NEVER;
     ck_assert_ptr_null(election_why_not(&candidate));
     candidate.has_nofailover = true;
-    ck_assert_str_eq(election_why_not(&candidate), "nofailover is set");
+    ck_assert_str_eq(election_why_not(&candidate), "cluster-replica-no-failover is set");
     candidate.is_manual = true;
     ck_assert_ptr_null(election_why_not(&candidate));
     candidate.has_synced = false;
@@ -259,7 +259,7 @@ START_TEST(who_may_stand_is_said_in_words)
     candidate.is_forced = true;
     ck_assert_ptr_null(election_why_not(&candidate));
     candidate.is_stopping = true;
-    ck_assert_str_eq(election_why_not(&candidate), "this node stops");
+    ck_assert_str_eq(election_why_not(&candidate), "this node is shutting down");
 }
 END_TEST
 

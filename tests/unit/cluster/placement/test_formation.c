@@ -252,7 +252,7 @@ START_TEST(a_node_that_has_locked_refuses_to_be_placed_by_hand)
     }
     if (!toy_status(toy, 1).serves) {
         const char *answer = toy_add_slots(toy, 1, 0, 10);
-        ck_assert_ptr_nonnull(strstr(answer, "locked a formation"));
+        ck_assert_ptr_nonnull(strstr(answer, "has agreed to form a cluster"));
     }
     toy_end(toy);
 }

@@ -83,7 +83,7 @@ START_TEST(a_forced_failover_without_a_quorum_is_refused)
     toy_run(toy, 500);
     struct cluster_order order = { .type = ORDER_FAILOVER, .failover = FAILOVER_FORCE };
     ck_assert_str_eq(toy_do(toy, FIRST, order),
-                     "ERR Failover is not possible: no quorum of voters is in sight");
+                     "ERR Failover is not possible: no majority of the voters is reachable");
     toy_destroy(toy);
 }
 END_TEST
