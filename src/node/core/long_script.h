@@ -19,8 +19,8 @@ struct long_script {
     /* KILL FORCE, while a replica is asked to take over. */
     bool hands_over;
     time_ms hand_over_by_ms;
-    char
-        description[SCRIPT_DESCRIPTION_SIZE]; /* kept: the script may end before the reply is due */
+    /* Of the script, which may end before the reply is due. */
+    char description[SCRIPT_DESCRIPTION_SIZE];
 };
 
 /* ---- for other parts, whose work a suspended script may interrupt ---- */
