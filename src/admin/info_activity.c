@@ -32,10 +32,11 @@ static void print_pause(const struct node *node, struct info_sink *sink)
     time_ms until_ms = is_by_us ? engine_stream_paused_until_ms(engine)
                                 : wait_until_ms(engine, WAIT_CLIENT_PAUSE);
     bool is_paused = until_ms > node->clock.now_ms;
+    bool is_shutdown = wait_is_set(engine, WAIT_SHUTDOWN);
     bool is_all = !is_by_us && wait_stops(engine, WAIT_CLIENT_PAUSE) == STOPS_ALL;
     const struct info_row rows[] = {
         { "paused_reason", TEXT(!is_paused                 ? "none"
-                                : node->stop.pauses_writes ? "shutdown_in_progress"
+                                : is_shutdown              ? "shutdown_in_progress"
                                 : is_by_us                 ? "failover_in_progress"
                                                            : "client_pause") },
         { "paused_actions", TEXT(!is_paused ? "none" : is_all ? "all" : "write") },

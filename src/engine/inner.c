@@ -168,7 +168,7 @@ void inner_run(struct call *outer, struct inner *inner, const struct bytes *argv
         if (engine->permit.needs_lease) session_mark_write(engine, outer->session);
     }
     if (is_replayed(engine)) inner->readers = 0;
-    engine->propagation.spared = (inner->readers & INNER_LOG ? 0 : SPARES_LOG) |
+    engine->propagation.spared = (inner->readers & INNER_AOF ? 0 : SPARES_LOG) |
                                  (inner->readers & INNER_REPLICAS ? 0 : SPARES_REPLICAS);
     size_t request_bytes = engine->request_bytes;
     engine->request_bytes = 0; /* a large request is logged once, not for each call */

@@ -26,9 +26,9 @@ struct inner {
 };
 
 enum inner_reader {
-    INNER_LOG = 1 << 0,
+    INNER_AOF = 1 << 0,
     INNER_REPLICAS = 1 << 1,
-    INNER_ALL_READERS = INNER_LOG | INNER_REPLICAS,
+    INNER_ALL_READERS = INNER_AOF | INNER_REPLICAS,
 };
 
 /* Runs the command, or replies with the error that refuses it. */

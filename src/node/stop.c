@@ -71,11 +71,11 @@ void stop_listener_lost(struct node *node)
  * into the stream behind it, before the pause keeps everything out. */
 static void hold_writes(struct node *node)
 {
-    if (node->stop.pauses_writes || node->stop.is_unsaved || node_is_replica(node)) return;
+    if (wait_is_set(node->engine, WAIT_SHUTDOWN) || node->stop.is_unsaved || node_is_replica(node))
+        return;
     node->stop.offset = backlog_lineage(node->backlog)->offset;
     commit_request_acks(node);
     feed_flush(node);
-    node->stop.pauses_writes = true;
     permit_pause(node, WAIT_SHUTDOWN, TIME_NEVER);
 }
 
@@ -180,7 +180,7 @@ static bool stop_must_wait(struct node *node)
     struct stop *stop = &node->stop;
     time_ms now_ms = node->clock.now_ms;
     if (!stop->hand_over_done && now_ms < stop->hand_over_by_ms) return true;
-    if (!stop->pauses_writes || node_is_replica(node)) return false;
+    if (!wait_is_set(node->engine, WAIT_SHUTDOWN) || node_is_replica(node)) return false;
     struct catching_up replicas = look_at_replicas(node, false);
     if (replicas.in_sync < replicas.count && now_ms < stop->by_ms) {
         if (!stop->is_waiting) log_notice("Waiting for replicas before shutting down.");
@@ -214,9 +214,8 @@ static void save_failed(struct node *node, time_ms took_ms)
     answer_sessions(node);
     stop->save_again_ms = node->clock.now_ms + SAVE_AGAIN_MS + 2 * took_ms;
     stop->is_unsaved = true;
-    stop->pauses_writes = false; /* who waits is refused now */
     engine_set_misconf(node->engine, MISCONF_SHUTDOWN, UNSAVED_TEXT, false);
-    permit_resume(node, WAIT_SHUTDOWN);
+    permit_resume(node, WAIT_SHUTDOWN); /* the waiting writes get that error */
 }
 
 static bool stop_save(struct node *node)
@@ -257,7 +256,8 @@ static void stop_turn(struct node *node)
     time_ms now_ms = node->clock.now_ms;
     /* long_script_turn.c and quiesce.c say for how long. */
     if (long_script_is_suspended(node) || quiesce_delays_stop(node)) {
-        if (!node->stop.pauses_writes) node->stop.hand_over_by_ms = now_ms + HAND_OVER_MS;
+        if (!wait_is_set(node->engine, WAIT_SHUTDOWN))
+            node->stop.hand_over_by_ms = now_ms + HAND_OVER_MS;
         return;
     }
     hold_writes(node);

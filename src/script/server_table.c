@@ -251,7 +251,7 @@ static const struct {
     { "LOG_NOTICE", EVERYWHERE, .number = 2 },
     { "LOG_WARNING", EVERYWHERE, .number = 3 },
     { "REPL_NONE", IN_RUNS, .number = 0 },
-    { "REPL_AOF", IN_RUNS, .number = INNER_LOG },
+    { "REPL_AOF", IN_RUNS, .number = INNER_AOF },
     { "REPL_SLAVE", IN_RUNS, .number = INNER_REPLICAS },
     { "REPL_REPLICA", IN_RUNS, .number = INNER_REPLICAS },
     { "REPL_ALL", IN_RUNS, .number = INNER_ALL_READERS },

@@ -95,7 +95,7 @@ CALLS: dict[str, list[str]] = {
     "printf vprintf puts putchar fputs fprintf vfprintf perror fwrite": PRINTERS,
     # One module decides whether a write is safe.
     "primary_count_acked primary_count_durable primary_ask_acks replica_set_durable "
-    "engine_writes_are_safe engine_safe_write engine_track_uncommitted session_fail_uncommitted":
+    "engine_commit_writes engine_committed_write engine_track_uncommitted session_fail_uncommitted":
         ["src/node/core/commit.c", "src/repl/", "src/engine/wait/"],
 }
 CALL_EXCEPTIONS = {

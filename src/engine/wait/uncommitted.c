@@ -67,13 +67,13 @@ uint64_t engine_last_write(const struct engine *engine, bool of_whole_requests)
     return of_whole_requests ? engine->uncommitted->last_whole : engine->uncommitted->last;
 }
 
-void engine_writes_are_safe(struct engine *engine, uint64_t write)
+void engine_commit_writes(struct engine *engine, uint64_t write)
 {
     ensure(write <= engine->uncommitted->last);
     forget_until(engine->uncommitted, write);
 }
 
-uint64_t engine_safe_write(const struct engine *engine)
+uint64_t engine_committed_write(const struct engine *engine)
 {
     return engine->uncommitted->committed;
 }

@@ -35,8 +35,8 @@ void engine_track_uncommitted(struct engine *engine, enum uncommitted_tracking t
 /* The number of the last write; with `of_whole_requests`, of the last whose request has
  * finished. */
 uint64_t engine_last_write(const struct engine *engine, bool of_whole_requests);
-void engine_writes_are_safe(struct engine *engine, uint64_t write);
-uint64_t engine_safe_write(const struct engine *engine);
+void engine_commit_writes(struct engine *engine, uint64_t write);
+uint64_t engine_committed_write(const struct engine *engine);
 
 /* The session's first reply that is still uncommitted, or NULL. */
 const struct uncommitted_reply *session_first_uncommitted(const struct engine *engine,

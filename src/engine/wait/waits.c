@@ -3,12 +3,14 @@
 
 #include "engine/internal.h"
 
-_Static_assert(WAIT_REASON_COUNT < 32, "waits.set has one bit for each reason");
+_Static_assert(WAIT_REASON_COUNT <= 32, "waits.set has one bit for each reason");
 
-/* Visits the set reasons in the order of the table. */
-#define EACH_SET(waits, reason)                                                                    \
-    for (enum wait_reason reason = WAIT_NONE + 1; (waits)->set >> (reason) != 0; (reason)++)       \
-        if ((waits)->set & 1u << (reason))
+/* The first set reason after this one in the order of the table, or WAIT_NONE. */
+static enum wait_reason next_set(const struct waits *waits, enum wait_reason after)
+{
+    uint32_t later = waits->set & ~1u << after;
+    return later == 0 ? WAIT_NONE : (enum wait_reason)__builtin_ctz(later);
+}
 
 void waits_init(struct waits *waits)
 {
@@ -36,8 +38,8 @@ static void derive(struct engine *engine)
     waits->has_pause = false;
     waits->paused_until_ms = waits->stream_paused_until_ms = 0;
     waits->next_lift_ms = TIME_NEVER;
-    EACH_SET(waits, reason)
-    add_reason(waits, wait_row(reason), waits->stops[reason], waits->until_ms[reason]);
+    for (enum wait_reason reason = WAIT_NONE; (reason = next_set(waits, reason)) != WAIT_NONE;)
+        add_reason(waits, wait_row(reason), waits->stops[reason], waits->until_ms[reason]);
     engine->plain.is_known = false;
 }
 
@@ -91,12 +93,11 @@ void wait_switch(struct engine *engine, enum wait_reason reason, bool is_set)
         wait_set(engine, reason, TIME_NEVER);
 }
 
-/* Nobody is woken here: the waiting sessions have the same deadline in the engine's heap. */
+/* No session is woken here: the waiting sessions have the same deadline in the engine's heap. */
 void waits_lift_due(struct engine *engine)
 {
     struct waits *waits = &engine->waits;
-    EACH_SET(waits, reason)
-    {
+    for (enum wait_reason reason = WAIT_NONE; (reason = next_set(waits, reason)) != WAIT_NONE;) {
         bool is_due = waits->until_ms[reason] <= engine->clock.now_ms;
         if (is_due && wait_row(reason)->timeout == TIMEOUT_LIFTS) clear(waits, reason);
     }
@@ -106,8 +107,7 @@ void waits_lift_due(struct engine *engine)
 enum wait_reason waits_find(const struct engine *engine, uint32_t flags)
 {
     const struct waits *waits = &engine->waits;
-    EACH_SET(waits, reason)
-    {
+    for (enum wait_reason reason = WAIT_NONE; (reason = next_set(waits, reason)) != WAIT_NONE;) {
         const struct wait_row *row = wait_row(reason);
         if (row->decided_by != NULL) continue;
         if (waits->stops[reason] != STOPS_ALL && !(flags & waits->stops[reason])) continue;

@@ -55,7 +55,7 @@ void waits_init(struct waits *waits);
 enum wait_reason waits_find(const struct engine *engine, uint32_t flags);
 /* Lifts the reasons with TIMEOUT_LIFTS whose deadline has come. */
 void waits_lift_due(struct engine *engine);
-/* Has all waiting requests checked again; those that are still stopped wait again. */
+/* Wakes all waiting requests. Those that are still stopped will wait again. */
 void waits_wake(struct engine *engine);
 
 #endif

@@ -103,7 +103,7 @@ bool commit_is_synced_by_policy(const struct node *node, int64_t offset)
 
 bool commit_is_write_released(const struct node *node, uint64_t write)
 {
-    return write <= engine_safe_write(node->engine);
+    return write <= engine_committed_write(node->engine);
 }
 
 bool commit_replica_has(const struct follower_view *replica, int64_t offset)
@@ -320,10 +320,10 @@ static void release_writes(struct node *node, const struct aof_progress *progres
     struct commit *commit = node->commit;
     if (commit->policy == CONFIG_FSYNC_ALWAYS)
         commit->last_always_write = engine_last_write(node->engine, false);
-    engine_writes_are_safe(node->engine, progress->synced_write);
+    engine_commit_writes(node->engine, progress->synced_write);
     /* Writes are released in order, so those that need no sync wait behind those that do. */
     if (commit_is_write_released(node, commit->last_always_write))
-        engine_writes_are_safe(node->engine, progress->written_write);
+        engine_commit_writes(node->engine, progress->written_write);
 }
 
 void commit_on_aof_progress(struct node *node, const struct aof_progress *progress)

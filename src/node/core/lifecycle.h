@@ -25,7 +25,6 @@ struct stop {
     bool hand_over_done;         /* the planned failover is over, or not needed */
     time_ms hand_over_by_ms;
     time_ms script_by_ms;     /* a long script may run until then */
-    bool pauses_writes;       /* writes are paused (WAIT_SHUTDOWN) */
     int64_t offset;           /* of the last write, which the replicas must have */
     time_ms by_ms;            /* the wait for replicas ends then */
     bool is_waiting;          /* the wait for replicas has been logged */

@@ -30,7 +30,7 @@ bool quiesce_has_unfinished_writes(const struct node *node)
 /* The other half of shutdown-timeout is for the replicas. */
 bool quiesce_delays_stop(const struct node *node)
 {
-    return node->is_stopping && !node->stop.pauses_writes &&
+    return node->is_stopping && !wait_is_set(node->engine, WAIT_SHUTDOWN) &&
            node->clock.now_ms + waited_ms(node) < node->stop.by_ms &&
            quiesce_has_unfinished_writes(node);
 }
@@ -38,7 +38,8 @@ bool quiesce_delays_stop(const struct node *node)
 void quiesce_turn(struct node *node)
 {
     struct migrations *migrations = node->migrations;
-    bool is_wanted = (node->is_stopping && !node->stop.pauses_writes && !node->stop.is_unsaved) ||
+    bool is_wanted = (node->is_stopping && !wait_is_set(node->engine, WAIT_SHUTDOWN) &&
+                      !node->stop.is_unsaved) ||
                      (node->cluster != NULL && cluster_failover_is_deferred(node->cluster));
     is_wanted &= !node_is_replica(node) && node_keyspace_is_consistent(node);
     if (is_wanted != (migrations->quiesce.since_ms != 0)) {
