@@ -2,7 +2,7 @@
 
 NAME/alone holds the snapshot of a server with every type in its small and its large form,
 NAME/cluster-N the folders of a cluster of two shards that formed itself. expected.json says what
-every later release must find in them (tests/integration/test_released_data.py). Samples of a
+every later release must find in them (test_released_data.py). Samples of a
 released version never change.
 """
 import json

@@ -1,7 +1,7 @@
 """Writes samples of the append log: make_log.py SERVER NAME, with tests/lib on PYTHONPATH.
 
 A folder for each kind of base, with every kind of comment line in its increment; logs.json says
-what they load to (tests/integration/test_log_loading.py).
+what they load to (tests/integration/persistence/test_aof_loading.py).
 """
 import json
 import os
