@@ -1,0 +1,59 @@
+/* Which is newer, an AOF or the snapshot next to it. */
+#include "persist/aof/age.h"
+
+#include "lib/suite.h"
+
+enum { WRITTEN_S = 1000 };
+
+static struct snapshot_lineage lineage_of(char id, int64_t offset, uint64_t config_epoch)
+{
+    struct snapshot_lineage lineage = { .is_known = true, .offset = offset };
+    memset(lineage.id, id, sizeof(lineage.id));
+    lineage.epoch.config_epoch = config_epoch;
+    memset(lineage.epoch.shard_id, 's', sizeof(lineage.epoch.shard_id));
+    return lineage;
+}
+
+static enum aof_age compare(struct snapshot_lineage snapshot, int64_t created_s)
+{
+    struct aof_summary aof = { .lineage = lineage_of('a', 500, 2), .written_s = WRITTEN_S };
+    return aof_age_compare(&aof, created_s, &snapshot);
+}
+
+START_TEST(in_one_stream_the_offset_decides)
+{
+    ck_assert_int_eq(compare(lineage_of('a', 501, 2), WRITTEN_S), AOF_SNAPSHOT_DESCENDS);
+    ck_assert_int_eq(compare(lineage_of('a', 500, 2), WRITTEN_S), AOF_IS_NEWER);
+    ck_assert_int_eq(compare(lineage_of('a', 499, 2), WRITTEN_S), AOF_IS_NEWER);
+}
+END_TEST
+
+START_TEST(a_snapshot_from_after_a_promotion_continues_an_aof_that_had_fallen_behind)
+{
+    ck_assert_int_eq(compare(lineage_of('b', 600, 4), WRITTEN_S + 2), AOF_SNAPSHOT_DESCENDS);
+}
+END_TEST
+
+START_TEST(a_later_snapshot_of_another_history_is_not_taken_for_a_descendant)
+{
+    ck_assert_int_eq(compare(lineage_of('b', 600, 2), WRITTEN_S + 2), AOF_AGE_UNKNOWN);
+
+    struct snapshot_lineage restarted = lineage_of('b', 600, 4);
+    restarted.epoch.restart_ms = 1; /* perhaps without its AOF, and so empty */
+    ck_assert_int_eq(compare(restarted, WRITTEN_S + 2), AOF_AGE_UNKNOWN);
+
+    struct snapshot_lineage foreign = lineage_of('b', 600, 4);
+    foreign.epoch.shard_id[0] = 't';
+    ck_assert_int_eq(compare(foreign, WRITTEN_S + 2), AOF_AGE_UNKNOWN);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("age");
+    tcase_add_test(tests, in_one_stream_the_offset_decides);
+    tcase_add_test(tests,
+                   a_snapshot_from_after_a_promotion_continues_an_aof_that_had_fallen_behind);
+    tcase_add_test(tests, a_later_snapshot_of_another_history_is_not_taken_for_a_descendant);
+    return suite_run("age", tests);
+}
