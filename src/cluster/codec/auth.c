@@ -31,10 +31,10 @@ enum auth_kind auth_kind_of(struct bytes message)
     return message.data[AT_STEP] & STEP_OF_PASSWORD ? AUTH_BY_PASSWORD : AUTH_BY_SECRET;
 }
 
-static void say(const struct auth *proof, enum step step, const struct node_id *id,
+static void say(const struct auth *auth, enum step step, const struct node_id *id,
                 const uint8_t *value, struct buffer *out)
 {
-    int added = proof->kind == AUTH_BY_PASSWORD ? STEP_OF_PASSWORD : 0;
+    int added = auth->kind == AUTH_BY_PASSWORD ? STEP_OF_PASSWORD : 0;
     char message[PROOF_SIZE] = { [AT_STEP] = (char)((int)step + added) };
     memcpy(message, header, sizeof(header));
     if (id != NULL) memcpy(message + AT_ID, id->hex, NODE_ID_SIZE);
@@ -42,155 +42,154 @@ static void say(const struct auth *proof, enum step step, const struct node_id *
     buffer_append(out, bytes_of(message, sizeof(message)));
 }
 
-static void sign(const struct auth *proof, const uint8_t *secret, enum purpose purpose,
+static void sign(const struct auth *auth, const uint8_t *secret, enum purpose purpose,
                  uint8_t digest[SHA256_SIZE])
 {
     const struct {
         uint8_t purpose;
         struct auth_side caller, called;
-    } text = { (uint8_t)purpose, proof->caller, proof->called };
+    } text = { (uint8_t)purpose, auth->caller, auth->called };
     _Static_assert(sizeof(text) == 1 + 2 * (NODE_ID_SIZE + SHA256_SIZE), "it has no padding");
     hmac_sha256(secret, bytes_of(&text, sizeof(text)), digest);
 }
 
-/* The node's random numbers show in gossip and replies, and could be foretold; with the secret in
- * them, nonces cannot. */
-static void say_hello(struct auth *proof, struct authenticator *authenticator, struct buffer *out)
+/* The node's random numbers are visible in gossip and replies, so they are predictable. Mixing in
+ * the secret makes the nonce unpredictable. */
+static void say_hello(struct auth *auth, struct authenticator *authenticator, struct buffer *out)
 {
-    struct auth_side *ours = proof->is_caller ? &proof->caller : &proof->called;
+    struct auth_side *ours = auth->is_caller ? &auth->caller : &auth->called;
     ensure(authenticator->count > 0);
     authenticator->nonces.count++;
     hmac_sha256(authenticator->secrets[0],
                 bytes_of(&authenticator->nonces, sizeof(authenticator->nonces)), ours->nonce);
     ours->id = authenticator->id;
-    say(proof, STEP_HELLO, &ours->id, ours->nonce, out);
+    say(auth, STEP_HELLO, &ours->id, ours->nonce, out);
 }
 
-static void say_proof(const struct auth *proof, const struct authenticator *authenticator,
+static void say_proof(const struct auth *auth, const struct authenticator *authenticator,
                       struct buffer *out)
 {
     ensure(authenticator->count > 0);
     uint8_t digest[SHA256_SIZE];
-    sign(proof, authenticator->secrets[0], proof->is_caller ? BY_CALLER : BY_CALLED, digest);
-    say(proof, STEP_PROOF, NULL, digest, out);
+    sign(auth, authenticator->secrets[0], auth->is_caller ? BY_CALLER : BY_CALLED, digest);
+    say(auth, STEP_PROOF, NULL, digest, out);
 }
 
-static enum auth_result refuse(struct auth *proof, enum auth_result why, struct buffer *out)
+static enum auth_result refuse(struct auth *auth, enum auth_result why, struct buffer *out)
 {
-    proof->is_proved = false;
-    proof->phase = AUTH_IDLE;
-    say(proof, STEP_REFUSED, NULL, NULL, out);
+    auth->is_proved = false;
+    auth->phase = AUTH_IDLE;
+    say(auth, STEP_REFUSED, NULL, NULL, out);
     return why;
 }
 
-void auth_begin(struct auth *proof, struct authenticator *authenticator, struct buffer *out)
+void auth_begin(struct auth *auth, struct authenticator *authenticator, struct buffer *out)
 {
-    if (authenticator->count == 0) proof->is_proved = false;
-    if (!proof->is_caller) {
-        say(proof, STEP_ASK, NULL, NULL, out);
+    if (authenticator->count == 0) auth->is_proved = false;
+    if (!auth->is_caller) {
+        say(auth, STEP_ASK, NULL, NULL, out);
         return;
     }
-    proof->wants_another = proof->phase != AUTH_IDLE;
-    if (proof->wants_another) return;
+    auth->wants_another = auth->phase != AUTH_IDLE;
+    if (auth->wants_another) return;
     if (authenticator->count == 0) {
-        (void)refuse(proof, AUTH_REFUSED, out);
+        (void)refuse(auth, AUTH_REFUSED, out);
         return;
     }
-    say_hello(proof, authenticator, out);
-    proof->phase = AUTH_AWAITS_HELLO;
+    say_hello(auth, authenticator, out);
+    auth->phase = AUTH_AWAITS_HELLO;
 }
 
-static enum auth_result on_hello(struct auth *proof, struct authenticator *authenticator,
+static enum auth_result on_hello(struct auth *auth, struct authenticator *authenticator,
                                  const char *message, struct buffer *out)
 {
-    if (authenticator->count == 0) return refuse(proof, AUTH_REFUSED, out);
-    if (proof->is_caller && proof->phase != AUTH_AWAITS_HELLO)
-        return refuse(proof, AUTH_WRONG, out);
-    struct auth_side *theirs = proof->is_caller ? &proof->called : &proof->caller;
+    if (authenticator->count == 0) return refuse(auth, AUTH_REFUSED, out);
+    if (auth->is_caller && auth->phase != AUTH_AWAITS_HELLO) return refuse(auth, AUTH_WRONG, out);
+    struct auth_side *theirs = auth->is_caller ? &auth->called : &auth->caller;
     memcpy(theirs->id.hex, message + AT_ID, NODE_ID_SIZE);
     memcpy(theirs->nonce, message + AT_VALUE, SHA256_SIZE);
-    proof->phase = AUTH_AWAITS_PROOF;
-    if (proof->is_caller) {
-        say_proof(proof, authenticator, out);
-        sign(proof, authenticator->secrets[0], AS_KEY, proof->key);
+    auth->phase = AUTH_AWAITS_PROOF;
+    if (auth->is_caller) {
+        say_proof(auth, authenticator, out);
+        sign(auth, authenticator->secrets[0], AS_KEY, auth->key);
     } else {
-        say_hello(proof, authenticator, out);
+        say_hello(auth, authenticator, out);
     }
     return AUTH_CONTINUES;
 }
 
-static enum auth_result on_proof(struct auth *proof, const struct authenticator *authenticator,
+static enum auth_result on_proof(struct auth *auth, const struct authenticator *authenticator,
                                  const char *message, struct buffer *out)
 {
     ensure(authenticator->count <= SECRETS_MAX);
-    for (size_t i = 0; i < authenticator->count && proof->phase == AUTH_AWAITS_PROOF; i++) {
+    for (size_t i = 0; i < authenticator->count && auth->phase == AUTH_AWAITS_PROOF; i++) {
         uint8_t digest[SHA256_SIZE];
-        sign(proof, authenticator->secrets[i], proof->is_caller ? BY_CALLED : BY_CALLER, digest);
+        sign(auth, authenticator->secrets[i], auth->is_caller ? BY_CALLED : BY_CALLER, digest);
         if (!digest_equal(digest, message + AT_VALUE, SHA256_SIZE)) continue;
-        if (!proof->is_caller) {
-            say_proof(proof, authenticator, out);
-            sign(proof, authenticator->secrets[i], AS_KEY, proof->key);
+        if (!auth->is_caller) {
+            say_proof(auth, authenticator, out);
+            sign(auth, authenticator->secrets[i], AS_KEY, auth->key);
         }
-        proof->peer = proof->is_caller ? proof->called.id : proof->caller.id;
-        proof->is_proved = true;
-        proof->phase = AUTH_IDLE;
+        auth->peer = auth->is_caller ? auth->called.id : auth->caller.id;
+        auth->is_proved = true;
+        auth->phase = AUTH_IDLE;
         return AUTH_ACCEPTED;
     }
-    return refuse(proof, AUTH_WRONG, out);
+    return refuse(auth, AUTH_WRONG, out);
 }
 
-enum auth_result auth_receive(struct auth *proof, struct authenticator *authenticator,
+enum auth_result auth_receive(struct auth *auth, struct authenticator *authenticator,
                               struct bytes message, struct buffer *out)
 {
-    ensure(auth_kind_of(message) == proof->kind);
+    ensure(auth_kind_of(message) == auth->kind);
     enum auth_result result = AUTH_CONTINUES;
     switch (message.data[AT_STEP] & ~STEP_OF_PASSWORD) {
-    case STEP_ASK: proof->wants_another = proof->is_caller; break;
-    case STEP_HELLO: result = on_hello(proof, authenticator, message.data, out); break;
-    case STEP_PROOF: result = on_proof(proof, authenticator, message.data, out); break;
+    case STEP_ASK: auth->wants_another = auth->is_caller; break;
+    case STEP_HELLO: result = on_hello(auth, authenticator, message.data, out); break;
+    case STEP_PROOF: result = on_proof(auth, authenticator, message.data, out); break;
     case STEP_REFUSED:
-        proof->is_proved = false;
-        proof->phase = AUTH_IDLE;
+        auth->is_proved = false;
+        auth->phase = AUTH_IDLE;
         result = AUTH_REFUSED;
         break;
-    default: break; /* of a later release */
+    default: break; /* a step of a later release */
     }
-    if (proof->wants_another) auth_begin(proof, authenticator, out);
+    if (auth->wants_another) auth_begin(auth, authenticator, out);
     return result;
 }
 
 /* ---- tickets: a number in hex, and its HMAC ---- */
 
-static void print_ticket(const struct auth *proof, uint64_t number, char *ticket)
+static void print_ticket(const struct auth *auth, uint64_t number, char *ticket)
 {
-    ensure(proof->is_proved);
+    ensure(auth->is_proved);
     uint8_t digest[SHA256_SIZE];
     (void)snprintf(ticket, TICKET_DIGITS + 1, "%016" PRIx64, number);
-    hmac_sha256(proof->key, bytes_of(ticket, TICKET_DIGITS), digest);
+    hmac_sha256(auth->key, bytes_of(ticket, TICKET_DIGITS), digest);
     digest_hex(digest, sizeof(digest), ticket + TICKET_DIGITS);
 }
 
-void auth_make_ticket(struct auth *proof, char ticket[AUTH_TICKET_SIZE])
+void auth_make_ticket(struct auth *auth, char ticket[AUTH_TICKET_SIZE])
 {
-    ensure(proof->is_caller);
-    print_ticket(proof, ++proof->ticket_count, ticket);
+    ensure(auth->is_caller);
+    print_ticket(auth, ++auth->ticket_count, ticket);
 }
 
-bool auth_take_ticket(struct auth *proof, struct bytes ticket)
+bool auth_take_ticket(struct auth *auth, struct bytes ticket)
 {
-    if (proof->is_caller || !proof->is_proved || ticket.size != AUTH_TICKET_SIZE) return false;
+    if (auth->is_caller || !auth->is_proved || ticket.size != AUTH_TICKET_SIZE) return false;
     char right[AUTH_TICKET_SIZE] = "";
     memcpy(right, ticket.data, TICKET_DIGITS);
     uint64_t number = strtoull(right, NULL, 16);
-    print_ticket(proof, number, right);
+    print_ticket(auth, number, right);
     if (!digest_equal(right, ticket.data, sizeof(right))) return false;
-    if (number > proof->ticket_count) {
-        uint64_t ahead = number - proof->ticket_count;
-        proof->tickets_taken = ahead < TICKET_WINDOW ? proof->tickets_taken << ahead : 0;
-        proof->ticket_count = number;
+    if (number > auth->ticket_count) {
+        uint64_t ahead = number - auth->ticket_count;
+        auth->tickets_taken = ahead < TICKET_WINDOW ? auth->tickets_taken << ahead : 0;
+        auth->ticket_count = number;
     }
-    uint64_t behind = proof->ticket_count - number;
-    if (behind >= TICKET_WINDOW || proof->tickets_taken >> behind & 1) return false;
-    proof->tickets_taken |= UINT64_C(1) << behind;
+    uint64_t behind = auth->ticket_count - number;
+    if (behind >= TICKET_WINDOW || auth->tickets_taken >> behind & 1) return false;
+    auth->tickets_taken |= UINT64_C(1) << behind;
     return true;
 }

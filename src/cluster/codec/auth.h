@@ -24,13 +24,13 @@
 #define PROOF_SIZE       92 /* of a message */
 #define AUTH_TICKET_SIZE (16 + 2 * SHA256_SIZE)
 
-/* A node's side of all its links. */
+/* This node's credentials, shared by all its links. */
 struct authenticator {
     size_t count;
     uint8_t secrets[SECRETS_MAX][SHA256_SIZE]; /* digests; the first is proved, all are accepted */
     struct node_id id;
     struct {
-        uint64_t seed; /* of this start */
+        uint64_t seed; /* random, for this run */
         uint64_t count;
     } nonces;
 };
@@ -43,33 +43,33 @@ struct auth_side {
     uint8_t nonce[SHA256_SIZE];
 };
 
-/* Of one link. All zero: a link that we accepted, where nothing was said. */
+/* The authentication state of one link. All zero: an accepted link with no message yet. */
 struct auth {
     enum auth_kind kind;
     bool is_caller;
     bool is_proved; /* by the last round that ended */
     bool wants_another;
     enum auth_phase phase;
-    struct auth_side caller, called; /* of the round at hand */
-    struct node_id peer;             /* that has proved it */
+    struct auth_side caller, called; /* of the current round */
+    struct node_id peer;             /* the authenticated node */
     uint8_t key[SHA256_SIZE];        /* of that round; known to both, and never sent */
     uint64_t ticket_count;           /* the highest number that was made, or taken */
     uint64_t tickets_taken;          /* bit n: the number ticket_count - n */
 };
 
-/* Has a round begin, behind the one that is under way. What to send is appended to `out`. */
-void auth_begin(struct auth *proof, struct authenticator *authenticator, struct buffer *out);
-/* Is this whole message of the bus one for auth_receive? */
+/* Starts a round, after the current one if there is one. Appends the bytes to send to `out`. */
+void auth_begin(struct auth *auth, struct authenticator *authenticator, struct buffer *out);
+/* Whether this complete bus message belongs to auth_receive. */
 bool auth_is_message(struct bytes message);
-/* Which of a link's proofs such a message belongs to. */
+/* Whether such a message is about the secret or the password. */
 enum auth_kind auth_kind_of(struct bytes message);
 enum auth_result { AUTH_CONTINUES, AUTH_ACCEPTED, AUTH_WRONG, AUTH_REFUSED };
-enum auth_result auth_receive(struct auth *proof, struct authenticator *authenticator,
+enum auth_result auth_receive(struct auth *auth, struct authenticator *authenticator,
                               struct bytes message, struct buffer *out);
 
-/* The caller of a proved link can show on another connection that it is the same node. A ticket is
- * text, and good once. Connections race, so the last 64 tickets may arrive in any order. */
-void auth_make_ticket(struct auth *proof, char ticket[AUTH_TICKET_SIZE]);
-bool auth_take_ticket(struct auth *proof, struct bytes ticket);
+/* A ticket lets the caller of an authenticated link prove its identity on another connection. It is
+ * text and valid once. Connections race, so the last 64 tickets may arrive in any order. */
+void auth_make_ticket(struct auth *auth, char ticket[AUTH_TICKET_SIZE]);
+bool auth_take_ticket(struct auth *auth, struct bytes ticket);
 
 #endif

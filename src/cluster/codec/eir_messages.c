@@ -9,12 +9,12 @@
  *   POSITION | primary 40 | purpose 1 | eligible 1 | exists 1 | attached 1 | keys 1 | diverged 1 |
  *            | config epoch 8 | restart 8 | replication id 40 | offset 8 |
  *   CASTS    | n 4 | n x (candidate 40, primary 40, epoch 8) |
- *   FAREWELL | n 4 | n x (id 40, count 8) |
- *   TWIN     | incarnation 8 | ip 46 | port 2 |
- *   BEATS    | incarnation 8 |
+ *   TOMBSTONE| n 4 | n x (id 40, count 8) |
+ *   DUPLICATE_ID | incarnation 8 | ip 46 | port 2 |
+ *   HEARTBEATS | incarnation 8 |
  *   BALLOT   | kind 1 | round 4 | epoch 8 | known epoch 8 | source 40 | target 40 | slots 2048 |
  *   VERDICT  | round 4 | verdict 1 |
- *   PLEDGE   | answer 1 | sequence 4 | promise 4 |
+ *   RENEWAL  | answer 1 | sequence 4 | promise 4 |
  *   INTRODUCTION | flags 1 | name size 1 | name | shards 4 | replicas 4 |
  *   FORMATION| phase 1 | name size 1 | name | shards 4 | replicas 4 | set 8 |
  *            | round 4 | refused n 4 | n x 8 | heard n 4 | n x (id 40, ip 46, ports 3 x 2) |

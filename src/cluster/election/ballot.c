@@ -43,14 +43,15 @@ static bool has_vote_outstanding(const struct cluster *cluster, const struct pee
         const struct peer *candidate = peers_find(cluster, &cast->candidate);
         if (candidate == NULL) continue;
         if (peer_is_primary(candidate) && candidate->config_epoch >= cast->epoch)
-            continue; /* won */
+            continue; /* that election was won */
         if (node_id_equal(&cast->primary, &end->id) || peers_share_shard(candidate, end))
             return true;
     }
     return false;
 }
 
-/* A new epoch claims all slots of the asker anew, so none of them may have gone to another node. */
+/* A new epoch claims all of the requester's slots again, so none of them may have gone to another
+ * node. */
 static bool has_lost_slots(const struct cluster *cluster, const struct peer *asker,
                            const struct slot_set *claimed, const struct eir_ballot *ballot)
 {
@@ -65,8 +66,8 @@ static bool has_lost_slots(const struct cluster *cluster, const struct peer *ask
     return false;
 }
 
-/* The claim of an end that was replaced without these slots was not confirmed, and never will be:
- * its successor would have been told of it. */
+/* If the source or target was replaced without these slots, its claim was not confirmed and never
+ * will be: voters would have told its successor of a confirmed claim. */
 static bool has_newer_claim(const struct cluster *cluster, const struct peer *asker,
                             const struct eir_ballot *ballot)
 {
@@ -94,7 +95,7 @@ static bool owns_all(const struct cluster *cluster, const struct peer *asker,
     return asker->config_epoch == ballot->epoch;
 }
 
-/* By shard, because successors of both ends may go on with one transfer. */
+/* Tracked per shard, because the successors of source and target may continue the transfer. */
 static uint64_t highest_ballot(const struct cluster *cluster, const struct peer *target)
 {
     uint64_t highest = MAX(target->transfer.ballot_epoch, cluster->transfer.ballot_floor);

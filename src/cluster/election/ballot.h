@@ -1,4 +1,4 @@
-/* A voter's part in a slot transfer, and who the voters of one are. */
+/* Ballots: how a voter decides on a slot transfer, and which nodes count as its voters. */
 #ifndef EIR_CLUSTER_ELECTION_BALLOT_H
 #define EIR_CLUSTER_ELECTION_BALLOT_H
 
@@ -13,7 +13,7 @@ enum ballot_verdict ballot_judge(struct cluster *cluster, const struct peer *ask
                                  const struct slot_set *claimed, const struct eir_ballot *ballot);
 /* Records a vote. True when that must be saved before anybody relies on it. */
 bool ballot_record_vote(struct cluster *cluster, const struct eir_ballot *ballot);
-/* Whether its answer counts: it was a voter before the slots moved. */
+/* Whether the peer's answer counts: it was a voter before the slots moved. */
 bool ballot_counts(const struct cluster *cluster, const struct peer *peer,
                    const struct eir_ballot *ballot);
 

@@ -31,8 +31,8 @@ void primary_check_on_answer(struct cluster *cluster, const struct peer *sender,
     ensure(message->type == MESSAGE_PONG);
     if (sender != cluster->me->primary || check->link != sender->outbound->number) return;
     if (message->eir.is_present && (int32_t)(message->eir.echo - check->sequence) < 0) return;
-    /* It may have kept its bus port and left its client port to somebody else. Its own PING will
-     * tell the new one, and the connection is made again then. */
+    /* The primary may have kept its bus port while another process took its client port. Its own
+     * PING will carry the new port, and the replica then reconnects. */
     const struct address *known = &sender->address;
     const struct address *shown = &message->address;
     check->has_passed = address_port(known, false) == address_port(shown, false) ||

@@ -21,11 +21,11 @@
 #include "cluster/election/ballot.h"
 #include "cluster/gossip/rules.h"
 
-/* The target asks for votes so long, and the source waits a little longer. Safety depends on
+/* The target asks for votes for this long, and the source waits a little longer. Safety depends on
  * neither. */
 #define VOTES_AWAITED_MS 2000
 #define CLAIM_AWAITED_MS 2500
-/* Between two tries of one question. */
+/* Between two attempts at one request. */
 #define PAUSE_MIN_MS 10
 #define PAUSE_MAX_MS 500
 
@@ -57,7 +57,7 @@ static struct eir_ballot question(const struct cluster *cluster, enum ballot_kin
         .kind = (uint8_t)kind,
         .round = transfer->round,
         .epoch = transfer->epoch,
-        /* One that has not claimed them may have a higher epoch for its other slots. */
+        /* A node that has not claimed the slots may have a higher epoch for its other slots. */
         .known_epoch = has_claimed ? me->config_epoch : transfer->source_epoch,
         .source = transfer->role == TRANSFER_TARGET ? transfer->partner : me->id,
         .target = transfer->role == TRANSFER_SOURCE ? transfer->partner : me->id,
@@ -86,7 +86,7 @@ static enum ballot_verdict judge_own(struct cluster *cluster, const struct eir_b
     return ballot_judge(cluster, cluster->me, peer_slots(cluster, cluster->me), ballot);
 }
 
-/* This node's own verdict is taken last, so it is never older than what it has heard since. */
+/* This node's own verdict is computed last, so it reflects everything heard since the request. */
 static bool has_majority(struct cluster *cluster)
 {
     if (cluster->transfer.round == 0 || cluster->save_failed) return false;
@@ -98,7 +98,8 @@ static bool has_majority(struct cluster *cluster)
         voters++;
         agreed += peer == cluster->me || peer->transfer.agreed_round == ballot.round;
     }
-    /* Where voters that cannot answer have become the majority meanwhile, Valkey's rule holds. */
+    /* If voters without ballot support have become the majority meanwhile, Valkey's rule
+     * applies. */
     bool is_enough = agreed > voters / 2 || voters == 0 || !epochs_can_be_voted(cluster);
     return is_enough && judge_own(cluster, &ballot) == BALLOT_AGREED;
 }
@@ -143,7 +144,7 @@ static void claim(struct cluster *cluster)
     cluster_save_first(cluster);
     cluster_changed(cluster);
     cluster_emit(cluster, EVENT_EPOCH_RAISED, .epoch = transfer->epoch);
-    /* Now, so that the claim is in front of the next question on each link. */
+    /* Broadcast now, so that on each link the claim precedes the next request. */
     cluster->pong_to_all = true;
     gossip_broadcast_pong(cluster);
     cluster->pong_to_all = false;
@@ -184,7 +185,7 @@ static enum transfer_phase phase_in_doubt(const struct cluster *cluster, const s
     bool is_new = owner->config_epoch > transfer->source_epoch;
     if (owner != cluster->me && peers_share_shard(owner, cluster->me) &&
         peer_is_replaced(cluster, owner))
-        return TRANSFER_VOTING; /* my predecessor had begun to take them back */
+        return TRANSFER_VOTING; /* the previous primary had begun to take them back */
     /* A third node was elected with these slots, or has got them from a confirmed owner. */
     if (owner != cluster->me) return is_new ? TRANSFER_IDLE : TRANSFER_VOTING;
     if (is_new) return transfer->wants_epoch ? TRANSFER_VOTING : TRANSFER_CONFIRMING;
@@ -250,7 +251,7 @@ static void try_again(struct cluster *cluster)
     } else if (transfer->phase != TRANSFER_WAITING) {
         ask_voters(cluster);
     }
-    /* By chance, so that two ends do not overtake each other for ever. */
+    /* Randomized, so that source and target do not outbid each other for ever. */
     transfer->due_ms =
         cluster->now_ms + prng_between(&cluster->prng, transfer->pause_ms, 2 * transfer->pause_ms);
     if (transfer->phase == TRANSFER_WAITING)
@@ -293,7 +294,8 @@ void transfer_on_deadline(struct cluster *cluster)
 static void on_question(struct cluster *cluster, struct peer *sender,
                         const struct cluster_message *message, const struct eir_ballot *ballot)
 {
-    if (ballot->epoch > cluster->current_epoch) return; /* its own header denies that epoch */
+    /* the sender's own header contradicts that epoch */
+    if (ballot->epoch > cluster->current_epoch) return;
     struct eir_verdict answer = { .round = ballot->round };
     answer.verdict = (uint8_t)ballot_judge(cluster, sender, slot_map_set(message->slots), ballot);
     if (answer.verdict == BALLOT_AGREED) {
@@ -392,7 +394,8 @@ void transfer_on_order(struct cluster *cluster, const struct cluster_order *orde
 
 void transfer_on_role_changed(struct cluster *cluster)
 {
-    /* A successor inherits the doubt. For whoever follows it, the slots are its concern. */
+    /* A successor inherits the undecided transfer. A node that becomes a replica leaves it to its
+     * new primary. */
     if (!peer_is_voter(cluster->me) || !cluster->transfer.is_in_doubt) forget(cluster);
     if (!peer_is_voter(cluster->me)) return;
     cluster->transfer.promoted_epoch = cluster->me->config_epoch;

@@ -12,10 +12,10 @@
 struct cluster;
 struct peer;
 
-/* What is kept about each node. */
+/* Transfer state for each peer. */
 struct transfer_peer {
-    uint64_t ballot_epoch; /* the highest that I voted for in a transfer with it as the target */
-    uint32_t agreed_round; /* the last question of mine to which it has said yes */
+    uint64_t ballot_epoch; /* the highest epoch voted for with this peer as the target */
+    uint32_t agreed_round; /* the last request of this node that the peer agreed to */
 };
 
 void transfer_init(struct cluster *cluster);

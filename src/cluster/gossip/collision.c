@@ -23,15 +23,16 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
                     (claims_slots_of_mine(cluster, message) || sender->eir_flags & EIR_IMPORTS);
     bool is_promoted = cluster->transfer.promoted_epoch == me->config_epoch;
     if (is_rival && was_my_replica && !is_promoted) {
-        /* It was elected by voters that had not heard how I raised my epoch without them. */
+        /* The replica was elected by voters that had not heard of this node's unilateral epoch
+         * bump. */
         role_follow(cluster, sender, EVENT_FOLLOWS_RIVAL);
         slots_claim(cluster, sender, sender->config_epoch, slot_map_set(message->slots));
         return;
     }
     if (node_id_compare(&sender->id, &me->id) <= 0) return;
-    /* A new epoch would claim them back. */
+    /* A new epoch would claim the departing slots back. */
     if (cluster->facts.gives_slots || cluster->transfer.role != TRANSFER_NONE) return;
-    /* Of two that were promoted to one place, one must move on whatever the voters think. */
+    /* If two nodes were promoted in one shard, one must raise its epoch even without votes. */
     if (!(is_rival && is_promoted)) {
         if (!epochs_may_rise(cluster)) return;
         if (me->slot_count > 0 && me->replica_count > 0 && epochs_can_be_voted(cluster)) {

@@ -1,20 +1,21 @@
-/* Twins: a data folder was copied, with nodes.conf in it, and now two processes have one node id.
+/* Duplicate node ids: a data directory was copied with its nodes.conf, and two processes have one
+ * id.
  *
- * Neither id nor address tells them apart: a node that moves to another machine keeps the one and
- * changes the other. But a node that moves has ended first. So who knows a node as one process, and
- * hears another speak in its name, asks the first one: an answer to that PING is proof of life, and
- * then the newcomer is refused and told. Closed links are proof of an end, and the newcomer counts
- * at once; silence is proof after a node timeout, when no promise to the first process binds any
- * more. Until then what the newcomer says is not heard.
+ * Neither id nor address tells them apart, because a node that moves to another machine keeps its
+ * id and changes its address. But a node that moves has stopped first. So when a second process
+ * uses a known id, this node PINGs the first one. If it answers, the second is refused and told so.
+ * If its links are closed, the second is accepted at once. If it is silent, the second is accepted
+ * after a node timeout, when every lease grant to the first has expired. Until then the second
+ * process's messages are ignored.
  *
- * A process that more peers refuse than accept gives way: it closes its links and serves nobody
- * until it is started again. It does not come back by itself when the other one ends: by then its
- * data are old, and a start looks at that (lineage.c). If both start at once, and each finds some
- * who take it for the node, the one that started later gives way. */
+ * A process that more peers refuse than accept withdraws: it closes its links and serves no clients
+ * until it is restarted. It does not resume when the other one ends, because its data are stale by
+ * then and only a start checks that (lineage.c). If both start together and each is accepted by
+ * some peers, the one that started later withdraws. */
 #include "cluster/gossip/rules.h"
 
-/* Silence is that of the link: a light message names no process, and what the newcomer answers on a
- * link of its own would keep the first one alive for ever, whose machine has lost its power. */
+/* Silence is measured per link. A light message names no process, so the second process's answers
+ * on its own link would otherwise keep a powered-off first process alive for ever. */
 static bool is_first(const struct cluster *cluster, const struct peer *peer,
                      const struct link *link)
 {
@@ -23,10 +24,10 @@ static bool is_first(const struct cluster *cluster, const struct peer *peer,
     return link->incarnation == peer->incarnation && silent_ms <= cluster->options.node_timeout_ms;
 }
 
-/* An open link of the process that I know; NULL: it is gone, or silent for too long. */
+/* An open link of the known process; NULL if it is gone, or silent for too long. */
 static struct link *link_of_first(const struct cluster *cluster, const struct peer *peer)
 {
-    if (peer->incarnation == 0) return NULL; /* nobody is known, or it is a Valkey server now */
+    if (peer->incarnation == 0) return NULL; /* no process is known, or it is a Valkey server now */
     if (is_first(cluster, peer, peer->outbound)) return peer->outbound;
     return is_first(cluster, peer, peer->inbound) ? peer->inbound : NULL;
 }
@@ -51,7 +52,7 @@ static void refuse(struct cluster *cluster, const struct peer *peer, struct link
     buffer_fini(&payload);
 }
 
-/* The first process has answered a PING that is younger than the newcomer's first word. */
+/* The first process has answered a PING sent after the second one's first message. */
 static void decide(struct cluster *cluster, struct peer *peer)
 {
     struct contest *contest = peer->contest;
@@ -89,7 +90,7 @@ bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct 
         return false;
     }
     struct link *first = link_of_first(cluster, sender);
-    if (first == NULL) { /* who speaks is the node now */
+    if (first == NULL) { /* the sender is the node now */
         link->incarnation = incarnation;
         contest_end(sender);
         return false;
@@ -104,7 +105,7 @@ bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct 
 void duplicate_id_on_link_lost(struct cluster *cluster, struct peer *peer)
 {
     if (peer->contest == NULL || link_of_first(cluster, peer) != NULL) return;
-    /* It greets again on a new link, and is heard then. */
+    /* Closing makes the second process connect again, and its messages then count. */
     struct link *link = links_find(cluster, peer->contest->link);
     contest_end(peer);
     if (link != NULL && link->peer != peer) link_close(cluster, link);
@@ -134,7 +135,7 @@ void duplicate_id_on_eir(struct cluster *cluster, struct peer *sender,
         cluster->is_duplicate_id)
         return;
     if (duplicate_id.incarnation == cluster->incarnation)
-        return; /* it was my own greeting, overtaken */
+        return; /* a delayed message of this node itself */
     sender->refuses_me = true;
     unsigned refusing = 0, accepting = 0;
     PEERS_EACH(cluster, peer)

@@ -1,4 +1,4 @@
-/* Two processes with one node id: see duplicate_id.c. */
+/* Detection of two processes with one node id. */
 #ifndef EIR_CLUSTER_GOSSIP_DUPLICATE_ID_H
 #define EIR_CLUSTER_GOSSIP_DUPLICATE_ID_H
 
@@ -9,16 +9,16 @@ struct cluster_message;
 struct link;
 struct peer;
 
-/* True when the message comes from a process that is not the node which it says it is, or not yet:
- * nothing in it counts. */
+/* True if the message must be ignored, because its process is not, or not yet, accepted under the
+ * id that it uses. */
 bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct peer *sender,
                              const struct cluster_message *message);
-/* A link with the peer is gone: perhaps it was the last one of the first process. */
+/* A link with the peer closed. It may have been the last one of the first process. */
 void duplicate_id_on_link_lost(struct cluster *cluster, struct peer *peer);
-/* EIR_DUPLICATE_ID: the sender knows another process under my id. */
+/* EIR_DUPLICATE_ID: the sender knows another process under this node's id. */
 void duplicate_id_on_eir(struct cluster *cluster, struct peer *sender,
                          const struct cluster_message *message);
-/* True once this process has given way to another one with its id: it talks to nobody. */
+/* True once this process has withdrawn in favour of another one with its id. */
 bool duplicate_id_is_out(const struct cluster *cluster);
 bool duplicate_id_serves(const struct cluster *cluster, const char **why_not);
 

@@ -18,7 +18,7 @@ void first_slot_review(struct cluster *cluster)
     if (flags == me->eir_flags) return;
     me->eir_flags = flags;
     cluster->pong_to_voters = true;
-    /* It needs a lease from now on, or none any more. */
+    /* This node starts or stops needing a lease. */
     lease_on_voters_changed(cluster);
     lease_refresh(cluster);
     heartbeats_review_soon(cluster);
@@ -38,7 +38,7 @@ void first_slot_on_header(struct cluster *cluster, struct peer *sender)
 {
     ensure(sender != cluster->me);
     if (IS_CLASSIC(cluster) || !peer_is_primary(sender)) return;
-    /* ASK must name the successor. Once it has slots, slots.c sees to that. */
+    /* ASK must name the successor. Once it has slots, slots.c does that. */
     for (uint32_t i = 0; sender->slot_count == 0 && i < cluster->move_count; i++) {
         const struct slot_move *move = &cluster->moves[i];
         if (has_replaced(sender, move->partner)) move_set(cluster, move->slot, move->state, sender);

@@ -7,9 +7,9 @@
 struct cluster;
 struct peer;
 
-/* My shard has no slot yet, and is importing one. */
+/* This shard has no slot yet, and is importing one. */
 bool first_slot_is_awaited(const struct cluster *cluster);
-/* Keeps peer_is_owner true to that for this node, and has the voters told of a change. */
+/* Updates peer_is_owner for this node accordingly, and announces a change to the voters. */
 void first_slot_review(struct cluster *cluster);
 /* A header of this known node was applied: it may have replaced a primary without slots. */
 void first_slot_on_header(struct cluster *cluster, struct peer *sender);

@@ -17,12 +17,12 @@ void gossip_on_entries(struct cluster *cluster, struct peer *sender,
                        const struct cluster_message *message);
 /* A PING on the link that this Eir node has opened to me. */
 void gossip_ping_inbound(struct cluster *cluster, struct peer *peer);
-/* A PONG to all placed nodes, or to those for whom one is due only. */
+/* Sends a PONG to all nodes, or only to the group for which one is due. */
 void gossip_broadcast_pong(struct cluster *cluster);
 
 /* --- collision.c --- */
 
-/* Two primaries with one config epoch: the one with the smaller id moves on. */
+/* Two primaries have one config epoch: the one with the smaller id takes a new one. */
 void epochs_on_collision(struct cluster *cluster, struct peer *sender,
                          const struct cluster_message *message, bool was_my_replica);
 
@@ -34,14 +34,14 @@ void move_clear(struct cluster *cluster, unsigned slot);
 /* A primary claims these slots with this epoch. */
 void slots_claim(struct cluster *cluster, struct peer *claimer, uint64_t epoch,
                  const struct slot_set *slots);
-/* A transfer of these slots has ended in favour of `owner`: their keys go. */
+/* A transfer of these slots has ended in favour of `owner`: their keys are deleted here. */
 void slots_release(struct cluster *cluster, const struct slot_set *slots, struct peer *owner,
                    bool was_source);
 /* The claims in a PING, PONG or MEET; answers with an UPDATE where the sender is behind. */
 void slots_on_header(struct cluster *cluster, struct peer *sender,
                      const struct cluster_message *message);
 void slots_on_update(struct cluster *cluster, const struct cluster_message *message);
-/* Who owns, with a greater epoch than the message shows, a slot that it claims; NULL: nobody. */
+/* A node that owns, with a greater epoch, a slot that the message claims; NULL if none. */
 struct peer *slots_newer_owner(const struct cluster *cluster, const struct peer *sender,
                                const struct cluster_message *message);
 /* Tells the sender of that owner, by an UPDATE. */
@@ -50,15 +50,16 @@ void slots_correct_sender(struct cluster *cluster, struct peer *sender,
 
 /* --- extensions.c: announced texts, shard ids, forgotten nodes --- */
 
-struct extensions *extensions_for_packet(struct cluster *cluster); /* shared: one owner more */
-/* False when this receiver may drop the packet for one of our names. */
+struct extensions *extensions_for_packet(struct cluster *cluster); /* shared: adds a reference */
+/* False if this receiver may drop a packet that carries Eir's own extensions. */
 bool extensions_are_read(const struct cluster *cluster, const struct peer *receiver);
-struct extensions *extensions_for_any(const struct cluster *cluster); /* without such names */
+/* without Eir's own extensions */
+struct extensions *extensions_for_any(const struct cluster *cluster);
 void extensions_on_message(struct cluster *cluster, struct peer *sender,
                            const struct cluster_message *message);
-/* My own announced texts and addresses, after the options changed. */
+/* Rebuilds this node's announced names and addresses after the options changed. */
 void extensions_of_options(struct cluster *cluster);
-/* The black list: nodes that gossip does not bring back. */
+/* The blacklist: forgotten nodes that gossip must not add again. */
 void ban_add(struct cluster *cluster, const struct node_id *id, time_ms ttl_ms);
 bool ban_has(struct cluster *cluster, const struct node_id *id);
 void ban_remove(struct cluster *cluster, const struct node_id *id);
@@ -66,28 +67,28 @@ void ban_expire(struct cluster *cluster);
 
 /* --- handshake.c --- */
 
-/* A placeholder for the node at this address; false when one is there already. */
+/* Adds a placeholder peer for this address; false if there is one already. */
 bool handshake_start(struct cluster *cluster, const struct address *address, uint16_t flags);
-/* The message on the outbound link of a placeholder names the node: true when the placeholder
- * is the node now, false when it is gone because the node was known. */
+/* The reply on a placeholder's outbound link gives the node's id. True: the placeholder has become
+ * that node. False: it was removed, because the node was known. */
 bool handshake_finish(struct cluster *cluster, struct peer *placeholder,
                       const struct cluster_message *message);
-/* A probe has only asked who is there (seeds.c): now that node shall know this one too. */
+/* Sends MEET to a node that a seed probe (seeds.c) has only PINGed so far. */
 void handshake_meet_probed(struct cluster *cluster, struct peer *peer);
-/* A light message names no sender, so an accepted link remembers who spoke on it while unknown,
- * and is bound to that node once it is known. */
+/* A light message names no sender. So an inbound link remembers the id of an unknown sender, and is
+ * bound to that node once it is known. */
 void handshake_note_stranger(struct link *link, const struct node_id *id);
 void handshake_bind_stranger(struct cluster *cluster, struct link *link);
-/* The address that a header shows, its IP taken from the link when it says none. */
+/* The address in a header, with the link's IP if the header has none. */
 struct address address_of_message(const struct link *link, const struct cluster_message *message);
-/* The sender of a PING shows another address than we know: reconnects. */
+/* Reconnects if the sender of a PING shows a new address. */
 void address_on_ping(struct cluster *cluster, struct link *link, struct peer *sender,
                      const struct cluster_message *message);
 void address_adopt(struct cluster *cluster, struct peer *peer, const struct address *address);
 /* Clusters do not merge by accident: true when the sender belongs to another one. */
 bool identity_is_foreign(const struct cluster *cluster, struct peer *sender,
                          const struct cluster_message *message);
-/* I belong to no cluster yet, and a node that I know does. */
+/* Adopts the cluster id of a known node, if this node has none yet. */
 void identity_adopt(struct cluster *cluster, const struct cluster_message *message);
 
 /* --- ping.c: does what is due --- */

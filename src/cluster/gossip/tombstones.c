@@ -1,14 +1,14 @@
-/* Farewells: a node that was forgotten stays away until somebody says MEET.
+/* Tombstones: a node removed by CLUSTER FORGET stays out until an operator runs CLUSTER MEET.
  *
- * Valkey's black list ends after a minute, and the node, which was told nothing, is back by its own
- * pings. Here every member remembers the last word about it: a count that only grows, odd when it
- * was FORGET, even when it was MEET. Of two words the greater count is the later one, whatever
- * clocks say; so members that were away, or hear of both in the wrong order, end up agreeing. The
- * words go to each Eir peer with the next PING after a change, and stand in nodes.conf.
+ * Valkey's blacklist expires after a minute, and the removed node, which was never told, rejoins
+ * through its own PINGs. Here every member keeps a counter for it that only grows: odd after
+ * FORGET, even after MEET. The greater counter is the later command regardless of clocks, so
+ * members that were down, or hear of both in the wrong order, converge. Tombstones are sent to each
+ * Eir peer with the next PING after a change, and are stored in nodes.conf.
  *
- * Who cannot remember, a Valkey server or an earlier version of this one, takes the node back after
- * its minute. Members that disagree about who is one would be worse than a node that returns, so
- * what such a peer says of it counts as a MEET (gossip.c). */
+ * Valkey and earlier releases have no tombstones and accept the node again after the minute.
+ * Disagreement about membership would be worse than a node that returns, so their gossip about it
+ * counts as a MEET (gossip.c). */
 #include "cluster/gossip/rules.h"
 
 #include "base/number.h"
@@ -41,8 +41,8 @@ static void take_out(struct tombstones *tombstones, uint32_t at)
     tombstones->count--;
 }
 
-/* The oldest FORGET goes first: that node is hardly still knocking. A MEET that is lost while some
- * member still holds the FORGET before it would cost a living node its place. */
+/* Evicts the oldest FORGET first: that node is unlikely to be still connecting. Evicting a MEET
+ * while another member still holds the earlier FORGET would remove a live node. */
 static void make_room(struct tombstones *tombstones)
 {
     if (tombstones->count < EIR_TOMBSTONES_MAX) return;
@@ -81,7 +81,7 @@ void tombstones_send(struct cluster *cluster, struct peer *peer)
     buffer_fini(&payload);
 }
 
-/* `teller`: who said it, and need not be told; NULL: it was said here. */
+/* `teller`: the peer that sent the change and need not get it; NULL for a local command. */
 static void spread(struct cluster *cluster, const struct peer *teller)
 {
     PEERS_EACH(cluster, peer)
@@ -141,7 +141,7 @@ void tombstone_on_eir(struct cluster *cluster, struct peer *sender,
     for (uint32_t i = 0; i < count; i++) {
         const struct eir_tombstone *known = find(cluster, &heard[i].id);
         if (known != NULL && known->count >= heard[i].count) continue;
-        /* Who says it of a friend of mine has not heard that I live: a MEET will tell. */
+        /* A node never removes itself. A later MEET corrects the sender. */
         if (node_id_equal(&heard[i].id, &cluster->me->id)) continue;
         if (node_id_equal(&heard[i].id, &sender->id)) continue;
         put(cluster, &heard[i]);

@@ -1,4 +1,4 @@
-/* Who was forgotten for good, and who was asked back in: see tombstones.c. */
+/* Tombstones of nodes removed by CLUSTER FORGET, and the temporary blacklist. */
 #ifndef EIR_CLUSTER_GOSSIP_TOMBSTONES_H
 #define EIR_CLUSTER_GOSSIP_TOMBSTONES_H
 
@@ -8,29 +8,29 @@ struct cluster;
 struct cluster_message;
 struct peer;
 
-/* One that gossip does not bring back for a while, as between Valkey nodes: extensions.c. */
+/* A blacklist entry, which expires as it does between Valkey nodes (extensions.c). */
 struct banned {
     struct node_id id;
     time_ms until_ms;
 };
 
-/* The last words about some nodes, the newest at the end. */
+/* The latest FORGET or MEET of each such node, newest last. */
 struct tombstones {
     struct eir_tombstone *items; /* owned */
     uint32_t count;
 };
 
-/* An operator says FORGET here. */
+/* Records a CLUSTER FORGET on this node. */
 void tombstone_put(struct cluster *cluster, const struct node_id *id);
-/* Somebody wants it back: a MEET, or nodes that cannot remember a farewell. */
+/* Readmits the node, after a MEET or gossip from a peer without tombstones. */
 void tombstone_remove(struct cluster *cluster, const struct node_id *id);
-/* True while it shall stay away. */
+/* True while the node must stay out. */
 bool tombstone_exists(const struct cluster *cluster, const struct node_id *id);
-/* Tells a node what it was not told yet. */
+/* Sends the tombstones to a peer that does not have the current ones. */
 void tombstones_send(struct cluster *cluster, struct peer *peer);
 void tombstone_on_eir(struct cluster *cluster, struct peer *sender,
                       const struct cluster_message *message);
-/* I leave this cluster, and what it decided. */
+/* Drops all tombstones when this node leaves the cluster. */
 void tombstones_clear(struct cluster *cluster);
 
 /* nodes.conf: "id:count" for each, with commas between; nothing when there is none. */

@@ -1,22 +1,25 @@
-/* Light heartbeats: six times in a silence timeout each voter asks the desk of each other one.
+/* Light heartbeats: each voter sends one to each other voter's responder thread, six times per
+ * silence timeout.
  *
- * An answer shows that the process runs and is reached, even while its loop is held; and it renews
- * the asker's lease. Only the loop asks, so being busy renews no lease of one's own.
+ * An answer shows that the process runs and is reachable even while its event loop is blocked, and
+ * it renews the sender's lease. Only the event loop sends heartbeats, so a blocked node does not
+ * renew its own lease.
  *
- * The links carry nothing else: no publication stands in front of a question. Each begins as an
- * ordinary link, with a header that says who calls. While there is none, the ordinary link asks. */
+ * Heartbeat links carry nothing else, so pub/sub traffic cannot delay them. Each starts as an
+ * ordinary link, with a header that identifies the caller. Until one exists, the ordinary link is
+ * used. */
 #include "cluster/liveness/rules.h"
 #include "cluster/state/lease_grant.h"
 
-#define ROUNDS         6  /* in a timeout: three may be lost before a lease of 0.8 ends */
-#define LOOKS          40 /* in a timeout, while an answer is missing */
-#define LOOK_MIN_MS    5
-#define LOOK_MAX_MS    1000
-#define DIAL_MIN_MS    200 /* the least that TCP waits before it sends again */
+#define ROUNDS         6  /* per timeout: three may be lost before a lease of 0.8 ends */
+#define CHECKS         40 /* checks per timeout while an answer is missing */
+#define CHECK_MIN_MS   5
+#define CHECK_MAX_MS   1000
+#define DIAL_MIN_MS    200 /* TCP's minimum retransmission timeout */
 #define DIAL_MAX_MS    1000
 #define WARN_PERIOD_MS 10000
 
-/* The one place that says who asks whom. */
+/* Whether this node sends heartbeats to the peer. */
 static bool is_asked(const struct cluster *cluster, const struct peer *peer)
 {
     const struct peer *me = cluster->me;
@@ -26,7 +29,7 @@ static bool is_asked(const struct cluster *cluster, const struct peer *peer)
            !lineage_is_mute(cluster);
 }
 
-/* Beyond this an answer is late, and so is a loop. */
+/* The delay after which an answer, or this node's event loop, counts as late. */
 static time_ms late_ms(const struct cluster *cluster)
 {
     return cluster->promises.silence_ms / 4;
@@ -37,7 +40,7 @@ static time_ms waited_ms(const struct cluster *cluster, const struct peer *peer)
     return peer->heartbeat.waiting_ms == 0 ? 0 : cluster->now_ms - peer->heartbeat.waiting_ms;
 }
 
-/* An answer on the ordinary link is as good. */
+/* An answer on the ordinary link counts too. */
 static time_ms unheard_ms(const struct cluster *cluster, const struct peer *peer)
 {
     return MIN(waited_ms(cluster, peer), cluster->now_ms - peer->answered_ms);
@@ -65,8 +68,8 @@ void heartbeats_forget(struct cluster *cluster, struct peer *peer)
     peer->heartbeat = (struct heartbeat_peer){ 0 };
 }
 
-/* The ordinary link has hung with the other, and would be given a node timeout: too long, if the
- * next election needs it. */
+/* The ordinary link stalled together with the heartbeat link. It would be replaced only after a
+ * node timeout, which is too late if the next election needs it. */
 static void renew_ordinary_link(struct cluster *cluster, struct peer *peer)
 {
     if (peer->outbound == NULL || peer->ping_sent_ms == 0 || late_ms(cluster) == 0) return;
@@ -87,16 +90,17 @@ static void restart_pending_connect(struct cluster *cluster, struct peer *peer)
     peer->reconnect_ms = cluster->now_ms;
 }
 
-/* TCP doubles its pauses: after three seconds without network a link may rest for three more. So
- * new ones are tried beside it. The old one stays, because a busy node accepts no other. */
+/* TCP doubles its retransmission timeout: after three seconds without network a link may stay idle
+ * for three more. So new links are tried beside it. The old one is kept, because a node whose event
+ * loop is blocked accepts no new one. */
 static void dial(struct cluster *cluster, struct peer *peer)
 {
     struct heartbeat_peer *heartbeat = &peer->heartbeat;
     if (!peer_is_placed(peer) || cluster->options.skips_reconnection) return;
-    time_ms patience_ms = MIN(MAX(DIAL_MIN_MS, 2 * peer->lease.round_trip_ms), DIAL_MAX_MS);
+    time_ms timeout_ms = MIN(MAX(DIAL_MIN_MS, 2 * peer->lease.round_trip_ms), DIAL_MAX_MS);
     if (heartbeat->trial != NULL && heartbeat->trial->state == LINK_READY)
-        patience_ms = MAX(cluster->promises.silence_ms, DIAL_MAX_MS);
-    if (heartbeat->dialed_ms != 0 && cluster->now_ms < heartbeat->dialed_ms + patience_ms) return;
+        timeout_ms = MAX(cluster->promises.silence_ms, DIAL_MAX_MS);
+    if (heartbeat->dialed_ms != 0 && cluster->now_ms < heartbeat->dialed_ms + timeout_ms) return;
     if (heartbeat->trial != NULL) link_close(cluster, heartbeat->trial);
     heartbeat->dialed_ms = cluster->now_ms;
     link_connect_for_heartbeats(cluster, peer);
@@ -114,8 +118,8 @@ void heartbeats_on_link_up(struct cluster *cluster, struct link *link)
     send_on_link(cluster, link, hello);
 }
 
-/* Both must know the other's process from the ordinary links, where twins and strangers are found
- * out. */
+/* Both ends must already know each other's process from the ordinary links, where duplicate ids and
+ * foreign nodes are detected. */
 void heartbeats_on_hello(struct cluster *cluster, struct link *link, struct peer *sender,
                          const struct cluster_message *message)
 {
@@ -135,7 +139,7 @@ void heartbeats_on_hello(struct cluster *cluster, struct link *link, struct peer
     link_forget(cluster, link);
 }
 
-/* --- questions and answers --- */
+/* --- heartbeats and answers --- */
 
 static void ask_responder(struct cluster *cluster, struct peer *peer)
 {
@@ -146,8 +150,8 @@ static void ask_responder(struct cluster *cluster, struct peer *peer)
     send_on_link(cluster, peer->heartbeat.link, message_create_heartbeat(question));
 }
 
-/* Who hears no answers stops asking. Else a primary that is heard but deaf would keep the voters
- * bound by promises that never reach it. */
+/* Heartbeats stop while answers are missing. Otherwise a primary that can send but not receive
+ * would keep the voters bound by lease grants that never reach it. */
 static void ask(struct cluster *cluster, struct peer *peer)
 {
     struct heartbeat_peer *heartbeat = &peer->heartbeat;
@@ -170,7 +174,7 @@ static void on_welcome(struct cluster *cluster, struct peer *peer)
 
 static void on_answer(struct cluster *cluster, struct peer *peer, const struct heartbeat *answer)
 {
-    /* An answer that lay unread while my own loop was held says nothing about the network. */
+    /* An answer that lay unread while the event loop was blocked says nothing about the network. */
     bool was_awake = answer->asked_ms >= cluster->heartbeats.awake_ms &&
                      cluster->now_ms <= cluster->heartbeats.due_ms + late_ms(cluster) / 4;
     if (was_awake) note_wait(cluster, peer, cluster->now_ms - answer->asked_ms);
@@ -184,7 +188,7 @@ static void on_answer(struct cluster *cluster, struct peer *peer, const struct h
     peer->data_received_ms = cluster->now_ms;
     lease_on_heartbeat(cluster, peer, answer);
     failure_on_life(cluster, peer);
-    /* To be busy delays a failure, but takes none back. */
+    /* A busy answer postpones a failure, but does not clear FAIL. */
     if (!is_busy || !peer_is_failed(peer)) failure_on_answer(cluster, peer);
     heartbeat_schedule(cluster, peer);
 }
@@ -206,8 +210,8 @@ void heartbeats_on_message(struct cluster *cluster, struct link *link,
 
 /* --- silence --- */
 
-/* Time in which I did not listen is nobody's silence. */
-static void excuse_my_absence(struct cluster *cluster)
+/* Time in which this node's event loop was blocked does not count against its peers. */
+static void discount_own_stall(struct cluster *cluster)
 {
     time_ms absent_ms = cluster->now_ms - cluster->heartbeats.due_ms;
     if (absent_ms <= late_ms(cluster) / 4) return;
@@ -222,8 +226,8 @@ static void excuse_my_absence(struct cluster *cluster)
     }
 }
 
-/* Asked at every look, not only when a timeout has passed: a network that is back just then brings
- * the voters back one by one, and the first would condemn the last. */
+/* Evaluated at every check, not only at the timeout. If the network returns just then, voters
+ * answer one by one, and this node would otherwise suspect the last of them. */
 static bool hears_majority(const struct cluster *cluster)
 {
     unsigned heard = 0;
@@ -236,8 +240,9 @@ static bool hears_majority(const struct cluster *cluster)
 static void judge(struct cluster *cluster, struct peer *peer)
 {
     if (peer->heartbeat.waiting_ms == 0 || !peer_is_healthy(peer)) return;
-    /* Its own questions show that it lives: then only the links to it are cut, its replica's too,
-     * and a failover would lose its last writes. No vote could be given before they end anyway. */
+    /* The peer's own heartbeats show that it is alive. Then only the links towards it are cut, its
+     * replica's too, and a failover would lose its last writes. No vote is possible before those
+     * heartbeats end anyway. */
     time_ms granted_ms = MIN(promise_granted_ms(peer), cluster->now_ms);
     if (granted_ms > peer->data_received_ms) {
         peer->data_received_ms = granted_ms;
@@ -245,10 +250,10 @@ static void judge(struct cluster *cluster, struct peer *peer)
     }
     if (peer->heartbeat.link != NULL) note_wait(cluster, peer, unheard_ms(cluster, peer));
     time_ms silence_ms = cluster->promises.silence_ms;
-    /* From its last answer; but from no more than a round before I asked again. */
+    /* Counted from its last answer, but from at most one round before the pending heartbeat. */
     time_ms since_ms = MAX(peer->answered_ms, peer->heartbeat.waiting_ms - silence_ms / ROUNDS);
     since_ms = MAX(since_ms, MAX(granted_ms, cluster->heartbeats.deaf_ms));
-    /* Asked before the timeout has passed, so that the replica's answer is here by then. */
+    /* The replica is asked before the timeout, so that its answer is here in time. */
     bool has_successor =
         cluster->now_ms > since_ms + silence_ms / 2 && successor_is_ready(cluster, peer);
     if (has_successor && cluster->now_ms > since_ms + silence_ms) failure_suspect(cluster, peer);
@@ -256,20 +261,20 @@ static void judge(struct cluster *cluster, struct peer *peer)
 
 /* --- the clock --- */
 
-/* Rounds keep step with the wall clock, so that the questions of all nodes wake a desk once. */
+/* Rounds are aligned to the wall clock, so that all nodes' heartbeats wake a responder once. */
 static time_ms next_round_ms(const struct cluster *cluster)
 {
     time_ms window_ms = cluster->promises.silence_ms;
     VOTERS_EACH(cluster, peer)
     if (peer->lease.usual_ms > 0) window_ms = MIN(window_ms, peer->lease.usual_ms);
-    time_ms period_ms = MAX(window_ms / ROUNDS, LOOK_MIN_MS);
+    time_ms period_ms = MAX(window_ms / ROUNDS, CHECK_MIN_MS);
     time_ms wait_ms = period_ms - MAX(cluster->wall_ms, 0) % period_ms;
     /* A timer that fires a little early by that clock must not make two rounds of one. */
     return cluster->now_ms + (wait_ms < period_ms / 8 ? wait_ms + period_ms : wait_ms);
 }
 
-/* When it wants to be looked at again. */
-static time_ms look_at(struct cluster *cluster, struct peer *peer, bool is_round)
+/* Checks one peer, and returns when to check it again. */
+static time_ms check_peer(struct cluster *cluster, struct peer *peer, bool is_round)
 {
     bool is_missed = peer->heartbeat.link == NULL || peer->heartbeat.waiting_ms != 0;
     if (peer_is_voter(cluster->me)) judge(cluster, peer);
@@ -277,7 +282,7 @@ static time_ms look_at(struct cluster *cluster, struct peer *peer, bool is_round
         dial(cluster, peer);
     if (is_round) ask(cluster, peer);
     if (!is_missed || peer_is_failed(peer)) return cluster->heartbeats.round_ms;
-    time_ms soon_ms = cluster->now_ms + MAX(cluster->promises.silence_ms / LOOKS, LOOK_MIN_MS);
+    time_ms soon_ms = cluster->now_ms + MAX(cluster->promises.silence_ms / CHECKS, CHECK_MIN_MS);
     return MIN(soon_ms, cluster->heartbeats.round_ms);
 }
 
@@ -285,20 +290,20 @@ void heartbeats_on_deadline(struct cluster *cluster)
 {
     struct heartbeats *heartbeats = &cluster->heartbeats;
     promises_review(cluster);
-    excuse_my_absence(cluster);
+    discount_own_stall(cluster);
     if (!hears_majority(cluster)) heartbeats->deaf_ms = cluster->now_ms;
-    /* Voters hear at once that there is a successor now, or none any more. */
+    /* Voters are told at once when this primary gains or loses its successor. */
     bool is_round = successor_review(cluster) || cluster->now_ms >= heartbeats->round_ms;
     if (is_round) {
         heartbeats->round_ms = next_round_ms(cluster);
         lease_on_voters_changed(cluster);
     }
-    heartbeats->due_ms = cluster->now_ms + LOOK_MAX_MS;
+    heartbeats->due_ms = cluster->now_ms + CHECK_MAX_MS;
     PEERS_EACH(cluster, peer)
     {
         if (!promise_is_short(cluster, peer)) promise_close_grant(cluster, peer);
         if (is_asked(cluster, peer)) {
-            time_ms due_ms = look_at(cluster, peer, is_round);
+            time_ms due_ms = check_peer(cluster, peer, is_round);
             heartbeats->due_ms = MIN(heartbeats->due_ms, due_ms);
         } else {
             if (peer->heartbeat.dialed_ms != 0) renew_ordinary_link(cluster, peer);

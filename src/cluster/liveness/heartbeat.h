@@ -9,10 +9,10 @@ struct link;
 struct peer;
 
 struct heartbeats {
-    time_ms due_ms;   /* of the next look; a loop that comes later was held up */
-    time_ms round_ms; /* of the next questions */
-    time_ms awake_ms; /* when my own loop last came back from being held up */
-    time_ms deaf_ms;  /* when I last heard no majority */
+    time_ms due_ms;   /* of the next check; if the event loop is later, it was blocked */
+    time_ms round_ms; /* of the next heartbeats */
+    time_ms awake_ms; /* when the event loop last resumed after being blocked */
+    time_ms deaf_ms;  /* when this node last failed to hear a majority */
     time_ms longest_wait_ms;
     time_ms warned_ms;
 };
@@ -21,13 +21,13 @@ struct heartbeats {
 void heartbeats_review_soon(struct cluster *cluster);
 void heartbeats_on_deadline(struct cluster *cluster);
 void heartbeats_on_link_up(struct cluster *cluster, struct link *link);
-/* Whatever arrives on a link that was made for heartbeats. */
+/* A message on a heartbeat link. */
 void heartbeats_on_message(struct cluster *cluster, struct link *link,
                            const struct cluster_message *message);
-/* EIR_HEARTBEATS: the link goes to the desk, or is closed. `sender` is NULL when it is unknown. */
+/* EIR_HEARTBEATS: hands the link to the responder, or closes it. `sender` is NULL if unknown. */
 void heartbeats_on_hello(struct cluster *cluster, struct link *link, struct peer *sender,
                          const struct cluster_message *message);
-/* It is asked no more, or from the beginning. */
+/* Closes the peer's heartbeat links and resets their state. */
 void heartbeats_forget(struct cluster *cluster, struct peer *peer);
 
 #endif

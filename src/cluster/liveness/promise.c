@@ -1,29 +1,31 @@
-/* Promises: a voter that answers a primary will not vote against it for a time.
+/* Lease grants, called promises here: a voter that answers a primary will not vote against it for a
+ * stated time.
  *
- * That time is the silence timeout where both have one, else the node timeout. Each answer names
- * its length, so nodes need not agree on either. What is hard is to keep promises that one does not
- * remember. A node timeout of abstention would do, but would make every restart and every failover
- * the start of fifteen slow seconds. So nodes.conf holds a length that no promise exceeds, raised
- * before a longer one leaves; and electors tell a successor the longest that they have seen.
+ * That time is the silence timeout if both nodes have one, else the node timeout. Each answer
+ * states it, so nodes need not agree on either option. A restarted or newly elected voter must also
+ * honour promises that it does not remember. Abstaining for a node timeout would be safe, but would
+ * slow failovers for fifteen seconds after every restart and failover. So nodes.conf holds an upper
+ * bound on promise length, raised before a longer promise is sent, and voters tell a successor the
+ * longest that they have seen.
  *
- * LONG PROMISES. A primary without a successor (successor.c) has nothing to gain from a short
- * lease. So every promise of the desk also binds for the node timeout, and a heartbeat that names a
- * successor releases the voter from that: the primary has stopped relying on it before. A voter
- * that has just started or been promoted is bound in the same way until it hears such a heartbeat,
- * so long promises need no record and slow down no other shard's failover. */
+ * LONG PROMISES. A primary without a successor (successor.c) gains nothing from a short lease. So
+ * every promise of the responder also binds for the node timeout, until a heartbeat names a
+ * successor: the primary has stopped relying on the long promise before it sends that. A voter that
+ * has just started or been promoted is bound in the same way until it gets such a heartbeat, so
+ * long promises need no record and slow down no other shard's failover. */
 #include "base/number.h"
 #include "cluster/state/lease_grant.h"
 #include "cluster/state/rules.h"
 
-/* Longer than a forced candidate lets pass between two requests: an attempt of 200 ms, half a
- * second in which a voter keeps the request, a second's pause at most (election.c, vote.c). */
+/* Longer than a forced candidate's gap between two requests: an attempt of 200 ms, half a second in
+ * which a voter holds the request, and a pause of at most a second (election.c, vote.c). */
 #define WITHHELD_MS 2000
 
 /* --- lengths --- */
 
 static time_ms long_ms(const struct cluster *cluster)
 {
-    return MIN(cluster->options.node_timeout_ms, (time_ms)UINT32_MAX); /* as the wire holds it */
+    return MIN(cluster->options.node_timeout_ms, (time_ms)UINT32_MAX); /* 32 bits on the wire */
 }
 
 static bool can_heartbeat(const struct peer *peer)
@@ -41,8 +43,8 @@ static time_ms length_for_ms(const struct cluster *cluster, const struct peer *p
     return promise_is_short(cluster, peer) ? cluster->promises.silence_ms : long_ms(cluster);
 }
 
-/* Where no election can do without voters that wait for the node timeout, a short lease would only
- * stop writes sooner, and bring no successor. */
+/* If every quorum needs a voter that waits for the node timeout, a short lease would only stop
+ * writes sooner, without a faster failover. */
 static time_ms silence_wanted_ms(const struct cluster *cluster)
 {
     if (IS_CLASSIC(cluster) || cluster->options.silence_timeout_ms == 0) return 0;
@@ -146,8 +148,8 @@ static bool may_promise(const struct cluster *cluster, const struct peer *peer)
     if (IS_CLASSIC(cluster) || !peer_is_voter(cluster->me)) return false;
     if (!peer_is_owner(peer)) return false;
     if (peer->slot_count == 0 && peer_is_replaced(cluster, peer)) return false;
-    if (peer->lease.is_opposed) return false; /* the election that I voted in may win */
-    if (peer_is_failed(peer)) return false;   /* a quorum holds it for dead: let it run out */
+    if (peer->lease.is_opposed) return false; /* a vote against it may still win */
+    if (peer_is_failed(peer)) return false;   /* marked FAIL: let its lease expire */
     return cluster->now_ms >= peer->lease.withheld_until_ms;
 }
 
@@ -157,8 +159,8 @@ time_ms promise_give(struct cluster *cluster, struct peer *peer)
     time_ms length_ms = length_for_ms(cluster, peer);
     record_at_least(cluster, length_ms);
     promise_note(cluster, length_ms);
-    /* Never earlier than it was: the timeout may have been made shorter, and the primary has the
-     * older answer, while this one is still on its way. */
+    /* The end never moves back: the timeout may have been lowered, and the primary relies on the
+     * older answer until this one arrives. */
     peer->lease.promised_until_ms = MAX(peer->lease.promised_until_ms, cluster->now_ms + length_ms);
     return length_ms;
 }
@@ -222,7 +224,7 @@ bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, 
     if (has_spoken && !promise_can_be_long(peer)) return false;
     uint64_t needed;
     time_ms granted_ms = last_grant(peer, &needed);
-    /* What it said before my promotion, it said to another voter than the one that I am now. */
+    /* Heartbeats from before this node's promotion do not count: it was no voter then. */
     bool is_told = granted_ms != 0 && granted_ms >= promises->past_ms;
     if (is_told && needed != HEARTBEAT_NO_SUCCESSOR && offset >= needed) return false;
     if (granted_ms != 0 && cluster->now_ms < granted_ms + promises->long_ms) return true;
@@ -255,8 +257,8 @@ void promise_close_grant(struct cluster *cluster, struct peer *peer)
     cluster->promises.grant_count--;
 }
 
-/* The desk's answers do not stand behind a save, as the core's own do: it learns of a longer record
- * one step later. */
+/* The responder's answers are not ordered behind a save, as the core's are. So it may use a longer
+ * bound only one step after that was saved. */
 void promises_on_step_begin(struct cluster *cluster)
 {
     if (!cluster->save_failed) cluster->promises.durable_ms = on_record_ms(cluster);
@@ -271,13 +273,14 @@ void promises_on_step_end(struct cluster *cluster)
         promises->long_ms = long_ms(cluster);
         promises->lowered_until_ms = cluster->now_ms + promises->long_ms + promises->silence_ms;
     }
-    /* A node that says nothing on the bus wants to be replaced. */
+    /* A node that is silent on the bus must be replaced, so its responder is silent too. */
     bool is_mute = cluster->save_failed || cluster->is_duplicate_id || lineage_is_mute(cluster);
     time_ms length_ms = MIN(promises->silence_ms, promises->durable_ms);
     PEERS_EACH(cluster, peer)
     {
         if (peer->lease.grant == NULL) continue;
-        /* What releases me from a promise is ended by a message to the loop, not to the desk. */
+        /* Only a message to the event loop ends a pause or crash evidence, so the responder
+         * promises nothing meanwhile. */
         bool is_released = peer->lease.is_paused || peer->evidence.is_hard;
         bool is_open = may_promise(cluster, peer) && !is_released;
         lease_grant_set_long_promise(peer->lease.grant, long_ms(cluster));

@@ -1,5 +1,5 @@
-/* The voter's side of the lease: to whom it is bound, and for how long
- * (docs/internals/design.md, 9). */
+/* The voter's side of the lease: which primaries it has promised not to vote against, and for how
+ * long (docs/internals/design.md, 9). */
 #ifndef EIR_CLUSTER_LIVENESS_PROMISE_H
 #define EIR_CLUSTER_LIVENESS_PROMISE_H
 
@@ -11,52 +11,53 @@ struct cluster;
 struct peer;
 
 struct promises {
-    time_ms silence_ms;       /* the silence timeout in force; 0: the node timeout rules alone */
-    time_ms long_until_ms;    /* a promise longer than that, given or got, may run until then */
-    time_ms past_until_ms;    /* an earlier run, or whom I succeeded, may be bound until then */
-    time_ms past_ms;          /* when that run ended, or I succeeded; 0: there was none */
+    time_ms silence_ms;       /* the silence timeout in force; 0: only the node timeout applies */
+    time_ms long_until_ms;    /* a longer promise, given or received, may last until then */
+    time_ms past_until_ms;    /* promises of an earlier run or the predecessor last until then */
+    time_ms past_ms;          /* when that run ended or this node was promoted; 0: neither */
     time_ms long_ms;          /* the longest long promise that may still run, */
     time_ms lowered_until_ms; /* and until when, if it is more than the node timeout */
-    time_ms recorded_ms;      /* for nodes.conf: none of mine is longer; 0: the node timeout */
-    time_ms durable_ms;       /* that, as far as it is known to be on disk */
+    time_ms recorded_ms;      /* for nodes.conf: the bound on promises; 0: the node timeout */
+    time_ms durable_ms;       /* that bound, as far as it is known to be on disk */
     uint32_t grant_count;
 };
 
 void promises_init(struct cluster *cluster); /* after nodes.conf was read */
 void promises_on_step_begin(struct cluster *cluster);
-/* The desk is told what holds now, before any effect of the step is done. */
+/* Updates the responder's instructions, before any effect of the step is performed. */
 void promises_on_step_end(struct cluster *cluster);
-/* Options or voters may have changed: settles which timeout is in force. */
+/* Recomputes which timeout is in force, after options or voters changed. */
 void promises_review(struct cluster *cluster);
 
-/* The silence timeout is in force between us. */
+/* Whether the silence timeout applies between this node and the peer. */
 bool promise_is_short(const struct cluster *cluster, const struct peer *peer);
-/* I am about to answer `peer`: for how long that binds me; 0: not at all. */
+/* Makes the promise for an answer to `peer`, and returns its length; 0: none. */
 time_ms promise_give(struct cluster *cluster, struct peer *peer);
-/* A promise of this length was given or got. */
+/* Records that a promise of this length was given or received. */
 void promise_note(struct cluster *cluster, time_ms length_ms);
 /* An operator replaces `peer` by force: it gets no new promise for a while. */
 void promise_withhold(struct cluster *cluster, struct peer *peer);
-/* Until when I owe it one, so far. */
+/* When the promises made to the peer so far end. */
 time_ms promise_end_ms(const struct peer *peer);
-/* Its heartbeats say whether it has a successor, and it gives and takes long promises. */
+/* Whether the peer supports long promises, and names its successor in heartbeats. */
 bool promise_can_be_long(const struct peer *peer);
-/* When my desk last promised it anything; 0: never. */
+/* When the responder last made a promise to the peer; 0: never. */
 time_ms promise_granted_ms(const struct peer *peer);
-/* What its last heartbeat said; HEARTBEAT_NO_SUCCESSOR also if there was none. */
+/* The successor's offset in its last heartbeat; HEARTBEAT_NO_SUCCESSOR also if none came. */
 uint64_t promise_successor_offset(const struct peer *peer);
-/* A long promise keeps me from voting for a replica of it that has this offset. Ask behind
- * promise_binds. */
+/* Whether a long promise forbids a vote for the peer's replica at this offset. Call promise_binds
+ * first. */
 bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, uint64_t offset);
-/* I must not vote against it. If I may, the desk promises it nothing for the rest of the step. */
+/* Whether a promise forbids a vote against the peer. If not, the responder makes no new promise to
+ * it for the rest of the step. */
 bool promise_binds(const struct cluster *cluster, const struct peer *peer);
 
 struct lease_grant *promise_open_grant(struct cluster *cluster, struct peer *peer); /* borrowed */
 void promise_close_grant(struct cluster *cluster, struct peer *peer); /* if it has one */
 
-/* The longest promise that I know to be in use among voters: told with a vote. */
+/* The longest promise known to be in use among voters. It is sent with each vote. */
 time_ms promises_longest_ms(const struct cluster *cluster);
-/* Promises of this length may have been given in my name until now. */
+/* The predecessor may have made promises of this length until now: this node honours them. */
 void promises_inherit(struct cluster *cluster, time_ms length_ms);
 
 void promises_write_record(const struct cluster *cluster, struct buffer *into);

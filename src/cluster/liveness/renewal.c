@@ -1,14 +1,13 @@
-/* Promises renewed in a few bytes.
+/* Lease renewal by light messages.
  *
- * A primary asks every other voter for its promise four times in a node timeout (lease.c). With
- * PINGs and PONGs that was most of what an idle cluster sent: each is 2.6 KB, for it carries a map
- * of slots and news of others, and of sixty nodes thirty ask thirty. Those are said by the PINGs
- * that go round anyway, every half timeout as between Valkey nodes.
+ * A primary asks every other voter for a promise four times per node timeout (lease.c). With PINGs
+ * and PONGs that would be most of an idle cluster's traffic: each is 2.6 KB, with a slot map and
+ * gossip, and of sixty nodes thirty ask thirty. The regular PINGs, every half timeout as between
+ * Valkey nodes, already carry that information.
  *
- * So a promise that holds is renewed by a light message of 25 bytes. Whatever is not so plain takes
- * a PING: a first promise, for the voter must have heard of our slots; one that was refused; a peer
- * of an earlier version; a link on which nobody has said yet who he is. For silence both count the
- * same. */
+ * So a valid promise is renewed by a light message of 25 bytes. A PING is used for a first promise,
+ * because the voter must know this node's slots; after a refusal; for a peer of an earlier release;
+ * and on a link whose sender is not identified yet. Failure detection counts both kinds alike. */
 #include "cluster/liveness/rules.h"
 
 static void send_light(struct cluster *cluster, struct link *link,
@@ -60,7 +59,7 @@ void renewal_on_message(struct cluster *cluster, struct link *link, struct peer 
         send_light(cluster, link, &renewal);
         return;
     }
-    if (link->is_inbound) return; /* answers come where the question went */
+    if (link->is_inbound) return; /* answers arrive on the outbound link */
     sender->ping_sent_ms = 0;
     renewal_take(cluster, sender, renewal.sequence, renewal.promise_ms);
     failure_on_answer(cluster, sender);

@@ -41,7 +41,7 @@ bool successor_review(struct cluster *cluster)
     uint64_t offset = MIN(successor->samples[0].offset, facts->offset);
     bool had_one = successor->offset != HEARTBEAT_NO_SUCCESSOR;
     bool has_one = facts->has_successor && facts->successor_offset >= offset;
-    /* Voters that do not hear of it cannot use it, and to say it ends my long lease. */
+    /* Naming a successor ends the long lease, and is useless while the voters are unreachable. */
     if (!had_one && cluster->heartbeats.deaf_ms == cluster->now_ms) has_one = false;
     successor->offset = has_one ? offset : HEARTBEAT_NO_SUCCESSOR;
     ensure(has_one == (successor->offset != HEARTBEAT_NO_SUCCESSOR));

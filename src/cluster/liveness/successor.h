@@ -17,15 +17,15 @@ struct successor {
         time_ms at_ms;
     } samples[OFFSET_SAMPLES];
     unsigned sample_count;
-    uint64_t offset; /* what my heartbeats say now: struct heartbeat */
+    uint64_t offset; /* what heartbeats carry now: struct heartbeat */
 };
 
-void successor_init(struct cluster *cluster); /* also when my role has changed */
-/* Updates what my heartbeats say. True if there is a successor now and was none, or the reverse. */
+void successor_init(struct cluster *cluster); /* also after a change of role */
+/* Updates what heartbeats carry. True if this primary has gained or lost its successor. */
 bool successor_review(struct cluster *cluster);
 
-/* The voter's side, for a primary that does not answer. A replica of it that was current, by its
- * last heartbeat, has answered me just now. Asks those that have not. */
+/* The voter's side, for a primary that does not answer: whether a replica that was current, by the
+ * primary's last heartbeat, has just answered. PINGs those that have not. */
 bool successor_is_ready(struct cluster *cluster, const struct peer *primary);
 
 #endif

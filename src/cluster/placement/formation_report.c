@@ -1,7 +1,8 @@
-/* Why a node neither forms nor joins a cluster, as one line for the log, the error and /ready.
+/* The formation report: why a node neither forms nor joins a cluster, as one line for the log, the
+ * error and /ready.
  *
- * Each kind of obstacle is named once, with its first example and the number of others, so the
- * line stays short in a cluster of any size. What an operator must repair comes first. */
+ * Each kind of obstacle is named once, with its first example and the number of others, so the line
+ * stays short in a cluster of any size. What an operator must repair comes first. */
 #include "cluster/placement/rules.h"
 
 /* Nodes that start together pass through many states within a second: those are not logged. */
@@ -111,7 +112,7 @@ static void print_peers(const struct cluster *cluster, struct report *report)
 
 /* --- seeds --- */
 
-/* A name may have an address at which nobody listens beside one that answers: ::1 of localhost. */
+/* A name may resolve to an unused address beside one that answers, such as ::1 for localhost. */
 static bool is_worth_naming(const struct cluster *cluster, const struct seed_probe *probe,
                             enum seed_state state)
 {
@@ -147,7 +148,8 @@ static void print_seeds_in(const struct cluster *cluster, struct report *report,
     if (count == 0) return;
     print_others(report, count);
     if (state == SEED_OTHER_SECRET || state == SEED_NO_BUS) report->needs_operator = true;
-    /* Those ignore the request for a proof, so they look like an Eir node that hangs. */
+    /* Nodes without cluster-secret support ignore the challenge, so they look like a hung Eir
+     * node. */
     if (state == SEED_SILENT && cluster->options.requires_secret)
         buffer_append_text(&report->text, ": if it is Valkey or Redis, it cannot authenticate "
                                           "with the cluster-secret that this node requires");

@@ -83,7 +83,7 @@ void introduction_announce(struct cluster *cluster, struct peer *peer)
     if (peer->eir_capabilities & EIR_CAN_INTRODUCTION) introduce_on(cluster, peer->outbound);
 }
 
-/* What to do about it is decided by its answer, as with a seed; until then nothing is formed. */
+/* The peer's answer to a PING decides what to do, as with a seed. Until then nothing is formed. */
 static void on_announcement(struct cluster *cluster, const struct cluster_message *message)
 {
     struct peer *peer = peers_find(cluster, &message->sender);

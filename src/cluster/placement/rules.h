@@ -6,7 +6,7 @@
 
 /* --- formation_report.c --- */
 
-/* Writes formation.report anew. */
+/* Rebuilds formation.report. */
 void formation_report_update(struct cluster *cluster);
 /* Logs it once, when it has stayed the same for a moment. */
 void formation_report_log(struct cluster *cluster);
@@ -15,7 +15,7 @@ void formation_report_log(struct cluster *cluster);
 
 /* Whether this node is a primary without slots. */
 bool spare_is_me(const struct cluster *cluster);
-/* Asks those who run and whose part is not known. True: an answer is due, so choose later. */
+/* PINGs running nodes whose role is unknown. True: an answer is pending, so choose later. */
 bool spare_ask_round(struct cluster *cluster);
 /* Notes which primaries have gained slots since the last call. */
 void spare_watch_slots(struct cluster *cluster);
@@ -25,13 +25,13 @@ struct peer *spare_find_place(struct cluster *cluster);
 bool spare_ask_about_imports(struct cluster *cluster, const struct peer *primary);
 /* Whether an operator is filling that shard with slots, or may be: it must not be followed yet. */
 bool spare_must_wait(struct cluster *cluster, const struct peer *primary);
-/* Whether a place that is taken may soon be free. */
+/* Whether a replica may soon be marked FAIL, which would leave a vacancy. */
 bool spare_may_place_open(const struct cluster *cluster);
 
 /* --- introduction.c --- */
 
-/* It belongs to a cluster, and I am still founding or finding mine, which may be another: I may
- * talk with it, but what it says of slots, epochs and nodes is no business of mine yet. */
+/* True if the sender belongs to a cluster while this node is still forming or looking for its own.
+ * What it says of slots, epochs and nodes is then ignored. */
 bool identity_is_apart(const struct cluster *cluster, const struct cluster_message *message);
 
 #endif

@@ -1,14 +1,14 @@
-/* Seeds: resolving their names, asking who is there, and deciding whether to meet that node.
+/* Seeds: resolving their names, probing them, and deciding whether to meet the node found.
  *
- * A seed is greeted with PING, which every node answers and which commits neither side. Only a
- * node that belongs with this one gets a MEET. The opposite order would be too late: a Valkey node
- * believes the slot claims of whoever has met it, and deletes its keys for them.
+ * A seed is probed with PING, which every node answers and which commits neither side. Only a node
+ * that belongs with this one gets a MEET. The opposite order would be too late: a Valkey node
+ * accepts the slot claims of any node that has met it, and deletes its keys for them.
  *
- * Addresses are recorded apart from placeholders, which come and go: a seed that has once accepted
- * a connection must still count as silent between two attempts.
+ * Addresses are recorded apart from placeholder peers, which come and go: a seed that has once
+ * accepted a connection must still count as silent between two attempts.
  *
  * A closed bus port does not prove that a seed is down: it may have another cluster-port. So its
- * client port is checked too, by a connection on which nothing is said. */
+ * client port is checked too, by a connection on which nothing is sent. */
 #include "cluster/placement/seeds.h"
 
 #include "cluster/placement/rules.h"
@@ -67,7 +67,7 @@ static void close_overdue_checks(struct cluster *cluster)
 static void on_check_result(struct cluster *cluster, const struct cluster_event *event)
 {
     struct seeds *seeds = &cluster->formation.seeds;
-    /* Where a TLS handshake fails, somebody listens. */
+    /* A failed TLS handshake still shows that the port is open. */
     bool listens = event->type == CLUSTER_LINK_UP ||
                    (event->cause != CLOSE_REFUSED && event->cause != CLOSE_UNREACHABLE);
     for (size_t i = 0; i < seeds->probe_count; i++) {
@@ -105,8 +105,8 @@ static bool is_found_elsewhere(const struct cluster *cluster, const struct seed_
 
 /* --- trying --- */
 
-/* A member needs its seeds when it has lost everybody. It also tries them for a while when it has
- * found a stranger at a member's address: that node may have lost its files, and would otherwise
+/* A member needs its seeds when it has lost all peers. It also tries them for a while when it has
+ * found another node at a member's address: that node may have lost its files, and would otherwise
  * form a second cluster with others like it. */
 static bool member_needs_seeds(struct cluster *cluster)
 {
@@ -153,9 +153,9 @@ void seeds_try(struct cluster *cluster)
     }
 }
 
-/* This node, or the one that it is connected to or is greeting at this address; else NULL. No
- * address is taken for this node's by its looks: several nodes may share a host, and a port, at
- * different addresses of its loopback. A node that probes itself notices that by the id. */
+/* The known node at this address, this node and pending handshakes included; else NULL. An address
+ * is never assumed to be this node's own: several nodes may share a host and a port at different
+ * loopback addresses. A node that probes itself notices that by the id. */
 static const struct peer *peer_at(const struct cluster *cluster, const struct address *address)
 {
     ensure(address->ip[0] != 0);
@@ -244,7 +244,7 @@ void seeds_on_resolved(struct cluster *cluster, const struct cluster_event *even
     for (size_t i = 0; i < event->address_count; i++) {
         struct address address = { .port = seed->port, .bus_port = seed->bus_port };
         if (address.bus_port == 0) address.bus_port = (uint16_t)(seed->port + BUS_PORT_OFFSET);
-        /* Zero behind the text: addresses are compared as a whole. */
+        /* Zero-padded, because addresses are compared as whole arrays. */
         bool is_whole = bytes_to_text(bytes_text(event->addresses[i]), address.ip, ADDRESS_IP_SIZE);
         if (!is_whole || address.ip[0] == 0) continue;
         try_address(cluster, event->seed_index, &address, false);
@@ -271,7 +271,7 @@ static void probe_refused(struct cluster *cluster, struct seed_probe *probe, enu
         probe->state = SEED_REFUSES;
         probe->accepted_ms = 0;
     } else if (cause == CLOSE_BY_PEER || cause == CLOSE_RESET) {
-        probe_accepted(cluster, probe); /* somebody listens, and has ended the TLS handshake */
+        probe_accepted(cluster, probe); /* the port is open; the TLS handshake was rejected */
     } else if (probe->state != SEED_SILENT && probe->state != SEED_OTHER_SECRET) {
         /* Only a refusal proves that a silent process is gone. */
         probe->state = SEED_UNREACHABLE;
@@ -307,7 +307,7 @@ void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *ev
     }
 }
 
-/* This node, or one that it would lead a stranger to, has locked a set. */
+/* Whether this node, or a peer that a new node would meet through it, has locked its members. */
 static bool is_set_locked(const struct formation *formation)
 {
     const struct agreement *agreement = &formation->agreement;

@@ -43,19 +43,19 @@ struct seeds {
     time_ms due_ms; /* of the next try */
     unsigned tries;
     unsigned addressless_count; /* known nodes without an address, at the last look */
-    time_ms search_until_ms;    /* a member tries its seeds until then, even if it has company */
+    time_ms search_until_ms;    /* a member tries its seeds until then, even if it has peers */
     char unproved_ip[ADDRESS_IP_SIZE]; /* of the last caller that did not prove the secret */
     time_ms unproved_ms;
 };
 
-/* In links.c: only finds out if somebody listens there; seeds_on_link_event gets the result. */
+/* In links.c: checks whether the port is open; seeds_on_link_event gets the result. */
 link_number link_check_client_port(struct cluster *cluster, const struct address *address);
 
 void seeds_fini(struct seeds *seeds);
 /* Resolves and probes the seeds when that is due and this node needs them. */
 void seeds_try(struct cluster *cluster);
 void seeds_on_resolved(struct cluster *cluster, const struct cluster_event *event);
-/* Asks who is at this address, unless a known node is. */
+/* Probes this address, unless a known node has it. */
 void seeds_probe(struct cluster *cluster, const struct address *address);
 /* CLUSTER_LINK_UP, CLUSTER_LINK_DOWN or CLUSTER_LINK_REFUSED, while the link is still known. */
 void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *event);

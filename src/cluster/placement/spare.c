@@ -1,18 +1,19 @@
-/* Spares: which primary a member without a part should follow. formation.c says when it looks.
+/* Spares: which primary a member without slots or a primary should replicate. formation.c decides
+ * when to look.
  *
- * Nobody hands out places. Which spare takes which follows from sorted ids, so that several of them
- * do not crowd on one primary; that works only if each knows the parts of all who run. */
+ * There is no coordinator. Each spare picks its vacancy by sorted ids, so that several do not pick
+ * one primary. That works only if each knows the roles of all running nodes. */
 #include "cluster/placement/rules.h"
 
 /* A Valkey node names three others in a packet, so one round of answers misses a given replica with
  * a chance of up to e^-3. Two further rounds make that negligible. */
 #define GOSSIP_ROUNDS_MS 3000
-/* A spare that is before this one in the order and has not moved for so long never will: an empty
- * primary that was added by hand looks the same. */
+/* A spare earlier in the order that has not moved for this long never will: it may be an empty
+ * primary that was added by hand. */
 #define TURN_MS 5000
 /* The pause between two moves of a tool is far shorter. */
 #define FILLING_MS 10000
-/* An answer that is older says too little about imports. */
+/* An older answer says too little about imports. */
 #define RECENT_MS 1500
 
 static bool is_spare(const struct cluster *cluster, const struct peer *peer)
@@ -29,8 +30,8 @@ bool spare_is_me(const struct cluster *cluster)
     return is_spare(cluster, cluster->me);
 }
 
-/* Only a node's own header says whom it follows, and only to one who knows that primary by then.
- * Until then its place looks free, and it may itself look like a spare. */
+/* Only a node's own header names its primary, and that counts only once the primary is known here.
+ * Until then its place looks vacant, and the node itself may look like a spare. */
 static bool is_part_unknown(const struct peer *peer)
 {
     ensure(!peer->is_removed);
@@ -82,8 +83,8 @@ static unsigned missing_replicas(const struct cluster *cluster, const struct pee
     return has < wanted ? wanted - has : 0;
 }
 
-/* Places are numbered: those of the primary that lacks most first, equal ones by id. Spare number
- * n takes place number n, once; then everybody counts anew. */
+/* Vacancies are numbered: first those of the primary that lacks most replicas, ties by id. Spare
+ * number n takes vacancy number n, and then all spares count again. */
 static struct peer *find_place(const struct cluster *cluster, unsigned place)
 {
     for (unsigned lack = cluster->options.replicas_per_shard; lack > 0; lack--) {
@@ -187,9 +188,8 @@ bool spare_must_wait(struct cluster *cluster, const struct peer *primary)
     return is_filled;
 }
 
-/* A replica that is neither heard nor failed yet may leave a place: often it is this very node
- * before it lost its files. The verdict takes a node timeout and some gossip; nobody waits for one
- * that does not come. */
+/* A replica that is silent but not yet FAIL may leave a vacancy; often it is this very node before
+ * it lost its files. FAIL takes a node timeout and some gossip, so the wait is bounded. */
 bool spare_may_place_open(const struct cluster *cluster)
 {
     time_ms waited_ms = cluster->now_ms - cluster->formation.started_ms;

@@ -85,7 +85,7 @@ struct cluster_options {
  * reused). 0 is no link. */
 typedef uint64_t link_number;
 
-/* What the data side knows; sent whenever it changes and before a step that may need it. */
+/* Facts about the data; sent whenever they change, and before a step that may need them. */
 struct cluster_facts {
     uint64_t offset;         /* replication offset: own, or processed as a replica */
     struct data_epoch epoch; /* of the data at hand: with the offset, their position */
@@ -100,20 +100,20 @@ struct cluster_facts {
     bool has_keys;              /* any key in any database */
     bool link_is_up;            /* replica: the stream from the primary flows */
     time_ms link_active_ms;     /* replica: when it last did (monotonic); 0: never in this run */
-    bool has_synced;            /* the data have a history: synced, led, or loaded with one */
+    bool has_synced;            /* the data have a history: synced, written as primary, or loaded */
     bool is_drained;            /* replica: everything that the dead primary sent is applied */
     bool lost_lineage;          /* owner that started without the data of its recorded lineage */
     bool has_data_files;        /* start: not fresh */
-    bool is_loading;            /* start: what is said about data does not count yet */
+    bool is_loading;            /* start: the facts about data are not valid yet */
     bool is_stopping;           /* SIGTERM was received */
-    unsigned disk_alarms;       /* 0: the log can be written; rises every 10 s while it cannot */
+    unsigned disk_alarms;       /* 0: the AOF is writable; else rises every 10 s */
     bool is_in_script;          /* a script is half done: the offset is not final, even if paused */
     bool has_unfinished_writes; /* nor is it while MIGRATE runs, or replies are withheld */
     bool wants_successor;       /* a replica shall take over at this offset, to undo that script */
-    bool gives_slots;           /* another node was allowed to take some of mine, and may have */
+    bool gives_slots;           /* another node may have taken slots, with permission */
     unsigned replicas_online;   /* primary */
-    bool has_successor;         /* primary: a replica that could take over acknowledges, */
-    uint64_t successor_offset;  /* and the best of them has got so far */
+    bool has_successor;         /* primary: an eligible replica sends acknowledgements */
+    uint64_t successor_offset;  /* the highest offset that such a replica acknowledged */
     char replication_id[40];    /* of the data at hand; all zero when none */
 };
 

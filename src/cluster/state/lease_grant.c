@@ -1,8 +1,8 @@
-/* Answers to heartbeats, and the promises in them.
+/* Lease grants shared with the heartbeat responder thread, and its answers.
  *
- * A promise and a vote must never cross. The thread writes its promise down and then looks whether
- * it is still allowed; the core forbids promises and then looks what was written down. All four
- * accesses are sequentially consistent, so at least one of the two sees the other. */
+ * A promise and a vote must never cross. The thread stores its promise and then checks that it is
+ * still allowed; the core forbids promises and then reads what was stored. All four accesses are
+ * sequentially consistent, so at least one of the two sees the other. */
 #include "cluster/state/lease_grant.h"
 
 #include "base/ensure.h"
@@ -16,11 +16,11 @@ struct lease_grant {
     _Atomic time_ms long_ms;
     _Atomic time_ms due_ms;
     atomic_bool is_revoked;
-    /* Written by who answers; it never falls. */
+    /* Written by the responder; never decreases. */
     _Atomic time_ms promised_until_ms;
     _Atomic time_ms granted_ms;
     /* The same writer. Both are stored before the promise that rests on them. */
-    _Atomic time_ms asked_ms; /* by the asker's clock */
+    _Atomic time_ms asked_ms; /* by the sender's clock */
     _Atomic uint64_t successor_offset;
 };
 
@@ -109,8 +109,8 @@ struct cluster_message *lease_grant_answer(struct lease_grant *grant,
                                 .is_extended = asked->is_extended,
                                 .asked_ms = asked->asked_ms,
                                 .busy_ms = (uint16_t)MAX(now_ms - due_ms, 0) };
-    /* Questions come over two links while one replaces the other. An older one must not undo what a
-     * newer one said. */
+    /* Heartbeats arrive on two links while one replaces the other. An older one must not overwrite
+     * a newer one. */
     bool is_newest = asked->asked_ms >= atomic_load(&grant->asked_ms);
     if (is_newest && asked->is_extended) {
         atomic_store(&grant->asked_ms, asked->asked_ms);

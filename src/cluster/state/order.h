@@ -43,8 +43,8 @@ struct cluster_order {
     bool is_replicated; /* SETSLOT that came through the primary's stream: a replica obeys */
 };
 
-/* Does it or says why not: the answer is the text of the reply without its first byte and line
- * end ("OK", or an error such as "ERR Unknown node ..."). */
+/* The text of the reply without its first byte and line end: "OK", or an error such as "ERR Unknown
+ * node ...". */
 struct cluster_answer {
     bool is_error;
     char text[256];

@@ -8,19 +8,19 @@
 struct link;
 
 struct heartbeat_peer {
-    struct link *link;  /* owned by cluster->links: its desk answers there; NULL: none */
-    struct link *trial; /* the same: is being made, to take the place of that one */
+    struct link *link;  /* owned by cluster->links; to its responder; NULL: none */
+    struct link *trial; /* the same, still connecting; will replace `link` */
     time_ms dialed_ms;
-    time_ms waiting_ms; /* asked, and without an answer since; 0: it has answered */
-    bool is_busy;       /* says its last answer */
+    time_ms waiting_ms; /* since when an answer is pending; 0: none is */
+    bool is_busy;       /* its last answer reported a blocked event loop */
 };
 
-/* A process says that it is a node which I know as another, and that one may live. */
+/* A second process uses a peer's id while the first one may still be alive. */
 struct contest {
-    uint64_t incarnation; /* of the newcomer */
-    uint64_t link;        /* on which it spoke last */
+    uint64_t incarnation; /* of the second process */
+    uint64_t link;        /* of its last message */
     uint32_t sequence;    /* of the PING that the first one has to answer */
-    bool is_decided;      /* it did: the newcomer is refused */
+    bool is_decided;      /* it has answered: the second one is refused */
 };
 
 #endif

@@ -17,7 +17,7 @@ enum attachment {
     ATTACHMENT_SYNCED,    /* the primary has continued its stream, or finished its full sync */
 };
 
-/* What a node of my shard has said of its data. */
+/* The position that a node of this shard has reported. */
 struct position_report {
     const struct peer *peer; /* borrowed */
     struct position position;
@@ -34,7 +34,7 @@ struct primary_check {
 
 struct positions {
     enum attachment attachment;
-    bool has_facts;                  /* the data side has spoken: it is not loading any more */
+    bool has_facts;                  /* loading has finished, so the facts are valid */
     struct position_report *reports; /* owned */
     uint32_t report_count;
 };
@@ -45,11 +45,11 @@ struct position position_of_me(const struct cluster *cluster);
 /* As it has reported it; without a report, as far as its headers tell. */
 struct position position_of(const struct cluster *cluster, const struct peer *peer);
 
-/* These three stand in shown.c. My data belong to the history of my shard; */
+/* These three are in shown.c. Whether this node's data belong to the history of its shard. */
 bool position_exists(const struct cluster *cluster);
-/* and, for a replica, to that of its present primary. */
+/* For a replica: whether they also belong to the history of its present primary. */
 bool position_is_attached(const struct cluster *cluster);
-/* The replication offset in my headers. */
+/* The replication offset for this node's message headers. */
 uint64_t position_offset_shown(const struct cluster *cluster);
 
 /* It understands EIR_POSITION. */

@@ -11,14 +11,14 @@ struct cluster_effect *effects_add(struct cluster *cluster, enum cluster_effect_
 /* Makes the state durable before anything that follows in this step: epochs asked for, votes,
  * config epochs, demotions, locks, ids. Change the state first, then call this, then send. */
 void cluster_save_first(struct cluster *cluster);
-/* Saves when the step ends: for what reveals nothing. */
+/* Saves when the step ends: for changes that no message depends on. */
 void cluster_save_later(struct cluster *cluster);
 /* The same without the delay. No packet depends on it, so a failure holds nothing back. */
 void cluster_save_now(struct cluster *cluster, enum save_manner manner);
 /* A message of this node: sender, epochs, offset, slots, flags, Eir header are filled in. */
 struct cluster_message *message_start(const struct cluster *cluster, enum message_type type);
-/* Sends on the outbound link; false, and the message is gone, when there is none that is up.
- * Takes the message. */
+/* Takes the message and sends it on the outbound link. False, and it is dropped, if that is
+ * down. */
 bool send_to_peer(struct cluster *cluster, struct peer *peer, struct cluster_message *message);
 void send_on_link(struct cluster *cluster, struct link *link, struct cluster_message *message);
 /* To every placed node with a link. Takes the message; receivers share it. */
@@ -27,7 +27,7 @@ void send_to_all(struct cluster *cluster, struct cluster_message *message);
 bool send_eir(struct cluster *cluster, struct peer *peer, enum eir_type type, struct bytes payload);
 /* Roles, slots, state or addresses changed: one CLUSTER_CHANGED when the step ends. */
 void cluster_changed(struct cluster *cluster);
-/* TIME_NEVER takes it out. */
+/* TIME_NEVER cancels the deadline. */
 void cluster_deadline_set(struct cluster *cluster, enum deadline_kind kind, time_ms due_ms);
 void cluster_notice(struct cluster *cluster, enum notice_kind kind, struct peer *peer);
 
@@ -87,16 +87,16 @@ void peer_share_slots(struct peer *peer, struct slot_map *map);
 
 /* --- reports.c --- */
 
-/* `reporter` says that `subject` fails; true when it is news. Removed: not any more. */
+/* Records that `reporter` sees `subject` as failing; true if the report is new. */
 bool report_put(const struct cluster *cluster, struct peer *subject, struct peer *reporter);
 void report_remove(struct peer *subject, const struct peer *reporter);
-/* By nodes that are voters now, and not too long ago. */
+/* Counts the unexpired reports of nodes that are voters now. */
 unsigned reports_count(const struct cluster *cluster, const struct peer *subject);
 void reports_expire(const struct cluster *cluster, struct peer *subject);
 void reports_clear(struct peer *subject);
-/* A hundred nodes that failed are named as such by hundreds of voters, to every other node. So many
- * reports are kept: for whoever asks with CLUSTER COUNT-FAILURE-REPORTS, and to know whether the
- * node is still missed when it answers. */
+/* In a large cluster hundreds of voters report each failed node. Only this many reports are kept
+ * once it is FAIL: for CLUSTER COUNT-FAILURE-REPORTS, and to know whether others still miss the
+ * node when it answers. */
 #define REPORTS_OF_FAILED_MAX 16
 
 /* --- roles.c --- */
@@ -104,45 +104,46 @@ void reports_clear(struct peer *subject);
 /* Another node is a replica of `primary` now, or a primary when that is NULL. */
 void peer_set_primary(struct cluster *cluster, struct peer *peer, struct peer *primary);
 void peer_set_replica_of_unknown(struct cluster *cluster, struct peer *peer);
-/* As nodes.conf says it; me included. */
+/* Sets a role from nodes.conf, also this node's own. */
 void role_restore(struct cluster *cluster, struct peer *peer, struct peer *primary);
 void moves_clear(struct cluster *cluster); /* no slot is migrating or importing any more */
 /* I follow `primary`: saved first, then CLUSTER_FOLLOW. Frees my slots if I had any.
  * Emits the event `why`, one of EVENT_FOLLOWS_*. */
 void role_follow(struct cluster *cluster, struct peer *primary, enum event_kind why);
-/* I lead: CLUSTER_LEAD. Epoch and slots are the caller's, before this. */
+/* Makes this node a primary: CLUSTER_LEAD. The caller has set epoch and slots before. */
 void role_lead(struct cluster *cluster);
-/* I take over from my primary with this config epoch: all its slots become mine, saved first,
- * PONG to all. For elections, TAKEOVER and forced hand-overs. */
+/* Takes over all slots of this node's primary with this config epoch: saves, then PONG to all. For
+ * elections, TAKEOVER and forced failovers. */
 void role_promote(struct cluster *cluster, uint64_t config_epoch);
 
 /* --- links.c --- */
 
 struct link *links_find(const struct cluster *cluster, link_number number);
 void link_connect(struct cluster *cluster, struct peer *peer);
-void link_connect_for_heartbeats(struct cluster *cluster, struct peer *peer); /* its beat.trial */
+/* sets heartbeat.trial */
+void link_connect_for_heartbeats(struct cluster *cluster, struct peer *peer);
 void link_accept(struct cluster *cluster, const struct cluster_event *event);
 void link_ready(struct cluster *cluster, struct link *link, const struct cluster_event *event);
 void link_close(struct cluster *cluster, struct link *link);
 void link_forget(struct cluster *cluster, struct link *link);
 void link_bind(struct cluster *cluster, struct link *link, struct peer *peer);
 void links_fini(struct cluster *cluster);
-/* Out of every table, with its links, slots, relations and reports. */
+/* Removes the peer from every table, with its links, slots, relations and reports. */
 void peer_forget(struct cluster *cluster, struct peer *peer);
 
 /* --- epochs.c --- */
 
 /* The highest config epoch of all known nodes, or the current epoch if that is higher. */
 uint64_t epochs_highest(const struct cluster *cluster);
-/* Without consent of others: a new config epoch for me, unless mine is the highest already.
- * True when it changed; saved first. */
+/* Takes a new config epoch without a vote, unless this node's is the highest already. True if it
+ * changed; it is saved first. */
 bool epochs_bump(struct cluster *cluster);
-/* The current epoch, which was just raised, becomes that of my slots. */
+/* Makes the current epoch, which was just raised, this node's config epoch. */
 void epochs_adopt(struct cluster *cluster);
 /* Raises the current epoch, and what is known of the sender's, to what its header shows. */
 void epochs_on_header(struct cluster *cluster, struct peer *sender,
                       const struct cluster_message *message);
-/* Voters that answer ballots are a majority. */
+/* Whether a majority of voters supports ballots. */
 bool epochs_can_be_voted(const struct cluster *cluster);
 
 /* --- shown.c --- */

@@ -14,9 +14,9 @@ enum cluster_guarantee {
 
 /* Why this node took the place of its primary. */
 enum takeover_reason {
-    TAKEOVER_CRASH,     /* its host refused connections, or similar proof */
-    TAKEOVER_SILENCE,   /* it was not heard for too long */
-    TAKEOVER_STOP,      /* it stopped in order and handed over */
+    TAKEOVER_CRASH,     /* its host refused connections, or similar evidence */
+    TAKEOVER_SILENCE,   /* heartbeat timeout */
+    TAKEOVER_STOP,      /* graceful shutdown */
     TAKEOVER_ORDER,     /* CLUSTER FAILOVER */
     TAKEOVER_LOST_DATA, /* it came back without its data */
     TAKEOVER_REASON_COUNT

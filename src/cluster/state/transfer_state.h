@@ -26,8 +26,8 @@ struct transfer {
     bool wants_epoch; /* after a collision, or because a later ballot has overtaken this one */
     time_ms until_ms; /* the source waits so long; others ask so long for their first epoch */
     enum transfer_phase phase;
-    uint32_t round; /* names the question; 0: none was asked in this phase */
-    uint64_t epoch; /* that the question is about */
+    uint32_t round; /* identifies the request; 0: none was sent in this phase */
+    uint64_t epoch; /* that the request is about */
     bool is_overtaken;
     time_ms due_ms; /* of the next try */
     time_ms pause_ms;
