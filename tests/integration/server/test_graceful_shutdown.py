@@ -150,7 +150,8 @@ class Clusters(Stops):
         replica = cluster.replicas_of(primary)[0]
         replica.signal(signal.SIGSTOP)
         self.addCleanup(replica.signal, signal.SIGCONT)
-        for text in ("stopping: handing over", WAITING):  # in both of its phases
+        failover = "Planned failover because this node is shutting down"
+        for text in (failover, WAITING):  # in both of its phases
             primary.call("SET", key, "before")
             primary.signal(signal.SIGTERM)
             self.said(primary, text)
