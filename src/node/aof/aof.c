@@ -153,7 +153,8 @@ void aof_before_clients(struct node *node)
     aof_check_health(node);
     commit_on_aof_policy(node, aof->policy, must_replies_wait(node));
     bool waits = must_writers_wait(node);
-    aof->waits += waits && !wait_is_set(node->engine, WAIT_AOF_BACKLOG);
+    if (waits == wait_is_set(node->engine, WAIT_AOF_BACKLOG)) return;
+    aof->waits += waits;
     wait_switch(node->engine, WAIT_AOF_BACKLOG, waits);
 }
 
