@@ -272,12 +272,15 @@ static void release_waits(struct node *node)
     }
 }
 
-/* `blocked.wanted` holds the deadline. The offset is not known yet: commit_turn reads it. */
-void commit_confirm(struct node *node, struct session *session, time_ms timeout_ms)
+/* `blocked.wanted` holds the deadline, and `wanted_local` whether a lease is needed. The offset is
+ * not known yet: commit_turn reads it. */
+void commit_confirm(struct node *node, struct session *session, time_ms timeout_ms,
+                    bool needs_lease)
 {
     struct blocked *blocked = &session->blocked;
     ensure(blocked->reason == BLOCK_HOST);
     blocked->wanted = timeout_ms > 0 ? node->clock.now_ms + MIN(timeout_ms, INT32_MAX) : TIME_NEVER;
+    blocked->wanted_local = needs_lease;
     list_append(&node->commit->confirmations, &blocked->link);
     commit_request_acks(node);
 }
@@ -289,8 +292,10 @@ void commit_turn(struct node *node)
     {
         struct commit_goal goal = { .offset = (int64_t)session->write_offset,
                                     .replica_count = primary_count_online(node->primary) };
-        if (commit_is_reached(node, &goal) || node->clock.now_ms >= session->blocked.wanted)
-            engine_answer_blocked(node->engine, session, "+OK");
+        if (!commit_is_reached(node, &goal) && node->clock.now_ms < session->blocked.wanted)
+            continue;
+        if (session->blocked.wanted_local) session->write_turn = node->turn;
+        engine_answer_blocked(node->engine, session, "+OK");
     }
 }
 

@@ -118,8 +118,10 @@ enum commit_remote commit_judge_remote(const struct node *node, ptrdiff_t primar
 /* WAIT and WAITAOF: answers now if the goal is reached or the caller cannot block, else later. */
 void commit_wait(struct call *call, const struct commit_goal *goal, time_ms deadline_ms);
 /* Answers OK to a session with a deferred reply when all online replicas have its last write, or
- * when the timeout has passed (0: none). */
-void commit_confirm(struct node *node, struct session *session, time_ms timeout_ms);
+ * when the timeout has passed (0: none). With `needs_lease`, that reply is sent only under a lease,
+ * like the reply to any write. */
+void commit_confirm(struct node *node, struct session *session, time_ms timeout_ms,
+                    bool needs_lease);
 /* In each turn, when the writes of clients are in the stream: answers those of commit_confirm. */
 void commit_turn(struct node *node);
 

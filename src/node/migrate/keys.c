@@ -450,9 +450,10 @@ static void finish(struct node *node, struct key_migration *migration)
     }
     lock_keys(node, migration, false);
     /* The reply waits for the replicas too. Otherwise the next MIGRATE would raise the ASK barrier
-     * again before any client had passed it. */
+     * again before any client had passed it. And it needs the lease: a tool takes OK to mean that
+     * the keys have left the shard, which is untrue once a successor with its own copies serves. */
     if (session != NULL && answer[0] == '+' && node->migrations->ask_barrier.is_up)
-        commit_confirm(node, session, REPLICA_ACK_TIMEOUT_MS);
+        commit_confirm(node, session, REPLICA_ACK_TIMEOUT_MS, true);
     else if (session != NULL)
         engine_answer_blocked(node->engine, session, answer);
     migration->route->used_ms = node->clock.now_ms;

@@ -75,7 +75,7 @@ void migrations_confirm(struct call *call, time_ms timeout_ms)
         reply_ok(call);
         return;
     }
-    commit_confirm(node, call->session, timeout_ms);
+    commit_confirm(node, call->session, timeout_ms, false);
 }
 
 /* ---- the turn ---- */

@@ -132,6 +132,20 @@ START_TEST(a_lease_that_ends_again_before_the_reply_is_sent_keeps_it)
 }
 END_TEST
 
+START_TEST(a_confirmed_migration_is_not_answered_after_the_lease_has_ended)
+{
+    struct session *session = node_link_find(node, writer)->session;
+    turn(0, "", 200);
+    session_block(node->engine, session, BLOCK_HOST, TIME_NEVER, NULL);
+    commit_confirm(node, session, 1000, true);
+    turn(0, "", 1);
+    ck_assert_ptr_null(heard(writer));
+    renew();
+    turn(0, "", 1);
+    ck_assert_str_eq(heard(writer), "+OK\r\n");
+}
+END_TEST
+
 START_TEST(when_the_slots_have_another_owner_the_connection_closes_unanswered)
 {
     turn(writer, "SET a 1\r\n", 200);
@@ -180,6 +194,7 @@ int main(void)
     tcase_add_test(tests, within_the_lease_a_reply_goes_at_once);
     tcase_add_test(tests, a_reply_that_outlasts_the_lease_waits_for_the_next_one);
     tcase_add_test(tests, a_lease_that_ends_again_before_the_reply_is_sent_keeps_it);
+    tcase_add_test(tests, a_confirmed_migration_is_not_answered_after_the_lease_has_ended);
     tcase_add_test(tests, when_the_slots_have_another_owner_the_connection_closes_unanswered);
     tcase_add_test(tests, a_client_that_quits_or_leaves_meanwhile_is_no_trouble);
     tcase_add_test(tests, a_planned_failover_waits_for_a_deferred_reply);

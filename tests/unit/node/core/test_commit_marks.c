@@ -221,7 +221,7 @@ static void confirm(int who, time_ms timeout_ms)
 {
     struct session *session = node_link_find(shell.node, shell.clients[who])->session;
     session_block(shell.node->engine, session, BLOCK_HOST, TIME_NEVER, NULL);
-    commit_confirm(shell.node, session, timeout_ms);
+    commit_confirm(shell.node, session, timeout_ms, false);
 }
 
 START_TEST(a_confirmation_waits_for_every_online_replica_or_for_its_timeout)
