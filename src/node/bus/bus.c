@@ -158,7 +158,8 @@ static void bus_perform_one(struct node *node, const struct cluster_effect *effe
     case CLUSTER_FOLLOW:
         commit_on_slots_lost(node);
         if (!node_is_replica(node)) long_script_undo(node, SCRIPT_ROLE_TEXT);
-        follow_node(node, &effect->node, &effect->address);
+        /* Half-loaded data have no position to offer. bus_resume_role follows after loading. */
+        if (node->has_begun) follow_node(node, &effect->node, &effect->address);
         break;
     case CLUSTER_LEAD: bus_lead(node); break;
     case CLUSTER_DRAIN: /* no election waits for a reader */
