@@ -1,5 +1,5 @@
-# One static library a folder; `below` grows from the bottom up, so that a folder can link only
-# what its line in README.md allows. The tree check holds the includes against the same map.
+# One static library for each directory, from the bottom up. A directory links only those below it
+# in the map of README.md; tests/tree/check_tree.py checks the includes against the same map.
 src_inc = include_directories('.')
 
 subdir('base')

@@ -15,7 +15,7 @@
 #define ARGUMENTS_KEPT (64 * KIB)
 /* TCP cannot distinguish a client that has left from one that has shut down its sending side and
  * waits for the reply. */
-#define HALF_CLOSED_PATIENCE_MS 500
+#define HALF_CLOSED_TIMEOUT_MS 500
 
 #define EXCHANGE(one, other)                                                                       \
     do {                                                                                           \
@@ -258,7 +258,7 @@ static bool is_abandoned(const struct engine *engine)
     if (engine->runner.item.entry->flags & CMD_IS_EXEC) return false;
     if (coroutine->caller->close != SESSION_STAYS) return true;
     return coroutine->caller->has_ended &&
-           engine->clock.now_ms - coroutine->started_ms >= HALF_CLOSED_PATIENCE_MS;
+           engine->clock.now_ms - coroutine->started_ms >= HALF_CLOSED_TIMEOUT_MS;
 }
 
 /* Ends a script that has written nothing if its client is gone or its time is up. */

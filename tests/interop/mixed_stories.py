@@ -20,8 +20,8 @@ def primaries_and_replicas(nodes):
 class Deaths(TestCase):
     """A primary dies, its replica takes over, and the dead one returns."""
 
-    def kill_and_return(self, kinds, heir, seconds=30.0, **options):
-        nodes, primary, replica = self.start_shard(kinds, heir, **options)
+    def kill_and_return(self, kinds, successor, seconds=30.0, **options):
+        nodes, primary, replica = self.start_shard(kinds, successor, **options)
         before, dead = content(primary), node_id(primary)
         self.assertTrue(before)
         primary.kill()
@@ -43,7 +43,7 @@ class Deaths(TestCase):
 
 
 class InPlace(TestCase):
-    """Each node stops and starts again as another kind, on the same port and folder."""
+    """Each node stops and starts again as another kind, on the same port and directory."""
 
     def change(self, nodes, node, kind):
         node.call("SAVE")

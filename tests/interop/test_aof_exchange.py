@@ -86,7 +86,7 @@ class Alone(aof_files.TestCase):
 
 class Rolling(mixed_stories.InPlace):
     def change(self, nodes, node, kind):
-        """Nobody saves but for the first release, which knows no log."""
+        """Saves only for the first release, which has no AOF."""
         if kind_of(node) == RELEASED:
             wait_until(lambda: int(time.time()) > self.stopped.get(node, 0))  # times are seconds
         else:

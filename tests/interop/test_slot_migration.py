@@ -62,7 +62,7 @@ class WithValkey(Mixed):
         self.assertEqual((writer.audit(), writer.errors), ((0, 0), {"MOVED"}))
 
     def test_a_full_sync_tells_of_an_import_and_of_open_slots(self):
-        def sync_anew(primary):
+        def force_full_sync(primary):
             before = primary.client().info("stats")["sync_full"]
             self.replica[primary].kill()
             pathlib.Path(self.replica[primary].folder, "dump.rdb").unlink(missing_ok=True)
@@ -77,7 +77,7 @@ class WithValkey(Mixed):
             source.call("DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", 1)
             begin(source, target, slot, slot)
             wait_state(source, "waiting-to-pause")
-            sync_anew(target)
+            force_full_sync(target)
             self.assertEqual(jobs(replica)[0]["state"], "occurring-on-primary")
             self.assertEqual(replica.call("CLUSTER", "COUNTKEYSINSLOT", slot), 8)
             self.assertEqual(replica.call("DBSIZE"), 0)
@@ -93,7 +93,7 @@ class WithValkey(Mixed):
             wait_until(lambda: int(target.client().info("replication")["connected_slaves"]) == 0)
             target.call("CLUSTER", "SETSLOT", slot, "STABLE")
             target.call("CLUSTER", "SETSLOT", slot + 1, "IMPORTING", source.call("CLUSTER", "MYID"))
-            sync_anew(target)
+            force_full_sync(target)
             wait_until(lambda: b"[%d-<-" % (slot + 1) in replica.call("CLUSTER", "NODES"))
             target.call("CLUSTER", "SETSLOT", slot + 1, "STABLE")
 
@@ -126,13 +126,13 @@ class WithTheFirstRelease(Mixed):
         self.assertIn("The target is too old", wait_state(self.ours, *ENDS)["message"])
         self.expect_at(self.ours, data)
 
-        heir = self.replica.pop(self.theirs)
-        self.replica[heir] = self.theirs
-        heir.call("CLUSTER", "FAILOVER")
-        wait_until(lambda: self.cluster.replicas_of(heir))
+        successor = self.replica.pop(self.theirs)
+        self.replica[successor] = self.theirs
+        successor.call("CLUSTER", "FAILOVER")
+        wait_until(lambda: self.cluster.replicas_of(successor))
         wait_whole(self.cluster)
-        move(self.ours, heir, 1, 1)
-        self.expect_at(heir, data)
+        move(self.ours, successor, 1, 1)
+        self.expect_at(successor, data)
 
 
 if __name__ == "__main__":

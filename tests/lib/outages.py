@@ -72,12 +72,12 @@ def address_of(node: Any) -> str:
 @contextlib.contextmanager
 def dropped(*matches: str) -> Iterator[None]:
     """Drops the packets that match one of these nftables expressions."""
-    _nft("table ip dark {\nchain arriving {\ntype filter hook input priority 0\n%s}\n}\n"
+    _nft("table ip outage {\nchain arriving {\ntype filter hook input priority 0\n%s}\n}\n"
          % "".join(match + " drop\n" for match in matches))
     try:
         yield
     finally:
-        _nft("delete table ip dark\n")
+        _nft("delete table ip outage\n")
 
 
 def cut(*nodes: Any) -> ContextManager[None]:
@@ -177,18 +177,18 @@ def wait_for_write(node: Any, key: str) -> None:
 def replace_once(cluster: Any, fault: Any, wait_for_writes: Callable[[], None]) -> float:
     """Seconds from the fault of slot 0's primary to its successor's first write."""
     old = cluster.primary_of(0)
-    heir, = cluster.replicas_of(old)
+    successor, = cluster.replicas_of(old)
     wait_for_writes()
     wait_until(lambda: has_short_lease(old), 30, "the voters know that the replica is current")
     with fault(old):
         start = time.monotonic()
-        wait_for_write(heir, KEY)
+        wait_for_write(successor, KEY)
         seconds = time.monotonic() - start
         if fault is cut:
             with old.client() as client:
                 assert client.ask("SET", KEY, "stale") != "OK", "two nodes accept writes"
         wait_for_writes()
-    wait_until(lambda: cluster.replicas_of(heir) == [old], 30, "the returning node follows")
+    wait_until(lambda: cluster.replicas_of(successor) == [old], 30, "the returning node follows")
     wait_whole(cluster)
     return seconds
 

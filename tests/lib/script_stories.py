@@ -148,7 +148,7 @@ class Stories(eirtest.TestCase):
         server.call("DEBUG", "RELOAD")
         self.assertEqual(server.restart().call("FCALL", "f", 0), 1)
 
-    def test_functions_are_in_the_append_log_and_in_its_base(self) -> None:
+    def test_functions_are_in_the_aof_and_in_its_base(self) -> None:
         for preamble in "yes", "no":
             server = self.start(appendonly="yes", aof_use_rdb_preamble=preamble)
             server.call("FUNCTION", "LOAD", library("base"))

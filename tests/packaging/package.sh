@@ -1,8 +1,8 @@
 #!/bin/bash
 # Tries the package of tools/package on a bare Debian, with a valkey-server and its data:
-#   tests/packaging/package.sh FOLDER [SUITE]
+#   tests/packaging/package.sh DIRECTORY [SUITE]
 #
-# The system is unpacked into a folder that is removed at the end. Servers run there as their services
+# The system is unpacked into a temporary directory. Servers run there as their services
 # say, in a network of their own, so that port 6379 is free. Needs root; ends with status 77 where it
 # cannot run.
 set -euo pipefail

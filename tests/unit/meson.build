@@ -1,9 +1,9 @@
 # One program a tested file; `meson test --suite unit` runs them all within seconds.
-# Every test_<name>.c is one; a folder stands here with what its tests may link.
+# Every test_<name>.c is one; each directory is listed with what its tests may link.
 toy_net = static_library('toy_net', 'cluster/toy_net.c',
   include_directories: [src_inc, tests_inc], dependencies: hooks_deps['cluster'])
 toy_net_dep = declare_dependency(link_with: toy_net, dependencies: hooks_deps['cluster'])
-unit_folders = {
+unit_directories = {
   'admin': [admin_dep],
   'base': [base_dep],
   'cluster': [toy_net_dep],
@@ -25,8 +25,8 @@ unit_folders = {
 # there they share one, except where a case ends by a signal.
 end_by_signals = ['base/memory', 'node/core/service', 'os/crash']
 
-foreach folder, links : unit_folders
-  foreach file : run_command(list_names, folder, 'test_*.c', check: true).stdout().split()
+foreach directory, links : unit_directories
+  foreach file : run_command(list_names, directory, 'test_*.c', check: true).stdout().split()
     name = file.replace('/test_', '/').substring(0, -2)
     shares = get_option('b_sanitize') != 'none' and name not in end_by_signals
     test(name,

@@ -12,7 +12,7 @@ from .nodes import Node
 from .topology import NotYet, Shard, replica_offset
 
 SPREAD_KEYS = 200  # over all slots
-KEYS_PER_LANE = 20  # in the slots that are moved
+KEYS_PER_SLOT = 20  # in the slots that are moved
 BATCH = 200
 
 
@@ -35,7 +35,7 @@ class Auditor:
         # No client touches these: they are written once, and again if they were lost.
         self.older_keys = ["older:%d" % number for number in range(SPREAD_KEYS)]
         self.older_keys += ["%s:%d" % (key_in_slot(slot, "older"), number)
-                            for slot in workload.slots for number in range(KEYS_PER_LANE)]
+                            for slot in workload.slots for number in range(KEYS_PER_SLOT)]
         self.writes_audited = 0
 
     def audit(self, is_last: bool = False) -> list[Shard]:

@@ -10,7 +10,7 @@ import itertools
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-from .history import ACKNOWLEDGED, REFUSED, Copies, History, Read, Values, Write, lane_of
+from .history import ACKNOWLEDGED, REFUSED, Copies, History, Read, Values, Write, tag_of
 
 OUTAGE_MIN_SECONDS = 0.25  # anything shorter may be a busy machine
 
@@ -228,7 +228,7 @@ def find_anomalies(history: History) -> list[Anomaly]:
     return sorted(found, key=lambda anomaly: anomaly.time)
 
 
-def lane_outages(writes: list[Write]) -> Iterator[Outage]:
+def slot_outages(writes: list[Write]) -> Iterator[Outage]:
     """From the first attempt after an acknowledgement to the next acknowledgement. Time in which
     no client tried does not count."""
     acknowledged_at, first_attempt = float("-inf"), float("inf")
@@ -243,12 +243,12 @@ def lane_outages(writes: list[Write]) -> Iterator[Outage]:
 
 def find_outages(history: History) -> list[Outage]:
     """The disjoint periods in which some slot accepted no write from any client."""
-    lanes = collections.defaultdict(list)
+    by_tag = collections.defaultdict(list)
     for write in history.writes:
-        if lane := lane_of(write.key):
-            lanes[lane].append(write)
+        if tag := tag_of(write.key):
+            by_tag[tag].append(write)
     merged: list[Outage] = []
-    for outage in sorted(outage for writes in lanes.values() for outage in lane_outages(writes)
+    for outage in sorted(outage for writes in by_tag.values() for outage in slot_outages(writes)
                          if outage.end - outage.start >= OUTAGE_MIN_SECONDS):
         if merged and outage.start <= merged[-1].end:
             merged[-1] = Outage(merged[-1].start, max(merged[-1].end, outage.end))

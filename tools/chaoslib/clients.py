@@ -1,6 +1,6 @@
 """The workload: clients that append unique values to lists and read them, at a bounded rate.
 
-A lane is one slot that clients use. Every host has a client for every lane, so any cut has clients
+Clients use a few slots. Every host has a client for each of them, so any partition has clients
 on both sides, and a client that waits for one shard does not keep another shard idle."""
 import contextlib
 import functools
@@ -19,8 +19,8 @@ from .history import ACKNOWLEDGED, REFUSED, UNKNOWN, History, Read, Values, Writ
 from .nodes import PORT, Node
 from .topology import Cluster
 
-LANES_PER_SHARD = 2
-WRITES_PER_KEY = 60  # roughly; then a lane takes a new key, so that reads stay short
+SLOTS_PER_SHARD = 2
+WRITES_PER_KEY = 60  # roughly; then a slot gets a new key, so that reads stay short
 TIMEOUT_SECONDS = 0.5
 WAIT_MS = 100
 REDIRECTS_MAX = 3
@@ -43,8 +43,8 @@ class Workload:
 
     def __init__(self, cluster: Cluster, history: History, rate: float, began: float) -> None:
         self.cluster, self.history, self.began = cluster, history, began
-        count = LANES_PER_SHARD * cluster.shard_count
-        self.slots = [(2 * lane + 1) * SLOT_COUNT // (2 * count) for lane in range(count)]
+        count = SLOTS_PER_SHARD * cluster.shard_count
+        self.slots = [(2 * index + 1) * SLOT_COUNT // (2 * count) for index in range(count)]
         self.pause_seconds = count * len(cluster.nodes) / rate
         self.key_seconds = 2 * WRITES_PER_KEY * count / rate
         self.values = itertools.count(1)

@@ -84,6 +84,6 @@ class History:
                 file.write(json.dumps(row) + "\n")
 
 
-def lane_of(key: str) -> str | None:
+def tag_of(key: str) -> str | None:
     """The hash tag of a key that clients write to; None for a key that only audits write."""
     return key[key.index("{"):key.index("}") + 1] if key.startswith("list{") else None

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from .checker import KINDS, find_anomalies, find_outages
-from .history import ACKNOWLEDGED, UNKNOWN, Episode, History, lane_of
+from .history import ACKNOWLEDGED, UNKNOWN, Episode, History, tag_of
 
 FINDINGS_SHOWN = 20
 
@@ -37,7 +37,7 @@ def summarize(histories: list[History]) -> dict[str, Any]:
             # A write may have begun just before the fault that delayed it.
             episode = episode_at(history, (outage.start + outage.end) / 2)
             outages[episode.kind if episode else "none"].append(outage.end - outage.start)
-    writes = [write for history in histories for write in history.writes if lane_of(write.key)]
+    writes = [write for history in histories for write in history.writes if tag_of(write.key)]
     return {
         "passed": not any(counts[kind.name] for kind in KINDS if kind.is_violation),
         "operations": {

@@ -1,5 +1,5 @@
 /* Two primaries with one config epoch. In Valkey the one with the smaller id takes the next epoch.
- * That claims all its slots anew, also those that a successor serves by now; so a primary that can
+ * That claims all its slots again, also those that a successor serves by now; so a primary that can
  * have one asks the voters for the epoch (transfer.c). */
 #include "cluster/gossip/rules.h"
 

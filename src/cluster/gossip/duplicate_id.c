@@ -113,7 +113,7 @@ void duplicate_id_on_link_lost(struct cluster *cluster, struct peer *peer)
 
 /* --- the other side: I may be the second one --- */
 
-static void give_way(struct cluster *cluster, const struct eir_duplicate_id *duplicate_id)
+static void isolate_self(struct cluster *cluster, const struct eir_duplicate_id *duplicate_id)
 {
     cluster->is_duplicate_id = true;
     cluster_emit(cluster, EVENT_DUPLICATE_ID_HERE, .node = event_address(&duplicate_id->address));
@@ -148,7 +148,7 @@ void duplicate_id_on_eir(struct cluster *cluster, struct peer *sender,
     }
     bool is_later = cluster->incarnation > duplicate_id.incarnation;
     if (refusing > accepting || (refusing == accepting && is_later))
-        give_way(cluster, &duplicate_id);
+        isolate_self(cluster, &duplicate_id);
 }
 
 bool duplicate_id_serves(const struct cluster *cluster, const char **why_not)

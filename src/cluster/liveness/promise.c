@@ -232,7 +232,7 @@ bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, 
     return cluster->now_ms < promises->past_ms + long_ms(cluster);
 }
 
-/* --- the desk --- */
+/* --- grants shared with the heartbeat responder --- */
 
 struct lease_grant *promise_open_grant(struct cluster *cluster, struct peer *peer)
 {

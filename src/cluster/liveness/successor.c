@@ -1,4 +1,4 @@
-/* Whether a primary has a replica that is current and could take over.
+/* Successors: whether a primary has a replica that is current and could take over.
  *
  * The silence timeout is short so that a successor can start soon. Without one it only does harm:
  * a pause of three seconds would take the cluster down, or elect a replica that is minutes behind.

@@ -35,7 +35,7 @@ enum wait_reason {
 /* In place of command flags: every command, including those that have no flag. */
 #define STOPS_ALL UINT32_MAX
 
-/* What else stands still while a reason is set. Each level includes the one before it. */
+/* What else is paused while a reason is set. Each level includes the one before it. */
 enum wait_pause {
     PAUSES_NOTHING,
     PAUSES_DATA,   /* no key is expired, evicted, imported or deleted after a migration */

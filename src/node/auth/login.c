@@ -15,7 +15,7 @@
 /* After a start, the bus link comes up at about the same time as the connection that needs the
  * ticket. A link that takes longer than this counts as down, and the login is tried without a
  * ticket. */
-#define LINK_PATIENCE_MS 2000
+#define LINK_TIMEOUT_MS 2000
 
 /* This node's outbound link to the peer, once the peer has announced its capabilities. */
 static struct link *link_to(const struct node *node, const struct node_id *peer)
@@ -62,7 +62,7 @@ bool login_prepare(struct node *node, struct login *login, const struct node_id 
     if (login->since_ms == 0) login->since_ms = node->clock.now_ms;
     time_ms waited_ms = node->clock.now_ms - login->since_ms;
     struct link *link = link_to(node, peer);
-    if (link == NULL) return waited_ms >= LINK_PATIENCE_MS;
+    if (link == NULL) return waited_ms >= LINK_TIMEOUT_MS;
     /* An earlier release lets a connection with a ticket replicate, but not import slots. */
     if (purpose == LOGIN_EXPORTS && !link->takes_logins) return true;
     return try_link(node, login, link, peer) || waited_ms >= SECRET_ROUND_MS;

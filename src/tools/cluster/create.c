@@ -157,13 +157,13 @@ static void undo(struct view *view)
                   "[ERR] No cluster was created; the nodes were reset to empty.\n");
 }
 
-static bool build(struct view *view, const struct layout *layout, time_ms patience_ms)
+static bool build(struct view *view, const struct layout *layout, time_ms timeout_ms)
 {
     if (!give_slots(view, layout) || !give_epochs(view) || !introduce(view)) {
         undo(view);
         return false;
     }
-    if (!join_wait(view, view->count, patience_ms, false)) return false;
+    if (!join_wait(view, view->count, timeout_ms, false)) return false;
     bool is_good = true;
     for (size_t i = 0; i < layout->replica_count; ++i) {
         size_t replica = layout->replicas[i];

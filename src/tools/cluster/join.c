@@ -59,12 +59,12 @@ static size_t steps_left(const struct view *view, size_t count)
     return left;
 }
 
-static void print_stuck(const struct view *view, size_t count, time_ms patience_ms)
+static void print_stuck(const struct view *view, size_t count, time_ms timeout_ms)
 {
     console_print(view->console, CONSOLE_BAD,
                   "\n[ERR] No progress for %lld ms (--cluster-timeout). Is the cluster bus port of "
                   "every node open?\n",
-                  (long long)patience_ms);
+                  (long long)timeout_ms);
     for (size_t i = 0; i < view->count; ++i) {
         const struct server *server = view->servers[i];
         if (server->known_count < count)
@@ -78,7 +78,7 @@ static void print_stuck(const struct view *view, size_t count, time_ms patience_
     }
 }
 
-bool join_wait(struct view *view, size_t count, time_ms patience_ms, bool is_quiet)
+bool join_wait(struct view *view, size_t count, time_ms timeout_ms, bool is_quiet)
 {
     time_ms start = clock_now_ms();
     /* A large cluster takes long, so the timeout applies to lack of progress. Only a new minimum
@@ -97,8 +97,8 @@ bool join_wait(struct view *view, size_t count, time_ms patience_ms, bool is_qui
         }
         if (left < least_left) progressed = waited;
         least_left = MIN(least_left, left);
-        if (waited - progressed > patience_ms) {
-            print_stuck(view, count, patience_ms);
+        if (waited - progressed > timeout_ms) {
+            print_stuck(view, count, timeout_ms);
             break;
         }
         if (waited > JOIN_HINT_MS && !has_hint) {

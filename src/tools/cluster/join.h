@@ -9,8 +9,8 @@ bool join_is_empty(struct server *server);
 /* Sends CLUSTER MEET for `newcomer` to `member`. */
 bool join_meet(struct server *member, struct server *newcomer);
 /* Waits until every node of the view knows `count` nodes and all agree, printing a dot per second
- * unless `is_quiet`. After `patience_ms` without progress, prints the lagging nodes and fails. */
-bool join_wait(struct view *view, size_t count, time_ms patience_ms, bool is_quiet);
+ * unless `is_quiet`. After `timeout_ms` without progress, prints the lagging nodes and fails. */
+bool join_wait(struct view *view, size_t count, time_ms timeout_ms, bool is_quiet);
 /* Sends CLUSTER REPLICATE, retrying until the replica knows its primary. */
 bool join_replicate(struct server *replica, const char *primary_id);
 

@@ -71,7 +71,7 @@ class AllAtOnce(EncryptedCase):
         node.kill()
         node.start()
 
-    def sync_anew(self, cluster, chance):
+    def full_sync(self, cluster, chance):
         chance.choice(cluster.primaries()).client().pipeline(
             [("DEBUG", "CHANGE-REPL-ID")] * 2 + [("CLIENT", "KILL", "TYPE", "replica")])
 
@@ -106,7 +106,7 @@ class AllAtOnce(EncryptedCase):
         for payer in payers:
             payer.start()
             self.addCleanup(payer.ends.set)
-        steps = [self.save, self.move, self.sync_anew, self.kill_replica, self.restart]
+        steps = [self.save, self.move, self.full_sync, self.kill_replica, self.restart]
         for step in steps + chance.choices(steps, k=int(os.environ.get("EIR_STEPS", 3))):
             self.settle(cluster)
             goal = payers[0].count + 10

@@ -13,7 +13,7 @@ needs_root = unittest.skipUnless(may_unshare(), "skipped: no namespaces can be m
 
 class Names(Place):
     def place_with_hosts(self, **options):
-        """A server that reads names from the file `hosts` in its folder."""
+        """A server that reads names from the file `hosts` in its directory."""
         server = self.place_server('mount --bind "$FOLDER/hosts" /etc/hosts || exit 9',
                                    prefix="unshare -m", **options)
         self.say_hosts(server, [])

@@ -13,7 +13,7 @@ from eirtest import wait_until
 
 CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
 SIOCGIFFLAGS, SIOCSIFFLAGS, IFF_UP = 0x8913, 0x8914, 1
-DARK = "no majority of primaries is reachable"
+ALONE = "no majority of primaries is reachable"
 
 
 def switch_network(is_on):
@@ -46,7 +46,7 @@ class Network(eirtest.TestCase):
         switch_network(False)
         try:
             for node in cluster.nodes:
-                wait_until(lambda: DARK in node.log()[logs[node]:], 30, "%s is alone" % node.name)
+                wait_until(lambda: ALONE in node.log()[logs[node]:], 30, "%s is alone" % node.name)
         finally:
             switch_network(True)
         cluster.wait_ok()

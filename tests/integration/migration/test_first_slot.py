@@ -38,7 +38,7 @@ class FirstSlot(eirtest.TestCase):
         source.call("MIGRATE", "127.0.0.1", target.port, KEY, 0, 20000)
         return source, target, replica
 
-    def test_one_that_stands_still_is_replaced_and_reads_nothing_stale(self):
+    def test_a_frozen_one_is_replaced_and_reads_nothing_stale(self):
         source, target, replica = self.import_a_key()
         wait_until(lambda: outages.lease_of(target)["by_heartbeat"] == 3)
         self.assertEqual(outages.lease_of(target)["needed"], 2)

@@ -11,7 +11,7 @@ SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released")
 
 class Samples(eirtest.TestCase):
     def each_release(self):
-        """(folder on a copy, what must be found in it)"""
+        """Pairs of a release's directory and what must be found in it."""
         found = sorted(glob.glob(os.path.join(SAMPLES, "*", "expected.json")))
         self.assertTrue(found, "no samples in " + SAMPLES)
         for path in found:

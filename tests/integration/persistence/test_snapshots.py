@@ -64,7 +64,7 @@ class Snapshots(eirtest.TestCase):
         server.start()
         return server.call("DEBUG", "DIGEST")
 
-    def test_a_replica_that_stands_still_holds_up_nobody_and_gets_its_moment(self):
+    def test_a_stalled_replica_delays_nobody_and_gets_a_point_in_time_snapshot(self):
         primary = self.filled()
         digest = primary.call("DEBUG", "DIGEST")
         slow = Receiver(self, primary).wait_begun()

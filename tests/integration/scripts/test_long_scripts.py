@@ -382,7 +382,7 @@ class WithALog(Case):
         server = self.start_server()
         caller = between_writes(server)
         server.signal(signal.SIGSTOP)
-        time.sleep(10.1)  # the patience with a disk
+        time.sleep(10.1)  # longer than the timeout for a stalled disk
         server.signal(signal.SIGCONT)
         release(server)
         self.assertEqual(caller.read(), "OK")

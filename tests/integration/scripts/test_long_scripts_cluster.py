@@ -81,11 +81,12 @@ class Roles(Case):
     def start_shard(self, **options):
         return super().start_shard(busy_reply_threshold=0, repl_diskless_sync_delay=0, **options)
 
-    def check_undone(self, old, heir):
-        wait_until(lambda: leads(heir) and not leads(old))
-        self.assertEqual((written(old), written(heir)), (NONE, NONE))
-        self.assertEqual(heir.call("GET", "{k}before"), b"kept")
-        self.assertEqual((info(heir)["sync_full"], info(heir)["sync_partial_ok"]), ("1", "0"))
+    def check_undone(self, old, successor):
+        wait_until(lambda: leads(successor) and not leads(old))
+        self.assertEqual((written(old), written(successor)), (NONE, NONE))
+        self.assertEqual(successor.call("GET", "{k}before"), b"kept")
+        self.assertEqual((info(successor)["sync_full"], info(successor)["sync_partial_ok"]),
+                         ("1", "0"))
 
     def test_force_hands_over(self):
         primary, replica = self.start_shard()

@@ -64,7 +64,7 @@ class Tables(eirtest.TestCase):
             client.call("CONFIG", "SET", "maxmemory-scripts", "1mb")
         self.assertEqual(outcomes, {True, False})
 
-    def test_a_loop_over_large_values_gives_way_after_each_call(self):
+    def test_a_loop_over_large_values_yields_after_each_call(self):
         """With a timeout of 1 ms, the number of rounds tells how soon the clock was read."""
         client = self.start_server().client()
         client.call("FUNCTION", "LOAD", """#!lua name=large

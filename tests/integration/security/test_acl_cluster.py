@@ -17,7 +17,7 @@ except ImportError:
     redis = None
 logging.getLogger("redis").addHandler(logging.NullHandler())
 
-RIGHTS = {
+PERMISSIONS = {
     "app": "~app:* +incr +info +command +cluster|slots +cluster|info",
     "_replication": "-@all +psync +replconf +ping",
     # Those that the operator gives itself.
@@ -33,8 +33,8 @@ def digest(name):
     return hashlib.sha256(b"%s-secret" % name.encode()).hexdigest()
 
 
-def line(name, rights):
-    return "user %s on #%s %s \n\n" % (name, digest(name), rights)
+def line(name, permissions):
+    return "user %s on #%s %s \n\n" % (name, digest(name), permissions)
 
 
 def log_in(server, name):
@@ -50,7 +50,7 @@ class Case(eirtest.TestCase):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         path = pathlib.Path(folder.name, "users.acl")
-        path.write_text("".join(line(*pair) for pair in RIGHTS.items()) + more)
+        path.write_text("".join(line(*pair) for pair in PERMISSIONS.items()) + more)
         return path
 
 

@@ -227,7 +227,7 @@ class Options(EncryptedCase):
 
 class Renewal(EncryptedCase):
     def mount(self, name, identity):
-        """As Kubernetes does: a new folder, and one link that is turned to it."""
+        """As Kubernetes does: a new directory, and one link that is turned to it."""
         os.mkdir(os.path.join(self.folder, name))
         for source, file in zip(identity, ("tls.crt", "tls.key")):
             shutil.copy(source, os.path.join(self.folder, name, file))

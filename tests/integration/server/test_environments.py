@@ -25,7 +25,7 @@ class Parents(Place):
 
     @needs_root
     def test_the_first_process_of_a_container_buries_strangers(self):
-        """The root of the container is read-only, but for the folder of the data."""
+        """The root of the container is read-only, but for the data directory."""
         server = self.place_server("""
             mount --bind "$FOLDER" "$FOLDER" && mount -o remount,bind,ro / || exit 9
             cd "$FOLDER"

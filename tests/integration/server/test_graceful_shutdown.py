@@ -23,7 +23,7 @@ class Stops(eirtest.TestCase):
         wait_until(lambda: server.log().count(text) >= times, 20, text)
 
     def block_save(self, server):
-        """Nothing can be renamed over a folder."""
+        """Nothing can be renamed over a directory."""
         os.mkdir(os.path.join(server.folder, "dump.rdb"))
 
     def allow_save(self, server):

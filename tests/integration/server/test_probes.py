@@ -69,7 +69,7 @@ class Probes(PagesCase):
         server.call("CONFIG", "SET", "key-load-delay", 0)
         self.wait_page(server, "/ready", 200)
 
-    def test_a_disk_that_stands_still_holds_up_no_probe(self):
+    def test_a_stalled_disk_delays_no_probe(self):
         server = self.start_with_pages()
         server.call("DEBUG", "POPULATE", 10000, "key", 100)
         # What SAVE writes goes into a pipe, which takes 64 kB until somebody reads it.

@@ -57,10 +57,10 @@ class Snapshots(cli.TestCase):
     def test_a_server_starts_from_what_was_fetched(self):
         server = self.start_server(repl_diskless_sync_delay=0)
         server.call("HSET", "hash", "field", "value")
-        heir = self.new_server()
-        self.ours(server, "--rdb", os.path.join(heir.folder, "dump.rdb"))
-        heir.start()
-        self.assertEqual(heir.call("HGET", "hash", "field"), b"value")
+        restored = self.new_server()
+        self.ours(server, "--rdb", os.path.join(restored.folder, "dump.rdb"))
+        restored.start()
+        self.assertEqual(restored.call("HGET", "hash", "field"), b"value")
 
     def test_functions_come_without_keys(self):
         for is_diskless in ("yes", "no"):

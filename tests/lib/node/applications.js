@@ -17,7 +17,7 @@ const Redlock = require('redlock');
 const [kind, ...ports] = process.argv.slice(2);
 const HELD_MS = 300000; // no lock ends by itself, however slow the machine
 const times = (count, work) => Promise.all(Array.from({ length: count }, (_, i) => work(i)));
-const ignore = () => {}; // a lost connection is reported, and made anew
+const ignore = () => {}; // a lost connection is reported, and reopened
 
 function connect() {
     const nodes = ports.map((port) => ({ host: '127.0.0.1', port: Number(port) }));

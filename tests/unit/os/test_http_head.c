@@ -62,7 +62,7 @@ START_TEST(what_is_no_request_is_malformed)
 }
 END_TEST
 
-static time_ms patience(const char *value)
+static time_ms scrape_timeout(const char *value)
 {
     char request[200];
     snprintf(request, sizeof(request),
@@ -73,15 +73,15 @@ static time_ms patience(const char *value)
 
 START_TEST(prometheus_says_how_long_it_waits)
 {
-    ck_assert_int_eq(patience("10"), 10000);
-    ck_assert_int_eq(patience("1.500000"), 1500);
-    ck_assert_int_eq(patience("0.5"), 500);
-    ck_assert_int_eq(patience("0.0001"), 1);
-    ck_assert_int_eq(patience("nan"), 0);
-    ck_assert_int_eq(patience("-1"), 0);
-    ck_assert_int_eq(patience("99999999999999999999"), 0);
-    ck_assert_int_eq(patience("soon"), 0);
-    ck_assert_int_eq(patience(""), 0);
+    ck_assert_int_eq(scrape_timeout("10"), 10000);
+    ck_assert_int_eq(scrape_timeout("1.500000"), 1500);
+    ck_assert_int_eq(scrape_timeout("0.5"), 500);
+    ck_assert_int_eq(scrape_timeout("0.0001"), 1);
+    ck_assert_int_eq(scrape_timeout("nan"), 0);
+    ck_assert_int_eq(scrape_timeout("-1"), 0);
+    ck_assert_int_eq(scrape_timeout("99999999999999999999"), 0);
+    ck_assert_int_eq(scrape_timeout("soon"), 0);
+    ck_assert_int_eq(scrape_timeout(""), 0);
 }
 END_TEST
 

@@ -134,7 +134,7 @@ START_TEST(a_claim_that_comes_after_the_source_has_resumed_loses)
                                   .id = toy_id(toy, SOURCE),
                                   .slots = &slots,
                                   .epoch = toy_self(toy, SOURCE).config_epoch };
-    watch(&story, 2400 + 20 * _i); /* around the end of the source's patience */
+    watch(&story, 2400 + 20 * _i); /* around the end of the source's timeout */
     toy_do(toy, TARGET, late);
     watch(&story, 3000);
     if (_i == 0) ck_assert_int_eq(story.winner, TARGET);

@@ -1,12 +1,12 @@
-/* A data folder was copied and both processes run: one of them is the node, whatever their
- * addresses, and nobody mistakes a node that restarts elsewhere for a copy. */
+/* Duplicate node ids: a data directory was copied and both processes run. One of them is the node,
+ * whatever their addresses, and a node that restarts elsewhere is not mistaken for a copy. */
 #include "unit/cluster/toy_net.h"
 
 #include <check.h>
 
 #define COPY 6
 
-/* Six nodes; the seventh process is to start from a copy of one's folder, on another address. */
+/* Six nodes; the seventh process is to start from a copy of one's files, on another address. */
 static struct toy *formed(uint64_t seed)
 {
     struct toy *toy = toy_create(7, seed);
@@ -17,7 +17,7 @@ static struct toy *formed(uint64_t seed)
     return toy;
 }
 
-static void copy_folder(struct toy *toy, int of)
+static void copy_directory(struct toy *toy, int of)
 {
     toy_do(toy, of, (struct cluster_order){ .type = ORDER_SAVE_CONFIG });
     struct buffer *disk = &toy->nodes[COPY].disk;
@@ -51,7 +51,7 @@ START_TEST(of_a_node_and_its_copy_only_the_first_serves)
 {
     for (int of = 1; of < 6; of += 3) { /* a primary, and a replica */
         struct toy *toy = formed(1 + (uint64_t)of);
-        copy_folder(toy, of);
+        copy_directory(toy, of);
         toy_restart(toy, COPY);
         for (int step = 0; step < 100; step++) {
             toy_run(toy, 100);
@@ -74,7 +74,7 @@ START_TEST(a_copy_stays_out_when_the_first_ends_and_counts_after_a_restart)
 {
     struct toy *toy = formed(3);
     toy_forbid_failover(toy, 4);
-    copy_folder(toy, 1);
+    copy_directory(toy, 1);
     toy_restart(toy, COPY);
     toy_run(toy, 3000);
     toy_crash(toy, 1);
@@ -89,13 +89,13 @@ START_TEST(a_copy_stays_out_when_the_first_ends_and_counts_after_a_restart)
 }
 END_TEST
 
-/* The folder moves to another machine: the old process ends, the new one starts in the same
+/* The directory moves to another machine: the old process ends, the new one starts in the same
  * moment. Nobody waits for anything. */
 START_TEST(a_node_that_moves_is_no_copy)
 {
     struct toy *toy = formed(4);
     toy_forbid_failover(toy, 4);
-    copy_folder(toy, 1);
+    copy_directory(toy, 1);
     toy_crash(toy, 1);
     toy_restart(toy, COPY);
     toy_run(toy, 50);
@@ -108,12 +108,12 @@ START_TEST(a_node_that_moves_is_no_copy)
 }
 END_TEST
 
-/* Its machine went dark and says no word: it counts as gone once it was silent for a timeout. */
-START_TEST(a_node_whose_machine_went_dark_may_start_elsewhere)
+/* Its machine is unreachable: the node counts as gone once it was silent for a timeout. */
+START_TEST(a_node_whose_machine_is_unreachable_may_start_elsewhere)
 {
     struct toy *toy = formed(5);
     toy_forbid_failover(toy, 4);
-    copy_folder(toy, 1);
+    copy_directory(toy, 1);
     toy->nodes[1].is_cut = true;
     toy_restart(toy, COPY);
     toy_run(toy, 6000);
@@ -136,7 +136,7 @@ START_TEST(of_two_that_start_at_once_one_serves)
 {
     for (uint64_t seed = 0; seed < 20; seed++) {
         struct toy *toy = formed(10 + seed);
-        copy_folder(toy, 1);
+        copy_directory(toy, 1);
         for (int i = 0; i < 6; i++) toy_crash(toy, i);
         toy_run(toy, 100);
         for (int i = 0; i < 7; i++) toy_restart(toy, i);
@@ -153,13 +153,13 @@ END_TEST
 
 int main(void)
 {
-    TCase *tcase = tcase_create("twin");
+    TCase *tcase = tcase_create("duplicate_id");
     tcase_add_test(tcase, of_a_node_and_its_copy_only_the_first_serves);
     tcase_add_test(tcase, a_copy_stays_out_when_the_first_ends_and_counts_after_a_restart);
     tcase_add_test(tcase, a_node_that_moves_is_no_copy);
-    tcase_add_test(tcase, a_node_whose_machine_went_dark_may_start_elsewhere);
+    tcase_add_test(tcase, a_node_whose_machine_is_unreachable_may_start_elsewhere);
     tcase_add_test(tcase, of_two_that_start_at_once_one_serves);
-    Suite *suite = suite_create("twin");
+    Suite *suite = suite_create("duplicate_id");
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

@@ -161,7 +161,7 @@ static void write_next(void)
 }
 
 /* As after a full sync: a first base, whose increment belongs to no AOF until the commit. */
-static void begin_anew(struct shell *shell)
+static void replace_data(struct shell *shell)
 {
     shell->node->effects = &shell->effects;
     aof_data_replaced(shell->node);
@@ -181,7 +181,7 @@ static unsigned tell_story(enum policy policy, enum fault fault, unsigned fault_
     while (story.written < WRITES) {
         long at = story.written;
         if (at == 6) shell_say(&story.shell, 1, "BGREWRITEAOF\r\n");
-        if (at == 16) begin_anew(&story.shell);
+        if (at == 16) replace_data(&story.shell);
         write_next();
         /* The rewrite advances by two jobs a write, so that records come at each of its steps. */
         if (at >= 6 && at < 12)
