@@ -129,8 +129,8 @@ static bool settle(const struct config *config)
     if (refusal != NULL) {
         fprintf(stderr,
                 "\n*** FATAL CONFIG FILE ERROR (Version " VALKEY_VERSION ") ***\n"
-                "Can't open the log file: %s\n",
-                refusal);
+                "Can't open the log file: %s (logfile %s)\n",
+                refusal, config->logfile);
         return false;
     }
     if (manager_of(config) == HOST_PARENT) {

@@ -29,7 +29,7 @@ static const char head[] =
     "# g and gb. Units are case-insensitive.\n"
     "\n"
     "# The format is that of Valkey 9.1, so an existing valkey.conf works. Options\n"
-    "# that have no effect in Eir are marked below; setting one logs a warning.\n"
+    "# that have no effect in Eir are marked below; setting one logs a notice.\n"
     "\n"
     "######################## INCLUDES AND RENAMED COMMANDS ########################\n"
     "\n"

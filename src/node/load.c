@@ -147,11 +147,14 @@ static enum err snapshot_slice(struct node *node)
     struct load *load = node->load;
     enum err err = rdb_load_slice(&load->rdb_load, node, load->file);
     load->offset = load->rdb_load.offset;
-    if (err == ERR_TRUNCATED)
-        log_warning("Short read or OOM loading DB. Unrecoverable error, aborting now.");
-    if (err)
-        log_warning("Fatal error loading the DB, check server logs. Exiting. %s: %s",
-                    node->config->dbfilename, load->rdb_load.reason);
+    const char *name = node->config->dbfilename;
+    if (err == ERR_TRUNCATED) log_warning("Short read or OOM loading DB: %s is incomplete.", name);
+    if (err) {
+        log_warning("Fatal error loading the DB. Exiting. %s: %s", name, load->rdb_load.reason);
+        log_warning("If the file is damaged, restore a backup. Or, to keep only the keys before "
+                    "the damage, run in %s: eir-check --fix '%s'",
+                    node->config->dir, name);
+    }
     bool has_aof = load->aof != NULL && load->aof->has_data;
     if (err && has_aof) log_warning("To start from the AOF, move that file away.");
     if (err || !load->rdb_load.is_done) return err;

@@ -121,6 +121,7 @@ static void run_shutdown(struct call *call)
             reply_error(call, "ERR No shutdown in progress.");
         return;
     }
+    log_notice("User requested shutdown...");
     stop_begin(node, words.kind, words.is_now, words.is_forced);
     /* Nobody may believe that what is sent from now on is saved. */
     if (call_block(call, BLOCK_HOST, TIME_NEVER, NULL)) stop_add_session(node, call->session);

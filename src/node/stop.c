@@ -81,7 +81,6 @@ static void hold_writes(struct node *node)
 
 void stop_begin(struct node *node, enum stop_kind kind, bool is_now, bool is_forced)
 {
-    log_notice("User requested shutdown...");
     struct stop *stop = &node->stop;
     time_ms now_ms = node->clock.now_ms;
     time_ms by_ms = now_ms + (is_now ? 0 : node->config->shutdown_timeout_s * 1000);

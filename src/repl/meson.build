@@ -1,5 +1,6 @@
 repl_lib = static_library('eir_repl',
   files(
+    'attempt_log.c',
     'backlog.c',
     'effects.c',
     'follower.c',

@@ -131,15 +131,20 @@ static void follower_enlist(struct primary *primary, struct follower *follower,
     followers_changed(primary, now_ms);
 }
 
-static void sync_in_full(struct primary *primary, struct follower *follower, const char *why,
-                         time_ms now_ms, struct repl_effects *effects)
+/* `kind` tells whether the replica asked for a full sync, or was refused a partial one. */
+static void sync_in_full(struct primary *primary, struct follower *follower, enum event_kind kind,
+                         const char *why, time_ms now_ms, struct repl_effects *effects)
 {
     primary->counts.sync_full++;
     backlog_start(primary->backlog);
     primary->generation = backlog_generation(primary->backlog);
     follower_enlist(primary, follower, FOLLOWER_WAITING, now_ms);
-    repl_emit(effects, EVENT_SYNC_REQUESTED, .node = event_follower(follower));
-    repl_emit(effects, EVENT_PARTIAL_SYNC_REFUSED, .node = event_follower(follower), .cause = why);
+    if (follower->is_rdb_only) {
+        repl_emit(effects, EVENT_SNAPSHOT_REQUESTED, .node = event_follower(follower));
+    } else {
+        repl_emit(effects, EVENT_SYNC_REQUESTED, .node = event_follower(follower));
+        repl_emit(effects, kind, .node = event_follower(follower), .cause = why);
+    }
     repl_effect_add(effects, REPL_CHANGED);
     snapshot_consider(primary, now_ms, effects);
 }
@@ -190,11 +195,13 @@ enum psync_result primary_psync(struct primary *primary, struct follower *follow
         return refuse(follower, "ERR value is not an integer or out of range");
 
     if (bytes_equal(id, BYTES("?")) || follower->is_rdb_only) {
-        sync_in_full(primary, follower, "it has no replication history", now_ms, effects);
+        sync_in_full(primary, follower, EVENT_FULL_SYNC_REQUESTED, "it has no replication history",
+                     now_ms, effects);
         return PSYNC_TAKEN;
     }
     if (follower->misses_libraries) {
-        sync_in_full(primary, follower, "it lacks the function libraries", now_ms, effects);
+        sync_in_full(primary, follower, EVENT_PARTIAL_SYNC_REFUSED,
+                     "it lacks the function libraries", now_ms, effects);
         return PSYNC_TAKEN;
     }
     enum backlog_verdict verdict = backlog_check(primary->backlog, id, offset);
@@ -203,7 +210,8 @@ enum psync_result primary_psync(struct primary *primary, struct follower *follow
         return PSYNC_TAKEN;
     }
     primary->counts.sync_partial_err++;
-    sync_in_full(primary, follower, backlog_verdict_text(verdict), now_ms, effects);
+    sync_in_full(primary, follower, EVENT_PARTIAL_SYNC_REFUSED, backlog_verdict_text(verdict),
+                 now_ms, effects);
     return PSYNC_TAKEN;
 }
 
@@ -214,7 +222,8 @@ enum psync_result primary_sync(struct primary *primary, struct follower *followe
     if (follower_is_replica(follower)) return PSYNC_TAKEN;
     if (is_refused(primary, follower)) return PSYNC_REFUSED;
     follower->is_plain_sync = true;
-    sync_in_full(primary, follower, "it sent SYNC instead of PSYNC", now_ms, effects);
+    sync_in_full(primary, follower, EVENT_FULL_SYNC_REQUESTED, "it sent SYNC instead of PSYNC",
+                 now_ms, effects);
     return PSYNC_TAKEN;
 }
 

@@ -11,6 +11,7 @@
 #include "base/memory.h"
 #include "base/number.h"
 #include "base/prng.h"
+#include "repl/attempt_log.h"
 #include "repl/internal.h"
 #include "repl/resync.h"
 #include "repl/stream.h"
@@ -73,9 +74,8 @@ struct replica {
     enum hand_over hand_over;
     unsigned quick_tries;
     bool was_connected; /* by the link at hand */
-    bool tells;         /* this try is told in the log: not each of many a second */
-    time_ms told_ms;    /* the last one that was */
     char error[192];    /* why the last try failed; empty once one has succeeded */
+    struct attempt_log attempt_log;
 
     uint64_t link; /* 0: none */
     uint64_t links_so_far;
@@ -226,9 +226,11 @@ static void tell_loss(struct replica *replica, const char *why, struct repl_effe
 {
     if (replica->state == REPLICA_CONNECTED)
         repl_emit(effects, EVENT_PRIMARY_LOST, .node = event_primary(replica), .cause = why);
-    else if (replica->state == REPLICA_CONNECTING && replica->tells)
+    else if (!attempt_log_failure(&replica->attempt_log, bytes_text(why)))
+        return;
+    else if (replica->state == REPLICA_CONNECTING)
         repl_emit(effects, EVENT_PRIMARY_UNREACHABLE, .node = event_primary(replica), .cause = why);
-    else if (replica->state != REPLICA_CONNECTING && replica->tells)
+    else
         repl_emit(effects, EVENT_SYNC_FAILED, .node = event_primary(replica), .cause = why);
 }
 
@@ -279,11 +281,8 @@ static void connect(struct replica *replica, time_ms now_ms, struct repl_effects
     replica_move(replica, REPLICA_CONNECTING);
     replica->link = REPLICA_LINK | ++replica->links_so_far;
     replica->due_ms = now_ms + replica->options.timeout_ms;
-    replica->tells = replica->told_ms == 0 || now_ms - replica->told_ms >= RETRY_MS;
-    if (replica->tells) {
-        replica->told_ms = now_ms;
+    if (attempt_log_begin(&replica->attempt_log, now_ms))
         repl_emit(effects, EVENT_PRIMARY_CONNECTING, .node = event_primary(replica));
-    }
     struct repl_effect *effect = repl_effect_add(effects, REPL_CONNECT);
     effect->link = replica->link;
     effect->host = replica->host;
@@ -469,6 +468,7 @@ static void go_online(struct replica *replica, int db, time_ms now_ms, struct re
     replica->was_connected = true;
     replica->has_synced = true;
     replica->error[0] = '\0';
+    replica->attempt_log.quiet_until_ms = 0;
     replica->asks_in_full = replica->has_diverged = replica->doubts_libraries = false;
     replica->link_down_ms = 0;
     replica->connected_ms = now_ms;
@@ -538,9 +538,8 @@ static void tell_not_yet(struct replica *replica, struct bytes line, struct repl
     if (!bytes_starts_with(line, BYTES("-LOADING")) &&
         !bytes_starts_with(line, BYTES("-NOMASTERLINK")))
         return;
-    if (replica->tells)
+    if (attempt_log_failure(&replica->attempt_log, line))
         repl_emit(effects, EVENT_PRIMARY_NOT_READY, .node = event_primary(replica), .quote = line);
-    replica->tells = false; /* the loss of this link is told herewith */
 }
 
 static const char *advice_for(struct bytes refusal)
@@ -761,6 +760,7 @@ static void load_failed(struct replica *replica, const struct replica_event *eve
 {
     if (!replica->is_loading) return;
     replica->is_loading = false; /* the second keyspace is gone already */
+    replica->attempt_log.may_log = false; /* the node has logged the reason */
     stream_drop(&replica->stream);
     reject_link(replica, event->text == NULL ? "the snapshot cannot be loaded" : event->text,
                 event->now_ms, effects);
@@ -892,7 +892,7 @@ void replica_follow(struct replica *replica, const char *host, uint16_t port, bo
     if (replica->asks_in_full) replica->has_synced = false; /* what it synced once is gone */
     replica_move(replica, REPLICA_WAITING);
     replica->due_ms = now_ms;
-    replica->told_ms = 0;
+    replica->attempt_log = (struct attempt_log){ 0 };
     connect_when_due(replica, now_ms, effects);
 }
 

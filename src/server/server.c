@@ -378,7 +378,7 @@ static bool server_open(struct server *server, struct config *config)
     log_file_set_node(server->log_file, server->node);
     (void)face_show(server->face, node_config(server->node), FACE_PRIMARY);
     if (!encryption_configure(server)) {
-        log_warning("Failed to configure TLS. Check logs for more info.");
+        log_warning("Failed to configure TLS, for the reason above. Exiting.");
         return false;
     }
     if (!listeners_open(server) || !listeners_open_http(server, true)) return false;

@@ -345,7 +345,7 @@ static void check(struct cluster *cluster)
     begin_loss(cluster, !cluster->facts.lost_lineage && verdict == LINEAGE_INTACT);
     if (!lineage->is_unsure)
         cluster_emit(cluster, EVENT_RESTART_DATA_MISSING, .offset = (int64_t)data.offset,
-                     .cause = data.has_keys ? "keys" : "no keys",
+                     .cause = data.has_keys ? "" : " and has no keys",
                      .other_offset = (int64_t)lineage->record.offset);
     else if (lineage->boot_id == BOOT_IN_DOUBT && find_heirs(cluster).known > 0)
         cluster_emit(cluster, EVENT_RESTART_UNCLEAN);

@@ -128,8 +128,12 @@ static bool is_hopeless(const struct cluster *cluster, enum failover_kind kind,
         election_obstacle(cluster, kind == FAILOVER_FORCE ? ELECTION_FORCED : ELECTION_PAUSED);
     if (obstacle == NULL) return false;
     answer->is_error = true;
-    int size = snprintf(answer->text, sizeof(answer->text), "ERR Failover is not possible: %s",
-                        obstacle);
+    const char *advice = kind == FAILOVER_FORCE && !cluster->facts.is_stopping
+                             ? ". As a last resort, CLUSTER FAILOVER TAKEOVER skips the election, "
+                               "but can lose writes"
+                             : "";
+    int size = snprintf(answer->text, sizeof(answer->text), "ERR Failover is not possible: %s%s",
+                        obstacle, advice);
     ensure(size > 0);
     return true;
 }

@@ -30,7 +30,7 @@ const char *vote_text(enum vote vote)
 {
     static const char *const texts[VOTE_COUNT] = {
         [VOTE_GRANTED] = "granted",
-        [VOTE_NOT_A_VOTER] = "the asked node is not a voter",
+        [VOTE_NOT_A_VOTER] = "only a primary with slots can vote",
         [VOTE_EPOCH_STALE] = "the epoch is stale",
         [VOTE_ALREADY_CAST] = "the vote of that epoch is already cast",
         [VOTE_NOT_A_REPLICA] = "the candidate is not a replica of a known primary",

@@ -60,7 +60,7 @@ static void decide(struct cluster *cluster, struct peer *peer)
     contest->is_decided = true;
     struct link *link = links_find(cluster, contest->link);
     cluster_emit(cluster, EVENT_DUPLICATE_ID_REFUSED, .node = event_peer(peer),
-                 .other = { .host = link != NULL ? link->remote_ip : NULL });
+                 .other = event_address(&contest->from));
     if (link != NULL) refuse(cluster, peer, link);
 }
 
@@ -98,6 +98,7 @@ bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct 
     if (sender->contest == NULL || sender->contest->incarnation != incarnation)
         ask_first(cluster, sender, first, incarnation);
     sender->contest->link = link->number;
+    sender->contest->from = address_of_message(link, message);
     if (sender->contest->is_decided) refuse(cluster, sender, link);
     return true;
 }

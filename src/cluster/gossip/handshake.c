@@ -2,6 +2,7 @@
  *
  * Identity is not address. A node is known by its id; where it lives is what its last PING said. */
 #include "cluster/gossip/rules.h"
+#include <stdio.h>
 
 static bool is_same_place(const struct address *a, const struct address *b)
 {
@@ -32,6 +33,19 @@ struct address address_of_message(const struct link *link, const struct cluster_
     return address;
 }
 
+/* Names every port, because the client port may be the one that has not changed. */
+static void emit_address(struct cluster *cluster, const struct peer *peer)
+{
+    const struct address *address = &peer->address;
+    char ports[sizeof("TLS port 65535, bus port 65535")];
+    if (address->port_other != 0)
+        (void)snprintf(ports, sizeof(ports), "TLS port %u, bus port %u", address->port_other,
+                       address->bus_port);
+    else
+        (void)snprintf(ports, sizeof(ports), "bus port %u", address->bus_port);
+    cluster_emit(cluster, EVENT_NODE_ADDRESS_CHANGED, .node = event_peer(peer), .cause = ports);
+}
+
 static void adopt_address(struct cluster *cluster, struct peer *peer, const struct address *address)
 {
     if (peer->outbound != NULL) link_close(cluster, peer->outbound);
@@ -39,7 +53,7 @@ static void adopt_address(struct cluster *cluster, struct peer *peer, const stru
     peer->flags &= (uint16_t)~NODE_NOADDR;
     peer->reconnect_ms = cluster->now_ms;
     ensure(peer->outbound == NULL);
-    cluster_emit(cluster, EVENT_NODE_ADDRESS_CHANGED, .node = event_peer(peer));
+    emit_address(cluster, peer);
     if (peer == cluster->me->primary) {
         struct cluster_effect *effect = effects_add(cluster, CLUSTER_FOLLOW);
         effect->node = peer->id;

@@ -21,7 +21,7 @@ void heartbeat_on_due(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);
     if (heartbeat_is_due(cluster, peer, DUE_HANDSHAKE)) {
-        cluster_emit(cluster, EVENT_HANDSHAKE_TIMED_OUT,
+        cluster_emit(cluster, peer->is_own_idea ? EVENT_PROBE_TIMED_OUT : EVENT_HANDSHAKE_TIMED_OUT,
                      .node = { .host = peer->address.ip, .port = peer->address.bus_port });
         peer_forget(cluster, peer);
         return;

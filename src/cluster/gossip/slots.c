@@ -255,8 +255,10 @@ static void drop_lost_keys(struct cluster *cluster, const struct claim *claim)
     effect->slots = memory_alloc(sizeof(*effect->slots));
     *effect->slots = claim->lost;
     effect->may_wait = may_wait;
-    cluster_emit(cluster, EVENT_SLOTS_LOST, .node = event_peer(claim->claimer),
-                 .slots = event_slot_set(&claim->lost), .epoch = claim->epoch);
+    /* A reshard moves thousands of slots one by one; the node reports those that still had keys. */
+    cluster_emit(cluster, may_wait ? EVENT_SLOTS_MOVED : EVENT_SLOTS_LOST,
+                 .node = event_peer(claim->claimer), .slots = event_slot_set(&claim->lost),
+                 .epoch = claim->epoch);
 }
 
 /* A primary that died within a slot migration hears of its heir and of the other shard in any

@@ -60,6 +60,19 @@ static void state_set(struct cluster *cluster, bool is_ok, const char *why)
     cluster_changed(cluster);
 }
 
+static void lose_majority(struct cluster *cluster)
+{
+    bool was_ok = cluster->is_ok;
+    state_set(cluster, false,
+              cluster->size == 0
+                  ? "this node knows no primary with slots"
+                  : "I am part of a minority partition, no majority of primaries is reachable");
+    /* Without a majority the primary is never marked FAIL, so no election reports this. */
+    const struct peer *primary = cluster->me->primary;
+    if (was_ok && primary != NULL && (primary->flags & NODE_PFAIL))
+        cluster_emit(cluster, EVENT_ELECTION_NO_MAJORITY, .node = event_peer(primary));
+}
+
 void state_update(struct cluster *cluster)
 {
     cluster->state_is_due = false;
@@ -72,8 +85,7 @@ void state_update(struct cluster *cluster)
     cluster_deadline_set(cluster, DEADLINE_STATE, TIME_NEVER);
 
     if (!has_majority) {
-        state_set(cluster, false,
-                  "I am part of a minority partition, no majority of primaries is reachable");
+        lose_majority(cluster);
     } else if (!is_covered(cluster)) {
         state_set(cluster, false, "At least one hash slot is not served by any available node");
     } else if (cluster->is_ok || cluster->now_ms >= from_ms) {

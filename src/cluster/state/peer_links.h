@@ -19,6 +19,7 @@ struct heartbeat_peer {
 struct contest {
     uint64_t incarnation; /* of the second process */
     uint64_t link;        /* of its last message */
+    struct address from;  /* of that message; the link may close before the decision */
     uint32_t sequence;    /* of the PING that the first one has to answer */
     bool is_decided;      /* it has answered: the second one is refused */
 };

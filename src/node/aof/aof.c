@@ -273,7 +273,6 @@ static void aof_turn(struct node *node)
     struct aof *aof = node->aof;
     if (!node->has_begun) return;
     if (aof->has_finished) {
-        if (aof->feed.batch != NULL) log_notice("Calling fsync() on the AOF file.");
         aof_jobs_release(node);
         aof_stop_recording(node);
         return;
@@ -335,6 +334,7 @@ enum aof_flushing aof_flush(struct node *node)
 
 void aof_finish(struct node *node)
 {
+    if (node->aof->feed.batch != NULL) log_notice("Calling fsync() on the AOF file.");
     node->aof->has_finished = true;
 }
 

@@ -249,7 +249,7 @@ static enum err cut_torn_end(const struct aof_replay *replay)
     const char *name = replay->part->name;
     char what[AOF_REASON_SIZE];
     aof_damage_describe(&replay->damage, what);
-    log_warning("!!! Warning: short read while loading the AOF file %s!!! %s", name, what);
+    log_warning("!!! Warning: short read while loading the AOF file %s!!! Cause: %s", name, what);
     log_warning("!!! Truncating the AOF %s at offset %llu !!!", name,
                 (unsigned long long)replay->tail.size);
     struct aof_cut cut;

@@ -28,7 +28,7 @@ static enum err open_part(struct aof_replay *replay, const struct aof_part *part
                     "line to go on without its data.",
                     part->name, aof_manifest_path(&replay->location).text);
     else if (err)
-        log_warning("Fatal error: can't open the append log file %s for reading: %s", part->name,
+        log_warning("Fatal error: can't open the AOF file %s for reading: %s", part->name,
                     err_text(err));
     return err;
 }

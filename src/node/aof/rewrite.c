@@ -216,7 +216,7 @@ static void base_written(struct node *node, enum err err)
     } else if (err) {
         fail(node, err, err_text(err));
     } else {
-        log_notice("Background AOF rewrite terminated with success");
+        log_verbose("Background AOF rewrite terminated with success");
         move_to(rewrite, REWRITE_COMMITTING);
         struct aof_job *job = aof_job_submit(node, true);
         bytes_to_text(bytes_text(node->config->dbfilename), job->dbfilename,

@@ -48,7 +48,9 @@ static void take(struct secret *secret, const struct authenticator *values)
     memcpy(secret->authenticator.secrets, values->secrets, sizeof(values->secrets));
     secret->authenticator.count = values->count;
     secret->version++;
-    log_notice("The cluster secret has changed: %zu of 2 values are set", values->count);
+    log_notice("%s", values->count == 0   ? "Cluster secret removed"
+                     : values->count == 1 ? "Cluster secret set"
+                                          : "Cluster secret set; a second one is accepted too");
 }
 
 const char *secret_configure(struct node *node)

@@ -136,14 +136,21 @@ static void bus_flush(struct node *node)
 /* Slots that moved key by key have none left, and the core's own save is soon enough. */
 static void bus_drop_later(struct node *node, const struct slot_set *slots)
 {
-    bool has_keys = !node_keyspace_is_consistent(node);
+    size_t key_count = 0;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(slots, slot)) continue;
         services_slot_lost(node, slot);
-        for (uint32_t db = 0; db < keyspace_database_count(node->keyspace) && !has_keys; db++)
-            has_keys = keyspace_slot_count(node->keyspace, db, slot) > 0;
+        for (uint32_t db = 0; db < keyspace_database_count(node->keyspace); db++)
+            key_count += keyspace_slot_count(node->keyspace, db, slot);
     }
-    if (has_keys) nodes_conf_save_later(node);
+    if (key_count > 0) {
+        struct event_slots moved = { 0 };
+        unsigned slot = 0, first, last;
+        while (slot_set_next_range(slots, &slot, &first, &last))
+            event_slots_add(&moved, first, last);
+        node_emit(node, EVENT_MOVED_KEYS_DELETED, .count = (int64_t)key_count, .slots = moved);
+    }
+    if (key_count > 0 || !node_keyspace_is_consistent(node)) nodes_conf_save_later(node);
 }
 
 static void bus_perform_one(struct node *node, const struct cluster_effect *effect)

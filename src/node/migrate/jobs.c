@@ -101,16 +101,25 @@ void slot_jobs_trim(struct slot_jobs *jobs, size_t ended_max)
 
 /* ---- one job ---- */
 
+/* A replica is not told where its primary imports from. The source is the owner of the slots, until
+ * they have moved. */
+static struct event_node event_partner(const struct node *node, const struct slot_job *job)
+{
+    const struct node_id *partner = job->is_export ? &job->target : &job->source;
+    if (!node_id_is_none(partner)) return cluster_event_node(node->cluster, partner);
+    ptrdiff_t owner = node->cluster != NULL ? slot_ranges_owner(node, &job->ranges) : -1;
+    if (owner <= 0 || owner == cluster_peer_primary(node->cluster, 0))
+        return (struct event_node){ 0 };
+    return cluster_event_node(node->cluster, cluster_peer_id(node->cluster, (size_t)owner));
+}
+
 static void emit(struct node *node, const struct slot_job *job, enum event_kind kind)
 {
     struct event_slots slots = { 0 };
     for (uint32_t i = 0; i < job->ranges.count; i++)
         event_slots_add(&slots, job->ranges.items[i].first, job->ranges.items[i].last);
-    const struct node_id *partner = job->is_export ? &job->target : &job->source;
-    struct event_node other = { 0 }; /* a replica is not told where its primary imports from */
-    if (!node_id_is_none(partner)) other = cluster_event_node(node->cluster, partner);
     node_emit(node, kind, .name = bytes_of(job->name.hex, NODE_ID_SIZE), .slots = slots,
-              .node = other, .cause = job->message);
+              .node = event_partner(node, job), .cause = job->message);
 }
 
 static enum event_kind kind_of_end(const struct slot_job *job)

@@ -188,7 +188,7 @@ static void stream_work(struct node *node, struct snapshot_job *snapshot)
         if (receiver_has_bytes(receiver)) {
             event.bytes = receiver_take(receiver);
         } else {
-            log_notice("Background RDB transfer terminated with success");
+            log_verbose("Background RDB transfer terminated with success");
             event.type = PRIMARY_SNAPSHOT_DONE;
             sync_stream_stop(node, receiver->job);
         }
@@ -278,7 +278,7 @@ void sync_stream_begin(struct node *node, const struct snapshot_options *options
     memory_waits_now(MEMORY_SNAPSHOTS, &stream->memory_reported, 2 * count * PORTION_BYTES);
     list_append(&node->syncs->streams, &stream->link);
     node->syncs->stream_count++;
-    log_notice("Background RDB transfer started by pid %ld to %zu replica%s",
-               node->options.process_id, count, count == 1 ? "" : "s");
+    log_verbose("Background RDB transfer started by pid %ld to %zu replica%s",
+                node->options.process_id, count, count == 1 ? "" : "s");
     snapshot_job_begin(node, &stream->snapshot, &stream_target, &stream->spool.sink, options);
 }

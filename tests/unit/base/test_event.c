@@ -47,8 +47,8 @@ START_TEST(a_node_is_named_by_what_is_known_of_it)
                 EVENT_NODE_FAILURE_REPORTED, .node = { .id = ID_B });
     expect_text("Replica host:1 marked FAIL, reported by 10.0.0.2", EVENT_NODE_FAILURE_REPORTED,
                 .node = { .id = "", .host = "host", .port = 1 }, .other = { .host = "10.0.0.2" });
-    expect_text("Address updated for node " ID_A ", now 10.0.0.1:7000", EVENT_NODE_ADDRESS_CHANGED,
-                .node = node_a);
+    expect_text("Address updated for node " ID_A ", now 10.0.0.1:7000 (bus port 17000)",
+                EVENT_NODE_ADDRESS_CHANGED, .node = node_a, .cause = "bus port 17000");
 }
 END_TEST
 

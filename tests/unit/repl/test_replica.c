@@ -656,6 +656,28 @@ START_TEST(one_that_may_lead_already_is_asked_again_and_believed)
 }
 END_TEST
 
+/* Fails the current attempt, and begins the next one a second later. */
+static void fail_attempt(const char *refusal)
+{
+    shake_hands();
+    receive(bytes_text(refusal));
+    now_ms += 1000;
+    step(REPLICA_TIMEOUT, BYTES_EMPTY);
+    ck_assert_int_eq(state(), REPLICA_CONNECTING);
+}
+
+START_TEST(the_same_failure_is_logged_once_a_minute_and_a_new_one_at_once)
+{
+    follow("h", 1, true);
+    for (int i = 0; i < 60; i++) fail_attempt("-ERR first\r\n");
+    ck_assert_uint_eq(warnings, 1);
+    fail_attempt("-ERR first\r\n");
+    ck_assert_uint_eq(warnings, 2);
+    fail_attempt("-ERR second\r\n");
+    ck_assert_uint_eq(warnings, 3);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("repl/replica");
@@ -666,6 +688,7 @@ int main(void)
     tcase_add_test(tcase, a_refused_password_ends_the_attempt);
     tcase_add_test(tcase, a_partial_sync_goes_on_behind_the_offset_and_takes_the_new_id);
     tcase_add_test(tcase, a_refusal_is_asked_again_soon_at_first_and_once_a_second_later);
+    tcase_add_test(tcase, the_same_failure_is_logged_once_a_minute_and_a_new_one_at_once);
     tcase_add_test(tcase, a_broken_transfer_leaves_data_and_history_alone);
     tcase_add_test(tcase, a_snapshot_that_cannot_be_loaded_is_asked_for_again_after_a_second);
     tcase_add_test(tcase, the_wait_doubles_while_snapshots_of_one_primary_cannot_be_loaded);

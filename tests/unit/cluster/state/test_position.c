@@ -83,7 +83,11 @@ START_TEST(a_forced_failover_without_a_quorum_is_refused)
     toy_run(toy, 500);
     struct cluster_order order = { .type = ORDER_FAILOVER, .failover = FAILOVER_FORCE };
     ck_assert_str_eq(toy_do(toy, FIRST, order),
-                     "ERR Failover is not possible: no majority of the voters is reachable");
+                     "ERR Failover is not possible: no majority of the voters is reachable. As a "
+                     "last resort, CLUSTER FAILOVER TAKEOVER skips the election, but can lose "
+                     "writes");
+    toy_run(toy, 20000);
+    ck_assert(toy_trace_has(toy, FIRST, "Cannot start an election to replace primary"));
     toy_destroy(toy);
 }
 END_TEST
