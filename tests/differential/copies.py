@@ -2,6 +2,7 @@
 when the same and the other kind load them."""
 import os
 import shutil
+import time
 from typing import Any, Callable
 
 import aof_files
@@ -75,6 +76,8 @@ class Copies:
         for label, expected, state in found:
             for place in sorted(set(expected) | set(state)):
                 one, other = expected.get(place), state.get(place)
+                if other is None and 0 <= one[2] <= time.time() * 1000:
+                    continue  # it has expired since the original was read
                 if one is None or other is None or not contents.is_copy(one, other):
                     note(label, place, one, other)
         return len(found)

@@ -95,7 +95,7 @@ class Chaos(unittest.TestCase):
             self.assertEqual(os.listdir(self.directory), [])
 
     def test_what_cannot_run_is_refused_with_the_reason(self):
-        for words, why in ((["--faults", "flood"], "no fault is called 'flood'"),
+        for words, why in ((["--faults", "flood"], "unknown fault 'flood'"),
                            (["--shards", "0"], "must be a number from 1"),
                            (["--server", "/none"], "cannot run /none"),
                            (["--option", "no-such-option=1"], "no-such-option"),
