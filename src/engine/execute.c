@@ -188,8 +188,9 @@ static void run_permitted(struct engine *engine, struct call *call)
 {
     struct session *session = call->session;
     bool is_queued = session->flags & SESSION_MULTI && !(call->entry->flags & CMD_NOT_QUEUED);
-    if (engine->permit.needs_lease && call->entry->flags & (CMD_WRITE | CMD_IS_EXEC))
-        session_mark_write(engine, session);
+    uint32_t flags =
+        call->entry->flags & CMD_IS_EXEC ? session->queue_flags_any : call->entry->flags;
+    if (engine->permit.needs_lease && flags & CMD_WRITE) session_mark_write(engine, session);
     if (is_queued)
         queue_call(call);
     else

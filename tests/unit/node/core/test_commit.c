@@ -146,6 +146,19 @@ START_TEST(a_confirmed_migration_is_not_answered_after_the_lease_has_ended)
 }
 END_TEST
 
+START_TEST(a_transaction_that_writes_nothing_is_answered_without_a_lease)
+{
+    turn(0, "", 200);
+    turn(writer, "MULTI\r\nPING\r\nEXEC\r\n", 1);
+    ck_assert_str_eq(heard(writer), "+OK\r\n+QUEUED\r\n*1\r\n+PONG\r\n");
+    renew();
+    turn(writer, "MULTI\r\nINCR a\r\n", 1);
+    ck_assert_str_eq(heard(writer), "+OK\r\n+QUEUED\r\n");
+    turn(writer, "EXEC\r\n", 200);
+    ck_assert_ptr_null(heard(writer));
+}
+END_TEST
+
 START_TEST(when_the_slots_have_another_owner_the_connection_closes_unanswered)
 {
     turn(writer, "SET a 1\r\n", 200);
@@ -195,6 +208,7 @@ int main(void)
     tcase_add_test(tests, a_reply_that_outlasts_the_lease_waits_for_the_next_one);
     tcase_add_test(tests, a_lease_that_ends_again_before_the_reply_is_sent_keeps_it);
     tcase_add_test(tests, a_confirmed_migration_is_not_answered_after_the_lease_has_ended);
+    tcase_add_test(tests, a_transaction_that_writes_nothing_is_answered_without_a_lease);
     tcase_add_test(tests, when_the_slots_have_another_owner_the_connection_closes_unanswered);
     tcase_add_test(tests, a_client_that_quits_or_leaves_meanwhile_is_no_trouble);
     tcase_add_test(tests, a_planned_failover_waits_for_a_deferred_reply);
