@@ -212,6 +212,8 @@ void gossip_answer(struct cluster *cluster, struct link *link, struct peer *send
         if (pong->eir.sequence > 0) pong->eir.flags |= EIR_PROMISE;
     }
     send_on_link(cluster, link, pong);
+    if (sender != NULL && sender != cluster->me)
+        failure_tell_replica(cluster, sender, message->flags);
 }
 
 static bool is_broadcast_for(const struct cluster *cluster, struct peer *peer)

@@ -142,15 +142,30 @@ static void set_failed(struct cluster *cluster, struct peer *peer)
     cluster_notice(cluster, NOTICE_PEER_FAILED, peer);
 }
 
+static struct cluster_message *fail_message(const struct cluster *cluster, const struct peer *peer)
+{
+    struct cluster_message *message = message_start(cluster, MESSAGE_FAIL);
+    message->subject = peer->id;
+    if (peer->failed_hard && message->eir.is_present) message->eir.flags |= EIR_HARD;
+    return message;
+}
+
+/* Gossip leaves out a node whose address another one has taken. A replica that was away when that
+ * node was marked FAIL would never hear of it. */
+void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_t its_flags)
+{
+    const struct peer *primary = replica->primary;
+    if (primary == NULL || its_flags & NODE_PRIMARY_FAILED || IS_CLASSIC(cluster)) return;
+    if (!peer_is_voter(cluster->me) || !peer_is_owner(primary)) return;
+    if (peer_is_failed(primary) && !peer_is_placed(primary))
+        send_to_peer(cluster, replica, fail_message(cluster, primary));
+}
+
 void failure_tell(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);
     peer->leaves_telling = false;
-    if (!peer_is_failed(peer)) return;
-    struct cluster_message *message = message_start(cluster, MESSAGE_FAIL);
-    message->subject = peer->id;
-    if (peer->failed_hard && message->eir.is_present) message->eir.flags |= EIR_HARD;
-    send_to_all(cluster, message);
+    if (peer_is_failed(peer)) send_to_all(cluster, fail_message(cluster, peer));
 }
 
 /* In a crowd a score of nodes come to the quorum in the same few milliseconds. Two of them tell all

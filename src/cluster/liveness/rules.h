@@ -22,6 +22,8 @@ void failure_on_answer(struct cluster *cluster, struct peer *peer);
 /* Broadcasts a failure that other nodes should have broadcast by now. */
 void failure_tell(struct cluster *cluster, struct peer *peer);
 time_ms failure_tell_ms(const struct peer *peer); /* when that is due */
+/* Sends FAIL to a replica whose header flags show that it has missed the failure of its primary. */
+void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_t its_flags);
 /* Reports may have expired, votes may have run out: FAIL may be set or cleared now. */
 void failure_review(struct cluster *cluster, struct peer *peer);
 /* When failure_review is next due by time alone; TIME_NEVER if it is not. */

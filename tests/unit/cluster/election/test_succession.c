@@ -145,6 +145,22 @@ START_TEST(a_stranger_at_the_address_of_a_member_is_not_met)
 }
 END_TEST
 
+START_TEST(a_replica_that_missed_the_failure_of_a_replaced_primary_is_told_of_it)
+{
+    struct toy *toy = toy_settled(6, 3, (uint64_t)_i);
+    toy->nodes[FIRST].is_cut = true;
+    toy_crash(toy, 0);
+    buffer_clear(&toy->nodes[0].disk);
+    toy->nodes[0].facts = (struct cluster_facts){ 0 };
+    toy_restart(toy, 0); /* another node at that address: nobody gossips about the old one */
+    toy_run(toy, 40000);
+    toy->nodes[FIRST].is_cut = false;
+    toy_set_offset(toy, FIRST, 1000);
+    ck_assert_int_ge(toy_await(toy, FIRST, 0, 30000), 0);
+    toy_destroy(toy);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("succession");
@@ -157,5 +173,7 @@ int main(void)
                    a_primary_that_is_elected_again_after_a_forced_failover_gets_its_lease_at_once);
     tcase_add_loop_test(tests, a_replica_that_is_connected_and_slow_to_answer_is_waited_for, 0, 2);
     tcase_add_loop_test(tests, a_stranger_at_the_address_of_a_member_is_not_met, 0, 3);
+    tcase_add_loop_test(
+        tests, a_replica_that_missed_the_failure_of_a_replaced_primary_is_told_of_it, 0, 3);
     return suite_run("succession", tests);
 }
