@@ -331,3 +331,8 @@ bool cluster_data_epoch(const struct cluster *cluster, struct data_epoch *epoch)
     memcpy(epoch->shard_id, me->shard_id.hex, NODE_ID_SIZE);
     return true;
 }
+
+bool cluster_is_forgotten(const struct cluster *cluster, const struct node_id *id)
+{
+    return peers_find(cluster, id) == NULL && tombstone_exists(cluster, id);
+}

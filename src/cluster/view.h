@@ -41,6 +41,9 @@ ptrdiff_t cluster_peer_primary(const struct cluster *cluster, size_t index);
  * by slot when somebody first asks for it, and hardly anybody does. */
 const struct slot_set *cluster_peer_slots(const struct cluster *cluster, size_t index);
 
+/* CLUSTER FORGET has removed the node, and no MEET has brought it back. */
+bool cluster_is_forgotten(const struct cluster *cluster, const struct node_id *id);
+
 /* Index of the node or -1. */
 ptrdiff_t cluster_peer_find(const struct cluster *cluster, const struct node_id *id);
 

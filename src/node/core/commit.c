@@ -26,6 +26,9 @@
     "IOERR The command was executed, but the write may not be on disk: the append only file "      \
     "could not be synced in time"
 
+/* In place of the offset of a write that a full sync may have discarded. No mark reaches it. */
+#define OFFSET_DISCARDED INT64_MAX
+
 struct commit {
     /* As the AOF has reported. */
     enum aof_state aof_state;
@@ -245,7 +248,7 @@ void commit_wait(struct call *call, const struct commit_goal *goal, time_ms dead
     struct commit *commit = node->commit;
     bool lacks_sync = goal->needs_local_sync && !is_synced(commit, goal->offset);
     if (lacks_sync && commit->policy != CONFIG_FSYNC_NO) commit_request_sync(node);
-    if (commit_is_reached(node, goal) ||
+    if (commit_is_reached(node, goal) || goal->offset == OFFSET_DISCARDED ||
         !call_block(call, BLOCK_WAIT, deadline_ms, wait_timed_out)) {
         write_wait_reply(node, goal, call->writer);
         return;
@@ -261,7 +264,8 @@ static void release_waits(struct node *node)
     {
         struct commit_goal goal = goal_of(session);
         bool is_unreachable = goal.needs_local_sync && node->commit->aof_state == AOF_OFF;
-        if (!is_unreachable && !commit_is_reached(node, &goal)) continue;
+        bool is_discarded = goal.offset == OFFSET_DISCARDED;
+        if (!is_unreachable && !is_discarded && !commit_is_reached(node, &goal)) continue;
         list_remove(&session->blocked.link);
         if (is_unreachable)
             resp_error(&session->writer, WAITAOF_WITHOUT_AOF_TEXT);
@@ -372,6 +376,19 @@ void commit_on_data_replaced(struct node *node)
     node->commit->last_lost_write = engine_last_write(node->engine, false);
     node->commit->synced_offset = -1;
     replica_set_durable(node->replica, -1); /* before the first ACK in another stream */
+}
+
+void commit_on_history_replaced(struct node *node)
+{
+    struct session *session = NULL;
+    while ((session = engine_session_next(node->engine, session)) != NULL)
+        if (session->kind == SESSION_CLIENT && session->write_offset != 0)
+            session->write_offset = OFFSET_DISCARDED;
+    LIST_EACH(&node->commit->waits, struct session, waiter, blocked.link)
+    {
+        waiter->blocked.offset = OFFSET_DISCARDED;
+    }
+    release_waits(node);
 }
 
 void commit_on_replica_ack(struct node *node)

@@ -62,6 +62,9 @@ void commit_on_aof_failure(struct node *node, time_ms since_ms);
 void commit_on_aof_sync_started(struct node *node);
 /* The data set is replaced: writes that are not in the AOF yet will never be. */
 void commit_on_data_replaced(struct node *node);
+/* A full sync replaces the data and their replication stream. Earlier writes of this node's clients
+ * may be lost, and their offsets mean other writes now: WAIT counts no replica for them. */
+void commit_on_history_replaced(struct node *node);
 /* A replica has raised its acknowledged or its synced offset. */
 void commit_on_replica_ack(struct node *node);
 /* Slots of this node have another owner: replies that wait for a lease are never sent. */

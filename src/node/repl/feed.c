@@ -25,6 +25,33 @@ void feed_closed(struct node *node, struct link *link)
     link->follower = NULL;
 }
 
+static bool is_forgotten(const struct node *node, const struct follower_view *view)
+{
+    struct node_id id;
+    return node->cluster != NULL && node_id_parse(bytes_text(view->node_id), &id) &&
+           cluster_is_forgotten(node->cluster, &id);
+}
+
+bool feed_is_forgotten(const struct node *node, const struct follower *follower)
+{
+    struct follower_view view;
+    follower_look(follower, node->clock.now_ms, &view);
+    return is_forgotten(node, &view);
+}
+
+static void drop_if_forgotten(void *context, const struct follower_view *view)
+{
+    struct node *node = context;
+    struct link *link = is_forgotten(node, view) ? node_link_find(node, view->link) : NULL;
+    if (link != NULL) session_close(node->engine, link->session, SESSION_CLOSES_NOW);
+}
+
+void feed_drop_forgotten(struct node *node, struct permit *permit)
+{
+    (void)permit;
+    primary_each(node->primary, node->clock.now_ms, drop_if_forgotten, node);
+}
+
 /* A replica of a cluster says who it is. Who leads at the address of its primary under another id,
  * because its disk was wiped, has nothing for it: an empty full sync would be the end of the data.
  * Such a one has no slots, and does not know the replica, or knows it as one of somebody else. Nor

@@ -8,9 +8,14 @@ struct cluster_facts;
 struct follower;
 struct link;
 struct node;
+struct permit;
 struct session;
 
 struct follower *feed_follower(struct node *node, struct session *session);
+/* A replica that CLUSTER FORGET has removed can never be elected, so WAIT must not count it. It is
+ * refused, and disconnected when the cluster view changes. */
+bool feed_is_forgotten(const struct node *node, const struct follower *follower);
+void feed_drop_forgotten(struct node *node, struct permit *permit);
 /* False if the replica expects another node at this node's address. */
 bool feed_may_serve(const struct node *node, const struct follower *follower);
 /* Fills in `has_successor` and `successor_offset`, which must be zero. */

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "cluster/view.h"
 #include "node/aof/aof.h"
+#include "node/core/commit.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
@@ -394,6 +395,7 @@ void follow_load_end(struct node *node)
     data_note_load(node, result);
     data_warn_of_skipped(node, result);
     long_script_forget(node);
+    commit_on_history_replaced(node);
     aof_data_replaced(node);
     data_adopt(node, node->follow->incoming);
     node->follow->incoming = NULL;

@@ -186,5 +186,6 @@ const struct service replication_service = {
     .is_busy = follow_is_busy,
     .connections = &primary_connections,
     .role_changed = feed_facts,
+    .slots_changed = feed_drop_forgotten,
     .add_facts = repl_add_facts,
 };

@@ -51,6 +51,11 @@ static void run_psync(struct call *call)
     if (!call_integer(call, 2, &offset)) return;
     if (!may_serve_psync(node, call)) return;
     struct follower *follower = feed_follower(node, call->session);
+    if (feed_is_forgotten(node, follower)) {
+        reply_error(call, "NOMASTERLINK Can't SYNC: the replica was removed from the cluster by "
+                          "CLUSTER FORGET. Stop it, or add it again with CLUSTER MEET");
+        return;
+    }
     if (!feed_may_serve(node, follower)) {
         reply_error(call,
                     "NOMASTERLINK Can't SYNC: this node is not the primary of your shard");

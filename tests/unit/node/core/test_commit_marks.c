@@ -224,6 +224,18 @@ static void confirm(int who, time_ms timeout_ms)
     commit_confirm(shell.node, session, timeout_ms, false);
 }
 
+START_TEST(a_full_sync_ends_the_wait_for_writes_from_before_it)
+{
+    int64_t offset = write_key(FIRST);
+    ASK(FIRST, "WAIT 1 0", "");
+    commit_on_history_replaced(shell.node);
+    acknowledge(REPLICA_A, offset, offset);
+    HEARS(FIRST, ":0\r\n");
+    ASK(FIRST, "WAITAOF 1 1 0", "*2\r\n:0\r\n:0\r\n");
+    ASK(SECOND, "WAIT 1 0", ":2\r\n"); /* it has written nothing */
+}
+END_TEST
+
 START_TEST(a_confirmation_waits_for_every_online_replica_or_for_its_timeout)
 {
     int64_t offset = write_key(FIRST);
@@ -270,6 +282,7 @@ int main(void)
     tcase_add_test(tests, waitaof_fails_when_the_aof_is_switched_off);
     tcase_add_test(tests, an_import_waits_for_a_sync_unless_the_policy_makes_none);
     tcase_add_test(tests, replacing_the_data_voids_the_synced_offset_and_fails_deferred_replies);
+    tcase_add_test(tests, a_full_sync_ends_the_wait_for_writes_from_before_it);
     tcase_add_test(tests, a_confirmation_waits_for_every_online_replica_or_for_its_timeout);
     tcase_add_test(tests, flushall_during_a_save_is_answered_when_the_file_is_replaced);
     return suite_run("commit_marks", tests);
