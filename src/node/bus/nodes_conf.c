@@ -25,9 +25,20 @@ static char *name_of_later(const struct node *node)
     return name.data;
 }
 
-static void complain(struct node *node, enum err err)
+/* A failed save is retried many times a second, so only a change of the outcome is logged. */
+static void log_outcome(struct node *node, enum err err)
 {
-    log_warning("Can't save %s: %s", node->config->cluster_config_file, err_text(err));
+    const char *name = node->config->cluster_config_file;
+    if (err == node->conf_writing->last_err) return;
+    node->conf_writing->last_err = err;
+    if (err)
+        log_warning("Can't save %s: %s", name, err_text(err));
+    else
+        log_notice("Saving %s works again", name);
+}
+
+static void exit_unless_best_effort(struct node *node)
+{
     if (node->config->cluster_config_save_behavior != CONFIG_SAVE_SYNC) return;
     log_warning("Fatal: can't update cluster config file.");
     node_add_effect(node, NODE_EXIT)->count = 1;
@@ -45,10 +56,11 @@ bool nodes_conf_save(struct node *node)
         disk_replace(node->options.disk, node->config->cluster_config_file, buffer_bytes(&text));
     buffer_fini(&text);
     node_mark(node, "save of nodes.conf");
+    log_outcome(node, err);
     if (!err) return true;
 
     cluster_save_failed(node->cluster);
-    complain(node, err);
+    exit_unless_best_effort(node);
     return false;
 }
 
@@ -89,9 +101,10 @@ static void conf_job_done(struct node *node, struct node_job *job)
     else if (is_done)
         err = disk_rename_unsynced(node->options.disk, name, node->config->cluster_config_file);
     memory_free(name);
+    if (!is_stale) log_outcome(node, err);
     if (err && !is_stale) {
         cluster_save_again(node->cluster);
-        complain(node, err);
+        exit_unless_best_effort(node);
     } else if (writing->wants_more) {
         nodes_conf_save_later(node);
     }

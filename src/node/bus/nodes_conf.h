@@ -3,6 +3,7 @@
 #define EIR_NODE_BUS_NODES_CONF_H
 
 #include "base/bytes.h"
+#include "base/err.h"
 #include "base/units.h"
 
 struct node;
@@ -13,6 +14,7 @@ struct conf_writing {
     bool is_stale;     /* a newer version is on disk: this one is discarded */
     bool wants_more;   /* the state has changed again since the job began */
     bool needs_marker; /* the next start must learn if that change was never saved */
+    enum err last_err; /* of the last save */
 };
 
 /* Saves and syncs before it returns. On failure it tells the core and returns false. */

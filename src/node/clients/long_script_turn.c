@@ -136,10 +136,12 @@ static void log_slow(struct node *node, const struct script_coroutine *coroutine
     if (node->clock.now_ms < busy_from_ms(node->engine)) return;
     if (node->long_script->logged_slow == coroutine->long_count) return;
     node->long_script->logged_slow = coroutine->long_count;
+    const char *command = coroutine->script->is_function ? "FUNCTION" : "SCRIPT";
     log_warning("Slow script detected: still in execution after %lld milliseconds. You can try "
-                "killing the script using the %s KILL command. Script name is: %.200s.",
-                (long long)(node->clock.now_ms - coroutine->started_ms),
-                coroutine->script->is_function ? "FUNCTION" : "SCRIPT", coroutine->script->name);
+                "killing the script using the %s KILL command. Script name is: %.200s. If it has "
+                "written, use %s KILL FORCE.",
+                (long long)(node->clock.now_ms - coroutine->started_ms), command,
+                coroutine->script->name, command);
 }
 
 /* A script that has written continues past the lease until a successor is known (bus.c): without
