@@ -1,4 +1,5 @@
 """Cluster formation: the diagnostics of a node that cannot form, and its peers and links."""
+import contextlib
 import os
 import signal
 import socket
@@ -136,6 +137,9 @@ class Views(eirtest.TestCase):
         other.call("CLUSTER", "MEET", "127.0.0.1", node.port)
         wait_until(lambda: "Can't save nodes.conf: " in node.log())
         self.assertIn("Can't save nodes.conf: no space left", node.log())
+        with contextlib.suppress(FileNotFoundError):
+            os.remove(os.path.join(node.folder, "nodes.conf.later"))
+        wait_until(lambda: "Saving nodes.conf works again" in node.log())
 
 
 if __name__ == "__main__":
