@@ -414,6 +414,8 @@ bool call_is_allowed(struct call *call, uint32_t flags)
 static void find_wait(const struct call *call, uint32_t flags, struct refusal *refusal)
 {
     const struct permit *permit = &call->engine->permit;
+    /* A replica's acknowledgements pass CLIENT PAUSE ALL: WAIT and repl-timeout depend on them. */
+    if (call->session->kind == SESSION_REPLICA && flags & CMD_REPLICATES) return;
     /* A script that does not say whether it writes cannot wait once it has begun. */
     bool may_write = flags & (CMD_RUNS | CMD_IS_EXEC) && flags & CMD_MAY_REPLICATE &&
                      permit->misconf == NULL && !permit->is_replica;

@@ -242,6 +242,21 @@ class Clients(eirtest.TestCase):
             client.call("CLIENT", "PAUSE", 100, "ALL")
             self.assertEqual(client.call("GET", "k"), b"v")
 
+    def test_a_pause_of_all_clients_does_not_hold_the_acknowledgements_of_replicas(self):
+        primary = self.start_server(repl_diskless_sync_delay=0)
+        replica = self.start_server()
+        replica.call("REPLICAOF", "127.0.0.1", primary.port)
+        primary.call("SET", "k", "before")
+        eirtest.wait_replicated(primary)
+        replica.call("CLIENT", "PAUSE", 600000, "WRITE")  # it applies nothing meanwhile
+        with primary.client() as operator, primary.client() as writer:
+            writer.call("SET", "k", "v")
+            writer.send("WAIT", 1, 0)
+            wait_until(lambda: "eir-wait=acks" in operator.text("CLIENT", "LIST"))
+            operator.call("CLIENT", "PAUSE", 600000, "ALL")
+            replica.call("CLIENT", "UNPAUSE")
+            self.assertEqual(writer.read(), 1)
+
     def test_replies_are_switched_off(self):
         server = self.start_server()
         with server.client() as client:
