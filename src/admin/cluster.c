@@ -527,7 +527,7 @@ static const char *const help_lines[] = {
     "RESET [HARD|SOFT]",
     "    Reset current node (default: soft).",
     "SERVE-EMPTY",
-    "    Let a primary that restarted without its data serve its slots empty.",
+    "    Let a restarted primary serve the data it has, without waiting for its replicas.",
     "SET-CONFIG-EPOCH <epoch>",
     "    Set config epoch of current node.",
     "SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)",
@@ -730,7 +730,7 @@ static const struct command cluster_commands[] = {
     { .name = "serve-empty", .run = run_serve_empty, .arity = 2,
       .flags = ORDER_FLAGS, .group = GROUP_CLUSTER,
       .since = "9.1.0", .complexity = "O(1)",
-      .summary = "Lets a primary that restarted without its data serve its slots empty." },
+      .summary = "Lets a restarted primary serve its data without waiting for its replicas." },
     { 0 },
 };
 

@@ -184,7 +184,7 @@ static void print_eir_fields(const struct node *node, const struct cluster_statu
         [GUARANTEE_NONE] = "none",
     };
     const char *guarantee = guarantee_names[status->guarantee];
-    const char *why_not = status->serves || status->why_not == NULL ? "" : status->why_not;
+    const char *why_not = permit_why_not_serving(node);
     bool has_lease = status->is_primary && status->lease_until_ms != TIME_NEVER;
     time_ms left_ms = has_lease ? MAX(status->lease_until_ms - node->clock.now_ms, 0) : 0;
     if (status->is_primary && !has_lease) left_ms = -1;
@@ -200,10 +200,10 @@ static void print_eir_fields(const struct node *node, const struct cluster_statu
                 "Time left on this primary's lease"), MILLISECONDS },
         { "eir_lease_lapses", INT(node->lease.lapses),
           COUNTER("eir_lease_lapses_total",
-                  "Times that writes stopped because the lease expired") },
-        { "eir_serves", INT(status->serves),
+                  "Times that this primary lost its lease, however briefly") },
+        { "eir_serves", INT(why_not == NULL),
           GAUGE("eir_serves", "Whether this node is serving") },
-        { "eir_not_serving_because", TEXT(why_not) },
+        { "eir_not_serving_because", TEXT(why_not == NULL ? "" : why_not) },
     };
     info_add(sink, rows, COUNT_OF(rows));
 }

@@ -51,7 +51,7 @@ bool node_is_ready(const struct node *node);
 /* NULL: it is ready as supervisors of containers mean it, see readiness.c. The text is borrowed
  * until the next turn. */
 const char *node_why_not_ready(struct node *node);
-/* Why it does not serve its cluster, ready or not; NULL: it does. Borrowed likewise. */
+/* Why it refuses keys or writes, ready or not; NULL: it serves. Borrowed likewise. */
 const char *node_why_not_serving(const struct node *node);
 /* Loading, or about to end: whoever waits for that needs patience. */
 bool node_needs_patience(const struct node *node);

@@ -9,8 +9,12 @@
  * restarts without its files does not know its cluster, and finds it a tenth of a second later. So
  * a node assumes that others are missing only after a discovery period. A node that has had a
  * healthy cluster and lost it reports the cluster as down for LOST_MS. After that it is ready,
- * because an orchestrator that has removed the other nodes starts them only then. */
+ * because an orchestrator that has removed the other nodes starts them only then.
+ *
+ * A primary without a lease, or with a failing disk, stays ready. An orchestrator withdraws the
+ * address of an unready node, and this one still has to answer its peers and its readers. */
 #include "cluster/view.h"
+#include "node/core/permit.h"
 #include "node/core/state.h"
 #include "node/load.h"
 #include "node/node.h"
@@ -144,8 +148,7 @@ const char *node_why_not_ready(struct node *node)
 
 const char *node_why_not_serving(const struct node *node)
 {
-    if (node->cluster == NULL) return NULL;
-    struct cluster_status status;
-    cluster_status(node->cluster, &status);
-    return status.serves ? NULL : status.why_not;
+    const char *why_not = permit_why_not_serving(node);
+    if (why_not != NULL || node_is_replica(node)) return why_not;
+    return engine_permit(node->engine)->misconf;
 }

@@ -1,5 +1,7 @@
 """HTTP requests to http-port, for tests."""
 import http.client
+import pathlib
+import re
 
 import eirtest
 from eirtest import wait_until
@@ -14,6 +16,15 @@ def ask(port, path, method="GET", headers=None):
         return response.status, response.read().decode()
     finally:
         connection.close()
+
+
+def firing_alerts(port):
+    """The metrics whose condition `name == value` in the manual's table of alerts holds now."""
+    manual = pathlib.Path(eirtest.ROOT, "docs", "monitoring.md").read_text()
+    table = manual.split("## What to alert on")[1].split("\n## ")[0]
+    samples = ask(port, "/metrics")[1].splitlines()
+    return {name for name, value in re.findall(r"`(\w+) == (\d+)`", table)
+            if "%s %s" % (name, value) in samples}
 
 
 class PagesCase(eirtest.TestCase):

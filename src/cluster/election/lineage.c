@@ -50,7 +50,7 @@ static const char why_unsure[] = "This node has restarted and is checking whethe
 static const char why_unclean[] = "This node did not shut down cleanly and waits for every "
                                   "replica, since one may have newer data. If one is gone for "
                                   "good, run CLUSTER SERVE-EMPTY";
-static const char why_lost[] = "The data of this node's slots are missing; it waits for a "
+static const char why_lost[] = "Some or all data of this node's slots are missing; it waits for a "
                                "replica to take over. If none can, run CLUSTER SERVE-EMPTY";
 
 static bool id_is_none(const char id[40])
@@ -144,6 +144,7 @@ struct heirs {
     unsigned silent;   /* of those, connected */
     unsigned classic;  /* Valkey replicas that have more than I */
     struct peer *best; /* the Eir replica that has most, more than I */
+    const struct peer *absent; /* one of the unheard */
 };
 
 static bool is_heard(const struct peer *replica)
@@ -213,11 +214,13 @@ static struct heirs find_heirs(const struct cluster *cluster)
         if (is_astray(cluster, peer)) {
             heirs.known++;
             heirs.unheard++;
+            heirs.absent = peer;
         }
         if (peer->primary != cluster->me) continue;
         heirs.known++;
         if (!has_reported(cluster, peer)) {
             heirs.unheard++;
+            heirs.absent = peer;
             if (peer_is_connected(peer)) heirs.silent++;
             continue;
         }
@@ -265,6 +268,16 @@ static void ask(struct cluster *cluster, struct peer *replica)
     buffer_fini(&payload);
 }
 
+/* Once for each check, and not for a replica that merely connects a moment later. */
+static void log_absent_replica(struct cluster *cluster, const struct peer *replica)
+{
+    struct lineage *lineage = &cluster->lineage;
+    ensure(replica != NULL);
+    if (lineage->is_absence_logged || cluster->now_ms - lineage->lost_ms < UNSURE_MS) return;
+    lineage->is_absence_logged = true;
+    cluster_emit(cluster, EVENT_RESTART_AWAITS_REPLICA, .node = event_peer(replica));
+}
+
 static void look_for_heir(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
@@ -301,8 +314,11 @@ static void look_for_heir(struct cluster *cluster)
                       cluster->now_ms - lineage->lost_ms >= patience_ms;
     /* If it has restarted like me, a confirmed write may be left on the absent replica alone. */
     bool may_lack = !lineage->is_unsure || lineage->boot_id == BOOT_IN_DOUBT;
-    if (may_lack && heirs.unheard > 0 && heirs.best != NULL && has_restarted(cluster, heirs.best))
+    bool has_no_heir = heirs.best == NULL ? heirs.classic == 0 : has_restarted(cluster, heirs.best);
+    if (may_lack && heirs.unheard > 0 && has_no_heir) {
+        log_absent_replica(cluster, heirs.absent);
         return;
+    }
     bool may_ask = are_all_in && cluster->now_ms - lineage->asked_ms >= ASK_MS;
     if (heirs.best != NULL) {
         if (may_ask) ask(cluster, heirs.best);
@@ -320,6 +336,7 @@ static void begin_loss(struct cluster *cluster, bool is_unsure)
     ensure(!cluster->shown.is_data_lost);
     lineage->is_unsure = is_unsure;
     cluster->shown.is_data_lost = true;
+    lineage->is_absence_logged = false;
     lineage->silent_ms = 0;
     lineage->lost_ms = cluster->now_ms;
     lineage->asked_ms = cluster->now_ms - ASK_MS;

@@ -26,6 +26,7 @@ struct lineage_record {
 struct lineage {
     bool is_unsure;  /* the data are only perhaps lost (struct shown): a replica may be ahead */
     time_ms silent_ms; /* when a replica was last connected without having answered; 0: never */
+    bool is_absence_logged; /* the log has named a replica that this check waits for */
     bool is_boot_unsaved; /* nodes.conf had another boot_id at the start */
     uint64_t boot_id;     /* for nodes.conf; 0: the node has stopped cleanly */
     uint64_t loaded_offset; /* that of the files, if deletions have followed the load; else 0 */

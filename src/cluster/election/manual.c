@@ -321,6 +321,10 @@ static void on_stopping(struct cluster *cluster)
 {
     ensure(cluster->facts.is_stopping);
     struct peer *me = cluster->me;
+    if (cluster->is_duplicate_id) { /* the other process serves the slots */
+        handed_over(cluster, NULL);
+        return;
+    }
     if (!peer_is_owner(me)) {
         if (manual_is_running(cluster)) forget(cluster);
         me->flags |= NODE_NOFAILOVER;

@@ -143,8 +143,12 @@ static void set_not_serving(struct permit *permit, const char *why_not)
     }
 }
 
-static void log_state_change(struct node *node, bool is_down, bool was_down)
+/* The state is `cluster_state` of CLUSTER INFO. Call this before the permit is updated. */
+static void log_state_change(struct node *node, const struct cluster_status *status)
 {
+    const struct permit *permit = engine_permit(node->engine);
+    bool was_down = permit->is_cluster_down || permit->not_serving != NULL;
+    bool is_down = !status->is_ok || !status->serves;
     if (is_down != was_down)
         node_emit(node, EVENT_CLUSTER_STATE_CHANGED, .name = is_down ? BYTES("fail") : BYTES("ok"));
 }
@@ -164,7 +168,7 @@ void permit_refresh_cluster(struct node *node)
     struct permit *permit = engine_permit(node->engine);
     struct cluster_status status;
     cluster_status(node->cluster, &status);
-    log_state_change(node, !status.is_ok, permit->is_cluster_down);
+    log_state_change(node, &status);
     permit->is_cluster_down = !status.is_ok;
     /* A shard has got its first slot, or lost its last: other promises count from now on. */
     if (status.size != node->lease.voters && permit_has_lease(permit, node->clock.now_ms))
@@ -172,17 +176,20 @@ void permit_refresh_cluster(struct node *node)
     node->lease.voters = status.size;
     /* Who has no keys to serve has nothing that a successor could also write. */
     bool needs_lease = status.is_owner && status.lease_until_ms != TIME_NEVER;
-    if (needs_lease && !permit->needs_lease) permit_await_lease(node);
+    /* The end of a restart check voids the lease, so that start needs a round trip too. */
+    bool begins_serving = status.serves && permit->not_serving != NULL;
+    if (needs_lease && (!permit->needs_lease || begins_serving)) permit_await_lease(node);
     permit->needs_lease = needs_lease;
     permit->reads_need_lease =
         status.reads_need_lease && !node->config->cluster_allow_reads_when_down;
     /* Who waits for a lease goes on when there is one. */
     bool had_lease = lease_allows_writes(permit->writes_until_ms, node->clock.now_ms);
     bool has_lease = lease_allows_writes(status.lease_until_ms, node->clock.now_ms);
-    if (has_lease && !had_lease) {
-        engine_permit_changed(node->engine);
-        if (permit->needs_lease && permit->writes_until_ms != 0) node->lease.lapses++;
-    }
+    if (has_lease && !had_lease) engine_permit_changed(node->engine);
+    /* The step that first notices an expiry may also bring the renewal. */
+    if (needs_lease && node->lease.was_valid && !(had_lease && has_lease)) node->lease.lapses++;
+    /* The events of a change of role explain how this refusal ends. */
+    if (!status.is_owner) node->lease.is_refusing = false;
     /* A short lease ends with every long command, and is back after a round trip. */
     if (node->lease.was_valid && !has_lease && node->config->cluster_silence_timeout_ms > 0)
         permit_await_lease(node);
@@ -198,6 +205,39 @@ void permit_await_lease(struct node *node)
 {
     time_ms patience_ms = MIN(node->config->cluster_node_timeout_ms / 5, LEASE_AWAITED_MS);
     wait_set(node->engine, WAIT_LEASE, node->clock.now_ms + patience_ms);
+}
+
+/* Logs when the lack of a lease begins and ends to cost clients errors. A lapse that is over within
+ * the grace period only delays them, and follows every long command. While the cluster is down or
+ * the node has another reason to refuse, that one is in the log. */
+static void note_lease_refusal(struct node *node, const struct permit *permit)
+{
+    struct lease_history *lease = &node->lease;
+    time_ms now_ms = node->clock.now_ms;
+    bool lacks_lease = !lease->was_valid && !permit_has_lease(permit, now_ms);
+    if (lacks_lease == lease->is_refusing) return;
+    if (permit->is_cluster_down || permit->not_serving != NULL) return;
+    if (lacks_lease && now_ms < wait_until_ms(node->engine, WAIT_LEASE)) return;
+    lease->is_refusing = lacks_lease;
+    if (lacks_lease) {
+        lease->refusing_since_ms = now_ms;
+        node_emit(node, EVENT_LEASE_REFUSAL_BEGAN,
+                  .cause = permit->reads_need_lease ? "reads and writes" : "writes");
+    } else {
+        node_emit(node, EVENT_LEASE_REFUSAL_ENDED,
+                  .duration_ms = now_ms - lease->refusing_since_ms);
+    }
+}
+
+const char *permit_why_not_serving(const struct node *node)
+{
+    const struct permit *permit = engine_permit(node->engine);
+    if (node->cluster == NULL) return NULL;
+    struct cluster_status status;
+    cluster_status(node->cluster, &status);
+    if (!status.serves) return status.why_not;
+    if (!node->lease.is_refusing || permit_has_lease(permit, node->clock.now_ms)) return NULL;
+    return "This primary has no lease: too few voters have renewed it";
 }
 
 void permit_pause(struct node *node, enum wait_reason reason, time_ms until_ms)
@@ -217,6 +257,7 @@ void permit_refresh_cheap(struct node *node)
 {
     struct permit *permit = engine_permit(node->engine);
     permit->lacks_replicas = !primary_may_write(node->primary, node->clock.now_ms);
+    note_lease_refusal(node, permit);
     if (node->config->cluster_slot_stats_enabled)
         engine_count_slots_for(node->engine, primary_count_online(node->primary));
 }

@@ -20,6 +20,9 @@ void permit_refresh(struct node *node);
 void permit_refresh_cluster(struct node *node);
 /* After a process pause or a promotion: writes briefly wait for a lease instead of failing. */
 void permit_await_lease(struct node *node);
+/* Why this cluster node answers CLUSTERDOWN for a reason of its own, the lack of a lease included;
+ * NULL: it has none. Borrowed until the next step of the cluster core. */
+const char *permit_why_not_serving(const struct node *node);
 /* wait_set and wait_lift for a reason with PAUSES_STREAM, of which the services must be told. */
 void permit_pause(struct node *node, enum wait_reason reason, time_ms until_ms);
 void permit_resume(struct node *node, enum wait_reason reason);

@@ -22,7 +22,9 @@
 struct lease_history {
     unsigned voters;
     bool was_valid;
-    uint64_t lapses; /* how often it expired and was renewed */
+    uint64_t lapses;  /* how often it has ended while this node needed it */
+    bool is_refusing; /* a lapse has outlasted the grace period, and that has been logged */
+    time_ms refusing_since_ms;
 };
 
 struct node {

@@ -46,7 +46,7 @@ class Identity(eirtest.TestCase):
             client.call("SAVE")
         copy = self.new_server(cluster_enabled="yes")
         for name in os.listdir(first.folder):
-            if not name.endswith(".lock"):
+            if not name.endswith((".lock", ".later")):
                 shutil.copy(os.path.join(first.folder, name), copy.folder)
         copy.start()
 

@@ -13,6 +13,7 @@ import unittest
 
 import eirtest
 from eirtest import wait_until
+from pages import ask, firing_alerts
 from resp_client import ReplyError, encode
 from slow_disk import SlowDisk
 
@@ -309,7 +310,9 @@ def can_mount():
 @unittest.skipUnless(can_mount(), "no mount namespaces here")
 class FullDisk(eirtest.TestCase):
     def test_writes_are_refused_until_room_is_made_and_none_is_lost(self):
-        server = self.new_server(appendonly="yes", auto_aof_rewrite_percentage=0)
+        pages = eirtest.free_port()
+        server = self.new_server(appendonly="yes", auto_aof_rewrite_percentage=0,
+                                 http_port=pages, http_bind="127.0.0.1")
         # The mount lives in a namespace of its own, and is reached through its process.
         keeper = self.enterContext(subprocess.Popen(
             ["unshare", "-Urm", "sh", "-c", "mount -t tmpfs -o size=72m none /mnt; echo; exec cat"],
@@ -327,6 +330,8 @@ class FullDisk(eirtest.TestCase):
             client.call("WAITAOF", 1, 0, 0)
         self.assertEqual(str(reply),
                          "MISCONF Errors writing to the AOF file: No space left on device")
+        self.assertIn("redis_aof_last_write_status", firing_alerts(pages))
+        self.assertEqual(ask(pages, "/ready"), (200, "ready\n%s\n" % reply))
         self.assertEqual(client.call("DEL", 0), 1)
         self.assertEqual(client.call("WAITAOF", 1, 0, 0), [1, 0])
         before = files(server)
