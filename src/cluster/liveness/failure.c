@@ -16,7 +16,7 @@
 
 static const char *cause_of_suspicion(const struct peer *peer)
 {
-    return peer->evidence.is_hard ? "connection refused" : "heartbeat timeout";
+    return peer->evidence.is_hard ? "connection refused" : "no answer in time";
 }
 
 /* --- hearing --- */

@@ -34,8 +34,9 @@ static const char *read_file(struct disk *disk, const char *name, struct authent
     struct buffer text = { 0 };
     enum err err = disk_read_whole(disk, name, FILE_SIZE_MAX, &text);
     if (err == ERR_CLOSED) return pipe_was_read;
-    const char *why = err ? "cluster-secret-file cannot be read, or is larger than 4 KB"
-                          : parse(buffer_bytes(&text), into);
+    const char *why = err == ERR_NOT_FOUND ? "cluster-secret-file cannot be read: it does not exist"
+                      : err ? "cluster-secret-file cannot be read, or is larger than 4 KB"
+                            : parse(buffer_bytes(&text), into);
     buffer_fini(&text);
     /* A file that is being written is empty for a moment. */
     return why == NULL && into->count == 0 ? "cluster-secret-file is empty" : why;
@@ -121,7 +122,7 @@ static void reading_done(struct node *node, struct node_job *job)
     if (reading->why == NULL)
         take(secret, &reading->values);
     else if (reading->why != secret->trouble && reading->why != pipe_was_read)
-        log_warning("The cluster secret stays unchanged: %s", reading->why);
+        log_warning("The cluster secret stays unchanged: %s (%s)", reading->why, reading->name);
     secret->trouble = reading->why;
 }
 

@@ -125,15 +125,26 @@ static bool move_replicas(struct view *view, const struct member *gone)
     return true;
 }
 
+/* A node that never knew the id has nothing to forget: the replacement of that node, say. */
+static bool forget_at(struct server *server, const char *id)
+{
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("FORGET"), bytes_text(id) };
+    struct resp_value *value = server_try(server, COUNT_OF(argv), argv);
+    if (value == NULL) return false;
+    bool is_good = value->type != RESP_ERROR ||
+                   bytes_starts_with(bytes_text(value->text.data), BYTES("ERR Unknown node"));
+    if (!is_good) server_print_error(server, value);
+    resp_value_destroy(value);
+    return is_good;
+}
+
 static bool forget(struct view *view, const struct server *gone, const char *id)
 {
     bool is_good = true;
     console_print(view->console, CONSOLE_TITLE,
                   ">>> Sending CLUSTER FORGET messages to the cluster...\n");
     for (size_t i = 0; i < view->count; ++i)
-        if (view->servers[i] != gone &&
-            !server_command(view->servers[i], "CLUSTER", "FORGET", id, NULL))
-            is_good = false;
+        if (view->servers[i] != gone && !forget_at(view->servers[i], id)) is_good = false;
     return is_good;
 }
 
@@ -170,7 +181,7 @@ int subcommand_del_node(struct cluster_run *run)
     if (server == NULL) {
         console_print(view->console, CONSOLE_TITLE,
                       ">>> WARNING: Could not connect to node %s, unable to send CLUSTER RESET.\n",
-                      address);
+                      gone->host[0] != 0 ? address : id);
     } else {
         console_print(view->console, CONSOLE_TITLE,
                       ">>> Sending CLUSTER RESET SOFT to the deleted node.\n");

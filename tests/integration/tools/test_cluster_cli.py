@@ -343,6 +343,21 @@ class DeadNodes(TestCase):
         nodes[2].vanish()
         self.assertIn("is not empty", eir("del-node", self.first, full, status=1))
 
+    def test_a_node_is_removed_although_a_member_does_not_know_it(self):
+        nodes = self.create()
+        spare = self.start_server(cluster_enabled="yes", cluster_node_timeout=4000)
+        eir("add-node", place(spare), self.first)
+        self.settle(nodes + [spare])
+        gone = node_id(spare)
+        spare.vanish()
+        newcomer = self.start_server(cluster_enabled="yes", cluster_node_timeout=4000)
+        wait_until(lambda: all(b"fail" in node.call("CLUSTER", "NODES") for node in nodes))
+        nodes[0].call("CLUSTER", "MEET", "127.0.0.1", newcomer.port)
+        wait_until(lambda: node_id(newcomer).encode() in nodes[0].call("CLUSTER", "NODES"))
+        self.assertIn("[OK] Node %s removed" % gone, eir("del-node", self.first, gone))
+        for node in nodes:
+            self.assertNotIn(gone.encode(), node.call("CLUSTER", "NODES"))
+
     def test_a_node_that_hangs_holds_nobody_up(self):
         nodes = self.create(cluster_node_timeout=60000)
         nodes[1].signal(signal.SIGSTOP)

@@ -51,8 +51,8 @@ START_TEST(a_reset_is_no_hard_evidence)
     for (int i = 1; i < 6; i++) ck_assert(!has_failed(toy, i, &id));
     toy_run(toy, 3000);
     for (int i = 1; i < 6; i++) ck_assert(has_failed(toy, i, &id));
-    ck_assert(toy_trace_has(toy, 1, "heartbeat timeout") ||
-              toy_trace_has(toy, 2, "heartbeat timeout"));
+    ck_assert(toy_trace_has(toy, 1, "no answer in time") ||
+              toy_trace_has(toy, 2, "no answer in time"));
     toy_destroy(toy);
 }
 END_TEST
