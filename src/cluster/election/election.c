@@ -481,7 +481,10 @@ static void tell_sibling(struct cluster *cluster, struct peer *sibling)
 
 static void collect(struct cluster *cluster)
 {
-    move_to(cluster, ELECTION_COLLECTING, cluster->now_ms + COLLECT_MS);
+    /* The sibling that drains longest is the one that was still connected, and so may have most. */
+    ensure(cluster->election.state == ELECTION_DRAINING);
+    time_ms drained_ms = MAX(cluster->now_ms, cluster->election.due_ms);
+    move_to(cluster, ELECTION_COLLECTING, drained_ms + COLLECT_MS);
     PEERS_EACH(cluster, peer) if (is_sibling(cluster, peer)) tell_sibling(cluster, peer);
     ensure(cluster->election.epoch == 0);
     if (all_have_told(cluster)) line_up(cluster);

@@ -223,7 +223,9 @@ void toy_perform(struct toy *toy, int index)
             node->paused_until_ms = 0;
             break;
         case CLUSTER_HANDED_OVER: node->is_handed_over = true; break;
-        case CLUSTER_DRAIN: toy_drain(toy, index); break;
+        case CLUSTER_DRAIN:
+            if (!node->drains_slowly) toy_drain(toy, index);
+            break;
         case CLUSTER_RESOLVE: toy_resolve(toy, index, effect->seed_index); break;
         case CLUSTER_RESPOND: break; /* toys have no silence timeout */
         case CLUSTER_LEAD: node->leads++; break;

@@ -28,6 +28,7 @@ struct toy_node {
     uint64_t seed;
     unsigned starts;
     bool save_fails;
+    bool drains_slowly; /* its link to the failed primary stays open */
     bool refuses; /* listener lost: connects are refused */
     bool is_cut;  /* black hole: nothing arrives, nothing is refused */
     unsigned saves, follows, leads, drops, flushes, delivered, changes;

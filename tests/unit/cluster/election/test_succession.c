@@ -161,6 +161,17 @@ START_TEST(a_replica_that_missed_the_failure_of_a_replaced_primary_is_told_of_it
 }
 END_TEST
 
+START_TEST(a_replica_waits_for_a_sibling_that_is_still_applying_the_stream)
+{
+    struct toy *toy = toy_settled(9, 3, (uint64_t)_i);
+    toy->nodes[SECOND].drains_slowly = true;
+    toy_set_offset(toy, SECOND, 1100); /* no header has shown that yet */
+    toy_crash(toy, 0);
+    ck_assert_int_ge(toy_await(toy, SECOND, 0, 1000), 0);
+    toy_destroy(toy);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("succession");
@@ -175,5 +186,7 @@ int main(void)
     tcase_add_loop_test(tests, a_stranger_at_the_address_of_a_member_is_not_met, 0, 3);
     tcase_add_loop_test(
         tests, a_replica_that_missed_the_failure_of_a_replaced_primary_is_told_of_it, 0, 3);
+    tcase_add_loop_test(tests, a_replica_waits_for_a_sibling_that_is_still_applying_the_stream, 0,
+                        6);
     return suite_run("succession", tests);
 }
