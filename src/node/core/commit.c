@@ -289,6 +289,11 @@ void commit_confirm(struct node *node, struct session *session, time_ms timeout_
     commit_request_acks(node);
 }
 
+bool commit_is_confirming(const struct node *node)
+{
+    return !list_is_empty(&node->commit->confirmations);
+}
+
 /* The change is applied and is in the stream, so a timeout is answered with OK as well. */
 void commit_turn(struct node *node)
 {
