@@ -20,6 +20,7 @@ if check_dep.found()
   subdir('unit')
   subdir('sim')
   subdir('sim/deep')
+  subdir('sim/consensus')
 endif
 subdir('bench')
 subdir('fuzz')

@@ -10,6 +10,7 @@ fuzz_harnesses = [
   ['cjson', interpreter_dep],
   ['cluster_nodes', cluster_plan_dep],
   ['config', config_dep],
+  ['consensus', cluster_dep],
   ['eir', cluster_dep],
   ['engine', commands_dep],
   ['functions', [commands_dep, script_dep]],

@@ -2,7 +2,7 @@
 # links all of these objects, so the linker never takes their namesakes from the product's archives.
 # A file's first hook is seen after `meson setup --reconfigure`, which tools/test does.
 list_hooked = ['sh', '-c', '''cd "$MESON_SOURCE_ROOT/$MESON_SUBDIR" &&
-  grep -rlE --include='*.c' 'TEST_HOOK|IS_CLASSIC|IS_PLANTED' "../../src/$1" | LC_ALL=C sort''', 'sh']
+  grep -rlE --include='*.c' 'TEST_HOOK|IS_CLASSIC|IS_PLANTED|HAS_PLANT' "../../src/$1" | LC_ALL=C sort''', 'sh']
 
 hooks_deps = {}
 foreach directory, product : {'cluster': cluster_dep, 'keyspace': keyspace_dep, 'node': node_dep}

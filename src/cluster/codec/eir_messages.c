@@ -21,64 +21,13 @@
  *            | members n 4 | n x (id 40, locked 1, host 46) | */
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "cluster/codec/cursor.h"
 #include "cluster/codec/eir_messages.h"
 
 #define CAST_SIZE     (2 * NODE_ID_SIZE + 8)
 #define TOMBSTONE_SIZE (NODE_ID_SIZE + 8)
 #define HEARD_SIZE    (NODE_ID_SIZE + ADDRESS_IP_SIZE + 6)
 #define MEMBER_SIZE   (NODE_ID_SIZE + 1 + ADDRESS_IP_SIZE)
-
-static void put_number(struct buffer *into, uint64_t value, size_t size)
-{
-    ensure(size <= 8);
-    for (size_t i = size; i > 0; i--) buffer_append_byte(into, (char)(value >> (8 * (i - 1))));
-}
-
-static void put_id(struct buffer *into, const struct node_id *id)
-{
-    ensure(!node_id_is_none(id));
-    buffer_append(into, bytes_of(id->hex, NODE_ID_SIZE));
-}
-
-struct cursor {
-    struct bytes left;
-    bool failed;
-};
-
-/* NULL, and the cursor fails, when fewer bytes are left. */
-static const char *take(struct cursor *cursor, size_t size)
-{
-    if (cursor->failed || cursor->left.size < size) {
-        cursor->failed = true;
-        return NULL;
-    }
-    const char *data = cursor->left.data;
-    cursor->left = bytes_from(cursor->left, size);
-    return data;
-}
-
-static uint64_t take_number(struct cursor *cursor, size_t size)
-{
-    ensure(size <= 8);
-    const char *data = take(cursor, size);
-    uint64_t value = 0;
-    for (size_t i = 0; data != NULL && i < size; i++) value = value << 8 | (uint8_t)data[i];
-    return value;
-}
-
-static bool take_bool(struct cursor *cursor)
-{
-    uint64_t value = take_number(cursor, 1);
-    if (value > 1) cursor->failed = true;
-    return value == 1;
-}
-
-static void take_id(struct cursor *cursor, struct node_id *id)
-{
-    const char *data = take(cursor, NODE_ID_SIZE);
-    if (data == NULL) return;
-    if (!node_id_parse(bytes_of(data, NODE_ID_SIZE), id)) cursor->failed = true;
-}
 
 /* Zero padded text with at least one zero; what follows the first zero must be zero too. */
 static void take_ip(struct cursor *cursor, char ip[ADDRESS_IP_SIZE])
@@ -96,20 +45,6 @@ static void take_ip(struct cursor *cursor, char ip[ADDRESS_IP_SIZE])
         if (data[i] != 0) cursor->failed = true;
     }
     if (!cursor->failed) memcpy(ip, data, ADDRESS_IP_SIZE);
-}
-
-/* How many rows follow: never more than `max`, nor than the bytes that are left can hold. */
-static uint32_t take_count(struct cursor *cursor, size_t max, size_t row_size)
-{
-    ensure(row_size > 0);
-    uint64_t count = take_number(cursor, 4);
-    if (count > max || count > cursor->left.size / row_size) cursor->failed = true;
-    return cursor->failed ? 0 : (uint32_t)count;
-}
-
-static enum err cursor_end(const struct cursor *cursor)
-{
-    return cursor->failed || cursor->left.size != 0 ? ERR_MALFORMED : ERR_NONE;
 }
 
 void eir_nack_write(const struct eir_nack *nack, struct buffer *into)

@@ -11,6 +11,7 @@
  *   gossip/      PING and PONG, handshakes, slot claims
  *   liveness/    failure detection, heartbeats, leases
  *   state/       peers, links, roles, epochs, effects
+ *   consensus/   a core of its own, which agrees on the metadata
  *   codec/       bytes <-> messages, nodes.conf
  */
 #ifndef EIR_CLUSTER_STATE_INTERNAL_H

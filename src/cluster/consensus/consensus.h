@@ -1,0 +1,128 @@
+/* Consensus on one value among one to eight voters: Raft without a log, as a pure state machine
+ * (docs/internals/consensus.md).
+ *
+ * The core knows a value as bytes with a voter configuration. It sends no heartbeats and is silent
+ * while nothing changes: its caller detects failures and tells it which voters are suspected. The
+ * caller also brings committed values to the nodes that do not vote, with consensus_relay. */
+#ifndef EIR_CLUSTER_CONSENSUS_CONSENSUS_H
+#define EIR_CLUSTER_CONSENSUS_CONSENSUS_H
+
+#include "base/test_hooks.h"
+#include "cluster/consensus/messages.h"
+#include "cluster/consensus/store.h"
+
+struct consensus;
+
+/* Bugs that the simulator must find. No shipped program contains them. */
+enum consensus_plant {
+    CONSENSUS_PLANT_NONE,
+    CONSENSUS_PLANT_VOTE_BY_VERSION,
+    CONSENSUS_PLANT_SECOND_PROPOSAL,
+    CONSENSUS_PLANT_TWO_VOTERS_AT_ONCE,
+    CONSENSUS_PLANT_CHANGE_IN_FIRST_PROPOSAL,
+    CONSENSUS_PLANT_ALONE_AMONG_THREE,
+    CONSENSUS_PLANT_ANSWER_BEFORE_SAVE,
+};
+
+struct consensus_options {
+    uint64_t seed;
+    enum consensus_plant TEST_FIELD(plant);
+};
+
+enum consensus_event_type {
+    CONSENSUS_TIMEOUT,     /* the time that consensus_deadline named */
+    CONSENSUS_RECEIVED,    /* message */
+    CONSENSUS_SAVED,       /* the last CONSENSUS_SAVE is durable */
+    CONSENSUS_SAVE_FAILED, /* it may or may not be; the core asks again */
+    CONSENSUS_SUSPECTS,    /* suspects: all voters of the accepted value that seem to have failed */
+};
+
+struct consensus_event {
+    enum consensus_event_type type;
+    time_ms now_ms;
+    const struct consensus_message *message; /* borrowed */
+    const struct voter_identity *suspects;   /* borrowed; at most VOTERS_MAX */
+    size_t suspect_count;
+};
+
+enum consensus_effect_type {
+    /* Replace the store's file with `file`, in the background, and answer SAVED or SAVE_FAILED.
+     * Only one save is under way at a time. */
+    CONSENSUS_SAVE,
+    CONSENSUS_SEND,      /* `message` to `receiver`; it may be lost, repeated or reordered */
+    CONSENSUS_COMMITTED, /* `value` takes effect. Versions only rise, and some may be skipped */
+    /* The leader remembers an acknowledgement that this store lacks: it was restored from a copy.
+     * The core has stopped; the caller goes on with an empty store under a new id. */
+    CONSENSUS_STORE_IS_STALE,
+    /* `value` and this node's committed value differ, but have one version: an assumption of the
+     * protocol was broken. The core has stopped, and the node must not write any more. */
+    CONSENSUS_FORKED,
+};
+
+struct consensus_effect {
+    enum consensus_effect_type type;
+    struct buffer file; /* owned by the list */
+    struct node_id receiver;
+    struct consensus_message message; /* owned by the list */
+    struct consensus_value *value;    /* owned by the list */
+};
+
+/* All zero is an empty list. */
+struct consensus_effects {
+    struct consensus_effect *items; /* owned */
+    size_t count;
+    size_t capacity;
+};
+
+void consensus_effects_clear(struct consensus_effects *effects);
+void consensus_effects_fini(struct consensus_effects *effects);
+
+/* Adopts the store, which must be durable unless it is empty. */
+struct consensus *consensus_create(const struct consensus_options *options,
+                                   struct consensus_store *store, time_ms now_ms);
+void consensus_destroy(struct consensus *consensus);
+void consensus_step(struct consensus *consensus, const struct consensus_event *event,
+                    struct consensus_effects *effects);
+time_ms consensus_deadline(const struct consensus *consensus);
+
+struct consensus_view {
+    const struct consensus_store *store; /* borrowed until the next step */
+    const struct voter_identity *leader; /* the same; NULL: none is known */
+    bool is_leader;
+    bool may_propose;  /* it leads, and its last proposal is committed */
+    bool must_propose; /* it has just been elected: nothing commits until it proposes */
+    bool has_stopped;
+};
+
+struct consensus_view consensus_view(const struct consensus *consensus);
+
+/* Founds a group on an empty store. This node must be among the voters, and leads the first term.
+ * The value counts as committed once it is saved here. */
+void consensus_found(struct consensus *consensus, const struct voter_config *config,
+                     struct bytes data, time_ms now_ms, struct consensus_effects *effects);
+
+enum proposal_verdict {
+    PROPOSAL_ALLOWED,
+    PROPOSAL_NOT_LEADER,
+    PROPOSAL_LAST_UNCOMMITTED,
+    PROPOSAL_CHANGE_TOO_EARLY, /* the first proposal of a term keeps the configuration */
+    PROPOSAL_CHANGE_TOO_LARGE, /* with three or more voters, one is added or removed at a time */
+    PROPOSAL_REMOVES_LEADER,   /* with three or more voters; see consensus_hand_over */
+};
+
+/* Proposes `data`, which the caller has derived from the accepted value. `config` is the new
+ * configuration, whose id is ignored, or NULL to keep it. Changes nothing unless it is allowed. */
+NODISCARD enum proposal_verdict consensus_propose(struct consensus *consensus, struct bytes data,
+                                                  const struct voter_config *config, time_ms now_ms,
+                                                  struct consensus_effects *effects);
+
+/* The leader asks a voter that has its last proposal to replace it, `preferred` if that one has
+ * (it may be NULL). False: there is none. The caller repeats this until the node leads no more. */
+bool consensus_hand_over(struct consensus *consensus, const struct voter_identity *preferred,
+                         time_ms now_ms, struct consensus_effects *effects);
+
+/* Sends the committed value, if there is one, to any node. */
+void consensus_relay(struct consensus *consensus, const struct node_id *receiver, time_ms now_ms,
+                     struct consensus_effects *effects);
+
+#endif

@@ -1,0 +1,156 @@
+/* The state of the consensus core, and what its files share.
+ *
+ *   consensus.c   takes events, and ends each step
+ *   candidate.c   elections: pre-votes and votes, asked for and given
+ *   leader.c      proposals, and counting their acknowledgements
+ *   follower.c    accepting proposals and relayed values
+ *   state.c       roles, terms, effects, and the order of saving and sending */
+#ifndef EIR_CLUSTER_CONSENSUS_INTERNAL_H
+#define EIR_CLUSTER_CONSENSUS_INTERNAL_H
+
+#include "base/prng.h"
+#include "cluster/consensus/consensus.h"
+
+#define CONSENSUS_MAGIC 0x52616674u
+
+#define CONSENSUS_HAS_PLANT(consensus, bug)                                                        \
+    TEST_HOOK((consensus)->options.plant == CONSENSUS_PLANT_##bug)
+
+enum consensus_role {
+    ROLE_FOLLOWER,
+    ROLE_PRECANDIDATE,
+    ROLE_CANDIDATE,
+    ROLE_LEADER,
+    ROLE_STOPPED,
+    ROLE_COUNT
+};
+
+/* What the leader knows of one voter, in this term. */
+struct voter_progress {
+    struct voter_identity voter;
+    struct stamp accepted;
+    struct stamp committed;
+};
+
+/* A message that shows state which is not durable yet. */
+struct unsent_message {
+    struct node_id receiver;
+    struct consensus_message message;
+    uint64_t change; /* it is sent when this one is saved */
+};
+
+#define UNSENT_MAX (4 * VOTERS_MAX)
+
+/* Changes of the term, the vote and the accepted value are numbered. */
+struct saving {
+    uint64_t last_change;
+    uint64_t saving_change; /* the last one in the save that is under way */
+    uint64_t saved_change;
+    struct stamp saving_stamp; /* of the accepted value, likewise */
+    struct stamp saved_stamp;
+    bool is_needed;   /* the file differs from the store, if only in the committed value */
+    time_ms began_ms; /* of the save under way, or of the first of failed ones; else TIME_NEVER */
+    bool is_running;
+    time_ms retry_ms; /* no save begins before this */
+    struct unsent_message unsent[UNSENT_MAX];
+    unsigned unsent_count;
+};
+
+struct consensus {
+    uint32_t magic;
+    struct consensus_options options;
+    struct prng prng;
+    time_ms now_ms;
+    struct consensus_effects *effects; /* borrowed; of the step that runs */
+
+    struct consensus_store store;
+    struct saving saving;
+    /* Owned. A value that needs no other voter: it is committed by being saved here, and no other
+     * node may see it before that. NULL: there is none. */
+    struct consensus_value *commits_when_saved;
+
+    enum consensus_role role;
+    struct voter_identity leader; /* of this term; no identity: none is known */
+    struct voter_identity suspects[VOTERS_MAX];
+    unsigned suspect_count;
+
+    /* Elections. */
+    time_ms election_ms; /* of the next attempt; TIME_NEVER while the leader is trusted */
+    unsigned attempts;   /* since a leader was last trusted */
+    unsigned grants;     /* a bit for each voter of the accepted value */
+
+    /* Leading. */
+    struct voter_progress progress[VOTERS_MAX]; /* in the order of the accepted value's voters */
+    time_ms resend_ms;                          /* TIME_NEVER: nothing is outstanding */
+    time_ms minority_ms; /* since when most voters are suspected; TIME_NEVER: they are not */
+};
+
+/* --- state.c --- */
+
+static inline const struct voter_config *accepted_config(const struct consensus *consensus)
+{
+    ensure(consensus->store.accepted != NULL);
+    return &consensus->store.accepted->config;
+}
+
+/* The index among the voters of the accepted value, or -1. */
+int consensus_voter_index(const struct consensus *consensus, const struct voter_identity *voter);
+bool consensus_is_me(const struct consensus *consensus, const struct voter_identity *voter);
+bool consensus_suspects(const struct consensus *consensus, const struct voter_identity *voter);
+void consensus_become(struct consensus *consensus, enum consensus_role role);
+/* Becomes a follower that knows no leader. */
+void consensus_step_down(struct consensus *consensus);
+/* Steps down, into a higher term. */
+void consensus_enter_term(struct consensus *consensus, uint64_t term);
+void consensus_stop(struct consensus *consensus, enum consensus_effect_type why,
+                    struct consensus_value *value);
+void consensus_vote(struct consensus *consensus, const struct voter_identity *candidate);
+void consensus_accept(struct consensus *consensus, struct consensus_value *value);
+/* The value is committed; it is accepted here, or older than the accepted one. */
+void consensus_learn(struct consensus *consensus, struct consensus_value *value);
+
+/* A message that shows this node's term and stamps. */
+struct consensus_message consensus_message_of(const struct consensus *consensus,
+                                              enum consensus_message_type type);
+/* Both adopt the message. The second sends it once all that it shows is durable. */
+void consensus_send_now(struct consensus *consensus, const struct node_id *receiver,
+                        struct consensus_message message);
+void consensus_send_saved(struct consensus *consensus, const struct node_id *receiver,
+                          struct consensus_message message);
+void consensus_send_committed(struct consensus *consensus, const struct node_id *receiver);
+bool consensus_is_saved(const struct consensus *consensus);
+void consensus_save_if_needed(struct consensus *consensus);
+void consensus_on_save_ended(struct consensus *consensus, bool has_failed);
+
+/* --- follower.c --- */
+
+void follower_on_proposal(struct consensus *consensus, const struct consensus_message *message);
+void follower_on_relay(struct consensus *consensus, const struct consensus_message *message);
+
+/* --- leader.c --- */
+
+void leader_begin(struct consensus *consensus);
+void leader_found(struct consensus *consensus, struct consensus_value *value);
+bool leader_has_proposed(const struct consensus *consensus); /* in its term */
+enum proposal_verdict leader_judge(const struct consensus *consensus,
+                                   const struct voter_config *config);
+void leader_propose(struct consensus *consensus, struct bytes data,
+                    const struct voter_config *config);
+bool leader_hand_over(struct consensus *consensus, const struct voter_identity *preferred);
+void leader_on_status(struct consensus *consensus, const struct consensus_message *message);
+/* The voter knows no leader, or not that it is this node. False: nothing was sent to it. */
+bool leader_announce(struct consensus *consensus, const struct voter_identity *voter);
+/* At the end of every step: commits, repeats, resigns. */
+void leader_review(struct consensus *consensus);
+time_ms leader_deadline(const struct consensus *consensus);
+
+/* --- candidate.c --- */
+
+void candidate_on_prevote(struct consensus *consensus, const struct consensus_message *message);
+void candidate_on_vote(struct consensus *consensus, const struct consensus_message *message);
+void candidate_on_grant(struct consensus *consensus, const struct consensus_message *message);
+void candidate_on_handover(struct consensus *consensus, const struct consensus_message *message);
+/* At the end of every step: starts, continues and wins elections. */
+void candidate_review(struct consensus *consensus);
+
+#endif

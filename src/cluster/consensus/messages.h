@@ -1,0 +1,39 @@
+/* The messages of the consensus protocol, as plain structs and as bytes. */
+#ifndef EIR_CLUSTER_CONSENSUS_MESSAGES_H
+#define EIR_CLUSTER_CONSENSUS_MESSAGES_H
+
+#include "base/err.h"
+#include "cluster/consensus/value.h"
+
+enum consensus_message_type {
+    CONSENSUS_PREVOTE = 1,   /* would the receiver vote for the sender in the next term? */
+    CONSENSUS_PREVOTE_GRANT, /* yes; `asked_term` repeats the term of the question */
+    CONSENSUS_VOTE,          /* a candidate asks for the vote of this term */
+    CONSENSUS_VOTE_GRANT,
+    CONSENSUS_PROPOSAL, /* from the leader; without `value` if the receiver has accepted it */
+    CONSENSUS_STATUS,   /* answers a proposal, or tells a node that its term is over */
+    CONSENSUS_RELAY,    /* `value` is committed; from any node */
+    CONSENSUS_HANDOVER, /* the leader asks the receiver to start an election at once */
+    CONSENSUS_MESSAGE_END
+};
+
+struct consensus_message {
+    enum consensus_message_type type;
+    struct voter_identity sender;
+    uint64_t term;          /* the sender's; 0 in a relay, which shows nothing else of it */
+    struct stamp accepted;  /* the sender's */
+    struct stamp committed; /* the sender's */
+    uint64_t asked_term;
+    bool is_handover; /* PREVOTE: the leader has asked for this election */
+    /* PROPOSAL: what the store with this id has acknowledged to the leader. */
+    uint64_t acknowledged_store_id;
+    struct stamp acknowledged;
+    struct consensus_value *value; /* owned; NULL except in PROPOSAL and RELAY */
+};
+
+void consensus_message_fini(struct consensus_message *message);
+void consensus_message_write(const struct consensus_message *message, struct buffer *into);
+/* On an error there is nothing to free. */
+NODISCARD enum err consensus_message_read(struct bytes bytes, struct consensus_message *message);
+
+#endif

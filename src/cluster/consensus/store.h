@@ -1,0 +1,27 @@
+/* The consensus store: what a node must remember over a restart, and the file that holds it. */
+#ifndef EIR_CLUSTER_CONSENSUS_STORE_H
+#define EIR_CLUSTER_CONSENSUS_STORE_H
+
+#include "base/err.h"
+#include "cluster/consensus/value.h"
+
+struct consensus_store {
+    struct voter_identity me;
+    uint64_t term;                     /* never falls */
+    struct voter_identity vote;        /* in that term; no identity: none yet */
+    struct consensus_value *accepted;  /* owned; NULL: none yet */
+    struct consensus_value *committed; /* owned; the newest known to be; never above `accepted` */
+};
+
+void consensus_store_fini(struct consensus_store *store);
+/* Appends the whole file. */
+void consensus_store_write(const struct consensus_store *store, struct buffer *into);
+NODISCARD enum err consensus_store_read(struct bytes file, struct consensus_store *store);
+
+/* Always yields a store. It is the file's if that is valid and belongs to `expected`, the identity
+ * that nodes.conf names. Otherwise it is an empty one with `fresh_store_id`, and the result says
+ * why: ERR_NOT_FOUND for an empty file, ERR_STALE for that of another identity, or the damage. */
+NODISCARD enum err consensus_store_open(struct bytes file, const struct voter_identity *expected,
+                                        uint64_t fresh_store_id, struct consensus_store *store);
+
+#endif

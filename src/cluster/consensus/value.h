@@ -1,0 +1,84 @@
+/* The value that voters agree on: opaque bytes, with a stamp and the voters that decide it. */
+#ifndef EIR_CLUSTER_CONSENSUS_VALUE_H
+#define EIR_CLUSTER_CONSENSUS_VALUE_H
+
+#include "cluster/codec/cursor.h"
+
+#define VOTERS_WANTED_MAX 7
+#define VOTERS_MAX        8 /* a voter is added before the one that it replaces is removed */
+
+/* The metadata of 16,000 nodes, each in a shard of its own, take less than half of this. */
+#define CONSENSUS_DATA_MAX (16u << 20)
+/* Terms and versions stay below this, so that adding to one never overflows. */
+#define STAMP_NUMBER_MAX ((uint64_t)1 << 62)
+
+/* Orders values: by the term of the leader that proposed it, then by version. All zero: none. */
+struct stamp {
+    uint64_t term;
+    uint64_t version; /* one more than that of the value that it was made from */
+};
+
+int stamp_compare(struct stamp a, struct stamp b);
+
+/* A node that has lost its store has forgotten its votes, so it comes back as another voter. */
+struct voter_identity {
+    struct node_id node;
+    uint64_t store_id; /* random; 0: no identity */
+};
+
+bool voter_identity_equal(const struct voter_identity *a, const struct voter_identity *b);
+
+struct voter_config {
+    struct stamp id;     /* of the value that introduced this configuration */
+    uint32_t silence_ms; /* the heartbeat timeout, and the length of a lease grant */
+    uint32_t lease_ms;   /* the longest lease that may still run; at least silence_ms */
+    unsigned count;      /* 1 to VOTERS_MAX */
+    struct voter_identity voters[VOTERS_MAX]; /* by node id, which is unique among them */
+};
+
+/* The index of a voter, or -1. */
+int voter_config_find(const struct voter_config *config, const struct voter_identity *voter);
+/* False, and nothing changes, if it is full or has a voter with that node id. */
+bool voter_config_add(struct voter_config *config, const struct voter_identity *voter);
+void voter_config_remove(struct voter_config *config, unsigned index);
+unsigned voter_config_majority(const struct voter_config *config);
+/* How many voters are in one of the two only. */
+unsigned voter_config_distance(const struct voter_config *a, const struct voter_config *b);
+/* The same voters and timeouts, whatever the ids are. */
+bool voter_config_equal(const struct voter_config *a, const struct voter_config *b);
+bool voter_config_is_valid(const struct voter_config *config);
+
+/* Immutable, and shared by reference count. */
+struct consensus_value {
+    unsigned references;
+    struct stamp stamp;
+    struct voter_config config;
+    size_t size;
+    char data[];
+};
+
+struct consensus_value *consensus_value_create(struct stamp stamp,
+                                               const struct voter_config *config,
+                                               struct bytes data);
+struct consensus_value *consensus_value_share(struct consensus_value *value); /* NULL is allowed */
+void consensus_value_destroy(struct consensus_value *value);                  /* NULL is allowed */
+/* Makes `*place` share `value` in place of the one that it has. */
+void consensus_value_assign(struct consensus_value **place, struct consensus_value *value);
+struct stamp consensus_value_stamp(const struct consensus_value *value); /* zero for NULL */
+bool consensus_value_equal(const struct consensus_value *a, const struct consensus_value *b);
+
+static inline struct bytes consensus_value_bytes(const struct consensus_value *value)
+{
+    return bytes_of(value->data, value->size);
+}
+
+/* Parts of messages and of the store. What is malformed fails the cursor. A value may be NULL. */
+void put_stamp(struct buffer *into, struct stamp stamp);
+void put_voter_identity(struct buffer *into, const struct voter_identity *voter);
+void put_consensus_value(struct buffer *into, const struct consensus_value *value);
+uint64_t take_stamp_number(struct cursor *cursor);
+struct stamp take_stamp(struct cursor *cursor);
+void take_voter_identity(struct cursor *cursor, struct voter_identity *voter);
+struct consensus_value *take_consensus_value(struct cursor *cursor);
+
+#endif

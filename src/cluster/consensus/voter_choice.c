@@ -1,0 +1,226 @@
+/* The choice of voters: the largest odd number of healthy members, at most seven, placed so that
+ * one failure takes as few as possible.
+ *
+ * Failed voters are removed before others are added. Adding to {A, B, failed} would need three of
+ * four, and a proposal cannot be withdrawn: if the new voter failed too, nothing could commit.
+ * Healthy voters are removed only after their replacement was added. */
+#include "cluster/consensus/voter_choice.h"
+
+/* The criteria in their order of importance. Lower is better in each. */
+enum cost_part {
+    COST_ZONE,
+    COST_HOST,
+    COST_NO_WITNESS,
+    COST_PRIMARY,
+    COST_QUALITY_END, /* what follows only breaks ties, in favour of changing nothing */
+    COST_NEW = COST_QUALITY_END,
+    COST_NOT_LEADER,
+    COST_COUNT
+};
+
+struct cost {
+    unsigned parts[COST_COUNT];
+};
+
+struct selection {
+    const struct voter_prospect *members[VOTERS_MAX];
+    unsigned count;
+};
+
+static int cost_compare(const struct cost *a, const struct cost *b, unsigned part_count)
+{
+    for (unsigned i = 0; i < part_count; i++)
+        if (a->parts[i] != b->parts[i]) return a->parts[i] < b->parts[i] ? -1 : 1;
+    return 0;
+}
+
+static bool selection_has(const struct selection *selection, const struct voter_identity *voter)
+{
+    for (unsigned i = 0; i < selection->count; i++)
+        if (voter_identity_equal(&selection->members[i]->identity, voter)) return true;
+    return false;
+}
+
+/* The cost of these members as `wanted` voters: pairs that share a zone or a host, and so on. */
+static struct cost cost_of(const struct voter_choice *choice, const struct selection *selection,
+                           unsigned wanted)
+{
+    struct cost cost = { .parts[COST_NOT_LEADER] = !selection_has(selection, &choice->leader) };
+    unsigned primaries = 0;
+    for (unsigned i = 0; i < selection->count; i++) {
+        const struct voter_prospect *member = selection->members[i];
+        for (unsigned j = 0; j < i; j++) {
+            cost.parts[COST_ZONE] += selection->members[j]->zone == member->zone;
+            cost.parts[COST_HOST] += selection->members[j]->host == member->host;
+        }
+        primaries += member->is_primary;
+        cost.parts[COST_NO_WITNESS] += !member->is_witness;
+        cost.parts[COST_NEW] += voter_config_find(choice->config, &member->identity) < 0;
+    }
+    /* A majority should survive the loss of all primaries. But a sole voter is a primary: it can
+     * then go on writing whichever other node fails. */
+    cost.parts[COST_PRIMARY] = primaries - MIN(primaries, wanted / 2);
+    if (wanted == 1) {
+        cost.parts[COST_NO_WITNESS] = 0;
+        cost.parts[COST_PRIMARY] = primaries == 0;
+    }
+    return cost;
+}
+
+/* A node that stops is usually back within seconds. It keeps its vote if the others are a majority
+ * without it; if not, it must give it up while it can still vote for that. */
+static bool may_vote(const struct voter_choice *choice, const struct voter_prospect *member,
+                     bool has_running_majority)
+{
+    if (member->health != MEMBER_STOPPING) return member->health == MEMBER_HEALTHY;
+    return has_running_majority && voter_config_find(choice->config, &member->identity) >= 0;
+}
+
+static bool has_running_majority(const struct voter_choice *choice)
+{
+    unsigned running = 0;
+    for (size_t i = 0; i < choice->member_count; i++) {
+        const struct voter_prospect *member = &choice->members[i];
+        running += member->health == MEMBER_HEALTHY &&
+                   voter_config_find(choice->config, &member->identity) >= 0;
+    }
+    ensure(running <= choice->config->count);
+    return running >= voter_config_majority(choice->config);
+}
+
+/* Adds the member that costs least, of those that may vote and are not selected yet. */
+static void add_best(const struct voter_choice *choice, struct selection *selection,
+                     unsigned wanted)
+{
+    ensure(selection->count < VOTERS_MAX);
+    bool has_majority = has_running_majority(choice);
+    struct selection trial = *selection;
+    trial.count++;
+    const struct voter_prospect *best = NULL;
+    struct cost best_cost = { 0 };
+    for (size_t i = 0; i < choice->member_count; i++) {
+        const struct voter_prospect *member = &choice->members[i];
+        if (!may_vote(choice, member, has_majority) || selection_has(selection, &member->identity))
+            continue;
+        trial.members[selection->count] = member;
+        struct cost cost = cost_of(choice, &trial, wanted);
+        if (best != NULL && cost_compare(&cost, &best_cost, COST_COUNT) >= 0) continue;
+        best = member;
+        best_cost = cost;
+    }
+    ensure(best != NULL);
+    selection->members[selection->count++] = best;
+}
+
+/* Removes the member without which the others cost least, and returns it. */
+static const struct voter_prospect *remove_worst(const struct voter_choice *choice,
+                                                 struct selection *selection, unsigned wanted)
+{
+    ensure(selection->count > 1);
+    struct selection best = { 0 };
+    struct cost best_cost = { 0 };
+    const struct voter_prospect *worst = NULL;
+    for (unsigned i = 0; i < selection->count; i++) {
+        struct selection trial = *selection;
+        trial.members[i] = trial.members[--trial.count];
+        struct cost cost = cost_of(choice, &trial, wanted);
+        if (worst != NULL && cost_compare(&cost, &best_cost, COST_COUNT) >= 0) continue;
+        worst = selection->members[i];
+        best = trial;
+        best_cost = cost;
+    }
+    *selection = best;
+    return worst;
+}
+
+static struct voter_step change_to(const struct voter_choice *choice,
+                                   const struct selection *selection)
+{
+    struct voter_step step = { .type = VOTERS_CHANGE, .config = *choice->config };
+    step.config.count = 0;
+    for (unsigned i = 0; i < selection->count; i++) {
+        bool is_added = voter_config_add(&step.config, &selection->members[i]->identity);
+        ensure(is_added);
+    }
+    if (voter_config_equal(&step.config, choice->config)) step.type = VOTERS_STAY;
+    return step;
+}
+
+/* `remaining` are voters that stay. */
+static struct voter_step remove_voter(const struct voter_choice *choice,
+                                      const struct voter_identity *voter,
+                                      const struct selection *remaining)
+{
+    struct voter_step step = { .type = VOTERS_CHANGE, .config = *choice->config };
+    if (voter_identity_equal(voter, &choice->leader)) {
+        step.type = VOTERS_HAND_OVER;
+        if (remaining->count > 0) step.successor = remaining->members[0]->identity;
+        return step;
+    }
+    voter_config_remove(&step.config, (unsigned)voter_config_find(choice->config, voter));
+    return step;
+}
+
+/* Whether adding the best other member, and then removing the worst, gives better voters. Every
+ * change lowers the cost, so the voters come to rest. */
+static bool can_improve(const struct voter_choice *choice, const struct selection *current)
+{
+    struct selection trial = *current;
+    add_best(choice, &trial, current->count);
+    (void)remove_worst(choice, &trial, current->count);
+    struct cost before = cost_of(choice, current, current->count);
+    struct cost after = cost_of(choice, &trial, current->count);
+    return cost_compare(&after, &before, COST_QUALITY_END) < 0;
+}
+
+/* With three or more voters, one changes at a time. `current` are those that may stay. */
+static struct voter_step next_single_change(const struct voter_choice *choice,
+                                            struct selection current, unsigned available,
+                                            unsigned wanted)
+{
+    const struct voter_config *config = choice->config;
+    const struct voter_identity *unfit = NULL;
+    for (unsigned i = 0; i < config->count; i++) {
+        const struct voter_identity *voter = &config->voters[i];
+        if (selection_has(&current, voter)) continue;
+        if (unfit == NULL || voter_identity_equal(unfit, &choice->leader)) unfit = voter;
+    }
+    if (unfit != NULL) return remove_voter(choice, unfit, &current);
+    if (current.count > wanted) {
+        const struct voter_prospect *worst = remove_worst(choice, &current, wanted);
+        return remove_voter(choice, &worst->identity, &current);
+    }
+    bool is_settled = choice->stable_for_ms >= VOTER_IMPROVEMENT_WAIT_MS;
+    bool grows = current.count < wanted && (is_settled || current.count % 2 == 0);
+    bool swaps = current.count == wanted && is_settled && available > wanted &&
+                 can_improve(choice, &current);
+    if (grows || swaps) add_best(choice, &current, wanted);
+    return change_to(choice, &current);
+}
+
+struct voter_step voter_choice_next(const struct voter_choice *choice)
+{
+    const struct voter_config *config = choice->config;
+    ensure(voter_config_find(config, &choice->leader) >= 0);
+    bool has_majority = has_running_majority(choice);
+    struct selection current = { 0 };
+    unsigned available = 0;
+    for (size_t i = 0; i < choice->member_count; i++) {
+        const struct voter_prospect *member = &choice->members[i];
+        if (!may_vote(choice, member, has_majority)) continue;
+        available++;
+        if (voter_config_find(config, &member->identity) >= 0)
+            current.members[current.count++] = member;
+    }
+    /* The last node to stop keeps the vote, and leads again when it returns. */
+    if (available == 0 && config->count <= 2) return (struct voter_step){ .type = VOTERS_STAY };
+    unsigned wanted = MIN(MAX(available, 1u), (unsigned)VOTERS_WANTED_MAX);
+    if (wanted % 2 == 0) wanted--;
+    if (config->count > 2) return next_single_change(choice, current, available, wanted);
+
+    /* The leader alone commits any change. Three voters are enough for the first step. */
+    struct selection chosen = { 0 };
+    wanted = MIN(wanted, 3u);
+    while (chosen.count < wanted) add_best(choice, &chosen, wanted);
+    return change_to(choice, &chosen);
+}

@@ -1,0 +1,17 @@
+# The consensus core alone: see docs/internals/testing.md.
+consensus_program = executable('consensus', files('history.c', 'main.c', 'world.c'),
+  include_directories: src_inc, dependencies: [hooks_deps['cluster'], base_dep],
+  link_args: test_link_args)
+
+test('consensus/scenarios',
+  executable('consensus_scenarios', files('test_scenarios.c', 'world.c'),
+    include_directories: [src_inc, tests_inc],
+    dependencies: [hooks_deps['cluster'], base_dep, check_dep], link_args: test_link_args),
+  suite: 'sim', env: ['CK_DEFAULT_TIMEOUT=60'])
+test('consensus/histories', consensus_program, args: ['--histories', '1000'], suite: 'sim',
+  timeout: 300)
+foreach plant : ['alone-among-three', 'answer-before-save', 'change-in-first-proposal',
+    'lost-store-keeps-identity', 'second-proposal', 'two-voters-at-once', 'vote-by-version']
+  test('consensus/plant-' + plant, consensus_program,
+    args: ['--plant', plant, '--histories', '20000'], suite: 'sim', timeout: 300)
+endforeach
