@@ -199,6 +199,9 @@ static void place_me(struct cluster *cluster, const struct formed *formed)
         while (primary->primary != NULL && primary->primary != me) primary = primary->primary;
         if (primary != me && me->slot_count == 0)
             role_follow(cluster, primary, EVENT_FOLLOWS_BY_FORMATION);
+        if (me->slot_count > 0)
+            cluster_emit(cluster, EVENT_LEADS_BY_FORMATION,
+                         .slots = event_slot_set(peer_slots(cluster, me)));
         return;
     }
     ensure_unreachable(); /* a set without me is never formed here */
