@@ -291,7 +291,11 @@ void commit_confirm(struct node *node, struct session *session, time_ms timeout_
 
 bool commit_is_confirming(const struct node *node)
 {
-    return !list_is_empty(&node->commit->confirmations);
+    LIST_EACH(&node->commit->confirmations, struct session, session, blocked.link)
+    {
+        if (session->blocked.wanted_local) return true;
+    }
+    return false;
 }
 
 /* The change is applied and is in the stream, so a timeout is answered with OK as well. */

@@ -125,7 +125,8 @@ void commit_wait(struct call *call, const struct commit_goal *goal, time_ms dead
  * like the reply to any write. */
 void commit_confirm(struct node *node, struct session *session, time_ms timeout_ms,
                     bool needs_lease);
-bool commit_is_confirming(const struct node *node); /* such a session waits */
+/* Whether such a reply that needs the lease is still due. A planned failover waits for it. */
+bool commit_is_confirming(const struct node *node);
 /* In each turn, when the writes of clients are in the stream: answers those of commit_confirm. */
 void commit_turn(struct node *node);
 

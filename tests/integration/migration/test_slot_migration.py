@@ -204,6 +204,9 @@ class PlannedFailover(Moves):
             writer.send("SET", key_in_slot(2), 1)
             return self.source.client().info("clients")["blocked_clients"] == "2"
         wait_until(writers_wait)
+        # The target is slower than the second for which a failover waits for other replies.
+        wait_until(lambda: int(self.source.client().info("clients")["eir_wait_quiesce"]
+                               .rpartition("ms=")[2]) > 1100)
         far.sendall(b"+OK\r\n")
         self.assertEqual(mover.read(), "OK")
         wait_until(lambda: successor.call("ROLE")[0] == b"master")
