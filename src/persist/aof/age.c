@@ -26,16 +26,16 @@ static bool is_one_stream(const struct snapshot_lineage *aof,
     return snapshot->is_known && memcmp(aof->id, snapshot->id, SNAPSHOT_ID_SIZE) == 0;
 }
 
-/* A failover changes the replication id, and a slow disk may have kept that from the AOF. The
- * shard's higher epoch then shows the snapshot to be newer. It shows nothing if the primary had
- * restarted, because that may have been with the wrong options and without its data. */
-static bool is_after_failover(const struct snapshot_lineage *aof,
-                              const struct snapshot_lineage *snapshot)
+/* A failover changes the replication id, and the AOF does not always record where: a slow disk may
+ * have missed the change, and a batch bears only its last id. The shard's epochs then give the
+ * order of the two files. */
+static bool is_after_failover(const struct snapshot_lineage *earlier,
+                              const struct snapshot_lineage *later)
 {
-    const struct data_epoch *before = &aof->epoch, *after = &snapshot->epoch;
-    return aof->is_known && snapshot->is_known && before->shard_id[0] != 0 &&
+    const struct data_epoch *before = &earlier->epoch, *after = &later->epoch;
+    return earlier->is_known && later->is_known && before->shard_id[0] != 0 &&
            memcmp(before->shard_id, after->shard_id, sizeof(after->shard_id)) == 0 &&
-           after->config_epoch > before->config_epoch && after->restart_ms == 0;
+           after->config_epoch > before->config_epoch;
 }
 
 enum aof_age aof_age_compare(const struct aof_summary *aof, int64_t created_s,
@@ -45,7 +45,10 @@ enum aof_age aof_age_compare(const struct aof_summary *aof, int64_t created_s,
     if (has_same_id && aof->lineage.is_known && lineage->offset >= aof->lineage.offset)
         return lineage->offset > aof->lineage.offset ? AOF_SNAPSHOT_DESCENDS : AOF_IS_NEWER;
     if (created_s > 0 && created_s < aof->written_s) return AOF_IS_NEWER;
-    if (!has_same_id && is_after_failover(&aof->lineage, lineage)) return AOF_SNAPSHOT_DESCENDS;
+    if (is_after_failover(lineage, &aof->lineage)) return AOF_IS_NEWER;
+    /* A primary that had restarted may have done so with the wrong options, and without data. */
+    if (!has_same_id && is_after_failover(&aof->lineage, lineage) && lineage->epoch.restart_ms == 0)
+        return AOF_SNAPSHOT_DESCENDS;
     /* The time is checked before a lower offset: a cluster primary of release 0.1 ignores the AOF,
      * and continues the replication id of an old snapshot. */
     if (aof->is_dated && created_s > aof->written_s) return AOF_AGE_UNKNOWN;

@@ -34,6 +34,12 @@ START_TEST(a_snapshot_from_after_a_promotion_continues_an_aof_that_had_fallen_be
 }
 END_TEST
 
+START_TEST(a_snapshot_from_before_a_failover_is_older_also_within_one_second)
+{
+    ck_assert_int_eq(compare(lineage_of('b', 400, 1), WRITTEN_S), AOF_IS_NEWER);
+}
+END_TEST
+
 START_TEST(a_later_snapshot_of_another_history_is_not_taken_for_a_descendant)
 {
     ck_assert_int_eq(compare(lineage_of('b', 600, 2), WRITTEN_S + 2), AOF_AGE_UNKNOWN);
@@ -54,6 +60,7 @@ int main(void)
     tcase_add_test(tests, in_one_stream_the_offset_decides);
     tcase_add_test(tests,
                    a_snapshot_from_after_a_promotion_continues_an_aof_that_had_fallen_behind);
+    tcase_add_test(tests, a_snapshot_from_before_a_failover_is_older_also_within_one_second);
     tcase_add_test(tests, a_later_snapshot_of_another_history_is_not_taken_for_a_descendant);
     return suite_run("age", tests);
 }
