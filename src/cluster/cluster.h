@@ -13,6 +13,9 @@
 NODISCARD enum err cluster_create(const struct cluster_options *options, struct bytes conf,
                                   uint64_t seed, time_ms now_ms, time_ms wall_ms,
                                   struct cluster **cluster, char *why);
+/* The metadata file as it was found, empty if there is none or it cannot be read. Call this once,
+ * before the first step. A file that is missing or damaged counts as lost. */
+void cluster_load_metadata(struct cluster *cluster, struct bytes file);
 void cluster_destroy(struct cluster *cluster);
 void cluster_configure(struct cluster *cluster, const struct cluster_options *options);
 

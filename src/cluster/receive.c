@@ -414,6 +414,7 @@ static void (*const handlers[MESSAGE_TYPE_COUNT])(struct cluster *, struct arriv
     [MESSAGE_EIR] = on_eir,
     [MESSAGE_RENEWAL] = on_renewal,
     [MESSAGE_HEARTBEAT] = on_ignored,
+    [MESSAGE_GROUP] = on_ignored,
 };
 
 /* --- the door --- */

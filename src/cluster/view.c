@@ -192,6 +192,8 @@ void cluster_status(const struct cluster *cluster, struct cluster_status *status
         .current_epoch = cluster->current_epoch,
         .config_epoch = me->primary != NULL ? me->primary->config_epoch : me->config_epoch,
         .last_vote_epoch = cluster->last_vote_epoch,
+        .may_move_slots = true,
+        .grant_epoch = me->config_epoch,
         .size = cluster->size,
         .cluster_id = cluster->cluster_id,
         .manual_failover_runs = manual_is_running(cluster),

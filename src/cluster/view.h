@@ -19,6 +19,8 @@ struct cluster_peer_view {
     bool is_connected; /* outbound link up (myself: true) */
     bool has_answered; /* a PING of this run (myself: true) */
     bool is_eir;
+    bool is_voter;
+    bool is_witness;
     bool lacks_votes; /* so many voters suspect it that the others could not elect it */
     bool may_succeed; /* a replica that says that it could take over */
     bool lacks_data; /* a replica that has not got yet what its primary wrote: not to be read */
@@ -90,6 +92,8 @@ struct cluster_status {
     enum cluster_guarantee guarantee;
     bool reads_need_lease; /* a successor may write once the lease has ended */
     uint64_t current_epoch, config_epoch, last_vote_epoch;
+    bool may_move_slots;  /* false while the nodes switch to consensus mode */
+    uint64_t grant_epoch; /* what the source of a slot transfer tells its target */
     unsigned slots_assigned, slots_ok, slots_pfail, slots_fail;
     unsigned nodes_pfail, nodes_fail, voters_pfail, voters_fail;
     unsigned size;       /* primaries with slots */

@@ -40,6 +40,7 @@ enum eir_capability {
     EIR_CAN_TRANSFER = 512, /* votes on slot transfers and config epochs */
     EIR_CAN_INTRODUCTION = 2048,
     EIR_CAN_LOGIN = 4096,  /* proves requirepass (auth.h), and lets a ticket import slots */
+    EIR_CAN_CONSENSUS = 8192, /* understands MESSAGE_GROUP, and heartbeats that name a tenure */
 };
 
 /* EIR_NACK */

@@ -23,6 +23,7 @@ enum message_type {
     MESSAGE_EIR = 12,
     MESSAGE_RENEWAL = 13, /* always light: liveness/renewal.c */
     MESSAGE_HEARTBEAT = 14,   /* always light: liveness/heartbeat.c */
+    MESSAGE_GROUP = 15,       /* always light; its payload is a group message (consensus/) */
     MESSAGE_TYPE_COUNT
 };
 
@@ -98,6 +99,10 @@ struct heartbeat {
     uint64_t
         successor_offset; /* question: a replica has acknowledged it; or HEARTBEAT_NO_SUCCESSOR */
     uint32_t long_ms;          /* answer: binds so long, until the asker names a successor */
+    /* The longest form, which includes that one, between nodes with EIR_CAN_CONSENSUS: */
+    bool is_for_tenure;
+    uint64_t tenure_token; /* question: names the asker's tenure and its voters; never 0 */
+    uint32_t tenure_ms;    /* answer: the length of the grant to that tenure; 0: none */
 };
 
 struct cluster_message {

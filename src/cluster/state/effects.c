@@ -24,6 +24,8 @@ void cluster_effects_clear(struct cluster_effects *effects)
         lease_grant_destroy(effects->items[i].grant);
         memory_free(effects->items[i].slots);
         memory_free(effects->items[i].event);
+        memory_free(effects->items[i].answer);
+        buffer_fini(&effects->items[i].file);
     }
     effects->count = 0;
     if (effects->capacity <= EFFECTS_KEPT) return;

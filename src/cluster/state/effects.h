@@ -7,6 +7,7 @@
 #ifndef EIR_CLUSTER_STATE_EFFECTS_H
 #define EIR_CLUSTER_STATE_EFFECTS_H
 
+#include "base/buffer.h"
 #include "cluster/codec/message.h"
 
 enum cluster_effect_type {
@@ -27,6 +28,13 @@ enum cluster_effect_type {
     CLUSTER_CHANGED,     /* roles, slots, state or addresses changed: read the view again */
     CLUSTER_DELIVER,     /* message: a PUBLISH or PUBLISHSHARD for local subscribers */
     CLUSTER_HANDED_OVER, /* stopping primary: the hand-over is done or given up, exit now */
+    /* Replace the metadata file with `file`, atomically and synced, in the background. These run
+     * in their order, and each is answered by one CLUSTER_METADATA_SAVED. */
+    CLUSTER_SAVE_METADATA,
+    /* Answer CLUSTER_KEYS_CHECKED for `slots`, after all effects of this step and before any client
+     * runs. */
+    CLUSTER_CHECK_KEYS,
+    CLUSTER_ANSWER,      /* ticket, answer: the outcome of an order that was pending */
     CLUSTER_EMIT,        /* event: log and record it */
 };
 
@@ -47,6 +55,9 @@ struct cluster_effect {
     struct slot_set *slots; /* owned by the list */
     size_t seed_index;
     time_ms until_ms;
+    struct buffer file; /* owned by the list; the shell may take it and leave an empty one */
+    uint64_t ticket;
+    struct cluster_answer *answer; /* owned by the list */
     struct event *event; /* EMIT (base/event.h); owned by the list */
 };
 

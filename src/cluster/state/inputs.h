@@ -18,6 +18,8 @@ struct cluster_seed {
     uint16_t bus_port; /* 0: derived from port as for CLUSTER MEET */
 };
 
+enum consensus_setting { CONSENSUS_AUTO, CONSENSUS_YES, CONSENSUS_NO }; /* cluster-consensus */
+
 /* Bugs planted on purpose: tests prove with them that the simulator would catch such a bug. Nothing
  * but a test sets one; no configuration leads here. */
 enum cluster_plant {
@@ -32,6 +34,26 @@ enum cluster_plant {
     PLANT_PROMISE_TOO_SHORT,       /* a voter keeps half of what it promises */
     PLANT_BUSY_RENEWS_LEASE,       /* the time of a long command does not count against a lease */
     PLANT_VOTE_AFTER_RESTART,      /* a voter that starts feels bound by nothing */
+    /* Consensus mode: leases. */
+    PLANT_GRANT_BY_PROCESS,      /* a grant for one tenure counts for a later one */
+    PLANT_FENCE_AFTER_START,     /* a restarted voter confirms a fence at once */
+    PLANT_FENCE_AFTER_CONFIG,    /* so does one that has just accepted other voters */
+    PLANT_GRANT_ACROSS_CONFIGS,  /* grants and confirmations count whatever voters they are for */
+    PLANT_FENCE_LAST_ONLY,       /* only the last former primary is fenced */
+    /* Consensus mode: slot moves and restarts. */
+    PLANT_SOURCE_RESUMES,        /* a source in doubt writes again after a timeout */
+    PLANT_TARGET_DISCARDS,       /* a target in doubt deletes the keys after a timeout */
+    PLANT_SOURCE_REVISION,       /* the leader does not check the source's revision */
+    PLANT_TARGET_REVISION,       /* nor the target's */
+    PLANT_NO_MINIMUM,            /* a replica that lacks moved keys is promoted */
+    PLANT_UNSTARTED_SOURCE,      /* slots leave a shard whose former primary is not fenced */
+    PLANT_RESTARTED_SERVES,      /* a restarted primary keeps its tenure */
+    /* Switching consensus on and off. */
+    PLANT_PREPARED_ONE_LEASE,    /* a prepared primary needs only the classic lease */
+    PLANT_RELEASE_BY_TIMEOUT,    /* a prepared node returns to classic mode by itself */
+    PLANT_REFUSAL_BY_NEW_STORE,  /* a refusal counts from a store that the value does not name */
+    PLANT_LOST_STORE_IS_CLASSIC, /* a node without its metadata file starts in classic mode */
+    PLANT_NO_WAIT_AFTER_OFF,     /* classic votes are cast while leases of the group may run */
 };
 
 /* Everything may change at run time through cluster_configure. */
@@ -49,6 +71,9 @@ struct cluster_options {
     bool requires_secret; /* only kept in nodes.conf, for cluster_required_secret */
     bool require_full_coverage;
     bool replica_no_failover;
+    enum consensus_setting consensus;
+    bool is_witness;   /* cluster-voter-only */
+    bool has_password; /* clients must authenticate */
     bool skips_random_ping;  /* tests: only what is due is pinged, */
     bool skips_reconnection; /* and a link that is down stays down */
 
@@ -126,6 +151,8 @@ enum cluster_event_type {
     CLUSTER_RESOLVED,     /* seed_index, addresses (count 0: failed) */
     CLUSTER_FACTS,        /* facts */
     CLUSTER_SUSPENDED,    /* the process was stopped or the machine slept: gap_ms */
+    CLUSTER_METADATA_SAVED, /* the oldest CLUSTER_SAVE_METADATA has ended: has_failed */
+    CLUSTER_KEYS_CHECKED,   /* has_keys: in one of those slots, or a script is half done */
 };
 
 struct cluster_event {
@@ -144,6 +171,8 @@ struct cluster_event {
     size_t address_count;
     const struct cluster_facts *facts;
     time_ms gap_ms;
+    bool has_failed;
+    bool has_keys;
 };
 
 #endif

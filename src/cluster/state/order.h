@@ -4,6 +4,8 @@
 
 #include "cluster/codec/message.h"
 
+#define ORDER_TIMEOUT_MS 10000
+
 enum cluster_order_type {
     ORDER_MEET,
     ORDER_FORGET,
@@ -21,6 +23,7 @@ enum cluster_order_type {
     ORDER_TAKE_SLOTS,  /* the end of a migration: `slots` are mine, by a new epoch above `epoch` */
     ORDER_GRANT_SLOTS, /* the same with votes, at the source: node `id` may claim `slots` */
     ORDER_CLAIM_SLOTS, /* ... and at the target: `id` granted them at its config epoch `epoch` */
+    ORDER_ABANDON,     /* ends consensus mode without a commit */
 };
 
 enum failover_kind { FAILOVER_PLAIN, FAILOVER_FORCE, FAILOVER_TAKEOVER };
@@ -36,6 +39,8 @@ struct cluster_order {
     unsigned slot;
     enum set_slot_kind set_slot;
     enum failover_kind failover;
+    uint64_t ticket;    /* repeated in CLUSTER_ANSWER; 0: nobody waits for the outcome */
+    uint64_t offset;    /* CLAIM_SLOTS: where the imported keys end in this node's stream */
     bool is_hard;       /* RESET HARD */
     uint64_t epoch;     /* SET-CONFIG-EPOCH */
     bool has_keys;      /* RESET, REPLICATE: the node holds keys */
@@ -47,6 +52,9 @@ struct cluster_order {
  * node ...". */
 struct cluster_answer {
     bool is_error;
+    /* The order needs a commit. Exactly one CLUSTER_ANSWER follows, in this step or within
+     * ORDER_TIMEOUT_MS of its turn. Pending orders are carried out in their order. */
+    bool is_pending;
     char text[256];
 };
 

@@ -191,6 +191,9 @@ static void bus_perform_one(struct node *node, const struct cluster_effect *effe
         break;
     case CLUSTER_DELIVER: bus_deliver(node, effect->message); break;
     case CLUSTER_HANDED_OVER: node->stop.hand_over_done = true; break;
+    case CLUSTER_SAVE_METADATA:
+    case CLUSTER_CHECK_KEYS:
+    case CLUSTER_ANSWER: ensure_unreachable();
     case CLUSTER_EMIT: node_emit_event(node, effect->event); break;
     }
 }

@@ -1,0 +1,40 @@
+/* Consensus mode as this node sees it: read-only, for replies, metrics and checkers. */
+#ifndef EIR_CLUSTER_GROUP_VIEW_H
+#define EIR_CLUSTER_GROUP_VIEW_H
+
+#include "cluster/consensus/metadata.h"
+#include "cluster/consensus/store.h"
+
+struct cluster;
+
+enum cluster_mode {
+    MODE_CLASSIC,
+    MODE_PREPARING, /* the nodes are switching to consensus mode */
+    MODE_CONSENSUS,
+};
+
+/* Everything is borrowed until the next step. */
+struct group_view {
+    enum cluster_mode mode;
+    const char *reason; /* why it is this mode: a clause in lower case, without ':' or line end */
+    /* The rest is zero in classic mode. */
+    uint64_t group_number;
+    bool is_member;         /* the metadata name this node and its store */
+    bool has_quorum;        /* a leader works, as far as this node has heard */
+    bool is_started;        /* this process is the started primary of its shard */
+    struct node_id leader;  /* none: unknown */
+    uint64_t term, version; /* of the committed value; 0: this node has none */
+    time_ms silence_ms;
+    unsigned voter_count, voters_reachable;
+    struct {
+        struct node_id id;
+        bool is_reachable;
+    } voters[VOTERS_MAX];
+    uint64_t recoveries; /* promotions of this node by recovery, in this run */
+    const struct consensus_store *store; /* in memory */
+    const struct metadata *metadata;     /* of store->committed; NULL: none */
+};
+
+void cluster_group_view(const struct cluster *cluster, struct group_view *view);
+
+#endif
