@@ -80,6 +80,7 @@ static const struct message_names message_fields[MESSAGE_TYPE_COUNT] = {
     [MESSAGE_PUBLISHSHARD] = MESSAGE("publishshard"),
     [MESSAGE_RENEWAL] = MESSAGE("pledge"),
     [MESSAGE_HEARTBEAT] = MESSAGE("heartbeat"),
+    [MESSAGE_GROUP] = MESSAGE("consensus"),
     [MESSAGE_AUTH_NACK] = MESSAGE("auth-nack"),
 };
 
@@ -99,6 +100,7 @@ static const struct message_names message_metrics[MESSAGE_TYPE_COUNT] = {
     [MESSAGE_PUBLISHSHARD] = MESSAGE("publishshard"),
     [MESSAGE_RENEWAL] = MESSAGE("pledge"),
     [MESSAGE_HEARTBEAT] = MESSAGE("heartbeat"),
+    [MESSAGE_GROUP] = MESSAGE("consensus"),
     [MESSAGE_AUTH_NACK] = MESSAGE("auth_nack"),
 };
 

@@ -58,6 +58,15 @@ struct cluster_message *message_create_heartbeat(struct heartbeat heartbeat)
     struct cluster_message *message = message_create(MESSAGE_HEARTBEAT);
     message->is_light = true;
     message->heartbeat = heartbeat;
+    if (heartbeat.is_for_tenure) message->heartbeat.is_extended = true;
+    return message;
+}
+
+struct cluster_message *message_create_group(struct bytes payload)
+{
+    struct cluster_message *message = message_create(MESSAGE_GROUP);
+    message->is_light = true;
+    message_set_body(message, BYTES_EMPTY, payload);
     return message;
 }
 

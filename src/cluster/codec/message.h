@@ -141,6 +141,7 @@ struct cluster_message {
 
 struct cluster_message *message_create(enum message_type type);
 struct cluster_message *message_create_heartbeat(struct heartbeat heartbeat);
+struct cluster_message *message_create_group(struct bytes payload); /* copies it */
 /* Copies both into the message, which must have no body yet. */
 void message_set_body(struct cluster_message *message, struct bytes channel, struct bytes payload);
 struct cluster_message *message_clone(const struct cluster_message *message);

@@ -30,10 +30,12 @@
 #define WIRE_LIGHT_BIT   0x8000
 #define WIRE_TYPE_EIR    0x4569
 #define WIRE_TYPE_RENEWAL 0x456a /* light, and what eir_renewal_write makes */
-/* Light. A question is | asked 8 |, extended by | successor's offset 8 |. An answer is
- * | asked 8 | promise 4 | busy 2 |, extended by | long promise 4 |. */
+/* Light. A question is | asked 8 |, extended by | successor's offset 8 |, and that by
+ * | tenure token 8 |. An answer is | asked 8 | promise 4 | busy 2 |, extended by
+ * | long promise 4 |, and that by | tenure's grant 4 |. The size tells the six apart. */
 #define WIRE_TYPE_HEARTBEAT   0x4570
 /* 0x4571 is taken: auth.c */
+#define WIRE_TYPE_GROUP 0x4572 /* light, and a group message */
 #define WIRE_NACK_SIZE   16
 #define WIRE_GOSSIP_SIZE 104
 #define WIRE_EIR_VERSION 1
@@ -158,6 +160,8 @@ static bool type_of_number(uint16_t number, enum message_type *type)
         *type = MESSAGE_RENEWAL;
     else if (number == WIRE_TYPE_HEARTBEAT)
         *type = MESSAGE_HEARTBEAT;
+    else if (number == WIRE_TYPE_GROUP)
+        *type = MESSAGE_GROUP;
     else if (number < MESSAGE_EIR)
         *type = (enum message_type)number;
     else
@@ -168,7 +172,7 @@ static bool type_of_number(uint16_t number, enum message_type *type)
 static bool type_may_be_light(enum message_type type)
 {
     return type == MESSAGE_PUBLISH || type == MESSAGE_PUBLISHSHARD || type == MESSAGE_MODULE ||
-           type == MESSAGE_RENEWAL || type == MESSAGE_HEARTBEAT;
+           type == MESSAGE_RENEWAL || type == MESSAGE_HEARTBEAT || type == MESSAGE_GROUP;
 }
 
 static void decode_eir(const char *at, struct eir_header *eir)
@@ -369,7 +373,7 @@ static bool decode_nack(struct bytes header, struct bytes data, struct cluster_m
     return true;
 }
 
-static bool decode_renewal(struct bytes header, struct bytes data, struct cluster_message *message)
+static bool decode_opaque(struct bytes header, struct bytes data, struct cluster_message *message)
 {
     (void)header;
     message_set_body(message, BYTES_EMPTY, data);
@@ -381,17 +385,20 @@ static bool decode_heartbeat(struct bytes header, struct bytes data,
 {
     (void)header;
     struct heartbeat *heartbeat = &message->heartbeat;
-    heartbeat->is_answer = data.size == 14 || data.size == 18;
-    heartbeat->is_extended = data.size == 16 || data.size == 18;
+    heartbeat->is_answer = data.size == 14 || data.size == 18 || data.size == 22;
+    heartbeat->is_for_tenure = data.size == 24 || data.size == 22;
+    heartbeat->is_extended = data.size == 16 || data.size == 18 || heartbeat->is_for_tenure;
     if (data.size != 8 && !heartbeat->is_answer && !heartbeat->is_extended) return false;
     heartbeat->asked_ms = (time_ms)load64(data.data);
     if (!heartbeat->is_answer) {
         if (heartbeat->is_extended) heartbeat->successor_offset = load64(data.data + 8);
-        return true;
+        if (heartbeat->is_for_tenure) heartbeat->tenure_token = load64(data.data + 16);
+        return !heartbeat->is_for_tenure || heartbeat->tenure_token != 0;
     }
     heartbeat->promise_ms = load32(data.data + 8);
     heartbeat->busy_ms = load16(data.data + 12);
     if (heartbeat->is_extended) heartbeat->long_ms = load32(data.data + 14);
+    if (heartbeat->is_for_tenure) heartbeat->tenure_ms = load32(data.data + 18);
     return true;
 }
 
@@ -421,8 +428,9 @@ static const decode_function decoders[MESSAGE_TYPE_COUNT] = {
     [MESSAGE_PUBLISHSHARD] = decode_publish,
     [MESSAGE_AUTH_NACK] = decode_nack,
     [MESSAGE_EIR] = decode_own,
-    [MESSAGE_RENEWAL] = decode_renewal,
+    [MESSAGE_RENEWAL] = decode_opaque,
     [MESSAGE_HEARTBEAT] = decode_heartbeat,
+    [MESSAGE_GROUP] = decode_opaque,
 };
 
 /* Only for a whole message whose frame is right. NULL when its contents are not. */
@@ -436,6 +444,7 @@ static struct cluster_message *decode_whole(struct bytes input)
     enum message_type type;
     if (!type_of_number(number & ~WIRE_LIGHT_BIT, &type)) return NULL;
     if (is_light && !type_may_be_light(type)) return NULL;
+    if (!is_light && type == MESSAGE_GROUP) return NULL;
 
     struct cluster_message *message = message_create(type);
     message->is_light = is_light;
@@ -512,6 +521,7 @@ static uint16_t type_number(const struct cluster_message *message)
     if (message->type == MESSAGE_EIR) number = WIRE_TYPE_EIR;
     if (message->type == MESSAGE_RENEWAL) number = WIRE_TYPE_RENEWAL;
     if (message->type == MESSAGE_HEARTBEAT) number = WIRE_TYPE_HEARTBEAT;
+    if (message->type == MESSAGE_GROUP) number = WIRE_TYPE_GROUP;
     return message->is_light ? number | WIRE_LIGHT_BIT : number;
 }
 
@@ -672,7 +682,7 @@ static void encode_nack(const struct cluster_message *message, struct buffer *in
     at[8] = (char)message->reason;
 }
 
-static void encode_renewal(const struct cluster_message *message, struct buffer *into)
+static void encode_opaque(const struct cluster_message *message, struct buffer *into)
 {
     buffer_append(into, message->payload);
 }
@@ -680,14 +690,17 @@ static void encode_renewal(const struct cluster_message *message, struct buffer 
 static void encode_heartbeat(const struct cluster_message *message, struct buffer *into)
 {
     const struct heartbeat *heartbeat = &message->heartbeat;
+    ensure(heartbeat->is_extended || !heartbeat->is_for_tenure);
     store64(append_zero(into, 8), (uint64_t)heartbeat->asked_ms);
     if (!heartbeat->is_answer) {
         if (heartbeat->is_extended) store64(append_zero(into, 8), heartbeat->successor_offset);
+        if (heartbeat->is_for_tenure) store64(append_zero(into, 8), heartbeat->tenure_token);
         return;
     }
     store32(append_zero(into, 4), heartbeat->promise_ms);
     store16(append_zero(into, 2), heartbeat->busy_ms);
     if (heartbeat->is_extended) store32(append_zero(into, 4), heartbeat->long_ms);
+    if (heartbeat->is_for_tenure) store32(append_zero(into, 4), heartbeat->tenure_ms);
 }
 
 static void encode_own(const struct cluster_message *message, struct buffer *into)
@@ -714,8 +727,9 @@ static const encode_function encoders[MESSAGE_TYPE_COUNT] = {
     [MESSAGE_PUBLISHSHARD] = encode_publish,
     [MESSAGE_AUTH_NACK] = encode_nack,
     [MESSAGE_EIR] = encode_own,
-    [MESSAGE_RENEWAL] = encode_renewal,
+    [MESSAGE_RENEWAL] = encode_opaque,
     [MESSAGE_HEARTBEAT] = encode_heartbeat,
+    [MESSAGE_GROUP] = encode_opaque,
 };
 
 void wire_encode(const struct cluster_message *message, struct buffer *into)

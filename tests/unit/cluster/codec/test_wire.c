@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "base/prng.h"
+#include "cluster/consensus/value.h"
 
 #include <check.h>
 #include <dirent.h>
@@ -485,6 +486,67 @@ START_TEST(damaged_packets_never_crash)
 }
 END_TEST
 
+/* Encodes and destroys the message, and returns what its bytes decode to. */
+static struct cluster_message *send_light(struct cluster_message *message, struct bytes type,
+                                          struct bytes body)
+{
+    struct buffer buffer = { 0 };
+    wire_encode(message, &buffer);
+    message_destroy(message);
+    ck_assert(bytes_equal(bytes_of(buffer.data + 12, 2), type));
+    ck_assert(bytes_equal(bytes_from(buffer_bytes(&buffer), WIRE_LIGHT_SIZE), body));
+    size_t used;
+    ck_assert_int_ne(wire_decode(buffer_bytes(&buffer), &message, &used), WIRE_CLOSE);
+    ck_assert_uint_eq(used, buffer.size);
+    buffer_fini(&buffer);
+    return message;
+}
+
+START_TEST(a_heartbeat_has_three_forms_and_each_extends_the_one_before)
+{
+    static const char question[] = "\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\3";
+    static const char answer[] = "\0\0\0\0\0\0\0\1\0\0\0\4\0\5\0\0\0\6\0\0\0\7";
+    int form = _i / 2;
+    struct heartbeat sent = {
+        .is_answer = _i % 2 == 1, .is_extended = form >= 1, .is_for_tenure = form == 2,
+        .asked_ms = 1, .successor_offset = 2, .tenure_token = 3,
+        .promise_ms = 4, .busy_ms = 5, .long_ms = 6, .tenure_ms = 7,
+    };
+    struct bytes body = sent.is_answer ? bytes_of(answer, 14 + 4 * (size_t)form)
+                                       : bytes_of(question, 8 + 8 * (size_t)form);
+    ck_assert(sent.is_answer || WIRE_LIGHT_SIZE + body.size <= WIRE_QUESTION_MAX);
+    struct cluster_message *read = message_create_heartbeat(sent);
+    for (int trip = 0; trip < 2; trip++) read = send_light(read, BYTES("\xc5\x70"), body);
+    ck_assert(read->heartbeat.is_answer == sent.is_answer);
+    ck_assert(read->heartbeat.is_extended == sent.is_extended);
+    ck_assert(read->heartbeat.is_for_tenure == sent.is_for_tenure);
+    message_destroy(read);
+}
+END_TEST
+
+START_TEST(a_heartbeat_for_a_tenure_names_one)
+{
+    static const char zero[24];
+    struct heartbeat sent = { .is_for_tenure = true };
+    ck_assert_ptr_null(
+        send_light(message_create_heartbeat(sent), BYTES("\xc5\x70"), bytes_of(zero, 24)));
+}
+END_TEST
+
+START_TEST(a_group_message_is_light_and_holds_the_largest_value)
+{
+    size_t size = _i == 0 ? 0 : CONSENSUS_DATA_MAX + 4 * KIB;
+    char *data = memset(memory_alloc(size + 1), 'x', size);
+    struct bytes payload = bytes_of(data, size);
+    struct cluster_message *read =
+        send_light(message_create_group(payload), BYTES("\xc5\x72"), payload);
+    ck_assert(read->type == MESSAGE_GROUP && read->is_light);
+    ck_assert(bytes_equal(read->payload, payload));
+    message_destroy(read);
+    memory_free(data);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tcase = tcase_create("wire");
@@ -503,6 +565,9 @@ int main(void)
     tcase_add_test(tcase, a_text_that_would_break_a_line_was_not_said_and_the_rest_was);
     tcase_add_test(tcase, a_zone_is_any_text_and_one_without_room_was_not_said);
     tcase_add_test(tcase, an_unknown_extension_is_skipped_by_its_length);
+    tcase_add_loop_test(tcase, a_heartbeat_has_three_forms_and_each_extends_the_one_before, 0, 6);
+    tcase_add_test(tcase, a_heartbeat_for_a_tenure_names_one);
+    tcase_add_loop_test(tcase, a_group_message_is_light_and_holds_the_largest_value, 0, 2);
     tcase_add_test(tcase, damaged_packets_never_crash);
     Suite *suite = suite_create("wire");
     suite_add_tcase(suite, tcase);
