@@ -165,13 +165,6 @@ static void run_flushslot(struct call *call)
     reply_ok(call);
 }
 
-static bool slot_has_keys(const struct node *node, unsigned slot)
-{
-    for (uint32_t db = 0; db < keyspace_database_count(node->keyspace); db++)
-        if (keyspace_slot_count(node->keyspace, db, slot) > 0) return true;
-    return false;
-}
-
 #define SETSLOT_MISUSE "ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP"
 #define SETSLOT_TIMEOUT_MS 2000
 
@@ -232,7 +225,7 @@ static void run_setslot(struct call *call)
     }
     time_ms timeout_ms;
     if (!call_slot(call, 2, &order.slot) || !setslot_timeout(call, &timeout_ms)) return;
-    order.slot_has_keys = slot_has_keys(node, order.slot);
+    order.slot_has_keys = data_slot_key_count(node, order.slot) > 0;
     struct cluster_answer answer;
     if (!setslot_action(call, &order) || !try_order(call, &order, &answer)) return;
     call_changed(call);

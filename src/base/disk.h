@@ -110,6 +110,8 @@ NODISCARD enum err disk_read_whole(struct disk *disk, const char *name, size_t s
 NODISCARD enum err disk_write_synced(struct disk *disk, const char *name, struct bytes content);
 /* Crash-safe: written to `name`.tmp, synced, renamed over `name`. */
 NODISCARD enum err disk_replace(struct disk *disk, const char *name, struct bytes content);
+/* The same, and a new file is readable only by its owner. */
+NODISCARD enum err disk_replace_private(struct disk *disk, const char *name, struct bytes content);
 /* The same for a file of the operator's: owner, mode and links stay, and it is written in place
  * where it cannot be replaced. */
 NODISCARD enum err disk_rewrite(struct disk *disk, const char *name, struct bytes content);

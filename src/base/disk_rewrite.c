@@ -38,6 +38,15 @@ static enum err copy_write(struct disk *disk, const char *stem, const char *mode
     return err;
 }
 
+enum err disk_replace_private(struct disk *disk, const char *name, struct bytes content)
+{
+    struct buffer temporary = { 0 };
+    enum err err = copy_write(disk, name, NULL, content, &temporary);
+    if (!err) err = disk_rename(disk, temporary.data, name);
+    buffer_fini(&temporary);
+    return err;
+}
+
 static enum err write_in_place(struct disk *disk, const char *name, struct bytes content,
                                struct buffer *spare)
 {

@@ -15,6 +15,13 @@ static const struct config_word endpoint_words[] = {
     { NULL, 0 },
 };
 
+static const struct config_word consensus_words[] = {
+    { "auto", CONFIG_CONSENSUS_AUTO },
+    { "yes", CONFIG_CONSENSUS_YES },
+    { "no", CONFIG_CONSENSUS_NO },
+    { NULL, 0 },
+};
+
 static const struct config_row rows[] = {
     { .name = "cluster-enabled", .kind = &config_bool, CONFIG_FIELD(cluster_enabled),
       .preset = "no", .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_CLUSTER,
@@ -24,7 +31,8 @@ static const struct config_row rows[] = {
       .preset = "nodes.conf", .check = config_check_nodes_file, .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_CLUSTER,
       .text = "File in which the node saves its view of the cluster. Do not edit it.",
-      .more = "Each node needs its own file." },
+      .more = "Each node needs its own file. Consensus mode keeps a second one beside it, with the "
+              "suffix .meta." },
     { .name = "cluster-config-save-behavior", .kind = &config_enum,
       CONFIG_FIELD(cluster_config_save_behavior), .preset = "sync", .words = save_behaviour_words,
       .area = CONFIG_AREA_CLUSTER,
@@ -49,6 +57,21 @@ static const struct config_row rows[] = {
               "that is only busy gets 30 seconds. With 0, and for Valkey nodes, only "
               "cluster-node-timeout applies. Set it above the longest pause of your hosts and "
               "network." },
+    { .name = "cluster-consensus", .kind = &config_enum, CONFIG_FIELD(cluster_consensus),
+      .preset = "auto", .words = consensus_words, .flags = CONFIG_OURS,
+      .area = CONFIG_AREA_CLUSTER,
+      .text = "Whether up to seven voters of any role decide failovers and slot moves (consensus "
+              "mode): auto, yes or no.",
+      .more = "In consensus mode a cluster of any number of shards fails over, but all writes stop "
+              "while a majority of the voters is down. With auto it is used by clusters that "
+              "formed automatically or have a witness. One node with yes switches it on for the "
+              "whole cluster, and one with no switches it off unless another says yes. Every node "
+              "must support it. CLUSTER CONSENSUS shows the mode and the reason." },
+    { .name = "cluster-voter-only", .kind = &config_bool, CONFIG_FIELD(cluster_voter_only),
+      .preset = "no", .flags = CONFIG_IMMUTABLE | CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
+      .text = "Makes this node a witness: it votes in consensus mode, and never holds data.",
+      .more = "It appears as a primary without slots. With a witness on a third machine, one "
+              "primary and one replica can fail over." },
     { .name = "cluster-databases", .kind = &config_int, CONFIG_FIELD(cluster_databases),
       .preset = "1", .min = 1, .max = INT32_MAX, .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_CLUSTER,
@@ -170,7 +193,8 @@ static const struct config_row rows[] = {
       .text = "Number of primaries for automatic cluster formation; 0 leaves formation to the "
               "operator.",
       .more = "It must be the same on all nodes. Automatic failover needs at least three "
-              "primaries, because a majority of them must vote." },
+              "nodes, or three primaries with cluster-consensus no, because a majority must "
+              "vote." },
     { .name = "cluster-replicas-per-shard", .kind = &config_int,
       CONFIG_FIELD(cluster_replicas_per_shard), .preset = "0", .max = 100,
       .flags = CONFIG_IMMUTABLE | CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,

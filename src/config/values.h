@@ -224,6 +224,8 @@ struct config {
     int64_t cluster_port;
     int64_t cluster_node_timeout_ms;
     int64_t cluster_silence_timeout_ms;
+    enum config_consensus cluster_consensus;
+    bool cluster_voter_only;
     int64_t cluster_databases;
     bool cluster_require_full_coverage;
     bool cluster_allow_reads_when_down;

@@ -13,6 +13,7 @@
 #include "node/auth/login.h"
 #include "node/auth/secret.h"
 #include "node/bus/bus.h"
+#include "node/bus/metadata_file.h"
 #include "node/bus/nodes_conf.h"
 #include "node/bus/position.h"
 #include "node/bus/slot_stats.h"
@@ -101,6 +102,7 @@ static const struct service *const services[] = {
     &limits_service,
     &client_memory_service,
     &nodes_conf_service,
+    &metadata_file_service,
     &secret_service,
     &slot_stats_service,
 };

@@ -14,14 +14,6 @@
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
 
-static size_t keys_in_slot(const struct node *node, unsigned slot)
-{
-    size_t count = 0;
-    for (uint32_t db = 0; db < keyspace_database_count(node->keyspace); db++)
-        count += keyspace_slot_count(node->keyspace, db, slot);
-    return count;
-}
-
 static void take_slots(struct node *node, const struct slot_set *slots)
 {
     struct cluster_order order = { .type = ORDER_ADD_SLOTS,
@@ -46,7 +38,7 @@ void reconcile_slots(struct node *node)
         cluster_slot_view(node->cluster, slot, &view);
         if (view.owner == 0 || view.state == SLOT_IMPORTING) continue;
         if (cluster_slot_is_in_transfer(node->cluster, slot)) continue;
-        if (keys_in_slot(node, slot) == 0) continue;
+        if (data_slot_key_count(node, slot) == 0) continue;
         /* An unfinished import gives no claim to the slot, even if nodes.conf was saved before it
          * named the source. The import job drops these keys when it ends. */
         if (view.owner < 0 && slot_jobs_with_slot(&node->migrations->jobs.imports, slot) != NULL)

@@ -13,6 +13,7 @@ struct worker_queues {
 
 static const char *const thread_names[QUEUE_COUNT] = {
     [QUEUE_CONF] = "eir-write",
+    [QUEUE_METADATA] = "eir-metadata",
     [QUEUE_AOF] = "eir-log",
     [QUEUE_AOF_SYNC] = "eir-log-sync",
     [QUEUE_CLEANUP] = "eir-tidy",

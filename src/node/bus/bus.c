@@ -13,6 +13,7 @@
 #include "node/aof/aof.h"
 #include "node/auth/secret.h"
 #include "node/bus/heartbeat_links.h"
+#include "node/bus/metadata_file.h"
 #include "node/bus/nodes_conf.h"
 #include "node/core/commit.h"
 #include "node/core/data.h"
@@ -37,6 +38,8 @@ static struct cluster_event bus_event(const struct node *node, enum cluster_even
                                    .now_ms = node->clock.now_ms,
                                    .wall_ms = node->clock.wall_ms };
 }
+
+static void bus_step(struct node *node, const struct cluster_event *event);
 
 static struct link *bus_link_find(const struct node *node, link_number number)
 {
@@ -140,8 +143,7 @@ static void bus_drop_later(struct node *node, const struct slot_set *slots)
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(slots, slot)) continue;
         services_slot_lost(node, slot);
-        for (uint32_t db = 0; db < keyspace_database_count(node->keyspace); db++)
-            key_count += keyspace_slot_count(node->keyspace, db, slot);
+        key_count += data_slot_key_count(node, slot);
     }
     if (key_count > 0) {
         struct event_slots moved = { 0 };
@@ -153,10 +155,35 @@ static void bus_drop_later(struct node *node, const struct slot_set *slots)
     if (key_count > 0 || !node_keyspace_is_consistent(node)) nodes_conf_save_later(node);
 }
 
-static void bus_perform_one(struct node *node, const struct cluster_effect *effect)
+static void bus_metadata_saved(struct node *node, bool has_failed)
+{
+    bus_tell_facts(node); /* the messages that waited for this save show our offset */
+    struct cluster_event event = bus_event(node, CLUSTER_METADATA_SAVED);
+    event.has_failed = has_failed;
+    bus_step(node, &event);
+}
+
+/* Data that are half loaded, or hold part of a script's writes, may yet get keys in any slot. */
+static void bus_check_keys(struct node *node, const struct slot_set *slots)
+{
+    struct cluster_event event = bus_event(node, CLUSTER_KEYS_CHECKED);
+    event.has_keys = node_is_loading(node) || !node_keyspace_is_consistent(node);
+    for (unsigned slot = 0; slot < SLOT_COUNT && !event.has_keys; slot++)
+        event.has_keys = slot_set_has(slots, slot) && data_slot_key_count(node, slot) > 0;
+    bus_step(node, &event);
+}
+
+/* The core or a client waits for the outcome of these, even if nodes.conf cannot be saved. */
+static bool is_awaited(const struct cluster_effect *effect)
+{
+    return effect->type == CLUSTER_SAVE_METADATA || effect->type == CLUSTER_ANSWER;
+}
+
+static void bus_perform_one(struct node *node, struct cluster_effect *effect)
 {
     switch (effect->type) {
-    case CLUSTER_SAVE: break; /* done by the caller */
+    case CLUSTER_SAVE:
+    case CLUSTER_CHECK_KEYS: break; /* done by the caller */
     case CLUSTER_SEND: bus_send(node, effect); break;
     case CLUSTER_CONNECT: bus_connect(node, effect); break;
     case CLUSTER_CLOSE: bus_close(node, effect); break;
@@ -191,9 +218,8 @@ static void bus_perform_one(struct node *node, const struct cluster_effect *effe
         break;
     case CLUSTER_DELIVER: bus_deliver(node, effect->message); break;
     case CLUSTER_HANDED_OVER: node->stop.hand_over_done = true; break;
-    case CLUSTER_SAVE_METADATA:
-    case CLUSTER_CHECK_KEYS:
-    case CLUSTER_ANSWER: ensure_unreachable();
+    case CLUSTER_SAVE_METADATA: metadata_file_save(node, &effect->file, bus_metadata_saved); break;
+    case CLUSTER_ANSWER: ensure(effect->ticket == 0); break;
     case CLUSTER_EMIT: node_emit_event(node, effect->event); break;
     }
 }
@@ -202,15 +228,18 @@ static void bus_perform(struct node *node, struct cluster_effects *effects)
 {
     bool is_saved = true;
     for (size_t i = 0; i < effects->count; i++) {
-        const struct cluster_effect *effect = &effects->items[i];
+        struct cluster_effect *effect = &effects->items[i];
         node->conf_writing->needs_marker |= effect->leaves_marker;
         if (effect->type == CLUSTER_SAVE && effect->may_wait)
             nodes_conf_save_later(node);
         else if (effect->type == CLUSTER_SAVE)
             is_saved = nodes_conf_save(node);
-        else if (is_saved || !effect->needs_save)
+        else if (is_saved || !effect->needs_save || is_awaited(effect))
             bus_perform_one(node, effect);
     }
+    for (size_t i = 0; i < effects->count; i++)
+        if (effects->items[i].type == CLUSTER_CHECK_KEYS)
+            bus_check_keys(node, effects->items[i].slots);
     cluster_effects_fini(effects);
     permit_refresh_cluster(node);
 }
@@ -448,11 +477,20 @@ static void bus_cut_backlogs(struct node *node)
     }
 }
 
+/* ACL commands change the default user without a change of the configuration. */
+static void bus_watch_password(struct node *node)
+{
+    if (node->bus->has_password == options_has_password(node)) return;
+    node->bus->has_password = !node->bus->has_password;
+    options_apply(node, CONFIG_AREA_CLUSTER);
+}
+
 /* Closes links over cluster-link-sendbuf-limit. Has links prove the secret, and closes those that
  * must and do not. */
 static void bus_cron(struct node *node)
 {
     if (node->cluster == NULL) return;
+    bus_watch_password(node);
     bus_cut_backlogs(node);
     heartbeat_links_review_grants(node);
     if (node->secret->version == 0) return;
@@ -636,6 +674,7 @@ static enum err bus_create(struct node *node, char *why)
     if (!err) err = bus_take_secret(node, is_new, why);
     if (err) return err;
 
+    node->bus->has_password = options.has_password;
     bus_learn_id(node);
     log_notice("%s, I'm %s",
                is_new ? "No cluster configuration found" : "Node configuration loaded",

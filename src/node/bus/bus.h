@@ -17,6 +17,7 @@ struct bus {
     struct number_list accepted; /* links not yet reported to the core */
     uint64_t lease_grant_terms;  /* heartbeat_links_review_grants */
     uint16_t saved_port;         /* node_saved_bus_port */
+    bool has_password;           /* as last reported to the core */
     uint64_t bytes_in;
     uint64_t bytes_out;
     uint64_t pubsub_bytes_in; /* the part that is published messages */

@@ -143,6 +143,14 @@ void data_flush_slot(struct node *node, unsigned slot, bool propagates)
     drop_slot(node, slot, propagates, !has_moved);
 }
 
+size_t data_slot_key_count(const struct node *node, unsigned slot)
+{
+    size_t count = 0;
+    for (uint32_t db = 0; db < keyspace_database_count(node->keyspace); db++)
+        count += keyspace_slot_count(node->keyspace, db, slot);
+    return count;
+}
+
 void data_drop_slots(struct node *node, const struct slot_set *slots)
 {
     unsigned slot = 0;

@@ -20,6 +20,8 @@ struct data {
 
 struct keyspace *data_create_keyspace(struct node *node);
 void data_flush(struct node *node);
+/* In all databases, with hidden and expired keys. */
+size_t data_slot_key_count(const struct node *node, unsigned slot);
 /* Deletes the keys of slots that this node no longer owns. The keys still exist on the new owner,
  * so there are no keyspace notifications. */
 void data_drop_slots(struct node *node, const struct slot_set *slots);

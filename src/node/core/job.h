@@ -15,6 +15,7 @@ struct node;
 
 enum node_queue {
     QUEUE_CONF,     /* nodes.conf */
+    QUEUE_METADATA, /* the metadata file of consensus mode */
     QUEUE_AOF,      /* the AOF and its manifest */
     QUEUE_AOF_SYNC, /* its background syncs, while QUEUE_AOF goes on appending */
     QUEUE_CLEANUP,  /* removing files, which takes long for large ones */

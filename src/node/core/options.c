@@ -4,6 +4,7 @@
 #include "base/ensure.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "engine/acl/acl.h"
 #include "engine/builtin/slot_counts.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
@@ -168,6 +169,21 @@ static void options_announced(const struct config *config, struct cluster_option
     copy_text(options->zone, sizeof(options->zone), config->availability_zone);
 }
 
+bool options_has_password(const struct node *node)
+{
+    return !acl_user_is_open(engine_acl(node->engine)->default_user);
+}
+
+static enum consensus_setting consensus_of(const struct config *config)
+{
+    switch (config->cluster_consensus) {
+    case CONFIG_CONSENSUS_YES: return CONSENSUS_YES;
+    case CONFIG_CONSENSUS_NO: return CONSENSUS_NO;
+    case CONFIG_CONSENSUS_AUTO: break;
+    }
+    return CONSENSUS_AUTO;
+}
+
 void options_cluster(const struct node *node, struct cluster_options *options,
                      struct cluster_seed *seeds)
 {
@@ -190,6 +206,9 @@ void options_cluster(const struct node *node, struct cluster_options *options,
         .requires_secret = config->cluster_secret_required,
         .require_full_coverage = config->cluster_require_full_coverage,
         .replica_no_failover = config->cluster_replica_no_failover,
+        .consensus = consensus_of(config),
+        .is_witness = config->cluster_voter_only,
+        .has_password = options_has_password(node),
         .shards = (unsigned)config->cluster_shards,
         .replicas_per_shard = (unsigned)config->cluster_replicas_per_shard,
         .seeds = seeds,

@@ -46,6 +46,9 @@ static bool is_confirmed_primary(const struct node *node)
 {
     struct transfer_view transfer;
     if (cluster_transfer_view(node->cluster, &transfer)) return false;
+    struct cluster_status status;
+    cluster_status(node->cluster, &status);
+    if (!status.may_move_slots) return false;
     const struct permit *permit = engine_permit(node->engine);
     return permit_has_lease(permit, node->clock.now_ms) && permit->not_serving == NULL &&
            !engine_stream_is_paused(node->engine) && !node_is_replica(node) && !node->is_stopping;
@@ -62,17 +65,19 @@ static void claim(struct node *node, const struct slot_set *slots, uint64_t abov
     bus_order(node, &order, answer);
 }
 
-static void begin_transfer(struct node *node, const struct slot_job *job, uint64_t source_epoch)
+static void begin_transfer(struct node *node, struct slot_job *job, uint64_t source_epoch,
+                           uint64_t offset)
 {
     struct cluster_order order = { .type = job->is_export ? ORDER_GRANT_SLOTS : ORDER_CLAIM_SLOTS,
                                    .now_ms = node->clock.now_ms,
                                    .wall_ms = node->clock.wall_ms,
                                    .id = job->is_export ? job->target : job->source,
                                    .slots = job->slots,
-                                   .epoch = source_epoch };
+                                   .epoch = source_epoch,
+                                   .offset = offset };
     struct cluster_answer answer;
     bus_order(node, &order, &answer);
-    ensure(!answer.is_error);
+    if (answer.is_error) slot_job_decide(job, END_OWNER, "%s", answer.text);
 }
 
 bool slot_handover_is_undecided(const struct node *node, const struct slot_job *job)
@@ -95,7 +100,7 @@ bool slot_handover_may_request(const struct node *node, const struct slot_job *j
            slot_jobs_in_state(&node->migrations->jobs.imports, IMPORT_REQUESTED) == NULL;
 }
 
-void slot_handover_take(struct node *node, struct slot_job *job, uint64_t epoch)
+void slot_handover_take(struct node *node, struct slot_job *job, uint64_t epoch, uint64_t offset)
 {
     ensure(job->state == IMPORT_REQUESTED);
     if (!job->is_voted && node->clock.now_ms - job->changed_ms > GRANT_USED_MS) {
@@ -109,7 +114,7 @@ void slot_handover_take(struct node *node, struct slot_job *job, uint64_t epoch)
     epoch = MIN(epoch, current_epoch(node) + EPOCHS_AHEAD_MAX);
     if (job->is_voted) {
         slot_job_move(node, job, IMPORT_CLAIMING);
-        begin_transfer(node, job, epoch);
+        begin_transfer(node, job, epoch, offset);
         return;
     }
     struct cluster_answer answer;
@@ -133,9 +138,9 @@ static bool give_with_votes(struct node *node, struct slot_job *job, uint64_t *e
     if (slot_jobs_in_state(&node->migrations->jobs.exports, EXPORT_GRANTED) != NULL) return false;
     struct cluster_status status;
     cluster_status(node->cluster, &status);
-    *epoch = status.config_epoch;
+    *epoch = status.grant_epoch;
     slot_job_move(node, job, EXPORT_GRANTED);
-    begin_transfer(node, job, *epoch);
+    begin_transfer(node, job, *epoch, 0);
     /* A grant that is not saved in nodes.conf is not sent; the slots are taken back later. */
     struct transfer_view transfer;
     return cluster_transfer_view(node->cluster, &transfer) && transfer.is_saved;

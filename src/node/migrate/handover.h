@@ -13,9 +13,10 @@ bool slot_handover_is_undecided(const struct node *node, const struct slot_job *
 /* ---- the target ---- */
 
 bool slot_handover_may_request(const struct node *node, const struct slot_job *job);
-/* Call when the source has granted the slots. `epoch` is its config epoch if the job is voted on,
- * else the highest that it knows (0: not sent). Decides the job, or moves it to IMPORT_CLAIMING. */
-void slot_handover_take(struct node *node, struct slot_job *job, uint64_t epoch);
+/* Call when the source has granted the slots. `epoch` is its `grant_epoch` if the job is voted on,
+ * else the highest epoch that it knows (0: not sent). The imported keys end at `offset` of this
+ * node's stream. Decides the job, or moves it to IMPORT_CLAIMING. */
+void slot_handover_take(struct node *node, struct slot_job *job, uint64_t epoch, uint64_t offset);
 
 /* ---- the source ---- */
 

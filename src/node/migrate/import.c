@@ -147,7 +147,7 @@ static void take_syncslots(struct node *node, struct slot_job *job, const struct
     } else if (bytes_is_word(subcommand, "failover-granted") && job->state == IMPORT_REQUESTED) {
         int64_t epoch = 0;
         bool is_told = request->argc > 3 && number_parse(request->argv[3], &epoch) && epoch > 0;
-        slot_handover_take(node, job, is_told ? (uint64_t)epoch : 0);
+        slot_handover_take(node, job, is_told ? (uint64_t)epoch : 0, (uint64_t)import->offset);
     } else {
         slot_job_decide(job, END_PROTOCOL, "Unexpected state machine transition");
     }

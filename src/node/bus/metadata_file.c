@@ -1,0 +1,104 @@
+/* The metadata file: `cluster-config-file` with the suffix ".meta". Its format is the core's.
+ *
+ * A failover waits for this file three times. So it has a worker queue of its own, where no save of
+ * nodes.conf, of a snapshot or of the AOF can be ahead of it.
+ *
+ * A failure is never fatal, whatever `cluster-config-save-behavior` says: the core shows nothing
+ * that is not saved, so a node with a broken disk only stops voting. */
+#include "node/bus/metadata_file.h"
+
+#include "base/log.h"
+#include "base/memory.h"
+#include "cluster/consensus/value.h"
+#include "node/core/state.h"
+
+/* An accepted and a committed value, and their headers. */
+#define FILE_SIZE_MAX (2 * (size_t)CONSENSUS_DATA_MAX + MIB)
+
+struct metadata_file {
+    enum err last_err; /* of the last save */
+};
+
+struct metadata_job {
+    struct node_job job;
+    struct disk *disk; /* borrowed */
+    char *name;        /* owned */
+    struct buffer content;
+    metadata_saved on_saved;
+    enum err err;
+};
+
+static char *name_create(const struct node *node, const char *suffix)
+{
+    struct buffer name = { 0 };
+    buffer_printf(&name, "%s.meta%s", node->config->cluster_config_file, suffix);
+    buffer_append_byte(&name, '\0');
+    return name.data;
+}
+
+void metadata_file_read(struct node *node, struct buffer *into)
+{
+    char *name = name_create(node, ".tmp");
+    if (!disk_remove(node->options.disk, name))
+        log_verbose("Removed %s, left by an earlier run", name);
+    memory_free(name);
+
+    name = name_create(node, "");
+    enum err err = disk_read_whole(node->options.disk, name, FILE_SIZE_MAX, into);
+    if (err && err != ERR_NOT_FOUND)
+        log_warning("Can't read %s: %s. It counts as lost, and the node gets the metadata from "
+                    "its peers. Check the disk and the file's permissions",
+                    name, err_text(err));
+    memory_free(name);
+}
+
+static void job_run(struct node_job *job)
+{
+    struct metadata_job *save = CONTAINER_OF(job, struct metadata_job, job);
+    save->err = disk_replace_private(save->disk, save->name, buffer_bytes(&save->content));
+}
+
+/* The core retries a failed save, so only a change of the outcome is logged. */
+static void job_done(struct node *node, struct node_job *job)
+{
+    const struct metadata_job *save = CONTAINER_OF(job, struct metadata_job, job);
+    struct metadata_file *file = service_state(node, &metadata_file_service);
+    if (save->err && save->err != file->last_err)
+        log_warning("Can't save %s: %s. This node cannot vote until that works again. Check the "
+                    "disk",
+                    save->name, err_text(save->err));
+    if (!save->err && file->last_err) log_notice("Saving %s works again", save->name);
+    file->last_err = save->err;
+    save->on_saved(node, save->err != ERR_NONE);
+}
+
+static void job_destroy(struct node_job *job)
+{
+    struct metadata_job *save = CONTAINER_OF(job, struct metadata_job, job);
+    memory_free(save->name);
+    buffer_fini(&save->content);
+    memory_free(save);
+}
+
+void metadata_file_save(struct node *node, struct buffer *content, metadata_saved on_saved)
+{
+    ensure(content->size <= FILE_SIZE_MAX);
+    struct metadata_job *save = memory_alloc(sizeof(*save));
+    *save = (struct metadata_job){
+        .job = { .queue = QUEUE_METADATA,
+                 .run = job_run,
+                 .done = job_done,
+                 .destroy = job_destroy },
+        .disk = node->options.disk,
+        .name = name_create(node, ""),
+        .content = *content,
+        .on_saved = on_saved,
+    };
+    *content = (struct buffer){ 0 };
+    node_submit_job(node, &save->job);
+}
+
+const struct service metadata_file_service = {
+    .name = "metadata_file",
+    .size = sizeof(struct metadata_file),
+};

@@ -1,0 +1,20 @@
+/* The metadata file, in which the cluster core keeps its state of consensus mode. */
+#ifndef EIR_NODE_BUS_METADATA_FILE_H
+#define EIR_NODE_BUS_METADATA_FILE_H
+
+#include "base/buffer.h"
+
+struct node;
+
+typedef void (*metadata_saved)(struct node *node, bool has_failed);
+
+/* At startup: removes the remains of an interrupted save, and appends the file to `into`. A file
+ * that is missing or cannot be read adds nothing. */
+void metadata_file_read(struct node *node, struct buffer *into);
+/* Replaces the file in the background, and leaves `content` empty. Saves run in their order, and
+ * each ends with one call of `on_saved`, in a later turn. */
+void metadata_file_save(struct node *node, struct buffer *content, metadata_saved on_saved);
+
+extern const struct service metadata_file_service;
+
+#endif
