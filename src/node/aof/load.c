@@ -5,13 +5,15 @@
  * Valkey that was shut down leaves an AOF without timestamps beside a snapshot of the same data.
  *
  * A newer snapshot is not necessarily the right one: a single start with the wrong options writes
- * an empty one. It replaces the AOF only if it continues the AOF's replication stream.
+ * an empty one. It replaces the AOF only if it continues the AOF's replication stream, or if
+ * it is what a cluster node got by its last full sync.
  *
  * Valkey's AOF names no stream, and replaying it need not give what Valkey saved at shutdown. So a
  * difference between those two never prevents a start: the AOF is loaded, as Valkey would do. */
 #include "node/aof/load.h"
 
 #include "base/log.h"
+#include "cluster/view.h"
 #include "node/aof/aof.h"
 #include "node/core/data.h"
 #include "node/core/state.h"
@@ -171,6 +173,19 @@ static bool may_be_of_shutdown(const struct aof_replay *replay,
            !data_epoch_is_known(&snapshot->epoch);
 }
 
+static enum aof_age find_age(const struct aof_load *load, struct node *node, int64_t created_s,
+                             const struct snapshot_lineage *snapshot)
+{
+    const struct aof_summary *aof = &load->replay.summary;
+    if (was_never_written(load, node)) return AOF_SNAPSHOT_DESCENDS;
+    enum aof_age age = aof_age_compare(aof, created_s, snapshot);
+    if (age != AOF_AGE_UNKNOWN || node->cluster == NULL) return age;
+    struct cluster_peer_view myself;
+    cluster_peer_view(node->cluster, 0, &myself);
+    return aof_age_in_shard(&aof->lineage.epoch, &snapshot->epoch, myself.shard_id.hex,
+                            !(myself.flags & NODE_PRIMARY));
+}
+
 bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
 {
     const char *snapshot = node->config->dbfilename;
@@ -185,9 +200,7 @@ bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
                     err_text(err));
         return false;
     }
-    load->age = was_never_written(load, node)
-                    ? AOF_SNAPSHOT_DESCENDS
-                    : aof_age_compare(&load->replay.summary, created_s, &lineage);
+    load->age = find_age(load, node, created_s, &lineage);
     if (load->age == AOF_IS_NEWER) return false;
     bool is_valkeys = !load->replay.summary.lineage.is_known;
     bool may_descend = is_valkeys && was_saved_later(&load->replay, created_s);
@@ -230,7 +243,8 @@ enum err aof_load_choose(struct aof_load *load, struct node *node)
     compare_data(load, node);
     if (load->has_data) log_notice("The snapshot %s and the AOF hold the same data", snapshot);
     if (load->has_data || load->age == AOF_SNAPSHOT_DESCENDS) return ERR_NONE;
-    if (load->is_preferred) return load_aof_again(load, node);
+    if (load->age == AOF_SNAPSHOT_FITS_SHARD) return ERR_NONE;
+    if (load->is_preferred || load->age == AOF_FITS_SHARD) return load_aof_again(load, node);
     log_warning("The snapshot %s and the AOF %s hold different data, and nothing shows that one "
                 "continues the other. Nothing was changed.",
                 snapshot, aof_manifest_path(&load->replay.location).text);

@@ -12,7 +12,7 @@ struct aof_load {
     bool has_data; /* the node continues from the AOF, as far as is known yet */
     enum aof_age age;
     bool is_preferred;       /* Valkey wrote it last, and would load it */
-    bool overrules_snapshot; /* the AOF was chosen for that reason, and is loaded again */
+    bool overrules_snapshot; /* the AOF was chosen nevertheless, and is loaded again */
     uint64_t digest;         /* of the AOF's data, while the snapshot is loaded instead */
     struct buffer terms;     /* the terms of that digest, if only keys can prove descent */
 };

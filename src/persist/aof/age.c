@@ -62,6 +62,25 @@ enum aof_age aof_age_compare(const struct aof_summary *aof, int64_t created_s,
     return AOF_AGE_UNKNOWN;
 }
 
+static bool is_of_shard(const struct data_epoch *epoch, const char *shard_id)
+{
+    return memcmp(epoch->shard_id, shard_id, DATA_EPOCH_SHARD_SIZE) == 0;
+}
+
+/* A full sync replaces the data at once, but each file only when it is next written. A crash in
+ * between leaves files of two shards, or of two histories of one shard. */
+enum aof_age aof_age_in_shard(const struct data_epoch *aof, const struct data_epoch *snapshot,
+                              const char *shard_id, bool is_replica)
+{
+    if (aof->shard_id[0] == 0 || snapshot->shard_id[0] == 0) return AOF_AGE_UNKNOWN;
+    if (!is_of_shard(aof, snapshot->shard_id))
+        return is_of_shard(snapshot, shard_id) ? AOF_SNAPSHOT_FITS_SHARD : AOF_FITS_SHARD;
+    /* A primary may have begun the later history itself, after a start with the wrong options. */
+    int order = data_epoch_compare(aof, snapshot);
+    if (!is_replica || order == 0) return AOF_AGE_UNKNOWN;
+    return order < 0 ? AOF_SNAPSHOT_FITS_SHARD : AOF_FITS_SHARD;
+}
+
 /* Sums the hashes of the commands that recreate the key, with one element per command. Order
  * matters only for a list, whose commands are numbered. */
 static uint64_t entry_digest(const struct entry *entry, uint32_t db, struct buffer *command)

@@ -21,10 +21,16 @@ enum aof_age {
     AOF_IS_NEWER,
     AOF_SNAPSHOT_DESCENDS, /* the snapshot has all data of the AOF, and later writes */
     AOF_AGE_UNKNOWN,       /* includes a later snapshot that may have a different history */
+    /* The order is unknown, but the node's place in its cluster decides. The other file is kept. */
+    AOF_FITS_SHARD,
+    AOF_SNAPSHOT_FITS_SHARD,
 };
 /* `created_s` (0: unknown) and `lineage` describe the snapshot. On a tie the AOF is newer. */
 enum aof_age aof_age_compare(const struct aof_summary *aof, int64_t created_s,
                              const struct snapshot_lineage *lineage);
+/* For a cluster node, after AOF_AGE_UNKNOWN. `shard_id` and `is_replica` are from nodes.conf. */
+enum aof_age aof_age_in_shard(const struct data_epoch *aof, const struct data_epoch *snapshot,
+                              const char *shard_id, bool is_replica);
 
 /* Digests the data, for when the ages cannot be compared: the choice does not matter if both files
  * hold the same. Equal keys and functions give equal digests in any order and encoding. State that

@@ -143,6 +143,7 @@ const struct fault faults[] = {
       .needs = NEEDS_FOUR_SHARDS },
     { "aof-restarts",    fault_aof_restarts,    .weight = 1,
       .needs = NEEDS_AOF | NEEDS_TO_BE_ALONE },
+    { "mixed-files",     fault_files_of_two_shards, .weight = 1, .needs = NEEDS_AOF },
     { .name = NULL },
 };
 /* clang-format on */

@@ -44,6 +44,7 @@ void fault_expect_service(struct deep *deep, unsigned slot);
 
 /* syncs.c */
 void fault_change_shard(struct deep *deep, struct episode *episode);
+void fault_files_of_two_shards(struct deep *deep, struct episode *episode);
 void fault_slow_sync(struct deep *deep, struct episode *episode);
 void fault_old_history(struct deep *deep, struct episode *episode);
 void fault_short_pause(struct deep *deep, struct episode *episode);

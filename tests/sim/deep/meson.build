@@ -13,6 +13,7 @@ deep_runs = {
     '--histories', '12'],
   'leases': ['--only', 'cut,cut-bus,cut-one-way,no-dial,short-pause', '--histories', '8'],
   'restarts': ['--only', 'power-off,restart,shard-restart,aof-restarts', '--histories', '24'],
+  'files of two shards': ['--only', 'mixed-files', '--histories', '3'],
   'seeds that lead to a cluster': ['--only', 'fresh-nodes,foreign-cluster', '--histories', '8'],
   'steps of a slot migration': ['--only', 'move-slots', '--seed', '3', '--sweep', '19'],
   'steps of a move by keys': ['--only', 'move-keys', '--seed', '2', '--sweep', '19'],

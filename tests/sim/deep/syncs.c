@@ -10,6 +10,7 @@
 
 /* A shard has about thirty keys, so a sync takes about six seconds. */
 #define SLOW_KEY_US 200000
+#define SYNC_MS     30000
 
 static void set_sync_speed(struct deep *deep, node_set nodes, bool is_slow)
 {
@@ -50,13 +51,20 @@ static void harm_during_sync(struct deep *deep, unsigned primary, node_set slowe
     set_sync_speed(deep, slowed, false);
 }
 
-/* The newcomer usually has the higher offset, as if its old shard had been busier. */
-void fault_change_shard(struct deep *deep, struct episode *episode)
+/* A group of keys that this primary does not own, if there is one. */
+static unsigned draw_other_group(struct deep *deep, unsigned primary)
 {
     unsigned group = (unsigned)prng_below(&deep->prng, GROUP_COUNT);
     for (unsigned i = 0; i < GROUP_COUNT; i++)
-        if (look_owner(deep, deep->ledger->slots[group]) == episode->primary)
+        if (look_owner(deep, deep->ledger->slots[group]) == primary)
             group = (group + 1) % GROUP_COUNT;
+    return group;
+}
+
+/* The newcomer usually has the higher offset, as if its old shard had been busier. */
+void fault_change_shard(struct deep *deep, struct episode *episode)
+{
+    unsigned group = draw_other_group(deep, episode->primary);
     unsigned former = look_owner(deep, deep->ledger->slots[group]);
     unsigned newcomer = harm_draw_node(deep, look_replicas(deep, former));
     if (former == episode->primary || newcomer == DEEP_NOBODY) return;
@@ -66,6 +74,31 @@ void fault_change_shard(struct deep *deep, struct episode *episode)
     operator_replicate(deep, newcomer, episode->primary);
     if (prng_chance(&deep->prng, 1, 4)) harm_apply(deep, HARM_RESTART, newcomer);
     harm_during_sync(deep, episode->primary, NODE_BIT(episode->primary));
+}
+
+static bool has_own_data(struct deep *deep, unsigned who)
+{
+    return look_is_attached(deep, who) && !look_has_foreign_data(deep, who);
+}
+
+/* A replica changes its shard, and ends with a snapshot of the new one beside an AOF of the old. */
+void fault_files_of_two_shards(struct deep *deep, struct episode *episode)
+{
+    unsigned group = draw_other_group(deep, episode->primary);
+    unsigned former = look_owner(deep, deep->ledger->slots[group]);
+    unsigned newcomer = harm_draw_node(deep, look_replicas(deep, former));
+    if (former == episode->primary || newcomer == DEEP_NOBODY) return;
+    set_sync_speed(deep, NODE_BIT(episode->primary), true);
+    operator_replicate(deep, newcomer, episode->primary);
+    deep_run(deep, 2500); /* nodes.conf is saved */
+    set_sync_speed(deep, NODE_BIT(newcomer), true);
+    set_sync_speed(deep, NODE_BIT(episode->primary), false);
+    deep_await(deep, has_own_data, newcomer, SYNC_MS);
+    memory_disk_set_stalled(deep_disk(deep, newcomer), true);
+    set_sync_speed(deep, NODE_BIT(newcomer), false);
+    operator_ask(deep, newcomer, "SAVE");
+    harm_apply(deep, prng_chance(&deep->prng, 1, 2) ? HARM_KILL : HARM_POWER_OFF, newcomer);
+    memory_disk_set_stalled(deep_disk(deep, newcomer), false);
 }
 
 void fault_slow_sync(struct deep *deep, struct episode *episode)

@@ -54,6 +54,41 @@ START_TEST(a_later_snapshot_of_another_history_is_not_taken_for_a_descendant)
 }
 END_TEST
 
+static struct data_epoch epoch_of(char shard, uint64_t config_epoch, uint64_t restart_ms)
+{
+    struct data_epoch epoch = { .config_epoch = config_epoch, .restart_ms = restart_ms };
+    memset(epoch.shard_id, shard, sizeof(epoch.shard_id));
+    return epoch;
+}
+
+/* The node is in shard 's'. */
+static enum aof_age in_shard(struct data_epoch aof, struct data_epoch snapshot, bool is_replica)
+{
+    return aof_age_in_shard(&aof, &snapshot, epoch_of('s', 0, 0).shard_id, is_replica);
+}
+
+START_TEST(of_two_shards_the_file_of_the_own_one_is_loaded)
+{
+    struct data_epoch own = epoch_of('s', 2, 0), foreign = epoch_of('t', 9, 0);
+    ck_assert_int_eq(in_shard(foreign, own, _i), AOF_SNAPSHOT_FITS_SHARD);
+    ck_assert_int_eq(in_shard(own, foreign, _i), AOF_FITS_SHARD);
+    ck_assert_int_eq(in_shard(foreign, epoch_of('u', 10, 0), _i), AOF_FITS_SHARD);
+    ck_assert_int_eq(in_shard(epoch_of(0, 0, 0), own, _i), AOF_AGE_UNKNOWN);
+    ck_assert_int_eq(in_shard(own, epoch_of(0, 0, 0), _i), AOF_AGE_UNKNOWN);
+}
+END_TEST
+
+START_TEST(of_two_histories_of_its_shard_only_a_replica_takes_the_later)
+{
+    struct data_epoch first = epoch_of('s', 2, 0), restarted = epoch_of('s', 2, 5);
+    ck_assert_int_eq(in_shard(first, restarted, true), AOF_SNAPSHOT_FITS_SHARD);
+    ck_assert_int_eq(in_shard(restarted, first, true), AOF_FITS_SHARD);
+    ck_assert_int_eq(in_shard(restarted, epoch_of('s', 3, 1), true), AOF_SNAPSHOT_FITS_SHARD);
+    ck_assert_int_eq(in_shard(first, first, true), AOF_AGE_UNKNOWN);
+    ck_assert_int_eq(in_shard(first, restarted, false), AOF_AGE_UNKNOWN);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("age");
@@ -62,5 +97,7 @@ int main(void)
                    a_snapshot_from_after_a_promotion_continues_an_aof_that_had_fallen_behind);
     tcase_add_test(tests, a_snapshot_from_before_a_failover_is_older_also_within_one_second);
     tcase_add_test(tests, a_later_snapshot_of_another_history_is_not_taken_for_a_descendant);
+    tcase_add_loop_test(tests, of_two_shards_the_file_of_the_own_one_is_loaded, 0, 2);
+    tcase_add_test(tests, of_two_histories_of_its_shard_only_a_replica_takes_the_later);
     return suite_run("age", tests);
 }
