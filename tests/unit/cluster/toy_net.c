@@ -32,6 +32,7 @@ void toy_create_core(struct toy *toy, int index)
                                   TOY_WALL_MS + toy->now_ms, &node->core, why);
     if (err) printf("node %d: %s\n", index, why);
     ensure(!err);
+    buffer_clear(&node->saving); /* a crash has ended those */
 }
 
 struct toy *toy_create(int count, uint64_t seed)
@@ -58,6 +59,8 @@ void toy_destroy(struct toy *toy)
         if (toy->nodes[i].core != NULL) cluster_destroy(toy->nodes[i].core);
         cluster_effects_fini(&toy->nodes[i].effects);
         buffer_fini(&toy->nodes[i].disk);
+        buffer_fini(&toy->nodes[i].metadata);
+        buffer_fini(&toy->nodes[i].saving);
         buffer_fini(&toy->nodes[i].trace);
     }
     memory_free(toy->events);
@@ -192,10 +195,34 @@ static void toy_note(struct toy *toy, int index, const struct event *event)
     memory_free(text);
 }
 
+/* The file is replaced a millisecond later, if the node still runs. */
+static void toy_save_begin(struct toy *toy, int index, struct bytes file)
+{
+    struct toy_node *node = &toy->nodes[index];
+    buffer_append(&node->saving, bytes_of(&file.size, sizeof(file.size)));
+    buffer_append(&node->saving, file);
+    struct cluster_event saved = { .type = CLUSTER_METADATA_SAVED,
+                                   .has_failed = node->metadata_save_fails };
+    toy_post(toy, index, TOY_LATENCY_MS, saved, NULL);
+}
+
+static void toy_save_end(struct toy_node *node, bool has_failed)
+{
+    size_t size;
+    ensure(node->saving.size >= sizeof(size));
+    memcpy(&size, node->saving.data, sizeof(size));
+    if (!has_failed) {
+        buffer_clear(&node->metadata);
+        buffer_append(&node->metadata, bytes_of(node->saving.data + sizeof(size), size));
+    }
+    buffer_consume(&node->saving, sizeof(size) + size);
+}
+
 void toy_perform(struct toy *toy, int index)
 {
     struct toy_node *node = &toy->nodes[index];
     bool has_failed = false;
+    unsigned checks = 0;
     for (size_t i = 0; i < node->effects.count; i++) {
         struct cluster_effect *effect = &node->effects.items[i];
         if (has_failed && effect->needs_save) continue;
@@ -233,10 +260,18 @@ void toy_perform(struct toy *toy, int index)
         case CLUSTER_FLUSH: node->flushes++; break;
         case CLUSTER_DELIVER: node->delivered++; break;
         case CLUSTER_CHANGED: node->changes++; break;
+        case CLUSTER_SAVE_METADATA: toy_save_begin(toy, index, buffer_bytes(&effect->file)); break;
+        case CLUSTER_CHECK_KEYS: checks++; break;
+        case CLUSTER_ANSWER:
+            if (effect->ticket == node->ticket) node->answer = *effect->answer;
+            break;
         }
     }
     cluster_effects_clear(&node->effects);
     if (has_failed) cluster_save_failed(node->core);
+    struct cluster_event checked = { .type = CLUSTER_KEYS_CHECKED,
+                                     .has_keys = node->has_keys_in_slots };
+    while (checks-- > 0) toy_step(toy, index, checked);
 }
 
 void toy_step(struct toy *toy, int index, struct cluster_event event)
@@ -255,12 +290,13 @@ void toy_facts(struct toy *toy, int index)
              (struct cluster_event){ .type = CLUSTER_FACTS, .facts = &toy->nodes[index].facts });
 }
 
-static void toy_order(struct toy *toy, int index, struct cluster_order order,
-                      struct cluster_answer *answer)
+void toy_order(struct toy *toy, int index, struct cluster_order order)
 {
+    struct toy_node *node = &toy->nodes[index];
+    order.ticket = ++node->ticket;
     order.now_ms = toy->now_ms;
     order.wall_ms = TOY_WALL_MS + toy->now_ms;
-    cluster_order(toy->nodes[index].core, &order, &toy->nodes[index].effects, answer);
+    cluster_order(node->core, &order, &node->effects, &node->answer);
     toy_perform(toy, index);
 }
 
@@ -274,6 +310,8 @@ static void toy_run_event(struct toy *toy)
         message_destroy(first.message);
         return;
     }
+    if (first.event.type == CLUSTER_METADATA_SAVED)
+        toy_save_end(&toy->nodes[first.node], first.event.has_failed);
     toy_step(toy, first.node, first.event);
     message_destroy(first.message);
 }
@@ -350,9 +388,13 @@ struct node_id toy_id(struct toy *toy, int index)
 
 const char *toy_do(struct toy *toy, int index, struct cluster_order order)
 {
-    static struct cluster_answer answer;
-    toy_order(toy, index, order, &answer);
-    return answer.text;
+    const struct cluster_answer *answer = &toy->nodes[index].answer;
+    toy_order(toy, index, order);
+    for (time_ms waited_ms = 0; answer->is_pending; waited_ms++) {
+        ensure(waited_ms <= ORDER_TIMEOUT_MS);
+        toy_run(toy, 1);
+    }
+    return answer->text;
 }
 
 const char *toy_meet(struct toy *toy, int index, int other)

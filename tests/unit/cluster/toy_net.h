@@ -23,11 +23,17 @@ struct toy_node {
     struct cluster_facts facts;
     struct cluster_effects effects;
     struct buffer disk;  /* nodes.conf as last saved */
+    struct buffer metadata;       /* the metadata file */
+    struct buffer saving;         /* the files of the saves that run, each behind its size_t size */
+    struct cluster_answer answer; /* to the last order; is_pending until it is known */
+    uint64_t ticket;              /* of the last order */
     struct buffer trace; /* "[ms] text\n" since the last toy_trace_clear */
     link_number next_inbound;
     uint64_t seed;
     unsigned starts;
     bool save_fails;
+    bool metadata_save_fails;
+    bool has_keys_in_slots; /* the answer to CLUSTER_CHECK_KEYS */
     bool drains_slowly; /* its link to the failed primary stays open */
     bool refuses; /* listener lost: connects are refused */
     bool is_cut;  /* black hole: nothing arrives, nothing is refused */
@@ -86,6 +92,9 @@ void toy_forbid_failover(struct toy *toy, int index);
 
 /* --- orders: the text of the answer, valid until the next one --- */
 
+/* Does not wait for a commit: node->answer has the outcome once it is no longer pending. */
+void toy_order(struct toy *toy, int index, struct cluster_order order);
+/* The world runs while the order is pending. */
 const char *toy_do(struct toy *toy, int index, struct cluster_order order);
 const char *toy_meet(struct toy *toy, int index, int other);
 const char *toy_add_slots(struct toy *toy, int index, unsigned first, unsigned last);

@@ -187,7 +187,7 @@ START_TEST(a_delta_fits_its_own_base_only)
 }
 END_TEST
 
-START_TEST(every_cut_and_every_changed_bit_is_refused)
+START_TEST(no_cut_and_no_changed_bit_gives_another_value)
 {
     struct consensus_value *base = value_of(1, BYTES("the first shard, and the second shard"));
     struct consensus_value *value = value_of(2, BYTES("no first shard, and the second shard"));
@@ -197,7 +197,11 @@ START_TEST(every_cut_and_every_changed_bit_is_refused)
     for (size_t bit = 0; bit < 8 * delta.size; bit++) {
         uint8_t *byte = (uint8_t *)delta.data + bit / 8;
         *byte ^= 1U << bit % 8;
-        ck_assert_int_ne(read_error(base, buffer_bytes(&delta)), ERR_NONE);
+        struct consensus_value *read;
+        /* A copy may find the same bytes at another offset. */
+        if (delta_read(base, buffer_bytes(&delta), &read) == ERR_NONE)
+            ck_assert(consensus_value_equal(read, value));
+        consensus_value_destroy(read);
         *byte ^= 1U << bit % 8;
     }
     consensus_value_destroy(base);
@@ -213,6 +217,6 @@ int main(void)
     tcase_add_test(tests, any_value_comes_back_and_its_delta_is_hardly_longer_than_it);
     tcase_add_test(tests, the_largest_value_has_a_delta);
     tcase_add_test(tests, a_delta_fits_its_own_base_only);
-    tcase_add_test(tests, every_cut_and_every_changed_bit_is_refused);
+    tcase_add_test(tests, no_cut_and_no_changed_bit_gives_another_value);
     return suite_run("delta", tests);
 }
