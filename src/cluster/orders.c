@@ -298,7 +298,9 @@ static void set_slot_node(struct cluster *cluster, const struct cluster_order *o
         return;
     }
     ensure(order->slot < SLOT_COUNT);
-    if (is_locked(cluster, answer)) return;
+    /* Tools tell every primary of a slot's new owner, a witness too. */
+    bool is_only_told = cluster->options.is_witness && owner != cluster->me;
+    if (!is_only_told && is_locked(cluster, answer)) return;
     set_slot_owner(cluster, order->slot, owner);
 }
 

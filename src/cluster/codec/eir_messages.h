@@ -228,6 +228,7 @@ enum introduction_flag {
     INTRODUCTION_HAS_DATA = 16,
     INTRODUCTION_IMPORTING = 32,
     INTRODUCTION_NAME_UNKNOWN = 64, /* was added by hand to a cluster that may have a name */
+    INTRODUCTION_WITNESS = 128,
 };
 
 struct eir_introduction {

@@ -41,7 +41,7 @@
 void agreement_init(struct agreement *agreement, const struct plan_shape *shape,
                     const struct node_id *self)
 {
-    ensure(plan_size(shape) > 0);
+    ensure(plan_size(shape) > 0 || shape->shards == 0);
     ensure(!node_id_is_none(self));
     *agreement = (struct agreement){ .shape = *shape, .self = *self };
 }

@@ -57,6 +57,7 @@ enum agreement_news {
     AGREEMENT_FORMED = 4, /* the set is formed: carry out its plan */
 };
 
+/* A shape without shards is that of a witness, which neither hears, says nor steps. */
 void agreement_init(struct agreement *agreement, const struct plan_shape *shape,
                     const struct node_id *self);
 void agreement_fini(struct agreement *agreement);

@@ -14,7 +14,10 @@
  * name (built by hand, of another shape, Valkey) it joins at the first answer of a member. Then it
  * takes a place where a replica is missing; without such a place it stays a spare and looks again
  * now and then (spare.c). While a seed or a known node may still turn out to be a member, no set is
- * proposed: the plan's epochs would compete with those of the real owners, and keys would go. */
+ * proposed: the plan's epochs would compete with those of the real owners, and keys would go.
+ *
+ * A witness sends no formation message, so it is in no set. It knows the forming nodes, which may
+ * find each other through its gossip, and joins at the first answer of a member. */
 #include "cluster/state/rules.h"
 
 #include "cluster/placement/rules.h"
@@ -36,7 +39,15 @@ static struct plan_shape shape_of_options(const struct cluster_options *options)
                                 .replicas_per_shard = options->replicas_per_shard };
     bool is_whole = bytes_to_text(bytes_text(options->name), shape.name, sizeof(shape.name));
     ensure(is_whole);
+    if (options->is_witness) shape.shards = shape.replicas_per_shard = 0;
     return shape;
+}
+
+/* Whether the options say which cluster this node belongs to. Otherwise an operator will. */
+static bool seeks_cluster(const struct cluster_options *options)
+{
+    if (options->is_witness && (options->seed_count > 0 || options->name[0] != 0)) return true;
+    return options->shards > 0;
 }
 
 static void tick_in(struct cluster *cluster, time_ms delay_ms)
@@ -103,7 +114,7 @@ static void say_to(struct cluster *cluster, struct peer *peer)
 {
     struct buffer payload;
     ensure(cluster->formation.has_agreement);
-    if (!takes_part(cluster, peer)) return;
+    if (!takes_part(cluster, peer) || formation_only_waits(cluster)) return;
     buffer_init(&payload);
     build(cluster, &payload);
     send_eir(cluster, peer, EIR_FORMATION, buffer_bytes(&payload));
@@ -356,10 +367,11 @@ static void join(struct cluster *cluster, struct peer *member,
     cluster_save_first(cluster);
     cluster_emit(cluster, EVENT_JOINED_BY_MEMBER, .node = event_peer(member));
     const struct cluster_options *mine = &cluster->options;
-    if (said->shards > 0 && said->shards != mine->shards)
+    bool has_shapes = said->shards > 0 && mine->shards > 0;
+    if (has_shapes && said->shards != mine->shards)
         cluster_emit(cluster, EVENT_SHAPE_DIFFERS, .node = event_peer(member),
                      .name = BYTES("cluster-shards"), .count = said->shards, .total = mine->shards);
-    if (said->shards > 0 && said->replicas_per_shard != mine->replicas_per_shard)
+    if (has_shapes && said->replicas_per_shard != mine->replicas_per_shard)
         cluster_emit(cluster, EVENT_SHAPE_DIFFERS, .node = event_peer(member),
                      .name = BYTES("cluster-replicas-per-shard"), .count = said->replicas_per_shard,
                      .total = mine->replicas_per_shard);
@@ -377,7 +389,7 @@ static void join(struct cluster *cluster, struct peer *member,
 static bool takes_places(const struct cluster *cluster)
 {
     const struct formation *formation = &cluster->formation;
-    if (formation_is_open(cluster)) return false;
+    if (formation_is_open(cluster) || cluster->options.is_witness) return false;
     if (formation->membership == MEMBERSHIP_JOINED) return true;
     return formation->has_agreement && cluster->cluster_id != 0;
 }
@@ -419,7 +431,8 @@ static void begin(struct cluster *cluster)
     struct plan_shape shape = shape_of_options(&cluster->options);
     struct agreement *agreement = &formation->agreement;
     bool has_lock = formation->has_agreement && agreement->phase >= FORMATION_LOCKED;
-    bool is_asked = plan_size(&shape) > 0 && !IS_CLASSIC(cluster);
+    bool is_witness = cluster->options.is_witness && seeks_cluster(&cluster->options);
+    bool is_asked = (plan_size(&shape) > 0 || is_witness) && !IS_CLASSIC(cluster);
     formation->started_ms = cluster->now_ms;
     cluster->shown.is_formation_wanted = is_asked || has_lock;
     if (has_lock) {
@@ -507,7 +520,7 @@ static void on_open_tick(struct cluster *cluster)
         leave(cluster);
         return;
     }
-    if (cluster->facts.is_loading) return;
+    if (cluster->facts.is_loading || formation_only_waits(cluster)) return;
     decide(cluster);
     bool is_large = plan_size(&agreement->shape) > SET_LARGE;
     time_ms period_ms = is_large ? SAY_LARGE_MS : SAY_MS;
@@ -574,6 +587,7 @@ static bool must_be_admitted(const struct cluster *cluster, const struct peer *m
     if (!said->is_known || (said->flags & (INTRODUCTION_NAME_UNKNOWN | INTRODUCTION_FORMING))) {
         return true;
     }
+    if (formation_only_waits(cluster)) return false;
     return (said->flags & INTRODUCTION_FORMED) && said->shards == shape->shards &&
            said->replicas_per_shard == shape->replicas_per_shard;
 }
@@ -583,7 +597,7 @@ static void come_back(struct cluster *cluster, struct peer *peer,
                       const struct cluster_message *message)
 {
     ensure(cluster->formation.membership == MEMBERSHIP_REMOVED);
-    bool joins = shows_cluster(peer, message) && cluster->options.shards > 0;
+    bool joins = shows_cluster(peer, message) && seeks_cluster(&cluster->options);
     begin_again(cluster, joins ? MEMBERSHIP_JOINED : MEMBERSHIP_NONE);
     if (joins) join(cluster, peer, message);
     else cluster_save_first(cluster);
@@ -645,6 +659,10 @@ static void hear(struct cluster *cluster, struct peer *sender,
         .is_known = true,
         .has_other_name = strcmp(shape.name, agreement->shape.name) != 0,
     };
+    if (formation_only_waits(cluster)) {
+        if (message->phase == FORMATION_FORMED) peer_ping_soon(cluster, sender);
+        return;
+    }
     if (!plan_shape_equal(&shape, &agreement->shape)) return; /* of another cluster to be */
     if (!formation_is_open(cluster)) {
         if (message->phase < FORMATION_FORMED) say_to(cluster, sender);
@@ -752,6 +770,8 @@ void formation_on_configure(struct cluster *cluster)
 const char *formation_on_manual_order(struct cluster *cluster)
 {
     struct formation *formation = &cluster->formation;
+    if (cluster->options.is_witness)
+        return "ERR This node is a witness (cluster-voter-only): it only votes, and holds no data";
     formation->exclusion = EXCLUSION_NONE;
     if (!formation_is_open(cluster)) return NULL;
     if (formation->agreement.phase >= FORMATION_LOCKED) {

@@ -89,8 +89,8 @@ void formation_on_reset(struct cluster *cluster, bool was_member);
 void formation_on_configure(struct cluster *cluster);
 /* True between fresh nodes that have not formed yet: they have no epochs to collide. */
 bool formation_is_open(const struct cluster *cluster);
-/* An order that gives slots or a primary to a node that has locked a set is refused: the text of
- * the error, or NULL. Otherwise it ends the formation here. */
+/* An order that gives slots or a primary to a witness, or to a node that has locked a set, is
+ * refused: the text of the error, or NULL. Otherwise it ends the formation here. */
 const char *formation_on_manual_order(struct cluster *cluster);
 /* A reset keeps no lock, so it must not keep the id either. */
 bool formation_needs_new_id(const struct cluster *cluster);

@@ -57,6 +57,7 @@ static enum obstacle obstacle_of(const struct cluster *cluster, const struct pee
     if (peer->formation.may_be_member)
         return said->flags & INTRODUCTION_FORMED ? OBSTACLE_MEMBER : OBSTACLE_MEMBER_UNNAMED;
     if (!said->is_known || !peer_is_connected(peer)) return OBSTACLE_NONE;
+    if ((said->flags & INTRODUCTION_WITNESS) || formation_only_waits(cluster)) return OBSTACLE_NONE;
     if (said->shards != shape->shards || said->replicas_per_shard != shape->replicas_per_shard)
         return OBSTACLE_SHAPE;
     if (said->flags & (INTRODUCTION_FORMING | INTRODUCTION_FORMED)) return OBSTACLE_NONE;
@@ -215,8 +216,11 @@ static void print_open(const struct cluster *cluster, struct report *report)
     for (uint32_t i = 0; i < agreement->voice_count; i++)
         found += agreement->voices[i].phase < FORMATION_FORMED;
     unsigned wanted = plan_size(&agreement->shape);
-    buffer_printf(&report->text, "The cluster is forming: %u of %u empty nodes found",
-                  MIN(found, wanted), wanted);
+    if (formation_only_waits(cluster))
+        buffer_append_text(&report->text, "This witness waits for its cluster to form");
+    else
+        buffer_printf(&report->text, "The cluster is forming: %u of %u empty nodes found",
+                      MIN(found, wanted), wanted);
     if (formation->is_blocked) {
         buffer_printf(&report->text,
                       "; this node agreed to form a cluster with cluster-shards %u and "

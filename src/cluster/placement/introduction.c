@@ -29,11 +29,14 @@ static void describe_me(const struct cluster *cluster, struct eir_introduction *
     bool is_whole = bytes_to_text(bytes_text(has_set ? shape->name : options->name), me->name,
                                   sizeof(me->name));
     ensure(is_whole);
+    /* A witness that has joined by its options has compared names, though it may have no shape. */
+    bool has_compared = options->is_witness && formation->membership == MEMBERSHIP_JOINED;
+    if (options->is_witness) me->flags |= INTRODUCTION_WITNESS;
     if (formation_is_open(cluster))
         me->flags |= INTRODUCTION_FORMING;
     else if (has_set)
         me->flags |= INTRODUCTION_FORMED;
-    else if (cluster->cluster_id != 0 && me->name[0] == 0 && me->shards == 0)
+    else if (cluster->cluster_id != 0 && me->name[0] == 0 && me->shards == 0 && !has_compared)
         me->flags |= INTRODUCTION_NAME_UNKNOWN;
     if (formation->membership == MEMBERSHIP_REMOVED) me->flags |= INTRODUCTION_REMOVED;
     if (cluster->slots_assigned > 0 || formation->membership == MEMBERSHIP_JOINED)

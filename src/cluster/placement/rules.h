@@ -4,6 +4,12 @@
 
 #include "cluster/gossip/rules.h"
 
+/* Whether this node is a witness that waits for its cluster: open, but of no set. */
+static inline bool formation_only_waits(const struct cluster *cluster)
+{
+    return formation_is_open(cluster) && cluster->formation.agreement.shape.shards == 0;
+}
+
 /* --- formation_report.c --- */
 
 /* Rebuilds formation.report. */
@@ -13,7 +19,7 @@ void formation_report_log(struct cluster *cluster);
 
 /* --- spare.c --- */
 
-/* Whether this node is a primary without slots. */
+/* Whether this node is a primary without slots, and no witness. */
 bool spare_is_me(const struct cluster *cluster);
 /* PINGs running nodes whose role is unknown. True: an answer is pending, so choose later. */
 bool spare_ask_round(struct cluster *cluster);

@@ -385,6 +385,111 @@ START_TEST(the_first_message_to_a_node_that_was_just_met_arrives)
 }
 END_TEST
 
+/* Replaces the options of a node that does not run yet, and starts it as a witness. */
+static void start_witness(struct toy *toy, int index, bool has_shape)
+{
+    struct cluster_options *options = &toy->nodes[index].options;
+    options->is_witness = true;
+    if (!has_shape) options->shards = options->replicas_per_shard = 0;
+    toy_restart(toy, index);
+}
+
+static void expect_witness_of(struct toy *toy, int witness, int member)
+{
+    struct cluster_peer_view view;
+    ck_assert(toy_sees(toy, member, witness, &view));
+    ck_assert((view.flags & NODE_PRIMARY) && view.slot_count == 0);
+    struct cluster_status status = toy_status(toy, witness);
+    ck_assert(status.is_primary && status.serves && !status.looks_for_place);
+    ck_assert_uint_eq(status.cluster_id, toy_status(toy, member).cluster_id);
+    ck_assert_uint_eq(status.slots_assigned, SLOT_COUNT);
+    ck_assert(!toy_trace_has(toy, witness, "cluster-shards"));
+}
+
+START_TEST(a_witness_is_no_member_of_a_set_and_joins_once_the_cluster_has_formed)
+{
+    bool has_shape = _i & 1;
+    bool is_first = _i & 2;
+    int witness = _i & 4 ? 0 : 6; /* a seed, or none */
+    struct toy *toy = shaped(7, 0, 3, 1, 20 + (uint64_t)_i);
+    for (int i = 0; i < 7; i++) {
+        if (i != witness && i != 5) toy_restart(toy, i);
+    }
+    if (is_first) start_witness(toy, witness, has_shape);
+    toy_run(toy, 3000);
+    ck_assert_str_eq(toy_status(toy, 1).why_not,
+                     is_first || witness != 0
+                         ? "The cluster is forming: 5 of 6 empty nodes found"
+                         : "The cluster is forming: 5 of 6 empty nodes found; seed localhost:7000 "
+                           "(127.0.0.1) refuses connections to its cluster bus port");
+    if (is_first)
+        ck_assert_str_eq(toy_status(toy, witness).why_not,
+                         "This witness waits for its cluster to form");
+    toy_restart(toy, 5);
+    toy_run(toy, 1500);
+    if (!is_first) start_witness(toy, witness, has_shape);
+    toy_run(toy, is_first ? 500 : 4000);
+    ck_assert(is_settled_as(toy, 3, 1));
+    for (int i = 1; i < 6; i++) expect_witness_of(toy, witness, i);
+    toy_end(toy);
+}
+END_TEST
+
+START_TEST(a_witness_may_be_the_only_seed)
+{
+    struct toy *toy = shaped(6, 0, 2, 1, 30 + (uint64_t)_i);
+    for (int i = 0; i < 6; i++) toy->nodes[i].options.seed_count = 1;
+    start_witness(toy, 0, _i & 1);
+    for (int i = 1; i < 5; i++) toy_restart(toy, i);
+    toy_run(toy, 4000);
+    ck_assert(is_settled_as(toy, 2, 1));
+    expect_witness_of(toy, 0, 1);
+    toy_restart(toy, 5);
+    toy_run(toy, 5000);
+    ck_assert(is_settled_as(toy, 2, 1));
+    expect_witness_of(toy, 0, 5);
+    toy_end(toy);
+}
+END_TEST
+
+START_TEST(a_witness_takes_no_place_and_no_slots)
+{
+    struct toy *toy = shaped(7, 6, 3, 1, 40);
+    start_witness(toy, 6, true);
+    toy_run(toy, 3000);
+    int replica = 0;
+    while (toy_status(toy, replica).is_primary) replica++;
+    toy_crash(toy, replica);
+    toy_run(toy, 15000);
+    expect_witness_of(toy, 6, (replica + 1) % 6);
+    struct cluster_order order = { .type = ORDER_REPLICATE };
+    int primary = 0;
+    while (primary == replica || !toy_status(toy, primary).is_primary) primary++;
+    order.id = toy_id(toy, primary);
+    ck_assert_ptr_nonnull(strstr(toy_do(toy, 6, order), "witness"));
+    order.type = ORDER_SET_SLOT;
+    order.set_slot = SET_SLOT_NODE;
+    while (!slot_set_has(cluster_peer_slots(toy->nodes[primary].core, 0), order.slot)) order.slot++;
+    ck_assert_str_eq(toy_do(toy, 6, order), "OK");
+    order.id = toy_id(toy, 6);
+    ck_assert_ptr_nonnull(strstr(toy_do(toy, 6, order), "witness"));
+    toy_end(toy);
+}
+END_TEST
+
+START_TEST(a_witness_of_another_name_stays_out)
+{
+    struct toy *toy = shaped(3, 2, 1, 1, 41);
+    bytes_to_text(BYTES("other"), toy->nodes[2].options.name, sizeof(toy->nodes[2].options.name));
+    start_witness(toy, 2, false);
+    toy_run(toy, 5000);
+    ck_assert_uint_ne(toy_status(toy, 0).cluster_id, 0);
+    ck_assert_uint_eq(toy_status(toy, 2).cluster_id, 0);
+    ck_assert_ptr_nonnull(strstr(toy_status(toy, 2).why_not, "has another cluster-name"));
+    toy_end(toy);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("formation");
@@ -408,6 +513,11 @@ int main(void)
     tcase_add_test(tests, the_first_message_to_a_node_that_was_just_met_arrives);
     tcase_add_loop_test(
         tests, a_node_that_finds_a_cluster_takes_the_fresh_nodes_that_it_knows_along, 0, 12);
+    tcase_add_loop_test(
+        tests, a_witness_is_no_member_of_a_set_and_joins_once_the_cluster_has_formed, 0, 8);
+    tcase_add_loop_test(tests, a_witness_may_be_the_only_seed, 0, 6);
+    tcase_add_test(tests, a_witness_takes_no_place_and_no_slots);
+    tcase_add_test(tests, a_witness_of_another_name_stays_out);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
