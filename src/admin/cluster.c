@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "cluster/view.h"
 #include "node/bus/bus.h"
+#include "node/bus/pending_orders.h"
 #include "node/core/data.h"
 #include "node/core/state.h"
 #include "node/migrate/changes.h"
@@ -23,19 +24,22 @@ static struct cluster_order order_of(const struct call *call, enum cluster_order
     return (struct cluster_order){ .type = type, .now_ms = call->now_ms, .wall_ms = call->wall_ms };
 }
 
-/* False: the core has refused, and that is answered. */
-static bool try_order(struct call *call, const struct cluster_order *order,
-                      struct cluster_answer *answer)
+/* True: the order is carried out, and the caller replies. False: the core has refused it, or the
+ * reply waits for a commit. */
+static bool try_order(struct call *call, struct cluster_order *order, struct cluster_answer *answer)
 {
     struct node *node = node_of(call);
+    order->ticket = pending_order_begin(call, answer);
     bus_order(node, order, answer);
+    pending_order_end(call);
     /* The replication core is not to be stepped while it hands out a command. */
     if (call->session->kind != SESSION_PRIMARY) repl_perform(node);
+    if (answer->is_pending) return false;
     if (answer->is_error) reply_error(call, answer->text);
     return !answer->is_error;
 }
 
-static void give_order(struct call *call, const struct cluster_order *order)
+static void give_order(struct call *call, struct cluster_order *order)
 {
     struct cluster_answer answer;
     if (try_order(call, order, &answer)) reply_simple(call, answer.text);
@@ -207,7 +211,10 @@ static bool setslot_timeout(struct call *call, time_ms *timeout_ms)
 }
 
 /* Replicas learn of open slots through the stream, before they see the first key go: one that takes
- * over goes on saying ASK. What an append log says of slots is older than nodes.conf. */
+ * over goes on saying ASK. What an append log says of slots is older than nodes.conf.
+ *
+ * A pending SETSLOT NODE is not propagated. It may fail, and a replica that had closed the slot
+ * would delete the imported keys when it is promoted. The commit closes the slot on all nodes. */
 static void run_setslot(struct call *call)
 {
     struct node *node = node_of(call);
@@ -285,7 +292,12 @@ static void run_replicate(struct call *call)
         reply_subcommand_misuse(call);
         return;
     }
-    if (!is_no_one && !call_node_id(call, 2, &order.id)) return;
+    /* The core may learn of that node before it answers. */
+    if (!is_no_one &&
+        (!node_id_parse(call_arg(call, 2), &order.id) || node_id_is_none(&order.id))) {
+        refuse_node(call, 2);
+        return;
+    }
     give_order(call, &order);
 }
 

@@ -80,6 +80,7 @@ static bool may_take_part(struct call *call)
     const struct node *node = node_of(call);
     if (node_is_replica(node))
         return refuse(call, "ERR Slot migration can only be used on primary nodes.");
+    if (node->config->cluster_voter_only) return refuse(call, "ERR A witness holds no slots");
     /* A primary that is not serving could migrate stale data while a replica has newer data. */
     const char *not_serving = engine_permit(node->engine)->not_serving;
     if (not_serving != NULL) return refuse(call, not_serving);

@@ -3,6 +3,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "engine/internal.h"
+#include "engine/wait/deferred.h"
 
 #define WATCH_BYTES 128 /* about: a watch, the key that it may be the first to watch */
 
@@ -92,6 +93,7 @@ static void run_queue(struct call *exec)
 {
     struct engine *engine = exec->engine;
     struct session *session = exec->session;
+    struct output_mark start = output_mark(&session->output);
     reply_array(exec, session->queue_count);
     unwatch_all(engine, session); /* before its own writes would mark it */
     session->flags &= ~(uint32_t)SESSION_MULTI;
@@ -111,6 +113,8 @@ static void run_queue(struct call *exec)
     }
     propagation_group_end(engine);
     session->flags &= ~(uint32_t)SESSION_EXECUTING;
+    if (engine->runner.cancelled != NULL) deferred_reply_drop(session);
+    if (session->deferred != NULL) deferred_reply_withhold(engine, session, start);
 }
 
 static void exec(struct call *call)

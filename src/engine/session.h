@@ -22,6 +22,7 @@ struct acl_user;
 struct engine;
 struct session;
 struct command_entry;
+struct deferred_reply;
 struct queued_command;
 struct subscriptions;
 struct tracking_client;
@@ -172,6 +173,7 @@ struct session {
     uint32_t shard_channel_count;        /* SSUBSCRIBE */
     struct tracking_client *tracking;    /* owned; NULL: it does not track */
     struct blocked blocked;
+    struct deferred_reply *deferred; /* owned; NULL: none, see wait/deferred.h */
 
     /* For WAIT: where the stream stood after its last write; set by whoever streams. */
     uint64_t write_offset;

@@ -3,6 +3,7 @@
 #include "base/memory.h"
 #include "engine/internal.h"
 #include "engine/multi.h"
+#include "engine/wait/deferred.h"
 
 static void copy_address(const char *address, char *into, size_t capacity)
 {
@@ -107,6 +108,7 @@ void session_destroy(struct engine *engine, struct session *session)
     }
     list_remove(&session->link); /* first: a crash report reads whoever is listed */
     if (session->blocked.reason != BLOCK_NONE) session_unblock(engine, session);
+    deferred_reply_drop(session);
     session_reset_state(engine, session);
     propagation_forget_session(engine, session);
     session_index_remove(engine, session);

@@ -15,6 +15,7 @@
 #include "node/bus/bus.h"
 #include "node/bus/metadata_file.h"
 #include "node/bus/nodes_conf.h"
+#include "node/bus/pending_orders.h"
 #include "node/bus/position.h"
 #include "node/bus/slot_stats.h"
 #include "node/clients/acl_store.h"
@@ -103,6 +104,7 @@ static const struct service *const services[] = {
     &client_memory_service,
     &nodes_conf_service,
     &metadata_file_service,
+    &pending_orders_service,
     &secret_service,
     &slot_stats_service,
 };

@@ -8,7 +8,7 @@
 bool call_defer_reply(struct call *call)
 {
     struct session *session = call->session;
-    if (session->kind != SESSION_CLIENT) return false;
+    if (session->kind != SESSION_CLIENT || session->deferred != NULL) return false;
     if (session->flags & SESSION_EXECUTING && call->argv != session->queue_last->argv) return false;
     session_block(call->engine, session, BLOCK_HOST, TIME_NEVER, NULL);
     session->blocked.is_muted = call->writer != &session->writer;
@@ -39,9 +39,6 @@ void engine_answer_blocked(struct engine *engine, struct session *session, const
     session_unblock(engine, session);
     if (line[0] == '-') session->last_command->statistics.failed++;
     if (session->blocked.is_muted) return;
-    if (line[0] == '-')
-        engine_error(engine, &session->writer, line + 1);
-    else
-        resp_simple(&session->writer, line + 1);
+    deferred_write_line(engine, session, line);
     session_has_output(engine, session);
 }

@@ -6,7 +6,8 @@
 #include "engine/call.h"
 
 /* Leaves the reply to engine_answer_blocked. Returns false if another command must run right after
- * the call: in a script, or in a transaction unless the call is its last command. */
+ * the call: in a script, or in a transaction unless the call is its last command and the only one
+ * that waits. */
 bool call_defer_reply(struct call *call);
 /* Deletes migrated keys as DEL would, on behalf of the session (or NULL). `argv` is that DEL
  * command. Returns false, having done nothing, while writes are paused. */
@@ -15,5 +16,22 @@ bool engine_delete_moved(struct engine *engine, struct session *session, uint32_
 /* Sends the deferred reply and unblocks the session. `line` is an error if it begins with '-', and
  * a status if it begins with '+'. */
 void engine_answer_blocked(struct engine *engine, struct session *session, const char *line);
+
+/* Leaves the reply of a client's call to engine_answer_part, wherever the call stands in a
+ * transaction. The rest of the transaction runs at once, and its whole reply waits for all parts.
+ * `ticket` names the part, and is never used twice. */
+void call_defer_part(struct call *call, uint64_t ticket);
+/* `line` as above. The last part sends the reply and unblocks the session. */
+void engine_answer_part(struct engine *engine, struct session *session, uint64_t ticket,
+                        const char *line);
+
+/* ---- for the engine ---- */
+
+void deferred_write_line(struct engine *engine, struct session *session, const char *line);
+/* Ends a request with deferred parts, whose reply begins at `from`. */
+void deferred_reply_withhold(struct engine *engine, struct session *session,
+                             struct output_mark from);
+/* Forgets the session's deferred parts, if it has any. Their answers will be ignored. */
+void deferred_reply_drop(struct session *session);
 
 #endif

@@ -15,6 +15,7 @@
 #include "node/bus/heartbeat_links.h"
 #include "node/bus/metadata_file.h"
 #include "node/bus/nodes_conf.h"
+#include "node/bus/pending_orders.h"
 #include "node/core/commit.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
@@ -219,7 +220,7 @@ static void bus_perform_one(struct node *node, struct cluster_effect *effect)
     case CLUSTER_DELIVER: bus_deliver(node, effect->message); break;
     case CLUSTER_HANDED_OVER: node->stop.hand_over_done = true; break;
     case CLUSTER_SAVE_METADATA: metadata_file_save(node, &effect->file, bus_metadata_saved); break;
-    case CLUSTER_ANSWER: ensure(effect->ticket == 0); break;
+    case CLUSTER_ANSWER: pending_order_answer(node, effect->ticket, effect->answer); break;
     case CLUSTER_EMIT: node_emit_event(node, effect->event); break;
     }
 }

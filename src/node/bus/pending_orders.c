@@ -1,0 +1,102 @@
+/* Pending orders: which client waits for which ticket.
+ *
+ * A client that disconnects does not cancel its order, which may be committed already. The core
+ * answers every ticket within ORDER_TIMEOUT_MS of its turn, so nothing here needs a timer. */
+#include "node/bus/pending_orders.h"
+
+#include "base/memory.h"
+#include "engine/wait/deferred.h"
+#include "node/core/state.h"
+#include <stdio.h>
+
+struct pending_order {
+    struct list_link link;
+    uint64_t ticket;
+    uint64_t session_id;
+};
+
+struct pending_orders {
+    struct list orders; /* owned; oldest first */
+    uint64_t last_ticket;
+    struct cluster_answer *answer; /* borrowed; of `last_ticket` while it is given, else NULL */
+};
+
+static struct pending_orders *pending_of(const struct node *node)
+{
+    return service_state(node, &pending_orders_service);
+}
+
+/* Replies to the replication stream and to the AOF are discarded, so nobody waits for those. */
+static bool can_wait(const struct call *call)
+{
+    return call->session->kind == SESSION_CLIENT;
+}
+
+uint64_t pending_order_begin(struct call *call, struct cluster_answer *answer)
+{
+    if (!can_wait(call)) return 0;
+    struct pending_orders *pending = pending_of(node_of(call));
+    ensure(pending->answer == NULL);
+    pending->answer = answer;
+    return ++pending->last_ticket;
+}
+
+void pending_order_end(struct call *call)
+{
+    if (!can_wait(call)) return;
+    struct pending_orders *pending = pending_of(node_of(call));
+    bool is_pending = pending->answer->is_pending;
+    pending->answer = NULL;
+    if (!is_pending) return;
+    struct pending_order *order = memory_alloc(sizeof(*order));
+    *order =
+        (struct pending_order){ .ticket = pending->last_ticket, .session_id = call->session->id };
+    list_append(&pending->orders, &order->link);
+    call_defer_part(call, order->ticket);
+}
+
+static struct pending_order *find_order(struct pending_orders *pending, uint64_t ticket)
+{
+    LIST_EACH(&pending->orders, struct pending_order, order, link)
+    {
+        if (order->ticket == ticket) return order;
+    }
+    return NULL;
+}
+
+void pending_order_answer(struct node *node, uint64_t ticket, const struct cluster_answer *answer)
+{
+    if (ticket == 0) return;
+    struct pending_orders *pending = pending_of(node);
+    if (pending->answer != NULL && ticket == pending->last_ticket) {
+        *pending->answer = *answer;
+        pending->answer->is_pending = false;
+        return;
+    }
+    struct pending_order *order = find_order(pending, ticket);
+    ensure(order != NULL);
+    struct session *session = engine_session_find(node->engine, order->session_id);
+    list_remove(&order->link);
+    memory_free(order);
+    if (session == NULL) return;
+    char line[1 + sizeof(answer->text)];
+    (void)snprintf(line, sizeof(line), "%c%s", answer->is_error ? '-' : '+', answer->text);
+    engine_answer_part(node->engine, session, ticket, line);
+}
+
+static void pending_orders_create(struct node *node)
+{
+    list_init(&pending_of(node)->orders);
+}
+
+static void pending_orders_destroy(struct node *node)
+{
+    LIST_EACH(&pending_of(node)->orders, struct pending_order, order, link) memory_free(order);
+}
+
+const struct service pending_orders_service = {
+    .name = "pending_orders",
+    .size = sizeof(struct pending_orders),
+    .create = pending_orders_create,
+    .destroy = pending_orders_destroy,
+};

@@ -1,0 +1,20 @@
+/* Pending orders: operators' commands whose reply waits for a commit of the cluster's metadata. */
+#ifndef EIR_NODE_BUS_PENDING_ORDERS_H
+#define EIR_NODE_BUS_PENDING_ORDERS_H
+
+#include "cluster/state/order.h"
+
+struct call;
+struct node;
+
+/* Call before the order is given, and give it with the ticket that this returns. If the outcome is
+ * known before pending_order_end, it replaces `answer`. */
+uint64_t pending_order_begin(struct call *call, struct cluster_answer *answer);
+/* Call after the order was given. Defers the call's reply if that answer is still pending. */
+void pending_order_end(struct call *call);
+/* Performs CLUSTER_ANSWER. The client may be gone. */
+void pending_order_answer(struct node *node, uint64_t ticket, const struct cluster_answer *answer);
+
+extern const struct service pending_orders_service;
+
+#endif
