@@ -3,6 +3,8 @@
 
 #include "cluster/receive.h"
 #include "cluster/restore.h"
+#include "cluster/group/group.h"
+#include "cluster/order_queue.h"
 #include "cluster/placement/rules.h"
 #include "cluster/settle.h"
 
@@ -68,12 +70,15 @@ static struct cluster *cluster_alloc(const struct cluster_options *options, uint
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) cluster->owner[slot] = -1;
     options_adopt(cluster, options);
     timers_init(cluster);
+    group_create(cluster);
+    order_queue_create(cluster);
     return cluster;
 }
 
 static void rules_init(struct cluster *cluster)
 {
     ensure(cluster->me != NULL);
+    group_init(cluster);
     first_slot_review(cluster);
     lease_init(cluster);
     promises_init(cluster);
@@ -107,11 +112,20 @@ enum err cluster_create(const struct cluster_options *options, struct bytes conf
     return ERR_NONE;
 }
 
+void cluster_load_metadata(struct cluster *cluster, struct bytes file)
+{
+    ensure(cluster->magic == CLUSTER_MAGIC);
+    ensure(!cluster->is_role_told);
+    group_load(cluster, file);
+}
+
 void cluster_destroy(struct cluster *cluster)
 {
     ensure(cluster->magic == CLUSTER_MAGIC);
     ensure(cluster->effects == NULL);
     cluster_revoke_grants(cluster);
+    order_queue_destroy(cluster);
+    group_destroy(cluster);
     formation_fini(cluster);
     manual_fini(cluster);
     vote_fini(cluster);
@@ -138,6 +152,7 @@ void cluster_configure(struct cluster *cluster, const struct cluster_options *op
     extensions_of_options(cluster);
     show_nofailover(cluster);
     formation_on_configure(cluster);
+    group_on_configure(cluster);
     cluster->heartbeats.round_ms = 0; /* it may be far off, by the old timeout */
     PEERS_EACH(cluster, peer) heartbeat_schedule(cluster, peer);
     cluster->state_is_due = true;
@@ -198,6 +213,7 @@ static void on_link_down(struct cluster *cluster, const struct cluster_event *ev
     if (peer == NULL) return;
     ensure(peer != cluster->me);
     evidence_on_link_down(cluster, peer, event->cause);
+    group_on_link(cluster, peer);
     cluster_changed(cluster);
     duplicate_id_on_link_lost(cluster, peer);
     if (!is_inbound) heartbeat_on_link_lost(cluster, peer, lived_ms);
@@ -247,6 +263,7 @@ static void on_facts(struct cluster *cluster, const struct cluster_event *event)
     lineage_on_facts(cluster, &before);
     manual_on_facts(cluster, &before);
     election_on_facts(cluster, &before);
+    group_on_facts(cluster, &before);
 }
 
 /* Nobody answers a process that stands still: silence is counted from now on. */
@@ -282,6 +299,8 @@ static void (*const handlers[])(struct cluster *, const struct cluster_event *) 
     [CLUSTER_RESOLVED] = on_resolved,
     [CLUSTER_FACTS] = on_facts,
     [CLUSTER_SUSPENDED] = on_suspended,
+    [CLUSTER_METADATA_SAVED] = group_on_saved,
+    [CLUSTER_KEYS_CHECKED] = group_on_keys_checked,
 };
 
 void cluster_step(struct cluster *cluster, const struct cluster_event *event,
@@ -291,4 +310,14 @@ void cluster_step(struct cluster *cluster, const struct cluster_event *event,
     step_begin(cluster, event->now_ms, event->wall_ms, effects);
     handlers[event->type](cluster, event);
     step_end(cluster, false);
+}
+
+void cluster_order(struct cluster *cluster, const struct cluster_order *order,
+                   struct cluster_effects *effects, struct cluster_answer *answer)
+{
+    step_begin(cluster, order->now_ms, order->wall_ms, effects);
+    order_confirm(answer, "OK");
+    bool saves_first = !order_is_mere_news(cluster, order);
+    order_queue_take(cluster, order, answer);
+    step_end(cluster, saves_first && !answer->is_pending);
 }

@@ -7,6 +7,7 @@
 #define EIR_CLUSTER_CLUSTER_H
 
 #include "cluster/state/inputs.h"
+#include "cluster/state/order.h"
 
 /* `conf` is the text of nodes.conf or empty for a new node; ERR_MALFORMED with a reason in `why`
  * (256 bytes) when it is corrupt. `seed` feeds the core's own chance. */
@@ -21,6 +22,8 @@ void cluster_configure(struct cluster *cluster, const struct cluster_options *op
 
 void cluster_step(struct cluster *cluster, const struct cluster_event *event,
                   struct cluster_effects *effects);
+void cluster_order(struct cluster *cluster, const struct cluster_order *order,
+                   struct cluster_effects *effects, struct cluster_answer *answer);
 /* The last CLUSTER_SAVE could not be made durable: nothing that shows its state leaves until a
  * later one succeeds; each is tried again before something has to be sent. */
 void cluster_save_failed(struct cluster *cluster);

@@ -4,14 +4,9 @@
 
 #include "cluster/consensus/metadata.h"
 #include "cluster/consensus/store.h"
+#include "cluster/state/status.h"
 
 struct cluster;
-
-enum cluster_mode {
-    MODE_CLASSIC,
-    MODE_PREPARING, /* the nodes are switching to consensus mode */
-    MODE_CONSENSUS,
-};
 
 /* Everything is borrowed until the next step. */
 struct group_view {
@@ -30,7 +25,7 @@ struct group_view {
         struct node_id id;
         bool is_reachable;
     } voters[VOTERS_MAX];
-    uint64_t recoveries; /* promotions of this node by recovery, in this run */
+    uint64_t recoveries;                 /* promotions of this node by recovery, in this run */
     const struct consensus_store *store; /* in memory */
     const struct metadata *metadata;     /* of store->committed; NULL: none */
 };

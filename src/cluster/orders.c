@@ -2,30 +2,15 @@
  * each refuses with the text of the running Valkey before it touches anything. */
 #include "cluster/orders.h"
 
+#include "cluster/group/group.h"
 #include "cluster/placement/rules.h"
-#include "cluster/settle.h"
 
 #include <arpa/inet.h>
-#include <stdarg.h>
-#include <stdio.h>
 
 #define BUS_PORT_ABOVE_CLIENT 10000
 
-static void answer_set(struct cluster_answer *answer, bool is_error, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-
-static void answer_set(struct cluster_answer *answer, bool is_error, const char *format, ...)
-{
-    answer->is_error = is_error;
-    va_list arguments;
-    va_start(arguments, format);
-    int length = vsnprintf(answer->text, sizeof(answer->text), format, arguments);
-    va_end(arguments);
-    ensure(length > 0);
-}
-
-#define refuse(answer, ...)  answer_set(answer, true, __VA_ARGS__)
-#define confirm(answer, ...) answer_set(answer, false, __VA_ARGS__)
+#define refuse  order_refuse
+#define confirm order_confirm
 
 /* A node under its real id, or NULL. */
 static struct peer *known_node(const struct cluster *cluster, const struct node_id *id)
@@ -404,6 +389,7 @@ static void order_reset(struct cluster *cluster, const struct cluster_order *ord
     }
     cluster_emit(cluster, EVENT_RESET);
     bool was_member = formation_is_member(cluster);
+    group_reset(cluster);
     detach(cluster);
     slots_unbind_all(cluster, cluster->me);
     moves_clear(cluster);
@@ -440,6 +426,20 @@ static void order_serve_empty(struct cluster *cluster, const struct cluster_orde
     lineage_on_serve_empty(cluster, answer);
 }
 
+static void order_abandon(struct cluster *cluster, const struct cluster_order *order,
+                          struct cluster_answer *answer)
+{
+    ensure(order->type == ORDER_ABANDON);
+    if (!group_abandon(cluster, "CLUSTER ABANDON was run"))
+        refuse(answer, "ERR This node is not in consensus mode");
+}
+
+static void order_transfer(struct cluster *cluster, const struct cluster_order *order,
+                           struct cluster_answer *answer)
+{
+    cluster->mode->begin_transfer(cluster, order, answer);
+}
+
 static void (*const handlers[])(struct cluster *, const struct cluster_order *,
                                 struct cluster_answer *) = {
     [ORDER_MEET] = order_meet,
@@ -456,13 +456,14 @@ static void (*const handlers[])(struct cluster *, const struct cluster_order *,
     [ORDER_SAVE_CONFIG] = order_save_config,
     [ORDER_SERVE_EMPTY] = order_serve_empty,
     [ORDER_TAKE_SLOTS] = order_take_slots,
-    [ORDER_GRANT_SLOTS] = transfer_on_order,
-    [ORDER_CLAIM_SLOTS] = transfer_on_order,
+    [ORDER_GRANT_SLOTS] = order_transfer,
+    [ORDER_CLAIM_SLOTS] = order_transfer,
+    [ORDER_ABANDON] = order_abandon,
 };
 
 /* A reshard tells every node of every slot, one after the other. Only the two primaries that it
  * concerns must have that on disk before they answer: the others would learn it again. */
-static bool is_mere_news(const struct cluster *cluster, const struct cluster_order *order)
+bool order_is_mere_news(const struct cluster *cluster, const struct cluster_order *order)
 {
     if (order->type != ORDER_SET_SLOT || order->slot >= SLOT_COUNT) return false;
     if (order->is_replicated) return true;
@@ -471,13 +472,9 @@ static bool is_mere_news(const struct cluster *cluster, const struct cluster_ord
            move_find(cluster, order->slot) == NULL;
 }
 
-void cluster_order(struct cluster *cluster, const struct cluster_order *order,
-                   struct cluster_effects *effects, struct cluster_answer *answer)
+void local_order(struct cluster *cluster, const struct cluster_order *order,
+                 struct cluster_answer *answer)
 {
     ensure((size_t)order->type < COUNT_OF(handlers));
-    step_begin(cluster, order->now_ms, order->wall_ms, effects);
-    confirm(answer, "OK");
-    bool saves_first = !is_mere_news(cluster, order);
     handlers[order->type](cluster, order, answer);
-    step_end(cluster, saves_first);
 }

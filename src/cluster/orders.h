@@ -5,7 +5,10 @@
 #include "cluster/cluster.h"
 #include "cluster/state/order.h"
 
-void cluster_order(struct cluster *cluster, const struct cluster_order *order,
-                   struct cluster_effects *effects, struct cluster_answer *answer);
+/* Carries it out on this node alone, as classic mode does with all. `answer` says OK so far. */
+void local_order(struct cluster *cluster, const struct cluster_order *order,
+                 struct cluster_answer *answer);
+/* Its answer need not wait until nodes.conf is saved. */
+bool order_is_mere_news(const struct cluster *cluster, const struct cluster_order *order);
 
 #endif

@@ -11,8 +11,12 @@
  *   eir-transfer    slots whose change of owner is in doubt (transfer.c)
  *   eir-secret      "required": a restart must not open the bus to everybody
  *   eir-promise-ms  no promise of this node lasts longer (promise.c)
+ *   eir-self-formed "yes": the cluster formed itself, so consensus is wanted (group/record.c)
+ *   eir-store       this node's store id, and the last group that it has answered
+ *   eir-group       its present or last group
  *   eir-farewells   nodes that were forgotten for good, or asked back (gossip/tombstones.c) */
 #include "cluster/ours.h"
+#include "cluster/group/group.h"
 #include "cluster/state/rules.h"
 
 static void write_id(const struct cluster *cluster, struct buffer *into)
@@ -61,6 +65,9 @@ static const struct field {
     { "eir-transfer", transfer_write_record, transfer_read_record },
     { "eir-secret", write_secret, read_secret },
     { "eir-promise-ms", promises_write_record, promises_read_record },
+    { "eir-self-formed", group_write_origin, group_read_origin },
+    { "eir-store", group_write_store, group_read_store },
+    { "eir-group", group_write_record, group_read_record },
     { "eir-farewells", tombstone_write, tombstone_read },
 };
 

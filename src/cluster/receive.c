@@ -1,6 +1,7 @@
 /* Receiving: a message is checked, its header applied, and handed to the rule that it is for. */
 #include "cluster/receive.h"
 
+#include "cluster/group/group.h"
 #include "cluster/placement/rules.h"
 
 /* What arrived, and from whom: handed through the handlers below. */
@@ -107,16 +108,34 @@ static void apply_common(struct cluster *cluster, const struct arrival *arrival)
 static bool is_from_before_promotion(const struct cluster *cluster, const struct peer *sender,
                                      const struct cluster_message *message)
 {
-    if (!sender->was_primary || !peer_is_voter(sender)) return false;
+    if (!sender->was_primary || !peer_has_slots(sender)) return false;
     if (node_id_is_none(&message->primary_id)) return false;
     const struct peer *former = peers_find(cluster, &message->primary_id);
     return former != NULL && peers_share_shard(former, sender) &&
            message->config_epoch < sender->config_epoch;
 }
 
+/* In a group only commits change who owns what. A node that is no member yet shows its role. */
+static void apply_news(struct cluster *cluster, const struct arrival *arrival)
+{
+    struct peer *sender = arrival->sender;
+    sender->was_set_aside = false;
+    apply_flags(cluster, sender, arrival->message);
+    if (!sender->is_member && sender != cluster->me->primary)
+        apply_role(cluster, sender, arrival->message);
+    if (!peer_speaks_consensus(sender) || !sender->is_member)
+        slots_correct_sender(cluster, sender, arrival->message);
+    gossip_on_entries(cluster, sender, arrival->message);
+    extensions_on_message(cluster, sender, arrival->message);
+}
+
 static void apply_claims(struct cluster *cluster, const struct arrival *arrival)
 {
     struct peer *sender = arrival->sender;
+    if (!cluster->mode->follows_claims) {
+        apply_news(cluster, arrival);
+        return;
+    }
     if (is_from_before_promotion(cluster, sender, arrival->message)) return;
     sender->was_primary = node_id_is_none(&arrival->message->primary_id);
     sender->was_set_aside = identity_is_apart(cluster, arrival->message);
@@ -193,6 +212,7 @@ static void on_meet_of_unknown(struct cluster *cluster, const struct arrival *ar
     if (formation_stays_out(cluster, message, is_again)) return;
     if (is_again && ban_has(cluster, &message->sender)) return;
     if (is_again && tombstone_exists(cluster, &message->sender)) return;
+    if (!cluster->mode->admits(cluster, message, false)) return;
     struct address address = address_of_message(arrival->link, message);
     if (address.ip[0] == 0 || address.bus_port == 0) return;
     handshake_start(cluster, &address, 0);
@@ -247,7 +267,11 @@ static bool on_answer(struct cluster *cluster, struct arrival *arrival)
 {
     struct peer *expected = arrival->link->peer;
     ensure(expected != NULL);
-    if (!seeds_on_answer(cluster, expected, arrival->message)) {
+    bool is_stranger = (expected->flags & NODE_HANDSHAKE) &&
+                       peers_find(cluster, &arrival->message->sender) == NULL;
+    bool is_refused =
+        is_stranger && !cluster->mode->admits(cluster, arrival->message, !expected->is_own_idea);
+    if (is_refused || !seeds_on_answer(cluster, expected, arrival->message)) {
         peer_forget(cluster, expected);
         return false;
     }
@@ -307,6 +331,7 @@ static void on_fail(struct cluster *cluster, struct arrival *arrival)
 static void on_auth_request(struct cluster *cluster, struct arrival *arrival)
 {
     ensure(arrival->sender != NULL);
+    if (!cluster->mode->follows_claims) return;
     manual_on_request(cluster, arrival->sender, arrival->message);
     vote_on_request(cluster, arrival->sender, arrival->message);
 }
@@ -321,7 +346,7 @@ static void on_auth_ack(struct cluster *cluster, struct arrival *arrival)
 static void on_update(struct cluster *cluster, struct arrival *arrival)
 {
     ensure(arrival->sender != NULL);
-    if (identity_is_apart(cluster, arrival->message)) return;
+    if (!cluster->mode->follows_claims || identity_is_apart(cluster, arrival->message)) return;
     slots_on_update(cluster, arrival->message);
 }
 
@@ -356,7 +381,7 @@ static void on_eir(struct cluster *cluster, struct arrival *arrival)
     case EIR_OFFSET: election_on_eir(cluster, arrival->sender, message); break;
     case EIR_BALLOT:
     case EIR_VERDICT:
-        if (!identity_is_apart(cluster, message))
+        if (cluster->mode->follows_claims && !identity_is_apart(cluster, message))
             transfer_on_eir(cluster, arrival->sender, message);
         break;
     case EIR_POSITION:
@@ -377,6 +402,12 @@ static void on_renewal(struct cluster *cluster, struct arrival *arrival)
 {
     ensure(arrival->sender != NULL);
     renewal_on_message(cluster, arrival->link, arrival->sender, arrival->message);
+}
+
+static void on_group(struct cluster *cluster, struct arrival *arrival)
+{
+    ensure(arrival->sender != NULL);
+    group_on_message(cluster, arrival->sender, arrival->message->payload);
 }
 
 /* A voter of Valkey 9.2 refuses and says why: handed on in the words of ours. Of its seven reasons
@@ -414,7 +445,7 @@ static void (*const handlers[MESSAGE_TYPE_COUNT])(struct cluster *, struct arriv
     [MESSAGE_EIR] = on_eir,
     [MESSAGE_RENEWAL] = on_renewal,
     [MESSAGE_HEARTBEAT] = on_ignored,
-    [MESSAGE_GROUP] = on_ignored,
+    [MESSAGE_GROUP] = on_group,
 };
 
 /* --- the door --- */
@@ -452,7 +483,8 @@ static void refuse_foreign(struct cluster *cluster, struct link *link, struct pe
     ensure(message->eir.is_present);
     emit_foreign(cluster, link, message);
     struct peer *peer = sender != NULL ? sender : link->peer;
-    bool is_mine = peer == NULL || peer == cluster->me->primary || peer->slot_count > 0;
+    bool is_mine = peer == NULL || peer == cluster->me->primary || peer->slot_count > 0 ||
+                   peer->is_member;
     /* A member that lost the id, and its slots while it was away: it will adopt ours. */
     if (sender != NULL && message->eir.cluster_id == 0) is_mine = true;
     /* A bare header says whose I am: else it would knock again, not knowing why. */
@@ -471,6 +503,8 @@ static void refuse_foreign(struct cluster *cluster, struct link *link, struct pe
 static void receive_light(struct cluster *cluster, struct arrival *arrival)
 {
     if (arrival->sender == NULL || (arrival->sender->flags & NODE_HANDSHAKE)) {
+        /* A node may say its status before it is known here. It will say it again. */
+        if (arrival->message->type == MESSAGE_GROUP) return;
         struct peer *peer = arrival->link->peer;
         link_close(cluster, arrival->link);
         if (peer != NULL) heartbeat_on_link_lost(cluster, peer, 0);

@@ -3,6 +3,8 @@
  * once: state, save, broadcast, CHANGED. */
 #include "cluster/settle.h"
 
+#include "cluster/group/group.h"
+#include "cluster/order_queue.h"
 #include "cluster/placement/rules.h"
 
 /* The data side starts knowing nothing: a replica that comes back has to follow again. */
@@ -32,7 +34,9 @@ void step_begin(struct cluster *cluster, time_ms now_ms, time_ms wall_ms,
         cluster->is_id_saved = true;
         cluster_save_first(cluster); /* a node id is durable before anybody hears it */
     }
-    if (!cluster->is_role_told) tell_role(cluster);
+    if (cluster->is_role_told) return;
+    tell_role(cluster);
+    group_begin(cluster);
 }
 
 /* --- notices --- */
@@ -47,6 +51,7 @@ static void on_role_changed(struct cluster *cluster, struct peer *unused)
     transfer_on_role_changed(cluster);
     lineage_on_role_changed(cluster);
     vote_on_role_changed(cluster);
+    group_review_soon(cluster);
     const struct peer *primary = cluster->me->primary;
     if (primary != NULL && peer_is_failed(primary)) election_on_primary_failed(cluster);
 }
@@ -63,6 +68,7 @@ static void on_peer_failed(struct cluster *cluster, struct peer *peer)
     if (peer->is_removed || !peer_is_failed(peer)) return;
     ensure(peer != cluster->me);
     vote_on_peer_failed(cluster, peer);
+    group_review_soon(cluster);
     if (peer == cluster->me->primary) election_on_primary_failed(cluster);
 }
 
@@ -78,6 +84,13 @@ static void on_peer_placed(struct cluster *cluster, struct peer *peer)
     if (peer->is_removed) return;
     ensure(peer != cluster->me);
     formation_on_peer(cluster, peer);
+    group_on_peer(cluster, peer);
+}
+
+static void on_formed(struct cluster *cluster, struct peer *unused)
+{
+    ensure(unused == NULL);
+    group_on_formed(cluster);
 }
 
 static void on_peer_restarted(struct cluster *cluster, struct peer *peer)
@@ -89,6 +102,7 @@ static void on_peer_restarted(struct cluster *cluster, struct peer *peer)
     promise_close_grant(cluster, peer);
     lease_on_new_incarnation(cluster, peer);
     election_on_new_incarnation(cluster, peer);
+    group_on_peer_restarted(cluster, peer);
     formation_on_peer(cluster, peer);
 }
 
@@ -111,6 +125,7 @@ static void (*const notice_handlers[])(struct cluster *, struct peer *) = {
     [NOTICE_ROLE_CHANGED] = on_role_changed,     [NOTICE_PEER_FAILED] = on_peer_failed,
     [NOTICE_PEER_BACK] = on_peer_back,           [NOTICE_PEER_PLACED] = on_peer_placed,
     [NOTICE_PEER_RESTARTED] = on_peer_restarted, [NOTICE_PEER_REMOVED] = on_peer_removed,
+    [NOTICE_FORMED] = on_formed,
     [NOTICE_SLOTS_RESTORED] = on_slots_restored, [NOTICE_PRIMARY_GREW] = election_on_primary_grew,
 };
 
@@ -132,6 +147,11 @@ static void on_state_due(struct cluster *cluster)
     cluster->state_is_due = true;
 }
 
+static void on_transfer_due(struct cluster *cluster)
+{
+    cluster->mode->continue_transfer(cluster);
+}
+
 static void on_save_due(struct cluster *cluster)
 {
     ensure(cluster->me != NULL);
@@ -146,11 +166,13 @@ static void (*const deadline_handlers[DEADLINE_COUNT])(struct cluster *) = {
     [DEADLINE_VOTE] = vote_on_deadline,
     [DEADLINE_MANUAL] = manual_on_deadline,
     [DEADLINE_MIGRATION] = migration_on_deadline,
-    [DEADLINE_TRANSFER] = transfer_on_deadline,
+    [DEADLINE_TRANSFER] = on_transfer_due,
     [DEADLINE_LEASE] = lease_on_deadline,
     [DEADLINE_HEARTBEAT] = heartbeats_on_deadline,
     [DEADLINE_FORMATION] = formation_on_deadline,
     [DEADLINE_LINEAGE] = lineage_on_deadline,
+    [DEADLINE_GROUP] = group_on_deadline,
+    [DEADLINE_ORDER] = order_queue_on_deadline,
 };
 
 static bool serve_one_deadline(struct cluster *cluster)

@@ -1,6 +1,7 @@
 /* The cluster as this node sees it: reads for replies, redirects and checkers. Changes nothing. */
 #include "cluster/view.h"
 
+#include "cluster/group/group.h"
 #include "cluster/placement/rules.h"
 
 size_t cluster_peer_count(const struct cluster *cluster)
@@ -72,7 +73,9 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
         .has_answered = is_me || peer->answered_ms != 0,
         .is_eir = is_me ? !IS_CLASSIC(cluster) : peer->is_eir,
         .lacks_votes = peer->report_count > 0 && cluster->size > 0 &&
-                       peer->report_count + cluster_quorum(cluster) > cluster->size,
+                       peer->report_count + cluster_quorum(cluster) > cluster_voter_count(cluster),
+        .is_voter = peer_is_voter(peer),
+        .is_witness = peer->is_witness,
         .may_succeed = !is_me && !(peer->flags & NODE_NOFAILOVER) &&
                        (!peer->is_eir || (peer->eir_flags & EIR_ELIGIBLE)),
         .lacks_data = lacks_data(cluster, peer),
@@ -172,7 +175,7 @@ static bool serves(const struct cluster *cluster, const char **why_not)
     ensure(cluster->me != NULL);
     if (!duplicate_id_serves(cluster, why_not)) return false;
     if (!formation_serves(cluster, why_not) || !lineage_serves(cluster, why_not)) return false;
-    if (!cluster->save_failed) return true;
+    if (!cluster->save_failed) return group_serves(cluster, why_not);
     *why_not = "This node cannot save nodes.conf: check its disk and directory";
     return false;
 }
@@ -192,8 +195,7 @@ void cluster_status(const struct cluster *cluster, struct cluster_status *status
         .current_epoch = cluster->current_epoch,
         .config_epoch = me->primary != NULL ? me->primary->config_epoch : me->config_epoch,
         .last_vote_epoch = cluster->last_vote_epoch,
-        .may_move_slots = true,
-        .grant_epoch = me->config_epoch,
+        .may_move_slots = group_may_move_slots(cluster),
         .size = cluster->size,
         .cluster_id = cluster->cluster_id,
         .manual_failover_runs = manual_is_running(cluster),

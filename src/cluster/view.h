@@ -93,7 +93,6 @@ struct cluster_status {
     bool reads_need_lease; /* a successor may write once the lease has ended */
     uint64_t current_epoch, config_epoch, last_vote_epoch;
     bool may_move_slots;  /* false while the nodes switch to consensus mode */
-    uint64_t grant_epoch; /* what the source of a slot transfer tells its target */
     unsigned slots_assigned, slots_ok, slots_pfail, slots_fail;
     unsigned nodes_pfail, nodes_fail, voters_pfail, voters_fail;
     unsigned size;       /* primaries with slots */

@@ -7,7 +7,7 @@
 #define EIR_TESTS_SIM_H
 
 #include "cluster/cluster.h"
-#include "cluster/orders.h"
+#include "cluster/cluster.h"
 #include "cluster/view.h"
 
 struct sim;

@@ -70,6 +70,16 @@ void conf_fini(struct conf *conf);
  * ERR_MALFORMED with line and reason in `why` (CONF_WHY_SIZE bytes) for a corrupt one. */
 NODISCARD enum err conf_parse(struct bytes text, struct conf *conf, char *why);
 
+/* For the value of a variable: removes its text up to the first separator, and that. Takes all of
+ * it if there is none. */
+static inline struct bytes conf_take_field(struct bytes *text, char separator)
+{
+    ptrdiff_t at = bytes_index_of(*text, separator);
+    struct bytes part = at < 0 ? *text : bytes_of(text->data, (size_t)at);
+    *text = at < 0 ? BYTES_EMPTY : bytes_from(*text, (size_t)at + 1);
+    return part;
+}
+
 /* Borrowed text or NULL. */
 const char *conf_find_var(const struct conf *conf, const char *name);
 

@@ -71,6 +71,43 @@ static inline uint32_t take_count(struct cursor *cursor, size_t max, size_t row_
     return cursor->failed ? 0 : (uint32_t)count;
 }
 
+static inline void put_optional_id(struct buffer *into, const struct node_id *id)
+{
+    put_number(into, !node_id_is_none(id), 1);
+    if (!node_id_is_none(id)) put_id(into, id);
+}
+
+static inline void take_optional_id(struct cursor *cursor, struct node_id *id)
+{
+    *id = (struct node_id){ { 0 } };
+    if (take_bool(cursor)) take_id(cursor, id);
+}
+
+/* A set of slots as its ranges, in order: | n 4 | n x (first 2, last 2) | */
+static inline void put_slots(struct buffer *into, const struct slot_set *slots)
+{
+    unsigned count = 0, first, last;
+    for (unsigned slot = 0; slot_set_next_range(slots, &slot, &first, &last);) count++;
+    put_number(into, count, 4);
+    for (unsigned slot = 0; slot_set_next_range(slots, &slot, &first, &last);) {
+        put_number(into, first, 2);
+        put_number(into, last, 2);
+    }
+}
+
+static inline void take_slots(struct cursor *cursor, struct slot_set *slots)
+{
+    *slots = (struct slot_set){ { 0 } };
+    unsigned lowest = 0;
+    for (uint32_t count = take_count(cursor, SLOT_COUNT / 2, 4); count > 0; count--) {
+        unsigned first = (unsigned)take_number(cursor, 2), last = (unsigned)take_number(cursor, 2);
+        if (first < lowest || first > last || last >= SLOT_COUNT) cursor->failed = true;
+        if (cursor->failed) return;
+        slot_set_fill(slots, first, last + 1, true);
+        lowest = last + 2;
+    }
+}
+
 static inline enum err cursor_end(const struct cursor *cursor)
 {
     return cursor->failed || cursor->left.size != 0 ? ERR_MALFORMED : ERR_NONE;

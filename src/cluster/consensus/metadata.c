@@ -1,10 +1,12 @@
 /* The metadata's tables, and their encoding. Equal metadata have equal bytes.
  *
- *   | format 1 | group number 8 | founder 40 | phase 1 | highest epoch 8 | members' revision 8 |
+ *   | format 1 | group number 8 | founder 40 | phase 1 | is self-formed 1 | leader 40 |
+ *   | highest epoch 8 | members' revision 8 |
  *   | n 4 | n x member | n 4 | n x shard | n 4 | n x (length 2, shard 2): runs of slots |
  *
  *   member  | identity 48 | shard 2 | is witness 1 |
- *   shard   | id 40 | revision 8 | config epoch 8 | has primary 1 | [tenure] | n 4 | n x tenure |
+ *   shard   | id 40 | revision 8 | config epoch 8 | state 1 | tenure | has successor 1 | [tenure] |
+ *           | minimum: epoch 8, offset 8 |
  *   tenure  | node id 40 | incarnation 8 | version 8 | */
 #include "cluster/consensus/metadata.h"
 
@@ -12,21 +14,34 @@
 #include <stdlib.h>
 
 #define MEMBER_SIZE    (NODE_ID_SIZE + 8 + 2 + 1)
-#define SHARD_SIZE_MIN (NODE_ID_SIZE + 8 + 8 + 1 + 4)
 #define TENURE_SIZE    (NODE_ID_SIZE + 8 + 8)
+#define SHARD_SIZE_MIN (NODE_ID_SIZE + 8 + 8 + 1 + TENURE_SIZE + 1 + 16)
 #define RUN_SIZE       4
 
 struct metadata *metadata_create(const struct metadata_group *group)
 {
     struct metadata *metadata = memory_alloc_zero(sizeof(*metadata));
     metadata->group = *group;
+    metadata->leader = group->founder;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) metadata->owners[slot] = NO_SHARD;
     return metadata;
 }
 
+static void *copy_rows(const void *rows, size_t size)
+{
+    return size > 0 ? memcpy(memory_alloc(size), rows, size) : NULL;
+}
+
+struct metadata *metadata_clone(const struct metadata *metadata)
+{
+    struct metadata *clone = copy_rows(metadata, sizeof(*metadata));
+    clone->members = copy_rows(metadata->members, metadata->member_count * sizeof(*clone->members));
+    clone->shards = copy_rows(metadata->shards, metadata->shard_count * sizeof(*clone->shards));
+    return clone;
+}
+
 void metadata_destroy(struct metadata *metadata)
 {
-    for (size_t i = 0; i < metadata->shard_count; i++) memory_free(metadata->shards[i].former);
     memory_free(metadata->shards);
     memory_free(metadata->members);
     memory_free(metadata);
@@ -87,15 +102,33 @@ void metadata_remove_member(struct metadata *metadata, struct metadata_member *m
 }
 
 struct metadata_shard *metadata_add_shard(struct metadata *metadata, const struct node_id *id,
-                                          struct metadata_member *member)
+                                          struct metadata_member *member,
+                                          const struct tenure *tenure)
 {
-    ensure(member->shard == NO_SHARD);
-    ensure(metadata->shard_count < metadata->member_count);
+    ensure(!member->is_witness && node_id_equal(&member->identity.node, &tenure->node));
+    ensure(metadata->shard_count <= metadata->member_count);
     member->shard = (uint16_t)metadata->shard_count++;
     metadata->shards =
         memory_realloc(metadata->shards, metadata->shard_count * sizeof(*metadata->shards));
-    metadata->shards[member->shard] = (struct metadata_shard){ .id = *id };
+    metadata->shards[member->shard] =
+        (struct metadata_shard){ .id = *id, .revision = tenure->version, .primary = *tenure };
     return &metadata->shards[member->shard];
+}
+
+struct metadata_shard *metadata_shard_of(const struct metadata *metadata,
+                                         const struct node_id *node)
+{
+    const struct metadata_member *member = metadata_find_member(metadata, node);
+    return member != NULL && member->shard != NO_SHARD ? &metadata->shards[member->shard] : NULL;
+}
+
+bool metadata_shard_has_slots(const struct metadata *metadata, const struct metadata_shard *shard)
+{
+    size_t index = (size_t)(shard - metadata->shards);
+    ensure(index < metadata->shard_count);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (metadata->owners[slot] == index) return true;
+    return false;
 }
 
 static void renumber(uint16_t *index, uint16_t removed)
@@ -112,7 +145,6 @@ void metadata_remove_shard_if_empty(struct metadata *metadata, uint16_t index)
     for (size_t i = 0; i < metadata->member_count; i++)
         if (metadata->members[i].shard == index) return;
     struct metadata_shard *shard = &metadata->shards[index];
-    memory_free(shard->former);
     memmove(shard, shard + 1, (--metadata->shard_count - index) * sizeof(*shard));
     for (size_t i = 0; i < metadata->member_count; i++)
         renumber(&metadata->members[i].shard, index);
@@ -133,10 +165,12 @@ static void put_shard(struct buffer *into, const struct metadata_shard *shard)
     put_id(into, &shard->id);
     put_number(into, shard->revision, 8);
     put_number(into, shard->config_epoch, 8);
-    put_number(into, !node_id_is_none(&shard->primary.node), 1);
-    if (!node_id_is_none(&shard->primary.node)) put_tenure(into, &shard->primary);
-    put_number(into, shard->former_count, 4);
-    for (unsigned i = 0; i < shard->former_count; i++) put_tenure(into, &shard->former[i]);
+    put_number(into, shard->state, 1);
+    put_tenure(into, &shard->primary);
+    put_number(into, !node_id_is_none(&shard->successor.node), 1);
+    if (!node_id_is_none(&shard->successor.node)) put_tenure(into, &shard->successor);
+    put_number(into, shard->minimum.epoch, 8);
+    put_number(into, shard->minimum.offset, 8);
 }
 
 static void put_owners(struct buffer *into, const uint16_t *owners)
@@ -157,6 +191,8 @@ void metadata_write(const struct metadata *metadata, struct buffer *into)
     put_number(into, metadata->group.number, 8);
     put_id(into, &metadata->group.founder);
     put_number(into, metadata->group.phase, 1);
+    put_number(into, metadata->group.is_self_formed, 1);
+    put_id(into, &metadata->leader);
     put_number(into, metadata->highest_epoch, 8);
     put_number(into, metadata->members_revision, 8);
     put_number(into, metadata->member_count, 4);
@@ -182,7 +218,7 @@ static void take_members(struct cursor *cursor, struct metadata *metadata)
         take_voter_identity(cursor, &member->identity);
         member->shard = (uint16_t)take_number(cursor, 2);
         member->is_witness = take_bool(cursor);
-        if (member->is_witness && member->shard != NO_SHARD) cursor->failed = true;
+        if (member->is_witness != (member->shard == NO_SHARD)) cursor->failed = true;
         if (i > 0 && node_id_compare(&member[-1].identity.node, &member->identity.node) >= 0)
             cursor->failed = true;
     }
@@ -205,11 +241,13 @@ static void take_shards(struct cursor *cursor, struct metadata *metadata)
         take_id(cursor, &shard->id);
         shard->revision = take_stamp_number(cursor);
         shard->config_epoch = take_stamp_number(cursor);
-        if (take_bool(cursor)) take_tenure(cursor, &shard->primary);
-        shard->former_count = take_count(cursor, FORMER_PRIMARIES_MAX, TENURE_SIZE);
-        if (shard->former_count == 0) continue;
-        shard->former = memory_alloc_zero(shard->former_count * sizeof(*shard->former));
-        for (unsigned j = 0; j < shard->former_count; j++) take_tenure(cursor, &shard->former[j]);
+        uint64_t state = take_number(cursor, 1);
+        if (state >= SHARD_STATE_COUNT) cursor->failed = true;
+        shard->state = cursor->failed ? SHARD_VACANT : (enum shard_state)state;
+        take_tenure(cursor, &shard->primary);
+        if (take_bool(cursor)) take_tenure(cursor, &shard->successor);
+        shard->minimum.epoch = take_number(cursor, 8);
+        shard->minimum.offset = take_number(cursor, 8);
     }
 }
 
@@ -247,7 +285,16 @@ static bool has_unique_shard_ids(const struct metadata *metadata)
     return is_unique;
 }
 
-/* Every index names a shard, every shard has a member, and its primary is one of them. */
+static bool has_valid_tenures(const struct metadata *metadata, const struct metadata_shard *shard)
+{
+    bool is_primary_in = metadata_shard_of(metadata, &shard->primary.node) == shard;
+    if (!is_primary_in && shard->state != SHARD_VACANT) return false;
+    if (node_id_is_none(&shard->successor.node)) return true;
+    return shard->state == SHARD_FENCING &&
+           metadata_shard_of(metadata, &shard->successor.node) == shard;
+}
+
+/* Every index names a shard, every shard has a member, and its tenures belong to its members. */
 static bool is_consistent(const struct metadata *metadata)
 {
     uint8_t has_member[METADATA_MEMBERS_MAX / 8] = { 0 };
@@ -261,10 +308,7 @@ static bool is_consistent(const struct metadata *metadata)
         const struct metadata_shard *shard = &metadata->shards[i];
         if (!(has_member[i / 8] >> i % 8 & 1)) return false;
         if (shard->config_epoch > metadata->highest_epoch) return false;
-        if (node_id_is_none(&shard->primary.node)) continue;
-        const struct metadata_member *primary =
-            metadata_find_member(metadata, &shard->primary.node);
-        if (primary == NULL || primary->shard != i) return false;
+        if (!has_valid_tenures(metadata, shard)) return false;
     }
     return has_unique_shard_ids(metadata);
 }
@@ -281,7 +325,9 @@ enum err metadata_read(struct bytes bytes, struct metadata **metadata)
     if (cursor.failed || phase >= GROUP_PHASE_COUNT) return ERR_MALFORMED;
     group.phase = (enum group_phase)phase;
 
+    group.is_self_formed = take_bool(&cursor);
     struct metadata *read = metadata_create(&group);
+    take_id(&cursor, &read->leader);
     read->highest_epoch = take_stamp_number(&cursor);
     read->members_revision = take_stamp_number(&cursor);
     take_members(&cursor, read);

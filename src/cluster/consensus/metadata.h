@@ -7,29 +7,47 @@
 
 #define METADATA_FORMAT      1
 #define METADATA_MEMBERS_MAX 16000
-#define FORMER_PRIMARIES_MAX 16
 #define NO_SHARD             UINT16_MAX
 
-enum group_phase { GROUP_PREPARING, GROUP_ON, GROUP_OFF, GROUP_PHASE_COUNT };
+enum group_phase {
+    GROUP_PREPARING,
+    GROUP_ON,
+    GROUP_OFF,       /* final, after GROUP_ON */
+    GROUP_CANCELLED, /* final, after GROUP_PREPARING */
+    GROUP_PHASE_COUNT
+};
 
 /* One period in which a cluster decides by consensus. */
 struct metadata_group {
     uint64_t number; /* above that of every earlier group */
     struct node_id founder;
-    enum group_phase phase; /* GROUP_OFF is final */
+    enum group_phase phase;
+    bool is_self_formed; /* so its members want consensus without being told */
 };
 
 struct metadata_member {
     struct voter_identity identity;
-    uint16_t shard; /* an index; NO_SHARD: a spare or a witness */
+    uint16_t shard; /* an index; NO_SHARD for a witness. A spare is alone in an empty shard */
     bool is_witness;
 };
 
 /* One period in which one process is the primary of a shard. */
 struct tenure {
-    struct node_id node;  /* none: the shard has no primary */
+    struct node_id node;  /* none: there is no such tenure */
     uint64_t incarnation; /* of the process */
     uint64_t version;     /* of the metadata that promoted it */
+};
+
+enum shard_state {
+    SHARD_SERVING, /* voters grant leases to the primary's tenure */
+    SHARD_FENCING, /* that tenure has ended, but a lease of it may still run */
+    SHARD_VACANT,  /* none runs any more, and no node has asked to be promoted */
+    SHARD_STATE_COUNT
+};
+
+/* How far data are in the history of their shard. All zero is below every position. */
+struct shard_position {
+    uint64_t epoch, offset;
 };
 
 struct metadata_shard {
@@ -37,14 +55,19 @@ struct metadata_shard {
     /* The version that last changed this shard, its slots or its members. */
     uint64_t revision;
     uint64_t config_epoch;
+    enum shard_state state;
+    /* The last tenure that started; never none. Its node is a member unless the shard is vacant. */
     struct tenure primary;
-    /* Earlier primaries whose leases may still run. The primary serves once they are fenced. */
-    struct tenure *former; /* owned */
-    unsigned former_count;
+    /* SHARD_FENCING: the one that starts when the fence is complete, or none. It has never served,
+     * so another can replace it without a fence. */
+    struct tenure successor;
+    /* Data below this lack keys that were moved here: no automatic failover goes to them. */
+    struct shard_position minimum;
 };
 
 struct metadata {
     struct metadata_group group;
+    struct node_id leader; /* that proposed this value */
     uint64_t highest_epoch;
     uint64_t members_revision;       /* the version that last added or removed a member */
     struct metadata_member *members; /* owned; sorted by node id */
@@ -56,6 +79,7 @@ struct metadata {
 
 /* Without members, and with all slots unassigned. */
 struct metadata *metadata_create(const struct metadata_group *group);
+struct metadata *metadata_clone(const struct metadata *metadata);
 void metadata_destroy(struct metadata *metadata);
 
 /* NULL if there is none. Borrowed until members or shards are added or removed. */
@@ -63,15 +87,25 @@ struct metadata_member *metadata_find_member(const struct metadata *metadata,
                                              const struct node_id *node);
 struct metadata_shard *metadata_find_shard(const struct metadata *metadata,
                                            const struct node_id *id);
-/* A spare. There must be room, and no member with that node id. */
+/* In no shard yet. There must be room, and no member with that node id. */
 struct metadata_member *metadata_add_member(struct metadata *metadata,
                                             const struct voter_identity *identity);
 void metadata_remove_member(struct metadata *metadata, struct metadata_member *member);
-/* Its only member is `member`, a spare so far. It has no primary and no slots. */
+/* Moves `member` into a new shard without slots, as its primary. */
 struct metadata_shard *metadata_add_shard(struct metadata *metadata, const struct node_id *id,
-                                          struct metadata_member *member);
+                                          struct metadata_member *member,
+                                          const struct tenure *tenure);
+/* The shard of a member; NULL for a witness, and for a node that is no member. */
+struct metadata_shard *metadata_shard_of(const struct metadata *metadata,
+                                         const struct node_id *node);
+bool metadata_shard_has_slots(const struct metadata *metadata, const struct metadata_shard *shard);
 /* Removes the shard and unassigns its slots, if it has no member left. */
 void metadata_remove_shard_if_empty(struct metadata *metadata, uint16_t index);
+
+static inline bool group_has_ended(const struct metadata_group *group)
+{
+    return group->phase == GROUP_OFF || group->phase == GROUP_CANCELLED;
+}
 
 void metadata_write(const struct metadata *metadata, struct buffer *into);
 /* ERR_UNSUPPORTED: of a later format. */

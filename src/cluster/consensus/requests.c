@@ -29,30 +29,40 @@ static bool is_primary(const struct change *change)
            node_id_equal(&change->shard->primary.node, &change->request->node);
 }
 
+bool position_reaches(struct shard_position position, struct shard_position minimum)
+{
+    return position.epoch >= minimum.epoch && position.offset >= minimum.offset;
+}
+
 /* Valkey's clients and tools compare config epochs, so a new one also exceeds those on the bus. */
-static uint64_t next_epoch(const struct change *change)
+void metadata_raise_epoch(struct metadata *metadata, struct metadata_shard *shard,
+                          const struct request_context *context)
 {
-    return MAX(change->metadata->highest_epoch, change->context->current_epoch) + 1;
+    uint64_t epoch = MAX(metadata->highest_epoch, context->current_epoch) + 1;
+    shard->config_epoch = metadata->highest_epoch = MIN(epoch, STAMP_NUMBER_MAX - 1);
+    shard->revision = context->version;
 }
 
-static void raise_epoch(const struct change *change, struct metadata_shard *shard)
+void metadata_complete_fence(struct metadata *metadata, struct metadata_shard *shard,
+                             const struct request_context *context)
 {
-    shard->config_epoch = change->metadata->highest_epoch = next_epoch(change);
+    ensure(shard->state == SHARD_FENCING);
+    shard->revision = context->version;
+    if (node_id_is_none(&shard->successor.node)) {
+        shard->state = SHARD_VACANT;
+        return;
+    }
+    shard->state = SHARD_SERVING;
+    shard->primary = shard->successor;
+    shard->successor = (struct tenure){ 0 };
+    metadata_raise_epoch(metadata, shard, context);
 }
 
-static bool can_end_tenure(const struct metadata_shard *shard)
+static void leave_shard(const struct change *change)
 {
-    return node_id_is_none(&shard->primary.node) || shard->former_count < FORMER_PRIMARIES_MAX;
-}
-
-static void end_tenure(struct metadata_shard *shard)
-{
-    ensure(can_end_tenure(shard));
-    if (node_id_is_none(&shard->primary.node)) return;
-    shard->former =
-        memory_realloc(shard->former, (shard->former_count + 1) * sizeof(struct tenure));
-    shard->former[shard->former_count++] = shard->primary;
-    shard->primary = (struct tenure){ 0 };
+    if (change->shard == NULL) return;
+    if (node_id_equal(&change->shard->successor.node, &change->request->node))
+        change->shard->successor = (struct tenure){ 0 };
 }
 
 /* --- the types: each returns false, and has changed nothing, if it is impossible --- */
@@ -65,68 +75,99 @@ static bool apply_cancel(const struct change *change)
 static bool apply_promote(const struct change *change)
 {
     const struct metadata_request *request = change->request;
-    if (change->shard == NULL || !names_member(change)) return false;
-    if (!can_end_tenure(change->shard) || next_epoch(change) >= STAMP_NUMBER_MAX) return false;
-    end_tenure(change->shard);
-    change->shard->primary =
+    struct metadata_shard *shard = change->shard;
+    if (shard == NULL || !names_member(change)) return false;
+    bool is_planned = request->promotion == PROMOTION_PLANNED;
+    if (is_planned && shard->state != SHARD_SERVING) return false;
+    if (request->promotion == PROMOTION_RESTART && !is_primary(change)) return false;
+    if (request->promotion == PROMOTION_FAILURE) {
+        if (!position_reaches(request->position, shard->minimum)) return false;
+    } else if (!is_planned) {
+        shard->minimum = (struct shard_position){ 0 }; /* these data are the best there are */
+    }
+    bool needs_fence = shard->state != SHARD_VACANT && !is_planned;
+    shard->state = SHARD_FENCING;
+    shard->successor =
         (struct tenure){ request->node, request->incarnation, change->context->version };
-    raise_epoch(change, change->shard);
+    if (!needs_fence) metadata_complete_fence(change->metadata, shard, change->context);
     return true;
 }
 
-static bool apply_fenced(const struct change *change)
+static bool apply_end_tenure(const struct change *change)
+{
+    if (change->shard == NULL || change->shard->state != SHARD_SERVING) return false;
+    change->shard->state = SHARD_FENCING;
+    return true;
+}
+
+static bool apply_raise_epoch(const struct change *change)
 {
     if (change->shard == NULL) return false;
-    change->shard->former_count = 0;
+    metadata_raise_epoch(change->metadata, change->shard, change->context);
     return true;
 }
 
-/* Only a primary that serves can give or take slots; a former one might still write to them. */
-static bool has_started_primary(const struct metadata_shard *shard)
-{
-    return shard != NULL && !node_id_is_none(&shard->primary.node) && shard->former_count == 0;
-}
-
+/* A serving source holds the slots at the revision that is named; a vacant one cannot write. The
+ * primary of one that is being fenced knows of neither. */
 static bool apply_move_slots(const struct change *change)
 {
-    const struct slot_set *slots = &change->request->slots;
+    const struct metadata_request *request = change->request;
     uint16_t *owners = change->metadata->owners;
-    if (!has_started_primary(change->shard) || !has_started_primary(change->target)) return false;
-    if (slot_set_is_empty(slots) || next_epoch(change) >= STAMP_NUMBER_MAX) return false;
+    if (change->shard != NULL && change->shard->state == SHARD_FENCING) return false;
+    if (change->target != NULL && change->target->state != SHARD_SERVING) return false;
+    if (change->shard == change->target || slot_set_is_empty(&request->slots)) return false;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
-        if (slot_set_has(slots, slot) && owners[slot] != index_of(change, change->shard))
+        if (slot_set_has(&request->slots, slot) && owners[slot] != index_of(change, change->shard))
             return false;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
-        if (slot_set_has(slots, slot)) owners[slot] = index_of(change, change->target);
-    raise_epoch(change, change->target);
-    return true;
-}
-
-static bool apply_add_member(const struct change *change)
-{
-    const struct metadata_request *request = change->request;
-    if (change->member != NULL || node_id_is_none(&request->node) || request->store_id == 0)
-        return false;
-    if (change->metadata->member_count == METADATA_MEMBERS_MAX) return false;
-    struct voter_identity identity = { request->node, request->store_id };
-    metadata_add_member(change->metadata, &identity)->is_witness = request->is_witness;
-    return true;
-}
-
-static bool apply_remove_member(const struct change *change)
-{
-    if (!names_member(change)) return false;
-    if (is_primary(change) && !can_end_tenure(change->shard)) return false;
-    if (is_primary(change)) end_tenure(change->shard);
-    metadata_remove_member(change->metadata, change->member);
+        if (slot_set_has(&request->slots, slot)) owners[slot] = index_of(change, change->target);
+    if (change->target == NULL) return true;
+    metadata_raise_epoch(change->metadata, change->target, change->context);
+    if (request->position.offset > 0) change->target->minimum = request->position;
     return true;
 }
 
 static bool apply_join_shard(const struct change *change)
 {
-    if (!names_member(change) || change->target == NULL) return false;
-    if (change->member->is_witness || is_primary(change)) return false;
-    change->member->shard = index_of(change, change->target);
+    struct metadata *metadata = change->metadata;
+    if (!names_member(change) || change->shard == NULL || change->target == NULL) return false;
+    uint16_t from = index_of(change, change->shard), to = index_of(change, change->target);
+    if (!is_primary(change)) {
+        leave_shard(change);
+        change->member->shard = to;
+        return true;
+    }
+    if (metadata_shard_has_slots(metadata, change->shard)) return false;
+    for (size_t i = 0; i < metadata->member_count; i++)
+        if (metadata->members[i].shard == from) metadata->members[i].shard = to;
+    return true;
+}
+
+static bool apply_new_shard(const struct change *change)
+{
+    const struct metadata_request *request = change->request;
+    if (!names_member(change) || change->shard == NULL || is_primary(change)) return false;
+    if (node_id_is_none(&request->new_shard)) return false;
+    if (metadata_find_shard(change->metadata, &request->new_shard) != NULL) return false;
+    leave_shard(change);
+    struct tenure tenure = { request->node, request->incarnation, change->context->version };
+    metadata_add_shard(change->metadata, &request->new_shard, change->member, &tenure);
+    return true;
+}
+
+/* The slots of a shard without members are free to be taken, so their primary is fenced first. */
+static bool apply_remove_member(const struct change *change)
+{
+    if (!names_member(change)) return false;
+    if (is_primary(change)) {
+        struct metadata_shard *shard = change->shard;
+        if (shard->state != SHARD_VACANT && metadata_shard_has_slots(change->metadata, shard))
+            return false;
+        shard->state = SHARD_VACANT;
+        shard->successor = (struct tenure){ 0 };
+    }
+    leave_shard(change);
+    metadata_remove_member(change->metadata, change->member);
     return true;
 }
 
@@ -136,11 +177,12 @@ static const struct {
 } rows[REQUEST_TYPE_END] = {
     [REQUEST_CANCEL] = { apply_cancel, false },
     [REQUEST_PROMOTE] = { apply_promote, false },
-    [REQUEST_FENCED] = { apply_fenced, false },
+    [REQUEST_END_TENURE] = { apply_end_tenure, false },
+    [REQUEST_RAISE_EPOCH] = { apply_raise_epoch, false },
     [REQUEST_MOVE_SLOTS] = { apply_move_slots, false },
-    [REQUEST_ADD_MEMBER] = { apply_add_member, true },
+    [REQUEST_JOIN_SHARD] = { apply_join_shard, false },
+    [REQUEST_NEW_SHARD] = { apply_new_shard, false },
     [REQUEST_REMOVE_MEMBER] = { apply_remove_member, true },
-    [REQUEST_JOIN_SHARD] = { apply_join_shard, true },
 };
 
 /* --- revisions --- */
@@ -162,7 +204,7 @@ bool request_is_settled(const struct metadata *committed, const struct metadata_
 {
     ensure(request->type >= REQUEST_CANCEL && request->type < REQUEST_TYPE_END);
     if (committed->group.number != request->group_number) return true;
-    if (committed->group.phase == GROUP_OFF) return true;
+    if (group_has_ended(&committed->group)) return true;
     if (has_changed(committed, &request->shard) || has_changed(committed, &request->target))
         return true;
     return rows[request->type].touches_members &&
@@ -190,14 +232,64 @@ enum request_verdict request_apply(struct metadata *metadata,
     bool is_possible = metadata->group.phase == GROUP_ON &&
                        !names_future(request, context->version) &&
                        (change.shard == NULL || change.shard != change.target);
+    uint16_t shard = index_of(&change, change.shard), target = index_of(&change, change.target);
     if (!is_possible || !rows[request->type].apply(&change)) return REQUEST_IMPOSSIBLE;
 
     if (rows[request->type].touches_members) metadata->members_revision = context->version;
-    if (change.target != NULL) change.target->revision = context->version;
-    if (change.shard != NULL) {
-        change.shard->revision = context->version;
-        metadata_remove_shard_if_empty(metadata, index_of(&change, change.shard));
+    if (target != NO_SHARD) metadata->shards[target].revision = context->version;
+    if (shard != NO_SHARD) {
+        metadata->shards[shard].revision = context->version;
+        metadata_remove_shard_if_empty(metadata, shard);
     }
     ensure(request_is_settled(metadata, request));
     return REQUEST_APPLIED;
+}
+
+/* --- encoding ---
+ *
+ *   | type 1 | group 8 | shard | target | members' revision 8 | node | incarnation 8 |
+ *   | promotion 1 | position 16 | new shard | slots |
+ *
+ * A shard is an optional id and a revision. */
+
+void put_request(struct buffer *into, const struct metadata_request *request)
+{
+    put_number(into, request->type, 1);
+    put_number(into, request->group_number, 8);
+    put_optional_id(into, &request->shard.id);
+    put_number(into, request->shard.revision, 8);
+    put_optional_id(into, &request->target.id);
+    put_number(into, request->target.revision, 8);
+    put_number(into, request->members_revision, 8);
+    put_optional_id(into, &request->node);
+    put_number(into, request->incarnation, 8);
+    put_number(into, request->promotion, 1);
+    put_number(into, request->position.epoch, 8);
+    put_number(into, request->position.offset, 8);
+    put_optional_id(into, &request->new_shard);
+    put_slots(into, &request->slots);
+}
+
+void take_request(struct cursor *cursor, struct metadata_request *request)
+{
+    *request = (struct metadata_request){ 0 };
+    uint64_t type = take_number(cursor, 1);
+    request->group_number = take_stamp_number(cursor);
+    take_optional_id(cursor, &request->shard.id);
+    request->shard.revision = take_stamp_number(cursor);
+    take_optional_id(cursor, &request->target.id);
+    request->target.revision = take_stamp_number(cursor);
+    request->members_revision = take_stamp_number(cursor);
+    take_optional_id(cursor, &request->node);
+    request->incarnation = take_number(cursor, 8);
+    uint64_t promotion = take_number(cursor, 1);
+    request->position.epoch = take_number(cursor, 8);
+    request->position.offset = take_number(cursor, 8);
+    take_optional_id(cursor, &request->new_shard);
+    take_slots(cursor, &request->slots);
+    if (type < REQUEST_CANCEL || type >= REQUEST_TYPE_END || promotion >= PROMOTION_KIND_COUNT)
+        cursor->failed = true;
+    if (cursor->failed) return;
+    request->type = (enum metadata_request_type)type;
+    request->promotion = (enum promotion_kind)promotion;
 }

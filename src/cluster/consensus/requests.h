@@ -11,14 +11,27 @@
 
 /* The comments name the fields that each type uses. */
 enum metadata_request_type {
-    REQUEST_CANCEL = 1,    /* shard: only a new revision, which settles other requests for it */
-    REQUEST_PROMOTE,       /* shard, node, incarnation: a member becomes its primary */
-    REQUEST_FENCED,        /* shard: its former primaries cannot write any more */
-    REQUEST_MOVE_SLOTS,    /* shard, target, slots */
-    REQUEST_ADD_MEMBER,    /* members_revision, node, store_id, is_witness */
+    REQUEST_CANCEL = 1,  /* shard: only a new revision, which settles other requests for it */
+    REQUEST_PROMOTE,     /* shard, node, incarnation, promotion, position */
+    REQUEST_END_TENURE,  /* shard: it is fenced, although there is no successor */
+    REQUEST_RAISE_EPOCH, /* shard */
+    /* slots, from `shard` (none: they are unassigned) to `target` (none: they become unassigned);
+     * position, if it is not zero, becomes the target's minimum */
+    REQUEST_MOVE_SLOTS,
+    REQUEST_JOIN_SHARD,    /* shard, node, target. The primary of an empty shard takes all along */
+    REQUEST_NEW_SHARD,     /* shard, node, incarnation, new_shard: a replica leaves for that */
     REQUEST_REMOVE_MEMBER, /* members_revision, node, and shard if it is in one */
-    REQUEST_JOIN_SHARD,    /* members_revision, node, target, and shard if it is in one */
     REQUEST_TYPE_END
+};
+
+enum promotion_kind {
+    PROMOTION_FAILURE, /* the primary has failed */
+    /* The primary has paused at this revision, and the node has all its writes. It starts at once:
+     * the primary writes nothing until it knows the outcome. */
+    PROMOTION_PLANNED,
+    PROMOTION_FORCED,  /* by an operator, or by a primary that has lost data */
+    PROMOTION_RESTART, /* of the last primary itself */
+    PROMOTION_KIND_COUNT
 };
 
 struct shard_revision {
@@ -33,8 +46,9 @@ struct metadata_request {
     uint64_t members_revision;
     struct node_id node;
     uint64_t incarnation;
-    uint64_t store_id;
-    bool is_witness;
+    enum promotion_kind promotion;
+    struct shard_position position;
+    struct node_id new_shard;
     struct slot_set slots;
 };
 
@@ -60,5 +74,19 @@ enum request_verdict request_apply(struct metadata *metadata,
 /* Whether these committed metadata, at least as new as those that the request was made from, end
  * the doubt about it. They then show its outcome, and no copy of it can be applied any more. */
 bool request_is_settled(const struct metadata *committed, const struct metadata_request *request);
+
+/* Changes that the leader makes by itself. Each gives what it touches a new revision. */
+
+/* The fence of the shard is complete: its successor starts, or it becomes vacant. */
+void metadata_complete_fence(struct metadata *metadata, struct metadata_shard *shard,
+                             const struct request_context *context);
+/* Gives the shard a config epoch above all others. */
+void metadata_raise_epoch(struct metadata *metadata, struct metadata_shard *shard,
+                          const struct request_context *context);
+
+bool position_reaches(struct shard_position position, struct shard_position minimum);
+
+void put_request(struct buffer *into, const struct metadata_request *request);
+void take_request(struct cursor *cursor, struct metadata_request *request);
 
 #endif

@@ -173,6 +173,18 @@ static bool can_improve(const struct voter_choice *choice, const struct selectio
     return cost_compare(&after, &before, COST_QUALITY_END) < 0;
 }
 
+/* Which of several voters that must go is removed first: the higher. One that still answers is
+ * needed to commit the removal of those that do not. */
+static unsigned removal_urgency(const struct voter_choice *choice,
+                                const struct voter_identity *voter)
+{
+    if (voter_identity_equal(voter, &choice->leader)) return 0;
+    for (size_t i = 0; i < choice->member_count; i++)
+        if (voter_identity_equal(&choice->members[i].identity, voter))
+            return choice->members[i].is_silent ? 2 : 1;
+    return 2;
+}
+
 /* With three or more voters, one changes at a time. `current` are those that may stay. */
 static struct voter_step next_single_change(const struct voter_choice *choice,
                                             struct selection current, unsigned available,
@@ -183,7 +195,8 @@ static struct voter_step next_single_change(const struct voter_choice *choice,
     for (unsigned i = 0; i < config->count; i++) {
         const struct voter_identity *voter = &config->voters[i];
         if (selection_has(&current, voter)) continue;
-        if (unfit == NULL || voter_identity_equal(unfit, &choice->leader)) unfit = voter;
+        if (unfit == NULL || removal_urgency(choice, voter) > removal_urgency(choice, unfit))
+            unfit = voter;
     }
     if (unfit != NULL) return remove_voter(choice, unfit, &current);
     if (current.count > wanted) {
@@ -212,8 +225,8 @@ struct voter_step voter_choice_next(const struct voter_choice *choice)
         if (voter_config_find(config, &member->identity) >= 0)
             current.members[current.count++] = member;
     }
-    /* The last node to stop keeps the vote, and leads again when it returns. */
-    if (available == 0 && config->count <= 2) return (struct voter_step){ .type = VOTERS_STAY };
+    /* The last nodes to stop keep their votes, and elect a leader again when they return. */
+    if (available == 0) return (struct voter_step){ .type = VOTERS_STAY };
     unsigned wanted = MIN(MAX(available, 1u), (unsigned)VOTERS_WANTED_MAX);
     if (wanted % 2 == 0) wanted--;
     if (config->count > 2) return next_single_change(choice, current, available, wanted);
@@ -223,4 +236,21 @@ struct voter_step voter_choice_next(const struct voter_choice *choice)
     wanted = MIN(wanted, 3u);
     while (chosen.count < wanted) add_best(choice, &chosen, wanted);
     return change_to(choice, &chosen);
+}
+
+struct voter_config voter_choice_first(const struct voter_choice *choice)
+{
+    struct selection chosen = { 0 };
+    unsigned available = 0;
+    for (size_t i = 0; i < choice->member_count; i++) {
+        const struct voter_prospect *member = &choice->members[i];
+        bool is_leader = voter_identity_equal(&member->identity, &choice->leader);
+        if (is_leader) chosen.members[chosen.count++] = member;
+        available += is_leader || member->health == MEMBER_HEALTHY;
+    }
+    ensure(chosen.count == 1);
+    unsigned wanted = MIN(available, (unsigned)VOTERS_WANTED_MAX);
+    if (wanted % 2 == 0) wanted--;
+    while (chosen.count < wanted) add_best(choice, &chosen, wanted);
+    return change_to(choice, &chosen).config;
 }

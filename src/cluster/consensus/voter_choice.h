@@ -18,6 +18,7 @@ struct voter_prospect {
     struct voter_identity identity;
     enum member_health health;
     uint32_t zone, host; /* equal numbers for equal zones and hosts */
+    bool is_silent;      /* suspected right now, whatever its health */
     bool is_witness;
     bool is_primary;
 };
@@ -44,5 +45,7 @@ struct voter_step {
 
 /* Takes time in proportion to the number of members. */
 struct voter_step voter_choice_next(const struct voter_choice *choice);
+/* All voters of a new group at once. `config` has the leader, who stays. */
+struct voter_config voter_choice_first(const struct voter_choice *choice);
 
 #endif

@@ -35,14 +35,17 @@
 #define REVIEW_MS        50 /* looks again whether there is a quorum */
 #define REVIEW_SLOW_MS   500 /* ... and whether I may stand at all */
 
+#define TO_ATTEMPT                                                                                 \
+    (1u << ELECTION_IDLE | 1u << ELECTION_WAITING | 1u << ELECTION_STANDING |                      \
+     1u << ELECTION_REQUESTING)
+
 static const unsigned state_may_become[ELECTION_STATE_COUNT] = {
-    [ELECTION_IDLE] = 1u << ELECTION_IDLE | 1u << ELECTION_DRAINING | 1u << ELECTION_WAITING |
-                      1u << ELECTION_STANDING,
-    [ELECTION_DRAINING] = 1u << ELECTION_IDLE | 1u << ELECTION_COLLECTING |
-                          1u << ELECTION_WAITING | 1u << ELECTION_STANDING,
-    [ELECTION_COLLECTING] = 1u << ELECTION_IDLE | 1u << ELECTION_WAITING | 1u << ELECTION_STANDING,
-    [ELECTION_WAITING] = 1u << ELECTION_IDLE | 1u << ELECTION_WAITING | 1u << ELECTION_STANDING,
-    [ELECTION_STANDING] = 1u << ELECTION_IDLE | 1u << ELECTION_WAITING | 1u << ELECTION_STANDING,
+    [ELECTION_IDLE] = TO_ATTEMPT | 1u << ELECTION_DRAINING,
+    [ELECTION_DRAINING] = TO_ATTEMPT | 1u << ELECTION_COLLECTING,
+    [ELECTION_COLLECTING] = TO_ATTEMPT,
+    [ELECTION_WAITING] = TO_ATTEMPT,
+    [ELECTION_STANDING] = TO_ATTEMPT,
+    [ELECTION_REQUESTING] = TO_ATTEMPT,
 };
 
 static void move_to(struct cluster *cluster, enum election_state state, time_ms due_ms)
@@ -52,7 +55,7 @@ static void move_to(struct cluster *cluster, enum election_state state, time_ms 
     if (state != ELECTION_STANDING) election->epoch = 0; /* its votes count no more */
     if (state != ELECTION_IDLE) due_ms = MIN(due_ms, election->until_ms);
     election->state = state;
-    cluster->shown.is_candidate = state == ELECTION_STANDING;
+    cluster->shown.is_candidate = state == ELECTION_STANDING || state == ELECTION_REQUESTING;
     election->due_ms = due_ms;
     cluster_deadline_set(cluster, DEADLINE_ELECTION, due_ms);
 }
@@ -90,7 +93,7 @@ static const char *why_not(const struct cluster *cluster, enum election_kind kin
     candidate.age_ms = MAX(cluster->now_ms - facts->link_active_ms, 0);
     /* A primary is silent for a node timeout before it fails: that is not the replica's fault. */
     if (candidate.age_ms > options->node_timeout_ms) candidate.age_ms -= options->node_timeout_ms;
-    if (options->replica_validity_factor > 0) {
+    if (options->replica_validity_factor > 0 && !cluster->terms.is_recovery) {
         candidate.age_max_ms = options->repl_ping_period_ms +
                                options->node_timeout_ms * options->replica_validity_factor;
     }
@@ -139,6 +142,7 @@ static bool may_stand(const struct cluster *cluster, const struct peer *sibling)
     if (IS_CLASSIC(cluster) || !sibling->is_eir) return true; /* Valkey: nofailover only */
     if (!peer_is_connected(sibling) || !peer_is_healthy(sibling)) return false;
     const struct position_report *final = position_report_find(cluster, sibling);
+    if (final != NULL && cluster->terms.is_recovery) return final->position.exists;
     return final != NULL ? final->is_eligible : (sibling->eir_flags & EIR_ELIGIBLE) != 0;
 }
 
@@ -175,6 +179,7 @@ static unsigned my_rank(const struct cluster *cluster)
 /* How many failed primaries with slots and replicas come before mine, in the order of shards. */
 static unsigned primary_rank(const struct cluster *cluster)
 {
+    if (!cluster->mode->has_classic_voters) return 0; /* promotions do not collide */
     unsigned rank = 0;
     const struct cluster_options *options = &cluster->options;
     time_ms old_ms = options->node_timeout_ms * options->replica_validity_factor;
@@ -192,6 +197,7 @@ static unsigned primary_rank(const struct cluster *cluster)
 static bool needs_classic_voters(const struct cluster *cluster)
 {
     if (IS_CLASSIC(cluster)) return true;
+    if (!cluster->mode->has_classic_voters) return false;
     unsigned eir_voters = 0;
     unsigned classic_voters = 0;
     VOTERS_EACH(cluster, peer) {
@@ -292,7 +298,7 @@ static unsigned votes_possible(const struct cluster *cluster)
     return possible;
 }
 
-static enum takeover_reason takeover_reason(const struct cluster *cluster)
+enum takeover_reason election_takeover_reason(const struct cluster *cluster)
 {
     if (cluster->election.kind != ELECTION_FAILURE) return cluster->election.reason;
     return cluster->me->primary->failed_hard ? TAKEOVER_CRASH : TAKEOVER_SILENCE;
@@ -304,7 +310,7 @@ static void win(struct cluster *cluster, unsigned votes)
     uint64_t epoch = epoch_won;
     ensure(epoch > 0);
     ensure(cluster->me->primary != NULL);
-    cluster->counters.takeovers[takeover_reason(cluster)]++;
+    cluster->counters.takeovers[election_takeover_reason(cluster)]++;
     give_up(cluster); /* nothing of it runs any more */
     cluster_emit(cluster, EVENT_ELECTION_WON, .count = votes, .total = lease_quorum(cluster),
                  .epoch = epoch);
@@ -363,7 +369,7 @@ static void begin_attempt(struct cluster *cluster)
     cluster_deadline_set(cluster, DEADLINE_ELECTION, election->due_ms);
 }
 
-static void stand(struct cluster *cluster)
+void election_ask_for_votes(struct cluster *cluster)
 {
     struct election *election = &cluster->election;
     uint64_t epoch = epochs_highest(cluster) + 1;
@@ -393,14 +399,49 @@ static bool sees_quorum(const struct cluster *cluster)
     return seen >= lease_quorum(cluster);
 }
 
+const char *election_obstacle_to_votes(const struct cluster *cluster, bool is_automatic)
+{
+    if (!sees_quorum(cluster)) return "no majority of the voters is reachable";
+    if (is_automatic && leaves_it_to_sibling(cluster)) return "another replica has newer data";
+    return NULL;
+}
+
 const char *election_obstacle(const struct cluster *cluster, enum election_kind kind)
 {
     const char *reason = why_not(cluster, kind);
     if (reason != NULL) return reason;
-    if (!sees_quorum(cluster)) return "no majority of the voters is reachable";
-    if (kind == ELECTION_FAILURE && leaves_it_to_sibling(cluster))
-        return "another replica has newer data";
-    return NULL;
+    return cluster->mode->election_obstacle(cluster, kind == ELECTION_FAILURE);
+}
+
+/* --- requesting a promotion --- */
+
+/* The leader promotes the first replica that asks. So each sibling that has reported better data
+ * gets a heartbeat timeout to ask first, counted from when a promotion became possible. */
+const char *election_obstacle_to_request(const struct cluster *cluster, bool is_automatic)
+{
+    if (!is_automatic || IS_PLANTED(cluster, PLANT_RANK_IGNORED)) return NULL;
+    time_ms turn_ms = cluster->election.bound_ms;
+    PEERS_EACH(cluster, peer)
+    {
+        if (!is_sibling(cluster, peer) || !will_tell(peer)) continue;
+        const struct position_report *report = position_report_find(cluster, peer);
+        if (report == NULL && cluster->terms.is_recovery)
+            return "another replica has not said how far its data are";
+        if (report != NULL && may_stand(cluster, peer) && is_better(cluster, peer))
+            turn_ms += cluster->terms.silence_ms;
+    }
+    bool must_wait = cluster->now_ms < turn_ms || leaves_it_to_sibling(cluster);
+    return must_wait ? "another replica has newer data" : NULL;
+}
+
+void election_request_promotion(struct cluster *cluster)
+{
+    if (cluster->election.state != ELECTION_REQUESTING) cluster->pong_to_shard = true;
+    cluster->election.attempts++;
+    cluster->election.obstacle = "the voters did not commit the promotion";
+    move_to(cluster, ELECTION_REQUESTING, cluster->now_ms + REVIEW_SLOW_MS);
+    send_fail(cluster);
+    cluster_deadline_set(cluster, DEADLINE_GROUP, cluster->now_ms);
 }
 
 /* My turn has come: stands, or says why not and looks again later. */
@@ -410,7 +451,7 @@ static void try_to_stand(struct cluster *cluster)
     const char *reason = election_obstacle(cluster, election->kind);
     if (reason == NULL) {
         election->is_refused = false;
-        stand(cluster);
+        cluster->mode->stand(cluster);
         return;
     }
     if (!election->is_refused) {
@@ -587,7 +628,8 @@ void election_on_deadline(struct cluster *cluster)
     switch (election->state) {
     case ELECTION_DRAINING: collect(cluster); break;
     case ELECTION_COLLECTING: line_up(cluster); break;
-    case ELECTION_WAITING: try_to_stand(cluster); break;
+    case ELECTION_WAITING:
+    case ELECTION_REQUESTING: try_to_stand(cluster); break;
     case ELECTION_STANDING:
         if (election->is_saving)
             begin_attempt(cluster);
@@ -736,6 +778,23 @@ void election_on_primary_grew(struct cluster *cluster, struct peer *primary)
     ensure(primary != cluster->me);
     if (cluster->election.state != ELECTION_STANDING) return;
     wait_for_retry(cluster, RETRY_LOW_MS, "the primary has more slots than were asked for");
+}
+
+void election_restart_ranks(struct cluster *cluster)
+{
+    struct election *election = &cluster->election;
+    election->bound_ms = cluster->now_ms;
+    if (!cluster->terms.is_recovery || election->state < ELECTION_WAITING) return;
+    /* Recovery lets replicas stand that have told each other that they may not. */
+    PEERS_EACH(cluster, peer) if (is_sibling(cluster, peer)) tell_sibling(cluster, peer);
+}
+
+void election_on_mode_changed(struct cluster *cluster)
+{
+    ensure(cluster->election.state != ELECTION_STANDING);
+    cluster->election.bound_ms = cluster->now_ms;
+    if (cluster->election.state == ELECTION_REQUESTING)
+        move_to(cluster, ELECTION_WAITING, cluster->now_ms + REVIEW_MS);
 }
 
 void election_on_suspended(struct cluster *cluster)

@@ -15,6 +15,7 @@ enum election_state {
     ELECTION_COLLECTING, /* told the siblings my offset, hearing theirs */
     ELECTION_WAITING,    /* for my turn: by rank, or to try again */
     ELECTION_STANDING,   /* asked for votes */
+    ELECTION_REQUESTING, /* consensus mode: group/promotion.c requests the promotion */
     ELECTION_STATE_COUNT
 };
 
@@ -91,6 +92,16 @@ void election_on_suspended(struct cluster *cluster);
 /* The node is about to be forgotten: drop every pointer to it. */
 void election_on_primary_grew(struct cluster *cluster, struct peer *primary);
 void election_on_peer_removed(struct cluster *cluster, struct peer *peer);
+/* For struct mode: by the votes of the primaries, or by a request to the consensus leader. */
+const char *election_obstacle_to_votes(const struct cluster *cluster, bool is_automatic);
+void election_ask_for_votes(struct cluster *cluster);
+const char *election_obstacle_to_request(const struct cluster *cluster, bool is_automatic);
+void election_request_promotion(struct cluster *cluster);
+/* No promotion was possible until now: better replicas get their head start anew. */
+void election_restart_ranks(struct cluster *cluster);
+/* The mode has changed: an election that runs goes on by the new rules. */
+void election_on_mode_changed(struct cluster *cluster);
+enum takeover_reason election_takeover_reason(const struct cluster *cluster);
 /* Why an election of this kind cannot be won now, as static text; NULL: it may be. */
 const char *election_obstacle(const struct cluster *cluster, enum election_kind kind);
 /* For my Eir header: EIR_STANDING and EIR_ELIGIBLE. */

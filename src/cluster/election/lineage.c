@@ -194,8 +194,10 @@ static bool is_better_successor(const struct cluster *cluster, const struct peer
     const struct lineage *lineage = &cluster->lineage;
     /* A new epoch shows that the one who was asked is in an election, which may take several tries.
      * A replica with less data must not overtake it meanwhile. */
+    const struct peer *asked = node_id_equal(&peer->id, &lineage->asked) ? peer : best;
+    bool is_standing = asked != NULL && (asked->eir_flags & EIR_STANDING);
     bool is_trying =
-        cluster->current_epoch > lineage->chosen_epoch &&
+        (cluster->current_epoch > lineage->chosen_epoch || is_standing) &&
         cluster->now_ms - lineage->chosen_ms < cluster->options.manual_failover_timeout_ms;
     bool is_stale = cluster->now_ms - lineage->asked_ms >= ASK_MS && !is_trying;
     if (best == NULL || (is_stale && node_id_equal(&best->id, &lineage->asked))) return true;
@@ -283,6 +285,8 @@ static void look_for_heir(struct cluster *cluster)
     struct lineage *lineage = &cluster->lineage;
     struct heirs heirs = find_heirs(cluster);
     ensure(cluster->shown.is_data_lost);
+    /* Replicas that return together with the voters must still be heard. */
+    if (!cluster->mode->can_resume(cluster)) lineage->lost_ms = cluster->now_ms;
     if (heirs.known == 0) {
         serve_again(cluster, "this shard has no replicas");
         return;
@@ -465,7 +469,8 @@ void lineage_on_role_changed(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
     ensure(cluster->me != NULL);
-    if (cluster->shown.is_data_lost && peer_is_owner(cluster->me)) return;
+    bool is_check_due = cluster->shown.is_data_lost || !cluster->shown.is_data_checked;
+    if (is_check_due && peer_is_owner(cluster->me)) return;
     if (cluster->shown.is_data_lost) {
         cluster_emit(cluster, EVENT_RESTART_REPLACED);
         cluster_changed(cluster);
@@ -486,13 +491,24 @@ void lineage_on_role_changed(struct cluster *cluster)
 void lineage_on_slots_restored(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
-    if (IS_CLASSIC(cluster) || cluster->shown.is_data_lost || !peer_is_voter(cluster->me))
+    if (IS_CLASSIC(cluster) || cluster->shown.is_data_lost || !peer_has_slots(cluster->me))
         return;
     ensure(cluster->shown.is_data_checked); /* nothing was to be checked: it owned no slots */
     lineage->loaded_offset = 0;
     begin_loss(cluster, false);
     cluster_changed(cluster);
     look_for_heir(cluster);
+}
+
+void lineage_check_again(struct cluster *cluster)
+{
+    if (cluster->shown.is_data_lost || !peer_is_owner(cluster->me)) return;
+    cluster_changed(cluster);
+    cluster->shown.is_data_checked = cluster->positions.has_facts;
+    if (!cluster->shown.is_data_checked) return; /* the check follows the load */
+    cluster->lineage.loaded_offset = 0;
+    begin_loss(cluster, position_exists(cluster) && cluster->facts.has_keys);
+    cluster_deadline_set(cluster, DEADLINE_LINEAGE, cluster->now_ms);
 }
 
 void lineage_on_peer_removed(struct cluster *cluster, struct peer *peer)

@@ -59,6 +59,8 @@ void lineage_on_eir(struct cluster *cluster, struct peer *sender,
 void lineage_on_role_changed(struct cluster *cluster);
 /* Slots are mine that my nodes.conf did not know: what it knows of the data is as old. */
 void lineage_on_slots_restored(struct cluster *cluster);
+/* This node owns slots that another process may have served since: the check of a restart. */
+void lineage_check_again(struct cluster *cluster);
 void lineage_on_peer_removed(struct cluster *cluster, struct peer *peer);
 /* ORDER_SERVE_EMPTY. */
 void lineage_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer);

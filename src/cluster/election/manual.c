@@ -205,6 +205,10 @@ static void show_pause(struct cluster *cluster, struct peer *replica)
 {
     ensure(manual_is_paused(cluster));
     if (peer_is_connected(replica)) peer_ping_soon(cluster, replica);
+    if (!cluster->mode->has_classic_voters) {
+        cluster_deadline_set(cluster, DEADLINE_GROUP, cluster->now_ms); /* tells the revision */
+        return;
+    }
     VOTERS_EACH(cluster, peer) {
         if (peer == cluster->me || !peer_is_voter(peer) || !peer_is_connected(peer)) continue;
         if (peer->is_eir) peer_ping_soon(cluster, peer);
@@ -279,7 +283,7 @@ static void handed_over(struct cluster *cluster, const char *failure)
     manual->is_handed_over = true;
     manual->is_handing_over = false;
     if (failure != NULL) cluster_emit(cluster, EVENT_SHUTDOWN_WITHOUT_FAILOVER, .cause = failure);
-    effects_add(cluster, CLUSTER_HANDED_OVER);
+    cluster->mode->on_handed_over(cluster);
 }
 
 /* The replica that has most, of those that know how to take over. */
@@ -417,7 +421,7 @@ static void on_timeout(struct cluster *cluster)
     static const char *const reasons[MANUAL_STATE_COUNT] = {
         [MANUAL_ASKED] = "the primary did not pause its writes",
         [MANUAL_CATCHES] = "this replica did not catch up with its primary",
-        [MANUAL_STANDS] = "too few primaries voted",
+        [MANUAL_STANDS] = "too few voters agreed",
         [MANUAL_PAUSED] = "no replica took over",
     };
     cluster_emit(cluster, EVENT_MANUAL_FAILOVER_TIMED_OUT, .cause = reasons[manual->state]);

@@ -18,6 +18,7 @@
 #include "cluster/election/transfer.h"
 
 #include "base/number.h"
+#include "cluster/codec/conf.h"
 #include "cluster/election/ballot.h"
 #include "cluster/gossip/rules.h"
 
@@ -36,7 +37,7 @@ static struct peer *owner_of(const struct cluster *cluster, const struct slot_se
     return slot_set_next_range(slots, &slot, &first, &last) ? slot_owner(cluster, first) : NULL;
 }
 
-static void forget(struct cluster *cluster)
+void transfer_forget(struct cluster *cluster)
 {
     struct transfer *transfer = &cluster->transfer;
     if (transfer->is_in_doubt) cluster_save_later(cluster);
@@ -168,7 +169,7 @@ static void settle(struct cluster *cluster)
         if (owner == cluster->me && partner != NULL && peer_shard_primary(peer) == partner)
             tell_settled(cluster, peer, question(cluster, BALLOT_SETTLED));
     }
-    forget(cluster);
+    transfer_forget(cluster);
     if (owner != peer_shard_primary(cluster->me) && owner != NULL)
         slots_release(cluster, &was.slots, owner, was.role == TRANSFER_SOURCE);
 }
@@ -262,7 +263,7 @@ static void try_again(struct cluster *cluster)
 void transfer_on_deadline(struct cluster *cluster)
 {
     struct transfer *transfer = &cluster->transfer;
-    if (!peer_is_primary(cluster->me) && !transfer->is_in_doubt) forget(cluster);
+    if (!peer_is_primary(cluster->me) && !transfer->is_in_doubt) transfer_forget(cluster);
     return_last_slots(cluster);
     if (transfer->role == TRANSFER_NONE && transfer->until_ms == 0)
         transfer->until_ms = cluster->now_ms + VOTES_AWAITED_MS;
@@ -272,7 +273,7 @@ void transfer_on_deadline(struct cluster *cluster)
     enum transfer_phase phase = phase_wanted(cluster);
     if (phase == TRANSFER_IDLE) {
         if (transfer->is_in_doubt) settle(cluster);
-        forget(cluster);
+        transfer_forget(cluster);
         return;
     }
     if (phase != transfer->phase) enter(cluster, phase);
@@ -380,7 +381,7 @@ void transfer_on_order(struct cluster *cluster, const struct cluster_order *orde
     ensure(transfer->role == TRANSFER_NONE && !answer->is_error);
     ensure(peer_is_primary(cluster->me) && !slot_set_is_empty(order->slots));
     bool is_source = order->type == ORDER_GRANT_SLOTS;
-    forget(cluster); /* an epoch for a collision would claim the slots back */
+    transfer_forget(cluster); /* an epoch for a collision would claim the slots back */
     transfer->role = is_source ? TRANSFER_SOURCE : TRANSFER_TARGET;
     transfer->partner = order->id;
     transfer->source_epoch = is_source ? cluster->me->config_epoch : order->epoch;
@@ -396,8 +397,8 @@ void transfer_on_role_changed(struct cluster *cluster)
 {
     /* A successor inherits the undecided transfer. A node that becomes a replica leaves it to its
      * new primary. */
-    if (!peer_is_voter(cluster->me) || !cluster->transfer.is_in_doubt) forget(cluster);
-    if (!peer_is_voter(cluster->me)) return;
+    if (!peer_has_slots(cluster->me) || !cluster->transfer.is_in_doubt) transfer_forget(cluster);
+    if (!peer_has_slots(cluster->me)) return;
     cluster->transfer.promoted_epoch = cluster->me->config_epoch;
     cluster->transfer.ballot_floor = cluster->me->config_epoch; /* its predecessor's votes */
 }
@@ -448,28 +449,20 @@ void transfer_write_record(const struct cluster *cluster, struct buffer *into)
         buffer_printf(into, "%c%u-%u", lead, first, last);
 }
 
-static struct bytes take_until(struct bytes *text, char separator)
-{
-    ptrdiff_t at = bytes_index_of(*text, separator);
-    struct bytes part = at < 0 ? *text : bytes_of(text->data, (size_t)at);
-    *text = at < 0 ? BYTES_EMPTY : bytes_from(*text, (size_t)at + 1);
-    return part;
-}
-
 bool transfer_read_record(struct cluster *cluster, struct bytes text)
 {
     struct transfer *transfer = &cluster->transfer;
-    struct bytes role = take_until(&text, ':');
+    struct bytes role = conf_take_field(&text, ':');
     bool is_source = bytes_equal(role, BYTES("source"));
     if (!is_source && !bytes_equal(role, BYTES("target"))) return false;
-    if (!number_parse_unsigned(take_until(&text, ':'), &transfer->source_epoch)) return false;
-    if (!node_id_parse(take_until(&text, ':'), &transfer->partner)) return false;
+    if (!number_parse_unsigned(conf_take_field(&text, ':'), &transfer->source_epoch)) return false;
+    if (!node_id_parse(conf_take_field(&text, ':'), &transfer->partner)) return false;
     if (node_id_equal(&transfer->partner, &cluster->me->id)) return false;
     if (transfer->source_epoch > cluster->current_epoch) return false;
     do {
         uint64_t first, last;
-        if (!number_parse_unsigned(take_until(&text, '-'), &first)) return false;
-        if (!number_parse_unsigned(take_until(&text, ','), &last)) return false;
+        if (!number_parse_unsigned(conf_take_field(&text, '-'), &first)) return false;
+        if (!number_parse_unsigned(conf_take_field(&text, ','), &last)) return false;
         if (first > last || last >= SLOT_COUNT) return false;
         slot_set_fill(&transfer->slots, (unsigned)first, (unsigned)last + 1, true);
     } while (text.size > 0);

@@ -26,6 +26,7 @@ void transfer_on_eir(struct cluster *cluster, struct peer *sender,
                      const struct cluster_message *message);
 /* DEADLINE_TRANSFER is due. Rules below this one set it when they have changed something. */
 void transfer_on_deadline(struct cluster *cluster);
+void transfer_forget(struct cluster *cluster);
 void transfer_on_role_changed(struct cluster *cluster);
 
 /* nodes.conf: "source|target:epoch:partner:first-last,..." */

@@ -264,7 +264,7 @@ static enum vote decide(struct cluster *cluster, const struct peer *candidate,
     ensure(candidate != cluster->me);
     bool is_leaving = cluster->manual.state == MANUAL_PAUSED;
     bool is_current = IS_CLASSIC(cluster) || (lease_holds(cluster) && !is_leaving);
-    struct voter voter = { .is_voter = peer_is_voter(cluster->me),
+    struct voter voter = { .is_voter = cluster->mode->follows_claims && peer_is_voter(cluster->me),
                            .is_current = is_current,
                            .epoch_current = cluster->current_epoch,
                            .epoch_voted = cluster->last_vote_epoch };
@@ -541,7 +541,8 @@ void vote_on_role_changed(struct cluster *cluster)
 {
     ensure(cluster->me != NULL);
     /* Without electors nobody has told me what my predecessor may have promised. */
-    if (peer_is_voter(cluster->me) && !cluster->voting.has_inherited)
+    bool is_voter = cluster->mode->has_classic_voters && peer_is_voter(cluster->me);
+    if (is_voter && !cluster->voting.has_inherited)
         promises_inherit(cluster, cluster->options.node_timeout_ms);
     cluster->voting.has_inherited = false;
 }

@@ -161,6 +161,7 @@ static void take_shard_id(struct cluster *cluster, struct peer *sender,
                           const struct node_id *shard_id)
 {
     ensure(sender != cluster->me);
+    if (sender->is_member) return;
     if (node_id_is_none(shard_id) || node_id_equal(shard_id, &sender->shard_id)) return;
     sender->shard_id = *shard_id;
     if (cluster->me->primary == sender) cluster->me->shard_id = *shard_id;
@@ -175,6 +176,7 @@ static void take_forgotten(struct cluster *cluster, const struct extensions *ext
         if (forgotten->ttl_s == 0 || forgotten->ttl_s > UINT32_MAX) continue;
         struct peer *peer = peers_find(cluster, &forgotten->id);
         if (peer == NULL || peer == cluster->me || peer == cluster->me->primary) continue;
+        if (peer->is_member) continue;
         ban_add(cluster, &forgotten->id, (time_ms)forgotten->ttl_s * 1000);
         cluster_emit(cluster, EVENT_NODE_REMOVED, .node = event_peer(peer));
         peer_forget(cluster, peer);

@@ -170,6 +170,7 @@ void gossip_send_ping(struct cluster *cluster, struct peer *peer)
     ensure(message->eir.echo == 0);
     send_to_peer(cluster, peer, message);
     tombstones_send(cluster, peer);
+    cluster->mode->after_ping(cluster, peer);
     heartbeat_schedule(cluster, peer);
 }
 

@@ -45,7 +45,7 @@ void heartbeat_on_second(struct cluster *cluster)
     ensure(cluster->peer_count > 0);
     time_ms interval_ms = cluster->options.ping_interval_ms;
     /* One PING in five less pays for the bytes of light heartbeats. */
-    bool has_heartbeats = cluster->promises.silence_ms > 0 && cluster->size > 1;
+    bool has_heartbeats = cluster->promises.silence_ms > 0 && cluster_voter_count(cluster) > 1;
     if (interval_ms == 0) interval_ms = has_heartbeats ? 1250 : 1000;
     cluster_deadline_set(cluster, DEADLINE_SECOND,
                          cluster->now_ms + MIN(MAX(interval_ms, TICK_MS), INT32_MAX));

@@ -427,7 +427,8 @@ struct peer *slots_newer_owner(const struct cluster *cluster, const struct peer 
     /* A replica that has not heard of its primary's first slots would be elected without them. */
     struct peer *primary = sender->primary;
     if (IS_CLASSIC(cluster) || primary == NULL || !slot_set_is_empty(slots)) return NULL;
-    return peer_is_voter(primary) && primary->config_epoch > message->config_epoch ? primary : NULL;
+    return peer_has_slots(primary) && primary->config_epoch > message->config_epoch ? primary
+                                                                                    : NULL;
 }
 
 void slots_correct_sender(struct cluster *cluster, struct peer *sender,

@@ -124,7 +124,7 @@ static void obey(struct cluster *cluster, const struct eir_tombstone *tombstone)
         ban_remove(cluster, &tombstone->id);
         return;
     }
-    if (peer == NULL || peer == cluster->me->primary) return;
+    if (peer == NULL || peer == cluster->me->primary || peer->is_member) return;
     ensure(peer != cluster->me);
     cluster_emit(cluster, EVENT_NODE_REMOVED, .node = event_peer(peer));
     ban_add(cluster, &peer->id, cluster->options.blacklist_ttl_ms);

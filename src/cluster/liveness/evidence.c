@@ -108,8 +108,7 @@ static bool is_complete(const struct cluster *cluster, const struct peer *peer)
     if (evidence->refused_first_ms == 0) return false;
     if (cluster->now_ms - evidence->refused_first_ms < REFUSED_APART_MS) return false;
     if (peer->outbound != NULL && peer->outbound->state == LINK_READY) return false;
-    if (peer->inbound != NULL) return false;
-    return peer_is_owner(peer) && failure_has_heir(cluster, peer);
+    return peer->inbound == NULL;
 }
 
 /* What I know of its replicas may be half a timeout old, from before they had synced: the next
@@ -131,6 +130,11 @@ void evidence_on_refused(struct cluster *cluster, struct peer *peer, enum close_
     if (peer->evidence.refused_first_ms == 0) peer->evidence.refused_first_ms = cluster->now_ms;
     ask_heirs(cluster, peer);
     if (peer->evidence.is_hard || !is_complete(cluster, peer)) return;
+    if (!peer->evidence.has_crashed && !cluster->mode->has_classic_voters)
+        cluster_deadline_set(cluster, DEADLINE_GROUP,
+                             cluster->now_ms); /* a fence may wait for it */
+    peer->evidence.has_crashed = true;
+    if (!peer_is_owner(peer) || !failure_has_heir(cluster, peer)) return;
     peer->evidence.is_hard = true;
     if (peer_is_suspect(peer)) return; /* told already */
     failure_suspect(cluster, peer);

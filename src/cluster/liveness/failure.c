@@ -39,7 +39,7 @@ static bool hears_majority(const struct cluster *cluster)
         bool is_heard = asked_ms == 0 || silent_ms < cluster->options.node_timeout_ms / 4;
         if (is_heard && peer_is_healthy(peer)) heard++;
     }
-    ensure(heard <= cluster->size);
+    ensure(heard <= cluster_voter_count(cluster));
     return heard >= cluster_quorum(cluster);
 }
 
@@ -142,6 +142,11 @@ static void set_failed(struct cluster *cluster, struct peer *peer)
     cluster_notice(cluster, NOTICE_PEER_FAILED, peer);
 }
 
+void failure_declare(struct cluster *cluster, struct peer *peer)
+{
+    if (!peer_is_failed(peer)) set_failed(cluster, peer);
+}
+
 static struct cluster_message *fail_message(const struct cluster *cluster, const struct peer *peer)
 {
     struct cluster_message *message = message_start(cluster, MESSAGE_FAIL);
@@ -204,7 +209,8 @@ static void judge(struct cluster *cluster, struct peer *peer)
     peer->failed_hard = peer->evidence.is_hard;
     set_failed(cluster, peer);
     cluster_emit(cluster, EVENT_NODE_FAILED, .node = event_peer(peer),
-                 .cause = cause_of_suspicion(peer), .count = count, .total = cluster->size);
+                 .cause = cause_of_suspicion(peer), .count = count,
+                 .total = cluster_voter_count(cluster));
     if (leaves_telling(cluster, peer)) {
         peer->leaves_telling = true;
         time_ms due_ms = MIN(peer->deadline.node.due_ms, failure_tell_ms(peer));
@@ -338,6 +344,7 @@ uint16_t failure_flags_told(const struct cluster *cluster, const struct peer *pe
 void failure_on_life(struct cluster *cluster, struct peer *peer)
 {
     if (cluster->deaf_ms != 0) recount(cluster);
+    peer->evidence.has_crashed = false;
     if (!peer->evidence.is_hard) return;
     peer->evidence.is_hard = false;
     withdraw(cluster, peer);

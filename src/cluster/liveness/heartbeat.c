@@ -19,12 +19,24 @@
 #define DIAL_MAX_MS    1000
 #define WARN_PERIOD_MS 10000
 
+bool heartbeats_link_primaries(const struct cluster *cluster, const struct peer *peer)
+{
+    const struct peer *me = cluster->me;
+    if (!peer_is_owner(me) || !peer_is_owner(peer)) return false;
+    return peer_is_voter(me) || (peer_is_voter(peer) && position_is_spoken_by(peer));
+}
+
+bool heartbeats_link_voters(const struct cluster *cluster, const struct peer *peer)
+{
+    const struct peer *me = cluster->me;
+    if (peer_is_voter(me)) return peer_is_voter(peer) || peer_is_owner(peer);
+    return peer_is_owner(me) && peer_is_voter(peer);
+}
+
 /* Whether this node sends heartbeats to the peer. */
 static bool is_asked(const struct cluster *cluster, const struct peer *peer)
 {
-    const struct peer *me = cluster->me;
-    if (peer == me || !peer_is_owner(me) || !peer_is_owner(peer)) return false;
-    if (!peer_is_voter(me) && !(peer_is_voter(peer) && position_is_spoken_by(peer))) return false;
+    if (peer == cluster->me || !cluster->mode->needs_heartbeats(cluster, peer)) return false;
     return promise_is_short(cluster, peer) && !duplicate_id_is_out(cluster) &&
            !lineage_is_mute(cluster);
 }
@@ -146,6 +158,10 @@ static void ask_responder(struct cluster *cluster, struct peer *peer)
     struct heartbeat question = { .asked_ms = cluster->now_ms,
                                   .is_extended = promise_can_be_long(peer),
                                   .successor_offset = cluster->successor.offset };
+    question.is_for_tenure =
+        cluster->terms.tenure_token != 0 && peer_is_voter(peer) && peer_speaks_consensus(peer);
+    if (question.is_for_tenure) question.tenure_token = cluster->terms.tenure_token;
+    question.is_extended |= question.is_for_tenure;
     if (question.successor_offset != HEARTBEAT_NO_SUCCESSOR) lease_release_long(cluster);
     send_on_link(cluster, peer->heartbeat.link, message_create_heartbeat(question));
 }
@@ -186,7 +202,7 @@ static void on_answer(struct cluster *cluster, struct peer *peer, const struct h
     if (waited_ms(cluster, peer) > late_ms(cluster)) restart_pending_connect(cluster, peer);
     peer->heartbeat.waiting_ms = 0;
     peer->data_received_ms = cluster->now_ms;
-    lease_on_heartbeat(cluster, peer, answer);
+    cluster->mode->on_heartbeat(cluster, peer, answer);
     failure_on_life(cluster, peer);
     /* A busy answer postpones a failure, but does not clear FAIL. */
     if (!is_busy || !peer_is_failed(peer)) failure_on_answer(cluster, peer);
@@ -233,7 +249,7 @@ static bool hears_majority(const struct cluster *cluster)
     unsigned heard = 0;
     VOTERS_EACH(cluster, peer)
     if (peer_is_healthy(peer) && unheard_ms(cluster, peer) <= late_ms(cluster)) heard++;
-    ensure(heard <= cluster->size);
+    ensure(heard <= cluster_voter_count(cluster));
     return heard >= cluster_quorum(cluster);
 }
 
@@ -311,12 +327,12 @@ void heartbeats_on_deadline(struct cluster *cluster)
         }
     }
     ensure(heartbeats->due_ms > cluster->now_ms);
-    if (cluster->options.silence_timeout_ms > 0)
+    if (cluster_has_heartbeats(cluster))
         cluster_deadline_set(cluster, DEADLINE_HEARTBEAT, heartbeats->due_ms);
 }
 
 void heartbeats_review_soon(struct cluster *cluster)
 {
-    if (cluster->options.silence_timeout_ms > 0 || cluster->promises.silence_ms > 0)
+    if (cluster_has_heartbeats(cluster) || cluster->promises.silence_ms > 0)
         cluster_deadline_set(cluster, DEADLINE_HEARTBEAT, cluster->now_ms);
 }

@@ -17,6 +17,10 @@ struct heartbeats {
     time_ms warned_ms;
 };
 
+/* Who exchanges heartbeats (struct mode): the primaries; or the voters, with each other and with
+ * the primaries. */
+bool heartbeats_link_primaries(const struct cluster *cluster, const struct peer *peer);
+bool heartbeats_link_voters(const struct cluster *cluster, const struct peer *peer);
 /* Options, roles or health have changed. */
 void heartbeats_review_soon(struct cluster *cluster);
 void heartbeats_on_deadline(struct cluster *cluster);

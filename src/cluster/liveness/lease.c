@@ -99,6 +99,7 @@ unsigned lease_quorum(const struct cluster *cluster)
 {
     unsigned classic = cluster_quorum(cluster);
     ensure(classic > 0);
+    if (!cluster->mode->has_classic_voters) return classic;
     return IS_CLASSIC(cluster) ? classic : MAX(classic, cluster->lease.voters / 2 + 1);
 }
 
@@ -278,31 +279,36 @@ static void ping_voters(struct cluster *cluster)
     }
 }
 
-static void look_again(struct cluster *cluster)
+void lease_renew_by_promises(struct cluster *cluster)
 {
     struct lease *lease = &cluster->lease;
     struct lease_facts facts = gather_facts(cluster);
     count_voters(cluster, &facts);
-    bool was_held = holds(cluster);
-    enum cluster_guarantee before = lease->guarantee;
-    lease->is_dirty = false;
     lease->guarantee = lease_guarantee_of(&facts);
     lease->until_ms = compute_until_ms(cluster, &facts);
-    if (lease->guarantee != before) cluster_changed(cluster);
-
-    bool is_held = holds(cluster);
-    if (is_held != was_held && peer_is_owner(cluster->me)) {
-        cluster_emit(cluster, is_held ? EVENT_LEASE_ACQUIRED : EVENT_LEASE_EXPIRED);
-        cluster_changed(cluster);
-        /* It may say ok now, after a minority (state.c). */
-        if (is_held && !cluster->is_ok)
-            cluster_deadline_set(cluster, DEADLINE_STATE, cluster->now_ms);
-    }
     /* The first one, and one that was lost, are asked for at once. */
-    if (!is_held && peer_is_owner(cluster->me)) {
+    if (!holds(cluster) && peer_is_owner(cluster->me)) {
         if (cluster->now_ms - lease->pinged_ms >= RETRY_MS) ping_voters(cluster);
     }
     schedule(cluster);
+    if (peer_is_owner(cluster->me) && !cluster->me->lease.is_opposed && !manual_is_paused(cluster))
+        lease->until_ms = MAX(lease->until_ms, lease->carried_until_ms);
+}
+
+static void look_again(struct cluster *cluster)
+{
+    struct lease *lease = &cluster->lease;
+    bool was_held = holds(cluster);
+    enum cluster_guarantee before = lease->guarantee;
+    lease->is_dirty = false;
+    cluster->mode->renew_lease(cluster);
+    if (lease->guarantee != before) cluster_changed(cluster);
+    bool is_held = holds(cluster);
+    if (is_held == was_held || !peer_is_owner(cluster->me)) return;
+    cluster_emit(cluster, is_held ? EVENT_LEASE_ACQUIRED : EVENT_LEASE_EXPIRED);
+    cluster_changed(cluster);
+    /* It may say ok now, after a minority (state.c). */
+    if (is_held && !cluster->is_ok) cluster_deadline_set(cluster, DEADLINE_STATE, cluster->now_ms);
 }
 
 /* --- hooks --- */
@@ -355,7 +361,8 @@ void lease_on_pong(struct cluster *cluster, struct peer *peer, time_ms ping_sent
  * released, long after I have gone on: only its own answer to a later question rules that out. */
 bool lease_is_renewable(const struct cluster *cluster, const struct peer *peer)
 {
-    return peer->lease.confirmed_ms >= cluster->lease.resumed_ms;
+    return !cluster->mode->has_classic_voters ||
+           peer->lease.confirmed_ms >= cluster->lease.resumed_ms;
 }
 
 void lease_on_heartbeat(struct cluster *cluster, struct peer *peer, const struct heartbeat *answer)
@@ -383,7 +390,7 @@ static void make_void(struct cluster *cluster)
     ensure(cluster->now_ms > 0);
     cluster->lease.floor_ms = cluster->now_ms;
     cluster->lease.is_dirty = true;
-    cluster->lease.until_ms = 0;
+    cluster->lease.until_ms = cluster->lease.carried_until_ms = 0;
     cluster->lease.pinged_ms = cluster->now_ms - RETRY_MS; /* asks at once */
 }
 
@@ -429,7 +436,8 @@ void lease_on_deadline(struct cluster *cluster)
     if (!peer_is_owner(cluster->me)) return;
     time_ms asked_ms = cluster->lease.pinged_ms;
     ensure(asked_ms <= cluster->now_ms);
-    if (cluster->now_ms - asked_ms >= period_ms(cluster)) ping_voters(cluster);
+    if (cluster->mode->has_classic_voters && cluster->now_ms - asked_ms >= period_ms(cluster))
+        ping_voters(cluster);
     cluster->lease.is_dirty = true;
 }
 
@@ -462,10 +470,15 @@ void cluster_lease_view(const struct cluster *cluster, struct lease_view *view)
     *view = (struct lease_view){ .silence_ms = cluster->promises.silence_ms,
                                  .longest_wait_ms = cluster->heartbeats.longest_wait_ms };
     if (!peer_is_owner(cluster->me)) return;
-    view->needed = promises_needed(cluster, cluster->lease.voters);
+    bool is_classic = cluster->mode->has_classic_voters;
+    view->needed = is_classic ? promises_needed(cluster, cluster->lease.voters)
+                              : cluster_quorum(cluster) - peer_is_voter(cluster->me);
     VOTERS_EACH(cluster, peer)
     {
-        if (peer == cluster->me || bound_ms(cluster, peer) <= cluster->now_ms) continue;
+        if (peer == cluster->me) continue;
+        if ((is_classic ? bound_ms(cluster, peer) : peer->lease.granted_until_ms) <=
+            cluster->now_ms)
+            continue;
         if (peer->heartbeat.link != NULL)
             view->by_heartbeat++;
         else

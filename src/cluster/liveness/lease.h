@@ -14,6 +14,7 @@ struct lease {
     time_ms resumed_ms; /* when I last ended a pause: see lease_is_renewable */
     time_ms released_ms; /* when I last named a successor: long promises before that are void */
     time_ms shortest_ms; /* the shortest promise of a voter without heartbeats; 0: none yet */
+    time_ms carried_until_ms; /* of a lease from the voters of a group that has ended */
     time_ms pinged_ms; /* when voters were last pinged for their promises */
     enum cluster_guarantee guarantee;
     bool is_dirty; /* answers, links or voters changed: look again before the step ends */
@@ -36,6 +37,8 @@ struct lease_peer {
     time_ms long_ms;           /* how long that binds it */
     time_ms granted_ms;        /* what seats of it that are closed by now have recorded, */
     uint64_t successor_offset; /* see lease_grant_granted_ms */
+    uint64_t tenure_token;     /* the tenure of it that this voter grants leases to; 0: none */
+    time_ms granted_until_ms;  /* its grant to my tenure, by my clock and with the margin */
     bool is_paused;  /* shows itself paused for a hand-over */
     bool is_opposed; /* I voted against it, or later than it won: that election may still win */
 };
@@ -77,6 +80,8 @@ void lease_on_new_incarnation(struct cluster *cluster, struct peer *peer);
 void lease_on_deadline(struct cluster *cluster); /* DEADLINE_LEASE is due */
 /* Roles, slots or health changed: the voters may be others. */
 void lease_on_voters_changed(struct cluster *cluster);
+/* The lease of classic mode (struct mode). */
+void lease_renew_by_promises(struct cluster *cluster);
 /* Before every step ends: looks again where something changed. */
 void lease_refresh(struct cluster *cluster);
 /* Mine holds at this moment. */

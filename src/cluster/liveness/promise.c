@@ -47,6 +47,7 @@ static time_ms length_for_ms(const struct cluster *cluster, const struct peer *p
  * writes sooner, without a faster failover. */
 static time_ms silence_wanted_ms(const struct cluster *cluster)
 {
+    if (cluster->terms.silence_ms > 0) return cluster->terms.silence_ms;
     if (IS_CLASSIC(cluster) || cluster->options.silence_timeout_ms == 0) return 0;
     unsigned slow = 0;
     VOTERS_EACH(cluster, peer)
@@ -54,8 +55,8 @@ static time_ms silence_wanted_ms(const struct cluster *cluster)
         bool has_spoken = peer->is_eir || peer->answered_ms > 0;
         if (peer != cluster->me && has_spoken && !can_heartbeat(peer)) slow++;
     }
-    ensure(slow <= cluster->size);
-    if (slow > 0 && cluster->size - slow <= cluster_quorum(cluster)) return 0;
+    ensure(slow <= cluster_voter_count(cluster));
+    if (slow > 0 && cluster_voter_count(cluster) - slow <= cluster_quorum(cluster)) return 0;
     return MIN(cluster->options.silence_timeout_ms, long_ms(cluster));
 }
 
@@ -146,7 +147,7 @@ static bool may_promise(const struct cluster *cluster, const struct peer *peer)
 {
     ensure(peer != cluster->me);
     if (IS_CLASSIC(cluster) || !peer_is_voter(cluster->me)) return false;
-    if (!peer_is_owner(peer)) return false;
+    if (!cluster->mode->has_classic_voters || !peer_is_owner(peer)) return false;
     if (peer->slot_count == 0 && peer_is_replaced(cluster, peer)) return false;
     if (peer->lease.is_opposed) return false; /* a vote against it may still win */
     if (peer_is_failed(peer)) return false;   /* marked FAIL: let its lease expire */
@@ -163,6 +164,11 @@ time_ms promise_give(struct cluster *cluster, struct peer *peer)
      * older answer until this one arrives. */
     peer->lease.promised_until_ms = MAX(peer->lease.promised_until_ms, cluster->now_ms + length_ms);
     return length_ms;
+}
+
+bool promise_may_grant_tenure(const struct peer *peer)
+{
+    return peer->lease.tenure_token != 0 && !peer_is_failed(peer) && !peer->evidence.has_crashed;
 }
 
 void promise_withhold(struct cluster *cluster, struct peer *peer)
@@ -283,6 +289,9 @@ void promises_on_step_end(struct cluster *cluster)
          * promises nothing meanwhile. */
         bool is_released = peer->lease.is_paused || peer->evidence.is_hard;
         bool is_open = may_promise(cluster, peer) && !is_released;
+        bool is_for_tenure = !cluster->mode->has_classic_voters;
+        if (is_for_tenure) is_open = promise_may_grant_tenure(peer);
+        lease_grant_set_tenure(peer->lease.grant, is_for_tenure ? peer->lease.tenure_token : 0);
         lease_grant_set_long_promise(peer->lease.grant, long_ms(cluster));
         lease_grant_instruct(peer->lease.grant, is_open ? length_ms : 0,
                              is_mute ? 0 : cluster->heartbeats.due_ms);

@@ -33,6 +33,8 @@ void promises_review(struct cluster *cluster);
 bool promise_is_short(const struct cluster *cluster, const struct peer *peer);
 /* Makes the promise for an answer to `peer`, and returns its length; 0: none. */
 time_ms promise_give(struct cluster *cluster, struct peer *peer);
+/* Whether a question that names the peer's `tenure_token` gets a grant (group/tenure.c). */
+bool promise_may_grant_tenure(const struct peer *peer);
 /* Records that a promise of this length was given or received. */
 void promise_note(struct cluster *cluster, time_ms length_ms);
 /* An operator replaces `peer` by force: it gets no new promise for a while. */

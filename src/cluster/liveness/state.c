@@ -10,7 +10,7 @@ static unsigned reachable_voters(const struct cluster *cluster)
 {
     unsigned count = 0;
     VOTERS_EACH(cluster, peer) if (peer_is_healthy(peer)) count++;
-    ensure(count <= cluster->size);
+    ensure(count <= cluster_voter_count(cluster));
     return count;
 }
 
@@ -19,14 +19,6 @@ static bool is_covered(const struct cluster *cluster)
     if (!cluster->options.require_full_coverage) return true;
     if (cluster->slots_assigned < SLOT_COUNT) return false;
     ensure(cluster->slots_assigned == SLOT_COUNT);
-    unsigned covered = 0;
-    VOTERS_EACH(cluster, peer)
-    {
-        if (peer_is_failed(peer)) return false;
-        covered += peer->slot_count;
-    }
-    if (covered == SLOT_COUNT) return true;
-    /* A replica still has slots: its successor was not heard yet. */
     PEERS_EACH(cluster, peer) if (peer->slot_count > 0 && peer_is_failed(peer)) return false;
     return true;
 }
@@ -36,6 +28,7 @@ static bool is_covered(const struct cluster *cluster)
 static time_ms ok_from_ms(struct cluster *cluster)
 {
     if (!peer_is_primary(cluster->me)) return 0;
+    if (!cluster->mode->has_classic_voters) return 0; /* without its tenure it gets no lease */
     time_ms from_ms = 0;
     if (cluster->had_slots_at_start || IS_CLASSIC(cluster))
         from_ms = cluster->state_started_ms + START_DELAY_MS;
@@ -60,13 +53,19 @@ static void state_set(struct cluster *cluster, bool is_ok, const char *why)
     cluster_changed(cluster);
 }
 
+static const char *why_no_majority(const struct cluster *cluster)
+{
+    if (cluster->size == 0) return "this node knows no primary with slots";
+    return cluster->mode->has_classic_voters
+               ? "I am part of a minority partition, no majority of primaries is reachable"
+               : "I am part of a minority partition, no majority of the voters is reachable";
+}
+
 static void lose_majority(struct cluster *cluster)
 {
     bool was_ok = cluster->is_ok;
     state_set(cluster, false,
-              cluster->size == 0
-                  ? "this node knows no primary with slots"
-                  : "I am part of a minority partition, no majority of primaries is reachable");
+              why_no_majority(cluster));
     /* Without a majority the primary is never marked FAIL, so no election reports this. */
     const struct peer *primary = cluster->me->primary;
     if (was_ok && primary != NULL && (primary->flags & NODE_PFAIL))
@@ -76,7 +75,7 @@ static void lose_majority(struct cluster *cluster)
 void state_update(struct cluster *cluster)
 {
     cluster->state_is_due = false;
-    bool has_majority = reachable_voters(cluster) >= cluster_quorum(cluster);
+    bool has_majority = cluster->size > 0 && reachable_voters(cluster) >= cluster_quorum(cluster);
     /* Where there are no voters yet nobody can have been left behind. */
     bool is_minority = !has_majority && (cluster->size > 0 || IS_CLASSIC(cluster));
     if (is_minority || cluster->is_in_minority) cluster->minority_ms = cluster->now_ms;

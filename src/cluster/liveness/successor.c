@@ -65,7 +65,10 @@ bool successor_is_ready(struct cluster *cluster, const struct peer *primary)
     PEERS_EACH(cluster, replica)
     {
         if (replica->primary != primary || !failure_may_succeed(cluster, replica)) continue;
-        ensure(replica != cluster->me);
+        if (replica == cluster->me) {
+            is_ready |= position_offset_shown(cluster) >= offset;
+            continue;
+        }
         time_ms age_ms = cluster->now_ms - replica->answered_ms;
         if (age_ms > fresh_ms / 2 && replica->ping_sent_ms == 0) peer_ping_soon(cluster, replica);
         is_ready |= age_ms <= fresh_ms && replica->offset >= offset;

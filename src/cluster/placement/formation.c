@@ -243,6 +243,7 @@ static void carry_out(struct cluster *cluster)
     cluster_save_first(cluster);
     place_me(cluster, &formed);
     formed_fini(&formed);
+    cluster_notice(cluster, NOTICE_FORMED, NULL);
     ensure(cluster->cluster_id != 0);
     ask_again(cluster);
     cluster->pong_to_all = true;
@@ -413,7 +414,7 @@ static void look_for_place(struct cluster *cluster)
     ensure(primary != cluster->me);
     formation->is_fresh = true;
     formation->place_open_ms = 0;
-    role_follow(cluster, primary, EVENT_FOLLOWS_AS_SPARE);
+    cluster->mode->follow(cluster, primary, EVENT_FOLLOWS_AS_SPARE);
 }
 
 /* --- hooks --- */

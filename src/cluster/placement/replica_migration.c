@@ -31,7 +31,7 @@ static void survey_count(const struct cluster *cluster, struct survey *survey)
 
 static bool is_orphan(const struct survey *survey, const struct peer *primary)
 {
-    if (!peer_is_voter(primary) || peer_is_failed(primary)) return false;
+    if (!peer_has_slots(primary) || peer_is_failed(primary)) return false;
     ensure(peer_is_primary(primary));
     return (primary->flags & NODE_MIGRATE_TO) && survey->healthy[primary->index] == 0;
 }
@@ -105,7 +105,7 @@ void migration_on_deadline(struct cluster *cluster)
     if (is_idle || cluster->now_ms - migration->since_ms < ORPHAN_MS) return;
     ensure(orphan != cluster->me);
     *migration = (struct migration){ 0 };
-    role_follow(cluster, orphan, EVENT_FOLLOWS_ORPHAN);
+    cluster->mode->follow(cluster, orphan, EVENT_FOLLOWS_ORPHAN);
 }
 
 void migration_on_peer_removed(struct cluster *cluster, struct peer *peer)

@@ -73,7 +73,7 @@ static unsigned my_place_among_spares(const struct cluster *cluster)
 static unsigned missing_replicas(const struct cluster *cluster, const struct peer *primary)
 {
     unsigned has = 0;
-    if (!peer_is_voter(primary) || !peer_is_healthy(primary)) return 0;
+    if (!peer_has_slots(primary) || !peer_is_healthy(primary)) return 0;
     PEERS_EACH(cluster, peer)
     {
         if (peer->primary == primary && !peer_is_failed(peer)) has++;

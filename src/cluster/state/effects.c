@@ -117,8 +117,8 @@ static void fill_eir_header(const struct cluster *cluster, struct eir_header *ei
                         EIR_CAN_REMEMBER | EIR_CAN_RENEWAL | EIR_CAN_YIELD;
     eir->capabilities |= EIR_CAN_TRANSFER | EIR_CAN_POSITION | EIR_CAN_SUCCESSOR;
     eir->capabilities |= EIR_CAN_INTRODUCTION;
-    if (cluster->options.silence_timeout_ms > 0) eir->capabilities |= EIR_CAN_HEARTBEAT;
-    eir->capabilities |= EIR_CAN_LOGIN;
+    if (cluster_has_heartbeats(cluster)) eir->capabilities |= EIR_CAN_HEARTBEAT;
+    eir->capabilities |= EIR_CAN_LOGIN | EIR_CAN_CONSENSUS;
     eir->incarnation = cluster->incarnation;
     eir->cluster_id = cluster->cluster_id;
     eir->flags = cluster->me->eir_flags;
@@ -209,7 +209,8 @@ void cluster_deadline_set(struct cluster *cluster, enum deadline_kind kind, time
 
 void cluster_notice(struct cluster *cluster, enum notice_kind kind, struct peer *peer)
 {
-    ensure(peer != NULL || kind == NOTICE_ROLE_CHANGED || kind == NOTICE_SLOTS_RESTORED);
+    ensure(peer != NULL || kind == NOTICE_ROLE_CHANGED || kind == NOTICE_SLOTS_RESTORED ||
+           kind == NOTICE_FORMED);
     if (cluster->notice_count == cluster->notice_capacity) {
         cluster->notice_capacity = cluster->notice_capacity == 0 ? 8 : cluster->notice_capacity * 2;
         cluster->notices =

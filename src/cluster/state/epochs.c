@@ -37,6 +37,7 @@ void epochs_on_header(struct cluster *cluster, struct peer *sender,
         cluster->current_epoch = message->current_epoch;
         cluster_save_later(cluster);
     }
+    if (sender->is_member) return;
     /* A replica shows its primary's epoch: its own stays what it was. */
     if (message->config_epoch <= sender->config_epoch) return;
     /* A primary's epoch is taken only with its slots. A replica that knew the one without the other
@@ -54,6 +55,7 @@ void epochs_on_header(struct cluster *cluster, struct peer *sender,
 bool epochs_can_be_voted(const struct cluster *cluster)
 {
     if (IS_CLASSIC(cluster)) return false;
+    if (!cluster->mode->has_classic_voters) return true;
     unsigned able = 0;
     VOTERS_EACH(cluster, peer)
     {

@@ -35,19 +35,18 @@ enum cluster_plant {
     PLANT_BUSY_RENEWS_LEASE,       /* the time of a long command does not count against a lease */
     PLANT_VOTE_AFTER_RESTART,      /* a voter that starts feels bound by nothing */
     /* Consensus mode: leases. */
-    PLANT_GRANT_BY_PROCESS,      /* a grant for one tenure counts for a later one */
-    PLANT_FENCE_AFTER_START,     /* a restarted voter confirms a fence at once */
-    PLANT_FENCE_AFTER_CONFIG,    /* so does one that has just accepted other voters */
-    PLANT_GRANT_ACROSS_CONFIGS,  /* grants and confirmations count whatever voters they are for */
-    PLANT_FENCE_LAST_ONLY,       /* only the last former primary is fenced */
+    PLANT_GRANT_BY_PROCESS,     /* a grant for one tenure counts for a later one */
+    PLANT_FENCE_AFTER_START,    /* a restarted voter confirms a fence at once */
+    PLANT_FENCE_AFTER_CONFIG,   /* so does one that has just accepted other voters */
+    PLANT_GRANT_ACROSS_CONFIGS, /* grants and confirmations count whatever voters they are for */
     /* Consensus mode: slot moves and restarts. */
-    PLANT_SOURCE_RESUMES,        /* a source in doubt writes again after a timeout */
-    PLANT_TARGET_DISCARDS,       /* a target in doubt deletes the keys after a timeout */
-    PLANT_SOURCE_REVISION,       /* the leader does not check the source's revision */
-    PLANT_TARGET_REVISION,       /* nor the target's */
-    PLANT_NO_MINIMUM,            /* a replica that lacks moved keys is promoted */
-    PLANT_UNSTARTED_SOURCE,      /* slots leave a shard whose former primary is not fenced */
-    PLANT_RESTARTED_SERVES,      /* a restarted primary keeps its tenure */
+    PLANT_SOURCE_RESUMES,   /* a source in doubt writes again after a timeout */
+    PLANT_TARGET_DISCARDS,  /* a target in doubt deletes the keys after a timeout */
+    PLANT_SOURCE_REVISION,  /* the leader does not check the source's revision */
+    PLANT_TARGET_REVISION,  /* nor the target's */
+    PLANT_NO_MINIMUM,       /* a replica that lacks moved keys is promoted */
+    PLANT_UNSTARTED_SOURCE, /* slots leave a shard whose former primary is not fenced */
+    PLANT_RESTARTED_SERVES, /* a restarted primary keeps its tenure */
     /* Switching consensus on and off. */
     PLANT_PREPARED_ONE_LEASE,    /* a prepared primary needs only the classic lease */
     PLANT_RELEASE_BY_TIMEOUT,    /* a prepared node returns to classic mode by itself */
@@ -72,8 +71,9 @@ struct cluster_options {
     bool require_full_coverage;
     bool replica_no_failover;
     enum consensus_setting consensus;
-    bool is_witness;   /* cluster-voter-only */
-    bool has_password; /* clients must authenticate */
+    bool is_witness;         /* cluster-voter-only */
+    bool has_secret;         /* cluster-secret is set, required or not */
+    bool has_password;       /* clients must authenticate */
     bool skips_random_ping;  /* tests: only what is due is pinged, */
     bool skips_reconnection; /* and a link that is down stays down */
 
@@ -143,14 +143,14 @@ struct cluster_facts {
 };
 
 enum cluster_event_type {
-    CLUSTER_TIMEOUT,      /* the deadline that cluster_deadline named */
-    CLUSTER_RECEIVED,     /* link, message */
-    CLUSTER_LINK_UP,      /* link, is_inbound, remote_ip, local_ip */
-    CLUSTER_LINK_DOWN,    /* link, cause */
-    CLUSTER_LINK_REFUSED, /* link, cause: an outbound link that never came up */
-    CLUSTER_RESOLVED,     /* seed_index, addresses (count 0: failed) */
-    CLUSTER_FACTS,        /* facts */
-    CLUSTER_SUSPENDED,    /* the process was stopped or the machine slept: gap_ms */
+    CLUSTER_TIMEOUT,        /* the deadline that cluster_deadline named */
+    CLUSTER_RECEIVED,       /* link, message */
+    CLUSTER_LINK_UP,        /* link, is_inbound, remote_ip, local_ip */
+    CLUSTER_LINK_DOWN,      /* link, cause */
+    CLUSTER_LINK_REFUSED,   /* link, cause: an outbound link that never came up */
+    CLUSTER_RESOLVED,       /* seed_index, addresses (count 0: failed) */
+    CLUSTER_FACTS,          /* facts */
+    CLUSTER_SUSPENDED,      /* the process was stopped or the machine slept: gap_ms */
     CLUSTER_METADATA_SAVED, /* the oldest CLUSTER_SAVE_METADATA has ended: has_failed */
     CLUSTER_KEYS_CHECKED,   /* has_keys: in one of those slots, or a script is half done */
 };

@@ -7,6 +7,7 @@
  *
  *   (top)        event, command, nodes.conf -> rules, notices; the view
  *   placement/   formation, spares, replica migration
+ *   group/       consensus mode: switching, requests, tenures, the view from the metadata
  *   election/    elections, votes, planned failover, restart check, slot transfers
  *   gossip/      PING and PONG, handshakes, slot claims
  *   liveness/    failure detection, heartbeats, leases
@@ -37,6 +38,7 @@
 #include "cluster/state/shown.h"
 #include "cluster/placement/formation.h"
 #include "cluster/placement/replica_migration.h"
+#include "cluster/state/mode.h"
 #include "cluster/state/peer.h"
 #include "cluster/state/position.h"
 #include "cluster/state/voters.h"
@@ -63,6 +65,7 @@ enum notice_kind {
     NOTICE_PEER_RESTARTED,  /* the same id shows another incarnation */
     NOTICE_SLOTS_RESTORED,  /* my nodes.conf was too old to know of my slots: others told me */
     NOTICE_PRIMARY_GREW,    /* my primary has claimed further slots */
+    NOTICE_FORMED,          /* a formation has just placed this node */
     NOTICE_PEER_REMOVED,    /* forget every pointer to it; it is freed when the step ends */
 };
 
@@ -83,6 +86,10 @@ struct cluster {
     time_ms wall_ms;
     struct cluster_effects *effects; /* borrowed: of the step that runs */
     struct cluster_facts facts;
+    const struct mode *mode;
+    struct group *group;        /* owned; group/internal.h */
+    struct group_terms terms;
+    struct order_queue *orders; /* owned; order_queue.c */
     struct extensions *extensions; /* owned: what the last packet carried; NULL: to be made */
 
     struct peer *me;     /* peers[0] */
@@ -125,7 +132,7 @@ struct cluster {
     bool is_in_minority;
     time_ms minority_ms;        /* when this node last left a minority; 0: never was in one */
     time_ms deaf_ms;            /* since when it hears no majority of voters; 0: it does */
-    unsigned size, slots_assigned; /* voters, and what they and others own */
+    unsigned size, slots_assigned; /* primaries with slots, and what they and others own */
     struct peer **suspects;     /* owned; nodes with PFAIL: gossip always names them */
     uint32_t suspect_count;
     uint32_t suspect_capacity;
@@ -166,5 +173,10 @@ struct cluster {
     struct migration migration;
     struct transfer transfer;
 };
+
+static inline bool cluster_has_heartbeats(const struct cluster *cluster)
+{
+    return cluster->options.silence_timeout_ms > 0 || cluster->terms.silence_ms > 0;
+}
 
 #endif

@@ -15,6 +15,7 @@ struct lease_grant {
     _Atomic time_ms promise_ms;
     _Atomic time_ms long_ms;
     _Atomic time_ms due_ms;
+    _Atomic uint64_t tenure_token;
     atomic_bool is_revoked;
     /* Written by the responder; never decreases. */
     _Atomic time_ms promised_until_ms;
@@ -50,6 +51,13 @@ void lease_grant_instruct(struct lease_grant *grant, time_ms promise_ms, time_ms
 time_ms lease_grant_promised_until_ms(const struct lease_grant *grant)
 {
     return atomic_load(&grant->promised_until_ms);
+}
+
+void lease_grant_set_tenure(struct lease_grant *grant, uint64_t token)
+{
+    if (atomic_load(&grant->tenure_token) == token) return;
+    atomic_store(&grant->promise_ms, 0);
+    atomic_store(&grant->tenure_token, token);
 }
 
 void lease_grant_set_long_promise(struct lease_grant *grant, time_ms long_ms)
@@ -116,7 +124,11 @@ struct cluster_message *lease_grant_answer(struct lease_grant *grant,
         atomic_store(&grant->asked_ms, asked->asked_ms);
         atomic_store(&grant->successor_offset, asked->successor_offset);
     }
-    answer.promise_ms = (uint32_t)promise(grant, now_ms);
+    uint64_t token = asked->is_for_tenure ? asked->tenure_token : 0;
+    time_ms length_ms = atomic_load(&grant->tenure_token) == token ? promise(grant, now_ms) : 0;
+    if (atomic_load(&grant->tenure_token) != token) length_ms = 0;
+    answer.is_for_tenure = asked->is_for_tenure;
+    *(asked->is_for_tenure ? &answer.tenure_ms : &answer.promise_ms) = (uint32_t)length_ms;
     if (is_newest && asked->is_extended && answer.promise_ms > 0)
         answer.long_ms = (uint32_t)atomic_load(&grant->long_ms);
     return message_create_heartbeat(answer);

@@ -20,6 +20,10 @@ struct lease_grant *lease_grant_create(void);
  * busy. If `due_ms` is 0, nothing is answered. */
 void lease_grant_instruct(struct lease_grant *grant, time_ms promise_ms, time_ms due_ms);
 time_ms lease_grant_promised_until_ms(const struct lease_grant *grant);
+/* From now on promises are grants to the tenure with this token (group/tenure.c), and are given
+ * only to heartbeats that name it. 0: they are classic ones. A change stops promises until the next
+ * instruction. */
+void lease_grant_set_tenure(struct lease_grant *grant, uint64_t token);
 /* From now on a promise is also a long one (promise.c), of this length. */
 void lease_grant_set_long_promise(struct lease_grant *grant, time_ms long_ms);
 /* When a heartbeat was last answered with a promise (0: never), and the offset that it carried. */

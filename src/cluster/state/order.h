@@ -58,4 +58,10 @@ struct cluster_answer {
     char text[256];
 };
 
+/* Both replace the whole answer. */
+void order_refuse(struct cluster_answer *answer, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+void order_confirm(struct cluster_answer *answer, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
 #endif

@@ -7,6 +7,7 @@
 #include "cluster/election/election.h"
 #include "cluster/election/transfer.h"
 #include "cluster/gossip/duplicate_id.h"
+#include "cluster/group/peer_state.h"
 #include "cluster/liveness/heartbeat.h"
 #include "cluster/liveness/lease.h"
 #include "cluster/placement/formation.h"
@@ -28,6 +29,8 @@ enum deadline_kind {
     DEADLINE_HEARTBEAT,
     DEADLINE_FORMATION,
     DEADLINE_LINEAGE,
+    DEADLINE_GROUP,
+    DEADLINE_ORDER,
     DEADLINE_COUNT
 };
 
@@ -80,7 +83,8 @@ struct evidence {
     uint64_t incarnation;      /* the one whose links were up in this run; 0: none was */
     time_ms closed_ms;         /* when the peer closed a link of it, and was silent since; 0 */
     time_ms refused_first_ms;  /* first refused connect, silent since; 0: none */
-    bool is_hard;              /* all of it holds: the peer is suspected on hard evidence */
+    bool has_crashed;          /* all of it holds */
+    bool is_hard;              /* and it can be replaced: it is suspected on hard evidence */
 };
 
 /* Announced texts: most nodes have none, so they are kept apart. */
@@ -93,6 +97,8 @@ struct peer_texts {
     uint16_t client_port;
     uint16_t client_tls_port;
 };
+
+enum vote_right { VOTES_WITH_SLOTS, VOTES_BY_METADATA, VOTES_NEVER };
 
 /* A known node, this one included. A simulation holds a million of these: keep it small. */
 struct peer {
@@ -132,6 +138,9 @@ struct peer {
     bool refuses_me;    /* it knows another process under my id: gossip/duplicate_id.c */
     bool may_wait;      /* nodes.conf names it, and it was not connected to yet: gossip/ping.c */
     bool is_removed;    /* forgotten in this step; freed at its end */
+    bool is_member;     /* the metadata decide its role, and whether it is known at all */
+    bool is_witness;    /* it only votes, and takes no data */
+    uint8_t vote_right; /* enum vote_right; voters.c */
     uint8_t eir_flags;
     uint16_t eir_capabilities;
     uint64_t incarnation; /* from its Eir header; 0: unknown */
@@ -165,6 +174,7 @@ struct peer {
     struct lease_peer lease;
     struct heartbeat_peer heartbeat;
     struct transfer_peer transfer;
+    struct group_peer group;
 };
 
 static inline bool peer_is_primary(const struct peer *peer)
@@ -177,10 +187,20 @@ static inline bool peer_is_replica(const struct peer *peer)
     return (peer->flags & NODE_REPLICA) != 0;
 }
 
-/* A voter is a primary with at least one slot. */
-static inline bool peer_is_voter(const struct peer *peer)
+static inline bool peer_has_slots(const struct peer *peer)
 {
     return peer_is_primary(peer) && peer->slot_count > 0;
+}
+
+static inline bool peer_is_voter(const struct peer *peer)
+{
+    return peer->vote_right == VOTES_WITH_SLOTS ? peer_has_slots(peer)
+                                                : peer->vote_right == VOTES_BY_METADATA;
+}
+
+static inline bool peer_speaks_consensus(const struct peer *peer)
+{
+    return peer->is_eir && (peer->eir_capabilities & EIR_CAN_CONSENSUS);
 }
 
 /* It has data that a replica must take over: it has slots, or is importing its first one. */

@@ -53,6 +53,7 @@ struct peer *peers_add(struct cluster *cluster, const struct node_id *id, uint16
     peer->deadline.kind = DEADLINE_PEER;
     peer->id = *id;
     peer->flags = flags;
+    peer->vote_right = cluster->voters->are_named ? VOTES_NEVER : VOTES_WITH_SLOTS;
     peer->created_ms = cluster->now_ms;
     peer->inbound_lost_ms = cluster->now_ms;
     peer->reconnect_ms = cluster->now_ms;
@@ -101,8 +102,8 @@ void peer_set_health(struct cluster *cluster, struct peer *peer, uint16_t health
     peer->flags = (uint16_t)((peer->flags & ~(NODE_PFAIL | NODE_FAIL)) | health);
     if (was_suspect && !peer_is_suspect(peer)) suspects_remove(cluster, peer);
     if (!was_suspect && peer_is_suspect(peer)) suspects_add(cluster, peer);
-    /* State and lease look at owners of slots alone. */
-    if (peer->slot_count > 0) cluster->state_is_due = true;
+    /* State and lease look at voters and owners of slots alone. */
+    if (peer->slot_count > 0 || peer_is_voter(peer)) cluster->state_is_due = true;
     cluster_changed(cluster);
 }
 
@@ -254,15 +255,15 @@ void slots_unbind_all(struct cluster *cluster, struct peer *owner)
     ensure(owner->slots == NULL);
 }
 
-/* The only way to change the role bits: `size` counts voters and must follow. */
+/* The only way to change the role bits: `size` must follow. */
 void peer_set_role(struct cluster *cluster, struct peer *peer, enum node_flag role)
 {
     ensure(role == NODE_PRIMARY || role == NODE_REPLICA);
-    bool was_voter = peer_is_voter(peer);
+    bool had_slots = peer_has_slots(peer);
     peer->flags = (uint16_t)((peer->flags & ~(NODE_PRIMARY | NODE_REPLICA)) | role);
-    if (was_voter != peer_is_voter(peer)) cluster->voters->is_stale = true;
-    if (was_voter && !peer_is_voter(peer)) cluster->size--;
-    if (!was_voter && peer_is_voter(peer)) cluster->size++;
+    if (had_slots != peer_has_slots(peer)) cluster->voters->is_stale = true;
+    if (had_slots && !peer_has_slots(peer)) cluster->size--;
+    if (!had_slots && peer_has_slots(peer)) cluster->size++;
 }
 
 bool peer_is_replaced(const struct cluster *cluster, const struct peer *peer)

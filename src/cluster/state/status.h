@@ -6,6 +6,12 @@
 
 enum slot_state { SLOT_STABLE, SLOT_MIGRATING, SLOT_IMPORTING };
 
+enum cluster_mode {
+    MODE_CLASSIC,
+    MODE_PREPARING, /* the nodes are switching to consensus mode */
+    MODE_CONSENSUS,
+};
+
 enum cluster_guarantee {
     GUARANTEE_LEASE,   /* enough Eir voters: a stale primary stops before its successor starts */
     GUARANTEE_CLASSIC, /* a quorum of Valkey voters could elect without knowing of the lease */

@@ -14,13 +14,42 @@ const struct voters *cluster_voters(const struct cluster *cluster)
     }
     PEERS_EACH(cluster, peer)
     if (peer_is_voter(peer)) voters->items[voters->count++] = peer;
-    ensure(voters->count == cluster->size);
+    ensure(voters->are_named ? voters->count <= voters->named_count
+                             : voters->count == cluster->size);
     return voters;
+}
+
+unsigned cluster_voter_count(const struct cluster *cluster)
+{
+    return cluster->voters->are_named ? cluster->voters->named_count : cluster->size;
 }
 
 unsigned cluster_quorum(const struct cluster *cluster)
 {
-    return cluster->size / 2 + 1;
+    return cluster_voter_count(cluster) / 2 + 1;
+}
+
+static void reset_rights(struct cluster *cluster, enum vote_right right)
+{
+    PEERS_EACH(cluster, peer) peer->vote_right = (uint8_t)right;
+    cluster->voters->are_named = right != VOTES_WITH_SLOTS;
+    cluster->voters->is_stale = true;
+    cluster->state_is_due = true;
+}
+
+void voters_name(struct cluster *cluster, const struct node_id *ids, unsigned count)
+{
+    reset_rights(cluster, VOTES_NEVER);
+    cluster->voters->named_count = count;
+    for (unsigned i = 0; i < count; i++) {
+        struct peer *peer = node_id_is_none(&ids[i]) ? NULL : peers_find(cluster, &ids[i]);
+        if (peer != NULL) peer->vote_right = VOTES_BY_METADATA;
+    }
+}
+
+void voters_by_slots(struct cluster *cluster)
+{
+    reset_rights(cluster, VOTES_WITH_SLOTS);
 }
 
 void voters_fini(struct cluster *cluster)

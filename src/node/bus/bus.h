@@ -4,7 +4,7 @@
 
 #include "base/number_list.h"
 #include "base/number_map.h"
-#include "cluster/orders.h"
+#include "cluster/cluster.h"
 #include "node/core/shell.h"
 
 struct link;

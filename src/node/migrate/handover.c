@@ -138,7 +138,7 @@ static bool give_with_votes(struct node *node, struct slot_job *job, uint64_t *e
     if (slot_jobs_in_state(&node->migrations->jobs.exports, EXPORT_GRANTED) != NULL) return false;
     struct cluster_status status;
     cluster_status(node->cluster, &status);
-    *epoch = status.grant_epoch;
+    *epoch = status.config_epoch;
     slot_job_move(node, job, EXPORT_GRANTED);
     begin_transfer(node, job, *epoch, 0);
     /* A grant that is not saved in nodes.conf is not sent; the slots are taken back later. */

@@ -8,7 +8,7 @@
 #include "base/memory.h"
 #include "base/prng.h"
 #include "cluster/cluster.h"
-#include "cluster/orders.h"
+#include "cluster/cluster.h"
 #include "cluster/view.h"
 
 #include <stdio.h>

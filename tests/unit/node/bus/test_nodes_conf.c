@@ -1,6 +1,6 @@
 /* nodes.conf, written at once and beside the loop: what stands on the disk after each order. */
 #include "base/memory.h"
-#include "cluster/orders.h"
+#include "cluster/cluster.h"
 #include "lib/memory_disk.h"
 #include "lib/suite.h"
 #include "node/bus/nodes_conf.h"

@@ -1,0 +1,81 @@
+/* Group messages: all that nodes tell each other about consensus mode, as plain structs and as the
+ * payload of MESSAGE_GROUP. */
+#ifndef EIR_CLUSTER_CONSENSUS_GROUP_MESSAGES_H
+#define EIR_CLUSTER_CONSENSUS_GROUP_MESSAGES_H
+
+#include "base/err.h"
+#include "cluster/consensus/requests.h"
+
+/* The comments name the fields that each type uses. The numbers are on the wire. */
+enum group_message_type {
+    GROUP_STATUS = 1,  /* status, shard.id, wants_reply */
+    GROUP_CONSENSUS,   /* body: a message of messages.h */
+    GROUP_DELTA,       /* body: a committed value, as delta.h writes it */
+    GROUP_FETCH,       /* asks for the receiver's committed value */
+    GROUP_REQUEST,     /* request; node: who made it, if the sender only passes it on */
+    GROUP_FENCE,       /* a voter confirms: shard.id, its tenure in shard.revision, token */
+    GROUP_LEASE_ASK,   /* token, asked_ms */
+    GROUP_LEASE_GRANT, /* token, asked_ms, length_ms (0: refused) */
+    GROUP_OFFER,       /* shard: its primary holds `slots`; if there are none, all, at `offset` */
+    GROUP_RELEASE,     /* shard, slots, node: an operator wants them to go to that node */
+    GROUP_RELEASE_REFUSED, /* slots: their owner has keys in them */
+    GROUP_MESSAGE_END
+};
+
+/* How a node stands to the group whose number it shows. In nodes.conf and on the wire. */
+enum group_standing {
+    STANDING_NONE,      /* it was never in one */
+    STANDING_PREPARED,  /* it waits for the decision whether the group begins */
+    STANDING_IN,        /* consensus mode */
+    STANDING_OFF,       /* the group has ended by a commit */
+    STANDING_CANCELLED, /* it never began */
+    STANDING_ABANDONED, /* it has ended without a commit */
+    STANDING_COUNT
+};
+
+enum group_flag {
+    GROUP_SAYS_YES = 1 << 0, /* cluster-consensus */
+    GROUP_SAYS_NO = 1 << 1,
+    GROUP_IS_WITNESS = 1 << 2,
+    GROUP_IS_SELF_FORMED = 1 << 3,
+    GROUP_IS_STOPPING = 1 << 4,
+    GROUP_IS_QUIET = 1 << 5,     /* in no group: nothing keeps it from preparing */
+    GROUP_IS_READY = 1 << 6,     /* prepared: its yes */
+    GROUP_IS_APPLICANT = 1 << 7, /* it keeps its role until a commit admits it */
+    GROUP_IS_REPLICA = 1 << 8,
+    GROUP_HAS_LEADER = 1 << 9,       /* it is a voter, and trusts a leader */
+    GROUP_KNOWS_INCAPABLE = 1 << 10, /* a Valkey or an older Eir node answers it */
+};
+
+struct group_status {
+    uint64_t store_id;
+    uint64_t answered; /* the highest number of a group that it has prepared for or refused */
+    uint64_t digest;   /* in no group: of its view of members, roles, epochs and slots */
+    uint16_t flags;    /* enum group_flag; others are ignored */
+    uint8_t standing;  /* enum group_standing */
+};
+
+struct group_message {
+    enum group_message_type type;
+    /* Of the sender, in every message. */
+    uint64_t incarnation;
+    uint64_t group_number; /* of its present or last group; 0: none */
+    uint64_t version;      /* of the committed value that it can pass on; 0: none */
+
+    struct group_status status;
+    bool wants_reply;
+    struct bytes body; /* borrowed from the payload */
+    struct metadata_request request;
+    struct node_id node;
+    struct shard_revision shard;
+    uint64_t token;
+    uint64_t offset;
+    time_ms asked_ms; /* by the asker's clock */
+    uint32_t length_ms;
+    struct slot_set slots;
+};
+
+void group_message_write(const struct group_message *message, struct buffer *into);
+NODISCARD enum err group_message_read(struct bytes payload, struct group_message *message);
+
+#endif

@@ -1,0 +1,170 @@
+/* The consensus core inside the cluster core: its events, and its effects as those of the cluster.
+ *
+ * What it accepts and commits takes effect later in the same step (switch_absorb), before any of
+ * its messages leaves the process. */
+#include "cluster/group/internal.h"
+
+#define WATCHES_PER_TIMEOUT 20
+
+void known_value_fini(struct known_value *known)
+{
+    if (known->metadata != NULL) metadata_destroy(known->metadata);
+    consensus_value_destroy(known->value);
+    *known = (struct known_value){ 0 };
+}
+
+void core_create(struct cluster *cluster, struct consensus_store *store)
+{
+    struct group *group = cluster->group;
+    ensure(group->core == NULL);
+    ensure(store->me.store_id == group->store_id);
+    struct consensus_options options = { .seed = prng_next(&cluster->prng) };
+    group->core = consensus_create(&options, store, cluster->now_ms);
+    group->began_ms = group->quorum_ms = cluster->now_ms;
+    group->suspect_count = 0;
+    group->is_stale = group->is_forked = false;
+}
+
+void core_create_empty(struct cluster *cluster)
+{
+    core_create(cluster, &(struct consensus_store){ .me = group_identity(cluster) });
+}
+
+void core_destroy(struct cluster *cluster)
+{
+    struct group *group = cluster->group;
+    if (group->core != NULL) consensus_destroy(group->core);
+    group->core = NULL;
+    group->saves_unwanted = group->saves_running;
+    group->known_leader = (struct voter_identity){ 0 };
+    group->config_id = (struct stamp){ 0 };
+    known_value_fini(&group->accepted);
+    known_value_fini(&group->committed);
+    consensus_value_assign(&group->previous, NULL);
+}
+
+static void save(struct cluster *cluster, struct buffer *file)
+{
+    struct cluster_effect *effect = effects_add(cluster, CLUSTER_SAVE_METADATA);
+    effect->needs_save = false; /* it is answered whatever becomes of nodes.conf */
+    effect->file = *file;
+    *file = (struct buffer){ 0 };
+    cluster->group->saves_running++;
+}
+
+void core_save_last(struct cluster *cluster, struct consensus_value *value)
+{
+    ensure(cluster->group->core == NULL);
+    struct buffer file = { 0 };
+    if (value != NULL) {
+        struct consensus_store store = { .me = group_identity(cluster),
+                                         .term = value->stamp.term,
+                                         .accepted = value,
+                                         .committed = value };
+        consensus_store_write(&store, &file);
+    }
+    save(cluster, &file);
+    cluster->group->saves_unwanted++;
+}
+
+static void send(struct cluster *cluster, const struct consensus_effect *effect)
+{
+    struct buffer body = { 0 };
+    consensus_message_write(&effect->message, &body);
+    group_send(cluster, peers_find(cluster, &effect->receiver),
+               &(struct group_message){ .type = GROUP_CONSENSUS, .body = buffer_bytes(&body) });
+    buffer_fini(&body);
+}
+
+void core_perform(struct cluster *cluster, struct consensus_effects *effects)
+{
+    struct group *group = cluster->group;
+    for (size_t i = 0; i < effects->count; i++) {
+        struct consensus_effect *effect = &effects->items[i];
+        switch (effect->type) {
+        case CONSENSUS_SAVE: save(cluster, &effect->file); break;
+        case CONSENSUS_SEND: send(cluster, effect); break;
+        case CONSENSUS_COMMITTED: break; /* switch_absorb finds it in the store */
+        case CONSENSUS_STORE_IS_STALE: group->is_stale = true; break;
+        case CONSENSUS_FORKED:
+            group->is_forked = true;
+            cluster_emit(cluster, EVENT_METADATA_FORKED,
+                         .count = (int64_t)effect->value->stamp.version);
+            cluster_changed(cluster);
+            break;
+        }
+    }
+    consensus_effects_fini(effects);
+}
+
+void core_step(struct cluster *cluster, struct consensus_event event)
+{
+    struct consensus_effects effects = { 0 };
+    event.now_ms = cluster->now_ms;
+    consensus_step(cluster->group->core, &event, &effects);
+    core_perform(cluster, &effects);
+}
+
+void core_hand_over(struct cluster *cluster, const struct voter_identity *preferred)
+{
+    struct group *group = cluster->group;
+    /* Asking again would restart the election that the last request has begun. */
+    if (group->handed_ms != 0 && cluster->now_ms - group->handed_ms < TICK_MS) return;
+    struct consensus_effects effects = { 0 };
+    if (consensus_hand_over(group->core, preferred, cluster->now_ms, &effects))
+        group->handed_ms = cluster->now_ms;
+    core_perform(cluster, &effects);
+}
+
+bool core_is_of_group(const struct cluster *cluster, const struct consensus_value *value)
+{
+    struct metadata *metadata;
+    if (value == NULL) return true;
+    if (metadata_read(consensus_value_bytes(value), &metadata)) return false;
+    bool is_mine = metadata->group.number == cluster->group->number;
+    metadata_destroy(metadata);
+    return is_mine;
+}
+
+void core_receive(struct cluster *cluster, const struct consensus_message *message)
+{
+    if (!core_is_of_group(cluster, message->value)) return;
+    core_step(cluster, (struct consensus_event){ .type = CONSENSUS_RECEIVED, .message = message });
+}
+
+/* Tells the core which voters are suspected, if they are others than before. */
+static void watch_voters(struct cluster *cluster, const struct voter_config *config)
+{
+    struct group *group = cluster->group;
+    struct voter_identity suspects[VOTERS_MAX] = { 0 };
+    unsigned count = 0;
+    for (unsigned i = 0; i < config->count; i++) {
+        struct peer *peer = peers_find(cluster, &config->voters[i].node);
+        bool is_silent =
+            group_peer_is_silent(cluster, group_find_voter(cluster, &config->voters[i]));
+        if (is_silent) suspects[count++] = config->voters[i];
+        if (peer == NULL || is_silent == (peer->group.silent_ms != 0)) continue;
+        peer->group.silent_ms = is_silent ? cluster->now_ms : 0;
+        group->is_survey_due = true;
+    }
+    if (count == group->suspect_count && memcmp(suspects, group->suspects, sizeof(suspects)) == 0)
+        return;
+    memcpy(group->suspects, suspects, sizeof(suspects));
+    group->suspect_count = count;
+    core_step(cluster, (struct consensus_event){ .type = CONSENSUS_SUSPECTS,
+                                                 .suspects = suspects,
+                                                 .suspect_count = count });
+}
+
+void core_review(struct cluster *cluster)
+{
+    struct group *group = cluster->group;
+    if (group->accepted.value != NULL) {
+        const struct voter_config *config = &group->accepted.value->config;
+        watch_voters(cluster, config);
+        time_ms period_ms = MIN(MAX(config->silence_ms / WATCHES_PER_TIMEOUT, 5u), 100u);
+        group_review_at(cluster, cluster->now_ms + period_ms);
+    }
+    if (consensus_deadline(group->core) <= cluster->now_ms)
+        core_step(cluster, (struct consensus_event){ .type = CONSENSUS_TIMEOUT });
+}

@@ -1,0 +1,141 @@
+/* The end of a group, as far as no commit brings it here: telling a node that has missed it, and
+ * finding that a group can never commit again. */
+#include "cluster/group/internal.h"
+
+#define LOOK_MS 250
+
+/* The pause also keeps two nodes from answering each other for ever. */
+void ending_on_message(struct cluster *cluster, struct peer *sender,
+                       const struct group_message *message)
+{
+    struct group *group = cluster->group;
+    ensure(group->standing >= STANDING_OFF && message->group_number == group->number);
+    if (message->type == GROUP_STATUS && message->status.standing >= STANDING_OFF) return;
+    bool is_recent = cluster->now_ms - sender->group.relayed_ms < RELAY_PAUSE_MS;
+    if (is_recent && message->type != GROUP_FETCH) return;
+    if (message->version < group_version(cluster))
+        group_send_value(cluster, sender, group->last_value);
+    sender->group.relayed_ms = cluster->now_ms;
+    status_send(cluster, sender);
+}
+
+static bool has_ended_here(const struct cluster *cluster, const struct peer *peer)
+{
+    return peer->group.status_number == cluster->group->number &&
+           peer->group.status.standing >= STANDING_OFF;
+}
+
+void ending_on_status(struct cluster *cluster, const struct peer *sender)
+{
+    if (!has_ended_here(cluster, sender)) return;
+    enum group_standing its = sender->group.status.standing;
+    if (its == STANDING_CANCELLED && cluster->group->standing == STANDING_PREPARED)
+        switch_leave(cluster, STANDING_CANCELLED, "not every node has agreed");
+    /* A newer value of the sender is fetched first. */
+    if (its == STANDING_ABANDONED && sender->group.version <= group_version(cluster))
+        switch_leave(cluster, STANDING_ABANDONED, "another node has abandoned it");
+}
+
+/* --- a group without a quorum --- */
+
+struct outlook {
+    bool has_hope; /* a node knows a leader, or has a newer value */
+    bool is_off;   /* a node says that the group has ended by a commit, or is in a later one */
+    bool are_all_heard;
+    bool has_any_value;
+};
+
+static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
+{
+    const struct group *group = cluster->group;
+    struct outlook outlook = { .are_all_heard = true };
+    bool knows_members = group_metadata(cluster) != NULL && group->standing == STANDING_IN;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer == cluster->me || group_peer_is_incapable(cluster, peer)) continue;
+        if (knows_members ? !peer->is_member : status_is_excused(peer)) continue;
+        /* All of a crowd without a quorum must not ask all others. */
+        if (cluster->peer_count <= CROWD || peer_is_voter(peer)) status_ask(cluster, peer, LOOK_MS);
+        const struct group_peer *its = &peer->group;
+        if (its->status_ms < since_ms || group_peer_is_silent(cluster, peer)) {
+            outlook.are_all_heard = false;
+        } else if (its->status_number == group->number) {
+            outlook.has_hope |= its->version > group_version(cluster) ||
+                                (its->status.flags & GROUP_HAS_LEADER) != 0;
+            outlook.is_off |= its->status.standing == STANDING_OFF;
+            outlook.has_any_value |= its->version > 0;
+        } else {
+            outlook.is_off |= its->status_number > group->number;
+        }
+    }
+    return outlook;
+}
+
+/* So many voters run without their stores that the others are no majority. */
+static bool are_voters_lost(const struct cluster *cluster, bool must_be_classic)
+{
+    const struct voter_config *config = group_config(cluster);
+    unsigned lost = 0;
+    for (unsigned i = 0; i < config->count; i++) {
+        const struct peer *peer = peers_find(cluster, &config->voters[i].node);
+        if (peer == NULL) continue;
+        bool is_incapable = group_peer_is_incapable(cluster, peer);
+        bool is_classic = is_incapable || (peer != cluster->me &&
+                                           peer->group.status_number != cluster->group->number);
+        bool has_lost = is_incapable || group_find_voter(cluster, &config->voters[i]) == NULL;
+        lost += has_lost && (is_classic || !must_be_classic);
+    }
+    return config->count - lost < voter_config_majority(config);
+}
+
+/* With every member heard, no primary can be serving out of reach, so nothing is given up. */
+static void review_without_quorum(struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    group_review_at(cluster, cluster->now_ms + LOOK_MS);
+    struct outlook outlook = look_around(cluster, group->quorum_ms);
+    if (outlook.has_hope || cluster->now_ms - group->quorum_ms < group_silence_ms(cluster)) return;
+    bool has_value = group_config(cluster) != NULL;
+    bool may_switch_off = group_find_saying(cluster, GROUP_SAYS_YES) == NULL;
+    if (outlook.is_off)
+        switch_leave(cluster, STANDING_OFF, "it has ended while this node was away");
+    else if (has_value && may_switch_off && are_voters_lost(cluster, true))
+        switch_leave(cluster, STANDING_ABANDONED, "most voters have returned in classic mode");
+    else if (outlook.are_all_heard &&
+             (has_value ? are_voters_lost(cluster, false) : !outlook.has_any_value))
+        switch_leave(cluster, STANDING_ABANDONED, "most voters have lost their metadata files");
+}
+
+static void log_quorum(struct cluster *cluster, bool has_quorum)
+{
+    struct group *group = cluster->group;
+    const struct voter_config *config = group_config(cluster);
+    time_ms lost_ms = cluster->now_ms - group->quorum_ms;
+    if (has_quorum && group->is_quorum_loss_logged)
+        cluster_emit(cluster, EVENT_QUORUM_REGAINED, .duration_ms = lost_ms);
+    group->is_quorum_loss_logged &= !has_quorum;
+    if (has_quorum || group->is_quorum_loss_logged || config == NULL) return;
+    if (lost_ms < config->silence_ms || cluster->facts.is_stopping || group->is_forked) return;
+    group->is_quorum_loss_logged = true;
+    struct event_node missing = { 0 };
+    for (unsigned i = 0; i < config->count; i++) {
+        if (!group_peer_is_silent(cluster, group_find_voter(cluster, &config->voters[i]))) continue;
+        missing = event_peer(peers_find(cluster, &config->voters[i].node));
+        missing.id = config->voters[i].node.hex;
+    }
+    cluster_emit(cluster, EVENT_QUORUM_LOST, .count = group_voters_heard(cluster),
+                 .total = config->count, .node = missing);
+}
+
+void ending_review(struct cluster *cluster)
+{
+    struct group *group = cluster->group;
+    bool has_quorum = group_has_quorum(cluster);
+    log_quorum(cluster, has_quorum);
+    if (has_quorum) group->quorum_ms = cluster->now_ms;
+    if (cluster->now_ms < group->looked_ms + LOOK_MS) return;
+    group->looked_ms = cluster->now_ms;
+    group->knows_incapable = false;
+    PEERS_EACH(cluster, peer) group->knows_incapable |= group_peer_is_incapable(cluster, peer);
+    if (!has_quorum) review_without_quorum(cluster);
+}

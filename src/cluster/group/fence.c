@@ -1,0 +1,135 @@
+/* The fence: when a tenure has ended, its successor starts only after a majority of the voters has
+ * confirmed that no lease of it can run any more.
+ *
+ * A voter grants nothing to a tenure that its value has ended. Any lease needs a majority too, so
+ * one of the voters that confirm has granted it, and waits for its end. Two cases break that
+ * argument, and each makes the voter wait for the longest lease instead: it has restarted and
+ * forgotten its grants, or the lease came from voters of an earlier configuration. */
+#include "cluster/group/internal.h"
+#include "cluster/state/lease_grant.h"
+
+/* --- the voter --- */
+
+/* The process has stopped serving, whatever leases it has. */
+static bool has_stopped(const struct cluster *cluster, const struct metadata_shard *shard,
+                        const struct peer *primary)
+{
+    if (primary == cluster->me) return true;
+    if (primary->incarnation > shard->primary.incarnation) return true;
+    if (primary->incarnation != shard->primary.incarnation) return false;
+    return primary->evidence.has_crashed || (primary->group.number == cluster->group->number &&
+                                             primary->group.version >= shard->revision);
+}
+
+static time_ms confirmable_ms(const struct cluster *cluster, const struct metadata_shard *shard)
+{
+    const struct group *group = cluster->group;
+    const struct peer *primary = peers_find(cluster, &shard->primary.node);
+    if (primary == NULL) return TIME_NEVER;
+    if (has_stopped(cluster, shard, primary)) return 0;
+    time_ms since_ms = 0;
+    if (!IS_PLANTED(cluster, PLANT_FENCE_AFTER_START))
+        since_ms = MAX(group->began_ms, primary->created_ms);
+    if (!IS_PLANTED(cluster, PLANT_FENCE_AFTER_CONFIG)) since_ms = MAX(since_ms, group->config_ms);
+    if (primary->lease.grant != NULL) (void)lease_grant_stop_promising(primary->lease.grant);
+    return MAX(promise_end_ms(primary), since_ms + group_config(cluster)->lease_ms);
+}
+
+/* --- the leader --- */
+
+static void keep_confirmation(struct cluster *cluster,
+                              const struct fence_confirmation *confirmation)
+{
+    struct group *group = cluster->group;
+    if (group->accepted.value == NULL) return;
+    const struct metadata *metadata = group->accepted.metadata;
+    size_t kept = 0;
+    for (size_t i = 0; i < group->confirmation_count; i++) {
+        const struct fence_confirmation *old = &group->confirmations[i];
+        bool is_replaced = node_id_equal(&old->shard, &confirmation->shard) &&
+                           node_id_equal(&old->voter, &confirmation->voter);
+        if (!is_replaced && old->token == confirmation->token) group->confirmations[kept++] = *old;
+    }
+    group->confirmation_count = kept;
+    if (metadata_find_shard(metadata, &confirmation->shard) == NULL) return;
+    group->confirmations =
+        memory_realloc(group->confirmations, (kept + 1) * sizeof(*group->confirmations));
+    group->confirmations[group->confirmation_count++] = *confirmation;
+}
+
+void fence_on_message(struct cluster *cluster, const struct peer *sender,
+                      const struct group_message *message)
+{
+    const struct consensus_value *accepted = cluster->group->accepted.value;
+    if (accepted == NULL || message->token != tenure_config_token(cluster, &accepted->config))
+        return;
+    keep_confirmation(cluster,
+                      &(struct fence_confirmation){ message->shard.id, sender->id,
+                                                    message->shard.revision, message->token });
+    group_review_soon(cluster);
+}
+
+bool fence_is_complete(const struct cluster *cluster, const struct metadata_shard *shard)
+{
+    const struct group *group = cluster->group;
+    const struct voter_config *config = &group->accepted.value->config;
+    ensure(shard->state == SHARD_FENCING);
+    if (IS_PLANTED(cluster, PLANT_UNSTARTED_SOURCE) && node_id_is_none(&shard->successor.node))
+        return true;
+    uint64_t token = tenure_config_token(cluster, config);
+    unsigned count = 0;
+    for (size_t i = 0; i < group->confirmation_count; i++) {
+        const struct fence_confirmation *one = &group->confirmations[i];
+        count += one->token == token && one->tenure == shard->primary.version &&
+                 node_id_equal(&one->shard, &shard->id);
+    }
+    return count >= voter_config_majority(config);
+}
+
+/* --- both --- */
+
+static void confirm(struct cluster *cluster, const struct metadata_shard *shard,
+                    struct peer *leader)
+{
+    struct group_message message = { .type = GROUP_FENCE,
+                                     .shard = { shard->id, shard->primary.version },
+                                     .token = tenure_config_token(cluster, group_config(cluster)) };
+    if (leader == cluster->me)
+        keep_confirmation(cluster,
+                          &(struct fence_confirmation){ shard->id, cluster->me->id,
+                                                        shard->primary.version, message.token });
+    else
+        group_send(cluster, leader, &message);
+}
+
+void fence_review(struct cluster *cluster)
+{
+    struct group *group = cluster->group;
+    const struct known_value *committed = &group->committed;
+    const struct voter_identity *leader = consensus_view(group->core).leader;
+    if (group->accepted.value == NULL || committed->value == NULL || leader == NULL) return;
+    if (stamp_compare(group->accepted.value->config.id, committed->value->config.id) != 0) return;
+    /* Each is sent when it becomes possible, and all of them again now and then. */
+    uint64_t version = committed->value->stamp.version;
+    bool is_repeated =
+        version != group->confirmed_version || cluster->now_ms - group->confirmed_ms >= TICK_MS;
+    unsigned open = 0, confirmable = 0;
+    for (size_t i = 0; i < committed->metadata->shard_count; i++) {
+        const struct metadata_shard *shard = &committed->metadata->shards[i];
+        if (shard->state != SHARD_FENCING) continue;
+        time_ms due_ms = confirmable_ms(cluster, shard);
+        open++;
+        confirmable += due_ms <= cluster->now_ms;
+        if (due_ms > cluster->now_ms) group_review_at(cluster, due_ms);
+    }
+    if (open == 0) group->confirmation_count = 0;
+    if (confirmable == 0 || (!is_repeated && confirmable == group->confirmed_count)) return;
+    group->confirmed_ms = cluster->now_ms;
+    group->confirmed_version = version;
+    group->confirmed_count = confirmable;
+    for (size_t i = 0; i < committed->metadata->shard_count; i++) {
+        const struct metadata_shard *shard = &committed->metadata->shards[i];
+        if (shard->state == SHARD_FENCING && confirmable_ms(cluster, shard) <= cluster->now_ms)
+            confirm(cluster, shard, peers_find(cluster, &leader->node));
+    }
+}

@@ -1,0 +1,80 @@
+/* Consensus mode: what the top of the cluster core calls (docs/internals/design.md).
+ *
+ * A group is one period in which a cluster decides by consensus. */
+#ifndef EIR_CLUSTER_GROUP_GROUP_H
+#define EIR_CLUSTER_GROUP_GROUP_H
+
+#include "cluster/state/rules.h"
+
+/* --- group.c --- */
+void group_create(struct cluster *cluster); /* before nodes.conf is read */
+void group_init(struct cluster *cluster);   /* after that */
+void group_load(struct cluster *cluster, struct bytes file);
+void group_begin(struct cluster *cluster); /* in the first step */
+void group_destroy(struct cluster *cluster);
+void group_on_deadline(struct cluster *cluster);
+void group_on_message(struct cluster *cluster, struct peer *sender, struct bytes payload);
+void group_on_saved(struct cluster *cluster, const struct cluster_event *event);
+void group_on_facts(struct cluster *cluster, const struct cluster_facts *before);
+void group_on_configure(struct cluster *cluster);
+void group_on_formed(struct cluster *cluster);
+/* The peer has become known, or was first seen to be Eir. */
+void group_on_peer(struct cluster *cluster, struct peer *peer);
+void group_on_peer_restarted(struct cluster *cluster, struct peer *peer);
+void group_on_link(struct cluster *cluster, const struct peer *peer); /* one has closed */
+
+/* --- peers.c --- */
+void group_review_soon(struct cluster *cluster);
+bool group_has_quorum(const struct cluster *cluster);
+
+/* --- serving.c --- */
+bool group_serves(const struct cluster *cluster, const char **why_not);
+bool group_may_move_slots(const struct cluster *cluster);
+
+/* --- moves.c --- */
+void group_on_keys_checked(struct cluster *cluster, const struct cluster_event *event);
+
+/* --- switch.c --- */
+/* Both do nothing in classic mode, and the first returns false then. */
+bool group_abandon(struct cluster *cluster, const char *cause);
+void group_reset(struct cluster *cluster);
+
+/* --- orders.c --- */
+
+/* An order that waits for commits, and how far it is. */
+struct group_order {
+    struct cluster_order order; /* its slots point to `slots` */
+    struct slot_set slots;
+    time_ms began_ms;         /* when its turn came; 0: it has not */
+    time_ms quorum_ms;        /* when there was last a quorum since */
+    time_ms asked_ms;         /* when the voters were asked for their versions; 0: not yet */
+    time_ms passed_ms;        /* when it was last passed to the owner of its slots */
+    bool has_acted;           /* something was requested for it */
+    uint64_t old_epoch;       /* BUMPEPOCH: the config epoch that is to be raised */
+    struct node_id new_shard; /* REPLICATE NO ONE */
+};
+
+enum order_progress {
+    ORDER_WAITS,
+    ORDER_IS_DONE,    /* `answer` is final */
+    ORDER_IS_CLASSIC, /* the handler of classic mode carries it out */
+};
+
+/* Whether such an order goes through group_order_step now. */
+bool group_takes_order(const struct cluster *cluster, const struct cluster_order *order);
+/* Call it for one order at a time, again after each commit and every few milliseconds. */
+enum order_progress group_order_step(struct cluster *cluster, struct group_order *order,
+                                     struct cluster_answer *answer);
+/* True, and answered, for an order that the handler of classic mode must not carry out. */
+bool group_refuses_order(const struct cluster *cluster, const struct cluster_order *order,
+                         struct cluster_answer *answer);
+
+/* --- record.c: nodes.conf --- */
+void group_write_origin(const struct cluster *cluster, struct buffer *into);
+void group_write_store(const struct cluster *cluster, struct buffer *into);
+void group_write_record(const struct cluster *cluster, struct buffer *into);
+NODISCARD bool group_read_origin(struct cluster *cluster, struct bytes text);
+NODISCARD bool group_read_store(struct cluster *cluster, struct bytes text);
+NODISCARD bool group_read_record(struct cluster *cluster, struct bytes text);
+
+#endif

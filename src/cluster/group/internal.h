@@ -1,0 +1,176 @@
+/* What the files of consensus mode share. From the top:
+ *
+ *   group.c      takes events; reviews everything below when something has changed
+ *   orders.c     operators' commands, as requests
+ *   leader.c     what the leader proposes
+ *   founding.c   switching on;  ending.c: learning of an end that was not committed here
+ *   survey.c     the leader's look at all nodes: members, voters and the phase
+ *   switch.c     entering and leaving a group; committed values take effect
+ *   apply.c      the view (roles, slots, epochs) from the metadata
+ *   modes.c      the rows of struct mode
+ *   promotion.c  failover and restart;  moves.c: slots;  stopping.c: SIGTERM;  joining.c
+ *   tenure.c     leases;  fence.c: confirming that none runs any more
+ *   requests.c   sending requests, and keeping those of others
+ *   status.c     what nodes tell each other of themselves
+ *   core.c       steps the consensus core, and performs its effects
+ *   peers.c      sending, and who is silent
+ *
+ * The rules look at the state, not at events: each review does what is still to be done. So a lost
+ * message, or a change of leader, needs no case of its own. */
+#ifndef EIR_CLUSTER_GROUP_INTERNAL_H
+#define EIR_CLUSTER_GROUP_INTERNAL_H
+
+#include "cluster/consensus/voter_choice.h"
+#include "cluster/group/group.h"
+#include "cluster/group/state.h"
+
+#define REPEAT_MS      25  /* of a message whose answer something waits for */
+#define RELAY_PAUSE_MS 200 /* between two whole values to one node that has not asked */
+
+/* A proposal in the making. */
+struct draft {
+    const struct metadata *base; /* accepted */
+    struct metadata *metadata;   /* owned; NULL until something is to be changed */
+    struct request_context context;
+    bool has_changed;
+};
+
+/* --- peers.c --- */
+static inline bool group_is_active(const struct group *group)
+{
+    return group->standing == STANDING_PREPARED || group->standing == STANDING_IN;
+}
+struct voter_identity group_identity(const struct cluster *cluster);
+/* The committed metadata, if the view is made from them; otherwise NULL. */
+struct metadata *group_metadata(const struct cluster *cluster);
+struct metadata_shard *group_my_shard(const struct cluster *cluster);   /* in those; may be NULL */
+const struct voter_config *group_config(const struct cluster *cluster); /* committed, or NULL */
+time_ms group_silence_ms(const struct cluster *cluster);
+time_ms group_silence_wanted_ms(const struct cluster *cluster);
+bool group_tenure_is_mine(const struct cluster *cluster, const struct tenure *tenure);
+bool group_is_started(const struct cluster *cluster);
+uint64_t group_version(const struct cluster *cluster); /* of the value that it can pass on */
+void group_review_at(struct cluster *cluster, time_ms due_ms); /* at the latest */
+/* Fills in the common part. Nothing is sent if `peer` is NULL, this node, or cannot be reached. */
+void group_send(struct cluster *cluster, struct peer *peer, struct group_message *message);
+void group_send_value(struct cluster *cluster, struct peer *peer, struct consensus_value *value);
+bool group_peer_is_silent(const struct cluster *cluster, const struct peer *peer);
+/* The process that has the voter's store; NULL if there is none, as far as is known. */
+struct peer *group_find_voter(const struct cluster *cluster, const struct voter_identity *voter);
+bool group_peer_is_incapable(const struct cluster *cluster, const struct peer *peer);
+bool group_peer_says(const struct cluster *cluster, const struct peer *peer, enum group_flag flag);
+struct peer *group_find_saying(const struct cluster *cluster, enum group_flag flag);
+unsigned group_voters_heard(const struct cluster *cluster);
+
+/* --- core.c --- */
+void known_value_fini(struct known_value *known);
+void core_create(struct cluster *cluster, struct consensus_store *store);
+void core_create_empty(struct cluster *cluster);
+void core_destroy(struct cluster *cluster);
+void core_step(struct cluster *cluster, struct consensus_event event);
+void core_perform(struct cluster *cluster, struct consensus_effects *effects); /* and frees them */
+bool core_is_of_group(const struct cluster *cluster, const struct consensus_value *value);
+/* Drops a message whose value is no metadata of this group. */
+void core_receive(struct cluster *cluster, const struct consensus_message *message);
+void core_hand_over(struct cluster *cluster, const struct voter_identity *preferred);
+void core_review(struct cluster *cluster);
+/* Replaces the file without a core: with this value, or with nothing. */
+void core_save_last(struct cluster *cluster, struct consensus_value *value);
+
+/* --- status.c --- */
+void status_send(struct cluster *cluster, struct peer *peer);
+/* Asks for the peer's status, unless that was done within `pause_ms`. */
+void status_ask(struct cluster *cluster, struct peer *peer, time_ms pause_ms);
+void status_ask_voters(struct cluster *cluster, time_ms pause_ms);
+void status_after_ping(struct cluster *cluster, struct peer *peer);
+void status_take(struct cluster *cluster, struct peer *sender, const struct group_message *message);
+void status_review(struct cluster *cluster);
+bool status_is_quiet(const struct cluster *cluster);
+bool status_is_excused(const struct peer *peer);
+uint64_t status_digest_of_view(const struct cluster *cluster);
+uint64_t status_digest_of_metadata(const struct metadata *metadata);
+
+/* --- requests.c --- */
+struct shard_revision request_name(const struct metadata_shard *shard); /* may be NULL */
+/* Sends it until it is settled, or replaced by another one of that purpose. */
+void request_submit(struct cluster *cluster, enum request_purpose purpose,
+                    const struct metadata_request *request);
+void request_cancel(struct cluster *cluster, const struct metadata_shard *shard);
+/* Sends it no more. A copy may still be committed. */
+void request_withdraw(struct cluster *cluster, enum request_purpose purpose);
+bool request_is_open(const struct cluster *cluster, enum request_purpose purpose);
+void request_drop_kept(struct cluster *cluster, size_t index);
+void requests_on_message(struct cluster *cluster, struct peer *sender,
+                         const struct group_message *message);
+void requests_on_commit(struct cluster *cluster);
+void requests_review(struct cluster *cluster);
+void requests_clear(struct cluster *cluster);
+
+/* --- tenure.c and fence.c --- */
+uint64_t tenure_config_token(const struct cluster *cluster, const struct voter_config *config);
+void tenure_on_accepted(struct cluster *cluster);
+void tenure_on_committed(struct cluster *cluster);
+void tenure_on_message(struct cluster *cluster, struct peer *sender,
+                       const struct group_message *message);
+void tenure_on_heartbeat(struct cluster *cluster, struct peer *peer,
+                         const struct heartbeat *answer);
+time_ms tenure_lease_until_ms(struct cluster *cluster);
+void tenure_review(struct cluster *cluster);
+void fence_on_message(struct cluster *cluster, const struct peer *sender,
+                      const struct group_message *message);
+void fence_review(struct cluster *cluster);
+bool fence_is_complete(const struct cluster *cluster, const struct metadata_shard *shard);
+
+/* --- promotion.c, moves.c, stopping.c, joining.c --- */
+const char *promotion_obstacle(const struct cluster *cluster, bool is_automatic);
+void promotion_review(struct cluster *cluster);
+void moves_begin(struct cluster *cluster, const struct cluster_order *order,
+                 struct cluster_answer *answer);
+/* Gives slots of this primary to the shard of `target`, or to none. With an `asker` (it may be this
+ * node) they must have no keys. Does nothing while other slots are held. */
+void moves_release(struct cluster *cluster, const struct slot_set *slots,
+                   const struct node_id *target, const struct peer *asker);
+void moves_on_message(struct cluster *cluster, struct peer *sender,
+                      const struct group_message *message);
+void moves_drop_keys(struct cluster *cluster, const struct slot_set *slots);
+void moves_review(struct cluster *cluster);
+void moves_end(struct cluster *cluster, bool is_outcome_known); /* with the group */
+void stopping_begin(struct cluster *cluster);
+void stopping_review(struct cluster *cluster);
+bool joining_admits(struct cluster *cluster, const struct cluster_message *message,
+                    bool is_ordered);
+void joining_follow(struct cluster *cluster, struct peer *primary, enum event_kind why);
+void joining_review(struct cluster *cluster);
+
+/* --- modes.c, apply.c, switch.c --- */
+const struct mode *mode_row(enum cluster_mode kind);
+void apply_metadata(struct cluster *cluster);
+void switch_set_mode(struct cluster *cluster); /* by the standing */
+void switch_enter(struct cluster *cluster, uint64_t number, enum group_standing standing);
+void switch_leave(struct cluster *cluster, enum group_standing standing, const char *cause);
+/* Makes what the core has accepted and committed take effect. The group may end. */
+void switch_absorb(struct cluster *cluster);
+
+/* --- founding.c and ending.c --- */
+void founding_review(struct cluster *cluster);
+/* A committed value of a group that this node is not in. */
+void founding_on_value(struct cluster *cluster, struct peer *sender,
+                       const struct consensus_message *message);
+void preparing_review(struct cluster *cluster);
+void ending_on_status(struct cluster *cluster, const struct peer *sender);
+/* From a node that shows the group which has ended here. */
+void ending_on_message(struct cluster *cluster, struct peer *sender,
+                       const struct group_message *message);
+void ending_review(struct cluster *cluster);
+
+/* --- survey.c and leader.c --- */
+struct metadata *draft_edit(struct draft *draft);
+void survey_members(struct cluster *cluster, struct draft *draft);
+void survey_phase(struct cluster *cluster, struct draft *draft);
+/* The voters for these metadata, which differ from `config` by at most one safe step. */
+struct voter_step survey_voters(struct cluster *cluster, const struct metadata *metadata,
+                                const struct voter_config *config);
+struct voter_config survey_first_voters(struct cluster *cluster, const struct metadata *metadata);
+void leading_review(struct cluster *cluster);
+
+#endif

@@ -1,0 +1,97 @@
+/* Joining: which nodes a group lets in, how a new node applies to it, and how a member moves to
+ * another shard. */
+#include "cluster/group/internal.h"
+
+#define REFUSAL_LOG_MS 10000
+#define APPLY_MS       200
+#define PLACE_MS       2000
+
+/* A node without consensus mode makes the group end. A stray MEET must not take failover from a
+ * cluster that has none in classic mode, nor change a cluster whose password it does not know. */
+bool joining_admits(struct cluster *cluster, const struct cluster_message *message, bool is_ordered)
+{
+    struct group *group = cluster->group;
+    if (message->eir.is_present && (message->eir.capabilities & EIR_CAN_CONSENSUS)) return true;
+    const struct cluster_options *options = &cluster->options;
+    bool is_harmless = cluster->size >= 3 && !options->has_password && !options->has_secret;
+    bool is_required = group_find_saying(cluster, GROUP_SAYS_YES) != NULL;
+    if (!is_required && (is_ordered || is_harmless || options->requires_secret)) return true;
+    /* It has answered a MEET that another member has accepted. */
+    if (!is_required && message->type == MESSAGE_PONG) return true;
+    if (group->refusal_logged_ms == 0 ||
+        cluster->now_ms - group->refusal_logged_ms >= REFUSAL_LOG_MS) {
+        group->refusal_logged_ms = cluster->now_ms;
+        cluster_emit(cluster, EVENT_JOIN_REFUSED, .node = { .id = message->sender.hex },
+                     .cause = is_required ? "set cluster-consensus to auto on every member"
+                                          : "run CLUSTER MEET for it on a member, which switches "
+                                            "consensus mode off");
+    }
+    return false;
+}
+
+/* --- a node outside the group --- */
+
+static bool shows_other_group(const struct cluster *cluster, const struct peer *peer)
+{
+    return peer != cluster->me && peer->group.status.standing == STANDING_IN &&
+           peer->group.status_number != cluster->group->number &&
+           !group_peer_is_silent(cluster, peer);
+}
+
+/* The leader admits a node with the role that it shows, so the node keeps that role meanwhile. */
+static void review_application(struct cluster *cluster)
+{
+    struct group *group = cluster->group;
+    bool has_group = false;
+    PEERS_EACH(cluster, peer) has_group |= shows_other_group(cluster, peer);
+    bool was_applicant = group->is_applicant;
+    group->is_applicant = has_group && cluster->me->slot_count == 0 && !formation_is_open(cluster);
+    if (was_applicant != group->is_applicant) cluster->pong_to_all = true;
+    if (!has_group) return;
+    group->awaited_until_ms = 0;
+    PEERS_EACH(cluster, peer)
+    {
+        if (shows_other_group(cluster, peer) && group_peer_says(cluster, peer, GROUP_HAS_LEADER))
+            status_ask(cluster, peer, APPLY_MS);
+    }
+    group_review_at(cluster, cluster->now_ms + APPLY_MS);
+}
+
+/* --- a member --- */
+
+void joining_follow(struct cluster *cluster, struct peer *primary, enum event_kind why)
+{
+    struct group *group = cluster->group;
+    ensure(primary != cluster->me);
+    group->place = primary->id;
+    group->place_cause = why;
+    group->place_until_ms = cluster->now_ms + PLACE_MS;
+    group_review_soon(cluster);
+}
+
+/* Other nodes change the revision of the shard that this one wants to join, so it asks again for a
+ * while. A request is never withdrawn: no import may begin here while it can be committed. */
+static void review_place(struct cluster *cluster)
+{
+    struct group *group = cluster->group;
+    const struct metadata_shard *mine = group_my_shard(cluster);
+    if (cluster->now_ms >= group->place_until_ms || mine == NULL) return;
+    const struct metadata_shard *target = metadata_shard_of(group_metadata(cluster), &group->place);
+    bool is_free = cluster->me->slot_count == 0 &&
+                   (peer_is_replica(cluster->me) || !shard_is_importing(cluster));
+    if (target == NULL || target == mine || !is_free) {
+        group->place_until_ms = 0;
+        return;
+    }
+    request_submit(cluster, PURPOSE_PLACE,
+                   &(struct metadata_request){ .type = REQUEST_JOIN_SHARD,
+                                               .shard = request_name(mine),
+                                               .target = request_name(target),
+                                               .node = cluster->me->id });
+}
+
+void joining_review(struct cluster *cluster)
+{
+    if (cluster->group->standing == STANDING_IN) review_place(cluster);
+    if (!group_is_active(cluster->group)) review_application(cluster);
+}

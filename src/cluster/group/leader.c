@@ -1,0 +1,153 @@
+/* What the leader proposes: the requests that it may grant, complete fences, and what its survey of
+ * the nodes asks for. One proposal takes all that has come since the last one. */
+#include "cluster/group/internal.h"
+
+/* Between two surveys, while nothing is known to have changed, and in a crowd at least. */
+#define SURVEY_MS       100
+#define CROWD_SURVEY_MS 1000
+
+/* --- requests --- */
+
+/* Voters declare a primary failed after the short timeout only because a replica was current. One
+ * that is behind that gets its turn after the node timeout, as if there had been none. */
+static bool is_too_early_for(const struct cluster *cluster, const struct peer *primary,
+                             const struct metadata_request *request)
+{
+    if (primary->evidence.has_crashed || primary->failed_hard) return false;
+    time_ms granted_ms = promise_granted_ms(primary);
+    return granted_ms != 0 && cluster->now_ms < granted_ms + cluster->options.node_timeout_ms &&
+           request->position.offset < promise_successor_offset(primary);
+}
+
+static bool is_voter(const struct cluster *cluster, const struct node_id *node)
+{
+    const struct voter_config *config = &cluster->group->accepted.value->config;
+    for (unsigned i = 0; i < config->count; i++)
+        if (node_id_equal(&config->voters[i].node, node)) return true;
+    return false;
+}
+
+/* What the revisions do not decide. A request that is not granted now may be later. */
+static bool may_grant(const struct cluster *cluster, const struct metadata *metadata,
+                      const struct metadata_request *request)
+{
+    if (request->type == REQUEST_REMOVE_MEMBER) return !is_voter(cluster, &request->node);
+    if (request->type != REQUEST_PROMOTE && request->type != REQUEST_END_TENURE) return true;
+    const struct metadata_shard *shard = metadata_find_shard(metadata, &request->shard.id);
+    if (shard == NULL || !node_id_is_none(&shard->successor.node)) return false;
+    if (request->type == REQUEST_PROMOTE && request->promotion != PROMOTION_FAILURE) return true;
+    if (shard->state != SHARD_SERVING) return true;
+    const struct peer *primary = peers_find(cluster, &shard->primary.node);
+    if (primary == NULL || !peer_is_failed(primary)) return false;
+    return request->type == REQUEST_END_TENURE || !is_too_early_for(cluster, primary, request);
+}
+
+static void ignore_revision(const struct metadata *metadata, struct shard_revision *named)
+{
+    const struct metadata_shard *shard = metadata_find_shard(metadata, &named->id);
+    if (shard != NULL) named->revision = shard->revision;
+}
+
+static void grant_requests(struct cluster *cluster, struct draft *draft)
+{
+    struct group *group = cluster->group;
+    for (size_t i = 0; i < group->kept_count;) {
+        struct metadata_request *request = &group->kept[i].request;
+        if (IS_PLANTED(cluster, PLANT_SOURCE_REVISION) && request->type == REQUEST_MOVE_SLOTS)
+            ignore_revision(draft->base, &request->shard);
+        if (IS_PLANTED(cluster, PLANT_TARGET_REVISION) && request->type == REQUEST_MOVE_SLOTS)
+            ignore_revision(draft->base, &request->target);
+        bool is_open = !request_is_settled(draft->base, request);
+        if (is_open && !may_grant(cluster, draft->base, request)) {
+            i++;
+            continue;
+        }
+        if (is_open &&
+            request_apply(draft_edit(draft), request, &draft->context) == REQUEST_APPLIED)
+            draft->has_changed = true;
+        request_drop_kept(cluster, i);
+    }
+}
+
+/* --- fences --- */
+
+/* A successor that seems to be gone is left out. If it runs, it asks again, and then starts at
+ * once. */
+static bool can_start(const struct cluster *cluster, const struct tenure *successor)
+{
+    const struct peer *peer = peers_find(cluster, &successor->node);
+    if (peer == cluster->me) return successor->incarnation == cluster->incarnation;
+    return !group_peer_is_silent(cluster, peer) && peer->incarnation == successor->incarnation;
+}
+
+static void complete_fences(struct cluster *cluster, struct draft *draft)
+{
+    for (size_t i = 0; i < draft->base->shard_count; i++) {
+        const struct metadata_shard *fenced = &draft->base->shards[i];
+        if (fenced->state != SHARD_FENCING || !fence_is_complete(cluster, fenced)) continue;
+        struct metadata_shard *shard = metadata_find_shard(draft_edit(draft), &fenced->id);
+        if (shard == NULL || shard->state != SHARD_FENCING) continue;
+        if (!node_id_is_none(&shard->successor.node) && !can_start(cluster, &shard->successor))
+            shard->successor = (struct tenure){ 0 };
+        metadata_complete_fence(draft->metadata, shard, &draft->context);
+        draft->has_changed = true;
+    }
+}
+
+/* --- the proposal --- */
+
+static bool is_survey_due(struct cluster *cluster)
+{
+    struct group *group = cluster->group;
+    bool is_crowd = cluster->peer_count > CROWD;
+    time_ms pause_ms = is_crowd ? CROWD_SURVEY_MS : SURVEY_MS;
+    if (group->is_survey_due) pause_ms = is_crowd ? SURVEY_MS : 0;
+    if (cluster->now_ms - group->surveyed_ms < pause_ms) return false;
+    group->surveyed_ms = cluster->now_ms;
+    group->is_survey_due = false;
+    return true;
+}
+
+static void propose(struct cluster *cluster, struct draft *draft, const struct voter_config *config)
+{
+    draft_edit(draft)->leader = cluster->me->id;
+    struct buffer data = { 0 };
+    metadata_write(draft->metadata, &data);
+    struct consensus_effects effects = { 0 };
+    enum proposal_verdict verdict = consensus_propose(cluster->group->core, buffer_bytes(&data),
+                                                      config, cluster->now_ms, &effects);
+    ensure(verdict == PROPOSAL_ALLOWED);
+    core_perform(cluster, &effects);
+    buffer_fini(&data);
+}
+
+void leading_review(struct cluster *cluster)
+{
+    struct group *group = cluster->group;
+    struct consensus_view view = consensus_view(group->core);
+    if (!view.may_propose) return;
+    const struct consensus_value *accepted = group->accepted.value;
+    ensure(accepted == view.store->accepted);
+    struct draft draft = { .base = group->accepted.metadata,
+                           .context = { accepted->stamp.version + 1, cluster->current_epoch } };
+    bool is_on = draft.base->group.phase == GROUP_ON;
+    if (is_on) {
+        grant_requests(cluster, &draft);
+        complete_fences(cluster, &draft);
+    }
+    struct voter_step step = { .type = VOTERS_STAY };
+    if (!view.must_propose && is_survey_due(cluster)) {
+        if (is_on) survey_members(cluster, &draft);
+        survey_phase(cluster, &draft);
+        /* A fence counts confirmations under one configuration, and voters are chosen by committed
+         * roles. So the voters change in a proposal of their own. */
+        if (is_on && !draft.has_changed)
+            step = survey_voters(cluster, draft.base, &accepted->config);
+    }
+    if (step.type == VOTERS_HAND_OVER)
+        core_hand_over(cluster, step.successor.store_id != 0 ? &step.successor : NULL);
+    if (view.must_propose || draft.has_changed || step.type == VOTERS_CHANGE)
+        propose(cluster, &draft, step.type == VOTERS_CHANGE ? &step.config : NULL);
+    if (draft.metadata != NULL) metadata_destroy(draft.metadata);
+    switch_absorb(cluster);
+}

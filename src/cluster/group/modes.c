@@ -1,0 +1,120 @@
+/* The three modes, each a row of struct mode (state/mode.h). */
+#include "cluster/group/internal.h"
+
+/* --- classic mode --- */
+
+static bool admits_all(struct cluster *cluster, const struct cluster_message *message,
+                       bool is_ordered)
+{
+    ensure(cluster->me != NULL && message != NULL);
+    (void)is_ordered;
+    return true;
+}
+
+static bool always(const struct cluster *cluster)
+{
+    return cluster != NULL;
+}
+
+static void exit_at_once(struct cluster *cluster)
+{
+    effects_add(cluster, CLUSTER_HANDED_OVER);
+}
+
+static void follow_unless_applying(struct cluster *cluster, struct peer *primary,
+                                   enum event_kind why)
+{
+    if (cluster->group->is_applicant)
+        joining_follow(cluster, primary, why);
+    else
+        role_follow(cluster, primary, why);
+}
+
+/* --- preparing: the outcome is open, so a primary needs the leases of both modes --- */
+
+static void renew_both_leases(struct cluster *cluster)
+{
+    lease_renew_by_promises(cluster);
+    time_ms until_ms = tenure_lease_until_ms(cluster);
+    bool has_said_yes = cluster->group->has_said_yes;
+    if (has_said_yes && !IS_PLANTED(cluster, PLANT_PREPARED_ONE_LEASE))
+        cluster->lease.until_ms = MIN(cluster->lease.until_ms, until_ms);
+}
+
+static const char *is_switching(const struct cluster *cluster, bool is_automatic)
+{
+    ensure(cluster->group->standing == STANDING_PREPARED);
+    (void)is_automatic;
+    return "the cluster is switching to consensus mode";
+}
+
+/* --- consensus mode --- */
+
+static void renew_tenure_lease(struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    struct lease *lease = &cluster->lease;
+    lease->guarantee = GUARANTEE_LEASE;
+    lease->until_ms = peer_is_owner(cluster->me) ? tenure_lease_until_ms(cluster) : 0;
+    /* A planned failover that has timed out may still be committed (promotion.c). */
+    if (group->pause_revision != 0 && cluster->manual.state != MANUAL_PAUSED) lease->until_ms = 0;
+    bool is_held = lease_allows_writes(lease->until_ms, cluster->now_ms);
+    cluster_deadline_set(cluster, DEADLINE_LEASE, is_held ? lease->until_ms : TIME_NEVER);
+    if (!is_held && peer_is_owner(cluster->me)) group_review_at(cluster, cluster->now_ms + 1);
+}
+
+static const struct mode rows[] = {
+    [MODE_CLASSIC] = {
+        .kind = MODE_CLASSIC,
+        .follows_claims = true,
+        .has_classic_voters = true,
+        .admits = admits_all,
+        .after_ping = status_after_ping,
+        .needs_heartbeats = heartbeats_link_primaries,
+        .on_heartbeat = lease_on_heartbeat,
+        .renew_lease = lease_renew_by_promises,
+        .election_obstacle = election_obstacle_to_votes,
+        .stand = election_ask_for_votes,
+        .can_resume = always,
+        .on_handed_over = exit_at_once,
+        .follow = follow_unless_applying,
+        .begin_transfer = transfer_on_order,
+        .continue_transfer = transfer_on_deadline,
+    },
+    [MODE_PREPARING] = {
+        .kind = MODE_PREPARING,
+        .has_classic_voters = true,
+        .admits = admits_all,
+        .after_ping = status_after_ping,
+        .needs_heartbeats = heartbeats_link_primaries,
+        .on_heartbeat = lease_on_heartbeat,
+        .renew_lease = renew_both_leases,
+        .election_obstacle = is_switching,
+        .can_resume = group_has_quorum,
+        .on_handed_over = exit_at_once,
+        .follow = joining_follow,
+        .begin_transfer = moves_begin,
+        .continue_transfer = group_review_soon,
+    },
+    [MODE_CONSENSUS] = {
+        .kind = MODE_CONSENSUS,
+        .admits = joining_admits,
+        .after_ping = status_after_ping,
+        .needs_heartbeats = heartbeats_link_voters,
+        .on_heartbeat = tenure_on_heartbeat,
+        .renew_lease = renew_tenure_lease,
+        .election_obstacle = promotion_obstacle,
+        .stand = election_request_promotion,
+        .can_resume = group_has_quorum,
+        .on_handed_over = stopping_begin,
+        .follow = joining_follow,
+        .begin_transfer = moves_begin,
+        .continue_transfer = group_review_soon,
+    },
+};
+
+const struct mode *mode_row(enum cluster_mode kind)
+{
+    ensure((size_t)kind < COUNT_OF(rows));
+    return &rows[kind];
+}

@@ -1,0 +1,21 @@
+/* What consensus mode keeps about each known node. A simulation holds a million of these. */
+#ifndef EIR_CLUSTER_GROUP_PEER_STATE_H
+#define EIR_CLUSTER_GROUP_PEER_STATE_H
+
+#include "cluster/consensus/group_messages.h"
+
+/* All of it is about the process that runs now. */
+struct group_peer {
+    struct group_status status;
+    uint64_t status_number;   /* the group that this status is about */
+    uint64_t number, version; /* from its last group message */
+    time_ms status_ms;        /* when its last status arrived; 0: none has */
+    time_ms asked_ms;         /* when it was last asked for one */
+    time_ms waiting_ms;       /* since when such a question is unanswered; 0: none is */
+    time_ms silent_ms;        /* a voter: since when it is suspected; 0: it is not */
+    time_ms relayed_ms;       /* when it was last sent a whole value unasked */
+    time_ms lease_asked_ms;   /* the unanswered GROUP_LEASE_ASK; 0: none */
+    bool is_removed;          /* from the members; it is kept only as the primary of this node */
+};
+
+#endif

@@ -1,0 +1,195 @@
+/* The other nodes, as consensus mode sees them: sending to one, and whether it is silent. Also the
+ * plain reads of the group's state that all its rules use. */
+#include "cluster/group/internal.h"
+
+/* --- this node --- */
+
+struct voter_identity group_identity(const struct cluster *cluster)
+{
+    return (struct voter_identity){ cluster->me->id, cluster->group->store_id };
+}
+
+/* After a restart nodes.conf may be newer than the metadata file, which is saved in the background.
+ * An older value must not undo a role that this node has acted on. */
+struct metadata *group_metadata(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    const struct consensus_value *value = group->committed.value;
+    if (value == NULL || value->stamp.version < group->applied_version) return NULL;
+    return group->committed.metadata;
+}
+
+struct metadata_shard *group_my_shard(const struct cluster *cluster)
+{
+    const struct metadata *metadata = group_metadata(cluster);
+    return metadata != NULL ? metadata_shard_of(metadata, &cluster->me->id) : NULL;
+}
+
+const struct voter_config *group_config(const struct cluster *cluster)
+{
+    const struct consensus_value *value = cluster->group->committed.value;
+    return value != NULL ? &value->config : NULL;
+}
+
+time_ms group_silence_wanted_ms(const struct cluster *cluster)
+{
+    time_ms longest_ms = MIN(cluster->options.node_timeout_ms, (time_ms)INT32_MAX);
+    time_ms wanted_ms = cluster->options.silence_timeout_ms;
+    return wanted_ms > 0 ? MIN(wanted_ms, longest_ms) : longest_ms;
+}
+
+time_ms group_silence_ms(const struct cluster *cluster)
+{
+    const struct voter_config *config = group_config(cluster);
+    return config != NULL ? config->silence_ms : group_silence_wanted_ms(cluster);
+}
+
+bool group_tenure_is_mine(const struct cluster *cluster, const struct tenure *tenure)
+{
+    if (!node_id_equal(&tenure->node, &cluster->me->id)) return false;
+    return tenure->incarnation == cluster->incarnation ||
+           IS_PLANTED(cluster, PLANT_RESTARTED_SERVES);
+}
+
+bool group_is_started(const struct cluster *cluster)
+{
+    const struct metadata_shard *shard = group_my_shard(cluster);
+    return shard != NULL && shard->state == SHARD_SERVING &&
+           group_tenure_is_mine(cluster, &shard->primary);
+}
+
+uint64_t group_version(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    return consensus_value_stamp(group_is_active(group) ? group->committed.value
+                                                        : group->last_value)
+        .version;
+}
+
+void group_review_at(struct cluster *cluster, time_ms due_ms)
+{
+    if (IS_CLASSIC(cluster)) return;
+    const struct heap_node *timer = &cluster->timers[DEADLINE_GROUP].node;
+    if (timer->index == HEAP_INDEX_NONE || due_ms < timer->due_ms)
+        cluster_deadline_set(cluster, DEADLINE_GROUP, due_ms);
+}
+
+void group_review_soon(struct cluster *cluster)
+{
+    if (group_is_active(cluster->group)) group_review_at(cluster, cluster->now_ms);
+}
+
+/* --- sending --- */
+
+/* The link that the peer has opened serves when this node cannot dial out, or its own is stuck. */
+static struct link *choose_link(const struct cluster *cluster, const struct peer *peer)
+{
+    if (!peer_is_connected(peer)) return peer->inbound;
+    if (peer->inbound == NULL || peer->ping_sent_ms == 0) return peer->outbound;
+    time_ms since_ms = MAX(peer->ping_sent_ms, peer->outbound->received_ms);
+    bool is_stuck = cluster->now_ms - since_ms > group_silence_ms(cluster) / 8;
+    return is_stuck && peer->inbound->received_ms > since_ms ? peer->inbound : peer->outbound;
+}
+
+void group_send(struct cluster *cluster, struct peer *peer, struct group_message *message)
+{
+    struct group *group = cluster->group;
+    if (peer == NULL || peer == cluster->me || !peer_speaks_consensus(peer)) return;
+    struct link *link = choose_link(cluster, peer);
+    if (link == NULL || lineage_is_mute(cluster)) return;
+    /* A refusal to prepare counts for this id, so a restart must not draw another. */
+    if (!group->is_store_saved) {
+        group->is_store_saved = true;
+        cluster_save_first(cluster);
+    }
+    message->incarnation = cluster->incarnation;
+    message->group_number = group->number;
+    message->version = group_version(cluster);
+    struct buffer payload = { 0 };
+    group_message_write(message, &payload);
+    send_on_link(cluster, link, message_create_group(buffer_bytes(&payload)));
+    buffer_fini(&payload);
+}
+
+void group_send_value(struct cluster *cluster, struct peer *peer, struct consensus_value *value)
+{
+    ensure(value != NULL);
+    struct consensus_message relay = { .type = CONSENSUS_RELAY,
+                                       .sender = group_identity(cluster),
+                                       .value = value };
+    struct buffer body = { 0 };
+    consensus_message_write(&relay, &body);
+    group_send(cluster, peer,
+               &(struct group_message){ .type = GROUP_CONSENSUS, .body = buffer_bytes(&body) });
+    buffer_fini(&body);
+}
+
+/* --- silence --- */
+
+static time_ms earlier_ms(time_ms a_ms, time_ms b_ms)
+{
+    return a_ms == 0 || (b_ms != 0 && b_ms < a_ms) ? b_ms : a_ms;
+}
+
+/* A suspicion only makes voters elect or choose another, which is safe whenever it happens. So it
+ * needs less than a failure does: closed links are enough. */
+bool group_peer_is_silent(const struct cluster *cluster, const struct peer *peer)
+{
+    if (peer == cluster->me) return false;
+    if (peer == NULL || !peer_speaks_consensus(peer) || peer->heartbeat.is_busy) return true;
+    if (!peer_is_connected(peer) && peer->inbound == NULL) return true;
+    time_ms since_ms = earlier_ms(peer->heartbeat.waiting_ms, peer->group.waiting_ms);
+    since_ms = earlier_ms(since_ms, peer->ping_sent_ms);
+    if (since_ms == 0) return false;
+    since_ms = MAX(MAX(since_ms, peer->answered_ms), cluster->heartbeats.awake_ms);
+    return cluster->now_ms - since_ms > group_silence_ms(cluster) / 2;
+}
+
+struct peer *group_find_voter(const struct cluster *cluster, const struct voter_identity *voter)
+{
+    struct peer *peer = peers_find(cluster, &voter->node);
+    if (peer == NULL) return NULL;
+    if (peer == cluster->me) return voter->store_id == cluster->group->store_id ? peer : NULL;
+    bool is_other = peer->group.status_ms != 0 && peer->group.status.store_id != voter->store_id;
+    return is_other ? NULL : peer;
+}
+
+unsigned group_voters_heard(const struct cluster *cluster)
+{
+    const struct voter_config *config = group_config(cluster);
+    unsigned heard = 0;
+    for (unsigned i = 0; config != NULL && i < config->count; i++)
+        heard += !group_peer_is_silent(cluster, group_find_voter(cluster, &config->voters[i]));
+    return heard;
+}
+
+/* A voter knows whether there is a leader. Other nodes go by the voters that they hear. */
+bool group_has_quorum(const struct cluster *cluster)
+{
+    const struct voter_config *config = group_config(cluster);
+    if (config == NULL || cluster->group->is_forked) return false;
+    if (group_voters_heard(cluster) >= voter_config_majority(config)) return true;
+    struct consensus_view view = consensus_view(cluster->group->core);
+    return view.leader != NULL && !view.is_leader && cluster->group->accepted.value != NULL &&
+           !group_peer_is_silent(cluster, group_find_voter(cluster, view.leader));
+}
+
+/* --- what they say --- */
+
+bool group_peer_is_incapable(const struct cluster *cluster, const struct peer *peer)
+{
+    if (peer == cluster->me || (peer->flags & NODE_HANDSHAKE)) return false;
+    return peer->answered_ms != 0 && peer_is_connected(peer) && !peer_speaks_consensus(peer);
+}
+
+bool group_peer_says(const struct cluster *cluster, const struct peer *peer, enum group_flag flag)
+{
+    uint16_t flags = peer == cluster->me ? cluster->group->told_flags : peer->group.status.flags;
+    return (flags & flag) != 0;
+}
+
+struct peer *group_find_saying(const struct cluster *cluster, enum group_flag flag)
+{
+    PEERS_EACH(cluster, peer) if (group_peer_says(cluster, peer, flag)) return peer;
+    return NULL;
+}

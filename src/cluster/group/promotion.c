@@ -1,0 +1,130 @@
+/* Promotions: the requests of a replica that takes over and of a primary that has restarted, and
+ * the primary's part in a planned failover.
+ *
+ * Who asks, and when, is decided as in classic mode (election/). This file only turns that into
+ * requests. */
+#include "cluster/group/internal.h"
+
+const char *promotion_obstacle(const struct cluster *cluster, bool is_automatic)
+{
+    if (group_my_shard(cluster) == NULL) return "this node does not have the current metadata";
+    if (!group_has_quorum(cluster)) return "no majority of the voters is reachable";
+    return election_obstacle_to_request(cluster, is_automatic);
+}
+
+static void request_promotion(struct cluster *cluster, const struct metadata_shard *shard,
+                              enum promotion_kind kind)
+{
+    struct metadata_request request = { .type = REQUEST_PROMOTE,
+                                        .shard = request_name(shard),
+                                        .node = cluster->me->id,
+                                        .incarnation = cluster->incarnation,
+                                        .promotion = kind };
+    if (position_exists(cluster))
+        request.position =
+            (struct shard_position){ cluster->facts.epoch.config_epoch, cluster->facts.offset };
+    request_submit(cluster, PURPOSE_PROMOTION, &request);
+}
+
+/* --- a replica --- */
+
+/* Nothing newer can turn up: the primary was forgotten, and every other node of the shard runs. */
+static bool is_recovery(const struct cluster *cluster, const struct metadata_shard *shard)
+{
+    const struct metadata *metadata = group_metadata(cluster);
+    if (shard->state != SHARD_VACANT || metadata_find_member(metadata, &shard->primary.node))
+        return false;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer == cluster->me || !peer->is_member || !peers_share_shard(peer, cluster->me))
+            continue;
+        if (!peer_is_connected(peer) || !peer_is_healthy(peer)) return false;
+    }
+    return true;
+}
+
+static bool has_all_writes(const struct cluster *cluster, const struct metadata_shard *shard)
+{
+    const struct offer *offer = &cluster->group->pause_offer;
+    return node_id_equal(&offer->from, &shard->primary.node) &&
+           node_id_equal(&offer->shard.id, &shard->id) &&
+           offer->shard.revision == shard->revision && position_is_attached(cluster) &&
+           cluster->facts.offset >= offer->offset;
+}
+
+static void review_replica(struct cluster *cluster, const struct metadata_shard *shard)
+{
+    struct group *group = cluster->group;
+    const struct election *election = &cluster->election;
+    bool was_recovery = cluster->terms.is_recovery;
+    cluster->terms.is_recovery = is_recovery(cluster, shard);
+    if (election->state != ELECTION_IDLE) {
+        bool has_quorum = group_has_quorum(cluster);
+        if (!has_quorum || cluster->terms.is_recovery != was_recovery)
+            election_restart_ranks(cluster);
+        if (!has_quorum) status_ask_voters(cluster, TICK_MS);
+        group_review_at(cluster, cluster->now_ms + TICK_MS);
+    }
+    bool is_wanted =
+        election->state == ELECTION_REQUESTING && node_id_is_none(&shard->successor.node);
+    if (is_wanted && election->kind == ELECTION_PAUSED) is_wanted = has_all_writes(cluster, shard);
+    if (!is_wanted) {
+        request_withdraw(cluster, PURPOSE_PROMOTION);
+        return;
+    }
+    static const enum promotion_kind kinds[] = { [ELECTION_FAILURE] = PROMOTION_FAILURE,
+                                                 [ELECTION_PAUSED] = PROMOTION_PLANNED,
+                                                 [ELECTION_FORCED] = PROMOTION_FORCED };
+    group->takeover = election_takeover_reason(cluster);
+    group->is_recovering = cluster->terms.is_recovery;
+    request_promotion(cluster, shard, kinds[election->kind]);
+}
+
+/* --- a primary --- */
+
+/* From the moment that it has told a revision, a replica may be promoted without a fence. So the
+ * primary writes nothing until that revision has changed, whatever becomes of the pause. */
+static void review_pause(struct cluster *cluster, const struct metadata_shard *shard)
+{
+    struct group *group = cluster->group;
+    if (cluster->manual.state == MANUAL_PAUSED && group_is_started(cluster)) {
+        bool is_new = group->pause_revision != shard->revision;
+        group->pause_revision = shard->revision;
+        if (is_new || cluster->now_ms - group->pause_told_ms >= REPEAT_MS) {
+            group->pause_told_ms = cluster->now_ms;
+            group_send(cluster, peers_find(cluster, &cluster->manual.partner),
+                       &(struct group_message){ .type = GROUP_OFFER,
+                                                .shard = request_name(shard),
+                                                .offset = cluster->facts.offset });
+        }
+        group_review_at(cluster, group->pause_told_ms + REPEAT_MS);
+    } else if (group->pause_revision == shard->revision) {
+        request_cancel(cluster, shard);
+    }
+}
+
+static void review_primary(struct cluster *cluster, const struct metadata_shard *shard)
+{
+    cluster->terms.is_recovery = false;
+    review_pause(cluster, shard);
+    if (group_is_started(cluster)) return;
+    group_review_at(cluster, cluster->now_ms + REPEAT_MS);
+    status_ask_voters(cluster, TICK_MS);
+    const char *why_not;
+    bool is_wanted = cluster->positions.has_facts && lineage_serves(cluster, &why_not) &&
+                     node_id_is_none(&shard->successor.node) && !cluster->facts.is_stopping;
+    if (is_wanted)
+        request_promotion(cluster, shard, PROMOTION_RESTART);
+    else
+        request_withdraw(cluster, PURPOSE_PROMOTION);
+}
+
+void promotion_review(struct cluster *cluster)
+{
+    const struct metadata_shard *shard = group_my_shard(cluster);
+    if (shard == NULL) return;
+    if (peer_is_replica(cluster->me))
+        review_replica(cluster, shard);
+    else
+        review_primary(cluster, shard);
+}

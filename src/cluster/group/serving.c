@@ -1,0 +1,31 @@
+/* What consensus mode keeps a node from doing: serving, and moving slots. */
+#include "cluster/group/internal.h"
+
+bool group_serves(const struct cluster *cluster, const char **why_not)
+{
+    const struct group *group = cluster->group;
+    const struct metadata_shard *shard = group_my_shard(cluster);
+    bool is_primary = group_is_active(group) && peer_is_primary(cluster->me) &&
+                      (peer_is_owner(cluster->me) || cluster->me->replica_count > 0);
+    /* The founder has no committed value until it has saved it, and has promised nothing. */
+    is_primary &= group->is_named;
+    if (group->is_forked)
+        *why_not = "This node has seen two different metadata with one version";
+    else if (group->awaited_until_ms != 0)
+        *why_not = "The cluster has formed, and is electing its voters";
+    else if (is_primary && group_metadata(cluster) == NULL)
+        *why_not = "This node waits for the cluster's metadata from a voter";
+    else if (is_primary && shard != NULL && !group_tenure_is_mine(cluster, &shard->primary))
+        *why_not = "This node has restarted and waits for the voters to confirm it as primary";
+    else
+        return true;
+    return false;
+}
+
+bool group_may_move_slots(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    if (group->standing == STANDING_IN)
+        return group_is_started(cluster) && !request_is_open(cluster, PURPOSE_PLACE);
+    return group->standing != STANDING_PREPARED && !group->is_applicant;
+}

@@ -1,0 +1,149 @@
+/* The state of consensus mode in one node. */
+#ifndef EIR_CLUSTER_GROUP_STATE_H
+#define EIR_CLUSTER_GROUP_STATE_H
+
+#include "base/event.h"
+#include "cluster/consensus/consensus.h"
+#include "cluster/consensus/group_messages.h"
+#include "cluster/state/status.h"
+
+/* A value with its data parsed. Both are owned, or both NULL. */
+struct known_value {
+    struct consensus_value *value;
+    struct metadata *metadata;
+};
+
+/* This node has at most one request of each purpose. */
+enum request_purpose {
+    PURPOSE_PROMOTION,
+    PURPOSE_CANCEL,
+    PURPOSE_MOVE,
+    PURPOSE_PLACE,
+    PURPOSE_ORDER,
+    PURPOSE_COUNT
+};
+
+struct own_request {
+    struct metadata_request *request; /* owned; NULL: none */
+    time_ms due_ms, pause_ms;
+};
+
+/* A request that a voter keeps for the leader, whoever that will be. */
+struct kept_request {
+    struct metadata_request request;
+    struct node_id origin;
+    time_ms until_ms;
+    bool is_passed_on;
+};
+
+struct fence_confirmation {
+    struct node_id shard, voter;
+    uint64_t tenure, token;
+};
+
+/* What a primary holds back, at which revision of its shard. */
+struct offer {
+    struct node_id from; /* none: there is no offer */
+    struct shard_revision shard;
+    uint64_t offset;
+    struct slot_set slots;
+};
+
+struct tenure_lease {
+    uint64_t token;           /* of this node's tenure under the committed voters; 0: it has none */
+    uint64_t version;         /* of that tenure */
+    uint64_t first_epoch;     /* the config epoch with which it started */
+    time_ms token_ms;         /* since when it has that token */
+    time_ms until_ms;         /* by the grants for this tenure so far; it never falls */
+    time_ms floor_ms;         /* lease.floor_ms, when that was last looked at */
+    time_ms ask_ms, pause_ms; /* of the next GROUP_LEASE_ASK; a pause of 0: at once */
+};
+
+enum slot_hold { HOLD_NONE, HOLD_OFFERS, HOLD_CHECKS, HOLD_RELEASES, HOLD_CLAIMS };
+
+/* Goes with cluster->transfer, which makes the node hold the slots. */
+struct slot_move_state {
+    enum slot_hold hold;
+    uint64_t revision;        /* of this shard, as last told or named; 0: none was */
+    uint64_t offset;          /* CLAIMS: where the keys end in the stream */
+    time_ms told_ms;          /* OFFERS: when it was last told */
+    struct node_id asker;     /* CHECKS: who is told of keys */
+    struct offer offer;       /* from a source */
+    bool is_refused;          /* an order of this node has met keys */
+    struct slot_set disowned; /* of other shards, after DELSLOTS here */
+    struct slot_set stray;    /* their keys are deleted when this node starts as primary */
+};
+
+struct group {
+    /* In nodes.conf. */
+    enum group_standing standing;
+    uint64_t number;
+    uint64_t applied_version; /* the view is at least as new as this value */
+    uint64_t store_id;
+    uint64_t answered;
+    bool is_self_formed;
+    bool is_store_saved; /* the store id is */
+    bool is_named;       /* the group is; while preparing, only behind the metadata file */
+
+    struct consensus *core;                 /* owned; NULL in classic mode */
+    struct known_value committed, accepted; /* the second only while it names this node as voter */
+    struct consensus_value *last_value;     /* owned; of a group that has ended, or NULL */
+    unsigned saves_running, saves_unwanted; /* the second: those that no core waits for */
+    bool is_loaded, is_stale, is_forked;
+    enum err load_err;
+    time_ms began_ms;  /* of this store in this process */
+    time_ms config_ms; /* when it last accepted another configuration */
+    struct stamp config_id;
+    time_ms config_committed_ms;
+    time_ms fetched_ms; /* when it last asked for a newer value than this one */
+    uint64_t fetched_version;
+    struct consensus_value *previous; /* owned; committed before `committed`, or NULL */
+    struct voter_identity suspects[VOTERS_MAX], known_leader;
+    unsigned suspect_count;
+    time_ms quorum_ms; /* when there was last a quorum */
+    time_ms looked_ms; /* when ending.c last walked over the nodes */
+    bool is_quorum_loss_logged;
+
+    uint16_t told_flags; /* of the status that all were last told */
+    bool is_applicant, knows_incapable;
+    bool has_said_yes; /* to the group that it is prepared for; that is final */
+    uint64_t digest;
+    time_ms digest_ms;
+
+    struct tenure_lease lease;
+    time_ms confirmed_ms; /* when fences were last confirmed: so many, of this version */
+    unsigned confirmed_count;
+    uint64_t confirmed_version;
+    struct own_request own[PURPOSE_COUNT];
+    struct kept_request *kept; /* owned */
+    size_t kept_count;
+    struct slot_move_state move;
+    struct offer pause_offer; /* from this node's primary */
+    uint64_t pause_revision;  /* told to a replica for a planned failover; 0: none is in doubt */
+    time_ms pause_told_ms;
+    enum takeover_reason takeover;
+    bool is_recovering;
+    uint64_t recoveries;
+    struct node_id place;        /* the primary that this node has asked to follow */
+    enum event_kind place_cause; /* EVENT_FOLLOWS_* */
+    time_ms place_until_ms;
+    time_ms leaving_ms; /* since when only the vote keeps it from shutting down; 0: it does not */
+
+    /* The leader. */
+    struct fence_confirmation *confirmations; /* owned */
+    size_t confirmation_count;
+    time_ms surveyed_ms, stable_ms, handed_ms;
+    uint64_t survey_digest;
+    bool is_survey_due, is_kept_logged;
+
+    /* Switching on. */
+    time_ms awaited_until_ms; /* a new cluster serves nothing before this, unless consensus is on */
+    time_ms founding_ms;      /* not before this */
+    time_ms agreed_ms;        /* since when all could prepare, with `agreed_digest`; 0: not now */
+    uint64_t agreed_digest;
+    unsigned cancellations;
+    time_ms refusal_logged_ms;
+    const char *reason; /* for classic mode; static */
+};
+
+#endif

@@ -1,0 +1,235 @@
+/* A node's status: its store id, its group, and the facts by which others decide to switch, admit
+ * and choose voters.
+ *
+ * It follows each PING of a node that has something to say, so a node that is behind is found by
+ * the next PING. A cluster that was built by hand and never asked for consensus sends none. */
+#include "cluster/group/internal.h"
+
+/* A change of these is told to all at once. */
+#define FLAGS_FOR_ALL                                                                              \
+    (GROUP_SAYS_YES | GROUP_SAYS_NO | GROUP_IS_WITNESS | GROUP_IS_SELF_FORMED |                    \
+     GROUP_IS_STOPPING | GROUP_IS_APPLICANT)
+/* A change of these is told to the voters. */
+#define FLAGS_FOR_VOTERS (GROUP_IS_READY | GROUP_KNOWS_INCAPABLE)
+
+/* --- digests: nodes that switch on must have the same view --- */
+
+bool status_is_excused(const struct peer *peer)
+{
+    if (peer->flags & NODE_HANDSHAKE) return true;
+    if (peer->slot_count > 0 || peer->replica_count > 0) return false;
+    return (peer->flags & (NODE_FAIL | NODE_NOADDR)) != 0;
+}
+
+static uint64_t hash_id(const struct node_id *id)
+{
+    return hash_bytes(&(struct hash_key){ { 0 } }, bytes_of(id->hex, NODE_ID_SIZE));
+}
+
+/* A digest is the sum of these, so the order of the nodes does not matter. */
+static uint64_t hash_role(const struct node_id *node, const struct node_id *primary, uint64_t epoch)
+{
+    return hash_integer(hash_id(node) + 3 * hash_id(primary) + hash_integer(epoch));
+}
+
+static uint64_t hash_run(unsigned end, const struct node_id *owner)
+{
+    return hash_integer(hash_id(owner) ^ hash_integer(end));
+}
+
+/* The config epoch of a primary without slots claims nothing, so nodes may differ on it. */
+uint64_t status_digest_of_view(const struct cluster *cluster)
+{
+    uint64_t digest = 0;
+    PEERS_EACH(cluster, peer)
+    {
+        if (status_is_excused(peer)) continue;
+        if (peer_is_replica(peer) && peer->primary == NULL) return 0;
+        const struct peer *primary = peer_shard_primary(peer);
+        digest += hash_role(&peer->id, &primary->id, peer_has_slots(peer) ? peer->config_epoch : 0);
+    }
+    for (unsigned first = 0, end; first < SLOT_COUNT; first = end) {
+        end = slot_owner_run_end(cluster, first, SLOT_COUNT);
+        if (slot_owner(cluster, first) == NULL) return 0;
+        digest += hash_run(end, &slot_owner(cluster, first)->id);
+    }
+    return digest | 1;
+}
+
+uint64_t status_digest_of_metadata(const struct metadata *metadata)
+{
+    uint64_t digest = 0;
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        const struct metadata_member *member = &metadata->members[i];
+        const struct node_id *node = &member->identity.node;
+        const struct metadata_shard *shard =
+            member->is_witness ? NULL : &metadata->shards[member->shard];
+        bool is_primary = shard != NULL && node_id_equal(&shard->primary.node, node);
+        digest += hash_role(node, shard != NULL ? &shard->primary.node : node,
+                            is_primary ? shard->config_epoch : 0);
+    }
+    const uint16_t *owners = metadata->owners;
+    for (unsigned end = 1; end <= SLOT_COUNT; end++) {
+        if (end < SLOT_COUNT && owners[end] == owners[end - 1]) continue;
+        if (owners[end - 1] == NO_SHARD) return 0;
+        digest += hash_run(end, &metadata->shards[owners[end - 1]].primary.node);
+    }
+    return digest | 1;
+}
+
+/* In a crowd it is asked for too often to be made anew each time. An old one only delays. */
+static uint64_t own_digest(struct cluster *cluster)
+{
+    struct group *group = cluster->group;
+    if (group_is_active(group)) return 0;
+    if (cluster->peer_count <= CROWD || cluster->now_ms - group->digest_ms >= TICK_MS) {
+        group->digest = status_digest_of_view(cluster);
+        group->digest_ms = cluster->now_ms;
+    }
+    return group->digest;
+}
+
+/* --- this node's status --- */
+
+/* Nothing runs that could change an owner the classic way. */
+bool status_is_quiet(const struct cluster *cluster)
+{
+    const struct cluster_facts *facts = &cluster->facts;
+    if (cluster->election.state != ELECTION_IDLE || manual_is_running(cluster)) return false;
+    if (cluster->voting.cast_count > 0 || cluster->move_count > 0) return false;
+    if (cluster->transfer.role != TRANSFER_NONE || cluster->transfer.wants_epoch) return false;
+    if (facts->imports_slots || facts->gives_slots || facts->is_stopping) return false;
+    if (!cluster->shown.is_data_checked || cluster->shown.is_data_lost) return false;
+    return cluster->positions.has_facts && !formation_is_open(cluster) && !cluster->save_failed;
+}
+
+/* A primary says yes only when it could go on serving as soon as the group is on. */
+static bool may_say_yes(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    if (group->standing != STANDING_PREPARED || !group->is_named) return false;
+    if (group->committed.value == NULL) return false;
+    return !peer_has_slots(cluster->me) || cluster->now_ms < group->lease.until_ms;
+}
+
+static bool has_leader(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    return group->accepted.value != NULL && consensus_view(group->core).leader != NULL &&
+           group_has_quorum(cluster);
+}
+
+static uint16_t own_flags(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    unsigned flags = group->knows_incapable ? GROUP_KNOWS_INCAPABLE : 0;
+    if (cluster->options.consensus == CONSENSUS_YES) flags |= GROUP_SAYS_YES;
+    if (cluster->options.consensus == CONSENSUS_NO) flags |= GROUP_SAYS_NO;
+    if (cluster->options.is_witness) flags |= GROUP_IS_WITNESS;
+    if (group->is_self_formed) flags |= GROUP_IS_SELF_FORMED;
+    if (cluster->facts.is_stopping) flags |= GROUP_IS_STOPPING;
+    if (!group_is_active(group) && status_is_quiet(cluster)) flags |= GROUP_IS_QUIET;
+    if (group->has_said_yes) flags |= GROUP_IS_READY;
+    if (group->is_applicant) flags |= GROUP_IS_APPLICANT;
+    if (peer_is_replica(cluster->me)) flags |= GROUP_IS_REPLICA;
+    if (has_leader(cluster)) flags |= GROUP_HAS_LEADER;
+    return (uint16_t)flags;
+}
+
+static void send(struct cluster *cluster, struct peer *peer, bool wants_reply)
+{
+    const struct group *group = cluster->group;
+    struct group_message message = { .type = GROUP_STATUS, .wants_reply = wants_reply };
+    message.status = (struct group_status){ .store_id = group->store_id,
+                                            .answered = group->answered,
+                                            .digest = own_digest(cluster),
+                                            .flags = own_flags(cluster),
+                                            .standing = (uint8_t)group->standing };
+    if (!cluster->me->is_member) message.shard.id = peer_shard_primary(cluster->me)->shard_id;
+    group_send(cluster, peer, &message);
+}
+
+void status_send(struct cluster *cluster, struct peer *peer)
+{
+    send(cluster, peer, false);
+}
+
+void status_ask(struct cluster *cluster, struct peer *peer, time_ms pause_ms)
+{
+    if (peer == NULL || peer == cluster->me || !peer_speaks_consensus(peer)) return;
+    struct group_peer *its = &peer->group;
+    if (its->asked_ms != 0 && cluster->now_ms - its->asked_ms < pause_ms) return;
+    its->asked_ms = cluster->now_ms;
+    if (its->waiting_ms == 0) its->waiting_ms = cluster->now_ms;
+    send(cluster, peer, true);
+}
+
+void status_ask_voters(struct cluster *cluster, time_ms pause_ms)
+{
+    const struct voter_config *config = group_config(cluster);
+    for (unsigned i = 0; config != NULL && i < config->count; i++)
+        status_ask(cluster, peers_find(cluster, &config->voters[i].node), pause_ms);
+}
+
+static bool has_something_to_say(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    const unsigned wishes = GROUP_SAYS_YES | GROUP_IS_WITNESS | GROUP_IS_SELF_FORMED;
+    return group->standing != STANDING_NONE || group->is_applicant ||
+           (group->told_flags & wishes) != 0;
+}
+
+void status_after_ping(struct cluster *cluster, struct peer *peer)
+{
+    if (IS_CLASSIC(cluster) || !has_something_to_say(cluster)) return;
+    send(cluster, peer, peer->group.status_ms == 0);
+}
+
+void status_review(struct cluster *cluster)
+{
+    struct group *group = cluster->group;
+    bool has_spoken = has_something_to_say(cluster) || group->is_store_saved;
+    if (!group->has_said_yes && may_say_yes(cluster)) {
+        group->has_said_yes = true;
+        lease_on_voters_changed(cluster);
+    }
+    uint16_t flags = own_flags(cluster);
+    unsigned changed = flags ^ group->told_flags;
+    group->told_flags = flags;
+    cluster->me->is_witness = cluster->options.is_witness;
+    if (changed & FLAGS_FOR_ALL) group->is_survey_due = true;
+    if (!has_spoken && !has_something_to_say(cluster)) return;
+    if (changed & FLAGS_FOR_ALL) {
+        PEERS_EACH(cluster, peer) status_send(cluster, peer);
+    } else if (changed & FLAGS_FOR_VOTERS) {
+        group->is_survey_due = true;
+        status_ask_voters(cluster, 0);
+    }
+}
+
+/* --- the status of others --- */
+
+void status_take(struct cluster *cluster, struct peer *sender, const struct group_message *message)
+{
+    struct group_peer *its = &sender->group;
+    const struct group_status *status = &message->status;
+    bool is_news = its->status_ms == 0 || its->status.flags != status->flags ||
+                   its->status.store_id != status->store_id ||
+                   its->status.standing != status->standing ||
+                   its->status.answered != status->answered || its->status.digest != status->digest;
+    its->status = *status;
+    its->status_number = message->group_number;
+    its->status_ms = cluster->now_ms;
+    if (!message->wants_reply) its->waiting_ms = 0;
+    if (!sender->is_member) {
+        sender->is_witness = (status->flags & GROUP_IS_WITNESS) != 0;
+        bool has_shard = !node_id_is_none(&message->shard.id);
+        if (has_shard) sender->shard_id = message->shard.id;
+        if (has_shard && sender == cluster->me->primary) cluster->me->shard_id = sender->shard_id;
+    }
+    if (message->wants_reply) status_send(cluster, sender);
+    if (!is_news) return;
+    cluster->group->is_survey_due = true;
+    /* Reviews walk over all nodes, so in a crowd one of them serves for many statuses. */
+    group_review_at(cluster, cluster->now_ms + (cluster->peer_count > CROWD ? REPEAT_MS : 0));
+}

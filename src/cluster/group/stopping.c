@@ -1,0 +1,72 @@
+/* A voter that shuts down: it may never return, so it first makes sure that the others can do
+ * without it.
+ *
+ * Its status says that it stops. If the other running voters are a majority, nothing needs to
+ * change but the leader. If they are not, the leader removes it while it can still vote for that
+ * (consensus/voter_choice.c). */
+#include "cluster/group/internal.h"
+
+#define LEAVING_MS 2000
+#define LOOK_MS    5
+
+void stopping_begin(struct cluster *cluster)
+{
+    cluster->group->leaving_ms = cluster->now_ms;
+    group_review_soon(cluster);
+}
+
+static bool is_running(const struct cluster *cluster, const struct peer *peer)
+{
+    return peer != cluster->me && !group_peer_is_silent(cluster, peer) &&
+           !group_peer_says(cluster, peer, GROUP_IS_STOPPING);
+}
+
+/* Only a status from after the signal counts, so that two voters that stop together hear of each
+ * other. They must also have the value that this node goes by. */
+static bool others_are_majority(struct cluster *cluster, const struct voter_config *config)
+{
+    const struct group *group = cluster->group;
+    unsigned running = 0;
+    for (unsigned i = 0; i < config->count; i++) {
+        const struct peer *voter = group_find_voter(cluster, &config->voters[i]);
+        running += is_running(cluster, voter) && voter->group.status_ms >= group->leaving_ms &&
+                   voter->group.version >= group_version(cluster);
+    }
+    return running >= voter_config_majority(config);
+}
+
+static bool has_running_member(const struct cluster *cluster)
+{
+    PEERS_EACH(cluster, peer) if (peer->is_member && is_running(cluster, peer)) return true;
+    return false;
+}
+
+static bool is_needed(struct cluster *cluster)
+{
+    struct group *group = cluster->group;
+    if (group->standing != STANDING_IN || group_config(cluster) == NULL) return false;
+    if (cluster->now_ms - group->leaving_ms >= LEAVING_MS || duplicate_id_is_out(cluster))
+        return false;
+    if (!group_has_quorum(cluster) || !has_running_member(cluster)) return false;
+    status_ask_voters(cluster, 2 * LOOK_MS);
+    if (!others_are_majority(cluster, group_config(cluster))) return true;
+    if (!consensus_view(group->core).is_leader) return false;
+    const struct voter_config *config = group_config(cluster);
+    for (unsigned i = 0; i < config->count; i++)
+        if (is_running(cluster, group_find_voter(cluster, &config->voters[i])))
+            core_hand_over(cluster, &config->voters[i]);
+    return true;
+}
+
+void stopping_review(struct cluster *cluster)
+{
+    struct group *group = cluster->group;
+    if (!cluster->facts.is_stopping) group->leaving_ms = 0;
+    if (group->leaving_ms == 0) return;
+    if (is_needed(cluster)) {
+        group_review_at(cluster, cluster->now_ms + LOOK_MS);
+        return;
+    }
+    group->leaving_ms = 0;
+    effects_add(cluster, CLUSTER_HANDED_OVER);
+}

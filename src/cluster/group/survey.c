@@ -1,0 +1,328 @@
+/* The leader's look at all nodes: which to admit, which should vote, and whether the group begins
+ * or ends. */
+#include "cluster/group/internal.h"
+
+#define PREPARING_MS 1000 /* doubles with each cancellation, in case a disk is that slow */
+
+struct metadata *draft_edit(struct draft *draft)
+{
+    if (draft->metadata == NULL) draft->metadata = metadata_clone(draft->base);
+    return draft->metadata;
+}
+
+static const struct metadata *draft_read(const struct draft *draft)
+{
+    return draft->metadata != NULL ? draft->metadata : draft->base;
+}
+
+/* --- members --- */
+
+static bool is_in_other_group(const struct cluster *cluster, const struct peer *peer)
+{
+    enum group_standing standing = peer->group.status.standing;
+    return (standing == STANDING_PREPARED || standing == STANDING_IN) &&
+           peer->group.status_number != cluster->group->number;
+}
+
+/* A forgotten primary is still the last one of its vacant shard, and returns as that. */
+static struct metadata_shard *find_shard_to_join(const struct metadata *metadata,
+                                                 const struct peer *peer)
+{
+    for (size_t i = 0; i < metadata->shard_count; i++)
+        if (node_id_equal(&metadata->shards[i].primary.node, &peer->id))
+            return &metadata->shards[i];
+    bool is_replica = (peer->group.status.flags & GROUP_IS_REPLICA) != 0;
+    return is_replica ? metadata_find_shard(metadata, &peer->shard_id) : NULL;
+}
+
+static void place(struct cluster *cluster, struct draft *draft, struct metadata_member *member,
+                  const struct peer *peer)
+{
+    struct metadata *metadata = draft->metadata;
+    struct metadata_shard *shard = find_shard_to_join(metadata, peer);
+    if (shard != NULL) {
+        member->shard = (uint16_t)(shard - metadata->shards);
+        shard->revision = draft->context.version;
+    } else if (peer->group.status.flags & GROUP_IS_WITNESS) {
+        member->is_witness = true;
+    } else {
+        struct node_id id = peer->shard_id;
+        if (metadata_find_shard(metadata, &id) != NULL)
+            prng_hex(&cluster->prng, id.hex, NODE_ID_SIZE);
+        metadata_add_shard(metadata, &id, member,
+                           &(struct tenure){ peer->id, peer->incarnation, draft->context.version });
+    }
+}
+
+static void admit(struct cluster *cluster, struct draft *draft, const struct peer *peer)
+{
+    const struct group_status *status = &peer->group.status;
+    bool is_back = status->standing == STANDING_IN && peer->group.version >= group_version(cluster);
+    if (!is_back && !(status->flags & GROUP_IS_APPLICANT)) return;
+    if (peer->group.is_removed && tombstone_exists(cluster, &peer->id)) return;
+    /* A replica waits until its primary is a member. */
+    const struct metadata *metadata = draft_read(draft);
+    if (!is_back && (status->flags & GROUP_IS_REPLICA) && !find_shard_to_join(metadata, peer))
+        return;
+    if (metadata->member_count == METADATA_MEMBERS_MAX) return;
+    struct voter_identity identity = { peer->id, status->store_id };
+    place(cluster, draft, metadata_add_member(draft_edit(draft), &identity), peer);
+    draft->metadata->members_revision = draft->context.version;
+    draft->has_changed = true;
+    cluster_emit(cluster, EVENT_MEMBER_ADMITTED, .node = event_peer(peer));
+}
+
+/* A member that has lost its store keeps its role, and is another voter from now on. One that was
+ * reset and met again is a new node, unless its shard needs it as the last primary. */
+static void replace_store(struct cluster *cluster, struct draft *draft, const struct peer *peer)
+{
+    struct metadata *metadata = draft_edit(draft);
+    struct metadata_member *member = metadata_find_member(metadata, &peer->id);
+    struct metadata_shard *shard = metadata_shard_of(metadata, &peer->id);
+    member->identity.store_id = peer->group.status.store_id;
+    metadata->members_revision = draft->context.version;
+    draft->has_changed = true;
+    bool is_reset =
+        (peer->group.status.flags & (GROUP_IS_APPLICANT | GROUP_IS_REPLICA)) == GROUP_IS_APPLICANT;
+    if (!is_reset || shard == NULL || node_id_equal(&shard->primary.node, &peer->id)) return;
+    struct metadata_request request = { .type = REQUEST_NEW_SHARD,
+                                        .group_number = metadata->group.number,
+                                        .shard = request_name(shard),
+                                        .node = peer->id,
+                                        .incarnation = peer->incarnation };
+    prng_hex(&cluster->prng, request.new_shard.hex, NODE_ID_SIZE);
+    (void)request_apply(metadata, &request, &draft->context);
+}
+
+void survey_members(struct cluster *cluster, struct draft *draft)
+{
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer == cluster->me || (peer->flags & NODE_HANDSHAKE)) continue;
+        if (group_peer_is_silent(cluster, peer)) continue;
+        const struct metadata_member *member = metadata_find_member(draft_read(draft), &peer->id);
+        if (peer->group.status_ms == 0 || member == NULL) status_ask(cluster, peer, 5 * TICK_MS);
+        if (peer->group.status_ms == 0 || is_in_other_group(cluster, peer)) continue;
+        if (peer->group.status_number == cluster->group->number &&
+            peer->group.status.standing != STANDING_IN)
+            continue;
+        if (member == NULL)
+            admit(cluster, draft, peer);
+        else if (member->identity.store_id != peer->group.status.store_id)
+            replace_store(cluster, draft, peer);
+    }
+}
+
+/* --- the phase --- */
+
+static bool has_said_yes(struct cluster *cluster, const struct metadata_member *member)
+{
+    struct peer *peer = group_find_voter(cluster, &member->identity);
+    if (peer == cluster->me) return cluster->group->has_said_yes;
+    if (peer == NULL) return false;
+    bool has_yes = peer->group.status_number == cluster->group->number &&
+                   group_peer_says(cluster, peer, GROUP_IS_READY);
+    if (!has_yes) status_ask(cluster, peer, TICK_MS);
+    return has_yes;
+}
+
+static void decide_preparation(struct cluster *cluster, struct draft *draft)
+{
+    const struct group *group = cluster->group;
+    bool is_unanimous = true;
+    for (size_t i = 0; i < draft->base->member_count; i++)
+        is_unanimous &= has_said_yes(cluster, &draft->base->members[i]);
+    time_ms limit_ms = ((time_ms)PREPARING_MS << MIN(group->cancellations, 3u)) +
+                       (time_ms)draft->base->member_count * 2;
+    if (!is_unanimous && cluster->now_ms - group->began_ms < limit_ms) return;
+    draft_edit(draft)->group.phase = is_unanimous ? GROUP_ON : GROUP_CANCELLED;
+    draft->has_changed = true;
+}
+
+static const struct peer *find_objector(const struct cluster *cluster, const char **cause)
+{
+    const struct peer *witness = NULL;
+    PEERS_EACH(cluster, peer)
+    {
+        *cause = "runs Valkey or an older Eir";
+        if (group_peer_is_incapable(cluster, peer)) return peer;
+        if (!peer->is_member || group_peer_is_silent(cluster, peer)) continue;
+        *cause = "has cluster-consensus no";
+        if (group_peer_says(cluster, peer, GROUP_SAYS_NO)) return peer;
+        if (group_peer_says(cluster, peer, GROUP_KNOWS_INCAPABLE)) witness = peer;
+    }
+    *cause = "knows a node that runs Valkey or an older Eir";
+    return witness;
+}
+
+static void decide_end(struct cluster *cluster, struct draft *draft)
+{
+    struct group *group = cluster->group;
+    const char *cause;
+    const struct peer *objector = find_objector(cluster, &cause);
+    bool is_required = objector != NULL && group_find_saying(cluster, GROUP_SAYS_YES) != NULL;
+    if (is_required && !group->is_kept_logged)
+        cluster_emit(cluster, EVENT_CONSENSUS_KEPT, .node = event_peer(objector), .cause = cause);
+    group->is_kept_logged = is_required;
+    if (objector == NULL || is_required) return;
+    cluster_emit(cluster, EVENT_CONSENSUS_ENDING, .node = event_peer(objector), .cause = cause);
+    struct metadata *metadata = draft_edit(draft);
+    metadata->group.phase = GROUP_OFF;
+    draft->has_changed = true;
+    /* A source resumes when the group ends. Its grant names its old epoch, so that the target
+     * cannot finish the move the classic way (election/transfer.c). */
+    for (size_t i = 0; i < metadata->shard_count; i++)
+        if (metadata_shard_has_slots(metadata, &metadata->shards[i]))
+            metadata_raise_epoch(metadata, &metadata->shards[i], &draft->context);
+}
+
+void survey_phase(struct cluster *cluster, struct draft *draft)
+{
+    if (draft->base->group.phase == GROUP_PREPARING) decide_preparation(cluster, draft);
+    if (draft->base->group.phase == GROUP_ON) decide_end(cluster, draft);
+}
+
+/* --- voters --- */
+
+static bool is_being_removed(const struct cluster *cluster, const struct node_id *node)
+{
+    const struct group *group = cluster->group;
+    for (size_t i = 0; i < group->kept_count; i++) {
+        const struct metadata_request *request = &group->kept[i].request;
+        if (request->type == REQUEST_REMOVE_MEMBER && node_id_equal(&request->node, node))
+            return true;
+    }
+    return false;
+}
+
+static uint32_t hash_text(const char *text)
+{
+    return (uint32_t)hash_bytes(&(struct hash_key){ { 0 } }, bytes_text(text));
+}
+
+/* A voter keeps its vote through a restart. Another node must answer to get one. */
+static struct voter_prospect prospect_of(const struct cluster *cluster,
+                                         const struct metadata_member *member,
+                                         const struct voter_config *config, bool is_urgent)
+{
+    const struct peer *peer = peers_find(cluster, &member->identity.node);
+    struct voter_prospect prospect = { .identity = member->identity,
+                                       .health = MEMBER_FAILED,
+                                       .is_witness = member->is_witness };
+    prospect.is_silent =
+        group_peer_is_silent(cluster, group_find_voter(cluster, &member->identity));
+    if (peer == NULL) return prospect;
+    prospect.zone = hash_text(peer->texts != NULL ? peer->texts->zone : "");
+    prospect.host = hash_text(peer->address.ip);
+    prospect.is_primary = peer_has_slots(peer);
+    bool is_voter = voter_config_find(config, &member->identity) >= 0;
+    time_ms silent_ms = peer->group.silent_ms != 0 ? cluster->now_ms - peer->group.silent_ms : 0;
+    bool is_excused = is_voter && !is_urgent && silent_ms < (time_ms)config->silence_ms * 5 / 2;
+    if ((prospect.is_silent && !is_excused) || is_being_removed(cluster, &peer->id))
+        return prospect;
+    bool is_stopping = group_peer_says(cluster, peer, GROUP_IS_STOPPING);
+    prospect.health = is_stopping ? MEMBER_STOPPING : MEMBER_HEALTHY;
+    return prospect;
+}
+
+/* A voter is about to leave, and the others would be no majority: silent ones must go while it can
+ * still vote for that. */
+static bool is_change_urgent(const struct cluster *cluster, const struct voter_config *config)
+{
+    unsigned staying = 0, leaving = 0;
+    for (unsigned i = 0; i < config->count; i++) {
+        const struct peer *peer = group_find_voter(cluster, &config->voters[i]);
+        if (group_peer_is_silent(cluster, peer)) continue;
+        if (group_peer_says(cluster, peer, GROUP_IS_STOPPING) ||
+            is_being_removed(cluster, &peer->id))
+            leaving++;
+        else
+            staying++;
+    }
+    return leaving > 0 && staying < voter_config_majority(config);
+}
+
+/* The caller frees them. Notes when members, their health or their roles last changed. */
+static struct voter_prospect *list_prospects(struct cluster *cluster,
+                                             const struct metadata *metadata,
+                                             const struct voter_config *config)
+{
+    struct group *group = cluster->group;
+    struct voter_prospect *members = memory_alloc(metadata->member_count * sizeof(*members));
+    bool is_urgent = is_change_urgent(cluster, config);
+    uint64_t digest = group->committed.value != NULL ? group->committed.value->stamp.term : 0;
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        members[i] = prospect_of(cluster, &metadata->members[i], config, is_urgent);
+        digest = hash_integer(digest + members[i].identity.store_id + members[i].health);
+    }
+    if (digest != group->survey_digest) group->stable_ms = cluster->now_ms;
+    group->survey_digest = digest;
+    return members;
+}
+
+/* A proposal cannot be withdrawn, so the voters that it names must be able to commit it. */
+static bool can_commit(struct cluster *cluster, const struct voter_config *old,
+                       const struct voter_config *next)
+{
+    unsigned heard = 0;
+    bool are_new_ones_there = true;
+    for (unsigned i = 0; i < next->count; i++) {
+        struct peer *peer = group_find_voter(cluster, &next->voters[i]);
+        heard += !group_peer_is_silent(cluster, peer);
+        if (peer == cluster->me || voter_config_find(old, &next->voters[i]) >= 0) continue;
+        bool is_there = peer != NULL && peer->group.status_number == cluster->group->number &&
+                        cluster->now_ms - peer->group.status_ms <= TICK_MS;
+        if (!is_there) status_ask(cluster, peer, REPEAT_MS);
+        are_new_ones_there &= is_there;
+    }
+    return are_new_ones_there && heard >= voter_config_majority(next);
+}
+
+/* A shorter timeout bounds leases only after the longer ones have run out. */
+static struct voter_config adjust_timeouts(const struct cluster *cluster,
+                                           struct voter_config config)
+{
+    uint32_t wanted_ms = (uint32_t)group_silence_wanted_ms(cluster);
+    if (wanted_ms != config.silence_ms) {
+        config.silence_ms = wanted_ms;
+        config.lease_ms = MAX(config.lease_ms, wanted_ms);
+    } else if (cluster->now_ms - cluster->group->config_committed_ms >
+               (time_ms)config.lease_ms * 5 / 4) {
+        config.lease_ms = wanted_ms;
+    }
+    return config;
+}
+
+struct voter_step survey_voters(struct cluster *cluster, const struct metadata *metadata,
+                                const struct voter_config *config)
+{
+    struct group *group = cluster->group;
+    struct voter_prospect *members = list_prospects(cluster, metadata, config);
+    struct voter_step step = voter_choice_next(
+        &(struct voter_choice){ config, group_identity(cluster), members, metadata->member_count,
+                                cluster->now_ms - group->stable_ms });
+    memory_free(members);
+    if (step.type == VOTERS_CHANGE && !can_commit(cluster, config, &step.config)) {
+        group->is_survey_due = true;
+        group_review_at(cluster, cluster->now_ms + REPEAT_MS);
+        step.type = VOTERS_STAY;
+    } else if (step.type == VOTERS_STAY) {
+        step.config = adjust_timeouts(cluster, *config);
+        if (!voter_config_equal(&step.config, config)) step.type = VOTERS_CHANGE;
+    }
+    return step;
+}
+
+/* The founder leads the first term, so it must be among them. */
+struct voter_config survey_first_voters(struct cluster *cluster, const struct metadata *metadata)
+{
+    struct voter_config config = { .silence_ms = (uint32_t)group_silence_wanted_ms(cluster) };
+    config.lease_ms = config.silence_ms;
+    struct voter_identity me = group_identity(cluster);
+    (void)voter_config_add(&config, &me);
+    struct voter_prospect *members = list_prospects(cluster, metadata, &config);
+    config = voter_choice_first(
+        &(struct voter_choice){ &config, me, members, metadata->member_count, 0 });
+    memory_free(members);
+    return config;
+}

@@ -1,0 +1,45 @@
+/* Consensus mode as this node sees it: reads for replies and checkers. Changes nothing. */
+#include "cluster/group_view.h"
+
+#include "cluster/group/internal.h"
+
+static const char *reason_of(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    if (group->standing == STANDING_PREPARED) return "the nodes are switching to consensus mode";
+    if (group->is_applicant) return "this node waits to be admitted by the consensus leader";
+    if (group->standing != STANDING_IN) return group->reason;
+    if (group_find_saying(cluster, GROUP_SAYS_YES) != NULL)
+        return "a node has cluster-consensus yes";
+    if (group_find_saying(cluster, GROUP_IS_WITNESS) != NULL) return "the cluster has a witness";
+    return cluster->cluster_id != 0 ? "the cluster has formed itself" : "it was switched on";
+}
+
+void cluster_group_view(const struct cluster *cluster, struct group_view *view)
+{
+    const struct group *group = cluster->group;
+    *view = (struct group_view){ .mode = cluster->mode->kind, .reason = reason_of(cluster) };
+    view->recoveries = group->recoveries;
+    if (!group_is_active(group)) return;
+    view->group_number = group->number;
+    view->silence_ms = group_silence_ms(cluster);
+    view->store = group->core != NULL ? consensus_view(group->core).store : NULL;
+    const struct consensus_value *value = group->committed.value;
+    if (value == NULL) return;
+    view->metadata = group->committed.metadata;
+    const struct metadata_member *member = metadata_find_member(view->metadata, &cluster->me->id);
+    view->is_member = member != NULL && member->identity.store_id == group->store_id;
+    view->has_quorum = group_has_quorum(cluster);
+    view->is_started = group_is_started(cluster);
+    if (view->has_quorum) view->leader = view->metadata->leader;
+    view->term = value->stamp.term;
+    view->version = value->stamp.version;
+    view->voter_count = value->config.count;
+    for (unsigned i = 0; i < value->config.count; i++) {
+        const struct voter_identity *voter = &value->config.voters[i];
+        view->voters[i].id = voter->node;
+        view->voters[i].is_reachable =
+            !group_peer_is_silent(cluster, group_find_voter(cluster, voter));
+        view->voters_reachable += view->voters[i].is_reachable;
+    }
+}

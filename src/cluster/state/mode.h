@@ -1,0 +1,57 @@
+/* A mode: who decides about owners, and how. All rules that differ between classic mode, consensus
+ * mode and the switch from one to the other go through `cluster->mode`. The three rows are in
+ * group/modes.c. */
+#ifndef EIR_CLUSTER_STATE_MODE_H
+#define EIR_CLUSTER_STATE_MODE_H
+
+#include "base/event.h"
+#include "cluster/codec/message.h"
+#include "cluster/state/order.h"
+#include "cluster/state/status.h"
+
+struct cluster;
+struct peer;
+
+struct mode {
+    enum cluster_mode kind;
+    /* Roles, slots and config epochs follow from message headers, AUTH_REQUEST and ballots are
+     * answered, and slots change owner without a commit. */
+    bool follows_claims;
+    /* The primaries with slots are the voters, and give lease grants with their PONGs. */
+    bool has_classic_voters;
+
+    /* Whether an unknown node may join. `is_ordered`: an operator's MEET here has called it. */
+    bool (*admits)(struct cluster *cluster, const struct cluster_message *message, bool is_ordered);
+    /* Follows each PING of this node. */
+    void (*after_ping)(struct cluster *cluster, struct peer *peer);
+
+    bool (*needs_heartbeats)(const struct cluster *cluster, const struct peer *peer);
+    void (*on_heartbeat)(struct cluster *cluster, struct peer *peer,
+                         const struct heartbeat *answer);
+    /* Sets `lease.until_ms` and `lease.guarantee`, and asks for the grants that are missing. */
+    void (*renew_lease)(struct cluster *cluster);
+
+    /* Why this replica cannot take over now, however fit it is; NULL: it can try. */
+    const char *(*election_obstacle)(const struct cluster *cluster, bool is_automatic);
+    void (*stand)(struct cluster *cluster);
+    /* Whether a restarted primary could serve as soon as it decides to. */
+    bool (*can_resume)(const struct cluster *cluster);
+    /* This node is shutting down, and has no slots to hand over any more. */
+    void (*on_handed_over)(struct cluster *cluster);
+    /* A spare or a surplus replica moves to this primary. */
+    void (*follow)(struct cluster *cluster, struct peer *primary, enum event_kind why);
+
+    /* ORDER_GRANT_SLOTS and ORDER_CLAIM_SLOTS, and DEADLINE_TRANSFER. */
+    void (*begin_transfer)(struct cluster *cluster, const struct cluster_order *order,
+                           struct cluster_answer *answer);
+    void (*continue_transfer)(struct cluster *cluster);
+};
+
+/* What the group has decided, as far as the rules below it need that. Zero in classic mode. */
+struct group_terms {
+    time_ms silence_ms;    /* the heartbeat timeout of all members */
+    uint64_t tenure_token; /* for this primary's heartbeats; 0: it has no tenure */
+    bool is_recovery;      /* its shard has no primary left, and all its other nodes are heard */
+};
+
+#endif
