@@ -116,12 +116,14 @@ eir_check = executable('eir-check',
   'common/json.c', files(
     'check/aof.c',
     'check/main.c',
+    'check/metadata.c',
     'check/rdb.c',
     'check/repair.c',
     'check/report.c',
     'check/stats.c',
   ),
-  include_directories: src_inc, dependencies: [persist_dep, os_dep, base_dep], install: true)
+  include_directories: src_inc, dependencies: [persist_dep, cluster_dep, os_dep, base_dep],
+  install: true)
 
 # `ninja -C build valkey.conf` regenerates that file from the option tables.
 reference = executable('reference', 'reference.c', include_directories: src_inc,

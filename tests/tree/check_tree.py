@@ -35,7 +35,7 @@ LAYERS: dict[str, list[str]] = {
     "server": ["admin", "node", "config", "os", "base"],
     "main": ["server", "admin", "node", "config", "os", "base"],
     "tools": ["resp", "os", "base"],
-    "tools/check": ["persist", "keyspace", "types", "resp", "os", "base"],
+    "tools/check": ["persist", "cluster", "keyspace", "types", "resp", "os", "base"],
     "tools/reference": ["config", "base"],
 }
 

@@ -5,6 +5,9 @@
 #include "base/err.h"
 #include "cluster/consensus/value.h"
 
+/* Of the file: an accepted and a committed value, and their headers. */
+#define CONSENSUS_STORE_SIZE_MAX (2 * (size_t)CONSENSUS_DATA_MAX + 65536)
+
 struct consensus_store {
     struct voter_identity me;
     uint64_t term;                     /* never falls */

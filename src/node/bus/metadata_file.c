@@ -9,11 +9,8 @@
 
 #include "base/log.h"
 #include "base/memory.h"
-#include "cluster/consensus/value.h"
+#include "cluster/consensus/store.h"
 #include "node/core/state.h"
-
-/* An accepted and a committed value, and their headers. */
-#define FILE_SIZE_MAX (2 * (size_t)CONSENSUS_DATA_MAX + MIB)
 
 struct metadata_file {
     enum err last_err; /* of the last save */
@@ -44,7 +41,7 @@ void metadata_file_read(struct node *node, struct buffer *into)
     memory_free(name);
 
     name = name_create(node, "");
-    enum err err = disk_read_whole(node->options.disk, name, FILE_SIZE_MAX, into);
+    enum err err = disk_read_whole(node->options.disk, name, CONSENSUS_STORE_SIZE_MAX, into);
     if (err && err != ERR_NOT_FOUND)
         log_warning("Can't read %s: %s. It counts as lost, and the node gets the metadata from "
                     "its peers. Check the disk and the file's permissions",
@@ -82,7 +79,7 @@ static void job_destroy(struct node_job *job)
 
 void metadata_file_save(struct node *node, struct buffer *content, metadata_saved on_saved)
 {
-    ensure(content->size <= FILE_SIZE_MAX);
+    ensure(content->size <= CONSENSUS_STORE_SIZE_MAX);
     struct metadata_job *save = memory_alloc(sizeof(*save));
     *save = (struct metadata_job){
         .job = { .queue = QUEUE_METADATA,

@@ -5,6 +5,7 @@
 #include "os/disk.h"
 #include "os/pipe_file.h"
 #include "tools/check/aof.h"
+#include "tools/check/metadata.h"
 #include "tools/check/rdb.h"
 #include "tools/check/repair.h"
 
@@ -20,6 +21,7 @@ static int print_usage(FILE *stream, int code)
         "                 [--json|--fix]\n"
         "       eir-check [--json|--fix|--truncate-to-timestamp <seconds>|--accept-edits]\n"
         "                 <file.manifest|file.aof>\n"
+        "       eir-check [--json] <nodes.conf.meta>\n"
         "\n"
         "  --stats          print statistics per type and database of a snapshot\n"
         "  --format FORMAT  format of the statistics: table (default), info or csv\n"
@@ -97,6 +99,7 @@ static enum file_kind kind_of_program(const char *path)
 static bool run(struct disk *disk, const struct check_options *options, enum file_kind kind)
 {
     if (options->action == CHECK_TRUNCATE || options->action == CHECK_ACCEPT_EDITS) kind = FILE_AOF;
+    if (kind == FILE_ANY && check_is_metadata(options->file)) return check_metadata(disk, options);
     if (kind == FILE_ANY && !options->has_stats && check_is_aof(disk, options->file))
         kind = FILE_AOF;
     struct file *lock = NULL;
