@@ -3,7 +3,10 @@
  * A snapshot may be older than nodes.conf: slots that have moved since belong to other nodes, which
  * may have changed or deleted their keys. A snapshot from a server without a cluster makes this
  * node take the slots of its keys, unless the cluster forms automatically (cluster-seeds), in which
- * case only the formation assigns slots. A replica does none of this: it follows its primary. */
+ * case only the formation assigns slots. A replica does none of this: it follows its primary.
+ *
+ * In consensus mode the saved view may also be older than the data: a move to this node can be
+ * committed before this node has saved that. So keys are deleted only once it serves. */
 #include "node/reconcile.h"
 
 #include "cluster/view.h"
@@ -46,7 +49,10 @@ void reconcile_slots(struct node *node)
         slot_set_add(view.owner < 0 ? &free : &foreign, slot);
         *(view.owner < 0 ? &free_count : &foreign_count) += 1;
     }
-    if (foreign_count > 0) {
+    if (bus_group_number(node) != 0) {
+        for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+            if (slot_set_has(&foreign, slot)) services_slot_lost(node, slot);
+    } else if (foreign_count > 0) {
         node_emit(node, EVENT_FOREIGN_KEYS_DELETED, .count = foreign_count);
         data_drop_slots(node, &foreign);
     }

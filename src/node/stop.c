@@ -1,6 +1,6 @@
 /* Stopping: hold writes, hand over, let replicas catch up, save, exit.
  *
- *   SIGTERM -> writes wait -> cluster hand-over (at most a second)
+ *   SIGTERM -> writes wait -> cluster hand-over (at most a second, in consensus mode three)
  *           -> replicas have everything up to the last write -> save -> exit
  *
  * Writes wait from the first moment: under load replicas would never catch up with a stream that
@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "node/aof/aof.h"
+#include "node/bus/bus.h"
 #include "node/bus/nodes_conf.h"
 #include "node/core/commit.h"
 #include "node/core/effects.h"
@@ -31,6 +32,9 @@
 
 /* How long a hand-over may take; the core gives up earlier where no replica can take over. */
 #define HAND_OVER_MS 1000
+/* In consensus mode any node then passes on the leadership and its vote, in a second each. The core
+ * keeps those limits itself, so this one has a margin. */
+#define PASS_ON_MS 2500
 /* Between two saves that fail: this, and as long as the last one took, for those who read. */
 #define SAVE_AGAIN_MS 1000
 
@@ -79,12 +83,19 @@ static void hold_writes(struct node *node)
     permit_pause(node, WAIT_SHUTDOWN, TIME_NEVER);
 }
 
+/* The core is not told of a stop while the data are loading. */
+static time_ms hand_over_ms(const struct node *node)
+{
+    bool passes_on = bus_group_number(node) != 0 && !node_is_loading(node);
+    return HAND_OVER_MS + (passes_on ? PASS_ON_MS : 0);
+}
+
 void stop_begin(struct node *node, enum stop_kind kind, bool is_now, bool is_forced)
 {
     struct stop *stop = &node->stop;
     time_ms now_ms = node->clock.now_ms;
     time_ms by_ms = now_ms + (is_now ? 0 : node->config->shutdown_timeout_s * 1000);
-    time_ms hand_over_by_ms = now_ms + (is_now ? 0 : HAND_OVER_MS);
+    time_ms hand_over_by_ms = now_ms + (is_now ? 0 : hand_over_ms(node));
     /* Whoever joins a stop may hasten it, not draw it out. */
     stop->by_ms = node->is_stopping ? MIN(stop->by_ms, by_ms) : by_ms;
     stop->hand_over_by_ms =
@@ -256,7 +267,7 @@ static void stop_turn(struct node *node)
     /* long_script_turn.c and quiesce.c say for how long. */
     if (long_script_is_suspended(node) || quiesce_delays_stop(node)) {
         if (!wait_is_set(node->engine, WAIT_SHUTDOWN))
-            node->stop.hand_over_by_ms = now_ms + HAND_OVER_MS;
+            node->stop.hand_over_by_ms = now_ms + hand_over_ms(node);
         return;
     }
     hold_writes(node);

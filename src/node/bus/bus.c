@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "cluster/codec/eir_messages.h"
 #include "cluster/codec/wire.h"
+#include "cluster/group_view.h"
 #include "cluster/view.h"
 #include "node/aof/aof.h"
 #include "node/auth/secret.h"
@@ -52,6 +53,14 @@ static void bus_learn_id(struct node *node)
 {
     /* Ends with the zero of node_create. */
     memcpy(node->node_id, cluster_peer_id(node->cluster, 0)->hex, NODE_ID_SIZE);
+}
+
+uint64_t bus_group_number(const struct node *node)
+{
+    if (node->cluster == NULL) return 0;
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    return group.group_number;
 }
 
 /* ---- effects ----------------------------------------------------------------------------- */
@@ -571,10 +580,11 @@ void bus_gap(struct node *node, time_ms gap_ms)
     bus_step(node, &event);
 }
 
+/* In consensus mode any node may be a voter that the majority needs, however long it loads. */
 static void bus_timer(struct node *node)
 {
-    if (node->cluster == NULL || node_is_loading(node)) return;
-    if (cluster_deadline(node->cluster) > node->clock.now_ms) return;
+    if (node->cluster == NULL || cluster_deadline(node->cluster) > node->clock.now_ms) return;
+    if (node_is_loading(node) && bus_group_number(node) == 0) return;
     bus_tell_facts(node);
     struct cluster_event event = bus_event(node, CLUSTER_TIMEOUT);
     bus_step(node, &event);
@@ -675,6 +685,9 @@ static enum err bus_create(struct node *node, char *why)
     if (!err) err = bus_take_secret(node, is_new, why);
     if (err) return err;
 
+    metadata_file_read(node, &text);
+    cluster_load_metadata(node->cluster, buffer_bytes(&text));
+    buffer_fini(&text);
     node->bus->has_password = options.has_password;
     bus_learn_id(node);
     log_notice("%s, I'm %s",

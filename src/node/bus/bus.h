@@ -24,6 +24,8 @@ struct bus {
     uint64_t pubsub_bytes_out;
 };
 
+/* Of the consensus group that this node is in or prepares; 0: classic mode, or no cluster. */
+uint64_t bus_group_number(const struct node *node);
 void bus_resolved(struct node *node, const struct node_input *input);
 void bus_gap(struct node *node, time_ms gap_ms);
 /* Reports the services' facts (offset, keys, shutdown ...) to the core, if they changed. */

@@ -373,6 +373,7 @@ static void check_outcome(struct node *node, struct slot_job *job, const struct 
     else if (job->state == EXPORT_PAUSED &&
              now_ms - job->changed_ms >= 2 * config->cluster_manual_failover_timeout_ms)
         fail_unless_granted(job, END_TIMEOUT, "Timed out before streaming completed");
+    slot_handover_check_group(node, job);
 }
 
 static void export_destroy(struct node *node, struct slot_job *job)

@@ -85,6 +85,17 @@ bool slot_handover_is_undecided(const struct node *node, const struct slot_job *
     return cluster_slot_is_in_transfer(node->cluster, job->ranges.items[0].first);
 }
 
+/* What the two ends have told each other are revisions in one mode, and epochs in the other. */
+void slot_handover_check_group(const struct node *node, struct slot_job *job)
+{
+    uint64_t number = bus_group_number(node);
+    if (job->group_number != 0 && job->group_number != number)
+        slot_job_decide(job, END_OWNER, "Consensus mode ended during the migration");
+    struct cluster_status status;
+    cluster_status(node->cluster, &status);
+    if (status.may_move_slots) job->group_number = number;
+}
+
 /* ---- the target ---- */
 
 bool slot_handover_may_request(const struct node *node, const struct slot_job *job)
@@ -111,7 +122,8 @@ void slot_handover_take(struct node *node, struct slot_job *job, uint64_t epoch,
         slot_job_decide(job, END_OWNER, "The target is stopping, or has lost its lease");
         return;
     }
-    epoch = MIN(epoch, current_epoch(node) + EPOCHS_AHEAD_MAX);
+    /* In consensus mode the number is a revision, which raises no epoch. */
+    if (job->group_number == 0) epoch = MIN(epoch, current_epoch(node) + EPOCHS_AHEAD_MAX);
     if (job->is_voted) {
         slot_job_move(node, job, IMPORT_CLAIMING);
         begin_transfer(node, job, epoch, offset);

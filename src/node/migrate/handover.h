@@ -1,7 +1,7 @@
 /* Slot handover: the slots of a migration change their owner with the consent of a majority of
- * voters (cluster/election/transfer.c). If the source, the target or that majority runs Valkey or
- * an older Eir, Valkey's rule applies: the source's grant suffices, and the target takes a new
- * epoch without a vote. */
+ * voters (cluster/election/transfer.c), or in consensus mode by a commit. If the source, the target
+ * or that majority runs Valkey or an older Eir, Valkey's rule applies: the source's grant suffices,
+ * and the target takes a new epoch without a vote. */
 #ifndef EIR_NODE_MIGRATE_HANDOVER_H
 #define EIR_NODE_MIGRATE_HANDOVER_H
 
@@ -9,6 +9,8 @@
 
 /* The voters are deciding about the slots of this job. */
 bool slot_handover_is_undecided(const struct node *node, const struct slot_job *job);
+/* Call in each turn, unless the job is undecided. Fails it if its consensus group has ended. */
+void slot_handover_check_group(const struct node *node, struct slot_job *job);
 
 /* ---- the target ---- */
 

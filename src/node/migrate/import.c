@@ -298,6 +298,7 @@ static void check_outcome(struct node *node, struct slot_job *job, const struct 
                         "node for more information.");
     else if (node->clock.now_ms - job->heard_ms > node->config->repl_timeout_s * 1000)
         slot_job_decide(job, END_TIMEOUT, "Timed out after too long with no interaction");
+    slot_handover_check_group(node, job);
 }
 
 static void import_destroy(struct node *node, struct slot_job *job)
@@ -342,7 +343,8 @@ static void connected_turn(struct node *node, struct slot_job *job)
     if (job->state == IMPORT_CLAIMING) { /* the connection no longer matters */
         if (slot_handover_is_undecided(node, job)) return;
         if (is_with_my_shard(node, job)) slot_job_decide(job, END_SUCCESS, "%s", "");
-        slot_job_decide(job, END_OWNER, "No majority of the primaries confirmed the new owner");
+        slot_job_decide(job, END_OWNER, "No majority of the %s confirmed the new owner",
+                        job->group_number != 0 ? "voters" : "primaries");
     }
     if (!slot_job_is_decided(job)) {
         acknowledge(node, job, link);

@@ -68,6 +68,7 @@ struct slot_job {
     struct node_id source, target; /* zero on a replica, which only follows the job */
     bool is_export;
     bool is_voted; /* its owner changes by cluster/election/transfer.c, not by Valkey's rule */
+    uint64_t group_number; /* the consensus group that decides it; 0: none so far */
     struct slot_ranges ranges;
     struct slot_set *slots; /* owned; the ranges as a set, while the job runs */
     enum slot_job_state state;

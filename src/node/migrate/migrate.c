@@ -5,6 +5,7 @@
 #include "cluster/view.h"
 #include "engine/import.h"
 #include "engine/wait/deferred.h"
+#include "node/bus/bus.h"
 #include "node/bus/nodes_conf.h"
 #include "node/core/commit.h"
 #include "node/core/data.h"
@@ -85,6 +86,20 @@ static bool may_work(const struct node *node)
     return node->has_begun && node_keyspace_is_consistent(node);
 }
 
+/* In consensus mode a primary that starts may have keys of slots that moved while it was down, or
+ * that its predecessor did not delete. Only now is it sure to know which slots its shard has. */
+static void watch_for_start(struct node *node)
+{
+    const struct permit *permit = engine_permit(node->engine);
+    bool is_started = !permit->is_replica && permit->not_serving == NULL;
+    if (is_started == node->migrations->is_started || node->permit_is_stale) return;
+    node->migrations->is_started = is_started;
+    if (!is_started || bus_group_number(node) == 0 || !node_has_keys(node)) return;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (permit->verdicts[slot] == SLOT_ELSEWHERE && data_slot_key_count(node, slot) > 0)
+            slot_replica_note_orphans(node, slot);
+}
+
 static void drop_orphans(struct node *node)
 {
     struct migrations *migrations = node->migrations;
@@ -137,6 +152,7 @@ static void migrations_turn(struct node *node)
     if (!may_work(node)) return;
     key_migrations_turn(node);
     slot_handover_turn(node);
+    watch_for_start(node);
     if (node->migrations->has_orphans) drop_orphans(node);
     propagate_all(node);
     if (list_is_empty(&node->migrations->jobs.imports)) engine_end_imports(node->engine);
