@@ -367,6 +367,12 @@ static void run_serve_empty(struct call *call)
     give_order(call, &order);
 }
 
+static void run_abandon(struct call *call)
+{
+    struct cluster_order order = order_of(call, ORDER_ABANDON);
+    give_order(call, &order);
+}
+
 /* ---- what this node tells ----------------------------------------------------------------- */
 
 static void run_info(struct call *call)
@@ -508,8 +514,12 @@ static const char *const help_lines[] = {
     "    Assign slots to current node.",
     "ADDSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]",
     "    Assign slots which are between <start-slot> and <end-slot> to current node.",
+    "ABANDON",
+    "    Leave consensus mode without a majority of voters. Two primaries may then accept writes.",
     "BUMPEPOCH",
     "    Advance the cluster config epoch.",
+    "CONSENSUS",
+    "    Return the mode of the cluster, its voters, and the losses of nodes that it survives.",
     "COUNT-FAILURE-REPORTS <node-id>",
     "    Return number of failure reports for <node-id>.",
     "DELSLOTS <slot> [<slot> ...]",
@@ -736,6 +746,15 @@ static const struct command cluster_commands[] = {
       .flags = ORDER_FLAGS, .group = GROUP_CLUSTER,
       .since = "9.1.0", .complexity = "O(1)",
       .summary = "Lets a restarted primary serve its data without waiting for its replicas." },
+    { .name = "abandon", .run = run_abandon, .arity = 2,
+      .flags = ORDER_FLAGS | CMD_NO_SCRIPT, .group = GROUP_CLUSTER,
+      .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
+      .summary = "Ends consensus mode without the agreement of a majority of voters." },
+    { .name = "consensus", .run = cluster_reply_consensus, .arity = 2,
+      .flags = CMD_LOADING | CMD_STALE, .group = GROUP_CLUSTER,
+      .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
+      .summary = "Returns the cluster's mode, its voters, and the losses that it survives.",
+      .tips = "nondeterministic_output" },
     { 0 },
 };
 

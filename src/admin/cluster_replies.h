@@ -11,6 +11,8 @@ void cluster_reply_shards(struct call *call);
 void cluster_reply_links(struct call *call);
 void cluster_reply_nodes(struct call *call);
 void cluster_reply_replicas(struct call *call, ptrdiff_t primary); /* by its index */
+/* cluster_consensus.c */
+void cluster_reply_consensus(struct call *call);
 /* slot_stats.c */
 void cluster_reply_slot_stats(struct call *call);
 

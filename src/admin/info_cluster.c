@@ -231,9 +231,9 @@ void info_cluster_info(struct node *node, struct info_sink *sink)
         { "cluster_nodes_fail", INT(status.nodes_fail),
           GAUGE("cluster_nodes_fail", "Nodes marked FAIL") },
         { "cluster_voting_nodes_pfail", INT(status.voters_pfail),
-          GAUGE("cluster_voting_nodes_pfail", "Primaries with slots that are suspected (PFAIL)") },
+          GAUGE("cluster_voting_nodes_pfail", "Voters that are suspected (PFAIL)") },
         { "cluster_voting_nodes_fail", INT(status.voters_fail),
-          GAUGE("cluster_voting_nodes_fail", "Primaries with slots that are marked FAIL") },
+          GAUGE("cluster_voting_nodes_fail", "Voters that are marked FAIL") },
         { "cluster_known_nodes", INT(cluster_peer_count(node->cluster)),
           GAUGE("cluster_known_nodes", "Known nodes") },
         { "cluster_size", INT(status.size), GAUGE("cluster_size", "Primaries with slots") },
@@ -245,6 +245,7 @@ void info_cluster_info(struct node *node, struct info_sink *sink)
     info_add(sink, rows, COUNT_OF(rows));
     print_traffic(node, sink);
     print_eir_fields(node, &status, sink);
+    info_consensus(node, sink);
     print_lease(node, true, sink);
     print_takeovers(node, sink);
     info_slot_migrations(node, sink);

@@ -76,8 +76,9 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
                        peer->report_count + cluster_quorum(cluster) > cluster_voter_count(cluster),
         .is_voter = peer_is_voter(peer),
         .is_witness = peer->is_witness,
-        .may_succeed = !is_me && !(peer->flags & NODE_NOFAILOVER) &&
-                       (!peer->is_eir || (peer->eir_flags & EIR_ELIGIBLE)),
+        .may_succeed = is_me ? election_is_eligible(cluster)
+                             : !(peer->flags & NODE_NOFAILOVER) &&
+                                   (!peer->is_eir || (peer->eir_flags & EIR_ELIGIBLE)),
         .lacks_data = lacks_data(cluster, peer),
         .slot_count = peer->slot_count,
         .failure_reports = is_me ? 0 : reports_count(cluster, peer),

@@ -18,6 +18,7 @@
 #include "node/bus/pending_orders.h"
 #include "node/bus/position.h"
 #include "node/bus/slot_stats.h"
+#include "node/bus/voters.h"
 #include "node/clients/acl_store.h"
 #include "node/clients/client_memory.h"
 #include "node/clients/clients.h"
@@ -105,6 +106,7 @@ static const struct service *const services[] = {
     &nodes_conf_service,
     &metadata_file_service,
     &pending_orders_service,
+    &voters_service,
     &secret_service,
     &slot_stats_service,
 };

@@ -11,8 +11,13 @@
  * healthy cluster and lost it reports the cluster as down for LOST_MS. After that it is ready,
  * because an orchestrator that has removed the other nodes starts them only then.
  *
+ * In consensus mode a healthy cluster also has a quorum, and this node among its members. Without
+ * a quorum the node is ready after LOST_MS at the latest, whoever is connected: only the voters
+ * that are missing can help.
+ *
  * A primary without a lease, or with a failing disk, stays ready. An orchestrator withdraws the
  * address of an unready node, and this one still has to answer its peers and its readers. */
+#include "cluster/group_view.h"
 #include "cluster/view.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
@@ -119,12 +124,32 @@ static const char *why_not_replicating(struct node *node, const struct replica_v
     return why_not_synced(node, replica);
 }
 
+static const char *why_not_in_group(const struct group_view *group)
+{
+    if (group->mode != MODE_CONSENSUS) return NULL;
+    if (!group->has_quorum) return "the cluster has no quorum: most voters are not reachable";
+    return group->is_member ? NULL : "the node is not a member of the cluster yet";
+}
+
 static const char *why_not_in_cluster(struct node *node, const struct replica_view *replica)
 {
     if (replica->state == REPLICA_TRANSFER) return why_no_data;
     struct cluster_status status;
     cluster_status(node->cluster, &status);
-    bool is_healthy = status.is_ok && status.serves;
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    const char *why_not = why_not_in_group(&group);
+    if (group.mode == MODE_CONSENSUS && !group.has_quorum) {
+        time_ms since_ms = MAX(node->quorum_ms, discovery_began_ms(node));
+        if (node->clock.now_ms - since_ms >= LOST_MS) return NULL;
+        if (node->quorum_ms != 0) return why_not;
+    }
+    /* A witness serves no data, so the state of the shards does not concern it. */
+    if (node->config->cluster_voter_only && group.mode == MODE_CONSENSUS && why_not == NULL) {
+        node->healthy_ms = node->clock.now_ms;
+        return NULL;
+    }
+    bool is_healthy = status.is_ok && status.serves && why_not == NULL;
     if (is_healthy && (node->healthy_ms != 0 || are_all_connected(node, true))) {
         node->healthy_ms = node->clock.now_ms;
         if (status.looks_for_place) return "the node has no role in the cluster yet";
@@ -132,6 +157,7 @@ static const char *why_not_in_cluster(struct node *node, const struct replica_vi
     }
     await_answers(node);
     if (waits_for_others(node, &status)) return NULL;
+    if (why_not != NULL) return why_not;
     if (is_healthy) return "the node is not connected to all slot owners yet";
     return status.serves ? "the cluster is down" : status.why_not;
 }

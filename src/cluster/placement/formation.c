@@ -237,9 +237,6 @@ static void carry_out(struct cluster *cluster)
     }
     cluster_emit(cluster, EVENT_FORMED, .cluster_id = cluster->cluster_id, .count = shape->shards,
                  .total = shape->replicas_per_shard);
-    if (shape->shards < 3) {
-        cluster_emit(cluster, EVENT_FORMED_TOO_SMALL);
-    }
     cluster_save_first(cluster);
     place_me(cluster, &formed);
     formed_fini(&formed);

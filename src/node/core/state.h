@@ -42,6 +42,7 @@ struct node {
 
     /* For readiness.c. */
     time_ms healthy_ms;        /* when the cluster was last healthy; 0: never */
+    time_ms quorum_ms;         /* when it last had a quorum (bus/voters.c); 0: never */
     time_ms answer_awaited_ms; /* when a peer's first answer was last pending */
     char why_not_synced[256];  /* the last answer that quotes the sync error */
 

@@ -1,0 +1,129 @@
+/* Consensus mode as users see it: the reply of CLUSTER CONSENSUS, and fields of CLUSTER INFO. */
+#include "admin/cluster_replies.h"
+#include "admin/info.h"
+#include "cluster/view.h"
+#include "node/bus/voters.h"
+#include "node/core/permit.h"
+#include "node/core/state.h"
+#include <stdio.h>
+
+static const struct {
+    const char *mode;  /* in CLUSTER CONSENSUS */
+    const char *state; /* in CLUSTER INFO */
+} mode_names[] = {
+    [MODE_CLASSIC] = { "classic", "off" },
+    [MODE_PREPARING] = { "preparing", "preparing" },
+    [MODE_CONSENSUS] = { "consensus", "on" },
+};
+
+/* `index` is -1 for a voter whose address is not known. */
+static void reply_voter(struct call *call, const struct node_id *id, ptrdiff_t index,
+                        bool is_reachable)
+{
+    const struct node *node = node_of(call);
+    const char *host = "";
+    uint16_t port = 0;
+    struct cluster_peer_view peer;
+    if (index >= 0) {
+        uint8_t kind = call->session->endpoint_kind;
+        cluster_peer_view(node->cluster, (size_t)index, &peer);
+        host = permit_endpoint_host(node, &peer, kind == ENDPOINT_TCP6 || kind == ENDPOINT_TLS6);
+        port = permit_endpoint_port(&peer, call->session->flags & SESSION_TLS);
+    }
+    reply_map(call, 4);
+    reply_text(call, "id");
+    reply_bytes(call, bytes_of(id->hex, NODE_ID_SIZE));
+    reply_text(call, "endpoint");
+    reply_text(call, host);
+    reply_text(call, "port");
+    reply_integer(call, port);
+    reply_text(call, "reachable");
+    reply_integer(call, is_reachable);
+}
+
+static void reply_voters(struct call *call, const struct group_view *group, unsigned count)
+{
+    const struct node *node = node_of(call);
+    reply_array(call, count);
+    if (group->mode == MODE_CONSENSUS) {
+        ensure(count == group->voter_count);
+        for (unsigned i = 0; i < count; i++) {
+            const struct node_id *id = &group->voters[i].id;
+            reply_voter(call, id, cluster_peer_find(node->cluster, id),
+                        group->voters[i].is_reachable);
+        }
+        return;
+    }
+    for (size_t i = 0; i < cluster_peer_count(node->cluster); i++) {
+        enum voter_state state = voters_state_of(node, group, i);
+        if (state == VOTER_NOT) continue;
+        reply_voter(call, cluster_peer_id(node->cluster, i), (ptrdiff_t)i,
+                    state == VOTER_REACHABLE);
+    }
+}
+
+void cluster_reply_consensus(struct call *call)
+{
+    const struct node *node = node_of(call);
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    struct survival survival;
+    voters_judge_survival(node, &survival);
+    char sentence[sizeof(survival.clause) + 16];
+    (void)snprintf(sentence, sizeof(sentence), "This cluster %s.", survival.clause);
+
+    reply_map(call, 9);
+    reply_text(call, "mode");
+    reply_text(call, mode_names[group.mode].mode);
+    reply_text(call, "reason");
+    reply_text(call, group.reason);
+    reply_text(call, "leader");
+    if (node_id_is_none(&group.leader))
+        reply_null(call);
+    else
+        reply_bytes(call, bytes_of(group.leader.hex, NODE_ID_SIZE));
+    reply_text(call, "term");
+    reply_integer(call, (int64_t)group.term);
+    reply_text(call, "version");
+    reply_integer(call, (int64_t)group.version);
+    reply_text(call, "voters");
+    reply_voters(call, &group, survival.voters);
+    reply_text(call, "voters-reachable");
+    reply_integer(call, survival.voters_reachable);
+    reply_text(call, "losses-survived");
+    reply_integer(call, survival.losses);
+    reply_text(call, "survives");
+    reply_text(call, sentence);
+}
+
+void info_consensus(const struct node *node, struct info_sink *sink)
+{
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    struct survival survival;
+    voters_judge_survival(node, &survival);
+    char leader[NODE_ID_SIZE + 1] = "";
+    if (!node_id_is_none(&group.leader)) memcpy(leader, group.leader.hex, NODE_ID_SIZE);
+    /* clang-format off */
+    const struct info_row rows[] = {
+        { "eir_consensus", TEXT(mode_names[group.mode].state), INT(group.mode == MODE_CONSENSUS),
+          GAUGE("eir_consensus", "Whether this node is in consensus mode") },
+        { "eir_consensus_reason", TEXT(group.reason), INT(1), .label = { "reason", group.reason },
+          GAUGE("eir_consensus_reason", "Why this node is in its mode") },
+        { "eir_consensus_leader", TEXT(leader), INT(strcmp(leader, node->node_id) == 0),
+          GAUGE("eir_consensus_leader", "Whether this node leads the voters") },
+        { "eir_consensus_term", INT(group.term),
+          GAUGE("eir_consensus_term", "Term of the newest committed metadata") },
+        { "eir_metadata_version", INT(group.version),
+          GAUGE("eir_metadata_version", "Version of the newest committed metadata") },
+        { "eir_voters", INT(survival.voters), GAUGE("eir_voters", "Nodes that decide failovers") },
+        { "eir_voters_reachable", INT(survival.voters_reachable),
+          GAUGE("eir_voters_reachable", "Voters that this node reaches") },
+        { "eir_losses_survived", INT(survival.losses),
+          GAUGE("eir_losses_survived", "Nodes that may fail at once without an outage") },
+        { "eir_recoveries", INT(group.recoveries),
+          COUNTER("eir_recoveries_total", "Promotions of this node by recovery") },
+    };
+    /* clang-format on */
+    info_add(sink, rows, COUNT_OF(rows));
+}

@@ -1,0 +1,235 @@
+/* Survival: a loss is survived if a majority of the voters and one copy of each shard remain.
+ *
+ * Hosts are known only by their addresses, and containers on one machine have different ones. So
+ * the sentence may say that the loss of a host is not survived, but never that it is. Zones are
+ * declared by the operator, and it says both of them. */
+#include "node/bus/survival.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include <limits.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define NODE_FORMAT     "%.40s (%s:%u)"
+#define NODE_TEXT(node) (node)->name.id, (node)->name.host, (node)->name.port
+
+#define PRICE "at the price that all writes stop while most voters, replicas included, are down"
+
+/* What fails together. */
+enum domain { DOMAIN_HOST, DOMAIN_ZONE, DOMAIN_COUNT };
+
+/* The running nodes that could serve the slots of one primary. */
+struct copies {
+    unsigned count;
+    const struct survival_node *first;
+    bool is_spread[DOMAIN_COUNT]; /* they are in more than one */
+};
+
+struct judgement {
+    const struct survival_facts *facts;
+    struct survival *survival;
+    struct copies *copies; /* owned; by the primary's index */
+    int spare_voters;      /* reachable ones beyond a majority */
+    unsigned fewest_copies;
+    const struct survival_node *weakest; /* the first primary with that many; NULL: no slots */
+    unsigned weakest_count;
+    bool is_unknown[DOMAIN_COUNT]; /* for a node that matters */
+};
+
+__attribute__((format(printf, 2, 3))) static void say(struct judgement *judgement,
+                                                      const char *format, ...)
+{
+    char *clause = judgement->survival->clause;
+    size_t size = strlen(clause);
+    va_list list;
+    va_start(list, format);
+    (void)vsnprintf(clause + size, sizeof(judgement->survival->clause) - size, format, list);
+    va_end(list);
+}
+
+static const char *domain_of(const struct survival_node *node, enum domain domain)
+{
+    return domain == DOMAIN_HOST ? node->name.host : node->zone;
+}
+
+static void count_node(struct judgement *judgement, const struct survival_node *node)
+{
+    judgement->survival->voters += node->is_voter;
+    if (!node->is_up || (!node->is_voter && node->owner < 0)) return;
+    judgement->survival->voters_reachable += node->is_voter;
+    for (enum domain domain = 0; domain < DOMAIN_COUNT; domain++)
+        judgement->is_unknown[domain] |= domain_of(node, domain)[0] == '\0';
+    if (node->owner < 0) return;
+    ensure((size_t)node->owner < judgement->facts->count);
+    struct copies *copies = &judgement->copies[node->owner];
+    if (copies->count++ == 0) copies->first = node;
+    for (enum domain domain = 0; domain < DOMAIN_COUNT; domain++)
+        copies->is_spread[domain] |=
+            strcmp(domain_of(node, domain), domain_of(copies->first, domain)) != 0;
+}
+
+static void count_all(struct judgement *judgement)
+{
+    const struct survival_facts *facts = judgement->facts;
+    const struct survival *survival = judgement->survival;
+    for (size_t i = 0; i < facts->count; i++) count_node(judgement, &facts->nodes[i]);
+    judgement->spare_voters = (int)survival->voters_reachable - (int)(survival->voters / 2 + 1);
+    judgement->fewest_copies = UINT_MAX;
+    for (size_t i = 0; i < facts->count; i++) {
+        const struct survival_node *node = &facts->nodes[i];
+        unsigned count = judgement->copies[i].count;
+        if (node->owner != (ptrdiff_t)i || count > judgement->fewest_copies) continue;
+        if (count < judgement->fewest_copies) {
+            judgement->fewest_copies = count;
+            judgement->weakest = node;
+            judgement->weakest_count = 0;
+        }
+        judgement->weakest_count++;
+    }
+}
+
+/* ---- hosts and zones ---- */
+
+static int compare_texts(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Returns how many reachable voters the host or zone with most of them has. */
+static unsigned find_most_voters(const struct judgement *judgement, enum domain domain,
+                                 const char **name)
+{
+    const struct survival_facts *facts = judgement->facts;
+    const char **names = memory_alloc(facts->count * sizeof(*names));
+    size_t count = 0;
+    for (size_t i = 0; i < facts->count; i++)
+        if (facts->nodes[i].is_voter && facts->nodes[i].is_up)
+            names[count++] = domain_of(&facts->nodes[i], domain);
+    qsort(names, count, sizeof(*names), compare_texts);
+    unsigned most = 0, run = 0;
+    for (size_t i = 0; i < count; i++) {
+        run = i > 0 && strcmp(names[i], names[i - 1]) == 0 ? run + 1 : 1;
+        if (run <= most) continue;
+        most = run;
+        *name = names[i];
+    }
+    memory_free(names);
+    return most;
+}
+
+/* Names a host or zone whose loss is not survived. False: there is none. */
+static bool say_weak_domain(struct judgement *judgement, enum domain domain)
+{
+    const char *kind = domain == DOMAIN_HOST ? "host" : "zone";
+    const char *name = "";
+    unsigned most = find_most_voters(judgement, domain, &name);
+    if ((int)most > judgement->spare_voters && name[0] != '\0') {
+        say(judgement, ", but not of %s %.64s, which holds %u of the %u voters", kind, name, most,
+            judgement->survival->voters);
+        return true;
+    }
+    for (size_t i = 0; i < judgement->facts->count; i++) {
+        const struct copies *copies = &judgement->copies[i];
+        if (copies->count == 0 || copies->is_spread[domain]) continue;
+        name = domain_of(copies->first, domain);
+        if (name[0] == '\0') continue;
+        say(judgement, ", but not of %s %.64s, which holds every usable copy of primary %.40s",
+            kind, name, judgement->facts->nodes[i].name.id);
+        return true;
+    }
+    return false;
+}
+
+/* ---- the sentence ---- */
+
+static void say_losses(struct judgement *judgement)
+{
+    unsigned losses = judgement->survival->losses;
+    if (losses == 1)
+        say(judgement, "survives the loss of any one node");
+    else
+        say(judgement, "survives the loss of any %u nodes at once", losses);
+    if (say_weak_domain(judgement, DOMAIN_HOST) || say_weak_domain(judgement, DOMAIN_ZONE)) return;
+    if (!judgement->is_unknown[DOMAIN_ZONE]) say(judgement, ", or of any one zone");
+}
+
+static void say_too_few_voters(struct judgement *judgement)
+{
+    const struct survival_facts *facts = judgement->facts;
+    const struct survival *survival = judgement->survival;
+    if (facts->is_classic && survival->voters < 3) {
+        say(judgement, "does not survive the loss of a primary: in classic mode a failover needs "
+                       "three primaries with slots");
+    } else if (survival->voters == 1) {
+        const struct survival_node *voter = facts->nodes;
+        while (!voter->is_voter) voter++;
+        say(judgement,
+            "does not survive the loss of its only voter, " NODE_FORMAT
+            ": a failover needs three nodes, of which one may be a witness",
+            NODE_TEXT(voter));
+    } else {
+        say(judgement,
+            "does not survive the loss of another voter: this node reaches %u of the %u, and a "
+            "failover needs %u",
+            survival->voters_reachable, survival->voters, survival->voters / 2 + 1);
+    }
+}
+
+static void say_no_loss(struct judgement *judgement)
+{
+    const struct survival *survival = judgement->survival;
+    const struct survival_node *weakest = judgement->weakest;
+    if (judgement->spare_voters < 0) {
+        say(judgement, "cannot fail over: this node reaches %u of the %u voters, and %u are needed",
+            survival->voters_reachable, survival->voters, survival->voters / 2 + 1);
+    } else if (judgement->fewest_copies == 0) {
+        say(judgement, "has lost primary " NODE_FORMAT ", and no replica can take over",
+            NODE_TEXT(weakest));
+    } else if (judgement->spare_voters == 0) {
+        say_too_few_voters(judgement);
+    } else {
+        const struct survival_node *last = judgement->copies[weakest->owner].first;
+        say(judgement,
+            "does not survive the loss of node " NODE_FORMAT
+            ": its shard has no other node that could take over",
+            NODE_TEXT(last));
+        if (judgement->weakest_count > 1)
+            say(judgement, " (%u shards have none)", judgement->weakest_count);
+    }
+}
+
+static void say_advice(struct judgement *judgement)
+{
+    if (judgement->survival->voters < 3)
+        say(judgement, "; with cluster-consensus yes three nodes of any role suffice, " PRICE);
+    else
+        say(judgement, "; in classic mode only primaries vote and a partial partition can give a "
+                       "shard two writers, which cluster-consensus yes changes, " PRICE);
+}
+
+void survival_judge(const struct survival_facts *facts, struct survival *survival)
+{
+    ensure(facts->count > 0);
+    *survival = (struct survival){ .losses = 0 };
+    struct judgement judgement = {
+        .facts = facts,
+        .survival = survival,
+        .copies = memory_alloc_zero(facts->count * sizeof(struct copies)),
+    };
+    count_all(&judgement);
+    if (judgement.weakest == NULL || survival->voters == 0) {
+        say(&judgement, "cannot fail over yet: this node knows no %s",
+            judgement.weakest == NULL ? "primary with slots" : "voter");
+    } else {
+        if (judgement.spare_voters > 0 && judgement.fewest_copies > 1)
+            survival->losses = MIN((unsigned)judgement.spare_voters, judgement.fewest_copies - 1);
+        if (survival->losses > 0)
+            say_losses(&judgement);
+        else
+            say_no_loss(&judgement);
+        if (facts->advises_consensus) say_advice(&judgement);
+    }
+    memory_free(judgement.copies);
+}

@@ -1,0 +1,32 @@
+/* Survival: which losses of nodes a cluster heals by itself, as a number and as one sentence. */
+#ifndef EIR_NODE_BUS_SURVIVAL_H
+#define EIR_NODE_BUS_SURVIVAL_H
+
+#include "base/event.h"
+
+struct survival_node {
+    struct event_node name; /* its host is an IP address, or empty */
+    const char *zone;       /* empty: none */
+    bool is_voter;
+    bool is_up;
+    /* The index of the primary with slots that it is, or that it could replace; else -1. */
+    ptrdiff_t owner;
+};
+
+struct survival_facts {
+    const struct survival_node *nodes;
+    size_t count;
+    bool is_classic;
+    bool advises_consensus; /* the sentence ends with what consensus mode would change */
+};
+
+struct survival {
+    unsigned voters, voters_reachable;
+    /* After the loss of any so many nodes at once, a failover restores every slot. */
+    unsigned losses;
+    char clause[EVENT_TEXT_MAX]; /* the sentence between "This cluster " and the full stop */
+};
+
+void survival_judge(const struct survival_facts *facts, struct survival *survival);
+
+#endif

@@ -1,0 +1,20 @@
+/* The voters as this node sees them in either mode, and the losses that the cluster survives. */
+#ifndef EIR_NODE_BUS_VOTERS_H
+#define EIR_NODE_BUS_VOTERS_H
+
+#include "cluster/group_view.h"
+#include "node/bus/survival.h"
+
+struct node;
+
+enum voter_state { VOTER_NOT, VOTER_UNREACHABLE, VOTER_REACHABLE };
+
+/* Of the known node with this index. In classic mode the voters are the primaries with slots. */
+enum voter_state voters_state_of(const struct node *node, const struct group_view *group,
+                                 size_t index);
+void voters_judge_survival(const struct node *node, struct survival *survival);
+
+/* Logs what the cluster survives, and notes when there last was a quorum. */
+extern const struct service voters_service;
+
+#endif

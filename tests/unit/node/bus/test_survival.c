@@ -1,0 +1,108 @@
+/* Survival: the number and the sentence, for the shapes and placements that operators have. */
+#include "base/bytes.h"
+#include "lib/suite.h"
+#include "node/bus/survival.h"
+#include <string.h>
+
+#define NODES_MAX 16
+
+static struct survival survival;
+
+/* One word for each node: the index of its shard's primary or '-', 'v' for a voter or '.', a host,
+ * a zone or '.', and '!' if it is down. Its id is its index. */
+static const char *judge(const char *words, bool is_classic)
+{
+    static char texts[NODES_MAX][3][2];
+    struct survival_node nodes[NODES_MAX];
+    size_t count = 0;
+    for (const char *word = words; *word != '\0'; count++) {
+        ck_assert_uint_lt(count, NODES_MAX);
+        texts[count][0][0] = (char)('0' + count);
+        texts[count][1][0] = word[2];
+        texts[count][2][0] = (char)(word[3] == '.' ? '\0' : word[3]);
+        nodes[count] = (struct survival_node){
+            .name = { .id = texts[count][0], .host = texts[count][1], .port = 1 },
+            .zone = texts[count][2],
+            .is_voter = word[1] == 'v',
+            .is_up = word[4] != '!',
+            .owner = word[0] == '-' ? -1 : word[0] - '0',
+        };
+        word += strcspn(word, " ");
+        word += *word == ' ';
+    }
+    struct survival_facts facts = { nodes, count, is_classic, is_classic };
+    survival_judge(&facts, &survival);
+    return survival.clause;
+}
+
+static const struct {
+    const char *nodes;
+    unsigned losses;
+    const char *clause;
+} in_consensus[] = {
+    { "0va. 0vb. 0vc.", 1, "survives the loss of any one node" },
+    { "0va. 0vb. -vc.", 1, "survives the loss of any one node" },
+    { "0va. 0vb. 0vc. 3vd. 3ve. 3.f.", 2, "survives the loss of any 2 nodes at once" },
+    /* Five voters could spare two, but the shards cannot. */
+    { "0va. 0vb. 2vc. 2vd. 4ve. 4.f.", 1, "survives the loss of any one node" },
+    { "0vax 0vby -vcz", 1, "survives the loss of any one node, or of any one zone" },
+    { "0vax 0vby -vc.", 1, "survives the loss of any one node" },
+    { "0va. 0vb. 0vb.", 1,
+      "survives the loss of any one node, but not of host b, which holds 2 of the 3 voters" },
+    { "0vax 0vby 0vcx", 1,
+      "survives the loss of any one node, but not of zone x, which holds 2 of the 3 voters" },
+    { "0vax 0.bx 2vcy 2vdz", 1,
+      "survives the loss of any one node, but not of zone x, which holds every usable copy of "
+      "primary 0" },
+    /* With a voter down, two of five on one host are too many. */
+    { "0va. 0va. 0vb. 0vc. 0vd.!", 1,
+      "survives the loss of any one node, but not of host a, which holds 2 of the 5 voters" },
+    { "0va. 0.b.", 0,
+      "does not survive the loss of its only voter, 0 (a:1): a failover needs three nodes, of "
+      "which one may be a witness" },
+    { "0va. 0vb. 0vc.!", 0,
+      "does not survive the loss of another voter: this node reaches 2 of the 3, and a failover "
+      "needs 2" },
+    { "0va. 0vb.! 0vc.!", 0,
+      "cannot fail over: this node reaches 1 of the 3 voters, and 2 are needed" },
+    { "0va. 0vb. 2vc.", 0,
+      "does not survive the loss of node 2 (c:1): its shard has no other node that could take "
+      "over" },
+    { "0va. 1vb. 2vc.", 0,
+      "does not survive the loss of node 0 (a:1): its shard has no other node that could take "
+      "over (3 shards have none)" },
+    { "0va. 0vb. 2.c.! -vd.", 0, "has lost primary 2 (c:1), and no replica can take over" },
+    { "-va. -vb. -vc.", 0, "cannot fail over yet: this node knows no primary with slots" },
+};
+
+START_TEST(consensus_mode_counts_voters_and_copies)
+{
+    ck_assert_str_eq(judge(in_consensus[_i].nodes, false), in_consensus[_i].clause);
+    ck_assert_uint_eq(survival.losses, in_consensus[_i].losses);
+}
+END_TEST
+
+#define PRICE "at the price that all writes stop while most voters, replicas included, are down"
+
+START_TEST(classic_mode_says_what_it_lacks_and_what_consensus_costs)
+{
+    ck_assert_str_eq(judge("0va. 0.b. 0.c.", true),
+                     "does not survive the loss of a primary: in classic mode a failover needs "
+                     "three primaries with slots; with cluster-consensus yes three nodes of any "
+                     "role suffice, " PRICE);
+    ck_assert_uint_eq(survival.losses, 0);
+    ck_assert_str_eq(judge("0va. 0.b. 2vb. 2.c. 4vc. 4.a.", true),
+                     "survives the loss of any one node; in classic mode only primaries vote and a "
+                     "partial partition can give a shard two writers, which cluster-consensus yes "
+                     "changes, " PRICE);
+    ck_assert_uint_eq(survival.losses, 1);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("survival");
+    tcase_add_loop_test(tests, consensus_mode_counts_voters_and_copies, 0, COUNT_OF(in_consensus));
+    tcase_add_test(tests, classic_mode_says_what_it_lacks_and_what_consensus_costs);
+    return suite_run("survival", tests);
+}
