@@ -85,7 +85,7 @@ bool slot_handover_is_undecided(const struct node *node, const struct slot_job *
     return cluster_slot_is_in_transfer(node->cluster, job->ranges.items[0].first);
 }
 
-/* What the two ends have told each other are revisions in one mode, and epochs in the other. */
+/* The two ends learn of that at different times, and must not finish by different rules. */
 void slot_handover_check_group(const struct node *node, struct slot_job *job)
 {
     uint64_t number = bus_group_number(node);
@@ -122,8 +122,7 @@ void slot_handover_take(struct node *node, struct slot_job *job, uint64_t epoch,
         slot_job_decide(job, END_OWNER, "The target is stopping, or has lost its lease");
         return;
     }
-    /* In consensus mode the number is a revision, which raises no epoch. */
-    if (job->group_number == 0) epoch = MIN(epoch, current_epoch(node) + EPOCHS_AHEAD_MAX);
+    epoch = MIN(epoch, current_epoch(node) + EPOCHS_AHEAD_MAX);
     if (job->is_voted) {
         slot_job_move(node, job, IMPORT_CLAIMING);
         begin_transfer(node, job, epoch, offset);
