@@ -277,8 +277,8 @@ static void absorb_committed(struct cluster *cluster, struct consensus_value *co
     if (node_id_equal(&metadata->leader, &cluster->me->id)) disseminate(cluster);
     requests_on_commit(cluster);
     if (phase == GROUP_ON || phase == GROUP_OFF) take_effect(cluster, was_started);
-    tenure_on_accepted(cluster); /* the view may have new nodes */
-    tenure_on_committed(cluster);
+    tenure_on_committed(cluster); /* first: grants of the former voters count no more */
+    tenure_on_accepted(cluster);  /* the view may have new nodes */
     group->is_survey_due = true;
     cluster_changed(cluster);
     cluster_deadline_set(cluster, DEADLINE_ORDER, cluster->now_ms);
