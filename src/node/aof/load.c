@@ -243,8 +243,8 @@ enum err aof_load_choose(struct aof_load *load, struct node *node)
     compare_data(load, node);
     if (load->has_data) log_notice("The snapshot %s and the AOF hold the same data", snapshot);
     if (load->has_data || load->age == AOF_SNAPSHOT_DESCENDS) return ERR_NONE;
-    if (load->age == AOF_SNAPSHOT_FITS_SHARD) return ERR_NONE;
     if (load->is_preferred || load->age == AOF_FITS_SHARD) return load_aof_again(load, node);
+    if (load->age == AOF_SNAPSHOT_FITS_SHARD) return ERR_NONE;
     log_warning("The snapshot %s and the AOF %s hold different data, and nothing shows that one "
                 "continues the other. Nothing was changed.",
                 snapshot, aof_manifest_path(&load->replay.location).text);

@@ -72,7 +72,9 @@ static bool is_of_shard(const struct data_epoch *epoch, const char *shard_id)
 enum aof_age aof_age_in_shard(const struct data_epoch *aof, const struct data_epoch *snapshot,
                               const char *shard_id, bool is_replica)
 {
-    if (aof->shard_id[0] == 0 || snapshot->shard_id[0] == 0) return AOF_AGE_UNKNOWN;
+    if (snapshot->shard_id[0] == 0) return AOF_AGE_UNKNOWN;
+    /* A base that was written during the sync belongs to no history. */
+    if (aof->shard_id[0] == 0) return is_replica ? AOF_SNAPSHOT_FITS_SHARD : AOF_AGE_UNKNOWN;
     if (!is_of_shard(aof, snapshot->shard_id))
         return is_of_shard(snapshot, shard_id) ? AOF_SNAPSHOT_FITS_SHARD : AOF_FITS_SHARD;
     /* A primary may have begun the later history itself, after a start with the wrong options. */

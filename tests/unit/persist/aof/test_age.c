@@ -73,7 +73,8 @@ START_TEST(of_two_shards_the_file_of_the_own_one_is_loaded)
     ck_assert_int_eq(in_shard(foreign, own, _i), AOF_SNAPSHOT_FITS_SHARD);
     ck_assert_int_eq(in_shard(own, foreign, _i), AOF_FITS_SHARD);
     ck_assert_int_eq(in_shard(foreign, epoch_of('u', 10, 0), _i), AOF_FITS_SHARD);
-    ck_assert_int_eq(in_shard(epoch_of(0, 0, 0), own, _i), AOF_AGE_UNKNOWN);
+    ck_assert_int_eq(in_shard(epoch_of(0, 0, 0), own, _i),
+                     _i ? AOF_SNAPSHOT_FITS_SHARD : AOF_AGE_UNKNOWN);
     ck_assert_int_eq(in_shard(own, epoch_of(0, 0, 0), _i), AOF_AGE_UNKNOWN);
 }
 END_TEST
