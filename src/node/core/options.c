@@ -190,6 +190,7 @@ void options_cluster(const struct node *node, struct cluster_options *options,
     const struct config *config = node->config;
     *options = (struct cluster_options){
         .boot_id = node->options.boot_id,
+        .TEST_FIELD(plant) = (enum cluster_plant)node->options.TEST_FIELD(cluster_plant),
         .syncs_every_write = config->appendonly && config->appendfsync == CONFIG_FSYNC_ALWAYS,
         .skips_random_ping = node->debug->skips_random_ping,
         .skips_reconnection = node->debug->skips_reconnection,

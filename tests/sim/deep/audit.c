@@ -120,6 +120,8 @@ static void audit_missing(struct deep *deep, unsigned number)
 {
     struct ledger *ledger = deep->ledger;
     const struct write *write = ledger_write_at(ledger, number);
+    bool was_kept = write->state >= WRITE_ACKNOWLEDGED && write->state != WRITE_GONE;
+    if (ledger->is_rolling && was_kept) report_loss(deep, number, "write in a rolling restart");
     switch (write->state) {
     case WRITE_SENT:
     case WRITE_REFUSED:
@@ -134,6 +136,8 @@ static void audit_missing(struct deep *deep, unsigned number)
     case WRITE_OLD:
         if (write->holders == 0)
             ledger->counts.lost_in_restarts++;
+        else if (write->is_moved)
+            report_loss(deep, number, "moved key");
         else
             report_loss(deep, number, write->state == WRITE_OLD ? "older key" : "confirmed write");
         break;
@@ -148,7 +152,11 @@ static void audit_writes(struct deep *deep)
         if (ledger_write_at(ledger, i)->found == 0) audit_missing(deep, i);
     for (unsigned i = 0; i < count; i++) {
         const struct write *write = ledger_write_at(ledger, i);
-        if (write->has_partner && (write[0].found == 0) != (write[1].found == 0))
+        if (!write->has_partner || (write[0].found == 0) == (write[1].found == 0)) continue;
+        /* Files that were saved between the arrivals of two keys have only the first. */
+        const struct write *missing = &write[write[0].found != 0];
+        bool is_of_files = missing->state >= WRITE_OLD && missing->holders == 0;
+        if (!is_of_files || !ledger->was_split[write->key / KEYS_A_GROUP])
             deep_violate(deep, "half a transaction or script: of writes %u and %u to %s and %s", i,
                          i + 1, ledger->keys[write[0].key], ledger->keys[write[1].key]);
     }
@@ -161,12 +169,14 @@ static void close_period(struct ledger *ledger)
     for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
         struct write *write = ledger_write_at(ledger, i);
         write->holders = write->found;
+        write->is_moved = false;
         if (write->found != 0)
             write->state = WRITE_OLD;
         else if (write->state != WRITE_REFUSED)
             write->state = WRITE_GONE;
     }
-    ledger->failed = 0;
+    ledger->failed = ledger->ended = 0;
+    ledger->moves_by_keys = ledger->is_rolling = false;
     buffer_clear(&ledger->reads);
     buffer_clear(&ledger->read_values);
 }

@@ -9,6 +9,7 @@
 #include "base/buffer.h"
 #include "base/heap.h"
 #include "base/prng.h"
+#include "cluster/state/inputs.h"
 #include "node/node.h"
 
 #include "lib/memory_disk.h"
@@ -37,12 +38,15 @@ struct deep_options {
     unsigned replicas; /* per shard */
     time_ms node_timeout_ms;
     time_ms silence_timeout_ms;
+    bool has_consensus;
+    bool has_witness;
     bool has_seeds;       /* the cluster forms by itself; otherwise the operator builds it */
     bool saves;           /* nodes have a save point, and save at shutdown */
     bool has_aof;         /* appendonly yes, with a rewrite every few seconds */
     bool reads_when_down; /* cluster-allow-reads-when-down: reads may be stale */
     bool snapshot_iterators_miss; /* a planted bug: the snapshots of migrations miss changes */
     bool keeps_id; /* a planted bug: a restarted primary continues its replication id */
+    enum cluster_plant cluster_plant;
     enum deep_trace trace;
 };
 

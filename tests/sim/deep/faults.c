@@ -1,6 +1,7 @@
 /* The table of fault kinds, and the kinds that need no preparation. */
 #include "faults.h"
 
+#include "commits.h"
 #include "ledger.h"
 #include "look.h"
 #include "operator.h"
@@ -8,8 +9,9 @@
 /* Allowed on top of the timeouts: a few saves of nodes.conf, which may take two seconds each. */
 #define ELECTION_MS 10000
 
-void fault_expect_service(struct deep *deep, unsigned slot)
+void fault_expect_service(struct deep *deep, unsigned slot, node_set away)
 {
+    if (deep->wants_consensus && !commits_survive(deep, away)) return;
     time_ms limit_ms = 2 * deep->options.node_timeout_ms + ELECTION_MS;
     if (!deep_await(deep, look_is_served, slot, limit_ms))
         deep_violate(deep, "no service: slot %u takes no write for %lld ms, though a replica could",
@@ -23,7 +25,7 @@ static void harm_primary(struct deep *deep, struct episode *episode)
     harm_apply(deep, episode->fault->harm, episode->primary);
     deep_run(deep, harm_draw_duration(deep));
     if (!has_replica || prng_chance(&deep->prng, 1, 2)) return;
-    fault_expect_service(deep, episode->slot);
+    fault_expect_service(deep, episode->slot, NODE_BIT(episode->primary));
     deep_run(deep, 500);
 }
 
@@ -126,24 +128,32 @@ const struct fault faults[] = {
     { "partition",       partition,             .weight = 1 },
     { "shard-restart",   restart_shard,         .weight = 2 },
     { "overlap",         overlap,               .weight = 3 },
-    { "change-shard",    fault_change_shard,    .weight = 3 },
+    { "change-shard",    fault_change_shard,    .weight = 3, .needs = NEEDS_TWO_SHARDS },
     { "slow-sync",       fault_slow_sync,       .weight = 2 },
     { "old-history",     fault_old_history,     .weight = 1, .needs = NEEDS_TWO_REPLICAS },
-    { "short-pause",     fault_short_pause,     .weight = 1, .needs = NEEDS_SHORT_SILENCE },
+    { "short-pause",     fault_short_pause,     .weight = 1,
+      .needs = NEEDS_SHORT_SILENCE | NEEDS_TWO_SHARDS },
     { "wipe",            fault_wipe,            .weight = 1 },
-    { "reused-address",  fault_reused_address,  .weight = 2 },
+    { "reused-address",  fault_reused_address,  .weight = 2, .needs = NEEDS_TWO_SHARDS },
     { "fresh-nodes",     fault_fresh_nodes,     .weight = 1 },
     { "foreign-cluster", fault_foreign_cluster, .weight = 1 },
-    { "move-slots",      fault_move_slots,      .weight = 5, .has_points = true },
-    { "move-keys",       fault_move_keys,       .weight = 4, .has_points = true },
-    { "crossing-moves",  fault_crossing_moves,  .weight = 2 },
+    { "move-slots",      fault_move_slots,      .weight = 5, .has_points = true,
+      .needs = NEEDS_TWO_SHARDS },
+    { "move-keys",       fault_move_keys,       .weight = 4, .has_points = true,
+      .needs = NEEDS_TWO_SHARDS },
+    { "crossing-moves",  fault_crossing_moves,  .weight = 2, .needs = NEEDS_TWO_SHARDS },
     { "first-slot",      fault_first_slot,      .weight = 2, .has_points = true },
     { "first-keys",      fault_first_keys,      .weight = 2, .has_points = true },
     { "scale-in",        fault_scale_in,        .weight = 2, .has_points = true,
-      .needs = NEEDS_FOUR_SHARDS },
+      .needs = NEEDS_FOUR_SHARDS | NEEDS_TWO_SHARDS },
     { "aof-restarts",    fault_aof_restarts,    .weight = 1,
       .needs = NEEDS_AOF | NEEDS_TO_BE_ALONE },
-    { "mixed-files",     fault_files_of_two_shards, .weight = 1, .needs = NEEDS_AOF },
+    { "mixed-files",     fault_files_of_two_shards, .weight = 1,
+      .needs = NEEDS_AOF | NEEDS_TWO_SHARDS },
+    { "rolling-restart", fault_rolling_restart, .weight = 2 },
+    { "leader",          fault_leader,          .weight = 5, .needs = NEEDS_CONSENSUS },
+    { "lost-store",      fault_lost_store,      .weight = 3, .needs = NEEDS_CONSENSUS },
+    { "switch",          fault_switch,          .weight = 4 },
     { .name = NULL },
 };
 /* clang-format on */

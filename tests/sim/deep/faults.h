@@ -23,9 +23,11 @@ struct episode {
 enum fault_need {
     NEEDS_AOF = 1,
     NEEDS_TWO_REPLICAS = 2,
-    NEEDS_FOUR_SHARDS = 4,
+    NEEDS_FOUR_SHARDS = 4,   /* in classic mode, where three must remain */
     NEEDS_SHORT_SILENCE = 8, /* a silence timeout far below the node timeout */
     NEEDS_TO_BE_ALONE = 16,  /* no other episode */
+    NEEDS_TWO_SHARDS = 32,
+    NEEDS_CONSENSUS = 64,
 };
 
 struct fault {
@@ -39,8 +41,9 @@ struct fault {
 
 extern const struct fault faults[]; /* ends with a row without a name */
 
-/* Reports a violation unless the slot is served again within the time that an election may take. */
-void fault_expect_service(struct deep *deep, unsigned slot);
+/* Reports a violation unless the slot is served again within the time that an election may take.
+ * In consensus mode, nothing is expected if too many voters are among the nodes that are `away`. */
+void fault_expect_service(struct deep *deep, unsigned slot, node_set away);
 
 /* syncs.c */
 void fault_change_shard(struct deep *deep, struct episode *episode);
@@ -60,7 +63,14 @@ void fault_crossing_moves(struct deep *deep, struct episode *episode);
 void fault_first_slot(struct deep *deep, struct episode *episode);
 void fault_first_keys(struct deep *deep, struct episode *episode);
 void fault_scale_in(struct deep *deep, struct episode *episode);
+/* Orders a migration of the episode's slot, if there is a target, and does not wait for it. */
+void fault_begin_move(struct deep *deep, const struct episode *episode);
+/* group.c */
+void fault_leader(struct deep *deep, struct episode *episode);
+void fault_lost_store(struct deep *deep, struct episode *episode);
+void fault_switch(struct deep *deep, struct episode *episode);
 /* restarts.c */
+void fault_rolling_restart(struct deep *deep, struct episode *episode);
 void fault_aof_restarts(struct deep *deep, struct episode *episode);
 
 #endif

@@ -3,6 +3,7 @@
 #include "history.h"
 
 #include "client.h"
+#include "commits.h"
 #include "look.h"
 #include "operator.h"
 #include "trace.h"
@@ -10,6 +11,41 @@
 
 #define EPISODES_MAX 4
 #define REST_MS      30000
+
+/* Of a cluster in consensus mode. Without shards: as large as one in classic mode. */
+static const struct shape {
+    unsigned shards, replicas;
+    bool has_witness;
+} shapes[] = {
+    { 1, 1, false }, { 1, 2, false }, { 1, 1, true },  { 2, 1, false },
+    { 2, 1, false }, { 3, 1, false }, { 3, 1, false }, { 0, 0, false },
+};
+
+static uint64_t kinds_without(uint64_t kinds, unsigned needs)
+{
+    uint64_t rest = 0;
+    for (size_t i = 0; faults[i].name != NULL; i++)
+        if (!(faults[i].needs & needs)) rest |= (uint64_t)1 << i;
+    return kinds & rest;
+}
+
+/* NULL: classic mode. Narrows the kinds to those that fit. */
+static const struct shape *draw_shape(const struct history_plan *plan, uint64_t *kinds)
+{
+    struct prng prng;
+    prng_init(&prng, plan->seed * 3 + 1);
+    bool is_drawn = prng_chance(&prng, 1, 3);
+    bool is_classic = plan->mode == HISTORY_ANY_MODE ? is_drawn : plan->mode == HISTORY_CLASSIC;
+    *kinds = kinds_without(plan->kinds, NEEDS_CONSENSUS);
+    if (is_classic && *kinds != 0) return NULL;
+    for (;;) {
+        const struct shape *shape = &shapes[prng_below(&prng, COUNT_OF(shapes))];
+        unsigned lacks = shape->shards == 1 ? NEEDS_TWO_SHARDS : 0;
+        if (shape->replicas == 1) lacks |= NEEDS_TWO_REPLICAS;
+        *kinds = kinds_without(plan->kinds, lacks);
+        if (*kinds != 0) return shape;
+    }
+}
 
 static const struct fault *draw_fault(struct prng *prng, uint64_t kinds)
 {
@@ -24,13 +60,12 @@ static const struct fault *draw_fault(struct prng *prng, uint64_t kinds)
     return drawn;
 }
 
-static size_t draw_episodes(struct prng *prng, const struct history_plan *plan,
+static size_t draw_episodes(struct prng *prng, const struct history_plan *plan, uint64_t kinds,
                             struct episode episodes[EPISODES_MAX])
 {
     size_t count = plan->point != POINT_ANY ? 1 : (size_t)prng_between(prng, 2, EPISODES_MAX);
     for (size_t i = 0; i < count; i++) {
-        episodes[i] =
-            (struct episode){ .fault = draw_fault(prng, plan->kinds), .point = plan->point };
+        episodes[i] = (struct episode){ .fault = draw_fault(prng, kinds), .point = plan->point };
         if (!(episodes[i].fault->needs & NEEDS_TO_BE_ALONE)) continue;
         episodes[0] = episodes[i];
         return 1;
@@ -39,13 +74,15 @@ static size_t draw_episodes(struct prng *prng, const struct history_plan *plan,
 }
 
 static struct deep_options draw_options(struct prng *prng, const struct history_plan *plan,
-                                        unsigned needs)
+                                        const struct shape *shape, unsigned needs)
 {
     struct deep_options options = {
         .seed = plan->seed,
         .reads_when_down = plan->reads_when_down,
         .snapshot_iterators_miss = plan->snapshot_iterators_miss,
         .keeps_id = plan->keeps_id,
+        .cluster_plant = plan->cluster_plant,
+        .has_consensus = shape != NULL,
         .trace = plan->trace,
     };
     options.shards = prng_chance(prng, 3, 4) ? 3 : (unsigned)prng_between(prng, 4, 5);
@@ -57,6 +94,11 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
     options.has_aof = prng_chance(prng, 1, 3) || needs & NEEDS_AOF;
     if (needs & NEEDS_TWO_REPLICAS) options.replicas = 2;
     if (needs & NEEDS_FOUR_SHARDS) options.shards = MAX(options.shards, 4);
+    if (shape != NULL && shape->shards > 0) {
+        options.shards = shape->shards;
+        options.replicas = shape->replicas;
+        options.has_witness = shape->has_witness;
+    }
     if (needs & NEEDS_SHORT_SILENCE) {
         options.node_timeout_ms = 6000;
         options.silence_timeout_ms = 1000;
@@ -103,8 +145,17 @@ static void play(struct deep *deep, struct episode *episode)
     episode->slot = deep->ledger->slots[episode->group];
     clients_focus(deep, episode->group);
     clients_pause(deep, false);
+    uint64_t epoch = commits_highest_epoch(deep);
     deep_run(deep, prng_between(&deep->prng, 200, 1500));
+    if (epoch != commits_highest_epoch(deep))
+        deep_violate(deep, "no rest: a primary or an owner changes without a fault");
     if (!operator_heal(deep)) return;
+    /* An earlier episode may have emptied a shard. */
+    if (episode->fault->needs & NEEDS_TWO_SHARDS && __builtin_popcount(look_owners(deep)) < 2) {
+        episode->is_past_last_step = true;
+        heal_and_audit(deep);
+        return;
+    }
     episode->primary = look_owner(deep, episode->slot);
     trace_note(deep, "EPISODE %s: slot %u at n%u", episode->fault->name, episode->slot,
                episode->primary);
@@ -117,16 +168,19 @@ void history_run(const struct history_plan *plan, struct history_result *result)
     struct prng prng;
     prng_init(&prng, ~plan->seed); /* the world draws from the seed itself */
     struct episode episodes[EPISODES_MAX];
-    size_t count = draw_episodes(&prng, plan, episodes);
+    uint64_t kinds;
+    const struct shape *shape = draw_shape(plan, &kinds);
+    size_t count = draw_episodes(&prng, plan, kinds, episodes);
     unsigned needs = 0;
     for (size_t i = 0; i < count; i++) needs |= episodes[i].fault->needs;
-    struct deep_options options = draw_options(&prng, plan, needs);
+    struct deep_options options = draw_options(&prng, plan, shape, needs);
 
     struct deep *deep = deep_create(&options);
-    trace_note(deep, "%u shards, %u replicas each, timeouts %lld and %lld ms%s%s%s", options.shards,
-               options.replicas, (long long)options.node_timeout_ms,
+    trace_note(deep, "%u shards, %u replicas each, timeouts %lld and %lld ms%s%s%s%s%s",
+               options.shards, options.replicas, (long long)options.node_timeout_ms,
                (long long)options.silence_timeout_ms, options.has_seeds ? ", seeds" : "",
-               options.saves ? ", snapshots" : "", options.has_aof ? ", AOF" : "");
+               options.saves ? ", snapshots" : "", options.has_aof ? ", AOF" : "",
+               options.has_consensus ? ", consensus" : "", options.has_witness ? ", witness" : "");
     operator_create_cluster(deep);
     if (operator_heal(deep)) write_first_keys(deep);
     heal_and_audit(deep);

@@ -6,13 +6,17 @@
 #include "faults.h"
 #include "ledger.h"
 
+enum history_mode { HISTORY_ANY_MODE, HISTORY_CLASSIC, HISTORY_CONSENSUS };
+
 struct history_plan {
     uint64_t seed;
+    enum history_mode mode;
     uint64_t kinds;       /* a bit for each row of `faults` that may be chosen */
     unsigned point;       /* unless POINT_ANY, there is one episode, with this point */
     bool reads_when_down; /* from here on: see deep_options */
     bool snapshot_iterators_miss;
     bool keeps_id;
+    enum cluster_plant cluster_plant;
     enum deep_trace trace;
 };
 

@@ -7,7 +7,7 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "base/number.h"
-#include "cluster/codec/types.h"
+#include "cluster/consensus/value.h"
 #include "deep.h"
 #include "node/bus/heartbeat_links.h"
 
@@ -82,6 +82,7 @@ struct deep_node {
     enum membership membership;
     char config[256];         /* its own lines */
     struct node_id id, shard; /* as last seen */
+    struct voter_identity voter; /* likewise */
     bool has_loaded;          /* this process has read its files */
     time_ms due_ms;           /* of its next turn without input */
     uint64_t turn_order;      /* of the first event that its last turn made */
@@ -115,6 +116,9 @@ struct deep {
     unsigned running; /* the node whose code runs, for the trace; or DEEP_NOBODY */
     struct clients_state *clients; /* owned */
     struct ledger *ledger;         /* owned */
+    struct commits *commits;       /* owned */
+    bool wants_consensus;          /* the mode that the operator has configured */
+    bool has_switched;             /* ... is no longer, or has not always been, the first one */
     /* Called between any two steps of the world, unless NULL. It must not run the world. */
     void (*watch)(struct deep *deep, void *context);
     void *watch_context;

@@ -1,6 +1,7 @@
 /* Records writes, reads and node restarts in the ledger (ledger.h). */
 #include "ledger.h"
 
+#include "commits.h"
 #include "look.h"
 #include "trace.h"
 #include <stdio.h>
@@ -139,6 +140,14 @@ static void search(struct deep *deep, node_set nodes)
         }
 }
 
+static node_set loaded_nodes(const struct deep *deep)
+{
+    node_set loaded = 0;
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (deep->nodes[who].has_loaded) loaded |= NODE_BIT(who);
+    return loaded;
+}
+
 void ledger_protect(struct deep *deep, node_set nodes)
 {
     search(deep, nodes);
@@ -150,17 +159,35 @@ void ledger_protect(struct deep *deep, node_set nodes)
     }
 }
 
+/* The target must have all that the source acknowledged, whatever happens to the source now. */
+void ledger_group_moved(struct deep *deep, unsigned group, unsigned source, unsigned target,
+                        node_set shard)
+{
+    struct ledger *ledger = deep->ledger;
+    if (ledger->moves_by_keys) return;
+    node_set loaded = loaded_nodes(deep), presumed = shard & ~loaded;
+    if (target != DEEP_NOBODY) presumed |= NODE_BIT(target) & ~ledger->ended;
+    search(deep, shard & loaded);
+    for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
+        struct write *write = ledger_write_at(ledger, i);
+        if (write->key / KEYS_A_GROUP != group || write->holders == 0) continue;
+        if (write->state == WRITE_ACKNOWLEDGED && write->author.who == source)
+            write->state = WRITE_CONFIRMED;
+        if (write->state != WRITE_CONFIRMED && write->state != WRITE_OLD) continue;
+        write->is_moved = true;
+        write->holders = write->found | presumed;
+    }
+}
+
 /* A node stops being a holder when its slot or the node itself has gone to another shard, but only
  * while the write is safe with others. One that drops a write in any other way stays a holder, so
  * that no later restart can excuse the loss. */
 void ledger_note_holders(struct deep *deep)
 {
     struct ledger *ledger = deep->ledger;
-    node_set loaded = 0, keepers[GROUP_COUNT] = { 0 };
+    node_set loaded = loaded_nodes(deep), keepers[GROUP_COUNT] = { 0 };
     for (unsigned who = 0; who < deep->node_count; who++) {
-        if (!deep->nodes[who].has_loaded) continue;
-        loaded |= NODE_BIT(who);
-        if (look_has_foreign_data(deep, who)) continue;
+        if (!(loaded & NODE_BIT(who)) || look_has_foreign_data(deep, who)) continue;
         for (unsigned group = 0; group < GROUP_COUNT; group++)
             if (look_keeps_slot(deep, who, ledger->slots[group])) keepers[group] |= NODE_BIT(who);
     }
@@ -168,6 +195,8 @@ void ledger_note_holders(struct deep *deep)
     for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
         struct write *write = ledger_write_at(ledger, i);
         node_set keeping = keepers[write->key / KEYS_A_GROUP];
+        if (write->is_moved && commits_are_on(deep))
+            keeping &= commits_shard(deep, write->key / KEYS_A_GROUP);
         if ((write->found & keeping) == 0) continue;
         write->holders = (write->holders & (keeping | ~loaded)) | (write->found & keeping);
     }

@@ -27,6 +27,7 @@ struct write {
     enum write_state state;
     unsigned key;
     bool has_partner;     /* the next write is of the same transaction or script */
+    bool is_moved;        /* a commit has given its slot to another shard since the last audit */
     struct author author; /* the node that acknowledged it */
     size_t end;           /* the value's size after it, from the reply; 0: unknown */
     time_ms sent_ms, acknowledged_ms;
@@ -56,7 +57,12 @@ struct ledger {
         struct author author; /* the latest owner that has acknowledged a write */
         time_ms since_ms;
     } writers[GROUP_COUNT];
-    node_set failed; /* since the last audit: their unconfirmed writes may be lost */
+    node_set failed;             /* since the last audit: their unconfirmed writes may be lost */
+    node_set ended;              /* since the last audit: a process of theirs has ended */
+    bool was_split[GROUP_COUNT]; /* its keys have once moved one by one */
+    /* Until the next audit: */
+    bool moves_by_keys; /* single keys move, which no commit protects */
+    bool is_rolling;    /* nodes restart one by one, which excuses no loss */
     struct ledger_counts counts;
 };
 
@@ -88,6 +94,9 @@ void ledger_served(struct deep *deep, unsigned group, struct author author, time
 void ledger_excuse(struct deep *deep, node_set nodes);
 /* What all of these nodes hold now counts as confirmed, though other replicas are away. */
 void ledger_protect(struct deep *deep, node_set nodes);
+/* A commit has moved the group from the primary `source` to the primary `target` of `shard`. */
+void ledger_group_moved(struct deep *deep, unsigned group, unsigned source, unsigned target,
+                        node_set shard);
 /* Called before a process ends. */
 void ledger_note_holders(struct deep *deep);
 /* Called when a process has loaded its files. */

@@ -1,7 +1,9 @@
 /* Queries on the state of simulated nodes (look.h). */
 #include "look.h"
 
+#include "cluster/group_view.h"
 #include "cluster/view.h"
+#include "commits.h"
 #include "keyspace/keyspace.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
@@ -30,9 +32,11 @@ struct author look_author(struct deep *deep, unsigned who)
 {
     struct cluster_status status;
     cluster_status(cluster_of(deep, who), &status);
+    /* In consensus mode there is one writer in any shape, whatever the node says of itself. */
+    bool is_guaranteed = status.guarantee == GUARANTEE_LEASE || commits_are_on(deep);
     return (struct author){ .who = who,
                             .config_epoch = status.config_epoch,
-                            .has_lease_guarantee = status.guarantee == GUARANTEE_LEASE };
+                            .has_lease_guarantee = is_guaranteed };
 }
 
 /* ---- roles ---- */
@@ -218,6 +222,24 @@ static const char *why_not_serving(struct deep *deep, unsigned who)
     return look_is_attached(deep, who) ? NULL : "has no stream from its primary";
 }
 
+static const char *why_not_in_mode(struct deep *deep, unsigned who)
+{
+    struct group_view view;
+    cluster_group_view(cluster_of(deep, who), &view);
+    if (view.mode == MODE_PREPARING) return "stays prepared for consensus mode";
+    if (!deep->wants_consensus) return view.mode == MODE_CLASSIC ? NULL : "stays in consensus mode";
+    if (view.mode == MODE_CLASSIC) return "stays in classic mode";
+    if (!view.is_member) return "is not in the metadata";
+    if (!view.has_quorum) return "has no quorum";
+    if (view.version != commits_version(deep)) return "lacks the newest metadata";
+    for (size_t i = 0; i < view.metadata->shard_count; i++) {
+        const struct metadata_shard *shard = &view.metadata->shards[i];
+        if (shard->state != SHARD_SERVING && metadata_shard_has_slots(view.metadata, shard))
+            return "knows a shard without a started primary";
+    }
+    return NULL;
+}
+
 static const char *why_not_agreeing(struct deep *deep, unsigned who)
 {
     if (!knows_the_members(deep, who)) return "misses a member, or mistakes its role";
@@ -232,6 +254,7 @@ const char *look_why_unhealthy(struct deep *deep, unsigned *who)
     /* Each check may assume that the earlier ones passed for all nodes. */
     static const char *(*const checks[])(struct deep *, unsigned) = {
         why_not_running,
+        why_not_in_mode,
         why_not_serving,
         why_not_agreeing,
     };

@@ -18,6 +18,7 @@ static const char usage[] =
     "  --minutes N       as many as fit into this time\n"
     "  --only KIND,...   draw from these kinds of fault only\n"
     "  --except KIND,... draw from all others\n"
+    "  --mode MODE       classic or consensus (by the seed: two in three have consensus)\n"
     "  --sweep N         of one kind of move: every Nth combination of step, victim and harm\n"
     "  --point P         one such combination\n"
     "  --trace           print faults, commands and the logs of the nodes\n"
@@ -25,20 +26,29 @@ static const char usage[] =
     "  --reads-when-down set cluster-allow-reads-when-down, and allow stale reads\n"
     "  --repeat          run each history twice: the runs must be equal\n"
     "  --expect TEXT     succeed only if a violation with this text is found\n"
-    "  --plant NAME      plant a bug: kept-replication-id or snapshot-misses-change. Succeed\n"
-    "                    only if its invariant is violated by a history that passes without it\n"
+    "  --plant NAME      plant a bug of the table in main.c. Succeed only if its invariant\n"
+    "                    is violated by a history that passes without it\n"
     "kinds:";
 
 /* A violation begins with the name of its invariant and a colon. */
 static const struct plant {
     const char *name;
-    const char *flag; /* an older spelling of --plant NAME */
+    const char *flag; /* an older spelling of --plant NAME, or NULL */
     const char *invariant;
-    size_t switch_offset; /* of its bool in struct history_plan */
+    size_t switch_offset;             /* of its bool in struct history_plan, */
+    enum cluster_plant cluster_plant; /* unless it is in the cluster core */
 } plants[] = {
-    { "kept-replication-id", "--plant-id", "diverged", offsetof(struct history_plan, keeps_id) },
+    { "kept-replication-id", "--plant-id", "diverged",
+      .switch_offset = offsetof(struct history_plan, keeps_id) },
     { "snapshot-misses-change", "--plant-picture", "duplicate",
-      offsetof(struct history_plan, snapshot_iterators_miss) },
+      .switch_offset = offsetof(struct history_plan, snapshot_iterators_miss) },
+    { "source-resumes", NULL, "two writers", .cluster_plant = PLANT_SOURCE_RESUMES },
+    { "target-discards", NULL, "moved key lost", .cluster_plant = PLANT_TARGET_DISCARDS },
+    { "source-revision", NULL, "moved key lost", .cluster_plant = PLANT_SOURCE_REVISION },
+    { "target-revision", NULL, "moved key lost", .cluster_plant = PLANT_TARGET_REVISION },
+    { "no-minimum", NULL, "moved key lost", .cluster_plant = PLANT_NO_MINIMUM },
+    { "unstarted-source", NULL, "two writers", .cluster_plant = PLANT_UNSTARTED_SOURCE },
+    { "restarted-serves", NULL, "moved key lost", .cluster_plant = PLANT_RESTARTED_SERVES },
 };
 
 struct run {
@@ -82,20 +92,36 @@ static bool parse_kinds(const char *text, uint64_t *kinds)
     return *kinds != 0;
 }
 
-static bool *plant_switch(struct history_plan *plan, const struct plant *plant)
+static void set_plant(struct history_plan *plan, const struct plant *plant, bool is_on)
 {
-    return (bool *)((char *)plan + plant->switch_offset);
+    if (plant->cluster_plant != PLANT_NONE)
+        plan->cluster_plant = is_on ? plant->cluster_plant : PLANT_NONE;
+    else
+        *(bool *)((char *)plan + plant->switch_offset) = is_on;
 }
 
 static bool parse_plant(struct run *run, const char *word, bool is_flag)
 {
     for (size_t i = 0; i < COUNT_OF(plants) && run->plant == NULL; i++) {
-        if (strcmp(word, is_flag ? plants[i].flag : plants[i].name) != 0) continue;
+        const char *spelling = is_flag ? plants[i].flag : plants[i].name;
+        if (spelling == NULL || strcmp(word, spelling) != 0) continue;
         run->plant = &plants[i];
-        *plant_switch(&run->plan, run->plant) = true;
+        set_plant(&run->plan, run->plant, true);
         return true;
     }
     return false;
+}
+
+static const char *const mode_names[] = {
+    [HISTORY_CLASSIC] = "classic",
+    [HISTORY_CONSENSUS] = "consensus",
+};
+
+static bool parse_mode(struct run *run, const char *word)
+{
+    run->plan.mode =
+        strcmp(word, mode_names[HISTORY_CLASSIC]) == 0 ? HISTORY_CLASSIC : HISTORY_CONSENSUS;
+    return strcmp(word, mode_names[run->plan.mode]) == 0;
 }
 
 static bool parse_valued(struct run *run, const char *name, const char *value)
@@ -111,6 +137,7 @@ static bool parse_valued(struct run *run, const char *name, const char *value)
     }
     if (strcmp(name, "--minutes") == 0)
         return number_parse_double(bytes_text(value), &run->minutes) && run->minutes > 0;
+    if (strcmp(name, "--mode") == 0) return parse_mode(run, value);
     if (strcmp(name, "--plant") == 0) return parse_plant(run, value, false);
     if (strcmp(name, "--expect") == 0) {
         run->expected = value;
@@ -168,7 +195,7 @@ static bool is_expected(const struct run *run, const struct history_result *resu
     if (strcmp(result->invariant, run->plant->invariant) != 0) return false;
     struct history_plan without = run->plan;
     struct history_result control;
-    *plant_switch(&without, run->plant) = false;
+    set_plant(&without, run->plant, false);
     without.trace = TRACE_NOTHING;
     history_run(&without, &control);
     return control.why[0] == 0;
@@ -179,6 +206,9 @@ static void run_history(struct run *run, struct history_result *result)
     int size =
         snprintf(current, sizeof(current), "--seed %llu%s%s", (unsigned long long)run->plan.seed,
                  run->selection, run->plan.reads_when_down ? " --reads-when-down" : "");
+    if (run->plan.mode != HISTORY_ANY_MODE)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --mode %s",
+                         mode_names[run->plan.mode]);
     if (run->plan.point != POINT_ANY)
         snprintf(current + size, sizeof(current) - (size_t)size, " --point %u", run->plan.point);
     history_run(&run->plan, result);

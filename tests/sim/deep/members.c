@@ -3,6 +3,7 @@
 #include "faults.h"
 
 #include "cluster/view.h"
+#include "commits.h"
 #include "ledger.h"
 #include "look.h"
 #include "node/core/state.h"
@@ -16,13 +17,19 @@
 void fault_wipe(struct deep *deep, struct episode *episode)
 {
     if (look_replicas(deep, episode->primary) == 0) return;
-    unsigned who = harm_draw_node(deep, look_shard(deep, episode->primary));
+    node_set shard = look_shard(deep, episode->primary);
+    unsigned who = harm_draw_node(deep, shard);
     struct node_id former = deep->nodes[who].id;
     harm_apply(deep, HARM_KILL, who);
+    commits_note_lost_store(deep, who);
     memory_disk_wipe(deep_disk(deep, who));
     deep_run(deep, harm_draw_duration(deep) / 4);
     deep_start(deep, who);
-    fault_expect_service(deep, episode->slot);
+    /* Only an operator can replace a sole voter. */
+    if (commits_are_on(deep) && !commits_survive(deep, 0))
+        operator_call(deep, harm_draw_node(deep, shard & ~NODE_BIT(who)),
+                      "CLUSTER FAILOVER TAKEOVER");
+    fault_expect_service(deep, episode->slot, 0);
     deep_run(deep, 1000);
     operator_forget(deep, former);
     operator_introduce(deep, who);

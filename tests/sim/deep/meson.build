@@ -1,11 +1,13 @@
 # The deep simulation: whole nodes. `deep --help` lists its options and the kinds of fault.
 deep_program = executable('deep',
-  files('audit.c', 'client.c', 'faults.c', 'harm.c', 'history.c', 'ledger.c', 'look.c', 'main.c',
-    'members.c', 'moves.c', 'node.c', 'operator.c', 'restarts.c', 'syncs.c', 'trace.c', 'wire.c',
-    'world.c'),
+  files('audit.c', 'client.c', 'commits.c', 'faults.c', 'group.c', 'harm.c', 'history.c',
+    'ledger.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c', 'restarts.c',
+    'syncs.c', 'trace.c', 'trap.c', 'wire.c', 'world.c'),
   include_directories: [src_inc, tests_inc],
   dependencies: [hooks_deps['node'], hooks_deps['keyspace'], admin_dep, os_dep, test_lib_dep, base_dep])
 
+classic = ['--mode', 'classic']
+consensus = ['--mode', 'consensus']
 deep_runs = {
   'histories': ['--histories', '40'],
   'histories repeat': ['--seed', '501', '--histories', '3', '--repeat'],
@@ -15,14 +17,18 @@ deep_runs = {
   'restarts': ['--only', 'power-off,restart,shard-restart,aof-restarts', '--histories', '24'],
   'files of two shards': ['--only', 'mixed-files', '--histories', '3'],
   'seeds that lead to a cluster': ['--only', 'fresh-nodes,foreign-cluster', '--histories', '8'],
-  'steps of a slot migration': ['--only', 'move-slots', '--seed', '3', '--sweep', '19'],
-  'steps of a move by keys': ['--only', 'move-keys', '--seed', '2', '--sweep', '19'],
-  'steps of a first slot': ['--only', 'first-keys', '--sweep', '47'],
-  'a paused target of a first slot': ['--only', 'first-keys', '--seed', '15', '--sweep', '44'],
-  'steps of a scale-in': ['--only', 'scale-in', '--sweep', '47'],
-  'finds a kept replication id': ['--only', 'aof-restarts', '--histories', '5', '--plant',
-    'kept-replication-id', '--expect', 'in sync with other data'],
-  'finds a snapshot that misses a change': ['--only', 'move-slots', '--histories', '20',
+  'steps of a slot migration': classic + ['--only', 'move-slots', '--seed', '3', '--sweep', '19'],
+  'steps of a move by keys': classic + ['--only', 'move-keys', '--seed', '2', '--sweep', '19'],
+  'steps of a first slot': classic + ['--only', 'first-keys', '--sweep', '47'],
+  'a paused target of a first slot': classic + ['--only', 'first-keys', '--seed', '15', '--sweep',
+    '44'],
+  'steps of a scale-in': classic + ['--only', 'scale-in', '--sweep', '47'],
+  'steps of a committed migration': consensus + ['--only', 'move-slots', '--sweep', '43'],
+  'steps of a committed move by keys': consensus + ['--only', 'move-keys', '--sweep', '43'],
+  'leaders, stores and switches': ['--only', 'leader,lost-store,switch', '--histories', '12'],
+  'finds a kept replication id': classic + ['--only', 'aof-restarts', '--histories', '5',
+    '--plant', 'kept-replication-id', '--expect', 'in sync with other data'],
+  'finds a snapshot that misses a change': classic + ['--only', 'move-slots', '--histories', '20',
     '--plant', 'snapshot-misses-change'],
 }
 foreach name, arguments : deep_runs

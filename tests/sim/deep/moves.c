@@ -1,96 +1,57 @@
 /* Faults during slot migration: a harm hits one of the nodes involved at one step of the move.
  *
- * A step is any change in a node's state that concerns the move: the state of a job, the slot's
- * owner, its keys, an epoch. So no list of steps is needed, and a new phase of the protocol is
- * tested automatically. A *point* encodes a step, a victim and a harm; a sweep tries all points. */
+ * A *point* encodes a step (trap.h), a victim and a harm; a sweep tries all points. */
 #include "faults.h"
 
-#include "base/hash.h"
 #include "client.h"
 #include "cluster/view.h"
+#include "commits.h"
 #include "keyspace/keyspace.h"
 #include "ledger.h"
 #include "look.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
-#include "node/migrate/migrate.h"
 #include "operator.h"
 #include "trace.h"
+#include "trap.h"
 
 #define SLOTS_MOVED_MAX 1500
 #define MOVE_MS         30000
 #define STEPS_DRAWN     36 /* about as many as a move has; a later step means no harm */
 
-enum victim { SOURCE, TARGET, SOURCE_REPLICA, TARGET_REPLICA, VICTIM_COUNT };
+enum victim { SOURCE, TARGET, SOURCE_REPLICA, TARGET_REPLICA, LEADER, VICTIM_COUNT };
 
 struct move {
     unsigned group, slot;
     unsigned nodes[VICTIM_COUNT];
     bool is_by_keys;
     bool takes_all; /* every slot of the source */
-    /* The pending harm. */
-    unsigned steps_left;
     enum victim victim;
-    enum harm harm;
-    uint64_t signature;
-    bool has_struck;
+    struct trap trap;
 };
-
-/* ---- steps ---- */
-
-static uint64_t mix(uint64_t signature, uint64_t number)
-{
-    return hash_integer(signature * 31 + number);
-}
-
-static uint64_t signature_of(const struct deep *deep, unsigned slot)
-{
-    uint64_t signature = 0;
-    for (unsigned who = 0; who < deep->node_count; who++) {
-        const struct node *node = deep->nodes[who].node;
-        if (node == NULL) continue;
-        struct slot_view view;
-        cluster_slot_view(node->cluster, slot, &view);
-        signature = mix(signature, (uint64_t)view.owner << 8 | view.state);
-        signature = mix(signature, keyspace_slot_count(node->keyspace, 0, slot));
-        const struct slot_job *job = LIST_FIRST(&node->migrations->jobs.all, struct slot_job, link);
-        if (job == NULL) continue;
-        struct cluster_status status;
-        cluster_status(node->cluster, &status);
-        signature = mix(signature, status.current_epoch << 8 | job->state);
-    }
-    return signature;
-}
-
-static void watch_steps(struct deep *deep, void *context)
-{
-    struct move *move = context;
-    uint64_t signature = signature_of(deep, move->slot);
-    if (signature == move->signature) return;
-    move->signature = signature;
-    if (move->steps_left-- > 0) return;
-    deep->watch = NULL;
-    move->has_struck = true;
-    harm_apply(deep, move->harm, move->nodes[move->victim]);
-    /* A write that one end acknowledged may exist only at the other end by now. */
-    node_set ends = NODE_BIT(move->nodes[SOURCE]) | NODE_BIT(move->nodes[TARGET]);
-    if (deep->ledger->failed & ends) ledger_excuse(deep, ends);
-}
 
 static void set_trap(struct deep *deep, struct move *move, unsigned point)
 {
+    bool has_consensus = deep->wants_consensus;
+    unsigned victims = has_consensus ? VICTIM_COUNT : LEADER;
+    unsigned steps = STEPS_DRAWN + (has_consensus ? deep->node_count : 0);
     if (point == POINT_ANY)
-        point =
-            (unsigned)prng_below(&deep->prng, (uint64_t)STEPS_DRAWN * VICTIM_COUNT * HARM_COUNT);
-    move->harm = (enum harm)(point % HARM_COUNT);
-    move->victim = (enum victim)(point / HARM_COUNT % VICTIM_COUNT);
-    move->steps_left = point / HARM_COUNT / VICTIM_COUNT;
-    move->signature = signature_of(deep, move->slot);
+        point = (unsigned)prng_below(&deep->prng, (uint64_t)steps * victims * HARM_COUNT);
+    move->nodes[LEADER] = TRAP_LEADER;
+    move->victim = (enum victim)(point / HARM_COUNT % victims);
+    struct trap *trap = &move->trap;
+    *trap = (struct trap){ .slot = move->slot,
+                           .steps_left = point / HARM_COUNT / victims,
+                           .harm = (enum harm)(point % HARM_COUNT),
+                           .victim = move->nodes[move->victim] };
+    /* A write that one end acknowledged may exist only at the other end by now. Only a commit
+     * protects such writes. */
+    if (!has_consensus || move->is_by_keys)
+        trap->partners = NODE_BIT(move->nodes[SOURCE]) | NODE_BIT(move->nodes[TARGET]);
     trace_note(deep, "slot %u moves from n%u to n%u; %s of n%d at step %u", move->slot,
-               move->nodes[SOURCE], move->nodes[TARGET], harm_name(move->harm),
-               (int)move->nodes[move->victim], move->steps_left);
-    deep->watch = watch_steps;
-    deep->watch_context = move;
+               move->nodes[SOURCE], move->nodes[TARGET], harm_name(trap->harm), (int)trap->victim,
+               trap->steps_left);
+    trap_set(deep, trap);
 }
 
 /* ---- CLUSTER MIGRATESLOTS ---- */
@@ -121,7 +82,7 @@ static bool order_migration(struct deep *deep, const struct move *move)
 
 static bool is_struck_or_over(struct deep *deep)
 {
-    return deep->watch == NULL || look_is_healthy(deep);
+    return trap_is_gone(deep) || look_is_healthy(deep);
 }
 
 static void migrate_slots(struct deep *deep, struct move *move)
@@ -137,6 +98,7 @@ static bool migrate_keys(struct deep *deep, const struct move *move, unsigned so
                          unsigned target, bool is_repair)
 {
     unsigned slot = move->slot;
+    deep->ledger->moves_by_keys = deep->ledger->was_split[move->group] = true;
     if (!operator_call(deep, target, "CLUSTER SETSLOT %u IMPORTING %.40s", slot,
                        ID_OF(deep, source)) ||
         !operator_call(deep, source, "CLUSTER SETSLOT %u MIGRATING %.40s", slot,
@@ -204,7 +166,8 @@ static bool has_primary(struct deep *deep, unsigned shard)
 static void expect_successor(struct deep *deep, const struct move *move)
 {
     unsigned replica = move->nodes[TARGET_REPLICA];
-    if (move->victim != TARGET || move->harm != HARM_KILL || replica == DEEP_NOBODY) return;
+    if (move->victim != TARGET || move->trap.harm != HARM_KILL || replica == DEEP_NOBODY) return;
+    if (deep->wants_consensus && !commits_survive(deep, NODE_BIT(move->nodes[TARGET]))) return;
     if (keyspace_slot_count(deep->nodes[replica].node->keyspace, 0, move->slot) == 0) return;
     if (!deep_await(deep, has_primary, look_shard(deep, replica), MOVE_MS))
         deep_violate(deep, "no service: nobody replaces the importing n%u", move->nodes[TARGET]);
@@ -228,13 +191,13 @@ static void play_move(struct deep *deep, struct episode *episode, struct move mo
     } else {
         migrate_slots(deep, &move);
     }
-    deep->watch = NULL;
-    episode->is_past_last_step = !move.has_struck;
-    if (!move.has_struck && look_owner(deep, move.slot) != target)
+    trap_remove(deep);
+    episode->is_past_last_step = !move.trap.has_struck;
+    if (!move.trap.has_struck && look_owner(deep, move.slot) != target)
         deep_violate(deep, "no move: slot %u does not reach n%u, without a fault", move.slot,
                      target);
-    if (move.has_struck) deep_run(deep, harm_draw_duration(deep));
-    if (move.has_struck && move.is_by_keys) expect_successor(deep, &move);
+    if (move.trap.has_struck) deep_run(deep, harm_draw_duration(deep));
+    if (move.trap.has_struck && move.is_by_keys) expect_successor(deep, &move);
     if (move.is_by_keys) repair_open_slot(deep, &move);
 }
 
@@ -243,7 +206,9 @@ static unsigned draw_target(struct deep *deep, unsigned source, bool takes_all)
 {
     node_set others = look_owners(deep) & ~NODE_BIT(source);
     bool is_last = takes_all || cluster_peer_slot_count(deep->nodes[source].node->cluster, 0) == 1;
-    return is_last && __builtin_popcount(others) < 3 ? DEEP_NOBODY : harm_draw_node(deep, others);
+    bool needs_owners = is_last && !deep->options.has_consensus;
+    return needs_owners && __builtin_popcount(others) < 3 ? DEEP_NOBODY
+                                                          : harm_draw_node(deep, others);
 }
 
 static void move_to_owner(struct deep *deep, struct episode *episode, struct move move)
@@ -267,6 +232,14 @@ void fault_scale_in(struct deep *deep, struct episode *episode)
     move_to_owner(deep, episode, (struct move){ .takes_all = true });
 }
 
+void fault_begin_move(struct deep *deep, const struct episode *episode)
+{
+    struct move move = { .slot = episode->slot, .nodes[SOURCE] = look_owner(deep, episode->slot) };
+    move.nodes[TARGET] = draw_target(deep, move.nodes[SOURCE], false);
+    clients_hurry(deep, 250);
+    if (move.nodes[TARGET] != DEEP_NOBODY) order_migration(deep, &move);
+}
+
 /* Other migrations run at the same time, maybe between the same nodes or in a circle. */
 void fault_crossing_moves(struct deep *deep, struct episode *episode)
 {
@@ -285,14 +258,14 @@ void fault_crossing_moves(struct deep *deep, struct episode *episode)
     deep_run(deep, prng_between(&deep->prng, 0, 80));
     enum harm harm = harm_draw(deep);
     harm_apply(deep, harm, harm_draw_node(deep, look_owners(deep)));
-    if (deep->ledger->failed != 0) ledger_excuse(deep, sources);
+    if (deep->ledger->failed != 0 && !deep->wants_consensus) ledger_excuse(deep, sources);
     deep_run(deep, harm_draw_duration(deep));
 }
 
 /* Scale-out: a new primary with a replica gets its first slots. */
 static void move_to_new_shard(struct deep *deep, struct episode *episode, struct move move)
 {
-    if (draw_target(deep, episode->primary, false) == DEEP_NOBODY) return;
+    if (!deep->wants_consensus && draw_target(deep, episode->primary, false) == DEEP_NOBODY) return;
     unsigned primary = operator_start_node(deep);
     operator_introduce(deep, primary);
     unsigned replica = operator_start_node(deep);

@@ -3,6 +3,7 @@
 
 #include "admin/admin.h"
 #include "base/slabs.h"
+#include "commits.h"
 #include "config/config.h"
 #include "ledger.h"
 #include "lib/jobs.h"
@@ -94,7 +95,8 @@ static void seat_connection(struct deep *deep, struct deep_node *shell,
 /* A disk that is mostly quick, and sometimes busy with others. */
 static void job_later(struct deep *deep, struct deep_node *shell, struct node_job *job)
 {
-    unsigned one_in = job->queue == QUEUE_CONF ? 8 : 200; /* other lanes have many more jobs */
+    /* The fewer jobs a queue has, the more of them are slow. */
+    unsigned one_in = job->queue == QUEUE_CONF ? 8 : job->queue == QUEUE_METADATA ? 40 : 200;
     time_ms in_ms = prng_between(&deep->prng, 0, prng_chance(&deep->prng, 1, one_in) ? 2000 : 20);
     list_append(&shell->queues[job->queue], &job->link);
     schedule_at_node(deep, shell, in_ms, DEEP_JOB)->number = job->queue;
@@ -179,6 +181,7 @@ void node_shell_turn(struct deep *deep, struct deep_node *shell, const struct no
     bool is_slow = shell->slow_ms > 0 && count > 0 && is_of_client(deep, shell, &inputs[0]);
     if (is_slow) clock.now_ms += shell->slow_ms;
     node_before_send(shell->node, clock, &shell->effects);
+    commits_observe(deep, shell->number);
     for (size_t i = 0; i < shell->effects.count; i++)
         perform(deep, shell, &shell->effects.items[i]);
     if (count > 0 && inputs[0].type == NODE_CONNECTED)
@@ -279,6 +282,9 @@ static struct config *node_shell_config(const struct deep *deep, const struct de
                   (long long)options->node_timeout_ms, (long long)options->silence_timeout_ms,
                   options->seed % 5 == 0, options->saves ? "2 1" : "\"\"", shell->config);
     if (options->reads_when_down) buffer_append_text(&text, "cluster-allow-reads-when-down yes\n");
+    /* `auto` means consensus for a cluster that forms itself, and classic mode for any other. */
+    if (deep->has_switched || deep->wants_consensus != options->has_seeds)
+        buffer_printf(&text, "cluster-consensus %s\n", deep->wants_consensus ? "yes" : "no");
     if (options->has_aof)
         buffer_append_text(&text, "appendonly yes\nauto-aof-rewrite-min-size 16kb\n");
     struct config *config = config_create();
@@ -326,6 +332,7 @@ void node_shell_create(struct deep *deep, unsigned who)
         .executable = "eir-server",
         .config_path = "",
         .plants_kept_id = deep->options.keeps_id,
+        .cluster_plant = deep->options.cluster_plant,
         .memory_total = 1 * GIB,
     };
     char why[256];
@@ -375,6 +382,7 @@ static void end_process(struct deep *deep, unsigned who)
 {
     look_refresh(deep, who);
     ledger_note_holders(deep);
+    deep->ledger->ended |= NODE_BIT(who);
     node_shell_destroy(deep, who);
 }
 

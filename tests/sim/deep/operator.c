@@ -2,12 +2,14 @@
  * directly from the node's output. */
 #include "operator.h"
 
+#include "cluster/state/order.h"
 #include "look.h"
 #include "trace.h"
 #include <stdarg.h>
 #include <stdio.h>
 
 #define CALL_MS 6000
+#define TRIES   5 /* of a command that may meet an election of the leader */
 #define JOIN_MS 30000
 #define HEAL_MS 90000 /* above repl-timeout, which ends the links to a host without power */
 
@@ -65,24 +67,44 @@ const char *operator_ask(struct deep *deep, unsigned who, const char *format, ..
 
 bool operator_call(struct deep *deep, unsigned who, const char *format, ...)
 {
+    time_ms timeout_ms = CALL_MS + (deep->wants_consensus ? ORDER_TIMEOUT_MS : 0);
     va_list arguments;
     va_start(arguments, format);
-    const char *reply = ask(deep, who, CALL_MS, format, arguments);
+    const char *reply = ask(deep, who, timeout_ms, format, arguments);
     va_end(arguments);
     return reply[0] != 0 && reply[0] != '-';
 }
 
+bool operator_lacked_quorum(const struct deep *deep)
+{
+    return bytes_starts_with(buffer_bytes(&deep->answer), BYTES("-NOQUORUM"));
+}
+
+void operator_set_consensus(struct deep *deep, bool is_on)
+{
+    deep->wants_consensus = is_on;
+    deep->has_switched = true;
+    for (unsigned who = 0; who < deep->node_count; who++)
+        operator_ask(deep, who, "CONFIG SET cluster-consensus %s", is_on ? "yes" : "no");
+}
+
 /* ---- members ---- */
 
-unsigned operator_start_node(struct deep *deep)
+static unsigned start_node(struct deep *deep, const char *own_lines)
 {
-    char config[128] = "";
+    char config[160];
+    snprintf(config, sizeof(config), "%s", own_lines);
     if (deep->options.has_seeds)
         snprintf(config, sizeof(config),
                  "cluster-shards %u\ncluster-replicas-per-shard %u\n"
-                 "cluster-seeds node0:7000 node1:7000\n",
-                 deep->options.shards, deep->options.replicas);
+                 "cluster-seeds node0:7000 node1:7000\n%s",
+                 deep->options.shards, deep->options.replicas, own_lines);
     return deep_add_node(deep, config);
+}
+
+unsigned operator_start_node(struct deep *deep)
+{
+    return start_node(deep, "");
 }
 
 static bool has_loaded(struct deep *deep, unsigned who)
@@ -110,21 +132,28 @@ void operator_introduce(struct deep *deep, unsigned who)
 
 bool operator_replicate(struct deep *deep, unsigned who, unsigned primary)
 {
-    return operator_call(deep, who, "CLUSTER REPLICATE %.40s", ID_OF(deep, primary));
+    for (int tries = 1;; tries++) {
+        if (operator_call(deep, who, "CLUSTER REPLICATE %.40s", ID_OF(deep, primary))) return true;
+        if (tries == TRIES || !operator_lacked_quorum(deep)) return false;
+    }
 }
 
 void operator_forget(struct deep *deep, struct node_id id)
 {
     for (unsigned who = 0; who < deep->node_count; who++)
-        if (deep->nodes[who].membership == MEMBER)
-            operator_ask(deep, who, "CLUSTER FORGET %.40s", id.hex);
+        for (int tries = 0; tries < TRIES && deep->nodes[who].membership == MEMBER; tries++)
+            if (operator_call(deep, who, "CLUSTER FORGET %.40s", id.hex) ||
+                !operator_lacked_quorum(deep))
+                break;
 }
 
 void operator_create_cluster(struct deep *deep)
 {
     unsigned shards = deep->options.shards;
     ensure(shards > 0);
-    for (unsigned i = 0; i < shards * (deep->options.replicas + 1); i++) operator_start_node(deep);
+    unsigned count = shards * (deep->options.replicas + 1);
+    for (unsigned i = 0; i < count; i++) operator_start_node(deep);
+    if (deep->options.has_witness) start_node(deep, "cluster-voter-only yes\n");
     if (deep->options.has_seeds) return;
     for (unsigned who = 0; who < shards; who++) {
         deep_await(deep, has_loaded, who, JOIN_MS);
@@ -134,7 +163,7 @@ void operator_create_cluster(struct deep *deep)
     }
     for (unsigned who = 1; who < deep->node_count; who++) meet(deep, who);
     for (unsigned who = 0; who < deep->node_count; who++) await_known(deep, who);
-    for (unsigned who = shards; who < deep->node_count; who++)
+    for (unsigned who = shards; who < count; who++)
         if (!operator_replicate(deep, who, who % shards))
             deep_violate(deep, "no join: n%u does not become a replica", who);
 }

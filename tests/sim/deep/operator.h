@@ -17,6 +17,11 @@ const char *operator_ask(struct deep *deep, unsigned who, const char *format, ..
 bool operator_call(struct deep *deep, unsigned who, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
+/* Whether the last reply was NOQUORUM. */
+bool operator_lacked_quorum(const struct deep *deep);
+/* Sets cluster-consensus at all nodes, also for their next start. */
+void operator_set_consensus(struct deep *deep, bool is_on);
+
 /* Starts the configured nodes. With seeds they form the cluster; otherwise the operator builds
  * it. */
 void operator_create_cluster(struct deep *deep);

@@ -1,17 +1,58 @@
-/* The fault aof-restarts: three restarts in one shard, each after a power cut.
+/* Series of restarts: of all nodes in turn, and three in one shard, each after a power cut.
  *
- * This file makes its own writes, all of the same size. A replica that resumed in the wrong history
- * would then still find whole commands, and only its data would reveal the error. */
+ * The latter makes its own writes, all of the same size. A replica that resumed in the wrong
+ * history would then still find whole commands, and only its data would reveal the error. */
 #include "base/digest.h"
 #include "client.h"
 #include "faults.h"
+#include "ledger.h"
 #include "look.h"
 #include "operator.h"
+#include "trace.h"
 #include <stdio.h>
 #include <stdlib.h>
 
 #define HEAL_MS   60000
 #define SETTLE_MS 8000 /* for a sync or a base, on a disk that is sometimes slow */
+
+/* ---- a rolling restart ---- */
+
+static bool has_exited(struct deep *deep, unsigned who)
+{
+    return !deep_is_up(deep, who);
+}
+
+static bool is_ready(struct deep *deep, unsigned who)
+{
+    return deep_is_up(deep, who) && node_why_not_ready(deep->nodes[who].node) == NULL;
+}
+
+/* As an orchestrator does it: the next node stops the moment that the last one is ready. */
+void fault_rolling_restart(struct deep *deep, struct episode *episode)
+{
+    (void)episode;
+    bool has_files = deep->options.saves || deep->options.has_aof;
+    node_set left = 0, owners = look_owners(deep);
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        if (deep->nodes[who].membership == MEMBER) left |= NODE_BIT(who);
+        if (owners & NODE_BIT(who) && look_replicas(deep, who) == 0 && !has_files) return;
+    }
+    deep->ledger->is_rolling = true;
+    while (left != 0 && deep_violation(deep) == NULL) {
+        unsigned who = harm_draw_node(deep, left);
+        left &= ~NODE_BIT(who);
+        trace_note(deep, "n%u is restarted", who);
+        deep_terminate(deep, who);
+        if (!deep_await(deep, has_exited, who, HEAL_MS))
+            deep_violate(deep, "no shutdown: n%u does not exit", who);
+        deep_run(deep, harm_draw_duration(deep) / 4);
+        deep_start(deep, who);
+        if (!deep_await(deep, is_ready, who, HEAL_MS))
+            deep_violate(deep, "no recovery: n%u does not become ready", who);
+    }
+}
+
+/* ---- power cuts with an AOF ---- */
 
 static unsigned owner(struct deep *deep)
 {

@@ -126,7 +126,7 @@ void fault_old_history(struct deep *deep, struct episode *episode)
     deep_cut(deep, ahead, ~ahead, CUT_BUS | CUT_DATA);
     deep_cut(deep, ~ahead, ahead, CUT_BUS | CUT_DATA);
     deep_run(deep, deep->options.node_timeout_ms);
-    fault_expect_service(deep, episode->slot);
+    fault_expect_service(deep, episode->slot, ahead);
     deep_run(deep, 1000);
     set_sync_speed(deep, behind, true);
     unsigned successor = look_owner(deep, episode->slot);

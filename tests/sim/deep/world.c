@@ -4,6 +4,7 @@
 #include "base/digest.h"
 #include "base/hash.h"
 #include "client.h"
+#include "commits.h"
 #include "ledger.h"
 #include "trace.h"
 #include <stdarg.h>
@@ -52,6 +53,8 @@ struct deep *deep_create(const struct deep_options *options)
     list_init(&deep->wires);
     trace_begin(deep);
     deep->ledger = ledger_create();
+    deep->wants_consensus = options->has_consensus;
+    commits_create(deep);
     clients_create(deep);
     return deep;
 }
@@ -65,6 +68,7 @@ void deep_destroy(struct deep *deep)
         memory_disk_destroy(deep->nodes[who].disk);
     }
     clients_destroy(deep);
+    commits_destroy(deep);
     ledger_destroy(deep->ledger);
     wires_destroy(deep);
     trace_end();

@@ -1,0 +1,27 @@
+/* The committed metadata of a cluster in consensus mode, as an observer of all nodes sees them.
+ * Each commit is checked here against the invariants that need no client. */
+#ifndef EIR_TESTS_DEEP_COMMITS_H
+#define EIR_TESTS_DEEP_COMMITS_H
+
+#include "internal.h"
+
+void commits_create(struct deep *deep);
+void commits_destroy(struct deep *deep);
+/* Called after each iteration of a node. */
+void commits_observe(struct deep *deep, unsigned who);
+/* Called before a node loses its metadata file. */
+void commits_note_lost_store(struct deep *deep, unsigned who);
+
+/* Whether the newest commit has consensus on. The rest is about that commit, and is empty or zero
+ * unless it has. */
+bool commits_are_on(const struct deep *deep);
+uint64_t commits_version(const struct deep *deep);
+uint64_t commits_highest_epoch(const struct deep *deep);
+unsigned commits_leader(const struct deep *deep); /* or DEEP_NOBODY */
+node_set commits_voters(const struct deep *deep);
+/* The members of the shard that owns this group of keys. */
+node_set commits_shard(const struct deep *deep, unsigned group);
+/* Whether the voters are a majority without these nodes. */
+bool commits_survive(const struct deep *deep, node_set away);
+
+#endif

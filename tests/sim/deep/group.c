@@ -1,0 +1,99 @@
+/* Faults of consensus mode: of the leader, of the metadata files, and while the mode changes. */
+#include "faults.h"
+
+#include "commits.h"
+#include "ledger.h"
+#include "look.h"
+#include "operator.h"
+#include "trace.h"
+#include "trap.h"
+
+#define METADATA_FILE "nodes.conf.meta"
+#define TRAP_MS       15000 /* a switch may wait ten seconds for an earlier group */
+
+static node_set members(const struct deep *deep)
+{
+    node_set set = 0;
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (deep->nodes[who].membership == MEMBER) set |= NODE_BIT(who);
+    return set;
+}
+
+/* A commit is about two steps at each node. */
+static struct trap draw_trap(struct deep *deep, unsigned slot, unsigned commits)
+{
+    struct trap trap = { .slot = slot, .harm = harm_draw(deep), .victim = TRAP_LEADER };
+    trap.steps_left = (unsigned)prng_below(&deep->prng, (uint64_t)2 * commits * deep->node_count);
+    return trap;
+}
+
+/* A second harm strikes the leader or a replica while the failover is being committed. */
+void fault_leader(struct deep *deep, struct episode *episode)
+{
+    struct trap trap = draw_trap(deep, episode->slot, 2);
+    if (prng_chance(&deep->prng, 1, 4))
+        trap.victim = harm_draw_node(deep, look_replicas(deep, episode->primary));
+    ledger_excuse(deep, look_shard(deep, episode->primary));
+    harm_apply(deep, harm_draw(deep), episode->primary);
+    trap_set(deep, &trap);
+    deep_run_until(deep, trap_is_gone, 2 * deep->options.node_timeout_ms);
+    trap_remove(deep);
+    deep_run(deep, harm_draw_duration(deep));
+}
+
+static void lose_store(struct deep *deep, unsigned who)
+{
+    struct memory_disk *disk = deep_disk(deep, who);
+    harm_apply(deep, prng_chance(&deep->prng, 1, 2) ? HARM_KILL : HARM_POWER_OFF, who);
+    size_t size = memory_disk_content(disk, METADATA_FILE).size;
+    if (size == 0) return;
+    trace_note(deep, "n%u loses its metadata file", who);
+    commits_note_lost_store(deep, who);
+    if (prng_chance(&deep->prng, 1, 2)) {
+        memory_disk_flip_bit(disk, METADATA_FILE, prng_below(&deep->prng, size), 0);
+    } else {
+        enum err err = disk_remove(memory_disk_disk(disk), METADATA_FILE);
+        ensure(!err);
+    }
+}
+
+/* The primary or a voter returns without its metadata file, or many nodes do. */
+void fault_lost_store(struct deep *deep, struct episode *episode)
+{
+    unsigned first = episode->primary;
+    if (prng_chance(&deep->prng, 1, 2)) first = harm_draw_node(deep, commits_voters(deep));
+    bool are_many = prng_chance(&deep->prng, 1, 4);
+    if (are_many) ledger_excuse(deep, ALL_NODES);
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        if (deep->nodes[who].membership != MEMBER) continue;
+        if (who != first && !(are_many && prng_chance(&deep->prng, 1, 2))) continue;
+        lose_store(deep, who);
+        deep_start_later(deep, who, harm_draw_duration(deep) / 2);
+    }
+    if (prng_chance(&deep->prng, 1, 3)) harm_apply(deep, HARM_CUT, first);
+    deep_run(deep, 2 * harm_draw_duration(deep));
+}
+
+static void switch_mode(struct deep *deep, struct episode *episode)
+{
+    struct trap trap = draw_trap(deep, episode->slot, 3);
+    if (!commits_are_on(deep) || prng_chance(&deep->prng, 1, 2))
+        trap.victim = harm_draw_node(deep, members(deep));
+    bool is_harmed = prng_chance(&deep->prng, 3, 4), moves = prng_chance(&deep->prng, 1, 2);
+    if (moves) fault_begin_move(deep, episode);
+    deep_run(deep, prng_between(&deep->prng, 0, 60));
+    if (moves) trap.partners = look_owners(deep);
+    if (is_harmed) trap_set(deep, &trap);
+    operator_set_consensus(deep, !deep->wants_consensus);
+    deep_run_until(deep, trap_is_gone, TRAP_MS);
+    trap_remove(deep);
+    if (trap.has_struck) deep_run(deep, harm_draw_duration(deep));
+    operator_heal(deep);
+}
+
+/* To the other mode and back, maybe during a slot migration, and with a harm at some step. */
+void fault_switch(struct deep *deep, struct episode *episode)
+{
+    switch_mode(deep, episode);
+    if (deep_violation(deep) == NULL) switch_mode(deep, episode);
+}

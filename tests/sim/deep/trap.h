@@ -1,0 +1,30 @@
+/* Traps: a harm that strikes at a given step of whatever the nodes are doing.
+ *
+ * A step is any change in a node's state that concerns one slot (the state of a migration, the
+ * slot's owner, its keys, an epoch) or the metadata (the mode, the term, an accepted or committed
+ * value). So no list of steps is needed, and a new phase of a protocol is tested automatically. */
+#ifndef EIR_TESTS_DEEP_TRAP_H
+#define EIR_TESTS_DEEP_TRAP_H
+
+#include "harm.h"
+
+/* A victim: the leader of the newest commit, at the moment of the harm. */
+#define TRAP_LEADER (DEEP_NOBODY - 1)
+
+struct trap {
+    unsigned slot;
+    unsigned steps_left;
+    enum harm harm;
+    unsigned victim;
+    node_set partners; /* if one of these may lose writes by the harm, all may */
+
+    uint64_t signature;
+    bool has_struck;
+};
+
+/* The trap is borrowed until it has struck or is removed. There is one at a time. */
+void trap_set(struct deep *deep, struct trap *trap);
+void trap_remove(struct deep *deep);
+bool trap_is_gone(struct deep *deep);
+
+#endif
