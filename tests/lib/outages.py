@@ -120,15 +120,20 @@ def epochs_of(cluster: Any) -> set[str]:
     return {node.client().cluster_info()["cluster_current_epoch"] for node in cluster.nodes}
 
 
-@contextlib.contextmanager
-def wired_cluster(**options: Any) -> Iterator[Any]:
-    """Six nodes at default timeouts."""
-    cluster = eirtest.Cluster(node_timeout_ms=15000, **options)
+def wire(cluster: Any) -> None:
+    """Gives each node of a cluster that has not started its own address."""
     for index, node in enumerate(cluster.nodes):
         address = "127.0.1.%d" % (index + 1)
         node.options.update({"bind": (address, "127.0.0.1"), "bind-source-addr": address,
                              "cluster-announce-ip": address,
                              "cluster-seeds": "127.0.1.1:%d" % cluster.nodes[0].port})
+
+
+@contextlib.contextmanager
+def wired_cluster(**options: Any) -> Iterator[Any]:
+    """Six nodes at default timeouts."""
+    cluster = eirtest.Cluster(node_timeout_ms=15000, **options)
+    wire(cluster)
     try:
         wait_whole(cluster.start())
         yield cluster

@@ -1,0 +1,57 @@
+"""Partitions in consensus mode: a slot has one writer, whoever hears whom."""
+import unittest
+
+import eirtest
+import outages
+import voters
+from eirtest import wait_until
+
+needs_cables = unittest.skipUnless(outages.enter_own_network(), "no namespaces or nftables here")
+
+
+def cut_pairs(pairs):
+    return outages.dropped(*("ip saddr %s ip daddr %s" % tuple(map(outages.address_of, ends))
+                             for pair in pairs for ends in (pair, pair[::-1])))
+
+
+def accepts(node):
+    with node.client() as client:
+        return client.ask("SET", voters.KEY, node.name) == "OK"
+
+
+@needs_cables
+class Partitions(voters.VotersCase):
+    def form_wired(self, shards, size, **options):
+        cluster = self.new_cluster(shards, size, **options)
+        outages.wire(cluster)
+        return self.settle(cluster.start())
+
+    def test_the_primary_of_one_shard_is_cut_off(self):
+        cluster = self.form_wired(1, 3)
+        old = cluster.primary_of(0)
+        replicas = cluster.replicas_of(old)
+        wait_until(lambda: outages.has_short_lease(old))
+        with outages.cut(old):
+            new = voters.wait_writer(replicas)
+            self.assertFalse(accepts(old), "two nodes accept writes")
+            self.assertIn("CLUSTERDOWN", str(old.client().ask("GET", voters.KEY)))
+        voters.wait_follows(old, new)
+        self.expect_healed(cluster)
+
+    def test_a_replaced_primary_keeps_no_other_one_writing(self):
+        """In classic mode `first` lives on the grants of `second`, which has been replaced without
+        hearing of it, and of `third`, which does not hear the successor of `first`."""
+        cluster = self.form_wired(5, 2, node_timeout_ms=3000)
+        first, second, third = map(cluster.primary_of, (0, 4000, 8000))
+        successor, = cluster.replicas_of(first)
+        others = [node for node in cluster.nodes if node not in (first, second)]
+        with cut_pairs([(second, node) for node in others] + [(third, successor)]
+                       + [(first, node) for node in others if node is not third]):
+            voters.wait_writer([successor])
+            self.assertFalse(accepts(first), "two nodes accept writes")
+        voters.wait_follows(first, successor)
+        self.expect_healed(cluster)
+
+
+if __name__ == "__main__":
+    eirtest.main()

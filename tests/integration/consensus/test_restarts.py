@@ -1,0 +1,99 @@
+"""Restarts in consensus mode: with all files, without data, and without the metadata file."""
+import os
+import pathlib
+import stat
+
+import eirtest
+import voters
+from eirtest import wait_until
+
+DURABLE = {"appendonly": "yes", "appendfsync": "always"}
+
+
+def damage(node):
+    path = pathlib.Path(voters.metadata_path(node))
+    content = bytearray(path.read_bytes())
+    content[len(content) // 2] ^= 1
+    path.write_bytes(content)
+
+
+def cut_short(node):
+    os.truncate(voters.metadata_path(node), 20)
+
+
+def remove(node):
+    os.remove(voters.metadata_path(node))
+
+
+def kill_all(cluster):
+    with voters.stopped(*cluster.nodes):  # so that none outlives another
+        for node in cluster.nodes:
+            node.kill()
+
+
+class Restarts(voters.VotersCase):
+    def test_all_nodes_crash_and_then_all_stop(self):
+        cluster = self.form(2, 2, **DURABLE)
+        ids = list(map(voters.id_of, cluster.nodes))
+        for end in kill_all, lambda cluster: [node.stop() for node in cluster.nodes]:
+            version = int(voters.info(cluster.nodes[0])["eir_metadata_version"])
+            end(cluster)
+            cluster.start()
+            self.expect_healed(cluster)
+            self.settle(cluster)
+            self.assertGreater(int(voters.info(cluster.nodes[0])["eir_metadata_version"]), version)
+        self.assertEqual(list(map(voters.id_of, cluster.nodes)), ids)
+
+    def test_a_primary_that_returns_empty_before_it_is_missed_wipes_nobody(self):
+        for size in 2, 3:  # of two, it is the sole voter
+            with self.subTest(size=size):
+                cluster = self.form(1, size)
+                old = cluster.primary_of(0)
+                replicas = cluster.replicas_of(old)
+                with voters.stopped(*replicas):
+                    old.kill()
+                    old.start()
+                    self.assertIn("CLUSTERDOWN", str(old.client().ask("GET", voters.KEYS[0])))
+                voters.wait_follows(old, voters.wait_writer(replicas))
+                self.expect_healed(cluster)
+
+
+class MetadataFile(voters.VotersCase):
+    def test_one_node_that_has_lost_it_becomes_a_voter_again(self):
+        cluster = self.form(1, 3, **DURABLE)
+        for spoil in damage, cut_short, remove:
+            with self.subTest(spoil.__name__):
+                node = cluster.primary_of(0)
+                self.assertEqual(stat.S_IMODE(os.stat(voters.metadata_path(node)).st_mode), 0o600)
+                node.kill()
+                spoil(node)
+                node.start()
+                self.expect_healed(cluster)
+                self.settle(cluster)
+
+    def test_a_primary_without_it_does_not_fall_back_to_classic_mode(self):
+        cluster = self.form(1, 3, **DURABLE)
+        old = cluster.primary_of(0)
+        kill_all(cluster)
+        remove(old)
+        old.start()
+        wait_until(lambda: int(old.client().info()["uptime_in_seconds"]) > 3)  # the restart check
+        self.assertIn("CLUSTERDOWN", str(old.client().ask("SET", voters.KEY, "alone")))
+        for node in set(cluster.nodes) - {old}:
+            node.start()
+        self.expect_healed(cluster)
+
+    def test_nodes_that_have_all_lost_it_begin_again_with_their_data(self):
+        cluster = self.form(1, 3, **DURABLE)
+        kill_all(cluster)
+        for node, spoil in zip(cluster.nodes, (damage, cut_short, remove)):
+            spoil(node)
+        cluster.start()
+        self.expect_healed(cluster)
+        self.settle(cluster)
+        cluster.primary_of(0).kill()
+        self.expect_healed(cluster)
+
+
+if __name__ == "__main__":
+    eirtest.main()

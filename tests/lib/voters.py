@@ -1,0 +1,137 @@
+"""Clusters in consensus mode: who leads and votes, and writes that must outlive a fault."""
+import contextlib
+import os
+
+import eirtest
+import outages
+from eirtest import wait_until
+
+METADATA_FILE = "nodes.conf.meta"
+KEY = eirtest.key_in_slot(0)
+# One slot in each shard of every shape up to five shards.
+KEYS = list(eirtest.keys_of_slots([0, 4000, 8000, 12000, 16000], "kept").values())
+
+
+def info(node):
+    with node.client() as client:
+        return client.cluster_info()
+
+
+def id_of(node):
+    return node.call("CLUSTER", "MYID").decode()
+
+
+def is_on(node):
+    return info(node)["eir_consensus"] == "on"
+
+
+def is_primary(node):
+    return node.call("ROLE")[0] == b"master"
+
+
+def metadata_path(node):
+    return os.path.join(node.folder, METADATA_FILE)
+
+
+def leader_of(cluster):
+    asked = cluster.running()[0]
+    return wait_until(lambda: cluster.node_by_id(info(asked)["eir_consensus_leader"]),
+                      what="a running node leads")
+
+
+def wait_voters(cluster, count):
+    """All running nodes have the same metadata and leader, and reach `count` of `count` voters."""
+    def look():
+        views = {tuple(fields.get(name) for name in (
+            "eir_consensus", "eir_voters", "eir_voters_reachable", "eir_consensus_leader",
+            "eir_metadata_version")) for fields in map(info, cluster.running())}
+        look.views = views
+        (mode, voters, reachable, leader, _), *others = views
+        return not others and (mode, voters, reachable) == ("on", str(count), str(count)) and leader
+    try:
+        wait_until(look, 20, "%d voters" % count)
+    except AssertionError as error:
+        raise AssertionError("%s; the nodes say %s" % (error, getattr(look, "views", ""))) from None
+
+
+def wait_classic(cluster):
+    wait_until(lambda: all(info(node)["eir_consensus"] == "off" for node in cluster.running()),
+               what="all nodes are in classic mode")
+
+
+def write_everywhere(cluster, value):
+    """Writes to every shard, and waits until all running replicas have that."""
+    with cluster.client() as client:
+        for key in KEYS:
+            client.call("SET", key, value, seconds=20.0 * eirtest.PATIENCE)
+    for primary in cluster.primaries():
+        eirtest.wait_replicated(primary, len(cluster.replicas_of(primary)))
+
+
+def read_everywhere(cluster):
+    with cluster.client() as client:
+        return {client.call("GET", key, seconds=20.0 * eirtest.PATIENCE) for key in KEYS}
+
+
+def wait_writer(nodes):
+    """The first of these nodes that accepts a write to slot 0."""
+    def accepts(node):
+        with node.client() as client:
+            return client.ask("SET", KEY, "accepted") == "OK"
+    return wait_until(lambda: next(filter(accepts, nodes), None), 20, "a node accepts writes")
+
+
+def wait_refusal(node):
+    """Waits until the node answers a write to slot 0 with CLUSTERDOWN."""
+    wait_until(lambda: str(node.client().ask("SET", KEY, "late")).startswith("CLUSTERDOWN"), 20,
+               "%s refuses writes" % node.name)
+
+
+def wait_follows(replica, primary):
+    def follows():
+        fields = replica.client().info("replication")
+        return (fields.get("master_port"), fields.get("master_link_status")) == (
+            str(primary.port), "up")
+    wait_until(follows, 20, "%s replicates %s" % (replica.name, primary.name))
+
+
+def promote(cluster, replica):
+    """A planned failover to this replica."""
+    replica.call("CLUSTER", "FAILOVER")
+    wait_until(lambda: is_primary(replica), what="%s is a primary" % replica.name)
+    cluster.wait_ok()
+
+
+@contextlib.contextmanager
+def stopped(*nodes):
+    with contextlib.ExitStack() as stack:
+        for node in nodes:
+            stack.enter_context(outages.stopped(node))
+        yield
+
+
+class VotersCase(eirtest.TestCase):
+    def new_cluster(self, shards, size, **options):
+        """`shards` shards of `size` nodes that will form from seeds; default timeouts."""
+        options = {"node_timeout_ms": 15000, "repl_diskless_sync_delay": 0, **options}
+        cluster = eirtest.Cluster(shards=shards, replicas=size - 1, **options)
+        self._servers += cluster.nodes
+        return cluster
+
+    def settle(self, cluster):
+        """Waits for the most voters that the running nodes allow, and writes "before"."""
+        cluster.wait_ok()
+        wait_voters(cluster, min(7, (len(cluster.running()) - 1) | 1))
+        write_everywhere(cluster, "before")
+        return cluster
+
+    def form(self, shards, size, **options):
+        return self.settle(self.new_cluster(shards, size, **options).start())
+
+    def expect_healed(self, cluster):
+        """What `settle` wrote is there, and every shard accepts writes."""
+        self.assertEqual(read_everywhere(cluster), {b"before"})
+        with cluster.client() as client:
+            for key in KEYS:
+                reply = client.call("SET", key, "before", seconds=20.0 * eirtest.PATIENCE)
+                self.assertEqual(reply, "OK")
