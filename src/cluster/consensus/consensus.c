@@ -122,6 +122,7 @@ struct consensus_view consensus_view(const struct consensus *consensus)
     return (struct consensus_view){
         .store = &consensus->store,
         .leader = has_leader ? &consensus->leader : NULL,
+        .saved = consensus->saving.saved_stamp,
         .is_leader = is_leader,
         .may_propose = leader_judge(consensus, NULL) == PROPOSAL_ALLOWED,
         .must_propose = is_leader && !leader_has_proposed(consensus),

@@ -88,6 +88,7 @@ time_ms consensus_deadline(const struct consensus *consensus);
 struct consensus_view {
     const struct consensus_store *store; /* borrowed until the next step */
     const struct voter_identity *leader; /* the same; NULL: none is known */
+    struct stamp saved;                  /* of the accepted value that a restart would find */
     bool is_leader;
     bool may_propose;  /* it leads, and its last proposal is committed */
     bool must_propose; /* it has just been elected: nothing commits until it proposes */

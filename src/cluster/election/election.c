@@ -791,9 +791,9 @@ void election_restart_ranks(struct cluster *cluster)
 
 void election_on_mode_changed(struct cluster *cluster)
 {
-    ensure(cluster->election.state != ELECTION_STANDING);
+    enum election_state state = cluster->election.state;
     cluster->election.bound_ms = cluster->now_ms;
-    if (cluster->election.state == ELECTION_REQUESTING)
+    if (state == ELECTION_STANDING || state == ELECTION_REQUESTING)
         move_to(cluster, ELECTION_WAITING, cluster->now_ms + REVIEW_MS);
 }
 

@@ -57,7 +57,10 @@ static void renew_tenure_lease(struct cluster *cluster)
     lease->guarantee = GUARANTEE_LEASE;
     lease->until_ms = peer_is_owner(cluster->me) ? tenure_lease_until_ms(cluster) : 0;
     /* A planned failover that has timed out may still be committed (promotion.c). */
-    if (group->pause_revision != 0 && cluster->manual.state != MANUAL_PAUSED) lease->until_ms = 0;
+    if (group->pause_revision != 0) {
+        bool is_paused = cluster->manual.state == MANUAL_PAUSED;
+        lease->until_ms = is_paused ? MIN(lease->until_ms, cluster->manual.until_ms) : 0;
+    }
     bool is_held = lease_allows_writes(lease->until_ms, cluster->now_ms);
     cluster_deadline_set(cluster, DEADLINE_LEASE, is_held ? lease->until_ms : TIME_NEVER);
     if (!is_held && peer_is_owner(cluster->me)) group_review_at(cluster, cluster->now_ms + 1);

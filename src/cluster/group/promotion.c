@@ -90,6 +90,7 @@ static void review_pause(struct cluster *cluster, const struct metadata_shard *s
     if (cluster->manual.state == MANUAL_PAUSED && group_is_started(cluster)) {
         bool is_new = group->pause_revision != shard->revision;
         group->pause_revision = shard->revision;
+        cluster->lease.is_dirty |= is_new; /* it ends with the pause from now on */
         if (is_new || cluster->now_ms - group->pause_told_ms >= REPEAT_MS) {
             group->pause_told_ms = cluster->now_ms;
             group_send(cluster, peers_find(cluster, &cluster->manual.partner),

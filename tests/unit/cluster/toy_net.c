@@ -1,5 +1,6 @@
 /* The toy world: what toy_net.h promises. */
 #include "base/event.h"
+#include "cluster/consensus/group_messages.h"
 #include "unit/cluster/toy_net.h"
 
 #include <stdio.h>
@@ -32,6 +33,7 @@ void toy_create_core(struct toy *toy, int index)
                                   TOY_WALL_MS + toy->now_ms, &node->core, why);
     if (err) printf("node %d: %s\n", index, why);
     ensure(!err);
+    cluster_load_metadata(node->core, buffer_bytes(&node->metadata));
     buffer_clear(&node->saving); /* a crash has ended those */
 }
 
@@ -144,6 +146,10 @@ static void toy_send(struct toy *toy, int from, struct cluster_effect *effect)
     bool is_out = false;
     struct toy_wire *wire = toy_wire_of(toy, from, effect->link, &is_out);
     toy->sent++;
+    if (effect->message->type == MESSAGE_GROUP && effect->message->payload.data[0] == GROUP_FENCE)
+        toy->nodes[from].fences++;
+    if (effect->message->eir.is_present)
+        toy->nodes[from].incarnation = effect->message->eir.incarnation;
     if (wire == NULL) return;
     int to = is_out ? wire->to : wire->from;
     if (toy->nodes[to].is_cut || toy->nodes[from].is_cut) return;

@@ -30,6 +30,7 @@ struct toy_node {
     struct buffer trace; /* "[ms] text\n" since the last toy_trace_clear */
     link_number next_inbound;
     uint64_t seed;
+    uint64_t incarnation; /* as its last header showed it */
     unsigned starts;
     bool save_fails;
     bool metadata_save_fails;
@@ -38,6 +39,7 @@ struct toy_node {
     bool refuses; /* listener lost: connects are refused */
     bool is_cut;  /* black hole: nothing arrives, nothing is refused */
     unsigned saves, follows, leads, drops, flushes, delivered, changes;
+    unsigned fences; /* confirmations that it has sent */
     unsigned pauses, resumes, drains;
     time_ms paused_until_ms;
     bool is_handed_over;
