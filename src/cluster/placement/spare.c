@@ -20,6 +20,7 @@ static bool is_spare(const struct cluster *cluster, const struct peer *peer)
 {
     if (!peer_is_primary(peer) || peer->slot_count > 0 || !peer_is_placed(peer)) return false;
     if (peer == cluster->me) return !cluster->options.is_witness;
+    if (peer->is_witness) return false;
     return peer->is_eir && peer->cluster_id == cluster->cluster_id && peer_is_healthy(peer) &&
            peer_is_connected(peer);
 }
