@@ -53,6 +53,7 @@ static struct metadata *metadata_of_1000_nodes(void)
 {
     struct metadata_group group = { .number = 1, .founder = config.voters[0].node };
     struct metadata *metadata = metadata_create(&group);
+    metadata->leader = group.founder;
     for (unsigned i = 0; i < 1000; i++) {
         struct voter_identity identity = random_identity();
         struct metadata_member *member = metadata_add_member(metadata, &identity);
@@ -61,9 +62,8 @@ static struct metadata *metadata_of_1000_nodes(void)
             continue;
         }
         struct node_id id = random_identity().node;
-        struct metadata_shard *shard = metadata_add_shard(metadata, &id, member);
-        shard->primary = (struct tenure){ identity.node, prng_next(&prng), 1 };
-        shard->config_epoch = i;
+        struct tenure tenure = { identity.node, prng_next(&prng), 1 };
+        metadata_add_shard(metadata, &id, member, &tenure)->config_epoch = i;
     }
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) metadata->owners[slot] = slot / 33;
     return metadata;
@@ -96,7 +96,8 @@ START_TEST(a_commit_among_1000_nodes_costs_a_few_hundred_bytes)
 
     struct voter_identity identity = random_identity();
     struct node_id id = random_identity().node;
-    metadata_add_shard(metadata, &id, metadata_add_member(metadata, &identity));
+    metadata_add_shard(metadata, &id, metadata_add_member(metadata, &identity),
+                       &(struct tenure){ identity.node, 6, 3 });
     metadata->members_revision = 3;
     ck_assert_uint_lt(commit(metadata, &value), 300);
 

@@ -1,5 +1,6 @@
 /* Requests on the metadata of two shards, A with members 1 and 2 and B with 3 and 4. The first of
- * each is its primary. After every request the metadata are encoded and read again. */
+ * each is its primary; 5 is a witness. Every request, and the metadata after it, are encoded and
+ * read again. */
 #include "cluster/consensus/requests.h"
 
 #include "base/prng.h"
@@ -39,7 +40,7 @@ static struct metadata_request request_of(enum metadata_request_type type, char 
                                         .members_revision = metadata->members_revision,
                                         .node = id_of(node),
                                         .incarnation = 100 + version,
-                                        .store_id = 1 };
+                                        .new_shard = id_of('c') };
     slot_set_add(&request.slots, 0);
     return request;
 }
@@ -47,6 +48,11 @@ static struct metadata_request request_of(enum metadata_request_type type, char 
 static enum request_verdict apply(struct metadata_request request)
 {
     struct buffer before = { 0 }, after = { 0 };
+    put_request(&before, &request);
+    struct cursor cursor = { .left = buffer_bytes(&before) };
+    take_request(&cursor, &request);
+    ck_assert_int_eq(cursor_end(&cursor), ERR_NONE);
+    buffer_clear(&before);
     metadata_write(metadata, &before);
     struct request_context context = { .version = ++version, .current_epoch = 10 };
     enum request_verdict verdict = request_apply(metadata, &request, &context);
@@ -62,18 +68,55 @@ static enum request_verdict apply(struct metadata_request request)
 
 #define APPLY(type, shard, target, node) apply(request_of(REQUEST_##type, shard, target, node))
 
+static enum request_verdict promote(enum promotion_kind kind, char shard, char node,
+                                    struct shard_position position)
+{
+    struct metadata_request request = request_of(REQUEST_PROMOTE, shard, 0, node);
+    request.promotion = kind;
+    request.position = position;
+    return apply(request);
+}
+
+#define PROMOTE(kind, shard, node)                                                                 \
+    promote(PROMOTION_##kind, shard, node, (struct shard_position){ 0 })
+
+static void complete_fence(char shard)
+{
+    struct request_context context = { .version = ++version, .current_epoch = 10 };
+    metadata_complete_fence(metadata, shard_of(shard), &context);
+    ck_assert_uint_eq(shard_of(shard)->revision, version);
+}
+
+/* `successor` is 0 if there is none. */
+static void expect_shard(char id, enum shard_state state, char primary, char successor)
+{
+    const struct metadata_shard *shard = shard_of(id);
+    ck_assert_int_eq(shard->state, state);
+    ck_assert_int_eq(shard->primary.node.hex[0], primary);
+    ck_assert_int_eq(shard->successor.node.hex[0], successor);
+}
+
+static bool is_in(char node, char shard)
+{
+    struct node_id id = id_of(node);
+    return metadata_shard_of(metadata, &id) == shard_of(shard);
+}
+
 static void set_up(void)
 {
     version = 1;
-    metadata = metadata_create(&(struct metadata_group){ 1, id_of('1'), GROUP_ON });
+    metadata = metadata_create(
+        &(struct metadata_group){ .number = 1, .founder = id_of('1'), .phase = GROUP_ON });
+    metadata->leader = id_of('1');
     for (uint16_t index = 0; index < 2; index++) {
-        struct voter_identity primary = { id_of("13"[index]), 1 },
-                              replica = { id_of("24"[index]), 1 };
+        struct voter_identity primary = { id_of("13"[index]), 1 };
+        struct voter_identity replica = { id_of("24"[index]), 1 };
         struct node_id shard = id_of("ab"[index]);
-        metadata_add_shard(metadata, &shard, metadata_add_member(metadata, &primary))
-            ->primary.node = primary.node;
+        metadata_add_shard(metadata, &shard, metadata_add_member(metadata, &primary),
+                           &(struct tenure){ primary.node, 1, version });
         metadata_add_member(metadata, &replica)->shard = index;
     }
+    metadata_add_member(metadata, &(struct voter_identity){ id_of('5'), 1 })->is_witness = true;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) metadata->owners[slot] = slot >= 100;
 }
 
@@ -82,20 +125,141 @@ static void tear_down(void)
     metadata_destroy(metadata);
 }
 
-START_TEST(a_promotion_takes_a_new_epoch_and_leaves_the_old_primary_to_be_fenced)
+START_TEST(a_successor_starts_with_a_new_epoch_when_the_fence_is_complete)
 {
-    ck_assert_int_eq(APPLY(PROMOTE, 'a', 0, '4'), REQUEST_IMPOSSIBLE);
-    ck_assert_int_eq(APPLY(PROMOTE, 'a', 0, '2'), REQUEST_APPLIED);
-    ck_assert_int_eq(APPLY(PROMOTE, 'a', 0, '1'), REQUEST_APPLIED);
-    struct metadata_shard *shard = shard_of('a');
-    ck_assert_uint_eq(shard->config_epoch, 12);
-    ck_assert_uint_eq(shard->primary.version, version);
-    ck_assert_uint_eq(shard->former_count, 2);
-    ck_assert_int_eq(APPLY(MOVE_SLOTS, 'a', 'b', '0'), REQUEST_IMPOSSIBLE);
-    ck_assert_int_eq(APPLY(FENCED, 'a', 0, '0'), REQUEST_APPLIED);
-    ck_assert_int_eq(APPLY(MOVE_SLOTS, 'a', 'b', '0'), REQUEST_APPLIED);
+    ck_assert_int_eq(PROMOTE(FAILURE, 'a', '4'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(PROMOTE(FAILURE, 0, '5'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(PROMOTE(FAILURE, 'a', '2'), REQUEST_APPLIED);
+    uint64_t promoted = version;
+    expect_shard('a', SHARD_FENCING, '1', '2');
+    ck_assert_uint_eq(shard_of('a')->config_epoch, 0);
+    complete_fence('a');
+    expect_shard('a', SHARD_SERVING, '2', 0);
+    ck_assert_uint_eq(shard_of('a')->primary.version, promoted);
+    ck_assert_uint_eq(shard_of('a')->config_epoch, 11);
+}
+END_TEST
+
+START_TEST(a_successor_that_has_not_started_is_replaced_behind_the_same_fence)
+{
+    struct tenure first = shard_of('a')->primary;
+    ck_assert_int_eq(PROMOTE(FAILURE, 'a', '2'), REQUEST_APPLIED);
+    ck_assert_int_eq(PROMOTE(RESTART, 'a', '2'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(PROMOTE(RESTART, 'a', '1'), REQUEST_APPLIED);
+    expect_shard('a', SHARD_FENCING, '1', '1');
+    ck_assert_uint_eq(shard_of('a')->primary.incarnation, first.incarnation);
+    complete_fence('a');
+    ck_assert_uint_ne(shard_of('a')->primary.incarnation, first.incarnation);
+}
+END_TEST
+
+START_TEST(a_planned_promotion_starts_at_once_but_only_in_a_serving_shard)
+{
+    ck_assert_int_eq(PROMOTE(PLANNED, 'a', '2'), REQUEST_APPLIED);
+    expect_shard('a', SHARD_SERVING, '2', 0);
+    ck_assert_uint_eq(shard_of('a')->config_epoch, 11);
+    ck_assert_int_eq(PROMOTE(FORCED, 'a', '1'), REQUEST_APPLIED);
+    ck_assert_int_eq(PROMOTE(PLANNED, 'a', '1'), REQUEST_IMPOSSIBLE);
+    expect_shard('a', SHARD_FENCING, '2', '1');
+}
+END_TEST
+
+START_TEST(a_tenure_that_ends_without_a_successor_leaves_a_vacancy_that_needs_no_fence)
+{
+    ck_assert_int_eq(APPLY(END_TENURE, 'a', 0, '0'), REQUEST_APPLIED);
+    ck_assert_int_eq(APPLY(END_TENURE, 'a', 0, '0'), REQUEST_IMPOSSIBLE);
+    expect_shard('a', SHARD_FENCING, '1', 0);
+    complete_fence('a');
+    expect_shard('a', SHARD_VACANT, '1', 0);
+    ck_assert_int_eq(PROMOTE(FAILURE, 'a', '2'), REQUEST_APPLIED);
+    expect_shard('a', SHARD_SERVING, '2', 0);
+}
+END_TEST
+
+START_TEST(a_new_epoch_exceeds_those_of_the_metadata_and_of_the_bus)
+{
+    ck_assert_int_eq(APPLY(RAISE_EPOCH, 0, 0, '0'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(APPLY(RAISE_EPOCH, 'a', 0, '0'), REQUEST_APPLIED);
+    ck_assert_int_eq(APPLY(RAISE_EPOCH, 'b', 0, '0'), REQUEST_APPLIED);
+    ck_assert_uint_eq(shard_of('a')->config_epoch, 11);
+    ck_assert_uint_eq(shard_of('b')->config_epoch, 12);
+}
+END_TEST
+
+START_TEST(a_slot_moves_only_from_its_owner)
+{
+    ck_assert_int_eq(APPLY(MOVE_SLOTS, 'b', 'a', '0'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(APPLY(MOVE_SLOTS, 0, 'b', '0'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(APPLY(MOVE_SLOTS, 'a', 'a', '0'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(APPLY(MOVE_SLOTS, 'a', 0, '0'), REQUEST_APPLIED);
+    ck_assert_uint_eq(metadata->owners[0], NO_SHARD);
+    ck_assert_int_eq(APPLY(MOVE_SLOTS, 0, 'b', '0'), REQUEST_APPLIED);
     ck_assert_uint_eq(metadata->owners[0], 1);
-    ck_assert_uint_eq(shard_of('b')->config_epoch, 13);
+    ck_assert_uint_eq(metadata->owners[1], 0);
+    ck_assert_uint_eq(shard_of('b')->config_epoch, 11);
+}
+END_TEST
+
+START_TEST(no_slot_leaves_a_shard_that_is_being_fenced_or_enters_one_that_does_not_serve)
+{
+    char ended = "ab"[_i];
+    ck_assert_int_eq(APPLY(END_TENURE, ended, 0, '0'), REQUEST_APPLIED);
+    ck_assert_int_eq(APPLY(MOVE_SLOTS, 'a', 'b', '0'), REQUEST_IMPOSSIBLE);
+    complete_fence(ended);
+    ck_assert_int_eq(APPLY(MOVE_SLOTS, 'a', 'b', '0'),
+                     ended == 'a' ? REQUEST_APPLIED : REQUEST_IMPOSSIBLE);
+}
+END_TEST
+
+START_TEST(a_replica_without_the_moved_keys_is_promoted_only_by_force)
+{
+    struct metadata_request move = request_of(REQUEST_MOVE_SLOTS, 'a', 'b', '0');
+    struct shard_position minimum = { .epoch = 2, .offset = 500 };
+    struct shard_position behind = { .epoch = 2, .offset = 499 };
+    struct shard_position earlier = { .epoch = 1, .offset = 900 };
+    move.position = minimum;
+    ck_assert_int_eq(apply(move), REQUEST_APPLIED);
+    ck_assert_int_eq(promote(PROMOTION_FAILURE, 'b', '4', behind), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(promote(PROMOTION_FAILURE, 'b', '4', earlier), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(promote(PROMOTION_FAILURE, 'b', '4', minimum), REQUEST_APPLIED);
+    ck_assert_uint_eq(shard_of('b')->minimum.offset, 500);
+    ck_assert_int_eq(promote(PROMOTION_FORCED, 'b', '4', behind), REQUEST_APPLIED);
+    ck_assert_uint_eq(shard_of('b')->minimum.offset, 0);
+}
+END_TEST
+
+START_TEST(a_successor_that_leaves_its_shard_does_not_start)
+{
+    ck_assert_int_eq(PROMOTE(FAILURE, 'a', '2'), REQUEST_APPLIED);
+    if (_i == 0) ck_assert_int_eq(APPLY(JOIN_SHARD, 'a', 'b', '2'), REQUEST_APPLIED);
+    if (_i == 1) ck_assert_int_eq(APPLY(NEW_SHARD, 'a', 0, '2'), REQUEST_APPLIED);
+    if (_i == 2) ck_assert_int_eq(APPLY(REMOVE_MEMBER, 'a', 0, '2'), REQUEST_APPLIED);
+    ck_assert(!is_in('2', 'a'));
+    complete_fence('a');
+    expect_shard('a', SHARD_VACANT, '1', 0);
+}
+END_TEST
+
+START_TEST(a_primary_joins_another_shard_only_without_slots_and_takes_its_replicas_along)
+{
+    ck_assert_int_eq(APPLY(JOIN_SHARD, 'a', 'b', '1'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(APPLY(JOIN_SHARD, 0, 'b', '5'), REQUEST_IMPOSSIBLE);
+    for (unsigned slot = 0; slot < 100; slot++) metadata->owners[slot] = 1;
+    ck_assert_int_eq(APPLY(JOIN_SHARD, 'a', 'b', '1'), REQUEST_APPLIED);
+    ck_assert_ptr_null(shard_of('a'));
+    ck_assert(is_in('1', 'b') && is_in('2', 'b'));
+    expect_shard('b', SHARD_SERVING, '3', 0);
+    ck_assert_ptr_eq(&metadata->shards[metadata->owners[0]], shard_of('b'));
+}
+END_TEST
+
+START_TEST(a_replica_becomes_the_primary_of_a_new_shard_without_slots)
+{
+    ck_assert_int_eq(APPLY(NEW_SHARD, 'a', 0, '1'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(APPLY(NEW_SHARD, 'a', 0, '2'), REQUEST_APPLIED);
+    expect_shard('c', SHARD_SERVING, '2', 0);
+    ck_assert(!metadata_shard_has_slots(metadata, shard_of('c')));
+    ck_assert_int_eq(APPLY(NEW_SHARD, 'b', 0, '4'), REQUEST_IMPOSSIBLE); /* that id is taken */
 }
 END_TEST
 
@@ -112,7 +276,7 @@ END_TEST
 START_TEST(a_cancellation_at_either_end_settles_a_move)
 {
     struct metadata_request move = request_of(REQUEST_MOVE_SLOTS, 'a', 'b', '0');
-    ck_assert_int_eq(APPLY(ADD_MEMBER, 0, 0, '5'), REQUEST_APPLIED);
+    ck_assert_int_eq(APPLY(REMOVE_MEMBER, 0, 0, '5'), REQUEST_APPLIED);
     ck_assert(!request_is_settled(metadata, &move));
     ck_assert_int_eq(APPLY(CANCEL, "ab"[_i], 0, '0'), REQUEST_APPLIED);
     ck_assert(request_is_settled(metadata, &move));
@@ -124,19 +288,22 @@ END_TEST
 START_TEST(the_end_of_the_group_settles_every_request)
 {
     struct metadata_request move = request_of(REQUEST_MOVE_SLOTS, 'a', 'b', '0');
-    metadata->group.phase = GROUP_OFF;
+    metadata->group.phase = _i == 0 ? GROUP_OFF : GROUP_CANCELLED;
     ck_assert(request_is_settled(metadata, &move));
     ck_assert_int_eq(apply(move), REQUEST_OUTDATED);
 }
 END_TEST
 
-START_TEST(a_shard_loses_its_slots_with_its_last_member)
+START_TEST(a_shard_loses_its_slots_with_its_last_member_after_the_fence)
 {
     struct metadata_request cancellation = request_of(REQUEST_CANCEL, 'a', 0, '0');
     ck_assert_int_eq(APPLY(REMOVE_MEMBER, 0, 0, '1'), REQUEST_IMPOSSIBLE); /* must name its shard */
+    ck_assert_int_eq(APPLY(REMOVE_MEMBER, 'a', 0, '1'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(APPLY(END_TENURE, 'a', 0, '0'), REQUEST_APPLIED);
+    ck_assert_int_eq(APPLY(REMOVE_MEMBER, 'a', 0, '1'), REQUEST_IMPOSSIBLE);
+    complete_fence('a');
     ck_assert_int_eq(APPLY(REMOVE_MEMBER, 'a', 0, '1'), REQUEST_APPLIED);
-    ck_assert(node_id_is_none(&shard_of('a')->primary.node));
-    ck_assert_uint_eq(shard_of('a')->former_count, 1);
+    ck_assert_uint_eq(metadata->owners[0], 0);
     ck_assert_int_eq(APPLY(JOIN_SHARD, 'a', 'b', '2'), REQUEST_APPLIED);
     ck_assert_ptr_null(shard_of('a'));
     ck_assert_uint_eq(metadata->owners[0], NO_SHARD);
@@ -150,17 +317,24 @@ START_TEST(any_requests_in_any_order_keep_the_metadata_valid_and_apply_at_most_o
     enum { KEPT = 8 };
     struct metadata_request requests[KEPT];
     bool is_settled[KEPT] = { false };
+    bool has_made_shard = false;
     struct prng prng;
     prng_init(&prng, (uint64_t)_i);
     for (unsigned step = 0; step < 200; step++) {
         unsigned at = step < KEPT ? step : (unsigned)prng_below(&prng, KEPT);
         if (step < KEPT || prng_chance(&prng, 1, 2)) {
             int64_t type = prng_between(&prng, REQUEST_CANCEL, REQUEST_TYPE_END - 1);
-            char shard = "ab"[prng_below(&prng, 3)], target = "ab"[prng_below(&prng, 3)];
+            char shard = "abc"[prng_below(&prng, 4)], target = "abc"[prng_below(&prng, 4)];
             requests[at] = request_of((enum metadata_request_type)type, shard, target,
                                       "12345"[prng_below(&prng, 5)]);
+            requests[at].promotion = (enum promotion_kind)prng_below(&prng, PROMOTION_KIND_COUNT);
+            /* An id is never used twice. */
+            if (has_made_shard) prng_hex(&prng, requests[at].new_shard.hex, NODE_ID_SIZE);
+            has_made_shard |= type == REQUEST_NEW_SHARD;
             is_settled[at] = false;
         }
+        if (shard_of('a') != NULL && shard_of('a')->state == SHARD_FENCING && step % 4 == 0)
+            complete_fence('a');
         is_settled[at] |= request_is_settled(metadata, &requests[at]);
         enum request_verdict verdict = apply(requests[at]);
         ck_assert((verdict == REQUEST_OUTDATED) == is_settled[at]);
@@ -173,11 +347,24 @@ int main(void)
 {
     TCase *tests = tcase_create("requests");
     tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_test(tests, a_promotion_takes_a_new_epoch_and_leaves_the_old_primary_to_be_fenced);
+    tcase_add_test(tests, a_successor_starts_with_a_new_epoch_when_the_fence_is_complete);
+    tcase_add_test(tests, a_successor_that_has_not_started_is_replaced_behind_the_same_fence);
+    tcase_add_test(tests, a_planned_promotion_starts_at_once_but_only_in_a_serving_shard);
+    tcase_add_test(tests,
+                   a_tenure_that_ends_without_a_successor_leaves_a_vacancy_that_needs_no_fence);
+    tcase_add_test(tests, a_new_epoch_exceeds_those_of_the_metadata_and_of_the_bus);
+    tcase_add_test(tests, a_slot_moves_only_from_its_owner);
+    tcase_add_loop_test(
+        tests, no_slot_leaves_a_shard_that_is_being_fenced_or_enters_one_that_does_not_serve, 0, 2);
+    tcase_add_test(tests, a_replica_without_the_moved_keys_is_promoted_only_by_force);
+    tcase_add_loop_test(tests, a_successor_that_leaves_its_shard_does_not_start, 0, 3);
+    tcase_add_test(tests,
+                   a_primary_joins_another_shard_only_without_slots_and_takes_its_replicas_along);
+    tcase_add_test(tests, a_replica_becomes_the_primary_of_a_new_shard_without_slots);
     tcase_add_test(tests, a_request_that_is_repeated_applies_once);
     tcase_add_loop_test(tests, a_cancellation_at_either_end_settles_a_move, 0, 2);
-    tcase_add_test(tests, the_end_of_the_group_settles_every_request);
-    tcase_add_test(tests, a_shard_loses_its_slots_with_its_last_member);
+    tcase_add_loop_test(tests, the_end_of_the_group_settles_every_request, 0, 2);
+    tcase_add_test(tests, a_shard_loses_its_slots_with_its_last_member_after_the_fence);
     tcase_add_loop_test(
         tests, any_requests_in_any_order_keep_the_metadata_valid_and_apply_at_most_once, 0, 10);
     return suite_run("requests", tests);
