@@ -221,7 +221,9 @@ static void run_setslot(struct call *call)
     if (call->session->kind == SESSION_LOADING) return;
     struct cluster_order order = order_of(call, ORDER_SET_SLOT);
     order.is_replicated = call->session->kind == SESSION_PRIMARY;
-    if (node_is_replica(node) && !order.is_replicated) {
+    /* A source that has given its last slot away may be a replica before the tool tells it. */
+    bool is_for_group = bus_group_number(node) != 0 && call_arg_is(call, 3, "node");
+    if (node_is_replica(node) && !order.is_replicated && !is_for_group) {
         reply_error(call, "ERR Please use SETSLOT only with masters.");
         return;
     }
@@ -235,7 +237,7 @@ static void run_setslot(struct call *call)
     order.slot_has_keys = data_slot_key_count(node, order.slot) > 0;
     struct cluster_answer answer;
     if (!setslot_action(call, &order) || !try_order(call, &order, &answer)) return;
-    call_changed(call);
+    if (!node_is_replica(node) || !is_for_group) call_changed(call);
     migrations_confirm(call, timeout_ms);
 }
 
