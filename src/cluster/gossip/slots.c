@@ -454,8 +454,7 @@ static bool has_lost_memory(const struct cluster *cluster, const struct peer *se
 {
     if (IS_CLASSIC(cluster) || !sender->is_eir || !peer_is_primary(sender)) return false;
     ensure(sender != cluster->me);
-    return sender->slot_count > 0 && message->slots == NULL &&
-           message->config_epoch < sender->config_epoch;
+    return sender->slot_count > 0 && message->config_epoch < sender->config_epoch;
 }
 
 void slots_on_header(struct cluster *cluster, struct peer *sender,
@@ -502,11 +501,35 @@ static void restore_mine(struct cluster *cluster, uint64_t epoch, const struct s
     cluster_notice(cluster, NOTICE_SLOTS_RESTORED, NULL);
 }
 
+/* A commit has raised my config epoch, and the group has ended before that reached me. The epoch
+ * would take back slots that have left me, so it waits until the other UPDATEs have done that. */
+static void adopt_my_epoch(struct cluster *cluster, uint64_t epoch, const struct slot_set *slots)
+{
+    struct peer *me = cluster->me;
+    if (IS_CLASSIC(cluster) || !peer_has_slots(me) || epoch <= me->config_epoch) return;
+    if (slots == NULL || cluster->transfer.role != TRANSFER_NONE) return;
+    const struct slot_set *mine = peer_slots(cluster, me);
+    for (size_t i = 0; i < sizeof(mine->bits); i++)
+        if (mine->bits[i] & ~slots->bits[i]) return;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        const struct peer *owner = slot_owner(cluster, slot);
+        if (slot_set_has(slots, slot) && (owner == NULL || owner->config_epoch < epoch))
+            slot_bind(cluster, slot, me);
+    }
+    me->config_epoch = epoch;
+    cluster->current_epoch = MAX(cluster->current_epoch, epoch);
+    cluster_save_first(cluster);
+    cluster_changed(cluster);
+    cluster->pong_to_all = true;
+}
+
 void slots_on_update(struct cluster *cluster, const struct cluster_message *message)
 {
     ensure(message->type == MESSAGE_UPDATE);
     struct peer *owner = peers_find(cluster, &message->subject);
     if (owner == cluster->me) restore_mine(cluster, message->subject_epoch, message->subject_slots);
+    if (owner == cluster->me)
+        adopt_my_epoch(cluster, message->subject_epoch, message->subject_slots);
     if (owner == NULL || owner == cluster->me) return;
     if (message->subject_slots == NULL) return;
     if (owner->config_epoch >= message->subject_epoch) return;
