@@ -114,7 +114,8 @@ static void review_primary(struct cluster *cluster, const struct metadata_shard 
     const char *why_not;
     bool is_wanted = cluster->positions.has_facts && lineage_serves(cluster, &why_not) &&
                      node_id_is_none(&shard->successor.node) && !cluster->facts.is_stopping;
-    if (is_wanted)
+    /* Without a majority it would get no lease, and only keep a replica from being promoted. */
+    if (is_wanted && group_voters_heard(cluster) >= voter_config_majority(group_config(cluster)))
         request_promotion(cluster, shard, PROMOTION_RESTART);
     else
         request_withdraw(cluster, PURPOSE_PROMOTION);
