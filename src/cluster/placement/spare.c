@@ -77,7 +77,9 @@ static unsigned missing_replicas(const struct cluster *cluster, const struct pee
     if (!peer_has_slots(primary) || !peer_is_healthy(primary)) return 0;
     PEERS_EACH(cluster, peer)
     {
-        if (peer->primary == primary && !peer_is_failed(peer)) has++;
+        /* Gossip leaves out a node without an address, so a newcomer never hears of its FAIL. */
+        bool is_gone = peer_is_suspect(peer) && (peer->flags & NODE_NOADDR);
+        if (peer->primary == primary && !peer_is_failed(peer) && !is_gone) has++;
     }
     unsigned wanted = cluster->options.replicas_per_shard;
     ensure(primary != cluster->me);
