@@ -31,6 +31,7 @@ void check_init(struct sim *sim)
 
 void check_fini(struct sim *sim)
 {
+    check_group_fini(sim);
     memory_free(sim->checker.ids);
     memory_free(sim->checker.votes);
 }
@@ -120,6 +121,10 @@ static void check_epoch_shown(struct sim *sim, struct sim_node *from,
     if (!(message->flags & NODE_PRIMARY)) return;
     struct id_record *record = record_of(sim, &message->sender);
     if (record->is_void) return;
+    if (from->group.mode != MODE_CLASSIC) { /* the metadata keep it, not nodes.conf */
+        record->config_epoch = 0;
+        return;
+    }
     if (message->config_epoch < record->config_epoch)
         sim_fail(sim, "epochs-never-fall", "node %u: its config epoch falls from %llu to %llu",
                  from->index, (unsigned long long)record->config_epoch,
@@ -233,7 +238,7 @@ static void keep_disturbed(struct sim *sim)
         is_bad |= sim->now_us < sim->lag.until_us + 100 * sim->lag.first_us + 1000 * MS;
         for (uint32_t j = 0; j < sim->node_count && !is_bad && sim->has_cuts; j++)
             is_bad = !net_reaches(sim, i, j) || !net_reaches(sim, j, i);
-        if (is_bad) sim_disturb(sim, node);
+        if (is_bad) node->disturbed_us = sim->disturbed_us = sim->now_us;
     }
 }
 
@@ -278,6 +283,7 @@ static void check_foreigners(struct sim *sim, struct sim_node *node)
 void check_second(struct sim *sim)
 {
     if (!sim->options.keeps_no_disk) keep_disturbed(sim);
+    if (sim->options.has_consensus) check_group_second(sim);
     if (!sim->options.by_formation) return;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         if (sim->nodes[i].state == NODE_DOWN) continue;

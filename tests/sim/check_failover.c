@@ -82,14 +82,15 @@ void check_died(struct sim *sim, struct sim_node *node, bool is_silent)
     struct cluster_peer_view self;
     *vacancy = (struct vacancy){ 0 };
     if (node->core == NULL || node->is_foreign || sim->options.keeps_no_disk) return;
+    vacancy->is_hard =
+        !is_silent && !node->is_classic && node->state == NODE_RUNNING && is_calm(sim, node);
+    if (sim->options.has_consensus) return; /* group/check_service.c has the clock */
     cluster_peer_view(node->core, 0, &self);
     if (!(self.flags & NODE_PRIMARY) || self.slot_count == 0) return;
     const int16_t *owners = cluster_slot_owners(node->core);
     while (owners[vacancy->slot] != 0) vacancy->slot++;
     ensure(vacancy->slot < SLOT_COUNT);
     vacancy->is_open = most_see_owner(sim, node, vacancy->slot);
-    vacancy->is_hard =
-        !is_silent && !node->is_classic && node->state == NODE_RUNNING && is_calm(sim, node);
     vacancy->since_us = TIME_NEVER;
 }
 
@@ -194,6 +195,7 @@ void check_vacancies(struct sim *sim)
 {
     if (sim->now_us < sim->checker.vacancies_due_us) return;
     sim->checker.vacancies_due_us = sim->now_us + LOOK_US;
+    if (sim->options.has_consensus) check_service(sim);
     for (uint32_t i = 0; i < sim->member_count; i++)
         if (sim->nodes[i].vacancy.is_open) look_at(sim, &sim->nodes[i]);
 }

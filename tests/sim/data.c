@@ -37,6 +37,7 @@ void data_start(struct sim *sim, struct sim_node *node, bool keeps_data)
         fresh.has_keys = data->has_keys;
         fresh.has_synced = data->has_synced;
         fresh.epoch = data->epoch;
+        fresh.keys = fresh.received_keys = data->keys;
     }
     fresh.lost_lineage = !keeps_data && had_data && node->disk.size > 0;
     fresh.was_emptied = fresh.lost_lineage;
@@ -54,6 +55,7 @@ void data_lead(struct sim *sim, struct sim_node *node)
     data->is_draining = data->is_drained = false;
     if (was_replica) {
         check_promoted(sim, node, old_primary);
+        check_classic_election(sim, node);
         data_branch(sim, data);
     }
     data->follows = data->follows_ip = NOBODY;
@@ -92,13 +94,34 @@ void data_drained(struct sim *sim, struct sim_node *node)
     struct sim_data *data = &node->data;
     if (!data->is_draining) return; /* it leads already, or follows another */
     data->offset = data->received;
+    data->keys = data->received_keys;
     data->is_drained = true;
     node_tell_facts(sim, node);
+}
+
+static uint64_t samples_of(const struct slot_set *slots)
+{
+    uint64_t samples = 0;
+    for (unsigned sample = 0; sample < SAMPLE_SLOTS; sample++)
+        samples |= (uint64_t)slot_set_has(slots, sample * SAMPLE_STRIDE) << sample;
+    return samples;
+}
+
+void data_drop_keys(struct sim_node *node, const struct slot_set *slots)
+{
+    node->data.keys.filled &= ~samples_of(slots);
+    node->data.received_keys.filled &= ~samples_of(slots);
+}
+
+bool data_has_keys(const struct sim_node *node, const struct slot_set *slots)
+{
+    return (node->data.keys.filled & samples_of(slots)) != 0;
 }
 
 void data_flush(struct sim *sim, struct sim_node *node)
 {
     struct sim_data *data = &node->data;
+    data->keys = data->received_keys = (struct sim_keys){ 0 };
     data->offset = data->received = 0;
     data->has_keys = data->has_synced = data->lost_lineage = false;
     data->replid2 = (struct replid){ { 0 } };
@@ -204,6 +227,7 @@ static void data_end_sync(struct sim *sim, struct sim_node *node, struct sim_nod
     data->replid2 = (struct replid){ { 0 } };
     data->offset = data->received = source->data.offset;
     data->has_keys = source->data.has_keys;
+    data->keys = data->received_keys = source->data.keys;
     data->has_synced = true;
     data_update_epoch(node, source->data.epoch);
     data->lost_lineage = false;
@@ -234,9 +258,13 @@ static void data_flow(struct sim *sim, struct sim_node *node, struct sim_node *s
     /* What the last tick brought is applied now; what is new arrives, all of it or not yet. */
     if (data->offset != data->received) node->facts_due = true;
     data->offset = data->received;
+    data->keys = data->received_keys;
     data_update_epoch(node, source->data.epoch);
     data->has_keys = data->offset > 0 && source->data.has_keys;
-    if (!prng_chance(&sim->prng, 1, 8)) data->received = source->data.offset;
+    if (!prng_chance(&sim->prng, 1, 8)) {
+        data->received = source->data.offset;
+        data->received_keys = source->data.keys;
+    }
     data->active_ms = node_local_ms(sim, node);
     data->heard_us = sim->now_us;
 }
@@ -297,16 +325,21 @@ static void data_tick_primary(struct sim *sim, struct sim_node *node)
 {
     if (!data_may_write(sim, node)) return;
     data_update_epoch(node, node->data.epoch);
+    bool has_consensus = sim->options.has_consensus;
+    if (has_consensus) check_writer(sim, node);
     if (sim->options.no_writes) return;
     const int16_t *owners = cluster_slot_owners(node->core);
     for (uint64_t count = prng_below(&sim->prng, 4); count > 0; count--) {
         unsigned sample = (unsigned)prng_below(&sim->prng, SAMPLE_SLOTS);
         if (owners[sample * SAMPLE_STRIDE] != 0) continue;
+        if (has_consensus && !group_write(sim, node, sample)) continue;
+        node->data.received_keys = node->data.keys;
         node->data.offset += WRITE_SIZE;
         node->data.received = node->data.offset;
         node->data.has_keys = true;
         node->facts_due = true;
-        if (!node->is_foreign) check_write(sim, node, sample, node->status.config_epoch);
+        if (!node->is_foreign && !has_consensus)
+            check_write(sim, node, sample, node->status.config_epoch);
     }
 }
 

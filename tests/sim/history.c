@@ -2,6 +2,7 @@
  * can be left out one by one while the rest stays the same: that is all of shrinking. */
 #include "sim/history.h"
 
+#include "sim/group/faults.h"
 #include "sim/world.h"
 
 #include <stdio.h>
@@ -11,6 +12,7 @@
 
 struct run {
     const struct history *history;
+    struct fault faults[HISTORY_FAULTS_MAX]; /* with the nodes that they have hit */
     bool is_active[HISTORY_FAULTS_MAX]; /* cuts that hold now */
 };
 
@@ -133,6 +135,7 @@ static void cut_again(struct sim *sim, const struct fault *fault)
     }
     if (fault->kind == FAULT_ISOLATE || fault->kind == FAULT_SIEGE) sim_isolate(sim, fault->a);
     if (fault->kind == FAULT_PARTITION) sim_partition(sim, fault->mask);
+    if (fault->kind == FAULT_CUT_PAIRS) fault_cut_pairs(sim, fault);
 }
 
 static void break_links(struct sim *sim, const struct fault *fault)
@@ -306,8 +309,36 @@ static const struct fault_row {
     [FAULT_RETIME]            = { "retime",            retime,          NULL,            0, 0, 0 },
     [FAULT_BLACKOUT]          = { "blackout",          cut_again,       NULL,            0, 1, 0 },
     [FAULT_SIEGE]             = { "siege",             cut_again,       NULL,            0, 1, 0 },
+    [FAULT_CRASH_MANY]  = { "crash-many",  fault_crash_many,    back_all,                 0, 0, 0 },
+    [FAULT_STORE_LOST]  = { "store-lost",  crash,               fault_back_without_store, 0, 0, 0 },
+    [FAULT_STEP_TRAP]   = { "step-trap",   fault_set_step_trap, back_all,                 0, 0, 0 },
+    [FAULT_CUT_PAIRS]   = { "cut-pairs",   cut_again,           NULL,                     0, 1, 0 },
+    [FAULT_SWITCH_OFF]  = { "switch-off",  fault_say_no,        fault_say_yes,            0, 0, 0 },
+    [FAULT_DOWNGRADE]   = { "downgrade",   fault_downgrade,     fault_upgrade,            0, 0, 0 },
+    [FAULT_MOVE]        = { "move",        fault_begin_move,    fault_end_move,           0, 0, 0 },
+    [FAULT_DELETE_SLOT] = { "delete-slot", fault_delete_slot,   fault_add_slot,           0, 0, 0 },
+    [FAULT_REPLICATE]   = { "replicate",   fault_replicate,     NULL,                     0, 0, 0 },
+    [FAULT_ABANDON]     = { "abandon",     fault_abandon,       NULL,                     0, 0, 0 },
     // clang-format on
 };
+
+unsigned history_group_weight(enum fault_kind kind)
+{
+    static const unsigned more[FAULT_KIND_COUNT] = {
+        [FAULT_FAILOVER_FORCE] = 3, [FAULT_SERVE_EMPTY] = 1, [FAULT_BUSY] = 4,
+        [FAULT_LAG] = 2,            [FAULT_RETIME] = 4,      [FAULT_BLACKOUT] = 2,
+        [FAULT_CRASH_MANY] = 4,     [FAULT_STORE_LOST] = 8,  [FAULT_STEP_TRAP] = 4,
+        [FAULT_CUT_PAIRS] = 10,     [FAULT_SWITCH_OFF] = 10, [FAULT_DOWNGRADE] = 5,
+        [FAULT_MOVE] = 10,          [FAULT_DELETE_SLOT] = 2, [FAULT_REPLICATE] = 3,
+        [FAULT_ABANDON] = 1,        [FAULT_STOP] = 5,
+    };
+    return rows[kind].weight + more[kind];
+}
+
+bool history_is_destructive(enum fault_kind kind)
+{
+    return rows[kind].is_destructive;
+}
 
 bool history_find_fault(const char *name, enum fault_kind *kind)
 {
@@ -472,6 +503,10 @@ void history_draw(struct history *history, uint64_t seed, const struct sim_optio
     struct prng prng;
     prng_init(&prng, seed);
     *history = (struct history){ .seed = seed, .options = *given };
+    if (given->has_consensus || (!given->never_consensus && seed % 2 == 1)) {
+        group_history_draw(history, seed);
+        return;
+    }
     history->options.seed = prng_next(&prng);
     draw_options(&history->options, &prng);
     history->active_ms = 5000 + (time_ms)prng_below(&prng, 25000);
@@ -493,16 +528,21 @@ static void redo_cuts(struct sim *sim, const struct run *run)
 {
     sim_heal(sim);
     for (unsigned i = 0; i < run->history->fault_count; i++)
-        if (run->is_active[i]) cut_again(sim, &run->history->faults[i]);
+        if (run->is_active[i]) cut_again(sim, &run->faults[i]);
 }
 
 static void on_story(struct sim *sim, uint64_t number, void *context)
 {
     struct run *run = context;
     unsigned index = (unsigned)(number >> 1);
-    const struct fault *fault = &run->history->faults[index];
+    struct fault *fault = &run->faults[index];
     const struct fault_row *row = &rows[fault->kind];
     bool is_undo = number & UNDO;
+    if (!is_undo) fault->a = fault_aim(sim, fault);
+    if (is_undo && fault->kind == FAULT_STEP_TRAP) {
+        sim->group.trap.countdown = 0;
+        redo_cuts(sim, run);
+    }
     if (sim->options.is_verbose)
         printf("[%8lld ms] %s %s %u %u\n", (long long)sim_now_ms(sim), is_undo ? "end of" : "fault",
                row->name, fault->a, fault->b);
@@ -520,6 +560,7 @@ static void schedule(struct sim *sim, struct run *run)
 {
     sim->on_story = on_story;
     sim->story_context = run;
+    memcpy(run->faults, run->history->faults, sizeof(run->faults));
     for (unsigned i = 0; i < run->history->fault_count; i++) {
         const struct fault *fault = &run->history->faults[i];
         if (fault->is_off) continue;
@@ -533,6 +574,7 @@ static void schedule(struct sim *sim, struct run *run)
 static void heal_all(struct sim *sim)
 {
     sim->on_story = NULL;
+    sim->group.trap.countdown = 0;
     sim->lag.until_us = MIN(sim->lag.until_us, sim->now_us);
     sim_heal(sim);
     for (uint32_t i = 0; i < sim->node_count; i++) {
@@ -604,8 +646,9 @@ static bool has_settled(struct sim *sim)
     for (uint32_t i = 0; i < sim->node_count; i++) restart_if_down(sim, i, RESTART_WITH_DATA);
     introduce_the_lonely(sim);
     invite_the_forgotten(sim);
-    for (uint32_t i = 0; i < sim->member_count && sim->options.classic > 0; i++)
-        help_valkey_replicas(sim, i);
+    bool has_valkey = sim->options.classic > 0 || sim->group.valkey_us != 0;
+    for (uint32_t i = 0; i < sim->member_count && has_valkey; i++) help_valkey_replicas(sim, i);
+    if (sim->options.has_consensus) group_history_operate(sim);
     return sim->members_may_change ? sim_agrees(sim) : sim_is_healthy(sim);
 }
 
@@ -629,18 +672,26 @@ void history_run(const struct history *history, struct verdict *verdict)
 {
     struct sim *sim = sim_create(&history->options);
     struct run run = { .history = history };
-    if (history->options.by_formation && history->seed % 2 == 0)
+    bool has_consensus = history->options.has_consensus;
+    if (!has_consensus && history->options.by_formation && history->seed % 2 == 0)
         sim_run_until(sim, has_formed, 20000);
+    if (history->awaits_start && !sim_run_until(sim, sim_has_consensus, 30000))
+        sim_fail(sim, "switches-on", "consensus is not on after 30 s: %s", sim->complaint);
+    if (history->roll != ROLL_NONE) sim_roll(sim, history->roll);
     schedule(sim, &run);
     sim_run(sim, history->active_ms);
     if (sim->violation == NULL) {
         heal_all(sim);
-        judge(history, sim);
+        /* After a roll-back two histories may exist, and their nodes stop for good. */
+        if (!has_consensus || !sim->group.was_rolled_back) judge(history, sim);
     }
+    if (sim->violation == NULL && has_consensus && !sim->group.was_rolled_back)
+        group_history_judge(history, sim);
     *verdict = (struct verdict){ .is_kept = sim->violation == NULL,
                                  .invariant = sim->invariant,
                                  .digest = sim->digest,
                                  .events = sim->event_count,
+                                 .commits = sim->group.commits,
                                  .replaced_by_evidence = sim->checker.replaced_by_evidence,
                                  .replaced_by_silence = sim->checker.replaced_by_silence,
                                  .virtual_ms = sim_now_ms(sim) - 1000000 };
@@ -653,12 +704,16 @@ void history_shrink(struct history *history)
 {
     struct sim_options options = history->options;
     history->options.is_verbose = false;
+    struct verdict first;
+    history_run(history, &first);
+    ensure(!first.is_kept);
     for (unsigned i = 0; i < history->fault_count; i++) {
         if (history->faults[i].is_off) continue;
         history->faults[i].is_off = true;
         struct verdict verdict;
         history_run(history, &verdict);
-        if (verdict.is_kept) history->faults[i].is_off = false;
+        bool is_same = !verdict.is_kept && strcmp(verdict.invariant, first.invariant) == 0;
+        if (!is_same) history->faults[i].is_off = false;
     }
     history->options.is_verbose = options.is_verbose;
 }
@@ -671,11 +726,14 @@ void history_print(const struct history *history)
            options->classic, options->spares, (long long)options->node_timeout_ms,
            options->by_formation ? ", by formation" : "", options->drifts ? ", drifting" : "");
     printf("  silence timeout %lld ms\n", (long long)options->silence_timeout_ms);
+    if (options->has_consensus)
+        printf("  consensus%s, %u witnesses, roll %u\n", history->awaits_start ? " is on" : "",
+               options->witnesses, history->roll);
     for (unsigned i = 0; i < history->fault_count; i++) {
         const struct fault *fault = &history->faults[i];
         if (fault->is_off) continue;
-        printf("  at %6lld for %5lld ms: %-18s a=%u b=%u number=%u mask=%llx\n",
+        printf("  at %6lld for %5lld ms: %-18s a=%u b=%u number=%u mask=%llx aim=%u\n",
                (long long)fault->at_ms, (long long)fault->duration_ms, rows[fault->kind].name,
-               fault->a, fault->b, fault->number, (unsigned long long)fault->mask);
+               fault->a, fault->b, fault->number, (unsigned long long)fault->mask, fault->aim);
     }
 }

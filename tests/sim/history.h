@@ -46,7 +46,25 @@ enum fault_kind {
     FAULT_RETIME,       /* a, or several, get another silence timeout, or none */
     FAULT_BLACKOUT,     /* no network, anywhere */
     FAULT_SIEGE,        /* a is isolated, and within its lease more happens: draw_siege */
+    /* Only in worlds that use consensus. */
+    FAULT_CRASH_MANY, /* the nodes of mask, or all, at once */
+    FAULT_STORE_LOST, /* a comes back with its metadata file missing or damaged */
+    FAULT_STEP_TRAP,  /* hits whoever takes one of the next steps of the protocol */
+    FAULT_CUT_PAIRS,  /* a partial partition */
+    FAULT_SWITCH_OFF, /* a says `no`, and most often `yes` after the duration */
+    FAULT_DOWNGRADE,  /* a is a Valkey node for the duration */
+    FAULT_MOVE,       /* a slot goes to another shard */
+    FAULT_DELETE_SLOT, /* and is added elsewhere */
+    FAULT_REPLICATE,
+    FAULT_ABANDON,
     FAULT_KIND_COUNT
+};
+
+enum fault_aim {
+    AIM_NODE,    /* a */
+    AIM_LEADER,  /* whoever leads at that moment, if anybody does */
+    AIM_PRIMARY, /* the owner of a slot that a stands for */
+    AIM_COUNT
 };
 
 struct fault {
@@ -56,6 +74,7 @@ struct fault {
     uint32_t a, b;
     uint64_t mask;
     unsigned number;
+    enum fault_aim aim;
     bool is_off; /* left out by shrinking */
 };
 
@@ -66,11 +85,15 @@ struct history {
     unsigned fault_count;
     time_ms active_ms;       /* then everything is healed */
     bool members_may_change; /* wipes, resets: only agreement is asked for, not health */
+    bool awaits_start;       /* consensus is on before the first fault */
+    enum sim_roll roll;      /* instead of faults */
 };
 
 /* Draws everything from the seed; what `given` sets (not 0) stays as it is. */
 void history_draw(struct history *history, uint64_t seed, const struct sim_options *given);
 
+unsigned history_group_weight(enum fault_kind kind); /* in worlds that use consensus */
+bool history_is_destructive(enum fault_kind kind);
 /* By the name under which history_print shows it. */
 bool history_find_fault(const char *name, enum fault_kind *kind);
 
@@ -81,6 +104,7 @@ struct verdict {
     uint64_t digest;
     uint64_t events;
     time_ms virtual_ms;
+    uint64_t commits;
     unsigned replaced_by_evidence; /* dead primaries whose replacement was timed */
     unsigned replaced_by_silence;
 };

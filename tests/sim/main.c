@@ -2,8 +2,11 @@
  *
  *   --seed S         of the first history; the next ones count up
  *   --histories N    how many (--count is the same)
- *   --primaries P --replicas R --classic C --timeout MS --silence MS --formation --by-conf
+ *   --primaries P --replicas R --witnesses W --classic C --timeout MS --silence MS
+ *   --formation --by-conf
  *                    instead of what the seed would draw
+ *   --consensus --no-consensus
+ *                    the same; by default, odd seeds use consensus
  *   --only NAME      faults of this kind alone
  *   --plant NAME     plants a bug. Succeeds only if a history violates the invariant that the table
  *                    below names for it, and passes without the bug
@@ -11,7 +14,8 @@
  *   --tell           tells every fault and trace of what a failure was shrunk to
  *   --verbose        the same of each history
  *   --packets        with these: every input and effect too
- *   --keep-going     counts failures instead of stopping at the first */
+ *   --keep-going     counts failures instead of stopping at the first
+ *   --list           the same, and does not shrink them */
 #include "base/ensure.h"
 #include "base/number.h"
 #include "sim/history.h"
@@ -26,6 +30,7 @@ struct arguments {
     uint64_t histories;
     bool keeps_going;
     bool tells;
+    bool only_lists;
     const char *expected; /* the invariant that must catch the planted bug */
     struct sim_options given;
 };
@@ -91,6 +96,8 @@ static bool set_option(struct arguments *arguments, const char *name, const char
         arguments->given.primaries = (unsigned)number;
     else if (strcmp(name, "--replicas") == 0)
         arguments->given.replicas = (unsigned)number;
+    else if (strcmp(name, "--witnesses") == 0)
+        arguments->given.witnesses = (unsigned)number;
     else if (strcmp(name, "--classic") == 0)
         arguments->given.classic = (unsigned)number;
     else if (strcmp(name, "--timeout") == 0)
@@ -113,8 +120,14 @@ static bool parse(struct arguments *arguments, int argc, char **argv)
             arguments->given.shows_packets = true;
         else if (strcmp(argv[i], "--keep-going") == 0)
             arguments->keeps_going = true;
+        else if (strcmp(argv[i], "--list") == 0)
+            arguments->keeps_going = arguments->only_lists = true;
         else if (strcmp(argv[i], "--formation") == 0)
             arguments->given.by_formation = true;
+        else if (strcmp(argv[i], "--consensus") == 0)
+            arguments->given.has_consensus = true;
+        else if (strcmp(argv[i], "--no-consensus") == 0)
+            arguments->given.never_consensus = true;
         else if (strcmp(argv[i], "--by-conf") == 0)
             arguments->given.never_by_formation = true;
         else if (i + 1 == argc || !set_option(arguments, argv[i], argv[i + 1]))
@@ -127,14 +140,16 @@ static bool parse(struct arguments *arguments, int argc, char **argv)
     return arguments->histories > 0;
 }
 
-static void tell_failure(struct history *history, const struct verdict *verdict, bool tells)
+static void tell_failure(struct history *history, const struct verdict *verdict,
+                         const struct arguments *arguments)
 {
     printf("FAILED seed %llu: %s\n", (unsigned long long)history->seed, verdict->text);
+    if (arguments->only_lists) return;
     history_shrink(history);
     printf("shrunk to:\n");
     history_print(history);
     struct verdict again;
-    history->options.is_verbose = tells;
+    history->options.is_verbose = arguments->tells;
     history_run(history, &again);
     printf("  %s\n", again.text);
 }
@@ -165,6 +180,7 @@ int main(int argc, char **argv)
     bool is_planted = arguments.given.plant != PLANT_NONE, is_caught = false;
     ensure_on_failure(tell_seed);
     uint64_t failures = 0, events = 0, ran = 0, by_evidence = 0, by_silence = 0, digest = 0;
+    uint64_t commits = 0;
     time_ms virtual_ms = 0;
     for (uint64_t i = 0; i < arguments.histories; i++) {
         struct history history;
@@ -174,6 +190,7 @@ int main(int argc, char **argv)
         if (arguments.given.is_verbose) history_print(&history);
         history_run(&history, &verdict);
         events += verdict.events;
+        commits += verdict.commits;
         virtual_ms += verdict.virtual_ms;
         by_evidence += verdict.replaced_by_evidence;
         by_silence += verdict.replaced_by_silence;
@@ -188,13 +205,14 @@ int main(int argc, char **argv)
             is_caught |= catches;
             if (!catches) continue;
         }
-        if (!is_planted || arguments.tells) tell_failure(&history, &verdict, arguments.tells);
+        if (!is_planted || arguments.tells) tell_failure(&history, &verdict, &arguments);
         if (!arguments.keeps_going) break;
     }
     clock_gettime(CLOCK_MONOTONIC, &end);
     double seconds =
         (double)(end.tv_sec - start.tv_sec) + (double)(end.tv_nsec - start.tv_nsec) / 1e9;
-    printf("digest %016llx\n", (unsigned long long)digest);
+    printf("digest %016llx, %llu commits\n", (unsigned long long)digest,
+           (unsigned long long)commits);
     printf("%llu histories, %llu failed, %lld virtual seconds, %llu events in %.1f s\n",
            (unsigned long long)ran, (unsigned long long)failures, (long long)virtual_ms / 1000,
            (unsigned long long)events, seconds);

@@ -4,6 +4,14 @@ sim_world = static_library('sim_world',
     'check.c',
     'check_failover.c',
     'data.c',
+    'group/check_rest.c',
+    'group/check_service.c',
+    'group/check_values.c',
+    'group/check_writers.c',
+    'group/disk.c',
+    'group/faults.c',
+    'group/history.c',
+    'group/rolling.c',
     'history.c',
     'net.c',
     'node.c',
@@ -25,6 +33,20 @@ foreach name : ['failover', 'formation', 'members', 'owners', 'silence', 'world'
     suite: 'sim', env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
 endforeach
 
+foreach name : ['failover', 'switch']
+  test('sim/group-' + name,
+    executable('sim_group' + name, 'group/test_' + name + '.c',
+      include_directories: [src_inc, tests_inc], link_with: sim_world,
+      dependencies: [hooks_deps['cluster'], base_dep, check_dep]),
+    suite: 'sim', env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
+endforeach
+
+test('sim/losses',
+  executable('sim_losses', 'group/losses.c',
+    include_directories: [src_inc, tests_inc], link_with: sim_world,
+    dependencies: [hooks_deps['cluster'], base_dep]),
+  suite: 'sim', timeout: 300)
+
 # A planted bug must be caught by the invariant that main.c names for it.
 plants = [
   ['vote-not-synced', '--only', 'crash', '--by-conf'],
@@ -39,14 +61,18 @@ plants = [
   ['vote-after-restart', '--only', 'siege', '--by-conf'],
 ]
 foreach plant : plants
-  test('sim/plant-' + plant[0], sim_program, args: ['--histories', '1000', '--plant'] + plant,
+  test('sim/plant-' + plant[0], sim_program,
+    args: ['--no-consensus', '--histories', '1000', '--plant'] + plant,
     suite: 'sim', timeout: 300)
 endforeach
 
 # Owners that come back empty, and an operator who tells them, or others, to serve.
 test('sim/histories-serve-empty', sim_program,
-  args: ['--seed', '1', '--histories', '100', '--only', 'serve-empty'], suite: 'sim', timeout: 600)
-test('sim/histories', sim_program, args: ['--seed', '1', '--histories', '300'],
+  args: ['--no-consensus', '--histories', '100', '--only', 'serve-empty'],
+  suite: 'sim', timeout: 600)
+test('sim/histories', sim_program, args: ['--no-consensus', '--histories', '300'],
+  suite: 'sim', timeout: 600)
+test('sim/histories-consensus', sim_program, args: ['--consensus', '--histories', '300'],
   suite: 'sim', timeout: 600)
 # A replica that changes its primary amid a drain, and later has more than its sibling.
 test('sim/history-778', sim_program, args: ['--seed', '778', '--histories', '1'], suite: 'sim')

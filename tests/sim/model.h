@@ -10,13 +10,12 @@
 #include "base/number_map.h"
 #include "base/prng.h"
 #include "cluster/state/lease_grant.h"
+#include "sim/group/model.h"
 #include "sim/queue.h"
 #include "sim/sim.h"
 
 #define MS                 ((time_us)1000)
 #define NOBODY             UINT32_MAX
-#define SAMPLE_SLOTS       64 /* writers touch these slots only: every 256th */
-#define SAMPLE_STRIDE      (SLOT_COUNT / SAMPLE_SLOTS)
 #define TICK_US            (50 * MS) /* of the data model */
 #define GAP_MS             100       /* a shell reports a longer stand-still as CLUSTER_SUSPENDED */
 #define CONNECT_TIMEOUT_US (5000 * MS)
@@ -82,6 +81,7 @@ struct sim_input {
     char remote_ip[ADDRESS_IP_SIZE];
     size_t seed_index;
     uint32_t resolved; /* node or NOBODY */
+    bool has_failed;   /* the save */
 };
 
 enum trap_place { TRAP_NONE, TRAP_ANYWHERE, TRAP_AFTER_SAVE };
@@ -107,6 +107,7 @@ struct sim_data {
     uint64_t offset;       /* executed or applied */
     uint64_t received;     /* replica: what has arrived, applied or not */
     struct data_epoch epoch;
+    struct sim_keys keys, received_keys; /* in worlds with consensus */
     uint64_t connections;  /* made to primaries so far */
     bool is_unchecked;     /* the last one waits for the core to confirm where it leads */
     bool is_full_sync;     /* while SYNCING */
@@ -182,6 +183,7 @@ struct sim_node {
     bool disk_fails;
     time_ms disk_stall_ms;
 
+    struct group_node group;
     struct sim_data data;
     struct cluster_facts facts; /* as last told */
     bool facts_told;
@@ -275,6 +277,8 @@ struct sim {
     const char *invariant;   /* the name of what it violates; a literal */
     char complaint[128];     /* why the world was not healthy when last asked */
     struct checker checker;
+    struct group_world group;
+    uint64_t bus_bytes;
     void (*on_story)(struct sim *sim, uint64_t number, void *context);
     void *story_context;
 };

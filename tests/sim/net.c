@@ -2,6 +2,8 @@
  * by sending them again; a dead process closes its streams, a dead machine leaves them hanging. */
 #include "sim/world.h"
 
+#include "cluster/codec/wire.h"
+
 #include <stdio.h>
 
 /* Addresses are 10.a.b.c, and abc is the number. */
@@ -145,6 +147,11 @@ void net_send(struct sim *sim, struct sim_node *node, link_number number,
     if (link == NULL || link->ends[side].state != END_OPEN) {
         message_destroy(message);
         return;
+    }
+    if (sim->options.counts_bytes) {
+        buffer_clear(&sim->text);
+        wire_encode(message, &sim->text);
+        sim->bus_bytes += sim->text.size;
     }
     check_sent(sim, node, &sim->nodes[link->ends[1 - side].node], message);
     net_post(sim, link, 1 - side, PACKET_MESSAGE, message);

@@ -1,6 +1,7 @@
 /* One process: its clock, its steps, its effects one by one, its disk. It can stop between any
  * two effects, and what it could not do then is done when it goes on, or never. */
 #include "base/event.h"
+#include "cluster/consensus/group_messages.h"
 #include "sim/world.h"
 
 #include <stdio.h>
@@ -71,6 +72,10 @@ void node_start(struct sim *sim, struct sim_node *node)
         if (sim->options.is_verbose) printf("%.*s\n", (int)node->disk.size, node->disk.data);
         return;
     }
+    cluster_load_metadata(node->core,
+                          node->is_classic ? BYTES("") : buffer_bytes(&node->group.file));
+    node->group.orders_pending = node->group.key_answer_count = 0;
+    node->group.key_answers = 0;
     node->state = NODE_RUNNING;
     node->is_powered = true;
     node->listens = true;
@@ -83,6 +88,7 @@ void node_start(struct sim *sim, struct sim_node *node)
     node_learn_id(node);
     sim_note(sim, node, "-- process starts");
     check_started(sim, node);
+    if (sim->options.has_consensus) check_group_step(sim, node);
     sim_put(sim, EVENT_TICK, node->index, sim->now_us + (time_us)prng_below(&sim->prng, TICK_US),
             node->process);
     node_input(sim, node, (struct sim_input){ .type = CLUSTER_FACTS });
@@ -108,6 +114,7 @@ void node_die(struct sim *sim, struct sim_node *node, bool is_silent)
     }
     sim_note(sim, node, is_silent ? "-- machine is gone" : "-- process is gone");
     check_died(sim, node, is_silent);
+    disk_process_died(sim, node);
     node->state = NODE_DOWN;
     node->is_powered = !is_silent;
     node->down_us = sim->now_us;
@@ -119,6 +126,7 @@ void node_die(struct sim *sim, struct sim_node *node, bool is_silent)
     cluster_destroy(node->core);
     node->core = NULL;
     net_process_died(sim, node, is_silent);
+    check_death(sim, node);
     sim_disturb(sim, node);
 }
 
@@ -146,6 +154,18 @@ void sim_set_silence(struct sim *sim, sim_who who, time_ms timeout_ms)
     struct sim_node *node = sim_node(sim, who);
     if (node->state == NODE_FROZEN) return; /* it takes no command */
     node->options.silence_timeout_ms = timeout_ms;
+    check_changed(sim);
+    if (node->state == NODE_DOWN) return;
+    cluster_configure(node->core, &node->options);
+    node_pump(sim, node);
+}
+
+void sim_set_consensus(struct sim *sim, sim_who who, enum consensus_setting setting)
+{
+    struct sim_node *node = sim_node(sim, who);
+    if (node->state == NODE_FROZEN) return;
+    node->options.consensus = setting;
+    check_changed(sim);
     if (node->state == NODE_DOWN) return;
     cluster_configure(node->core, &node->options);
     node_pump(sim, node);
@@ -181,6 +201,7 @@ static bool node_save(struct sim *sim, struct sim_node *node)
     }
     node->drops_unsaved = false;
     if (sim->options.keeps_no_disk) return true;
+    buffer_clear(&node->group.conf_next);
     if (node->disk_saves++ % 3 == 0) {
         buffer_clear(&node->disk_older);
         buffer_append(&node->disk_older, buffer_bytes(&node->disk));
@@ -243,12 +264,30 @@ static void node_show(struct sim *sim, struct sim_node *node, const char *what, 
     printf("\n");
 }
 
+static void node_check_keys(struct sim_node *node, const struct slot_set *slots)
+{
+    ensure(node->group.key_answer_count < 64);
+    node->group.key_answers |= (uint64_t)data_has_keys(node, slots)
+                               << node->group.key_answer_count++;
+}
+
+/* In classic worlds every save is waited for. */
+static bool node_saves_later(const struct sim *sim, const struct cluster_effect *effect)
+{
+    return effect->type == CLUSTER_SAVE && effect->may_wait && !effect->leaves_marker &&
+           sim->options.has_consensus && !sim->options.keeps_no_disk;
+}
+
 static void node_do(struct sim *sim, struct sim_node *node, struct cluster_effect *effect)
 {
     node_hash_effect(sim, node, effect);
     node_show(sim, node, "does", effect->type, effect->link, effect->message);
     /* A save behind one that failed is tried all the same: it may make good what that one lost. */
     if (effect->type != CLUSTER_SAVE && effect->needs_save && node->drops_unsaved) return;
+    if (node_saves_later(sim, effect)) {
+        disk_save_conf_later(sim, node);
+        return;
+    }
     switch (effect->type) {
     case CLUSTER_SAVE: node_save(sim, node); break;
     case CLUSTER_SEND: node_send(sim, node, effect); break;
@@ -259,7 +298,7 @@ static void node_do(struct sim *sim, struct sim_node *node, struct cluster_effec
     case CLUSTER_FOLLOW: data_follow(sim, node, &effect->node, &effect->address); break;
     case CLUSTER_LEAD: data_lead(sim, node); break;
     case CLUSTER_DRAIN: data_drain(sim, node); break;
-    case CLUSTER_DROP_KEYS: break; /* the model knows only whether there are keys at all */
+    case CLUSTER_DROP_KEYS: data_drop_keys(node, effect->slots); break;
     case CLUSTER_FLUSH: data_flush(sim, node); break;
     case CLUSTER_PAUSE_WRITES: node->data.paused_until_ms = effect->until_ms; break;
     case CLUSTER_RESUME_WRITES: node->data.paused_until_ms = 0; break;
@@ -268,6 +307,9 @@ static void node_do(struct sim *sim, struct sim_node *node, struct cluster_effec
     case CLUSTER_HANDED_OVER:
         sim_put(sim, EVENT_EXIT, node->index, sim->now_us + MS, node->process);
         break;
+    case CLUSTER_SAVE_METADATA: disk_save_metadata(sim, node, &effect->file); break;
+    case CLUSTER_CHECK_KEYS: node_check_keys(node, effect->slots); break;
+    case CLUSTER_ANSWER: check_order_answered(sim, node, effect->answer); break;
     case CLUSTER_EMIT: node_note(sim, node, effect->event); break;
     }
 }
@@ -287,12 +329,24 @@ static bool node_springs_trap(struct sim *sim, struct sim_node *node, bool was_s
     return true;
 }
 
+/* Statuses follow every ping, whether or not anything happens. */
+static bool is_protocol_step(const struct cluster_message *message)
+{
+    struct group_message read;
+    return message->type == MESSAGE_GROUP &&
+           group_message_read(message->payload, &read) == ERR_NONE && read.type != GROUP_STATUS &&
+           read.type != GROUP_LEASE_ASK && read.type != GROUP_LEASE_GRANT;
+}
+
 static void node_perform(struct sim *sim, struct sim_node *node)
 {
     while (node->state == NODE_RUNNING && node->effect_next < node->effects.count) {
         struct cluster_effect *effect = &node->effects.items[node->effect_next++];
         bool was_save = effect->type == CLUSTER_SAVE;
+        bool was_step = effect->type == CLUSTER_SAVE_METADATA ||
+                        (effect->type == CLUSTER_SEND && is_protocol_step(effect->message));
         node_do(sim, node, effect);
+        if (node->state == NODE_RUNNING && was_step) step_trap_count(sim, node);
         if (node->state == NODE_RUNNING) node_springs_trap(sim, node, was_save);
     }
 }
@@ -300,10 +354,15 @@ static void node_perform(struct sim *sim, struct sim_node *node)
 /* --- steps --- */
 
 /* Whatever becomes of its effects, the core has changed. */
-static void node_look_for_change(struct sim_node *node)
+static void node_look_for_change(struct sim *sim, struct sim_node *node)
 {
-    for (size_t i = 0; i < node->effects.count; i++)
-        if (node->effects.items[i].type == CLUSTER_CHANGED) node->view_is_new = true;
+    for (size_t i = 0; i < node->effects.count; i++) {
+        enum cluster_effect_type type = node->effects.items[i].type;
+        if (type == CLUSTER_CHANGED) node->view_is_new = true;
+        if (type == CLUSTER_CHANGED || type == CLUSTER_RESUME_WRITES)
+            node->group.may_have_begun = sim->options.has_consensus;
+    }
+    if (sim->options.has_consensus) check_group_step(sim, node);
 }
 
 static void node_step(struct sim *sim, struct sim_node *node, struct cluster_event *event)
@@ -316,7 +375,7 @@ static void node_step(struct sim *sim, struct sim_node *node, struct cluster_eve
     node->effect_next = 0;
     sim_hash(sim, (uint64_t)event->type << 32 | node->index);
     cluster_step(node->core, event, &node->effects);
-    node_look_for_change(node);
+    node_look_for_change(sim, node);
     node_perform(sim, node);
 }
 
@@ -355,6 +414,7 @@ static void node_step_input(struct sim *sim, struct sim_node *node, struct sim_i
                                    .is_inbound = input->is_inbound,
                                    .remote_ip = input->remote_ip,
                                    .local_ip = node->ip,
+                                   .has_failed = input->has_failed,
                                    .cause = input->cause };
     node_step(sim, node, &event);
 }
@@ -383,6 +443,15 @@ static bool node_pump_one(struct sim *sim, struct sim_node *node)
         struct cluster_event event = { .type = CLUSTER_SUSPENDED, .gap_ms = node->gap_ms };
         node->gap_ms = 0;
         node_step(sim, node, &event);
+    } else if (node->group.key_answer_count > 0) {
+        struct cluster_event event = { .type = CLUSTER_KEYS_CHECKED,
+                                       .has_keys = node->group.key_answers & 1 };
+        node->group.key_answers >>= 1;
+        node->group.key_answer_count--;
+        node_step(sim, node, &event);
+    } else if (node->group.may_have_begun) {
+        node->group.may_have_begun = false;
+        check_writer(sim, node);
     } else if (node->facts_due) {
         node_step_facts(sim, node);
     } else if (node->inbox_first < node->inbox_count) {
@@ -453,12 +522,19 @@ bool node_order(struct sim *sim, struct sim_node *node, struct cluster_order *or
     order->wall_ms = node_wall_ms(sim, node);
     order->has_keys = node->data.has_keys;
     order->slot_has_keys = node->data.has_keys;
+    if (sim->options.has_consensus) {
+        struct slot_set one = { 0 };
+        slot_set_add(&one, order->slot);
+        order->slot_has_keys = data_has_keys(node, order->slots != NULL ? order->slots : &one);
+    }
+    order->ticket = ++node->group.ticket;
     cluster_effects_clear(&node->effects);
     node->effect_next = 0;
     sim_hash(sim, (uint64_t)order->type << 32 | node->index);
     node->is_busy = true;
     cluster_order(node->core, order, &node->effects, answer);
-    node_look_for_change(node);
+    check_order_given(sim, node, answer);
+    node_look_for_change(sim, node);
     node_perform(sim, node);
     node->is_busy = false;
     node_pump(sim, node);

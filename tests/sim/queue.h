@@ -20,6 +20,8 @@ enum sim_event_type {
     EVENT_EXIT,      /* node: the process ends by itself */
     EVENT_STORY,     /* number: the next fault of a history */
     EVENT_SECOND,    /* checkers */
+    EVENT_METADATA_SAVED, /* node: the oldest save of its metadata file ends */
+    EVENT_CONF_SAVED,     /* node: a save of nodes.conf that nothing waits for */
 };
 
 struct sim_event {

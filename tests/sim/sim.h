@@ -7,7 +7,7 @@
 #define EIR_TESTS_SIM_H
 
 #include "cluster/cluster.h"
-#include "cluster/cluster.h"
+#include "cluster/group_view.h"
 #include "cluster/view.h"
 
 struct sim;
@@ -22,6 +22,12 @@ struct sim_options {
     unsigned primaries;
     unsigned replicas; /* of each primary */
     unsigned spares;   /* further nodes that know nobody: fresh, or foreign */
+    unsigned witnesses; /* members that only vote; they follow the replicas */
+    bool has_consensus; /* by formation it is on by default; else all nodes say `yes` */
+    bool never_consensus; /* histories: whatever the seed would draw */
+    bool serves_partly;   /* cluster-require-full-coverage no */
+    bool counts_bytes;    /* of the bus */
+    unsigned zones;       /* node i is in zone i % zones; 0: none */
     uint64_t seed;
     time_ms node_timeout_ms; /* 0: 2000 */
     time_ms silence_timeout_ms; /* 0: none; histories draw one for most seeds */
@@ -77,9 +83,20 @@ void sim_set_disk(struct sim *sim, sim_who who, bool fails, time_ms stall_ms);
 void sim_swap_addresses(struct sim *sim, sim_who a, sim_who b);
 void sim_readdress(struct sim *sim, sim_who who);
 void sim_stop(struct sim *sim, sim_who who); /* SIGTERM */
+void sim_lose_store(struct sim *sim, sim_who who, bool is_damaged); /* while it is down */
+void sim_restart_as(struct sim *sim, sim_who who, bool is_valkey);  /* with its data */
+
+enum sim_roll { ROLL_NONE, ROLL_RESTART, ROLL_DOWNGRADE, ROLL_DOWN_AND_UP, ROLL_COUNT };
+void sim_roll(struct sim *sim, enum sim_roll roll); /* all members, one after the other */
 
 /* --- operators --- */
 
+void sim_set_consensus(struct sim *sim, sim_who who, enum consensus_setting setting);
+bool sim_set_slot(struct sim *sim, sim_who who, unsigned slot, enum set_slot_kind kind,
+                  sim_who partner);
+bool sim_order_slot(struct sim *sim, sim_who who, enum cluster_order_type type, unsigned slot);
+/* The last order's: it is pending, or the node has answered. */
+const struct cluster_answer *sim_answer(struct sim *sim, sim_who who);
 bool sim_order(struct sim *sim, sim_who who, struct cluster_order *order, char *answer);
 bool sim_failover(struct sim *sim, sim_who who, enum failover_kind kind);
 void sim_set_silence(struct sim *sim, sim_who who, time_ms timeout_ms);
@@ -99,7 +116,14 @@ unsigned sim_owner_of(struct sim *sim, unsigned slot);
 bool sim_agrees(struct sim *sim);
 /* The same, every slot has an owner and every node says cluster_state:ok. */
 bool sim_is_healthy(struct sim *sim);
-const char *sim_complaint(const struct sim *sim); /* why one of both was false when last asked */
+/* One mode and one value everywhere, and nothing is prepared, pending or in doubt. */
+bool sim_is_at_rest(struct sim *sim);
+bool sim_has_consensus(struct sim *sim); /* at rest, healthy, and in consensus mode */
+bool sim_is_classic(struct sim *sim);    /* the same in classic mode */
+unsigned sim_leader(struct sim *sim);    /* as it sees itself; UINT32_MAX when there is none */
+bool sim_may_write(struct sim *sim, sim_who who);
+uint64_t sim_bus_bytes(const struct sim *sim);
+const char *sim_complaint(const struct sim *sim); /* why one of these was false when last asked */
 uint64_t sim_offset(struct sim *sim, sim_who who);
 void sim_set_offset(struct sim *sim, sim_who who, uint64_t offset); /* of its data, at once */
 

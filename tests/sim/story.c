@@ -38,6 +38,8 @@ void sim_restart(struct sim *sim, sim_who who, enum sim_restart how)
     bool keeps_data = how == RESTART_WITH_DATA;
     if (how == RESTART_WIPED || how == RESTART_ROLLED_BACK) check_forgiven(sim, node);
     if (how == RESTART_WIPED) buffer_clear(&node->disk);
+    if (how == RESTART_WIPED) disk_lose_metadata(sim, node, false);
+    if (how == RESTART_ROLLED_BACK) disk_roll_back_metadata(sim, node);
     if (how == RESTART_ROLLED_BACK && node->disk_older.size > 0) {
         buffer_clear(&node->disk);
         buffer_append(&node->disk, buffer_bytes(&node->disk_older));
@@ -45,6 +47,24 @@ void sim_restart(struct sim *sim, sim_who who, enum sim_restart how)
     data_start(sim, node, keeps_data);
     node_start(sim, node);
     sim_disturb(sim, node);
+}
+
+void sim_lose_store(struct sim *sim, sim_who who, bool is_damaged)
+{
+    disk_lose_metadata(sim, sim_node(sim, who), is_damaged);
+}
+
+void sim_restart_as(struct sim *sim, sim_who who, bool is_valkey)
+{
+    struct sim_node *node = sim_node(sim, who);
+    node_die(sim, node, false);
+    if (is_valkey || node->is_classic) disk_downgrade(sim, node);
+    node->is_classic = node->options.is_classic = is_valkey;
+    if (sim->options.by_formation) {
+        node->options.shards = is_valkey ? 0 : sim->options.primaries;
+        node->options.seed_count = is_valkey ? 0 : sim->seed_count;
+    }
+    sim_restart(sim, who, RESTART_WITH_DATA);
 }
 
 void sim_freeze(struct sim *sim, sim_who who, time_ms duration_ms)
@@ -144,7 +164,10 @@ bool sim_order(struct sim *sim, sim_who who, struct cluster_order *order, char *
     struct sim_node *node = sim_node(sim, who);
     struct cluster_answer answer = { .is_error = true };
     sim_disturb(sim, node);
+    bool is_takeover = order->type == ORDER_FAILOVER && order->failover == FAILOVER_TAKEOVER;
+    if (order->type == ORDER_ABANDON || is_takeover) check_abandon_ordered(sim);
     bool is_done = node_order(sim, node, order, &answer);
+    if (order->type == ORDER_RESET && is_done) check_store_lost(sim, node);
     if (text != NULL) memcpy(text, answer.text, sizeof(answer.text));
     return is_done;
 }
@@ -153,6 +176,27 @@ bool sim_failover(struct sim *sim, sim_who who, enum failover_kind kind)
 {
     struct cluster_order order = { .type = ORDER_FAILOVER, .failover = kind };
     return sim_order(sim, who, &order, NULL);
+}
+
+bool sim_set_slot(struct sim *sim, sim_who who, unsigned slot, enum set_slot_kind kind,
+                  sim_who partner)
+{
+    struct cluster_order order = {
+        .type = ORDER_SET_SLOT, .slot = slot, .set_slot = kind, .id = sim_id(sim, partner)
+    };
+    return sim_order(sim, who, &order, NULL);
+}
+
+bool sim_order_slot(struct sim *sim, sim_who who, enum cluster_order_type type, unsigned slot)
+{
+    struct slot_set slots = { 0 };
+    slot_set_add(&slots, slot);
+    return sim_order(sim, who, &(struct cluster_order){ .type = type, .slots = &slots }, NULL);
+}
+
+const struct cluster_answer *sim_answer(struct sim *sim, sim_who who)
+{
+    return &sim_node(sim, who)->group.answer;
 }
 
 bool sim_meet(struct sim *sim, sim_who who, sim_who whom)
@@ -205,6 +249,30 @@ unsigned sim_owner_of(struct sim *sim, unsigned slot)
         epoch = node->status.config_epoch;
     }
     return found;
+}
+
+unsigned sim_leader(struct sim *sim)
+{
+    unsigned found = NOBODY;
+    uint64_t term = 0;
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        struct group_view view = { 0 };
+        if (sim->nodes[i].core != NULL) cluster_group_view(sim->nodes[i].core, &view);
+        if (!node_id_equal(&view.leader, &sim->nodes[i].id) || view.term < term) continue;
+        found = i;
+        term = view.term;
+    }
+    return found;
+}
+
+bool sim_may_write(struct sim *sim, sim_who who)
+{
+    return sim_is_primary(sim, who) && data_may_write(sim, sim_node(sim, who));
+}
+
+uint64_t sim_bus_bytes(const struct sim *sim)
+{
+    return sim->bus_bytes;
 }
 
 uint64_t sim_offset(struct sim *sim, sim_who who)

@@ -1,13 +1,20 @@
 /* A cluster of many nodes is cut in two, and heals: all agree again within two node timeouts.
  *
- *   sim_huge 1000 */
+ *   sim_huge 1000 [--consensus] [--cost]
+ *
+ * With --consensus one of three zones is cut off. With --cost nothing is: the program prints what
+ * the bus costs while it is idle, and during one failover. */
 #include "sim/sim.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
+#include <time.h>
 
 #define TIMEOUT_MS 15000
+#define ZONES      3
+#define WINDOW_MS  10000 /* in which a cost is measured */
 
 /* A twentieth of the nodes, primaries and replicas alike, is cut off. */
 static bool is_cut_off(unsigned index)
@@ -15,11 +22,25 @@ static bool is_cut_off(unsigned index)
     return index % 20 == 3;
 }
 
-static void cut_in_two(struct sim *sim)
+static bool is_in_lost_zone(unsigned index)
+{
+    return index % ZONES == 0;
+}
+
+static void cut_in_two(struct sim *sim, bool (*is_apart)(unsigned))
 {
     for (unsigned i = 0; i < sim_node_count(sim); i++)
         for (unsigned j = 0; j < sim_node_count(sim); j++)
-            if (is_cut_off(i) != is_cut_off(j)) sim_cut(sim, i, j);
+            if (is_apart(i) != is_apart(j)) sim_cut(sim, i, j);
+}
+
+static bool the_other_zones_serve_all(struct sim *sim)
+{
+    unsigned slots = 0;
+    for (unsigned i = 0; i < sim_node_count(sim); i++)
+        if (!is_in_lost_zone(i) && sim_may_write(sim, i))
+            slots += cluster_peer_slot_count(sim_core(sim, i), 0);
+    return slots == SLOT_COUNT;
 }
 
 static bool some_primaries_are_replaced(struct sim *sim)
@@ -51,28 +72,69 @@ static void print_cost(const struct sim *sim, time_ms began_ms)
            (long long)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec), usage.ru_maxrss / 1024);
 }
 
+static bool survives_a_cut(struct sim *sim, bool has_consensus)
+{
+    cut_in_two(sim, has_consensus ? is_in_lost_zone : is_cut_off);
+    sim_condition replaced =
+        has_consensus ? the_other_zones_serve_all : some_primaries_are_replaced;
+    if (!expect(sim, "the majority replaces primaries", replaced, TIMEOUT_MS * 3 / 2 + 5000))
+        return false;
+    sim_run(sim, 2000);
+    sim_heal(sim);
+    return expect(sim, "all agree again", has_consensus ? sim_has_consensus : sim_agrees,
+                  2 * TIMEOUT_MS);
+}
+
+static void measure(struct sim *sim, const char *what)
+{
+    uint64_t bytes = sim_bus_bytes(sim);
+    clock_t began = clock();
+    sim_run(sim, WINDOW_MS);
+    printf("%s: %llu bytes and %.3f s of CPU in %d ms\n", what,
+           (unsigned long long)(sim_bus_bytes(sim) - bytes),
+           (double)(clock() - began) / CLOCKS_PER_SEC, WINDOW_MS);
+}
+
+static bool measure_costs(struct sim *sim)
+{
+    sim_run(sim, TIMEOUT_MS);
+    measure(sim, "idle");
+    sim_crash(sim, PRIMARY(1));
+    measure(sim, "one failover");
+    return expect(sim, "healthy again", sim_is_healthy, 2 * TIMEOUT_MS);
+}
+
+static bool has_flag(int argc, char **argv, const char *flag)
+{
+    for (int i = 2; i < argc; i++)
+        if (strcmp(argv[i], flag) == 0) return true;
+    return false;
+}
+
 int main(int argc, char **argv)
 {
     unsigned nodes = argc > 1 ? (unsigned)atoi(argv[1]) : 1000;
-    struct sim *sim = sim_create(&(struct sim_options){ .primaries = nodes / 4,
-                                                        .replicas = 3,
+    bool has_consensus = has_flag(argc, argv, "--consensus");
+    bool measures = has_flag(argc, argv, "--cost");
+    unsigned copies = nodes < 12 ? 2 : 4;
+    struct sim *sim = sim_create(&(struct sim_options){ .primaries = nodes / copies,
+                                                        .replicas = copies - 1,
                                                         .seed = 1,
                                                         .node_timeout_ms = TIMEOUT_MS,
+                                                        .silence_timeout_ms = measures ? 2000 : 0,
+                                                        .has_consensus = has_consensus,
+                                                        .zones = has_consensus ? ZONES : 0,
+                                                        .counts_bytes = measures,
                                                         .poll_ms = 250,
                                                         .no_writes = true,
                                                         .keeps_no_disk = true });
     time_ms began_ms = sim_now_ms(sim);
     bool is_kept = expect(sim, "healthy after the start", sim_is_healthy, 10000);
+    if (is_kept && has_consensus)
+        is_kept = expect(sim, "consensus is on", sim_has_consensus, 2 * TIMEOUT_MS);
     if (is_kept) {
         sim_run(sim, 2000);
-        cut_in_two(sim);
-        is_kept = expect(sim, "the majority replaces primaries", some_primaries_are_replaced,
-                         TIMEOUT_MS * 3 / 2 + 5000);
-    }
-    if (is_kept) {
-        sim_run(sim, 2000);
-        sim_heal(sim);
-        is_kept = expect(sim, "all agree again", sim_agrees, 2 * TIMEOUT_MS);
+        is_kept = measures ? measure_costs(sim) : survives_a_cut(sim, has_consensus);
     }
     print_cost(sim, began_ms);
     if (sim_violation(sim) != NULL) printf("%s\n", sim_violation(sim));

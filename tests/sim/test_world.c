@@ -72,7 +72,7 @@ START_TEST(histories_that_failed_once_do_not_fail_again)
 {
     struct history history;
     struct verdict verdict;
-    history_draw(&history, seeds_that_failed[_i], &(struct sim_options){ 0 });
+    history_draw(&history, seeds_that_failed[_i], &(struct sim_options){ .never_consensus = true });
     history_run(&history, &verdict);
     ck_assert_msg(verdict.is_kept, "seed %llu: %s", (unsigned long long)history.seed, verdict.text);
 }
@@ -82,7 +82,8 @@ START_TEST(a_forced_election_ends_when_its_primary_is_another)
 {
     struct history history;
     struct verdict verdict;
-    history_draw(&history, 930392, &(struct sim_options){ .by_formation = true });
+    history_draw(&history, 930392,
+                 &(struct sim_options){ .by_formation = true, .never_consensus = true });
     history_run(&history, &verdict);
     ck_assert_msg(verdict.is_kept, "%s", verdict.text);
 }

@@ -38,6 +38,7 @@ void sim_fail(struct sim *sim, const char *invariant, const char *format, ...)
     sim->invariant = invariant;
     sim->violation = buffer_take(&buffer, NULL);
     if (sim->options.is_verbose) printf("%s\n", sim->violation);
+    if (sim->options.is_verbose && sim->options.has_consensus) group_print_nodes(sim);
 }
 
 void sim_hash(struct sim *sim, uint64_t word)
@@ -81,9 +82,22 @@ void sim_note(struct sim *sim, struct sim_node *node, const char *text)
 void sim_disturb(struct sim *sim, struct sim_node *node)
 {
     node->disturbed_us = sim->disturbed_us = sim->now_us;
+    check_changed(sim);
 }
 
 /* --- making the world --- */
+
+static bool is_witness(const struct sim *sim, uint32_t index)
+{
+    return index < sim->member_count && index + sim->options.witnesses >= sim->member_count;
+}
+
+/* Nodes that form a cluster would switch consensus on; those of one that was built would not. */
+static enum consensus_setting setting_of(const struct sim_options *options)
+{
+    if (options->has_consensus) return options->by_formation ? CONSENSUS_AUTO : CONSENSUS_YES;
+    return options->by_formation || options->spare_shards > 0 ? CONSENSUS_NO : CONSENSUS_AUTO;
+}
 
 static void options_of_node(struct sim *sim, struct sim_node *node)
 {
@@ -97,11 +111,16 @@ static void options_of_node(struct sim *sim, struct sim_node *node)
         .replica_validity_factor = 10,
         .migration_barrier = 1,
         .allow_replica_migration = true,
-        .require_full_coverage = true,
+        .require_full_coverage = !options->serves_partly,
+        .is_witness = is_witness(sim, node->index),
         .is_classic = node->is_classic,
         .plant = options->plant,
+        .consensus = setting_of(options),
         .announced = { .port = 6379, .bus_port = 16379 },
     };
+    if (options->zones > 0)
+        snprintf(node->options.zone, sizeof(node->options.zone), "zone-%u",
+                 node->index % options->zones);
     if (options->spare_shards > 0 && node->index >= sim->member_count) {
         node->options.shards = options->spare_shards;
         node->options.replicas_per_shard = options->spare_replicas;
@@ -144,6 +163,7 @@ static void make_node(struct sim *sim, uint32_t index)
     node->clock_base_ms = 1000 + (time_ms)prng_below(&sim->prng, 100000);
     node->clock_rate = sim->options.drifts ? (int)prng_between(&sim->prng, 950, 1050) : 1000;
     list_init(&node->links_list);
+    list_init(&node->group.saves);
     node_set_ip(sim, node, index + 1);
     options_of_node(sim, node);
     data_start(sim, node, false);
@@ -153,7 +173,7 @@ static struct conf_node conf_node_of(struct sim *sim, uint32_t index, uint32_t m
 {
     const struct sim_options *options = &sim->options;
     struct sim_node *node = &sim->nodes[index];
-    bool is_primary = index < options->primaries;
+    bool is_primary = index < options->primaries || is_witness(sim, index);
     uint32_t shard = is_primary ? index : (index - options->primaries) / options->replicas;
     struct conf_node line = { .id = node->id, .is_connected = true, .config_epoch = shard + 1 };
     memcpy(line.address.ip, node->ip, ADDRESS_IP_SIZE);
@@ -162,7 +182,8 @@ static struct conf_node conf_node_of(struct sim *sim, uint32_t index, uint32_t m
     line.flags = (is_primary ? NODE_PRIMARY : NODE_REPLICA) | (index == myself ? NODE_MYSELF : 0);
     line.shard_id = sim->nodes[shard].id;
     if (!is_primary) line.primary_id = sim->nodes[shard].id;
-    if (!is_primary) return line;
+    if (is_witness(sim, index)) line.config_epoch = 0;
+    if (index >= options->primaries) return line;
     unsigned first = SLOT_COUNT * shard / options->primaries;
     unsigned end = SLOT_COUNT * (shard + 1) / options->primaries;
     for (unsigned slot = first; slot < end; slot++) slot_set_add(&line.slots, slot);
@@ -207,7 +228,7 @@ struct sim *sim_create(const struct sim_options *options)
     if (sim->options.poll_ms == 0) sim->options.poll_ms = 10;
     prng_init(&sim->prng, options->seed);
     sim->now_us = 1000000 * MS;
-    sim->member_count = options->primaries * (1 + options->replicas);
+    sim->member_count = options->primaries * (1 + options->replicas) + options->witnesses;
     sim->node_count = sim->member_count + options->spares;
     sim->ip_count = sim->node_count * 4 + 16;
     sim->node_of_ip = memory_alloc(sim->ip_count * sizeof(*sim->node_of_ip));
@@ -244,6 +265,9 @@ void sim_destroy(struct sim *sim)
         memory_free(node->inbox);
         buffer_fini(&node->disk);
         buffer_fini(&node->disk_older);
+        buffer_fini(&node->group.file);
+        buffer_fini(&node->group.file_older);
+        buffer_fini(&node->group.conf_next);
         buffer_fini(&node->trace);
     }
     net_fini(sim);
@@ -299,6 +323,12 @@ static void sim_dispatch(struct sim *sim, struct sim_event *event)
         break;
     case EVENT_STORY:
         if (sim->on_story != NULL) sim->on_story(sim, event->number, sim->story_context);
+        break;
+    case EVENT_METADATA_SAVED:
+        if (event->number == node->process && node->core != NULL) disk_on_metadata_saved(sim, node);
+        break;
+    case EVENT_CONF_SAVED:
+        if (event->number == node->process && node->core != NULL) disk_on_conf_saved(sim, node);
         break;
     case EVENT_SECOND:
         sim->second_events = 0;

@@ -6,12 +6,13 @@
  *   world.c               create, the event loop
  *   node.c data.c         one process: steps, effects, disk; its data and its writers
  *   net.c                 links
+ *   group/                what consensus mode adds to all these
  *   queue.c               events in order of time
  */
 #ifndef EIR_TESTS_SIM_WORLD_H
 #define EIR_TESTS_SIM_WORLD_H
 
-#include "sim/model.h"
+#include "sim/group/group.h"
 
 /* world.c */
 void sim_put(struct sim *sim, enum sim_event_type type, uint32_t node, time_us at_us,
@@ -50,6 +51,8 @@ void data_lead(struct sim *sim, struct sim_node *node);
 void data_drain(struct sim *sim, struct sim_node *node);
 bool data_may_write(struct sim *sim, struct sim_node *node);
 void data_drained(struct sim *sim, struct sim_node *node);
+void data_drop_keys(struct sim_node *node, const struct slot_set *slots);
+bool data_has_keys(const struct sim_node *node, const struct slot_set *slots);
 void data_flush(struct sim *sim, struct sim_node *node);
 void data_facts(const struct sim *sim, const struct sim_node *node, struct cluster_facts *facts);
 

@@ -1,0 +1,124 @@
+/* What holds in a world that uses consensus once everything is healed: all nodes are in one mode
+ * and have one value, and nothing is prepared, pending or in doubt. */
+#include "cluster/consensus/voter_choice.h"
+#include "sim/world.h"
+
+#include <stdio.h>
+
+static bool complain(struct sim *sim, const struct sim_node *node, const char *what)
+{
+    snprintf(sim->complaint, sizeof(sim->complaint), "node %u: %s", node->index, what);
+    return false;
+}
+
+static bool holds_nothing_back(struct sim *sim, struct sim_node *node)
+{
+    struct transfer_view transfer;
+    if (node->group.orders_pending > 0) return complain(sim, node, "an order is pending");
+    if (cluster_transfer_view(node->core, &transfer))
+        return complain(sim, node, "slots are in doubt");
+    if (node->data.paused_until_ms > node_local_ms(sim, node))
+        return complain(sim, node, "writes are paused");
+    return node->group.mode != MODE_PREPARING || complain(sim, node, "it is prepared");
+}
+
+static bool has_final_value(struct sim *sim, struct sim_node *node, const struct group_view *view)
+{
+    if (!view->is_member) return complain(sim, node, "it is no member");
+    if (!view->has_quorum) return complain(sim, node, "it has no quorum");
+    if (stamp_compare(view->store->accepted->stamp, view->store->committed->stamp) != 0)
+        return complain(sim, node, "a proposal is not committed");
+    if (view->voters_reachable != view->voter_count)
+        return complain(sim, node, "it does not reach all voters");
+    if (view->voter_count % 2 == 0) return complain(sim, node, "the number of voters is even");
+    for (size_t i = 0; i < view->metadata->shard_count && !sim->members_may_change; i++)
+        if (view->metadata->shards[i].state == SHARD_FENCING)
+            return complain(sim, node, "a fence is not complete");
+    /* Three voters come at once, and more when nothing has changed for a minute. */
+    bool is_settled =
+        sim->now_us - sim->group.committed_us > (VOTER_IMPROVEMENT_WAIT_MS + 9000) * MS;
+    unsigned wanted = MIN((sim->member_count - 1) | 1, is_settled ? VOTERS_WANTED_MAX : 3u);
+    for (uint32_t i = 0; i < sim->member_count; i++)
+        if (sim->nodes[i].core == NULL) wanted = 1;
+    return view->voter_count >= wanted || sim->members_may_change ||
+           complain(sim, node, "there are too few voters");
+}
+
+bool sim_is_at_rest(struct sim *sim)
+{
+    const struct sim_node *first = NULL;
+    for (uint32_t i = 0; i < sim->member_count; i++) {
+        struct sim_node *node = &sim->nodes[i];
+        if (node->core == NULL) continue;
+        if (!holds_nothing_back(sim, node)) return false;
+        struct group_view view;
+        cluster_group_view(node->core, &view);
+        /* A node that was reset, forgotten or wiped may have stayed outside. */
+        if (sim->members_may_change && !view.is_member) continue;
+        if (first == NULL) first = node;
+        if (view.mode != first->group.mode) return complain(sim, node, "its mode is another");
+        if (view.group_number != first->group.group_number || view.version != first->group.version)
+            return complain(sim, node, "its value is another");
+        if (view.mode == MODE_CONSENSUS && !has_final_value(sim, node, &view)) return false;
+    }
+    return true;
+}
+
+static bool all_are_in(struct sim *sim, enum cluster_mode mode)
+{
+    for (uint32_t i = 0; i < sim->member_count; i++) {
+        struct sim_node *node = &sim->nodes[i];
+        if (node->core == NULL || node->group.mode == mode) continue;
+        struct group_view view;
+        cluster_group_view(node->core, &view);
+        return complain(sim, node, view.reason);
+    }
+    return sim_is_at_rest(sim) && sim_is_healthy(sim);
+}
+
+bool sim_has_consensus(struct sim *sim)
+{
+    return all_are_in(sim, MODE_CONSENSUS);
+}
+
+bool sim_is_classic(struct sim *sim)
+{
+    return all_are_in(sim, MODE_CLASSIC);
+}
+
+/* ID>PRIMARY or ID@EPOCH/SLOTS for each node that it knows, with ! for one that has failed. */
+static void print_view(const struct sim_node *node)
+{
+    printf("state   ");
+    for (size_t i = 0; i < cluster_peer_count(node->core); i++) {
+        struct cluster_peer_view peer;
+        cluster_peer_view(node->core, i, &peer);
+        printf(" %.4s%s", peer.id.hex, peer.flags & NODE_FAIL ? "!" : "");
+        if (peer.flags & NODE_REPLICA)
+            printf(">%.4s", peer.primary_id.hex);
+        else
+            printf("@%llu/%u", (unsigned long long)peer.config_epoch, peer.slot_count);
+    }
+    printf("\n");
+}
+
+void group_print_nodes(struct sim *sim)
+{
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        struct sim_node *node = &sim->nodes[i];
+        if (node->core == NULL) continue;
+        struct group_view view;
+        cluster_group_view(node->core, &view);
+        node_refresh(sim, node);
+        printf(
+            "state %u: %.6s, knows %zu, follows %d, offset %llu; mode %u, group %llx.%llu, %u of "
+            "%u voters%s%s%s; %s; %s\n",
+            i, node->id.hex, cluster_peer_count(node->core), (int)node->data.follows,
+            (unsigned long long)node->data.offset, view.mode,
+            (unsigned long long)(view.group_number >> 32), (unsigned long long)view.version,
+            view.voters_reachable, view.voter_count, view.is_member ? ", member" : "",
+            view.is_started ? ", started" : "", node->status.is_ok ? ", ok" : "", view.reason,
+            node->status.serves ? "serves" : node->status.why_not);
+        print_view(node);
+    }
+}

@@ -1,0 +1,287 @@
+/* Checks of the committed values, made after every step of every node.
+ *
+ *   one-history          nodes that show one version of a group show one value, and terms rise
+ *                        with versions
+ *   commit-on-disk       a value is on the disks of the voters that commit it before it takes
+ * effect no-classic-election  no replica wins by classic votes while a group is on
+ *   no-classic-member    a member leaves a group that is on only when that has ended
+ *   order-answered       a pending order gets one answer, in time */
+#include "sim/world.h"
+
+/* --- groups --- */
+
+const struct consensus_value *group_last_value(const struct group_record *record)
+{
+    return record->value_count == 0 ? NULL : record->values[record->value_count - 1];
+}
+
+static struct group_record *record_of(struct sim *sim, const struct metadata_group *group)
+{
+    struct group_world *world = &sim->group;
+    for (size_t i = 0; i < world->group_count; i++) {
+        const struct metadata_group *known = &world->groups[i].group;
+        if (known->number == group->number && node_id_equal(&known->founder, &group->founder))
+            return &world->groups[i];
+    }
+    world->groups =
+        memory_realloc(world->groups, (world->group_count + 1) * sizeof(*world->groups));
+    world->groups[world->group_count] = (struct group_record){ .group = *group };
+    return &world->groups[world->group_count++];
+}
+
+struct group_record *group_in_force(const struct sim *sim)
+{
+    for (size_t i = sim->group.group_count; i > 0; i--) {
+        struct group_record *record = &sim->group.groups[i - 1];
+        if (record->group.phase != GROUP_ON) continue;
+        return record->may_be_off || record->may_be_abandoned ? NULL : record;
+    }
+    return NULL;
+}
+
+struct sim_node *group_node_of(const struct sim *sim, const struct voter_identity *identity)
+{
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        struct sim_node *node = &sim->nodes[i];
+        if (node->group.store_id == identity->store_id && node_id_equal(&node->id, &identity->node))
+            return node;
+    }
+    return NULL;
+}
+
+static bool has_lost_majority(const struct sim *sim, const struct voter_config *config)
+{
+    unsigned left = 0;
+    for (unsigned i = 0; i < config->count; i++)
+        left += group_node_of(sim, &config->voters[i]) != NULL;
+    return left < voter_config_majority(config);
+}
+
+/* A proposal cannot be withdrawn, so the voters that it names count too. */
+static bool group_has_lost_majority(const struct sim *sim, const struct group_record *record)
+{
+    const struct consensus_value *last = group_last_value(record);
+    if (has_lost_majority(sim, &last->config)) return true;
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        struct group_view view = { 0 };
+        if (sim->nodes[i].core != NULL) cluster_group_view(sim->nodes[i].core, &view);
+        if (view.store == NULL || view.group_number != record->group.number) continue;
+        const struct consensus_value *accepted = view.store->accepted;
+        if (accepted != NULL && has_lost_majority(sim, &accepted->config)) return true;
+    }
+    return false;
+}
+
+bool group_is_without_majority(const struct sim *sim, uint64_t number)
+{
+    for (size_t i = 0; i < sim->group.group_count; i++) {
+        const struct group_record *record = &sim->group.groups[i];
+        if (record->group.number == number && group_has_lost_majority(sim, record)) return true;
+    }
+    return false;
+}
+
+static void note_lost_majorities(struct sim *sim)
+{
+    for (size_t i = 0; i < sim->group.group_count; i++) {
+        struct group_record *record = &sim->group.groups[i];
+        if (group_has_ended(&record->group) || record->may_be_abandoned) continue;
+        record->may_be_abandoned = group_has_lost_majority(sim, record);
+        if (record->may_be_abandoned) sim->checker.lease_holds = false;
+    }
+}
+
+void check_store_lost(struct sim *sim, struct sim_node *node)
+{
+    node->group.store_id = 0;
+    note_lost_majorities(sim);
+}
+
+void check_abandon_ordered(struct sim *sim)
+{
+    sim->checker.lease_holds = false;
+    for (size_t i = 0; i < sim->group.group_count; i++)
+        sim->group.groups[i].may_be_abandoned = true;
+}
+
+void check_group_fini(struct sim *sim)
+{
+    for (size_t i = 0; i < sim->group.group_count; i++) {
+        struct group_record *record = &sim->group.groups[i];
+        for (size_t j = 0; j < record->value_count; j++) consensus_value_destroy(record->values[j]);
+        memory_free(record->values);
+        metadata_destroy(record->metadata);
+    }
+    memory_free(sim->group.groups);
+}
+
+/* --- values --- */
+
+static bool has_on_disk(const struct sim_node *node, const struct consensus_value *value)
+{
+    struct consensus_store store = { 0 };
+    if (consensus_store_read(buffer_bytes(&node->group.file), &store) != ERR_NONE) return false;
+    bool has = stamp_compare(consensus_value_stamp(store.accepted), value->stamp) >= 0;
+    consensus_store_fini(&store);
+    return has;
+}
+
+/* A voter that has lost its store may have had the value. The founder's save commits the first
+ * value, and the leader's any that follows one with one or two voters. */
+static void check_on_disk(struct sim *sim, const struct group_record *record,
+                          const struct sim_node *node, const struct consensus_value *value)
+{
+    if (sim->options.keeps_no_disk || sim->group.was_rolled_back) return;
+    const struct consensus_value *last = group_last_value(record);
+    bool needs_majority = last != NULL && last->config.count > 2;
+    unsigned holders = 0;
+    for (unsigned i = 0; i < value->config.count; i++) {
+        const struct sim_node *voter = group_node_of(sim, &value->config.voters[i]);
+        holders += voter == NULL || has_on_disk(voter, value);
+    }
+    if (holders >= voter_config_majority(&value->config)) return;
+    for (uint32_t i = 0; i < sim->node_count && !needs_majority; i++)
+        if (has_on_disk(&sim->nodes[i], value)) return;
+    sim_fail(sim, "commit-on-disk",
+             "node %u applies version %llu, which %u of %u voters have saved", node->index,
+             (unsigned long long)value->stamp.version, holders, value->config.count);
+}
+
+static void note_last_value(struct sim *sim, struct group_record *record, struct sim_node *node,
+                            const struct consensus_value *value)
+{
+    check_on_disk(sim, record, node, value);
+    size_t count = (size_t)value->stamp.version + 1;
+    record->values = memory_realloc(record->values, count * sizeof(struct consensus_value *));
+    while (record->value_count < count) record->values[record->value_count++] = NULL;
+    struct metadata *metadata;
+    ensure(metadata_read(consensus_value_bytes(value), &metadata) == ERR_NONE);
+    if (record->metadata != NULL) check_moved_slots(sim, record->metadata, metadata);
+    if (record->metadata != NULL) metadata_destroy(record->metadata);
+    record->metadata = metadata;
+    record->group = metadata->group;
+    sim->group.committed_us = sim->now_us;
+    sim->group.commits++;
+}
+
+static bool fits_history(const struct group_record *record, const struct consensus_value *value)
+{
+    for (size_t version = 0; version < record->value_count; version++) {
+        const struct consensus_value *other = record->values[version];
+        if (other == NULL) continue;
+        if (version == value->stamp.version) return consensus_value_equal(other, value);
+        bool is_earlier = version < value->stamp.version;
+        if (is_earlier != (stamp_compare(other->stamp, value->stamp) < 0)) return false;
+    }
+    return true;
+}
+
+static void check_committed(struct sim *sim, struct sim_node *node, const struct group_view *view)
+{
+    struct consensus_value *value = view->store->committed;
+    struct group_record *record = record_of(sim, &view->metadata->group);
+    if (!fits_history(record, value)) {
+        if (sim->group.was_rolled_back) return;
+        sim_fail(sim, "one-history", "node %u has committed another version %llu than others have",
+                 node->index, (unsigned long long)value->stamp.version);
+        return;
+    }
+    bool is_last = value->stamp.version >= record->value_count;
+    if (is_last) note_last_value(sim, record, node, value);
+    consensus_value_assign(&record->values[value->stamp.version], value);
+    if (is_last) note_lost_majorities(sim);
+}
+
+/* A node in classic mode shows no value, so `off` is seen while it is only accepted. */
+static void look_for_off(struct sim *sim, struct sim_node *node, const struct group_view *view)
+{
+    const struct consensus_value *accepted = view->store->accepted;
+    if (accepted == NULL || stamp_compare(accepted->stamp, node->group.accepted) == 0) return;
+    node->group.accepted = accepted->stamp;
+    struct metadata *metadata;
+    ensure(metadata_read(consensus_value_bytes(accepted), &metadata) == ERR_NONE);
+    for (size_t i = 0; i < sim->group.group_count && metadata->group.phase == GROUP_OFF; i++)
+        sim->group.groups[i].may_be_off |= sim->group.groups[i].group.number == view->group_number;
+    metadata_destroy(metadata);
+}
+
+static bool is_member_in_force(const struct sim *sim, const struct sim_node *node)
+{
+    const struct group_record *record = group_in_force(sim);
+    if (record == NULL || sim->group.was_rolled_back || !sim->checker.lease_holds) return false;
+    return !node->is_classic && metadata_find_member(record->metadata, &node->id) != NULL;
+}
+
+/* A prepared node that has left must not be counted on, either. */
+static void check_stays(struct sim *sim, const struct sim_node *node)
+{
+    if (node->group.left_number == 0 || !is_member_in_force(sim, node)) return;
+    if (group_in_force(sim)->group.number != node->group.left_number) return;
+    sim_fail(sim, "no-classic-member", "node %u has returned to classic mode, but its group is on",
+             node->index);
+}
+
+void check_group_step(struct sim *sim, struct sim_node *node)
+{
+    struct group_view view;
+    cluster_group_view(node->core, &view);
+    struct group_node *seen = &node->group;
+    if (view.store != NULL) seen->store_id = view.store->me.store_id;
+    if (view.group_number != seen->group_number) seen->accepted = (struct stamp){ 0 };
+    bool is_new = view.group_number != seen->group_number || view.version != seen->version;
+    if (is_new && view.metadata != NULL) check_committed(sim, node, &view);
+    if (view.store != NULL) look_for_off(sim, node, &view);
+    if (seen->mode != MODE_CLASSIC && view.mode == MODE_CLASSIC) {
+        seen->left_number = seen->group_number;
+        check_stays(sim, node);
+    }
+    if (is_new && view.mode == MODE_CONSENSUS && seen->mode != MODE_CONSENSUS)
+        for (uint32_t i = 0; i < sim->node_count; i++) check_stays(sim, &sim->nodes[i]);
+    seen->mode = view.mode;
+    if (view.group_number != 0 || view.mode == MODE_CLASSIC) seen->group_number = view.group_number;
+    seen->version = view.version;
+}
+
+void check_classic_election(struct sim *sim, struct sim_node *winner)
+{
+    if (winner->group.mode != MODE_CLASSIC || !is_member_in_force(sim, winner)) return;
+    if (sim->group.valkey_us != 0 || !sim_is_primary(sim, winner->index)) return;
+    sim_fail(sim, "no-classic-election", "node %u wins a classic election while a group is on",
+             winner->index);
+}
+
+/* --- orders --- */
+
+void check_order_given(struct sim *sim, struct sim_node *node, const struct cluster_answer *answer)
+{
+    node->group.answer = *answer;
+    if (answer->is_pending && node->group.orders_pending++ == 0)
+        node->group.order_turn_us = sim->now_us;
+}
+
+void check_order_answered(struct sim *sim, struct sim_node *node,
+                          const struct cluster_answer *answer)
+{
+    if (node->group.orders_pending == 0) {
+        sim_fail(sim, "order-answered", "node %u answers an order that is not pending: %s",
+                 node->index, answer->text);
+        return;
+    }
+    node->group.orders_pending--;
+    node->group.order_turn_us = sim->now_us;
+    node->group.answer = *answer;
+    sim_note(sim, node, answer->text);
+}
+
+void check_group_second(struct sim *sim)
+{
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        struct sim_node *node = &sim->nodes[i];
+        if (node->is_classic && node->core != NULL) sim->group.valkey_us = sim->now_us;
+        if (node->state != NODE_RUNNING || node->group.orders_pending == 0) continue;
+        /* A tenth more for a slow clock; a node that stood still answers when it runs again. */
+        time_us due_us = node->group.order_turn_us + ORDER_TIMEOUT_MS * MS * 11 / 10;
+        if (sim->now_us > MAX(due_us, node->thaw_us + 100 * MS))
+            sim_fail(sim, "order-answered", "node %u has not answered a pending order", i);
+    }
+}

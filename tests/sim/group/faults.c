@@ -1,0 +1,177 @@
+/* Faults and orders that only histories with consensus draw. */
+#include "sim/group/faults.h"
+
+#include "sim/world.h"
+
+#include <stdio.h>
+
+uint32_t fault_aim(struct sim *sim, const struct fault *fault)
+{
+    unsigned found = NOBODY;
+    if (fault->aim == AIM_LEADER) found = sim_leader(sim);
+    if (fault->aim == AIM_PRIMARY) found = sim_owner_of(sim, fault->a * 5461 % SLOT_COUNT);
+    return found < sim->member_count ? found : fault->a;
+}
+
+/* --- processes and disks --- */
+
+void fault_crash_many(struct sim *sim, const struct fault *fault)
+{
+    for (uint32_t i = 0; i < sim->member_count; i++) {
+        if (!(fault->mask >> i % 64 & 1) && fault->number % 4 != 0) continue;
+        node_die(sim, &sim->nodes[i], fault->b % 2);
+    }
+}
+
+void fault_back_without_store(struct sim *sim, const struct fault *fault)
+{
+    if (sim->nodes[fault->a].state != NODE_DOWN) return;
+    sim_lose_store(sim, fault->a, fault->mask % 2);
+    sim_restart(sim, fault->a, RESTART_WITH_DATA);
+}
+
+void fault_set_step_trap(struct sim *sim, const struct fault *fault)
+{
+    unsigned most = fault->number % 2 ? 12 : 12 * sim->member_count;
+    sim->group.trap = (struct step_trap){ .countdown = 1 + (unsigned)(fault->mask % most),
+                                          .fault = (fault->mask >> 16) % STEP_FAULTS,
+                                          .freeze_ms = 1 + (time_ms)(fault->mask >> 32) % 5000 };
+}
+
+void step_trap_count(struct sim *sim, struct sim_node *node)
+{
+    struct step_trap *trap = &sim->group.trap;
+    if (trap->countdown == 0 || --trap->countdown > 0) return;
+    if (sim->options.is_verbose) printf("the trap springs at node %u\n", node->index);
+    if (trap->fault == STEP_FREEZE)
+        node_freeze(sim, node, trap->freeze_ms);
+    else if (trap->fault == STEP_ISOLATE)
+        sim_isolate(sim, node->index);
+    else
+        node_die(sim, node, trap->fault == STEP_POWER);
+    if (trap->fault == STEP_LOSE_STORE) sim_lose_store(sim, node->index, false);
+}
+
+/* Any graph: each pair is cut with the same chance, in both directions or in one. */
+void fault_cut_pairs(struct sim *sim, const struct fault *fault)
+{
+    struct prng prng;
+    prng_init(&prng, fault->mask);
+    uint64_t sixths = 1 + prng_below(&prng, 3);
+    bool is_one_way = prng_chance(&prng, 1, 4);
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        for (uint32_t j = 0; j < (is_one_way ? sim->node_count : i); j++) {
+            if (i == j || !prng_chance(&prng, sixths, 6)) continue;
+            sim_cut(sim, i, j);
+            if (!is_one_way) sim_cut(sim, j, i);
+        }
+    }
+}
+
+/* --- settings and versions --- */
+
+static void nobody_says(struct sim *sim, enum consensus_setting setting)
+{
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (sim->nodes[i].options.consensus == setting) sim_set_consensus(sim, i, CONSENSUS_AUTO);
+}
+
+void fault_say_no(struct sim *sim, const struct fault *fault)
+{
+    if (fault->mask % 8 != 0) nobody_says(sim, CONSENSUS_YES);
+    sim_set_consensus(sim, fault->a, CONSENSUS_NO);
+}
+
+void fault_say_yes(struct sim *sim, const struct fault *fault)
+{
+    if (fault->mask / 8 % 4 == 0) return; /* it stays off */
+    sim_set_consensus(sim, fault->a, CONSENSUS_YES);
+}
+
+void fault_downgrade(struct sim *sim, const struct fault *fault)
+{
+    if (sim->nodes[fault->a].options.is_witness) return;
+    /* Valkey takes no part in a formation. */
+    if (sim->options.by_formation && !sim_is_healthy(sim)) return;
+    if (fault->mask % 4 != 0) nobody_says(sim, CONSENSUS_YES);
+    sim_restart_as(sim, fault->a, true);
+}
+
+void fault_upgrade(struct sim *sim, const struct fault *fault)
+{
+    if (!sim->nodes[fault->a].is_classic) return;
+    sim_restart_as(sim, fault->a, false);
+    if (fault->mask / 4 % 2 == 0) sim_set_consensus(sim, fault->a, CONSENSUS_YES);
+}
+
+/* --- slots and roles --- */
+
+static unsigned sample_of(const struct fault *fault)
+{
+    return (unsigned)(fault->mask % SAMPLE_SLOTS);
+}
+
+static bool takes_orders(const struct sim *sim, uint32_t index)
+{
+    return index < sim->node_count && sim->nodes[index].state == NODE_RUNNING &&
+           sim->nodes[index].group.mode == MODE_CONSENSUS;
+}
+
+/* The owner of another slot, which the fault names. */
+static uint32_t target_of(struct sim *sim, const struct fault *fault)
+{
+    return sim_owner_of(sim, (unsigned)((fault->mask >> 8) % SLOT_COUNT));
+}
+
+/* Key by key, as the tools do it; or not at all, and SETSLOT NODE races with the clients. */
+void fault_begin_move(struct sim *sim, const struct fault *fault)
+{
+    unsigned sample = sample_of(fault), slot = sample * SAMPLE_STRIDE;
+    uint32_t from = sim_owner_of(sim, slot), to = target_of(sim, fault);
+    if (from == to || !takes_orders(sim, from) || !takes_orders(sim, to) || fault->b % 2) return;
+    if (!sim_set_slot(sim, to, slot, SET_SLOT_IMPORTING, from)) return;
+    if (!sim_set_slot(sim, from, slot, SET_SLOT_MIGRATING, to)) return;
+    struct sim_node *source = &sim->nodes[from], *target = &sim->nodes[to];
+    if (!data_may_write(sim, source) || !data_may_write(sim, target)) return;
+    uint64_t bit = (uint64_t)1 << sample;
+    target->data.keys.filled |= source->data.keys.filled & bit;
+    source->data.keys.filled &= ~bit;
+}
+
+void fault_end_move(struct sim *sim, const struct fault *fault)
+{
+    unsigned slot = sample_of(fault) * SAMPLE_STRIDE;
+    uint32_t from = sim_owner_of(sim, slot), to = target_of(sim, fault);
+    if (!takes_orders(sim, to)) return;
+    sim_set_slot(sim, to, slot, SET_SLOT_NODE, to);
+    if (takes_orders(sim, from)) sim_set_slot(sim, from, slot, SET_SLOT_NODE, to);
+    if (takes_orders(sim, fault->a)) sim_set_slot(sim, fault->a, slot, SET_SLOT_NODE, to);
+}
+
+void fault_delete_slot(struct sim *sim, const struct fault *fault)
+{
+    unsigned slot = sample_of(fault) * SAMPLE_STRIDE;
+    uint32_t owner = sim_owner_of(sim, slot);
+    if (!takes_orders(sim, owner)) return;
+    sim_order_slot(sim, owner, ORDER_DEL_SLOTS, slot);
+}
+
+void fault_add_slot(struct sim *sim, const struct fault *fault)
+{
+    uint32_t target = target_of(sim, fault);
+    if (!takes_orders(sim, target)) return;
+    sim_order_slot(sim, target, ORDER_ADD_SLOTS, sample_of(fault) * SAMPLE_STRIDE);
+}
+
+void fault_replicate(struct sim *sim, const struct fault *fault)
+{
+    uint32_t primary = target_of(sim, fault);
+    if (primary == NOBODY || !takes_orders(sim, fault->a)) return;
+    struct cluster_order order = { .type = ORDER_REPLICATE, .id = sim->nodes[primary].id };
+    sim_order(sim, fault->a, &order, NULL);
+}
+
+void fault_abandon(struct sim *sim, const struct fault *fault)
+{
+    sim_order(sim, fault->a, &(struct cluster_order){ .type = ORDER_ABANDON }, NULL);
+}

@@ -1,0 +1,31 @@
+/* Faults and operators of histories that use consensus; history.c has their table. */
+#ifndef EIR_TESTS_SIM_GROUP_FAULTS_H
+#define EIR_TESTS_SIM_GROUP_FAULTS_H
+
+#include "sim/history.h"
+
+/* faults.c */
+uint32_t fault_aim(struct sim *sim, const struct fault *fault); /* the node that it hits now */
+void fault_crash_many(struct sim *sim, const struct fault *fault);
+void fault_back_without_store(struct sim *sim, const struct fault *fault);
+void fault_set_step_trap(struct sim *sim, const struct fault *fault);
+void fault_cut_pairs(struct sim *sim, const struct fault *fault);
+void fault_say_no(struct sim *sim, const struct fault *fault);
+void fault_say_yes(struct sim *sim, const struct fault *fault);
+void fault_downgrade(struct sim *sim, const struct fault *fault);
+void fault_upgrade(struct sim *sim, const struct fault *fault);
+void fault_begin_move(struct sim *sim, const struct fault *fault);
+void fault_end_move(struct sim *sim, const struct fault *fault);
+void fault_delete_slot(struct sim *sim, const struct fault *fault);
+void fault_add_slot(struct sim *sim, const struct fault *fault);
+void fault_replicate(struct sim *sim, const struct fault *fault);
+void fault_abandon(struct sim *sim, const struct fault *fault);
+
+/* history.c */
+void group_history_draw(struct history *history, uint64_t seed);
+/* When everything is healed: what an operator has to do, where the nodes may wait for one. */
+void group_history_operate(struct sim *sim);
+/* When the nodes agree on the owners: they agree on the rest, and then commit nothing more. */
+void group_history_judge(const struct history *history, struct sim *sim);
+
+#endif

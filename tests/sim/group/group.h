@@ -1,0 +1,64 @@
+/* Consensus mode in the simulated world: what its files share with the rest of it.
+ *
+ *   history.c faults.c rolling.c   what happens to a world in consensus mode
+ *   check_values.c                 one history of committed values; orders are answered
+ *   check_writers.c                one writer for each slot; no write is lost
+ *   check_service.c                how long a slot may be without a writer
+ *   check_rest.c                   what holds when everything is healed
+ *   disk.c                         saves in the background; lost files; downgrades
+ */
+#ifndef EIR_TESTS_SIM_GROUP_GROUP_H
+#define EIR_TESTS_SIM_GROUP_GROUP_H
+
+#include "sim/model.h"
+
+/* disk.c */
+void disk_save_metadata(struct sim *sim, struct sim_node *node, struct buffer *file); /* takes it */
+void disk_on_metadata_saved(struct sim *sim, struct sim_node *node);
+void disk_save_conf_later(struct sim *sim, struct sim_node *node);
+void disk_on_conf_saved(struct sim *sim, struct sim_node *node);
+/* Of the saves under way, the oldest may have reached the disk. */
+void disk_process_died(struct sim *sim, struct sim_node *node);
+void disk_lose_metadata(struct sim *sim, struct sim_node *node, bool is_damaged);
+void disk_roll_back_metadata(struct sim *sim, struct sim_node *node);
+/* Leaves on the disk what a Valkey node would. */
+void disk_downgrade(struct sim *sim, struct sim_node *node);
+
+/* check_values.c */
+void check_group_step(struct sim *sim, struct sim_node *node); /* before its effects are done */
+void check_classic_election(struct sim *sim, struct sim_node *winner);
+void check_order_given(struct sim *sim, struct sim_node *node, const struct cluster_answer *answer);
+void check_order_answered(struct sim *sim, struct sim_node *node,
+                          const struct cluster_answer *answer);
+void check_group_second(struct sim *sim);
+void check_store_lost(struct sim *sim, struct sim_node *node);
+void check_abandon_ordered(struct sim *sim);
+void check_group_fini(struct sim *sim);
+/* The newest group, if it is on and nothing may have ended it; else NULL. */
+struct group_record *group_in_force(const struct sim *sim);
+const struct consensus_value *group_last_value(const struct group_record *record);
+/* The node that has this store, running or not; NULL: it is lost. */
+struct sim_node *group_node_of(const struct sim *sim, const struct voter_identity *identity);
+bool group_is_without_majority(const struct sim *sim, uint64_t number); /* for good */
+
+/* check_writers.c */
+/* Notes the node as the writer of each sample slot to which a client could write now. */
+void check_writer(struct sim *sim, struct sim_node *node);
+/* A client writes to the slot, or deletes its keys. False: the node does not take that. */
+bool group_write(struct sim *sim, struct sim_node *node, unsigned sample);
+void check_moved_slots(struct sim *sim, const struct metadata *before,
+                       const struct metadata *after);
+
+/* check_service.c */
+void check_changed(struct sim *sim);                            /* a fault begins or ends */
+void check_death(struct sim *sim, const struct sim_node *node); /* after its links have ended */
+void check_service(struct sim *sim);
+
+/* check_rest.c */
+void group_print_nodes(struct sim *sim); /* a line for each */
+
+/* faults.c */
+/* The node has taken a step of the protocol. */
+void step_trap_count(struct sim *sim, struct sim_node *node);
+
+#endif

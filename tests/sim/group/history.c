@@ -1,0 +1,236 @@
+/* Histories of worlds that use consensus: how they are drawn, and how their end is judged. */
+#include "sim/group/faults.h"
+
+#include "cluster/consensus/requests.h"
+#include "sim/world.h"
+
+/* --- drawing --- */
+
+static const struct {
+    unsigned primaries, replicas, witnesses;
+} shapes[] = {
+    { 1, 1, 0 }, { 1, 1, 0 }, { 1, 2, 0 }, { 1, 2, 0 }, { 1, 2, 0 }, { 1, 1, 1 }, { 1, 1, 1 },
+    { 2, 1, 0 }, { 2, 1, 0 }, { 3, 1, 0 }, { 3, 1, 0 }, { 3, 1, 0 }, { 5, 1, 0 }, { 3, 2, 0 },
+    { 3, 1, 1 }, { 2, 0, 0 }, { 3, 0, 0 }, { 1, 4, 0 }, { 2, 2, 0 }, { 4, 2, 0 },
+};
+
+static void draw_options(struct history *history, struct prng *prng)
+{
+    static const time_ms timeouts_ms[] = { 1000, 2000, 3000 };
+    static const time_ms silences_ms[] = { 0, 300, 600, 1000, 2000 };
+    struct sim_options *options = &history->options;
+    options->seed = prng_next(prng);
+    size_t shape = prng_below(prng, COUNT_OF(shapes));
+    time_ms timeout_ms = timeouts_ms[prng_below(prng, COUNT_OF(timeouts_ms))];
+    time_ms silence_ms = silences_ms[prng_below(prng, COUNT_OF(silences_ms))];
+    if (options->primaries == 0) {
+        options->primaries = shapes[shape].primaries;
+        options->replicas = shapes[shape].replicas;
+        options->witnesses = shapes[shape].witnesses;
+    }
+    if (options->node_timeout_ms == 0) options->node_timeout_ms = timeout_ms;
+    if (options->silence_timeout_ms == 0) options->silence_timeout_ms = silence_ms;
+    bool by_formation = prng_chance(prng, 1, 3);
+    options->by_formation |= by_formation && !options->never_by_formation;
+    time_ms spread_ms = prng_between(prng, 1, 3000);
+    if (prng_chance(prng, 1, 4)) options->start_spread_ms = spread_ms;
+    options->has_consensus = true;
+    options->poll_ms = 200;
+    options->drifts = prng_chance(prng, 1, 3);
+    options->spares = prng_chance(prng, 1, 5);
+    options->serves_partly = prng_chance(prng, 1, 2);
+}
+
+static enum fault_kind draw_kind(struct prng *prng)
+{
+    uint64_t total = 0;
+    for (unsigned i = 0; i < FAULT_KIND_COUNT; i++) total += history_group_weight(i);
+    uint64_t at = prng_below(prng, total);
+    unsigned kind = 0;
+    while (at >= history_group_weight(kind)) at -= history_group_weight(kind++);
+    return (enum fault_kind)kind;
+}
+
+static struct fault *draw_fault(struct history *history, struct prng *prng, enum fault_kind kind,
+                                time_ms at_ms)
+{
+    const struct sim_options *options = &history->options;
+    uint32_t count = options->primaries * (1 + options->replicas) + options->witnesses;
+    /* Some troubles end before anybody may notice, and some outlast every bound of service. */
+    static const time_ms timeouts[] = { 1, 1, 1, 5, 5, 12 };
+    time_ms most_ms = options->node_timeout_ms * timeouts[prng_below(prng, COUNT_OF(timeouts))];
+    ensure(history->fault_count < HISTORY_FAULTS_MAX);
+    struct fault *fault = &history->faults[history->fault_count++];
+    *fault = (struct fault){ .kind = kind, .at_ms = at_ms };
+    fault->duration_ms = prng_between(prng, 1, prng_chance(prng, 1, 8) ? 50 : most_ms);
+    fault->a = (uint32_t)prng_below(prng, count);
+    fault->b = (uint32_t)prng_below(prng, count);
+    fault->mask = prng_next(prng);
+    fault->number = 1 + (unsigned)prng_below(prng, 4);
+    fault->aim = (enum fault_aim)prng_below(prng, AIM_COUNT);
+    if (kind >= FAULT_FAILOVER && kind <= FAULT_TAKEOVER) fault->aim = AIM_NODE;
+    history->members_may_change |= history_is_destructive(kind);
+    return fault;
+}
+
+/* Most faults follow the one before closely: its consequences are then under way. */
+static time_ms draw_moment(const struct history *history, struct prng *prng)
+{
+    time_ms anywhen_ms = prng_between(prng, 0, history->active_ms - 1000);
+    if (history->fault_count == 0) return anywhen_ms;
+    const struct fault *last = &history->faults[history->fault_count - 1];
+    time_ms from_ms = last->at_ms + (prng_chance(prng, 1, 3) ? last->duration_ms : 0);
+    switch (prng_below(prng, 4)) {
+    case 0: return from_ms + prng_between(prng, 0, 100);
+    case 1: return from_ms + prng_between(prng, 0, 2 * history->options.node_timeout_ms);
+    default: return anywhen_ms;
+    }
+}
+
+void group_history_draw(struct history *history, uint64_t seed)
+{
+    struct prng prng;
+    prng_init(&prng, ~seed);
+    draw_options(history, &prng);
+    unsigned only = history->options.only_fault;
+    history->roll = (enum sim_roll)prng_below(&prng, ROLL_COUNT);
+    if (!prng_chance(&prng, 1, 10) || only > 0 || history->options.replicas == 0)
+        history->roll = ROLL_NONE;
+    history->awaits_start = prng_chance(&prng, 3, 4) || history->roll != ROLL_NONE;
+    history->active_ms = history->roll != ROLL_NONE ? 0 : prng_between(&prng, 5000, 30000);
+    if (history->roll != ROLL_NONE) return;
+    if (!history->awaits_start) draw_fault(history, &prng, FAULT_STEP_TRAP, 0)->number = 2;
+    for (uint64_t left = 1 + prng_below(&prng, 8); left > 0; left--) {
+        enum fault_kind kind = draw_kind(&prng);
+        time_ms at_ms = draw_moment(history, &prng);
+        const struct fault *fault = draw_fault(history, &prng, only > 0 ? only - 1 : kind, at_ms);
+        if (!prng_chance(&prng, 1, 4)) continue;
+        at_ms += prng_chance(&prng, 1, 2) ? fault->duration_ms : 0;
+        draw_fault(history, &prng, FAULT_STEP_TRAP, MAX(at_ms - 1, 0));
+    }
+}
+
+/* --- the operator --- */
+
+static void close_open_slots(struct sim *sim, struct sim_node *node)
+{
+    if (!node->status.import_or_migration_open || node->group.orders_pending > 0) return;
+    for (unsigned slot = 0; slot < SLOT_COUNT && node->core != NULL; slot += SAMPLE_STRIDE) {
+        struct slot_view view;
+        cluster_slot_view(node->core, slot, &view);
+        if (view.state != SLOT_STABLE) sim_set_slot(sim, node->index, slot, SET_SLOT_STABLE, 0);
+    }
+}
+
+/* Only sample slots were given up by an order. */
+static void assign_free_slots(struct sim *sim)
+{
+    uint32_t taker = sim_owner_of(sim, 1);
+    if (taker == NOBODY || sim->nodes[taker].group.orders_pending > 0) return;
+    if (!sim->nodes[taker].status.serves) return;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot += SAMPLE_STRIDE) {
+        if (sim_owner_of(sim, slot) != NOBODY) continue;
+        if (cluster_slot_owners(sim->nodes[taker].core)[slot] < 0)
+            sim_order_slot(sim, taker, ORDER_ADD_SLOTS, slot);
+    }
+}
+
+/* Whether the shard of the node has no copy left of what a primary of it has served. */
+static bool has_lost_all(const struct sim *sim, const struct sim_node *node)
+{
+    const struct group_record *record = group_in_force(sim);
+    if (record == NULL || sim->members_may_change) return true;
+    const struct metadata_member *me = metadata_find_member(record->metadata, &node->id);
+    if (me == NULL || me->shard == NO_SHARD) return false;
+    const struct metadata_shard *shard = &record->metadata->shards[me->shard];
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        const struct sim_data *data = &sim->nodes[i].data;
+        if (metadata_shard_of(record->metadata, &sim->nodes[i].id) != shard) continue;
+        struct shard_position position = { data->epoch.config_epoch, data->offset };
+        bool is_of_it = memcmp(data->epoch.shard_id, shard->id.hex, NODE_ID_SIZE) == 0;
+        if (data->has_synced && is_of_it && position_reaches(position, shard->minimum))
+            return false;
+    }
+    return true;
+}
+
+/* Two nodes that have both moved have no third one to tell them where. */
+static void introduce_a_pair(struct sim *sim)
+{
+    if (sim->member_count != 2 || sim->nodes[0].state != NODE_RUNNING) return;
+    ptrdiff_t at = cluster_peer_find(sim->nodes[0].core, &sim->nodes[1].id);
+    if (at < 0 || sim->nodes[0].ip_number == 1 || sim->nodes[1].ip_number == 2) return;
+    struct cluster_peer_view peer;
+    cluster_peer_view(sim->nodes[0].core, (size_t)at, &peer);
+    if (!peer.is_connected) sim_meet(sim, 0, 1);
+}
+
+void group_history_operate(struct sim *sim)
+{
+    introduce_a_pair(sim);
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        struct sim_node *node = &sim->nodes[i];
+        if (node->state != NODE_RUNNING) continue;
+        node_refresh(sim, node);
+        close_open_slots(sim, node);
+        if (node->status.needs_operator && node->group.orders_pending == 0 &&
+            node->group.mode == MODE_CONSENSUS && has_lost_all(sim, node)) {
+            sim_order(sim, i, &(struct cluster_order){ .type = ORDER_SERVE_EMPTY }, NULL);
+            node->data.was_emptied = false;
+        }
+        /* Voters that have come back as other nodes are never heard again. */
+        bool is_stuck = sim->members_may_change && node->group.mode != MODE_CLASSIC &&
+                        group_is_without_majority(sim, node->group.group_number);
+        if (is_stuck) sim_order(sim, i, &(struct cluster_order){ .type = ORDER_ABANDON }, NULL);
+    }
+    assign_free_slots(sim);
+}
+
+/* --- the end --- */
+
+static unsigned count_saying(const struct sim *sim, enum consensus_setting setting)
+{
+    unsigned count = 0;
+    for (uint32_t i = 0; i < sim->member_count; i++)
+        count += sim->nodes[i].options.consensus == setting;
+    return count;
+}
+
+/* The mode that the settings ask for; any, where they leave it to what has happened before. */
+static sim_condition final_condition(const struct sim *sim)
+{
+    if (sim->members_may_change) return sim_is_at_rest;
+    unsigned yes = count_saying(sim, CONSENSUS_YES), no = count_saying(sim, CONSENSUS_NO);
+    for (uint32_t i = 0; i < sim->member_count; i++)
+        if (sim->nodes[i].is_classic) return sim_is_at_rest;
+    if (no > 0) return yes == 0 ? sim_is_classic : sim_is_at_rest;
+    bool is_self_formed = sim->options.by_formation && sim->group.valkey_us == 0;
+    bool is_wanted = yes > 0 || is_self_formed || sim->options.witnesses > 0;
+    return is_wanted ? sim_has_consensus : sim_is_at_rest;
+}
+
+static bool is_final(struct sim *sim)
+{
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (sim->nodes[i].state == NODE_DOWN) sim_restart(sim, i, RESTART_WITH_DATA);
+    group_history_operate(sim);
+    return final_condition(sim)(sim);
+}
+
+void group_history_judge(const struct history *history, struct sim *sim)
+{
+    /* A group is founded ten seconds after the last one has ended. */
+    time_ms bound_ms = 10 * history->options.node_timeout_ms + 25000;
+    /* Better voters are chosen after a minute: one history in eight waits for that. */
+    time_ms quiet_ms = history->seed / 2 % 8 == 0 ? 70000 : history->options.node_timeout_ms * 2;
+    time_us until_us = sim->now_us + (bound_ms + 4 * quiet_ms) * MS;
+    for (;;) {
+        if (!sim_run_until(sim, is_final, bound_ms))
+            sim_fail(sim, "comes-to-rest", "no rest %lld ms after everything was healed: %s",
+                     (long long)bound_ms, sim->complaint);
+        time_us rests_ms = (sim->now_us - sim->group.committed_us) / MS;
+        if (sim->violation != NULL || rests_ms >= quiet_ms) return;
+        if (sim->now_us > until_us) sim_fail(sim, "comes-to-rest", "the commits do not end");
+        sim_run(sim, quiet_ms - rests_ms + 1);
+    }
+}

@@ -1,0 +1,91 @@
+/* The parts of the simulated world that consensus mode adds: the metadata file, pending orders,
+ * keys by slot, and what the checkers remember. */
+#ifndef EIR_TESTS_SIM_GROUP_MODEL_H
+#define EIR_TESTS_SIM_GROUP_MODEL_H
+
+#include "base/list.h"
+#include "cluster/group_view.h"
+#include "sim/sim.h"
+
+#define SAMPLE_SLOTS  64 /* writers touch these slots only: every 256th */
+#define SAMPLE_STRIDE (SLOT_COUNT / SAMPLE_SLOTS)
+
+/* What a node holds in the sample slots. */
+struct sim_keys {
+    uint32_t writes[SAMPLE_SLOTS]; /* the number of the last write to each; it may be a deletion */
+    uint64_t filled;               /* a bit for each that has keys */
+};
+
+struct group_node {
+    struct buffer file;       /* the durable metadata file */
+    struct buffer file_older; /* what a roll-back brings */
+    struct list saves;        /* of that file, oldest first; owned */
+    struct buffer conf_next;  /* nodes.conf on its way to the disk; empty: none is */
+
+    uint64_t key_answers; /* to CLUSTER_CHECK_KEYS, the oldest in the lowest bit */
+    unsigned key_answer_count;
+
+    uint64_t ticket;              /* of the last order */
+    unsigned orders_pending;      /* in this process */
+    time_us order_turn_us;        /* when the oldest of them had its turn */
+    struct cluster_answer answer; /* to the last order that has one */
+
+    bool may_have_begun; /* to take writes, in its last steps */
+
+    /* As after its last step. */
+    enum cluster_mode mode;
+    uint64_t group_number, version;
+    struct stamp accepted;
+    uint64_t left_number; /* of the last group from which it returned to classic mode */
+    uint64_t store_id;    /* the last one that it has shown; 0 once that store is lost */
+};
+
+/* A group, as far as any node has shown it. */
+struct group_record {
+    struct metadata_group group;
+    struct consensus_value **values; /* owned; the committed ones, by version; NULL: not seen */
+    size_t value_count;
+    struct metadata *metadata; /* owned; of the last value */
+    bool may_be_off;           /* a node has accepted `off` */
+    bool may_be_abandoned;     /* by order, or because most voters have lost their stores */
+};
+
+/* The process that could last acknowledge writes to a sample slot, and by which right. */
+struct writer_record {
+    bool is_set;
+    uint32_t node, process;
+    uint64_t epoch;
+    uint64_t group_number, version; /* 0: in classic mode */
+    time_us at_us;
+};
+
+enum step_fault { STEP_CRASH, STEP_POWER, STEP_FREEZE, STEP_ISOLATE, STEP_LOSE_STORE, STEP_FAULTS };
+
+/* Hits whichever node takes the n-th step of the consensus protocol: a message or a save. */
+struct step_trap {
+    unsigned countdown; /* 0: not set */
+    enum step_fault fault;
+    time_ms freeze_ms;
+};
+
+struct group_world {
+    struct group_record *groups; /* owned; in the order in which they were first seen */
+    size_t group_count;
+    time_us committed_us; /* when a new value was last seen */
+    uint64_t commits;
+
+    struct writer_record writers[SAMPLE_SLOTS];
+    uint32_t writes[SAMPLE_SLOTS]; /* acknowledged so far */
+    bool keeps_writes;             /* nothing has happened that may lose one */
+    bool was_rolled_back;          /* the protocol promises nothing any more */
+    time_us valkey_us;             /* when a Valkey node last ran; 0: never */
+
+    time_us changed_us;                /* when a fault last began or ended */
+    time_us changed_before_us;         /* the same, at an earlier moment */
+    time_us died_us;                   /* when a process last died */
+    bool death_is_evident;             /* all that died then closed their links in order */
+    time_us unserved_us[SAMPLE_SLOTS]; /* since when each could have had a writer; 0: it has */
+    struct step_trap trap;
+};
+
+#endif

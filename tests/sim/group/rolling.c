@@ -1,0 +1,86 @@
+/* Rolling restarts, upgrades and downgrades, as a StatefulSet makes them: one node is stopped,
+ * comes back with its disk, and is ready before the next one is stopped. No write may be lost. */
+#include "sim/world.h"
+
+#define STEP_MS 30000
+
+static bool is_ready(struct sim *sim, struct sim_node *node)
+{
+    if (node->state != NODE_RUNNING) return false;
+    node_refresh(sim, node);
+    bool is_replica = node->data.follows_ip != NOBODY;
+    if (!node->status.is_ok || (is_replica && node->data.stream != STREAM_FLOWING)) return false;
+    struct group_view view;
+    cluster_group_view(node->core, &view);
+    if (view.mode == MODE_CONSENSUS && !view.is_member) return false;
+    return is_replica || !node->status.is_owner || data_may_write(sim, node);
+}
+
+static bool is_down(struct sim *sim, struct sim_node *node)
+{
+    (void)sim;
+    return node->state == NODE_DOWN;
+}
+
+static bool is_replica(struct sim *sim, struct sim_node *node)
+{
+    return !sim_is_primary(sim, node->index) && is_ready(sim, node);
+}
+
+static void await(struct sim *sim, struct sim_node *node,
+                  bool (*holds)(struct sim *, struct sim_node *), const char *what)
+{
+    for (time_ms waited_ms = 0; sim->violation == NULL && !holds(sim, node); waited_ms += 20) {
+        if (waited_ms > STEP_MS)
+            sim_fail(sim, "rolling-goes-on", "node %u is not %s after %d ms", node->index, what,
+                     STEP_MS);
+        sim_run(sim, 20);
+    }
+}
+
+/* Only Eir hands over when it stops, and only to Eir. Else the operator orders a failover first. */
+static void fail_over(struct sim *sim, struct sim_node *primary)
+{
+    for (uint32_t i = 0; i < sim->node_count && sim_is_primary(sim, primary->index); i++) {
+        if (sim->nodes[i].data.follows != primary->index) continue;
+        if (!primary->is_classic && !sim->nodes[i].is_classic) continue;
+        await(sim, &sim->nodes[i], is_ready, "ready");
+        /* Voters refuse a second vote in one shard for two time-outs. */
+        sim_run(sim, 2 * sim->options.node_timeout_ms);
+        sim_failover(sim, i, FAILOVER_PLAIN);
+        await(sim, primary, is_replica, "replaced");
+        return;
+    }
+}
+
+static void roll_once(struct sim *sim, bool to_valkey)
+{
+    uint32_t first = (uint32_t)prng_below(&sim->prng, sim->member_count);
+    for (uint32_t i = 0; i < sim->member_count && sim->violation == NULL; i++) {
+        struct sim_node *node = &sim->nodes[(first + sim->member_count - i) % sim->member_count];
+        fail_over(sim, node);
+        sim_stop(sim, node->index);
+        await(sim, node, is_down, "down");
+        sim_run(sim, prng_between(&sim->prng, 1, prng_chance(&sim->prng, 1, 2) ? 300 : 8000));
+        sim_restart_as(sim, node->index, to_valkey && !node->options.is_witness);
+        await(sim, node, is_ready, "ready");
+        sim_run(sim, prng_between(&sim->prng, 1, 1000)); /* the period of the probe */
+    }
+}
+
+static void all_say(struct sim *sim, enum consensus_setting setting)
+{
+    for (uint32_t i = 0; i < sim->member_count; i++) sim_set_consensus(sim, i, setting);
+}
+
+void sim_roll(struct sim *sim, enum sim_roll roll)
+{
+    for (uint32_t i = 0; i < sim->member_count; i++) await(sim, &sim->nodes[i], is_ready, "ready");
+    sim_run(sim, 100);
+    sim->group.keeps_writes = true;
+    if (roll != ROLL_RESTART) all_say(sim, CONSENSUS_AUTO);
+    roll_once(sim, roll != ROLL_RESTART);
+    if (roll != ROLL_DOWN_AND_UP) return;
+    if (!sim->options.by_formation) all_say(sim, CONSENSUS_YES);
+    roll_once(sim, false);
+}

@@ -1,0 +1,242 @@
+/* Scenarios of failover, restart and recovery in consensus mode. */
+#include "sim/group/story_test.h"
+
+START_TEST(one_shard_replaces_its_killed_primary)
+{
+    struct sim *sim = shape_in_consensus(1, 2, _i);
+    sim_crash(sim, PRIMARY(0));
+    expect_within(sim, writer_of(sim, 0) != NOBODY, 500);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(a_witness_lets_a_pair_replace_its_silent_primary)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,
+                                                               .replicas = 1,
+                                                               .witnesses = 1,
+                                                               .seed = (uint64_t)_i,
+                                                               .by_formation = _i % 2 });
+    unsigned first = sim_owner_of(sim, 0);
+    sim_isolate(sim, first);
+    expect_within(sim, sim_may_write(sim, 1 - first), 3000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(three_shards_lose_all_their_primaries_at_once)
+{
+    struct sim *sim = shape_in_consensus(3, 1, _i);
+    for (unsigned i = 0; i < 3; i++) sim_crash(sim, PRIMARY(i));
+    /* One reset link makes a death a matter of silence. */
+    time_ms bound_ms = sim->group.death_is_evident ? 500 : 5000;
+    expect_within(sim,
+                  sim_may_write(sim, REPLICA(0, 0)) && sim_may_write(sim, REPLICA(1, 0)) &&
+                      sim_may_write(sim, REPLICA(2, 0)),
+                  bound_ms);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+/* In classic mode V is replaced without hearing of it, and P lives on the promises of V and W while
+ * the others replace P. */
+START_TEST(a_partial_partition_that_lasts_leaves_one_writer)
+{
+    struct sim *sim = shape_in_consensus(5, 1, _i);
+    const unsigned p = 0, v = 1, w = 2, replica = sim_index(sim, REPLICA(0, 0));
+    for (unsigned i = 0; i < sim_node_count(sim); i++) {
+        if (i != v && i != p) cut_both_ways(sim, v, i);
+        if (i != p && i != v && i != w) cut_both_ways(sim, p, i);
+    }
+    cut_both_ways(sim, w, replica);
+    expect_within(sim, sim_may_write(sim, replica), 20000);
+    expect_throughout(sim, !sim_may_write(sim, p), 20000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(a_replica_with_the_data_of_another_shard_never_wins_and_syncs_again)
+{
+    struct sim *sim = shape_in_consensus(3, 1, _i);
+    const unsigned mover = sim_index(sim, REPLICA(0, 0));
+    order_about(sim, PRIMARY(0), ORDER_BUMP_EPOCH, PRIMARY(0));
+    sim_run(sim, 1000); /* its data are of a later epoch than those of the second shard */
+    cut_both_ways(sim, mover, PRIMARY(1));
+    order_about(sim, mover, ORDER_REPLICATE, PRIMARY(1));
+    sim_restart(sim, mover, RESTART_WITH_DATA);
+    sim_crash(sim, REPLICA(1, 0));
+    sim_run(sim, 8000); /* the voters are chosen anew */
+    sim_crash(sim, PRIMARY(1));
+    sim_heal(sim);
+    expect_throughout(sim, !sim_is_primary(sim, mover), 8000);
+    sim_restart(sim, PRIMARY(1), RESTART_WITH_DATA);
+    sim_restart(sim, REPLICA(1, 0), RESTART_WITH_DATA);
+    expect_within(sim, sim_node(sim, mover)->data.stream == STREAM_FLOWING, 10000);
+    ck_assert(!sim_is_primary(sim, mover));
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(a_replica_too_old_to_stand_recovers_the_shard_once_its_primary_is_forgotten)
+{
+    struct sim *sim = shape_in_consensus(3, 1, _i);
+    sim_power_off(sim, REPLICA(0, 0));
+    sim_run(sim, 40000);
+    sim_crash(sim, PRIMARY(0));
+    sim_restart(sim, REPLICA(0, 0), RESTART_WITH_DATA);
+    expect_throughout(sim, writer_of(sim, 0) == NOBODY, 10000);
+    order_about(sim, PRIMARY(1), ORDER_FORGET, PRIMARY(0));
+    expect_within(sim, sim_may_write(sim, REPLICA(0, 0)), 10000);
+    ck_assert_uint_eq(view_of(sim, REPLICA(0, 0)).recoveries, 1);
+    sim_destroy(sim);
+}
+END_TEST
+
+START_TEST(a_shard_whose_nodes_have_all_restarted_goes_on_from_the_best_data)
+{
+    struct sim *sim = shape_in_consensus(1, 2, _i);
+    for (unsigned i = 0; i < 3; i++) sim_crash(sim, i);
+    uint64_t best = MAX(sim_offset(sim, 1), sim_offset(sim, 2));
+    sim_restart(sim, 0, RESTART_EMPTY);
+    sim_restart(sim, 1, RESTART_WITH_DATA);
+    expect_throughout(sim, writer_of(sim, 0) == NOBODY, 1000);
+    sim_restart(sim, 2, RESTART_WITH_DATA);
+    expect_within(sim, writer_of(sim, 0) != NOBODY, 10000);
+    ck_assert_uint_ge(sim_offset(sim, writer_of(sim, 0)), best);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+/* --- rolling --- */
+
+START_TEST(a_rolling_restart_downgrade_or_upgrade_loses_no_write)
+{
+    static const struct sim_options shapes[] = {
+        { .primaries = 1, .replicas = 1 },
+        { .primaries = 1, .replicas = 2 },
+        { .primaries = 2, .replicas = 1 },
+        { .primaries = 3, .replicas = 1 },
+    };
+    struct sim_options options = shapes[_i % COUNT_OF(shapes)];
+    enum sim_roll roll = ROLL_RESTART + _i / COUNT_OF(shapes);
+    options.seed = (uint64_t)_i;
+    struct sim *sim = world_in_consensus(options);
+    sim_roll(sim, roll);
+    heal_and_finish(sim, roll == ROLL_DOWNGRADE ? sim_is_classic : sim_has_consensus);
+}
+END_TEST
+
+static bool has_three_living_voters(struct sim *sim, sim_who viewer)
+{
+    struct group_view view = view_of(sim, viewer);
+    return view.is_member && view.voter_count == 3 && view.voters_reachable == 3 &&
+           is_voter(sim, viewer, viewer);
+}
+
+/* Each node comes back under a new id, and takes the vote of the old one when that has failed. */
+START_TEST(a_rolling_restart_without_disks_keeps_the_data_if_it_waits_for_the_voters)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){
+        .primaries = 1, .replicas = 2, .seed = (uint64_t)_i, .by_formation = true });
+    sim->group.keeps_writes = true;
+    for (unsigned i = 0; i < 3; i++) {
+        sim_stop(sim, i);
+        expect_within(sim, sim_core(sim, i) == NULL, 10000);
+        sim_restart(sim, i, RESTART_WIPED);
+        expect_within(sim, has_three_living_voters(sim, i), 30000);
+        expect_within(sim, sim_node(sim, i)->data.stream == STREAM_FLOWING, 30000);
+    }
+    expect_throughout(sim, writer_of(sim, 0) != NOBODY, 5000);
+    sim_destroy(sim);
+}
+END_TEST
+
+/* --- voters --- */
+
+/* A fourth voter beside a dead one would need three answers, and cannot be withdrawn. */
+START_TEST(a_new_voter_that_dies_while_it_replaces_a_dead_one_stops_nothing)
+{
+    struct sim *sim = shape_in_consensus(1, 3, _i);
+    unsigned dead = NOBODY, next = NOBODY, leader = sim_leader(sim);
+    for (unsigned i = 1; i < 4; i++) {
+        if (!is_voter(sim, 0, i))
+            next = i;
+        else if (i != leader)
+            dead = i;
+    }
+    ck_assert(next != NOBODY && dead != NOBODY);
+    sim_crash(sim, dead);
+    expect_within(sim, is_voter(sim, leader, next), 10000);
+    sim_crash(sim, next);
+    expect_throughout(sim, sim_may_write(sim, PRIMARY(0)), 15000);
+    ck_assert_uint_eq(view_of(sim, 0).voter_count, 1);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+/* A node that returns is killed, a millisecond later in each run, while the voters grow. */
+START_TEST(a_sole_voter_goes_on_whenever_a_returning_node_dies)
+{
+    struct sim *sim = shape_in_consensus(1, 2, 1);
+    sim_crash(sim, 1);
+    expect_within(sim, view_of(sim, 0).voter_count == 1, 10000);
+    sim_crash(sim, 2);
+    expect_throughout(sim, sim_may_write(sim, 0), 5000);
+    sim_restart(sim, 1, RESTART_WITH_DATA);
+    expect_throughout(sim, sim_may_write(sim, 0), 3000);
+    sim_restart(sim, 2, RESTART_WITH_DATA);
+    expect_within(sim, is_voter(sim, 0, 2), 5000);
+    sim_run(sim, _i);
+    sim_crash(sim, 1 + _i % 2);
+    sim_run(sim, 500);
+    expect_throughout(sim, sim_may_write(sim, 0), 10000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(a_leader_that_stops_or_is_forgotten_passes_on_its_leadership)
+{
+    struct sim *sim = shape_in_consensus(1, 4, _i);
+    unsigned first = sim_leader(sim), heir = (first + 1) % 5;
+    if (sim_is_primary(sim, first)) {
+        sim_failover(sim, heir, FAILOVER_PLAIN);
+        expect_within(sim, sim_may_write(sim, heir), 5000);
+        sim_run(sim, 1000);
+    }
+    unsigned leader = sim_leader(sim), other = writer_of(sim, 0);
+    if (_i % 2 == 0) {
+        sim_stop(sim, leader);
+        expect_within(sim, sim_core(sim, leader) == NULL, 4000);
+        expect_within(sim, sim_leader(sim) != NOBODY, 20);
+    } else {
+        order_about(sim, other, ORDER_FORGET, leader);
+        ck_assert(!is_voter(sim, other, leader));
+        ck_assert_uint_eq(view_of(sim, other).metadata->member_count, 4);
+    }
+    expect_throughout(sim, writer_of(sim, 0) != NOBODY, 5000);
+    sim_destroy(sim);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tcase = tcase_create("group failover");
+    tcase_add_loop_test(tcase, one_shard_replaces_its_killed_primary, 1, 4);
+    tcase_add_loop_test(tcase, a_witness_lets_a_pair_replace_its_silent_primary, 1, 5);
+    tcase_add_loop_test(tcase, three_shards_lose_all_their_primaries_at_once, 1, 6);
+    tcase_add_loop_test(tcase, a_partial_partition_that_lasts_leaves_one_writer, 1, 4);
+    tcase_add_loop_test(tcase, a_replica_with_the_data_of_another_shard_never_wins_and_syncs_again,
+                        1, 3);
+    tcase_add_loop_test(
+        tcase, a_replica_too_old_to_stand_recovers_the_shard_once_its_primary_is_forgotten, 1, 3);
+    tcase_add_loop_test(tcase, a_shard_whose_nodes_have_all_restarted_goes_on_from_the_best_data, 1,
+                        4);
+    tcase_add_loop_test(tcase, a_rolling_restart_downgrade_or_upgrade_loses_no_write, 0, 12);
+    tcase_add_loop_test(
+        tcase, a_rolling_restart_without_disks_keeps_the_data_if_it_waits_for_the_voters, 1, 4);
+    tcase_add_loop_test(tcase, a_new_voter_that_dies_while_it_replaces_a_dead_one_stops_nothing, 1,
+                        4);
+    tcase_add_loop_test(tcase, a_sole_voter_goes_on_whenever_a_returning_node_dies, 0, 12);
+    tcase_add_loop_test(tcase, a_leader_that_stops_or_is_forgotten_passes_on_its_leadership, 1, 5);
+    return run_stories(tcase, "group failover");
+}
