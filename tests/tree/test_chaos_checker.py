@@ -10,7 +10,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from chaoslib.checker import KINDS, find_anomalies, find_outages  # noqa: E402
 from chaoslib.history import (ACKNOWLEDGED, REFUSED, UNKNOWN, Audit, Copies, Episode,  # noqa: E402
-                              History, Incident, Read, Write)
+                              History, Incident, Read, Sample, Write)
 from chaoslib.report import summarize  # noqa: E402
 
 KEY = "list{1}:0"
@@ -150,6 +150,35 @@ class Successors(Case):
         self.expect(other_writes_lost=1)
 
 
+class TwoWriters(Case):
+    """No audit follows, and each write has a key of its own: only the order tells."""
+
+    def writes(self, *places, **fields):
+        for value, at in enumerate(places, 1):
+            self.write(value, value, 1, at, key="list{1}:%d" % value,
+                       **(fields if at is NEW else {}))
+
+    def test_a_node_that_writes_before_and_after_another_is_a_second_writer(self):
+        self.writes(OLD, NEW, OLD, OLD)
+        self.expect(two_writers=1)
+
+    def test_equal_epochs_hide_nothing(self):
+        self.writes(OLD, dict(node=1, epoch=1), OLD)
+        self.expect(two_writers=1)
+
+    def test_a_node_may_regain_the_slot_with_a_new_epoch(self):
+        self.writes(OLD, NEW, dict(node=0, epoch=3))
+        self.expect()
+
+    def test_both_ends_of_a_move_by_keys_write(self):
+        self.writes(OLD, NEW, OLD, is_asking=True)
+        self.expect()
+
+    def test_a_write_that_overlaps_either_has_no_order(self):
+        self.writes(OLD, NEW, OLD, took=1.5)
+        self.expect()
+
+
 class Replicas(Case):
     def setUp(self):
         super().setUp()
@@ -184,6 +213,44 @@ class Service(Case):
         self.write(1, 1, 1, took=2)
         self.write(2, 2, outcome=UNKNOWN, took=2, key="list{2}:0")
         self.assertEqual(find_outages(self.history), [(1, 4)])
+
+
+class ServiceWithAMajority(Case):
+    """No write is accepted from second 1 to second 20."""
+
+    def setUp(self):
+        super().setUp()
+        self.history.outage_max = 6
+        self.write(1, 1, outcome=REFUSED)
+        self.write(2, 20, 1)
+
+    def samples(self, times=range(30), voters=(0, 1, 2), up=(1, 2, 3), cut=(), fit=((0, 3),)):
+        self.history.samples += [Sample(time, voters, up, cut, {"{1}": fit}) for time in times]
+
+    def test_a_majority_and_a_fit_replica_have_to_serve(self):
+        self.samples()
+        self.expect(shards_without_service=1)
+        self.assertFalse(summarize([self.history])["passed"])
+
+    def test_a_cut_outside_of_them_is_no_excuse(self):
+        self.samples(up=(0, 1, 2, 3), cut=((0, 1), (0, 2), (0, 3)))
+        self.expect(shards_without_service=1)
+
+    def test_each_missing_condition_is_one(self):
+        for lack in (dict(up=(1, 3)), dict(up=(1, 2)), dict(cut=((1, 2),)), dict(cut=((2, 3),)),
+                     dict(voters=(0,)), dict(voters=(-1, -1, 1)), dict(fit=((0,),)),
+                     dict(fit=((0, 3), (4, 5)))):
+            self.history.samples.clear()
+            self.samples(**lack)
+            self.expect()
+
+    def test_the_time_begins_with_the_conditions_and_ends_with_the_outage(self):
+        self.samples(range(15), up=(3,))
+        self.samples(range(15, 30))
+        self.expect()
+
+    def test_classic_mode_has_no_samples_and_no_verdict(self):
+        self.expect()
 
 
 class Report(Case):

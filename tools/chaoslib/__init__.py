@@ -4,6 +4,7 @@
     faults    the kinds of fault, one row each
     clients   the workload
     audit     reads every copy of the data between two faults
+    observer  samples the voters, and which nodes live and reach each other
     topology  what an operator sees and does: form, wait for recovery, restore the shape
     nodes     the server processes
     network   their namespaces, and cuts between them

@@ -10,7 +10,7 @@ import itertools
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-from .history import ACKNOWLEDGED, REFUSED, Copies, History, Read, Values, Write, tag_of
+from .history import ACKNOWLEDGED, REFUSED, Copies, History, Read, Sample, Values, Write, tag_of
 
 OUTAGE_MIN_SECONDS = 0.25  # anything shorter may be a busy machine
 
@@ -75,6 +75,29 @@ class Key:
 
 
 Found = Iterator[tuple[float, str]]
+
+
+def keys_of(history: History) -> list[Key]:
+    keys: dict[str, Key] = {}
+
+    def key_of(name: str) -> Key:
+        return keys.get(name) or keys.setdefault(name, Key(name))
+    for write in history.writes:
+        key_of(write.key).writes[write.value] = write
+    for read in history.reads:
+        key_of(read.key).reads.append(read)
+    for audit in history.audits:
+        for copies in audit.copies:
+            key_of(copies.key).audits.append((audit.start, copies))
+    return list(keys.values())
+
+
+def writes_by_tag(history: History) -> dict[str, list[Write]]:
+    by_tag = collections.defaultdict(list)
+    for write in history.writes:
+        if tag := tag_of(write.key):
+            by_tag[tag].append(write)
+    return by_tag
 
 
 def is_prefix(short: Values, long: Values) -> bool:
@@ -168,12 +191,38 @@ def stale_reads(key: Key) -> Found:
                 break
 
 
-def two_writers(key: Key) -> Found:
+def superseded_writes(key: Key) -> Iterator[tuple[Write, Write]]:
+    """Lost writes, each with an earlier one of a successor, going by the epochs."""
     surviving = key.surviving()
     for _, late in key.lost():
         first = next((write for write in surviving if is_superseded(late, write)), None)
         if first:
-            yield late.start, "took %s after %s" % (describe(late), describe(first))
+            yield late, first
+
+
+def interrupted_writes(writes: list[Write]) -> Iterator[tuple[Write, Write]]:
+    """Writes of one slot, each with one that another node acknowledged between it and the previous
+    write of its own node and epoch. This holds whichever keys they went to, whichever survived, and
+    whichever epoch is higher: a node that regains a slot does so with a new epoch."""
+    writes = sorted((write for write in writes if write.outcome == ACKNOWLEDGED
+                     and not write.is_asking), key=lambda write: write.end)
+    previous: dict[tuple[int, int], int] = {}  # by node and epoch: an index
+    for at, write in enumerate(writes):
+        before = previous.get((write.node, write.epoch), at)
+        previous[write.node, write.epoch] = at
+        for other in writes[before:at]:
+            if (other.node != write.node and writes[before].end < other.start
+                    and other.end < write.start):
+                yield write, other
+                break
+
+
+def two_writers(history: History) -> Found:
+    found = {late: first for writes in writes_by_tag(history).values()
+             for late, first in interrupted_writes(writes)}
+    found.update(pair for key in keys_of(history) for pair in superseded_writes(key))
+    for late, first in found.items():
+        yield late.start, "%s took %s after %s" % (late.key, describe(late), describe(first))
 
 
 def diverged_replicas(key: Key) -> Found:
@@ -182,50 +231,6 @@ def diverged_replicas(key: Key) -> Found:
             if not (is_prefix(copies.primary, values) and is_prefix(values, copies.primary_after)):
                 yield time, "differs between replica %d (%d values) and its primary (%d)" % (
                     node, len(values), len(copies.primary))
-
-
-class Kind(NamedTuple):
-    name: str
-    find: Callable[[Key], Found] | None  # None: the run records it as an incident
-    is_violation: bool = True
-
-
-KINDS = [
-    Kind("older_keys_lost", older_keys_lost),
-    Kind("confirmed_writes_lost", confirmed_writes_lost),
-    Kind("other_writes_lost", other_writes_lost, is_violation=False),
-    Kind("duplicated_writes", duplicated_writes),
-    Kind("reordered_writes", reordered_writes),
-    Kind("unexpected_values", unexpected_values),
-    Kind("stale_reads", stale_reads),
-    Kind("two_writers", two_writers),
-    Kind("diverged_replicas", diverged_replicas),
-    Kind("crashes", None),
-    Kind("failed_recoveries", None),
-]
-
-
-def keys_of(history: History) -> list[Key]:
-    keys: dict[str, Key] = {}
-
-    def key_of(name: str) -> Key:
-        return keys.get(name) or keys.setdefault(name, Key(name))
-    for write in history.writes:
-        key_of(write.key).writes[write.value] = write
-    for read in history.reads:
-        key_of(read.key).reads.append(read)
-    for audit in history.audits:
-        for copies in audit.copies:
-            key_of(copies.key).audits.append((audit.start, copies))
-    return list(keys.values())
-
-
-def find_anomalies(history: History) -> list[Anomaly]:
-    found = [Anomaly(kind.name, time, "%s %s" % (key.name, text))
-             for key in keys_of(history) for kind in KINDS if kind.find
-             for time, text in kind.find(key)]
-    found += [Anomaly(*incident) for incident in history.incidents]
-    return sorted(found, key=lambda anomaly: anomaly.time)
 
 
 def slot_outages(writes: list[Write]) -> Iterator[Outage]:
@@ -243,15 +248,76 @@ def slot_outages(writes: list[Write]) -> Iterator[Outage]:
 
 def find_outages(history: History) -> list[Outage]:
     """The disjoint periods in which some slot accepted no write from any client."""
-    by_tag = collections.defaultdict(list)
-    for write in history.writes:
-        if tag := tag_of(write.key):
-            by_tag[tag].append(write)
     merged: list[Outage] = []
-    for outage in sorted(outage for writes in by_tag.values() for outage in slot_outages(writes)
+    for outage in sorted(outage for writes in writes_by_tag(history).values()
+                         for outage in slot_outages(writes)
                          if outage.end - outage.start >= OUTAGE_MIN_SECONDS):
         if merged and outage.start <= merged[-1].end:
             merged[-1] = Outage(merged[-1].start, max(merged[-1].end, outage.end))
         else:
             merged.append(outage)
     return merged
+
+
+def has_majority(sample: Sample, node: int) -> bool:
+    """Whether the node and a majority of the voters all live and reach each other."""
+    for voters in itertools.combinations(sample.voters, len(sample.voters) // 2 + 1):
+        nodes = sorted({node, *voters})
+        if set(nodes).issubset(sample.up) and not any(
+                pair in sample.cut for pair in itertools.combinations(nodes, 2)):
+            return True
+    return False
+
+
+def has_to_serve(sample: Sample, tag: str) -> bool:
+    return tag in sample.fit and all(any(has_majority(sample, node) for node in nodes)
+                                     for nodes in sample.fit[tag])
+
+
+def shards_without_service(history: History) -> Found:
+    """Each change of the nodes that are up or of the cuts is a new fault, with time of its own."""
+    for tag, writes in writes_by_tag(history).items():
+        for outage in slot_outages(writes):
+            if outage.end - outage.start <= history.outage_max:
+                continue
+            samples = [one for one in history.samples if outage.start <= one.time <= outage.end]
+            for (is_due, _, _), run in itertools.groupby(
+                    samples, lambda one: (has_to_serve(one, tag), one.up, one.cut)):
+                times = [one.time for one in run]
+                if is_due and times[-1] - times[0] > history.outage_max:
+                    yield times[0], ("%s accepted no write for %.1f s, although a majority of the "
+                                     "voters and a fit node of its shard reached each other"
+                                     % (tag, times[-1] - times[0]))
+
+
+class Kind(NamedTuple):
+    name: str
+    find: Callable[[Key], Found] | None = None  # with neither, the run records it as an incident
+    find_in_history: Callable[[History], Found] | None = None
+    is_violation: bool = True
+
+
+KINDS = [
+    Kind("older_keys_lost", older_keys_lost),
+    Kind("confirmed_writes_lost", confirmed_writes_lost),
+    Kind("other_writes_lost", other_writes_lost, is_violation=False),
+    Kind("duplicated_writes", duplicated_writes),
+    Kind("reordered_writes", reordered_writes),
+    Kind("unexpected_values", unexpected_values),
+    Kind("stale_reads", stale_reads),
+    Kind("two_writers", find_in_history=two_writers),
+    Kind("shards_without_service", find_in_history=shards_without_service),
+    Kind("diverged_replicas", diverged_replicas),
+    Kind("crashes"),
+    Kind("failed_recoveries"),
+]
+
+
+def find_anomalies(history: History) -> list[Anomaly]:
+    found = [Anomaly(kind.name, time, "%s %s" % (key.name, text))
+             for key in keys_of(history) for kind in KINDS if kind.find
+             for time, text in kind.find(key)]
+    found += [Anomaly(kind.name, time, text) for kind in KINDS if kind.find_in_history
+              for time, text in kind.find_in_history(history)]
+    found += [Anomaly(*incident) for incident in history.incidents]
+    return sorted(found, key=lambda anomaly: anomaly.time)

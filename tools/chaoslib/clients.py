@@ -1,7 +1,9 @@
 """The workload: clients that append unique values to lists and read them, at a bounded rate.
 
 Clients use a few slots. Every host has a client for each of them, so any partition has clients
-on both sides, and a client that waits for one shard does not keep another shard idle."""
+on both sides, and a client that waits for one shard does not keep another shard idle. Every
+node also has a pinned writer, which obeys no redirection: it shows when a primary that was replaced
+goes on writing."""
 import contextlib
 import functools
 import itertools
@@ -47,6 +49,8 @@ class Workload:
         self.slots = [(2 * index + 1) * SLOT_COUNT // (2 * count) for index in range(count)]
         self.pause_seconds = count * len(cluster.nodes) / rate
         self.key_seconds = 2 * WRITES_PER_KEY * count / rate
+        self.pinned_pause_seconds = 2 * len(cluster.nodes) / rate  # they add half of the rate
+        self.pinned: dict[Node, int] = {}  # the slot for each pinned writer
         self.values = itertools.count(1)
         self.is_over = threading.Event()
         self.errors: list[Exception] = []
@@ -61,6 +65,7 @@ class Workload:
     def running(self, seed: int) -> Iterator[None]:
         clients = [LaneClient(self, home, slot, seed)
                    for home in self.cluster.nodes for slot in self.slots]
+        clients += [PinnedWriter(self, home, seed) for home in self.cluster.nodes]
         for client in clients:
             client.start()
         try:
@@ -78,6 +83,7 @@ class LaneClient(threading.Thread):
         super().__init__(daemon=True)
         self.workload, self.home, self.slot = workload, home, slot
         self.random = random.Random("%d/%d/%d" % (seed, home.index, slot))
+        self.pause_seconds = workload.pause_seconds
         self.owner = home  # as far as this client knows
         self.connections: dict[Node, Any] = {}
 
@@ -85,7 +91,7 @@ class LaneClient(threading.Thread):
         workload = self.workload
         try:
             with self.home.network.inside(self.home.index):
-                while not workload.is_over.wait(self.random.uniform(0, 2 * workload.pause_seconds)):
+                while not workload.is_over.wait(self.random.uniform(0, 2 * self.pause_seconds)):
                     self.operate()
         except Exception as error:  # an incomplete history must not be checked
             workload.errors.append(error)
@@ -165,3 +171,19 @@ class LaneClient(threading.Thread):
         self.workload.history.reads.append(
             Read(key, values_of(reply), node.index, start, self.workload.now(), epoch, is_asking))
         return None
+
+
+class PinnedWriter(LaneClient):
+    """Writes to the node on its own host, whatever that answers."""
+
+    def __init__(self, workload: Workload, home: Node, seed: int) -> None:
+        super().__init__(workload, home, -1, seed)
+        self.pause_seconds = workload.pinned_pause_seconds
+
+    def operate(self) -> None:
+        slot = self.workload.pinned.get(self.home)
+        if slot is not None:
+            self.write(self.home, self.workload.key(slot), is_asking=False)
+
+    def confirm(self, node: Node) -> bool:
+        return False  # WAIT would idle just when the node is cut off

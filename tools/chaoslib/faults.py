@@ -4,17 +4,20 @@ Each begins in a healthy cluster whose replicas are in sync, and none may destro
 nodes of a shard. So the checker never has to allow the loss of a confirmed write."""
 import contextlib
 import dataclasses
+import itertools
 import random
 import signal
 import time
 from collections.abc import Callable, Iterator
 from typing import ContextManager, NamedTuple
 
-from .network import Network, packets
+from .network import Network, Rule, packets
 from .nodes import BUS_PORT, PORT, Node
+from .observer import Observer
 from .topology import Cluster, NotYet, Shard, owner_of, view_of
 
 FAILOVER_SECONDS = 6.0  # a server aborts a manual failover after five
+CASCADE_NODES_MAX = 3
 
 
 @dataclasses.dataclass
@@ -22,9 +25,11 @@ class Scene:
     """The cluster and the random source that a fault uses."""
     cluster: Cluster
     network: Network
+    observer: Observer
     shards: list[Shard]  # as they were before the fault
     slots: list[int]  # that clients use
     node_timeout: float
+    silence_timeout: float
     random: random.Random
     tell: Callable[[str], None]
 
@@ -33,7 +38,7 @@ class Scene:
         return "%s %d" % ("primary" if is_primary else "replica", node.index)
 
     def shard_of(self, node: Node) -> Shard:
-        return next(shard for shard in self.shards if node in (shard.primary, *shard.replicas))
+        return next(shard for shard in self.shards if node in shard.nodes)
 
     def victim(self) -> Node:
         shard = self.random.choice(self.shards)
@@ -68,6 +73,7 @@ Disturbance = Callable[[Scene, Node], ContextManager[None]]
 
 @contextlib.contextmanager
 def killed(scene: Scene, node: Node) -> Iterator[None]:
+    scene.observer.unfit.add(node)
     node.kill()
     scene.tell("SIGKILL to " + scene.name(node))
     yield
@@ -77,6 +83,7 @@ def killed(scene: Scene, node: Node) -> Iterator[None]:
 @contextlib.contextmanager
 def stopped(scene: Scene, node: Node) -> Iterator[None]:
     scene.tell("SIGTERM to " + scene.name(node))
+    scene.observer.unfit.add(node)
     node.stop()
     yield
     node.start()
@@ -91,13 +98,13 @@ def paused(scene: Scene, node: Node) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def cut(scene: Scene, text: str, *rules: str) -> Iterator[None]:
+def cut(scene: Scene, text: str, *rules: Rule) -> Iterator[None]:
     with scene.network.dropping(*rules):
         scene.tell(text)
         yield
 
 
-def both_ways(one: list[int], other: list[int], *ports: int) -> tuple[str, str]:
+def both_ways(one: list[int], other: list[int], *ports: int) -> tuple[Rule, Rule]:
     return packets(one, other, ports), packets(other, one, ports)
 
 
@@ -133,6 +140,52 @@ def partitioned(scene: Scene, node: Node) -> ContextManager[None]:
     return cut(scene, "cut nodes %s from %s" % (side, rest), *both_ways(side, rest))
 
 
+def partly_cut(scene: Scene, node: Node) -> ContextManager[None]:
+    """The node loses most of its links, and so does a second one, which may go on supporting it
+    without hearing of a failover. The others lose few. Some cuts are in one direction only."""
+    weak = {node.index, scene.random.choice(scene.others())}
+    chances = scene.random.choice([0.05, 0.25]), scene.random.choice([0.5, 0.8]), 0.0
+    links = [scene.random.sample(pair, 2) for pair in itertools.combinations(scene.others(), 2)
+             if scene.random.random() < chances[len(weak.intersection(pair))]]
+    rules: list[Rule] = []
+    names = []
+    for one, other in links or [[node.index, scene.random.choice(scene.others(node))]]:
+        is_one_way = scene.random.random() < 0.3
+        rules += both_ways([one], [other])[:1 if is_one_way else 2]
+        names.append("%d%s%d" % (one, ">" if is_one_way else "-", other))
+    return cut(scene, "cut the links " + " ".join(names), *rules)
+
+
+def bridged(scene: Scene, node: Node) -> ContextManager[None]:
+    """Two groups are cut from each other, and the remaining nodes reach both. The rest of the
+    node's shard is in the other group, so that a successor cannot tell it of the failover."""
+    mates = [other.index for other in scene.shard_of(node).nodes if other is not node]
+    free = [index for index in scene.others(node) if index not in mates]
+    scene.random.shuffle(free)
+    if not free:  # one shard: one of its nodes is the bridge
+        mates.remove(scene.random.choice(mates))
+    first, second = sorted(scene.random.randrange(max(len(free), 1)) for _ in range(2))
+    side = sorted([node.index, *free[:first]])
+    rest = sorted(mates + free[first:second] or free[-1:])
+    return cut(scene, "cut nodes %s from %s, and from no others" % (side, rest),
+               *both_ways(side, rest))
+
+
+def cornered(scene: Scene, node: Node) -> ContextManager[None]:
+    """The node reaches only as many primaries as it needs for a lease in classic mode. The first of
+    them reaches no other node, so it may be replaced and go on voting, unaware of that."""
+    shard = scene.shard_of(node)
+    primaries = [other.primary for other in scene.shards if other != shard]
+    first, *rest = scene.random.sample(primaries, len(scene.shards) // 2)
+    rules = [*both_ways([node.index], scene.others(node, first, *rest)),
+             *both_ways([first.index], scene.others(node, first))]
+    mates = [mate.index for mate in shard.nodes if mate is not node]
+    if rest and mates:
+        rules += both_ways([other.index for other in rest], mates)
+    return cut(scene, "leave %s only %s, and %s only that one" % (
+        scene.name(node), [other.index for other in (first, *rest)], scene.name(first)), *rules)
+
+
 @contextlib.contextmanager
 def failed_over(scene: Scene, node: Node, *words: str) -> Iterator[None]:
     """A replica of the node's shard is told to take over."""
@@ -159,6 +212,35 @@ def blackout(scene: Scene) -> None:
         scene.hold()
 
 
+def lose_leader(scene: Scene) -> None:
+    leader = scene.cluster.retry(scene.cluster.leader)
+    scene.tell("the leader is " + scene.name(leader))
+    with scene.random.choice([killed, stopped, paused, isolated, one_way_cut])(scene, leader):
+        scene.hold()
+
+
+def kill_primaries(scene: Scene) -> None:
+    with contextlib.ExitStack() as stack:
+        for shard in scene.shards:
+            stack.enter_context(killed(scene, shard.primary))
+        scene.hold()
+
+
+def cascade(scene: Scene) -> None:
+    """Nodes fail one after another, so that the leader replaces voters in between, or is just
+    doing so: it waits for 2.5 silence timeouts. One node of each shard keeps its data."""
+    nodes = scene.cluster.nodes
+    keepers = [scene.random.choice(shard.nodes) for shard in scene.shards]
+    with contextlib.ExitStack() as stack:
+        for node in scene.random.sample(nodes, min(len(nodes) - 1, CASCADE_NODES_MAX)):
+            kinds: list[Disturbance] = [paused, isolated]
+            kinds += [] if node in keepers else [killed, killed, stopped]
+            scene.observer.unfit.add(node)  # it misses writes, and maybe a failover
+            stack.enter_context(scene.random.choice(kinds)(scene, node))
+            time.sleep(scene.random.uniform(1.5, 3.5) * scene.silence_timeout)
+        scene.hold()
+
+
 def failover(scene: Scene) -> None:
     with failed_over(scene, scene.victim(), *scene.random.choice([(), ("FORCE",)])):
         pass
@@ -166,11 +248,13 @@ def failover(scene: Scene) -> None:
 
 def wipe(scene: Scene) -> None:
     cluster, node = scene.cluster, scene.victim()
-    if cluster.shard_count < 3:  # too few voters to replace a primary
+    voter_count = len(cluster.nodes) if cluster.needs_consensus else cluster.shard_count
+    if voter_count < 3:  # too few to replace a primary
         node = scene.shard_of(node).replicas[0]
     old_id = cluster.retry(node.id)
     with killed(scene, node):
         node.wipe()
+        scene.observer.index_of.pop(old_id)
         scene.tell("delete its files")
         scene.hold()
     others = [cluster.nodes[index] for index in scene.others(node)]
@@ -194,7 +278,9 @@ def change_shard(scene: Scene) -> None:
     old, new = scene.random.sample(scene.shards, 2)
     new_id = cluster.retry(new.primary.id)
     cluster.replicas_max += 1
-    scene.command(scene.random.choice(old.replicas), "CLUSTER", "REPLICATE", new_id)
+    replica = scene.random.choice(old.replicas)
+    scene.observer.unfit.add(replica)
+    scene.command(replica, "CLUSTER", "REPLICATE", new_id)
     scene.moment()
     with scene.random.choice([killed, stopped, paused, isolated])(scene, new.primary):
         scene.hold()
@@ -205,7 +291,9 @@ def change_shard(scene: Scene) -> None:
 def choose_move(scene: Scene) -> tuple[int, Shard, Shard]:
     slot = scene.random.choice(scene.slots)
     source = owner_of(scene.shards, slot)
-    return slot, source, scene.random.choice([shard for shard in scene.shards if shard != source])
+    target = scene.random.choice([shard for shard in scene.shards if shard != source])
+    scene.observer.expect_move(slot, source, target)
+    return slot, source, target
 
 
 def migrate(scene: Scene, disturbances: tuple[Disturbance, ...] = ()) -> None:
@@ -226,7 +314,7 @@ def migrate(scene: Scene, disturbances: tuple[Disturbance, ...] = ()) -> None:
 
 
 def migrate_disturbed(scene: Scene) -> None:
-    migrate(scene, (killed, killed, stopped, paused, isolated, bus_cut, failed_over))
+    migrate(scene, (killed, killed, stopped, paused, isolated, bus_cut, partly_cut, failed_over))
 
 
 def reshard(scene: Scene) -> None:
@@ -236,8 +324,7 @@ def reshard(scene: Scene) -> None:
                % (slot, scene.name(ends[0].primary), scene.name(ends[1].primary)))
 
     def primary_of(shard: Shard) -> Node:
-        found = [node for node in (shard.primary, *shard.replicas)
-                 if node.call("ROLE")[0] == b"master"]
+        found = [node for node in shard.nodes if node.call("ROLE")[0] == b"master"]
         if len(found) != 1:
             raise NotYet("the shard of %s has %d primaries" % (shard.primary, len(found)))
         return found[0]
@@ -271,6 +358,8 @@ class Fault(NamedTuple):
     shards_min: int = 1
     replicas_min: int = 0
     command: str = "cluster"  # that every server must have
+    nodes_min: int = 2
+    needs_consensus: bool = False
 
 
 FAULTS = [
@@ -284,7 +373,19 @@ FAULTS = [
     Fault("cut-bus", "one node loses the cluster bus only", lasting(bus_cut)),
     Fault("cut-one-way", "one node loses packets or connections in one direction",
           lasting(one_way_cut)),
+    Fault("cut-partial", "random links are cut, some in one direction", lasting(partly_cut),
+          nodes_min=3),
+    Fault("cut-bridge", "two groups are cut from each other, and other nodes reach both",
+          lasting(bridged), nodes_min=3),
+    Fault("cut-corner", "a node reaches only a few primaries, one of which reaches no other node",
+          lasting(cornered), shards_min=2, nodes_min=3),
     Fault("blackout", "all links are cut", blackout),
+    Fault("leader", "the leader is killed, stopped, paused or cut off", lose_leader,
+          replicas_min=1, needs_consensus=True),
+    Fault("kill-primaries", "SIGKILL to all primaries at once", kill_primaries, replicas_min=1,
+          needs_consensus=True),
+    Fault("cascade", "up to three nodes fail one after another, and return together", cascade,
+          needs_consensus=True),
     Fault("failover", "CLUSTER FAILOVER, with or without FORCE", failover, replicas_min=1),
     Fault("change-shard", "a replica moves to another shard, whose primary then fails",
           change_shard, shards_min=2, replicas_min=1),

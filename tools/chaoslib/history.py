@@ -52,6 +52,16 @@ class Audit(NamedTuple):
     copies: list[Copies]
 
 
+class Sample(NamedTuple):
+    """The conditions at one moment, in consensus mode."""
+    time: float
+    voters: tuple[int, ...]  # -1: a voter whose files were deleted
+    up: tuple[int, ...]  # the nodes that are neither ended, ending nor paused
+    cut: tuple[tuple[int, int], ...]  # pairs that lose packets, in either direction, on any port
+    # By hash tag: for each shard that it depends on, the nodes that could serve that shard.
+    fit: dict[str, list[tuple[int, ...]]]
+
+
 class Episode(NamedTuple):
     """A fault, from its injection to the end of the audit after it."""
     number: int
@@ -70,16 +80,18 @@ class Incident(NamedTuple):
 @dataclasses.dataclass
 class History:
     """The history of one cluster. Threads only append to these lists."""
+    outage_max: float = float("inf")  # for which a shard that has to serve may accept no write
     writes: list[Write] = dataclasses.field(default_factory=list)
     reads: list[Read] = dataclasses.field(default_factory=list)
     audits: list[Audit] = dataclasses.field(default_factory=list)
+    samples: list[Sample] = dataclasses.field(default_factory=list)
     episodes: list[Episode] = dataclasses.field(default_factory=list)
     incidents: list[Incident] = dataclasses.field(default_factory=list)
 
     def dump(self, file: TextIO) -> None:
         """One JSON object a line."""
-        for field in dataclasses.fields(self):
-            for record in getattr(self, field.name):
+        for name in "writes", "reads", "audits", "samples", "episodes", "incidents":
+            for record in getattr(self, name):
                 row = {"type": type(record).__name__.lower(), **record._asdict()}
                 file.write(json.dumps(row) + "\n")
 

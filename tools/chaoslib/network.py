@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Iterable, Iterator
+from typing import NamedTuple
 
 from . import ROOT, Failure
 
@@ -27,6 +28,22 @@ class Unavailable(Failure):
 
 def address_of(node: int) -> str:
     return "10.77.%d.2" % node
+
+
+class Rule(NamedTuple):
+    """Packets to drop. With ports it hits only connections that the sources have opened."""
+    sources: tuple[int, ...]
+    targets: tuple[int, ...]
+    ports: tuple[int, ...]
+
+    def __str__(self) -> str:
+        rule = "ip saddr { %s } ip daddr { %s }" % (", ".join(map(address_of, self.sources)),
+                                                    ", ".join(map(address_of, self.targets)))
+        return rule + " tcp dport { %s }" % ", ".join(map(str, self.ports)) if self.ports else rule
+
+
+def packets(sources: Iterable[int], targets: Iterable[int], ports: Iterable[int] = ()) -> Rule:
+    return Rule(tuple(sources), tuple(targets), tuple(ports))
 
 
 def need_programs() -> None:
@@ -69,7 +86,7 @@ class Network:
         need_programs()
         self.namespaces = [_enter_new_namespace() for _ in range(count)]
         self.router = _enter_new_namespace()
-        self.rules: list[str] = []
+        self.rules: list[Rule] = []
         try:
             with open("/proc/sys/net/ipv4/ip_forward", "w", encoding="ascii") as setting:
                 setting.write("1")
@@ -106,10 +123,10 @@ class Network:
              ["add table ip chaos",
               "add chain ip chaos cuts { type filter hook forward priority 0; }",
               "flush chain ip chaos cuts",
-              *("add rule ip chaos cuts %s drop" % rule for rule in self.rules)])
+              *("add rule ip chaos cuts %s drop" % str(rule) for rule in self.rules)])
 
     @contextlib.contextmanager
-    def dropping(self, *rules: str) -> Iterator[None]:
+    def dropping(self, *rules: Rule) -> Iterator[None]:
         self.rules += rules
         try:
             self._apply()
@@ -119,10 +136,7 @@ class Network:
                 self.rules.remove(rule)
             self._apply()
 
-
-def packets(sources: Iterable[int], targets: Iterable[int], ports: Iterable[int] = ()) -> str:
-    """A rule for `dropping`. With ports it hits only connections that the sources have opened."""
-    rule = "ip saddr { %s } ip daddr { %s }" % (", ".join(map(address_of, sources)),
-                                                ", ".join(map(address_of, targets)))
-    listed = ", ".join(map(str, ports))
-    return rule + " tcp dport { %s }" % listed if listed else rule
+    def cut_links(self) -> tuple[tuple[int, int], ...]:
+        """The pairs of nodes between which any packets are dropped, the lower node first."""
+        return tuple(sorted({(min(one, other), max(one, other)) for rule in list(self.rules)
+                             for one in rule.sources for other in rule.targets if one != other}))

@@ -54,6 +54,7 @@ class Node:
         self.directory = os.path.join(space.directory, "node-%d" % index)
         self.log_path = self.directory + ".log"
         self.process: subprocess.Popen[bytes] | None = None  # None: ended on purpose
+        self.is_halted = False  # paused, or on its way to the end
         self.crashes: list[str] = []  # not yet recorded in the history
 
     def __str__(self) -> str:
@@ -73,6 +74,7 @@ class Node:
     def start(self) -> None:
         """Call it from the main thread: the server is killed when the calling thread ends."""
         assert self.process is None
+        self.is_halted = False
         os.makedirs(self.directory, exist_ok=True)
         with open(self.log_path, "ab") as log, self.network.inside(self.index):
             self.process = subprocess.Popen(
@@ -89,7 +91,11 @@ class Node:
         self.process = None
         return True
 
+    def is_up(self) -> bool:
+        return self.process is not None and not self.is_halted
+
     def signal(self, number: int) -> None:
+        self.is_halted = number != signal.SIGCONT
         if self.process:
             self.process.send_signal(number)
 
@@ -104,7 +110,7 @@ class Node:
     def stop(self) -> None:
         if self.has_crashed() or self.process is None:
             return
-        self.process.terminate()
+        self.signal(signal.SIGTERM)
         try:
             if self.process.wait(STOP_SECONDS) in (0, -signal.SIGTERM):
                 self.process = None
@@ -116,8 +122,8 @@ class Node:
         assert self.process is None
         shutil.rmtree(self.directory, ignore_errors=True)
 
-    def connect(self) -> Any:
-        return Client(PORT, self.address, timeout=REPLY_SECONDS)
+    def connect(self, seconds: float = REPLY_SECONDS) -> Any:
+        return Client(PORT, self.address, timeout=seconds)
 
     def call(self, *words: object) -> Any:
         with self.connect() as client:

@@ -76,4 +76,5 @@ def text_of(result: dict[str, Any]) -> Iterator[str]:
         yield "\n%d more findings; --json lists all." % (len(findings) - FINDINGS_SHOWN)
     if result["kept_in"]:
         yield "\nLogs and history are in " + result["kept_in"]
+    yield "\nThe cluster was in %s mode." % result["mode"]
     yield "\n%s (seed %d)" % ("PASSED" if result["passed"] else "FAILED", result["seed"])

@@ -16,9 +16,11 @@ from .faults import FAULTS, Fault, Scene
 from .history import Episode, History, Incident
 from .network import Network, address_of
 from .nodes import PORT, Node, Workspace
+from .observer import Observer
 from .topology import Cluster, NoRecovery, Shard
 
 CALM_SECONDS = 1.0  # of writes before each fault
+OUTAGE_SILENCES = 3  # a failover takes little more than one silence timeout
 
 
 class Settings(NamedTuple):
@@ -33,6 +35,7 @@ class Settings(NamedTuple):
     rounds: int | None  # of all faults; replaces `seconds`
     rate: float
     recovery_seconds: float
+    outage_seconds: float | None  # None: by the silence timeout
 
     @property
     def node_count(self) -> int:
@@ -60,9 +63,20 @@ def why_unfit(fault: Fault, cluster: Cluster) -> str | None:
         return "needs %d shards" % fault.shards_min
     if cluster.replica_count < fault.replicas_min:
         return "needs replicas"
+    if len(cluster.nodes) < fault.nodes_min:
+        return "needs %d nodes" % fault.nodes_min
+    if fault.needs_consensus and not cluster.needs_consensus:
+        return "needs consensus mode"
     if any(node.attempt("COMMAND", "INFO", fault.command) == [None] for node in cluster.nodes):
         return "needs the command " + fault.command.replace("|", " ").upper()
     return None
+
+
+def timeouts_of(node: Node) -> tuple[float, float]:
+    """The node timeout and the silence timeout in seconds. The second defaults to the first."""
+    node_ms = int(node.call("CONFIG", "GET", "cluster-node-timeout")[1])
+    silence = node.call("CONFIG", "GET", "cluster-silence-timeout")
+    return node_ms / 1000, (silence and int(silence[1]) or node_ms) / 1000
 
 
 class Plan:
@@ -93,6 +107,7 @@ class Run:
         self.nodes = [Node(index, command_of(settings, index), network, space)
                       for index in range(settings.node_count)]
         self.histories: list[History] = []
+        self.mode = "classic"
         self.began = time.monotonic()
 
     def now(self) -> float:
@@ -116,6 +131,7 @@ class Run:
     def formed_cluster(self) -> Iterator[Cluster]:
         settings = self.settings
         cluster = Cluster(self.nodes, settings.shards, settings.recovery_seconds)
+        cluster.needs_consensus = "cluster-consensus=yes" in settings.options
         self.tell("forming a cluster of %dx%d nodes" % (settings.shards, settings.replicas + 1))
         try:
             for node in self.nodes:
@@ -128,6 +144,8 @@ class Run:
             except NoRecovery as error:
                 raise Failure("the cluster did not form: %s" % error) from error
             cluster.restarts_crashed = True
+            self.mode = "consensus" if cluster.needs_consensus else "classic"
+            self.tell("the cluster is in %s mode" % self.mode)
             yield cluster
         finally:
             for node in self.nodes:
@@ -149,27 +167,31 @@ class Run:
         history = History()
         self.histories.append(history)
         workload = Workload(cluster, history, self.settings.rate, self.began)
-        auditor = Auditor(workload)
+        auditor, observer = Auditor(workload), Observer(workload)
         try:
             shards = auditor.audit()
+            _, silence_timeout = cluster.retry(lambda: timeouts_of(self.nodes[0]))
+            history.outage_max = self.settings.outage_seconds or OUTAGE_SILENCES * silence_timeout
         except NoRecovery as error:
             raise Failure("the new cluster does not work: %s" % error) from error
         try:
-            with workload.running(self.settings.seed):
+            with workload.running(self.settings.seed), observer.running():
                 while not plan.is_over():
+                    observer.reset(shards)
                     time.sleep(CALM_SECONDS)
-                    shards = self.episode(*plan.take(), shards, auditor)
+                    shards = self.episode(*plan.take(), shards, auditor, observer)
             auditor.audit(is_last=True)
         except NoRecovery as error:
             self.tell("no recovery: %s" % error)
             history.incidents.append(Incident("failed_recoveries", self.now(), str(error)))
             for node in self.nodes:
+                node.note("CLUSTER CONSENSUS %s" % node.attempt("CLUSTER", "CONSENSUS"))
                 view = node.attempt("CLUSTER", "NODES")
                 node.note("CLUSTER NODES\n%s" % (view.decode() if type(view) is bytes else view))
         self.record_crashes(history)
 
-    def episode(self, number: int, fault: Fault, shards: list[Shard],
-                auditor: Auditor) -> list[Shard]:
+    def episode(self, number: int, fault: Fault, shards: list[Shard], auditor: Auditor,
+                observer: Observer) -> list[Shard]:
         cluster, start = auditor.cluster, self.now()
         steps: list[str] = []
 
@@ -177,10 +199,9 @@ class Run:
             steps.append(text)
             self.tell("#%d %s: %s" % (number, fault.name, text))
         try:
-            timeout = cluster.retry(
-                lambda: self.nodes[0].call("CONFIG", "GET", "cluster-node-timeout"))
-            fault.inject(Scene(cluster, self.network, shards, auditor.workload.slots,
-                               int(timeout[1]) / 1000,
+            timeouts = cluster.retry(lambda: timeouts_of(self.nodes[0]))
+            fault.inject(Scene(cluster, self.network, observer, shards, auditor.workload.slots,
+                               *timeouts,
                                random.Random("%d/%d" % (self.settings.seed, number)), tell))
             self.tell("#%d %s: over" % (number, fault.name))
             shards = auditor.audit()

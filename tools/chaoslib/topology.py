@@ -5,7 +5,7 @@ from typing import NamedTuple, TypeVar
 
 from resp_client import SLOT_COUNT
 
-from .nodes import NOT_NOW, PORT, Node
+from .nodes import NOT_NOW, PORT, REPLY_SECONDS, Node
 
 POLL_SECONDS = 0.1
 JOB_ENDS = (b"success", b"failed", b"cancelled")
@@ -35,8 +35,31 @@ class Shard(NamedTuple):
     ranges: tuple[tuple[int, int], ...]
     epoch: int
 
+    @property
+    def nodes(self) -> tuple[Node, ...]:
+        return self.primary, *self.replicas
+
     def owns(self, slot: int) -> bool:
         return any(first <= slot <= last for first, last in self.ranges)
+
+
+class Group(NamedTuple):
+    """Consensus mode as one node sees it."""
+    stamp: tuple[int, int]  # the term and version of its metadata
+    leader: str | None
+    voters: tuple[str, ...]
+
+
+def group_of(node: Node, seconds: float = REPLY_SECONDS) -> Group | None:
+    """None unless the node is in consensus mode."""
+    with node.connect(seconds) as client:
+        reply = client.ask("CLUSTER", "CONSENSUS")
+    fields = dict(zip(reply[::2], reply[1::2])) if isinstance(reply, list) else {}
+    if fields.get(b"mode") != b"consensus":
+        return None
+    voters = [dict(zip(voter[::2], voter[1::2]))[b"id"].decode() for voter in fields[b"voters"]]
+    return Group((fields[b"term"], fields[b"version"]),
+                 fields[b"leader"].decode() if fields[b"leader"] else None, tuple(voters))
 
 
 def view_of(node: Node) -> dict[str, Member]:
@@ -77,6 +100,7 @@ class Cluster:
         # No shard has more replicas than this. Clients read it: it is what WAIT has to count.
         self.replicas_max = self.replica_count
         self.restarts_crashed = False
+        self.needs_consensus = False  # once it was asked for or seen, no fault may end it
 
     def retry(self, attempt: Callable[[], Result]) -> Result:
         deadline = time.monotonic() + self.recovery_seconds
@@ -132,13 +156,39 @@ class Cluster:
         counts = [len(shard.replicas) for shard in shards]
         if counts != [self.replica_count] * self.shard_count:
             raise NotYet("the shards have %s replicas" % counts)
+        self.check_voters()
         return shards
+
+    def check_voters(self) -> None:
+        """In consensus mode, a healthy cluster has a leader, and voters that survive a loss if it
+        has the nodes for that. More than three return only after a calm minute, which is not
+        awaited."""
+        groups = [group_of(node) for node in self.nodes]
+        self.needs_consensus |= any(groups)
+        if not self.needs_consensus:
+            return
+        names = {node.id() for node in self.nodes}
+        wanted = 3 if len(names) >= 3 else 1
+        for node, group in zip(self.nodes, groups):
+            if group is None:
+                raise NotYet("%s is not in consensus mode" % node)
+            if group.leader is None:
+                raise NotYet("%s knows no leader" % node)
+            if len(group.voters) < wanted or not names.issuperset(group.voters):
+                raise NotYet("%s does not know %d living voters" % (node, wanted))
+
+    def leader(self) -> Node:
+        group = group_of(self.nodes[0])
+        for node in self.nodes:
+            if group and node.id() == group.leader:
+                return node
+        raise NotYet("%s knows no leader" % self.nodes[0])
 
     def restore_shape(self) -> None:
         """Gives spare nodes and surplus replicas to the shards that lack one."""
         def step() -> None:
             shards = self.shards()
-            members = [node for shard in shards for node in (shard.primary, *shard.replicas)]
+            members = [node for shard in shards for node in shard.nodes]
             free = [node for node in self.nodes if node not in members]
             free += [node for shard in shards for node in shard.replicas[self.replica_count:]]
             places = [shard.primary for shard in shards

@@ -57,10 +57,12 @@ class Chaos(unittest.TestCase):
             self.fail(self.finish(process))
 
     def test_a_round_of_all_faults_finds_no_violation(self):
-        status, output, errors = self.finish(self.start("--seed", "1", "--rounds", "1", "--json"))
+        status, output, errors = self.finish(
+            self.start("--seed", "1", "--rounds", "1", "--outage", "60", "--json"))
         self.assertEqual(status, 0, errors + output)
         result = json.loads(output)
         self.assertTrue(result["passed"])
+        self.assertEqual(result["mode"], "consensus")
         self.assertNotIn("leaving out", errors)
         self.assertGreater(result["operations"]["confirmed_writes"], 0)
         self.assertGreater(result["operations"]["reads"], 0)
