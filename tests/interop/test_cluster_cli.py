@@ -46,18 +46,22 @@ class Looking:
         fill(cls.nodes, 200)
         cls.place, cls.ids = place(cls.nodes[0]), [node_id(node) for node in cls.nodes]
 
-    def same(self, *words, answers=()):
+    def same(self, *words, answers=(), checked_at=None):
         theirs = run(eirtest.peer("valkey-cli"), *words, answers=answers)
         ours = run(eirtest.eir_cli(), *words, answers=answers)
-        self.assertEqual(masked(ours.out, self.nodes), masked(theirs.out, self.nodes), words)
+        out = ours.out
+        if checked_at is not None and self.kinds[checked_at % len(self.kinds)] == EIR:
+            out = re.sub(r"(?<=on average\.\n).*\n", "", out, count=1)  # what the cluster survives
+        self.assertEqual(masked(out, self.nodes), masked(theirs.out, self.nodes), words)
         self.assertEqual(ours[1:], theirs[1:], words)
         return ours
 
     def test_reports(self):
         self.assertIn("200 keys in 3 primaries", self.same("info", self.place).out)
         self.same("info", place(self.nodes[4]))  # a replica knows as much
-        self.same("check", self.place)
-        self.same("check", "127.0.0.1", self.nodes[1].port, "--cluster-search-multiple-owners")
+        self.same("check", self.place, checked_at=0)
+        self.same("check", "127.0.0.1", self.nodes[1].port, "--cluster-search-multiple-owners",
+                  checked_at=1)
 
     def test_calls(self):
         self.same("call", self.place, "dbsize")

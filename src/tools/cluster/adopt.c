@@ -30,7 +30,8 @@ struct server *adopt_choose(struct view *view, const int64_t *keys, size_t slot,
     int64_t most = 0;
     for (size_t i = 0; i < view->count; ++i) {
         struct server *server = view->servers[i];
-        if (server->self.is_replica || (only_owners && !slot_set_has(&server->self.slots, slot)))
+        if ((only_owners && !slot_set_has(&server->self.slots, slot)) ||
+            !server_can_own_slots(server))
             continue;
         bool is_better = best == NULL || keys[i] > most ||
                          (keys[i] == most && server->self.slots.count < best->self.slots.count);

@@ -264,7 +264,7 @@ static bool fix_each(struct mover *mover, const struct slot_set *slots,
 static bool has_primary(const struct view *view)
 {
     for (size_t i = 0; i < view->count; ++i)
-        if (!view->servers[i]->self.is_replica) return true;
+        if (server_can_own_slots(view->servers[i])) return true;
     console_print(
         view->console, CONSOLE_BAD,
         "[ERR] No primary can be reached, and replicas cannot own slots: promote one first with "

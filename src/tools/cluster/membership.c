@@ -75,7 +75,8 @@ static bool add(struct cluster_run *run, struct server *server)
     struct server *primary = run->options->is_replica ? choose_primary(run) : NULL;
     if (run->options->is_replica && primary == NULL) return false;
     if (!join_is_empty(server) || primary == server) return false;
-    if (primary == NULL && !copy_functions(view->servers[0], server)) return false;
+    bool needs_functions = primary == NULL && server_can_own_slots(server);
+    if (needs_functions && !copy_functions(view->servers[0], server)) return false;
     console_print(view->console, CONSOLE_TITLE,
                   ">>> Send CLUSTER MEET to node %s to make it join the cluster.\n",
                   server->address);

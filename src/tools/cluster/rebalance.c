@@ -68,8 +68,8 @@ static bool add_participants(struct cluster_run *run, struct balance *balance)
     balance->shares = memory_alloc(view->count * sizeof(struct share));
     for (size_t i = 0; i < view->count; ++i) {
         struct server *server = view->servers[i];
-        if (server->self.is_replica ||
-            (server->self.slots.count == 0 && !run->options->uses_empty_primaries))
+        if ((server->self.slots.count == 0 && !run->options->uses_empty_primaries) ||
+            !server_can_own_slots(server))
             continue;
         balance->servers[balance->count] = server;
         balance->shares[balance->count++] =

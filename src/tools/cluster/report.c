@@ -60,6 +60,23 @@ static bool report(struct view *view, struct json *json)
     return true;
 }
 
+/* Prints which failures the cluster survives, in the entry node's words. Valkey and earlier
+ * releases answer with an error, and so does a node to a user without the permission. */
+static void report_survival(struct view *view, struct json *json)
+{
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("CONSENSUS") };
+    struct resp_value *value = server_try(view->servers[0], COUNT_OF(argv), argv);
+    for (size_t i = 0; value != NULL && i + 1 < value->count; i += 2) {
+        const struct resp_value *sentence = &value->items[i + 1];
+        if (!bytes_is_word(value->items[i].text, "survives") || sentence->type != RESP_BULK)
+            continue;
+        console_print(view->console, CONSOLE_PLAIN, "%s\n", sentence->text.data);
+        json_text(json, "survives", sentence->text.data);
+        break;
+    }
+    resp_value_destroy(value);
+}
+
 static void finish(const struct view *view, struct json *json)
 {
     json_close(json, '}');
@@ -93,6 +110,7 @@ int subcommand_check(struct cluster_run *run)
     struct findings findings;
     json_open(&json, NULL, '{');
     bool is_good = report(view, &json);
+    report_survival(view, &json); /* not at the end: scripts read the verdict from the last line */
     is_good = cluster_is_healthy(view, true, &findings) && is_good;
     if (!(run->options->searches_owners ? check_owners : check_orphaned_keys)(view, &findings))
         is_good = false;

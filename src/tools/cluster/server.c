@@ -236,6 +236,21 @@ int64_t server_database_count(struct server *server)
     return server->database_count;
 }
 
+bool server_can_own_slots(struct server *server)
+{
+    if (server->self.is_replica) return false;
+    if (server->self.slots.count > 0) return true;
+    if (!server->has_told_witness) {
+        struct bytes argv[] = { BYTES("CONFIG"), BYTES("GET"), BYTES("cluster-voter-only") };
+        struct resp_value *value = server_try(server, COUNT_OF(argv), argv);
+        server->is_witness =
+            value != NULL && value->count == 2 && bytes_is_word(value->items[1].text, "yes");
+        server->has_told_witness = true;
+        resp_value_destroy(value);
+    }
+    return !server->is_witness;
+}
+
 /* Pipelined requests; `counts` gets their integer replies, and 0 for others. False: one failed. */
 static bool ask_counts(struct server *server, struct bytes requests, int64_t *counts, size_t count)
 {

@@ -12,7 +12,8 @@ struct server {
     struct console *console;    /* borrowed */
     struct cli_options options; /* for the link; its strings are borrowed */
     struct cli_link link;
-    bool has_no_password;           /* according to its reply to AUTH */
+    bool has_no_password; /* according to its reply to AUTH */
+    bool is_witness, has_told_witness;
     int64_t database_count;         /* 0: not asked yet */
     struct member self;             /* owned */
     char address[ADDRESS_TEXT_MAX]; /* as this tool reaches it */
@@ -60,6 +61,9 @@ struct endpoint server_public_address(const struct server *server);
 bool server_set_slot(struct server *server, size_t slot, const char *state, const char *id);
 /* The number of databases in which a slot can have keys. */
 int64_t server_database_count(struct server *server);
+/* Can it own slots: is it a primary, and no witness (cluster-voter-only)? A witness appears as a
+ * primary without slots, so such a node is asked. */
+bool server_can_own_slots(struct server *server);
 /* Counts the slot's keys in all databases. On failure, prints an error and returns -1. */
 int64_t server_count_keys(struct server *server, size_t slot);
 /* Adds to `found` those `slots` that have keys in any database. On failure, prints an error. */

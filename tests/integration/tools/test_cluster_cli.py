@@ -7,6 +7,7 @@ import socket
 import tempfile
 
 import eirtest
+import voters
 from cli import Mock, stay_silent
 from cluster_cli import Tool, eir, node_id, place, run
 from eirtest import cluster_nodes, owned_slots, wait_until
@@ -39,12 +40,15 @@ class TestCase(eirtest.TestCase):
         return nodes
 
     @staticmethod
-    def settle(nodes):
-        """All nodes agree when the next subcommand runs."""
+    def settle_views(nodes):
         def views():
             return {tuple(sorted((row["id"], row["primary"], *row["slots"])
                                  for row in cluster_nodes(node.client()))) for node in nodes}
         wait_until(lambda: len(views()) == 1, 30, "the nodes agree")
+
+    def settle(self, nodes):
+        """All nodes agree when the next subcommand runs."""
+        self.settle_views(nodes)
         for node in nodes:
             wait_until(lambda: eirtest.Cluster.node_is_ok(node), 30, "%s is ok" % node.name)
 
@@ -169,6 +173,47 @@ class Subcommands(TestCase):
         for name in ("create", "check", "info", "fix", "reshard", "rebalance", "add-node",
                      "del-node", "call", "set-timeout", "import", "backup"):
             self.assertIn("\n  %s " % name, out)
+
+
+class SubcommandsInConsensusMode(Subcommands):
+    def create(self, count=3, replicas=0, **options):
+        nodes = super().create(count, replicas, cluster_consensus="yes", **options)
+        wait_until(lambda: all(map(voters.is_on, nodes)), what="consensus is on")
+        return nodes
+
+    def test_a_witness_is_added_and_given_no_slots(self):
+        nodes = self.create()
+        witness = self.start_server(cluster_enabled="yes", cluster_voter_only="yes")
+        eir("add-node", place(witness), self.first)
+        self.settle([*nodes, witness])
+        self.assertIn("No rebalancing needed",
+                      eir("rebalance", self.first, "--cluster-use-empty-primaries"))
+        nodes[0].call("CLUSTER", "DELSLOTS", 7)
+        self.settle_views([*nodes, witness])
+        eir("fix", self.first, answers=["yes"])
+        self.assertEqual(owned_slots(witness.client()), set())
+        self.assertTrue(self.document("check", self.first)["ok"])
+
+
+class Survival(TestCase):
+    def test_check_says_what_the_cluster_survives_in_either_mode(self):
+        nodes = self.create()
+
+        def printed():
+            fields = nodes[0].call("CLUSTER", "CONSENSUS")
+            sentence = fields[fields.index(b"survives") + 1].decode()
+            lines = eir("check", self.first).splitlines()
+            self.assertEqual(lines[-1], "[OK] All 16384 slots covered.")
+            return sentence in lines and self.document("check", self.first)["survives"]
+        self.assertIn("cluster-consensus yes", wait_until(printed))
+        nodes[0].call("CONFIG", "SET", "cluster-consensus", "yes")
+        wait_until(lambda: all(map(voters.is_on, nodes)), what="consensus is on")
+        self.assertNotIn("cluster-consensus yes", wait_until(printed))
+
+    def test_a_user_who_may_not_ask_gets_the_rest_of_the_report(self):
+        self.create()[0].call("ACL", "SETUSER", "default", "-cluster|consensus")
+        self.assertNotIn("survives", self.document("check", self.first))
+        self.assertNotIn("NOPERM", eir("check", self.first))
 
 
 class Truth(TestCase):
