@@ -17,6 +17,8 @@ import eirtest
 import node_libraries
 import outages
 
+from .programs import variants, wait_mode
+
 LONG_S = 20
 
 
@@ -84,16 +86,13 @@ def _spent(cluster: Any) -> tuple[int, int, int]:
 def figure_idle(arguments: argparse.Namespace) -> dict[str, Any]:
     _leave_network()
     seconds = 60 * (arguments.minutes or 0.5)
-    programs = {"eir": eirtest.eir_server(), "valkey": eirtest.peer("valkey-server")}
     result = {}
-    for count, (name, program) in itertools.product((6, 40), programs.items()):
-        if not program:
-            continue
+    for count, (name, variant) in itertools.product((6, 40), variants().items()):
         _progress("%d nodes of %s" % (count, name))
-        cluster = eirtest.Cluster(count // 2, 1, "commands", [program], 15000, loglevel="notice",
-                                  repl_diskless_sync_delay=0)
+        cluster = eirtest.Cluster(count // 2, 1, "commands", [variant.program], 15000,
+                                  loglevel="notice", repl_diskless_sync_delay=0, **variant.options)
         try:
-            cluster.start()
+            wait_mode(cluster.start(), variant)
             time.sleep(8)  # the pings of the start have spread out
             before = _spent(cluster)
             time.sleep(seconds)

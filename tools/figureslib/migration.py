@@ -19,6 +19,8 @@ from eirtest import Cluster, Server, wait_until
 from migration_kills import SLOTS, moves_with_kills
 from slot_moves import ENDS, begin, jobs, reshard, wait_state, wait_whole
 
+from .programs import Variant, variants, wait_mode
+
 VALUE = "v" * 100
 BATCH = 100  # writes in one pipeline
 Figure = dict[str, Any]
@@ -28,22 +30,18 @@ def progress(text: str) -> None:
     print("\r\033[K" + text, end="", file=sys.stderr, flush=True)
 
 
-def programs() -> dict[str, str]:
-    found = {"eir": eirtest.eir_server(), "valkey": eirtest.peer("valkey-server")}
-    return {name: program for name, program in found.items() if program}
-
-
 def key_names(count: int) -> list[str]:
     tags = list(eirtest.keys_of_slots(range(SLOTS)).values())
     return ["{%s}%d" % (tags[number % SLOTS], number) for number in range(count)]
 
 
 @contextlib.contextmanager
-def filled_cluster(program: str, count: int) -> Iterator[Cluster]:
-    cluster = Cluster(form="commands", programs=[program], node_timeout_ms=15000,
-                      loglevel="notice", repl_diskless_sync_delay=0)
+def filled_cluster(variant: Variant, count: int) -> Iterator[Cluster]:
+    cluster = Cluster(form="commands", programs=[variant.program], node_timeout_ms=15000,
+                      loglevel="notice", repl_diskless_sync_delay=0, **variant.options)
     try:
-        wait_whole(cluster.start())
+        wait_mode(cluster.start(), variant)
+        wait_whole(cluster)
         names = key_names(count)
         with cluster.nodes[0].client() as client:
             for at in range(0, count, 5000):
@@ -119,8 +117,8 @@ def figure_moves(arguments: argparse.Namespace) -> Figure:
     loads = {"idle but for a probe": (1000, 1), "100,000 writes a second": (100000, BATCH),
              "writes at full speed": (0, 10 * BATCH)}
     result: Figure = {"slots": SLOTS, "keys": count}
-    for name, program in programs().items():
-        with filled_cluster(program, count) as cluster:
+    for name, variant in variants().items():
+        with filled_cluster(variant, count) as cluster:
             for load, (rate, size) in loads.items():
                 progress("%s, %s" % (name, load))
                 result["%s, %s" % (name, load)] = summary(
@@ -132,12 +130,12 @@ def figure_reshard(arguments: argparse.Namespace) -> Figure:
     count = arguments.keys or 200000
     seen: dict[str, list[Figure]] = {}
     tools = {"eir-cli": eirtest.eir_cli(), "valkey-cli": eirtest.peer("valkey-cli")}
-    for index, (by, tool), (name, program) in itertools.product(
-            range(arguments.rounds or 5), tools.items(), programs().items()):
+    for index, (by, tool), (name, variant) in itertools.product(
+            range(arguments.rounds or 5), tools.items(), variants().items()):
         if not tool:
             continue
         progress("round %d: %s, by %s" % (index + 1, name, by))
-        with filled_cluster(program, count) as cluster:
+        with filled_cluster(variant, count) as cluster:
             source, target = cluster.nodes[:2]
 
             def work() -> bool:
@@ -153,7 +151,7 @@ def figure_moves_kills(arguments: argparse.Namespace) -> Figure:
     rounds = arguments.rounds or 20
     result: Figure = {"seed": random.randrange(1 << 30)}
     for name, times in (("between", rounds), ("within", (rounds + 1) // 2)):
-        with filled_cluster(eirtest.eir_server(), arguments.keys or 0) as cluster:
+        with filled_cluster(variants()["eir"], arguments.keys or 0) as cluster:
             result["kills %s the moves" % name] = moves_with_kills(cluster, times, name == "within",
                                                                    result["seed"], progress)
     return result
