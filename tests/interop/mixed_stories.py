@@ -1,7 +1,11 @@
 """Scenarios of mixed clusters, shared by the tests with Valkey and with earlier releases."""
+import contextlib
+
 import eirtest
 from mixed import (VALKEY, TestCase, Writer, content, fill, info, kind_of, node_id, program_of,
                    wait_agreed, wait_caught_up, wait_role, wait_serving)
+
+EIR_OPTIONS = ("cluster-seeds", "cluster-shards", "cluster-replicas-per-shard", "cluster-consensus")
 
 
 def primaries_and_replicas(nodes):
@@ -45,22 +49,32 @@ class Deaths(TestCase):
 class InPlace(TestCase):
     """Each node stops and starts again as another kind, on the same port and directory."""
 
-    def change(self, nodes, node, kind):
+    def setUp(self):
+        super().setUp()
+        self.seeds = {}  # the options that Valkey does not know
+
+    def restart_as(self, node, kind):
         node.call("SAVE")
         node.stop()
         node.program = program_of(kind)
-        for name in ("cluster-seeds", "cluster-shards", "cluster-replicas-per-shard"):
+        for name in EIR_OPTIONS:
             if kind == VALKEY and name in node.options:
                 self.seeds[name] = node.options.pop(name)
         if kind != VALKEY:
             node.options.update(self.seeds)
         node.start()
+
+    def change(self, nodes, node, kind):
+        self.restart_as(node, kind)
         wait_serving(nodes)
         wait_agreed(nodes, len(nodes))
 
     def change_all(self, nodes, kind):
-        for primary, replica in primaries_and_replicas(nodes):
-            self.change(nodes, replica, kind)
+        """Shard by shard: the replicas, a planned failover, and the former primary."""
+        pairs = primaries_and_replicas(nodes)
+        for primary, replica in dict(pairs).items():
+            for node in (node for other, node in pairs if other is primary):
+                self.change(nodes, node, kind)
             replica.call("CLUSTER", "FAILOVER")
             wait_role(replica, "master")
             wait_role(primary, "slave")
@@ -76,12 +90,18 @@ class InPlace(TestCase):
         self.assertEqual({kind_of(node) for node in nodes}, {kind})
 
     def there_and_back(self, nodes, kinds):
-        self.seeds = {}
+        with self.under_load(nodes):
+            for kind in kinds:
+                self.change_all(nodes, kind)
+
+    @contextlib.contextmanager
+    def under_load(self, nodes):
+        """A client writes meanwhile. Neither its writes nor older keys may be lost."""
         fill(nodes)
         with Writer(nodes) as self.writer:
             self.writer.wait_progress()
-            for kind in kinds:
-                self.change_all(nodes, kind)
+            yield
+            self.writer.wait_progress()
         self.assertIsNone(self.writer.failure)
         self.assertEqual(self.writer.lost(nodes), {})
         with eirtest.ClusterClient([nodes[0].port]) as client:

@@ -2,6 +2,7 @@
 other and migrate slots, and a cluster is upgraded while a client writes."""
 import eirtest
 import mixed_stories
+import voters
 from mixed import (EIR, RELEASED, SECOND_RELEASE, fill, kind_of, program_of, wait_agreed,
                    wait_serving)
 from slot_moves import Appender, move, wait_whole
@@ -34,6 +35,11 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
     def test_a_released_cluster_is_upgraded_node_by_node(self):
         cluster = self.start_cluster(shards=3, replicas=1, programs=[program_of(self.old)])
         self.there_and_back(cluster.nodes, [EIR])
+        self.assertFalse(any(map(voters.is_on, cluster.nodes)))
+
+    def test_an_upgrade_is_taken_back_node_by_node(self):
+        cluster = self.start_cluster(shards=3, replicas=1)
+        self.there_and_back(cluster.nodes, [self.old])
 
 
 @eirtest.needs_released
@@ -63,10 +69,6 @@ class First(WithRelease):
 @eirtest.needs_released
 class Second(WithRelease):
     old = SECOND_RELEASE
-
-    def test_an_upgrade_is_taken_back_node_by_node(self):
-        cluster = self.start_cluster(shards=3, replicas=1)
-        self.there_and_back(cluster.nodes, [self.old])
 
     def test_nodes_of_three_versions_form_a_cluster_by_their_seeds(self):
         kinds = [EIR, RELEASED, SECOND_RELEASE]
