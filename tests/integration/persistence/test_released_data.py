@@ -5,8 +5,16 @@ import os
 import shutil
 
 import eirtest
+import voters
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released")
+
+
+def identity_of(node):
+    """The node's store id and group number, as its nodes.conf names them."""
+    with open(os.path.join(node.folder, "nodes.conf"), encoding="utf-8") as file:
+        words = file.read().split()
+    return [words[words.index(name) + 1].split(":")[0] for name in ("eir-store", "eir-group")]
 
 
 class Samples(eirtest.TestCase):
@@ -54,6 +62,30 @@ class Samples(eirtest.TestCase):
                     for number in range(expected["cluster_keys"]):
                         self.assertEqual(client.call("GET", "key:%d" % number),
                                          b"value %d" % number)
+
+    def test_a_cluster_in_consensus_mode_goes_on_with_its_metadata(self):
+        """Nodes that took their files for lost would draw new store ids and found a new group."""
+        folder = os.path.join(SAMPLES, "consensus")
+        with open(os.path.join(folder, "metadata.json"), encoding="utf-8") as file:
+            expected = json.load(file)
+        cluster = eirtest.Cluster(shards=2, replicas=1, repl_diskless_sync_delay=0)
+        cluster.nodes.append(eirtest.Server(cluster_voter_only="yes", **cluster.options))
+        self._servers += cluster.nodes
+        for index, node in enumerate(cluster.nodes):
+            self.copy_into(node, os.path.join(folder, "node-%d" % index))
+        stored = [identity_of(node) for node in cluster.nodes]
+        voters.wait_voters(cluster.start(), 5)
+        self.assertEqual([identity_of(node) for node in cluster.nodes], stored)
+        self.assertEqual([voters.id_of(node) for node in cluster.nodes], expected["ids"])
+        first = cluster.nodes[0]
+        self.assertGreater(int(voters.info(first)["eir_metadata_version"]), expected["version"])
+        self.assertEqual(sorted(row[:2] for row in first.call("CLUSTER", "SLOTS")),
+                         expected["ranges"])
+        cluster.primary_of(0).kill()
+        with cluster.client() as client:
+            for number in range(expected["keys"]):
+                self.assertEqual(client.call("GET", "key:%d" % number, seconds=60),
+                                 b"value %d" % number)
 
 
 if __name__ == "__main__":
