@@ -49,11 +49,12 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
 {
     const struct group *group = cluster->group;
     struct outlook outlook = { .are_all_heard = true };
+    /* Without metadata any node may be a voter, also one that has failed. */
     bool knows_members = group_metadata(cluster) != NULL && group->standing == STANDING_IN;
     PEERS_EACH(cluster, peer)
     {
         if (peer == cluster->me || group_peer_is_incapable(cluster, peer)) continue;
-        if (knows_members ? !peer->is_member : status_is_excused(peer)) continue;
+        if (knows_members ? !peer->is_member : (peer->flags & NODE_HANDSHAKE) != 0) continue;
         /* All of a crowd without a quorum must not ask all others. */
         if (cluster->peer_count <= CROWD || peer_is_voter(peer)) status_ask(cluster, peer, LOOK_MS);
         const struct group_peer *its = &peer->group;

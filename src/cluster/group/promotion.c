@@ -68,8 +68,15 @@ static void review_replica(struct cluster *cluster, const struct metadata_shard 
     bool is_wanted =
         election->state == ELECTION_REQUESTING && node_id_is_none(&shard->successor.node);
     if (is_wanted && election->kind == ELECTION_PAUSED) is_wanted = has_all_writes(cluster, shard);
+    if (is_wanted) group->promotion_revision = shard->revision;
+    /* A request cannot be taken back, and a full sync would discard the data that it was made for.
+     * So the replica opens no new stream until it knows the outcome. */
+    bool is_in_doubt = group->promotion_revision == shard->revision;
+    cluster->terms.may_be_promoted =
+        is_in_doubt || group_tenure_is_mine(cluster, &shard->successor);
     if (!is_wanted) {
         request_withdraw(cluster, PURPOSE_PROMOTION);
+        if (is_in_doubt) request_cancel(cluster, shard);
         return;
     }
     static const enum promotion_kind kinds[] = { [ELECTION_FAILURE] = PROMOTION_FAILURE,
@@ -106,7 +113,7 @@ static void review_pause(struct cluster *cluster, const struct metadata_shard *s
 
 static void review_primary(struct cluster *cluster, const struct metadata_shard *shard)
 {
-    cluster->terms.is_recovery = false;
+    cluster->terms.is_recovery = cluster->terms.may_be_promoted = false;
     review_pause(cluster, shard);
     if (group_is_started(cluster)) return;
     group_review_at(cluster, cluster->now_ms + REPEAT_MS);
@@ -124,6 +131,7 @@ static void review_primary(struct cluster *cluster, const struct metadata_shard 
 void promotion_review(struct cluster *cluster)
 {
     const struct metadata_shard *shard = group_my_shard(cluster);
+    if (shard == NULL) cluster->terms.may_be_promoted = false;
     if (shard == NULL) return;
     if (peer_is_replica(cluster->me))
         review_replica(cluster, shard);

@@ -121,6 +121,7 @@ struct group {
     struct offer pause_offer; /* from this node's primary */
     uint64_t pause_revision;  /* told to a replica for a planned failover; 0: none is in doubt */
     time_ms pause_told_ms;
+    uint64_t promotion_revision; /* that this replica has last named in a promotion */
     enum takeover_reason takeover;
     bool is_recovering;
     uint64_t recoveries;

@@ -71,7 +71,7 @@ static void forget_group(struct cluster *cluster)
     requests_clear(cluster);
     core_destroy(cluster);
     group->lease = (struct tenure_lease){ 0 };
-    group->pause_revision = 0;
+    group->pause_revision = group->promotion_revision = 0;
     group->pause_offer.from = (struct node_id){ { 0 } };
     group->is_named = true;
     group->is_forked = group->is_quorum_loss_logged = group->is_kept_logged = false;
