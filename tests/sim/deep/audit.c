@@ -120,6 +120,7 @@ static void audit_missing(struct deep *deep, unsigned number)
 {
     struct ledger *ledger = deep->ledger;
     const struct write *write = ledger_write_at(ledger, number);
+    if (write->key / KEYS_A_GROUP == ledger->forced_group) return;
     bool was_kept = write->state >= WRITE_ACKNOWLEDGED && write->state != WRITE_GONE;
     if (ledger->is_rolling && was_kept) report_loss(deep, number, "write in a rolling restart");
     switch (write->state) {
@@ -176,6 +177,7 @@ static void close_period(struct ledger *ledger)
             write->state = WRITE_GONE;
     }
     ledger->failed = ledger->ended = 0;
+    ledger->forced_group = GROUP_COUNT;
     ledger->moves_by_keys = ledger->is_rolling = false;
     buffer_clear(&ledger->reads);
     buffer_clear(&ledger->read_values);

@@ -90,6 +90,8 @@ enum deep_cut {
     CUT_DIALS = 4, /* bus links that the first node opens or has opened, in both directions */
 };
 void deep_cut(struct deep *deep, node_set from, node_set to, unsigned what);
+/* Ends the cuts of what these nodes send. */
+void deep_mend(struct deep *deep, node_set from);
 void deep_heal(struct deep *deep);
 
 #endif

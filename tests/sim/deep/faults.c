@@ -109,6 +109,8 @@ static void overlap(struct deep *deep, struct episode *episode)
     }
 }
 
+#define NEEDS_OF_MOVES (NEEDS_CONSENSUS | NEEDS_TWO_SHARDS | NEEDS_LONG_LEASE)
+
 /* clang-format off */
 const struct fault faults[] = {
     { "kill",            harm_primary,          .weight = 1, .harm = HARM_KILL },
@@ -154,6 +156,10 @@ const struct fault faults[] = {
     { "leader",          fault_leader,          .weight = 5, .needs = NEEDS_CONSENSUS },
     { "lost-store",      fault_lost_store,      .weight = 3, .needs = NEEDS_CONSENSUS },
     { "switch",          fault_switch,          .weight = 4 },
+    { "move-in-doubt",   fault_move_in_doubt,   .weight = 3, .has_points = true,
+      .needs = NEEDS_OF_MOVES | NEEDS_AOF },
+    { "unreplicated",    fault_move_unreplicated, .weight = 1, .needs = NEEDS_OF_MOVES },
+    { "forced-move",     fault_forced_move,     .weight = 1, .needs = NEEDS_OF_MOVES },
     { .name = NULL },
 };
 /* clang-format on */

@@ -28,6 +28,7 @@ enum fault_need {
     NEEDS_TO_BE_ALONE = 16,  /* no other episode */
     NEEDS_TWO_SHARDS = 32,
     NEEDS_CONSENSUS = 64,
+    NEEDS_LONG_LEASE = 128, /* and so many voters that two may be cut off */
 };
 
 struct fault {
@@ -63,8 +64,14 @@ void fault_crossing_moves(struct deep *deep, struct episode *episode);
 void fault_first_slot(struct deep *deep, struct episode *episode);
 void fault_first_keys(struct deep *deep, struct episode *episode);
 void fault_scale_in(struct deep *deep, struct episode *episode);
-/* Orders a migration of the episode's slot, if there is a target, and does not wait for it. */
-void fault_begin_move(struct deep *deep, const struct episode *episode);
+/* Another owner that may take the episode's slot, or DEEP_NOBODY. */
+unsigned fault_draw_target(struct deep *deep, const struct episode *episode);
+/* Orders a migration of that slot, if there is a target, and does not wait for it. */
+void fault_begin_move(struct deep *deep, const struct episode *episode, unsigned target);
+/* doubt.c */
+void fault_move_in_doubt(struct deep *deep, struct episode *episode);
+void fault_move_unreplicated(struct deep *deep, struct episode *episode);
+void fault_forced_move(struct deep *deep, struct episode *episode);
 /* group.c */
 void fault_leader(struct deep *deep, struct episode *episode);
 void fault_lost_store(struct deep *deep, struct episode *episode);

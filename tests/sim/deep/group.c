@@ -80,7 +80,7 @@ static void switch_mode(struct deep *deep, struct episode *episode)
     if (!commits_are_on(deep) || prng_chance(&deep->prng, 1, 2))
         trap.victim = harm_draw_node(deep, members(deep));
     bool is_harmed = prng_chance(&deep->prng, 3, 4), moves = prng_chance(&deep->prng, 1, 2);
-    if (moves) fault_begin_move(deep, episode);
+    if (moves) fault_begin_move(deep, episode, fault_draw_target(deep, episode));
     deep_run(deep, prng_between(&deep->prng, 0, 60));
     if (moves) trap.partners = look_owners(deep);
     if (is_harmed) trap_set(deep, &trap);

@@ -41,6 +41,7 @@ static const struct shape *draw_shape(const struct history_plan *plan, uint64_t 
     for (;;) {
         const struct shape *shape = &shapes[prng_below(&prng, COUNT_OF(shapes))];
         unsigned lacks = shape->shards == 1 ? NEEDS_TWO_SHARDS : 0;
+        if (shape->shards == 1 || shape->shards == 2) lacks |= NEEDS_LONG_LEASE;
         if (shape->replicas == 1) lacks |= NEEDS_TWO_REPLICAS;
         *kinds = kinds_without(plan->kinds, lacks);
         if (*kinds != 0) return shape;
@@ -98,6 +99,10 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         options.shards = shape->shards;
         options.replicas = shape->replicas;
         options.has_witness = shape->has_witness;
+    }
+    if (needs & NEEDS_LONG_LEASE) {
+        options.node_timeout_ms = 6000;
+        options.silence_timeout_ms = 2800;
     }
     if (needs & NEEDS_SHORT_SILENCE) {
         options.node_timeout_ms = 6000;

@@ -9,6 +9,7 @@
 struct ledger *ledger_create(void)
 {
     struct ledger *ledger = memory_alloc_zero(sizeof(*ledger));
+    ledger->forced_group = GROUP_COUNT;
     /* A tag for each part of the slot range, so that every shard has keys. */
     for (unsigned tag = 0, group = 0; group < GROUP_COUNT; tag++) {
         char text[12];

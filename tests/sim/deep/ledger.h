@@ -61,8 +61,9 @@ struct ledger {
     node_set ended;              /* since the last audit: a process of theirs has ended */
     bool was_split[GROUP_COUNT]; /* its keys have once moved one by one */
     /* Until the next audit: */
-    bool moves_by_keys; /* single keys move, which no commit protects */
-    bool is_rolling;    /* nodes restart one by one, which excuses no loss */
+    bool moves_by_keys;    /* single keys move, which no commit protects */
+    unsigned forced_group; /* an operator has moved it without its keys; GROUP_COUNT: none */
+    bool is_rolling;       /* nodes restart one by one, which excuses no loss */
     struct ledger_counts counts;
 };
 

@@ -1,10 +1,11 @@
 # The deep simulation: whole nodes. `deep --help` lists its options and the kinds of fault.
 deep_program = executable('deep',
-  files('audit.c', 'client.c', 'commits.c', 'faults.c', 'group.c', 'harm.c', 'history.c',
-    'ledger.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c', 'restarts.c',
-    'syncs.c', 'trace.c', 'trap.c', 'wire.c', 'world.c'),
+  files('audit.c', 'client.c', 'commits.c', 'doubt.c', 'faults.c', 'group.c', 'harm.c',
+    'history.c', 'ledger.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c',
+    'restarts.c', 'syncs.c', 'trace.c', 'trap.c', 'wire.c', 'world.c'),
   include_directories: [src_inc, tests_inc],
-  dependencies: [hooks_deps['node'], hooks_deps['keyspace'], admin_dep, os_dep, test_lib_dep, base_dep])
+  dependencies: [hooks_deps['node'], hooks_deps['cluster'], hooks_deps['keyspace'],
+    admin_dep, os_dep, test_lib_dep, base_dep])
 
 classic = ['--mode', 'classic']
 consensus = ['--mode', 'consensus']
@@ -30,7 +31,19 @@ deep_runs = {
     '--plant', 'kept-replication-id', '--expect', 'in sync with other data'],
   'finds a snapshot that misses a change': classic + ['--only', 'move-slots', '--histories', '20',
     '--plant', 'snapshot-misses-change'],
+  'finds a promotion below the minimum': ['--only', 'unreplicated', '--histories', '10', '--plant',
+    'no-minimum'],
+  'finds a source that is not fenced': ['--only', 'forced-move', '--histories', '10', '--plant',
+    'unstarted-source'],
 }
+# Each of these is found by the script of doubt.c that has its number.
+point = 0
+foreach plant : ['source-resumes', 'target-discards', 'source-revision', 'target-revision',
+    'restarted-serves']
+  deep_runs += {'finds ' + plant: ['--only', 'move-in-doubt', '--point', point.to_string(),
+    '--histories', '30', '--plant', plant]}
+  point += 1
+endforeach
 foreach name, arguments : deep_runs
   test('deep ' + name, deep_program, args: arguments, timeout: 600,
     suite: '--sweep' in arguments ? ['sim', 'long'] : 'sim') # tools/test --quick leaves out long

@@ -232,12 +232,17 @@ void fault_scale_in(struct deep *deep, struct episode *episode)
     move_to_owner(deep, episode, (struct move){ .takes_all = true });
 }
 
-void fault_begin_move(struct deep *deep, const struct episode *episode)
+unsigned fault_draw_target(struct deep *deep, const struct episode *episode)
 {
-    struct move move = { .slot = episode->slot, .nodes[SOURCE] = look_owner(deep, episode->slot) };
-    move.nodes[TARGET] = draw_target(deep, move.nodes[SOURCE], false);
+    return draw_target(deep, look_owner(deep, episode->slot), false);
+}
+
+void fault_begin_move(struct deep *deep, const struct episode *episode, unsigned target)
+{
+    struct move move = { .slot = episode->slot, .nodes[TARGET] = target };
+    move.nodes[SOURCE] = look_owner(deep, episode->slot);
     clients_hurry(deep, 250);
-    if (move.nodes[TARGET] != DEEP_NOBODY) order_migration(deep, &move);
+    if (target != DEEP_NOBODY) order_migration(deep, &move);
 }
 
 /* Other migrations run at the same time, maybe between the same nodes or in a circle. */

@@ -334,7 +334,13 @@ void deep_cut(struct deep *deep, node_set from, node_set to, unsigned what)
 
 void deep_heal(struct deep *deep)
 {
-    memset(deep->cut, 0, sizeof(deep->cut));
+    deep_mend(deep, ALL_NODES);
+}
+
+void deep_mend(struct deep *deep, node_set from)
+{
+    for (unsigned who = 0; who < DEEP_NODES_MAX; who++)
+        if (from & NODE_BIT(who)) memset(deep->cut[who], 0, sizeof(deep->cut[who]));
     /* Releasing may end wires: by number, not by place. */
     uint64_t last = deep->next_wire;
     for (uint64_t number = 1; number < last; number++)

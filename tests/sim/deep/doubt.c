@@ -1,0 +1,130 @@
+/* Slot moves in consensus mode that go wrong in more ways at once than a trap can arrange. Each is
+ * a history that one rule of the protocol exists for. */
+#include "faults.h"
+
+#include "client.h"
+#include "cluster/view.h"
+#include "ledger.h"
+#include "look.h"
+#include "node/core/state.h"
+#include "operator.h"
+#include "trace.h"
+
+#define MOVE_MS 30000
+
+enum mishap {
+    UNHARMED,
+    DEAF, /* on the bus, it can send but not receive */
+    MUTE, /* the reverse: what it sends arrives when it is healed */
+    RESTARTS,
+};
+
+/* What happens when the target is about to request the move. Either end cancels after a second,
+ * and a lease lasts for more than two (NEEDS_LONG_LEASE). */
+static const struct script {
+    const char *name;
+    enum mishap source, target;
+    time_ms target_ms; /* until the target is healed; the source is a second later */
+} scripts[] = {
+    { "the source misses the commit", DEAF, UNHARMED, 1000 },
+    { "the target misses the commit", UNHARMED, DEAF, 2000 },
+    { "the request comes after the source has resumed", UNHARMED, MUTE, 1800 },
+    { "the request comes after the target was replaced", MUTE, MUTE, 5000 },
+    { "the request comes after the source has restarted", RESTARTS, MUTE, 1200 },
+};
+
+struct doubt {
+    const struct script *script;
+    unsigned slot, source, target;
+};
+
+static void allow_failover(struct deep *deep, node_set nodes, bool is_allowed)
+{
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (nodes & NODE_BIT(who))
+            operator_ask(deep, who, "CONFIG SET cluster-replica-no-failover %s",
+                         is_allowed ? "no" : "yes");
+}
+
+static void befall(struct deep *deep, enum mishap mishap, unsigned who)
+{
+    if (mishap != UNHARMED) ledger_excuse(deep, NODE_BIT(who));
+    if (mishap == DEAF) deep_cut(deep, ALL_NODES, NODE_BIT(who), CUT_BUS);
+    if (mishap == MUTE) deep_cut(deep, NODE_BIT(who), ALL_NODES, CUT_BUS);
+    if (mishap == RESTARTS) harm_apply(deep, HARM_RESTART, who);
+}
+
+static void watch_target(struct deep *deep, void *context)
+{
+    const struct doubt *doubt = context;
+    if (!cluster_slot_is_in_transfer(deep->nodes[doubt->target].node->cluster, doubt->slot)) return;
+    deep->watch = NULL;
+    trace_note(deep, "HARM: %s", doubt->script->name);
+    befall(deep, doubt->script->source, doubt->source);
+    befall(deep, doubt->script->target, doubt->target);
+}
+
+static bool is_struck_or_over(struct deep *deep)
+{
+    return deep->watch == NULL || look_is_healthy(deep);
+}
+
+void fault_move_in_doubt(struct deep *deep, struct episode *episode)
+{
+    episode->is_past_last_step = episode->point >= COUNT_OF(scripts) - 1;
+    size_t drawn = prng_below(&deep->prng, COUNT_OF(scripts));
+    struct doubt doubt = { &scripts[episode->point < COUNT_OF(scripts) ? episode->point : drawn],
+                           episode->slot, episode->primary, fault_draw_target(deep, episode) };
+    /* A failover of the source would settle the request. */
+    node_set replicas = look_replicas(deep, doubt.source);
+    allow_failover(deep, replicas, false);
+    deep->watch = watch_target;
+    deep->watch_context = &doubt;
+    fault_begin_move(deep, episode, doubt.target);
+    deep_run_until(deep, is_struck_or_over, MOVE_MS);
+    deep->watch = NULL;
+    clients_hurry(deep, doubt.script->target_ms + 1000);
+    deep_run(deep, doubt.script->target_ms);
+    deep_mend(deep, NODE_BIT(doubt.target));
+    deep_run(deep, 1000);
+    allow_failover(deep, replicas, true);
+}
+
+/* The target's replicas are away during the move, and return when the target stands still. */
+void fault_move_unreplicated(struct deep *deep, struct episode *episode)
+{
+    unsigned target = fault_draw_target(deep, episode);
+    node_set replicas = look_replicas(deep, target);
+    deep_cut(deep, replicas, ~replicas, CUT_BUS | CUT_DATA);
+    deep_cut(deep, ~replicas, replicas, CUT_BUS | CUT_DATA);
+    operator_ask(deep, target, "CLIENT KILL TYPE replica");
+    fault_begin_move(deep, episode, target);
+    for (int waits = 0; waits < 100 && look_owner(deep, episode->slot) != target; waits++)
+        deep_run(deep, MOVE_MS / 100);
+    ledger_excuse(deep, NODE_BIT(target));
+    deep_stop(deep, target, 2 * deep->options.node_timeout_ms);
+    deep_heal(deep);
+    deep_run(deep, 2 * deep->options.node_timeout_ms);
+}
+
+/* An operator takes the slot from an owner that is cut off, as `--cluster fix` does. The owner has
+ * failed, or still has a lease and has lost its tenure to a replica that then leaves the shard. */
+void fault_forced_move(struct deep *deep, struct episode *episode)
+{
+    unsigned target = fault_draw_target(deep, episode);
+    node_set replicas = look_replicas(deep, episode->primary);
+    unsigned replica = harm_draw_node(deep, replicas);
+    allow_failover(deep, replicas, false);
+    harm_apply(deep, HARM_CUT, episode->primary);
+    if (replica != DEEP_NOBODY && prng_chance(&deep->prng, 1, 2)) {
+        operator_ask(deep, replica, "CLUSTER FAILOVER FORCE");
+        deep_run(deep, 200);
+        operator_replicate(deep, replica, target);
+    }
+    deep->ledger->forced_group = episode->group;
+    clients_hurry(deep, 1500);
+    operator_call(deep, target, "CLUSTER SETSLOT %u NODE %.40s", episode->slot,
+                  ID_OF(deep, target));
+    deep_run(deep, 1500);
+    allow_failover(deep, replicas, true);
+}
