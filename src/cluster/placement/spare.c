@@ -77,8 +77,10 @@ static unsigned missing_replicas(const struct cluster *cluster, const struct pee
     if (!peer_has_slots(primary) || !peer_is_healthy(primary)) return 0;
     PEERS_EACH(cluster, peer)
     {
-        /* Gossip leaves out a node without an address, so a newcomer never hears of its FAIL. */
-        bool is_gone = peer_is_suspect(peer) && (peer->flags & NODE_NOADDR);
+        /* Gossip leaves out a node without an address, so a newcomer never hears of its FAIL. In
+         * classic mode it does not know that node at all; the metadata must not make it wait. */
+        bool is_only_named = peer->is_member && peer->answered_ms == 0;
+        bool is_gone = (peer->flags & NODE_NOADDR) && (peer_is_suspect(peer) || is_only_named);
         if (peer->primary == primary && !peer_is_failed(peer) && !is_gone) has++;
     }
     unsigned wanted = cluster->options.replicas_per_shard;

@@ -174,6 +174,18 @@ class Orders(eirtest.TestCase):
         target.start()
         self.assertEqual(wait_until(lambda: target.call("GET", moved), 30), b"value")
 
+    def test_a_replica_without_its_files_gets_its_place_before_the_node_timeout(self):
+        cluster = self.form(1, 2, node_timeout_ms=600000)
+        primary = cluster.primary_of(0)
+        replica = next(node for node in cluster.nodes[1:] if node is not primary)
+        (other,) = set(cluster.nodes) - {primary, replica}
+        with outages.stopped(primary), outages.stopped(other):
+            replica.kill()  # unseen, so it is not marked FAIL
+            for name in os.listdir(replica.folder):
+                os.remove(os.path.join(replica.folder, name))
+            replica.start()
+        wait_until(lambda: replica.call("ROLE")[:3] == [b"slave", b"127.0.0.1", primary.port], 30)
+
     def test_a_voter_votes_while_it_loads_its_data(self):
         cluster = self.form(3, 0)
         loader, other, gone = (cluster.primary_of(slot) for slot in (0, 8000, 16383))
