@@ -263,8 +263,10 @@ static bool has_refused(const struct cluster *cluster, const struct metadata_mem
     if (status->store_id != member->identity.store_id &&
         !IS_PLANTED(cluster, PLANT_REFUSAL_BY_NEW_STORE))
         return false;
+    /* A store serves one group. That one's number is lower if its founder never heard of this. */
+    bool is_taken = status->standing == STANDING_PREPARED || status->standing == STANDING_IN;
     return peer->group.status_number != cluster->group->number &&
-           status->answered >= cluster->group->number;
+           (status->answered >= cluster->group->number || is_taken);
 }
 
 void preparing_review(struct cluster *cluster)
