@@ -27,8 +27,7 @@ static uint64_t token_of(const struct cluster *cluster, const struct known_value
 {
     if (shard->state != SHARD_SERVING || group_has_ended(&known->metadata->group)) return 0;
     uint64_t token = tenure_config_token(cluster, &known->value->config);
-    if (!IS_PLANTED(cluster, PLANT_GRANT_BY_PROCESS))
-        token = hash_integer(token + shard->primary.version);
+    token = hash_integer(token + shard->primary.version);
     return hash_integer(token + shard->primary.incarnation) | 1;
 }
 

@@ -35,7 +35,6 @@ enum cluster_plant {
     PLANT_BUSY_RENEWS_LEASE,       /* the time of a long command does not count against a lease */
     PLANT_VOTE_AFTER_RESTART,      /* a voter that starts feels bound by nothing */
     /* Consensus mode: leases. */
-    PLANT_GRANT_BY_PROCESS,     /* a grant for one tenure counts for a later one */
     PLANT_FENCE_AFTER_START,    /* a restarted voter confirms a fence at once */
     PLANT_FENCE_AFTER_CONFIG,   /* so does one that has just accepted other voters */
     PLANT_GRANT_ACROSS_CONFIGS, /* grants and confirmations count whatever voters they are for */
