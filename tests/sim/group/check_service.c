@@ -165,6 +165,10 @@ void check_service(struct sim *sim)
     for (unsigned sample = 0; sample < SAMPLE_SLOTS; sample += 4) {
         time_us *since_us = &world->unserved_us[sample];
         if (served >> sample & 1) {
+            bool was_timed = is_due && *since_us != 0 && sample == 0;
+            if (was_timed && follows_a_lone_death(sim, 0))
+                ++*(world->death_is_evident ? &sim->checker.replaced_by_evidence
+                                            : &sim->checker.replaced_by_silence);
             *since_us = 0;
             continue;
         }

@@ -41,11 +41,10 @@ struct group_record *group_in_force(const struct sim *sim)
 
 struct sim_node *group_node_of(const struct sim *sim, const struct voter_identity *identity)
 {
-    for (uint32_t i = 0; i < sim->node_count; i++) {
-        struct sim_node *node = &sim->nodes[i];
-        if (node->group.store_id == identity->store_id && node_id_equal(&node->id, &identity->node))
-            return node;
-    }
+    for (size_t i = 0; i < sim->group.lost_store_count; i++)
+        if (sim->group.lost_stores[i] == identity->store_id) return NULL;
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (node_id_equal(&sim->nodes[i].id, &identity->node)) return &sim->nodes[i];
     return NULL;
 }
 
@@ -93,7 +92,10 @@ static void note_lost_majorities(struct sim *sim)
 
 void check_store_lost(struct sim *sim, struct sim_node *node)
 {
-    node->group.store_id = 0;
+    struct group_world *world = &sim->group;
+    world->lost_stores =
+        memory_realloc(world->lost_stores, ++world->lost_store_count * sizeof(uint64_t));
+    world->lost_stores[world->lost_store_count - 1] = node->group.store_id;
     note_lost_majorities(sim);
 }
 
@@ -113,6 +115,7 @@ void check_group_fini(struct sim *sim)
         metadata_destroy(record->metadata);
     }
     memory_free(sim->group.groups);
+    memory_free(sim->group.lost_stores);
 }
 
 /* --- values --- */

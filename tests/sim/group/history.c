@@ -96,6 +96,11 @@ void group_history_draw(struct history *history, uint64_t seed)
     history->roll = (enum sim_roll)prng_below(&prng, ROLL_COUNT);
     if (!prng_chance(&prng, 1, 10) || only > 0 || history->options.replicas == 0)
         history->roll = ROLL_NONE;
+    /* If only nodes without slots keep the cluster's id, the upgraded ones take them for strangers.
+     */
+    const struct sim_options *options = &history->options;
+    bool has_bystanders = options->by_formation && options->witnesses + options->spares > 0;
+    if (history->roll == ROLL_DOWN_AND_UP && has_bystanders) history->roll = ROLL_DOWNGRADE;
     history->awaits_start = prng_chance(&prng, 3, 4) || history->roll != ROLL_NONE;
     history->active_ms = history->roll != ROLL_NONE ? 0 : prng_between(&prng, 5000, 30000);
     if (history->roll != ROLL_NONE) return;

@@ -114,6 +114,8 @@ static bool play(const struct game *game)
                                                         .serves_partly = true });
     sim->group.keeps_writes = game->stops;
     bring_back_all(sim);
+    sim_run(sim,
+            TIMEOUT_MS); /* the first writes have reached the replicas, and they have said so */
     uint64_t rest = game->order;
     for (unsigned step = 0; step < LOSSES && sim->violation == NULL; step++) {
         unsigned index = (unsigned)(rest % sim->node_count);

@@ -37,7 +37,7 @@ struct group_node {
     uint64_t group_number, version;
     struct stamp accepted;
     uint64_t left_number; /* of the last group from which it returned to classic mode */
-    uint64_t store_id;    /* the last one that it has shown; 0 once that store is lost */
+    uint64_t store_id;    /* the last one that it has shown */
 };
 
 /* A group, as far as any node has shown it. */
@@ -71,6 +71,8 @@ struct step_trap {
 struct group_world {
     struct group_record *groups; /* owned; in the order in which they were first seen */
     size_t group_count;
+    uint64_t *lost_stores; /* owned; their ids */
+    size_t lost_store_count;
     time_us committed_us; /* when a new value was last seen */
     uint64_t commits;
 

@@ -76,7 +76,7 @@ static void all_say(struct sim *sim, enum consensus_setting setting)
 void sim_roll(struct sim *sim, enum sim_roll roll)
 {
     for (uint32_t i = 0; i < sim->member_count; i++) await(sim, &sim->nodes[i], is_ready, "ready");
-    sim_run(sim, 100);
+    sim_run(sim, sim->options.node_timeout_ms); /* primaries have heard that replicas are in sync */
     sim->group.keeps_writes = true;
     if (roll != ROLL_RESTART) all_say(sim, CONSENSUS_AUTO);
     roll_once(sim, roll != ROLL_RESTART);
