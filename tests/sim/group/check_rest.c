@@ -102,6 +102,16 @@ static void print_view(const struct sim_node *node)
     printf("\n");
 }
 
+static void print_store(const struct consensus_store *store)
+{
+    const struct consensus_value *value = store->accepted;
+    printf("state    term %llu, accepted %llu.%llu with voters", (unsigned long long)store->term,
+           (unsigned long long)value->stamp.term, (unsigned long long)value->stamp.version);
+    for (unsigned i = 0; i < value->config.count; i++)
+        printf(" %.4s", value->config.voters[i].node.hex);
+    printf("\n");
+}
+
 void group_print_nodes(struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->node_count; i++) {
@@ -120,5 +130,6 @@ void group_print_nodes(struct sim *sim)
             view.is_started ? ", started" : "", node->status.is_ok ? ", ok" : "", view.reason,
             node->status.serves ? "serves" : node->status.why_not);
         print_view(node);
+        if (view.store != NULL && view.store->accepted != NULL) print_store(view.store);
     }
 }

@@ -238,6 +238,8 @@ void check_group_step(struct sim *sim, struct sim_node *node)
         seen->left_number = seen->group_number;
         check_stays(sim, node);
     }
+    /* A crash before its yes makes a node forget that it was prepared, and it prepares again. */
+    if (view.mode == MODE_PREPARING) seen->left_number = 0;
     if (is_new && view.mode == MODE_CONSENSUS && seen->mode != MODE_CONSENSUS)
         for (uint32_t i = 0; i < sim->node_count; i++) check_stays(sim, &sim->nodes[i]);
     seen->mode = view.mode;

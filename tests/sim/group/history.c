@@ -159,24 +159,45 @@ static bool has_lost_all(const struct sim *sim, const struct sim_node *node)
     return true;
 }
 
-/* Two nodes that have both moved have no third one to tell them where. */
-static void introduce_a_pair(struct sim *sim)
+/* Nodes that have all moved may have nobody to tell them where, and one that was reset stays out. */
+static void introduce(struct sim *sim, struct sim_node *node)
 {
-    if (sim->member_count != 2 || sim->nodes[0].state != NODE_RUNNING) return;
-    ptrdiff_t at = cluster_peer_find(sim->nodes[0].core, &sim->nodes[1].id);
-    if (at < 0 || sim->nodes[0].ip_number == 1 || sim->nodes[1].ip_number == 2) return;
-    struct cluster_peer_view peer;
-    cluster_peer_view(sim->nodes[0].core, (size_t)at, &peer);
-    if (!peer.is_connected) sim_meet(sim, 0, 1);
+    for (uint32_t i = 0; i < sim->member_count && node->index < sim->member_count; i++) {
+        const struct sim_node *other = &sim->nodes[i];
+        if (other == node || other->state != NODE_RUNNING || node->state != NODE_RUNNING) continue;
+        struct cluster_peer_view peer = { 0 };
+        ptrdiff_t at = cluster_peer_find(node->core, &other->id);
+        if (at >= 0) cluster_peer_view(node->core, (size_t)at, &peer);
+        bool have_moved = node->ip_number != node->index + 1 && other->ip_number != i + 1;
+        bool stays_out = sim->members_may_change && cluster_peer_count(node->core) == 1;
+        if (!peer.is_connected && ((have_moved && at >= 0) || stays_out))
+            sim_meet(sim, node->index, i);
+    }
+}
+
+static unsigned count_saying(const struct sim *sim, enum consensus_setting setting)
+{
+    unsigned count = 0;
+    for (uint32_t i = 0; i < sim->node_count; i++)
+    {
+        const struct sim_node *node = &sim->nodes[i];
+        bool has_joined = node->core != NULL && cluster_peer_count(node->core) > 1;
+        count += node->options.consensus == setting && (i < sim->member_count || has_joined);
+    }
+    return count;
 }
 
 void group_history_operate(struct sim *sim)
 {
-    introduce_a_pair(sim);
+    /* While a member insists on consensus, a downgraded one cannot take part. */
+    for (uint32_t i = 0; i < sim->member_count; i++)
+        if (sim->nodes[i].is_classic && count_saying(sim, CONSENSUS_YES) > 0)
+            sim_restart_as(sim, i, false);
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct sim_node *node = &sim->nodes[i];
         if (node->state != NODE_RUNNING) continue;
         node_refresh(sim, node);
+        introduce(sim, node);
         close_open_slots(sim, node);
         if (node->status.needs_operator && node->group.orders_pending == 0 &&
             node->group.mode == MODE_CONSENSUS && has_lost_all(sim, node)) {
@@ -192,14 +213,6 @@ void group_history_operate(struct sim *sim)
 }
 
 /* --- the end --- */
-
-static unsigned count_saying(const struct sim *sim, enum consensus_setting setting)
-{
-    unsigned count = 0;
-    for (uint32_t i = 0; i < sim->member_count; i++)
-        count += sim->nodes[i].options.consensus == setting;
-    return count;
-}
 
 /* The mode that the settings ask for; any, where they leave it to what has happened before. */
 static sim_condition final_condition(const struct sim *sim)
