@@ -75,7 +75,7 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
 /* So many voters run without their stores that the others are no majority. */
 static bool are_voters_lost(const struct cluster *cluster, bool must_be_classic)
 {
-    const struct voter_config *config = group_config(cluster);
+    const struct voter_config *config = group_electing_config(cluster);
     unsigned lost = 0;
     for (unsigned i = 0; i < config->count; i++) {
         const struct peer *peer = peers_find(cluster, &config->voters[i].node);

@@ -61,6 +61,8 @@ bool group_peer_is_incapable(const struct cluster *cluster, const struct peer *p
 bool group_peer_says(const struct cluster *cluster, const struct peer *peer, enum group_flag flag);
 struct peer *group_find_saying(const struct cluster *cluster, enum group_flag flag);
 unsigned group_voters_heard(const struct cluster *cluster);
+/* The voters that a new leader needs: those of a proposal that this voter has accepted, if any. */
+const struct voter_config *group_electing_config(const struct cluster *cluster);
 
 /* --- core.c --- */
 void known_value_fini(struct known_value *known);

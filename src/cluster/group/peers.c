@@ -154,13 +154,23 @@ struct peer *group_find_voter(const struct cluster *cluster, const struct voter_
     return is_other ? NULL : peer;
 }
 
-unsigned group_voters_heard(const struct cluster *cluster)
+static unsigned count_heard(const struct cluster *cluster, const struct voter_config *config)
 {
-    const struct voter_config *config = group_config(cluster);
     unsigned heard = 0;
     for (unsigned i = 0; config != NULL && i < config->count; i++)
         heard += !group_peer_is_silent(cluster, group_find_voter(cluster, &config->voters[i]));
     return heard;
+}
+
+unsigned group_voters_heard(const struct cluster *cluster)
+{
+    return count_heard(cluster, group_config(cluster));
+}
+
+const struct voter_config *group_electing_config(const struct cluster *cluster)
+{
+    const struct consensus_value *accepted = cluster->group->accepted.value;
+    return accepted != NULL ? &accepted->config : group_config(cluster);
 }
 
 /* A voter knows whether there is a leader. Other nodes go by the voters that they hear. */
@@ -168,7 +178,8 @@ bool group_has_quorum(const struct cluster *cluster)
 {
     const struct voter_config *config = group_config(cluster);
     if (config == NULL || cluster->group->is_forked) return false;
-    if (group_voters_heard(cluster) >= voter_config_majority(config)) return true;
+    config = group_electing_config(cluster);
+    if (count_heard(cluster, config) >= voter_config_majority(config)) return true;
     struct consensus_view view = consensus_view(cluster->group->core);
     return view.leader != NULL && !view.is_leader && cluster->group->accepted.value != NULL &&
            !group_peer_is_silent(cluster, group_find_voter(cluster, view.leader));

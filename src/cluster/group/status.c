@@ -115,8 +115,9 @@ static bool may_say_yes(const struct cluster *cluster)
 static bool has_leader(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
-    return group->accepted.value != NULL && consensus_view(group->core).leader != NULL &&
-           group_has_quorum(cluster);
+    if (group->accepted.value == NULL || !group_has_quorum(cluster)) return false;
+    const struct voter_identity *leader = consensus_view(group->core).leader;
+    return leader != NULL && group_find_voter(cluster, leader) != NULL;
 }
 
 static uint16_t own_flags(const struct cluster *cluster)

@@ -194,6 +194,22 @@ START_TEST(a_sole_voter_goes_on_whenever_a_returning_node_dies)
 }
 END_TEST
 
+/* One voter has accepted a proposal whose voters need the leader, and the other one has not.
+ * Neither can be elected. */
+START_TEST(a_leader_that_loses_its_store_amid_a_change_of_voters_does_not_stop_the_cluster)
+{
+    struct sim *sim = shape_in_consensus(1, 2, _i);
+    ck_assert_uint_eq(sim_leader(sim), 0);
+    sim_isolate(sim, 2);
+    expect_within(sim, !is_voter(sim, 0, 2), 10000);
+    sim_cut(sim, 1, 0);
+    sim_run(sim, 100);
+    sim_crash(sim, 0);
+    sim_lose_store(sim, 0, false);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
 START_TEST(a_leader_that_stops_or_is_forgotten_passes_on_its_leadership)
 {
     struct sim *sim = shape_in_consensus(1, 4, _i);
@@ -238,5 +254,8 @@ int main(void)
                         4);
     tcase_add_loop_test(tcase, a_sole_voter_goes_on_whenever_a_returning_node_dies, 0, 12);
     tcase_add_loop_test(tcase, a_leader_that_stops_or_is_forgotten_passes_on_its_leadership, 1, 5);
+    tcase_add_loop_test(
+        tcase, a_leader_that_loses_its_store_amid_a_change_of_voters_does_not_stop_the_cluster, 1,
+        3);
     return run_stories(tcase, "group failover");
 }
