@@ -73,15 +73,19 @@ static bool group_has_lost_majority(const struct sim *sim, const struct group_re
 
 bool group_is_without_majority(const struct sim *sim, uint64_t number)
 {
-    for (size_t i = 0; i < sim->group.group_count; i++) {
+    bool has_value = false;
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        has_value |= sim->nodes[i].group.group_number == number && sim->nodes[i].group.version > 0;
+    for (size_t i = 0; i < sim->group.group_count && has_value; i++) {
         const struct group_record *record = &sim->group.groups[i];
-        if (record->group.number == number && group_has_lost_majority(sim, record)) return true;
+        if (record->group.number == number) return group_has_lost_majority(sim, record);
     }
-    return false;
+    return true;
 }
 
 static void note_lost_majorities(struct sim *sim)
 {
+    if (sim->group.lost_store_count == 0) return;
     for (size_t i = 0; i < sim->group.group_count; i++) {
         struct group_record *record = &sim->group.groups[i];
         if (group_has_ended(&record->group) || record->may_be_abandoned) continue;
@@ -201,6 +205,7 @@ static void look_for_off(struct sim *sim, struct sim_node *node, const struct gr
     const struct consensus_value *accepted = view->store->accepted;
     if (accepted == NULL || stamp_compare(accepted->stamp, node->group.accepted) == 0) return;
     node->group.accepted = accepted->stamp;
+    note_lost_majorities(sim);
     struct metadata *metadata;
     ensure(metadata_read(consensus_value_bytes(accepted), &metadata) == ERR_NONE);
     for (size_t i = 0; i < sim->group.group_count && metadata->group.phase == GROUP_OFF; i++)

@@ -105,7 +105,8 @@ void group_history_draw(struct history *history, uint64_t seed)
     history->active_ms = history->roll != ROLL_NONE ? 0 : prng_between(&prng, 5000, 30000);
     if (history->roll != ROLL_NONE) return;
     if (!history->awaits_start) draw_fault(history, &prng, FAULT_STEP_TRAP, 0)->number = 2;
-    for (uint64_t left = 1 + prng_below(&prng, 8); left > 0; left--) {
+    uint64_t most = prng_chance(&prng, 1, 2) ? 8 : 24;
+    for (uint64_t left = 1 + prng_below(&prng, most); left > 0; left--) {
         enum fault_kind kind = draw_kind(&prng);
         time_ms at_ms = draw_moment(history, &prng);
         const struct fault *fault = draw_fault(history, &prng, only > 0 ? only - 1 : kind, at_ms);
@@ -159,7 +160,8 @@ static bool has_lost_all(const struct sim *sim, const struct sim_node *node)
     return true;
 }
 
-/* Nodes that have all moved may have nobody to tell them where, and one that was reset stays out. */
+/* Nodes that have all moved may have nobody to tell them where, and one that was reset stays out.
+ */
 static void introduce(struct sim *sim, struct sim_node *node)
 {
     for (uint32_t i = 0; i < sim->member_count && node->index < sim->member_count; i++) {
@@ -178,8 +180,7 @@ static void introduce(struct sim *sim, struct sim_node *node)
 static unsigned count_saying(const struct sim *sim, enum consensus_setting setting)
 {
     unsigned count = 0;
-    for (uint32_t i = 0; i < sim->node_count; i++)
-    {
+    for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_node *node = &sim->nodes[i];
         bool has_joined = node->core != NULL && cluster_peer_count(node->core) > 1;
         count += node->options.consensus == setting && (i < sim->member_count || has_joined);
