@@ -57,15 +57,22 @@ class Chaos(unittest.TestCase):
             self.fail(self.finish(process))
 
     def test_a_round_of_all_faults_finds_no_violation(self):
-        status, output, errors = self.finish(
-            self.start("--seed", "1", "--rounds", "1", "--outage", "60", "--json"))
-        self.assertEqual(status, 0, errors + output)
-        result = json.loads(output)
-        self.assertTrue(result["passed"])
-        self.assertEqual(result["mode"], "consensus")
-        self.assertNotIn("leaving out", errors)
-        self.assertGreater(result["operations"]["confirmed_writes"], 0)
-        self.assertGreater(result["operations"]["reads"], 0)
+        """Two runs side by side take half of them each."""
+        listed = self.finish(self.start("--help"))[1].partition("\nfaults:\n")[2]
+        names = [line.split()[0] for line in listed.splitlines()]
+        self.assertIn("cut-partial", names)
+        runs = [(half, self.start("--seed", "1", "--rounds", "1", "--faults", ",".join(half),
+                                  "--rate", "150", "--outage", "60", "--json"))
+                for half in (names[::2], names[1::2])]
+        for half, process in runs:
+            status, output, errors = self.finish(process)
+            self.assertEqual(status, 0, errors + output)
+            result = json.loads(output)
+            self.assertTrue(result["passed"])
+            self.assertEqual(result["mode"], "consensus")
+            self.assertEqual([result["faults"][name]["runs"] for name in half], [1] * len(half))
+            self.assertGreater(result["operations"]["confirmed_writes"], 0)
+            self.assertGreater(result["operations"]["reads"], 0)
         self.assertEqual(os.listdir(self.directory), [])
 
     def test_data_that_vanish_fail_the_run_and_the_logs_are_kept(self):
