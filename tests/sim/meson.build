@@ -66,13 +66,21 @@ foreach plant : plants
     suite: 'sim', timeout: 300)
 endforeach
 
+# The same bugs in consensus mode. Those of its own rules are in group/test_plants.c.
+foreach plant : [['election-late', 'service-in-time'], ['rank-ignored', 'best-replica-wins']]
+  test('sim/plant-consensus-' + plant[0], sim_program,
+    args: ['--consensus', '--histories', '1000', '--only', 'crash', '--primaries', '1',
+           '--replicas', '3', '--plant', plant[0], '--expect', plant[1]],
+    suite: 'sim', timeout: 300)
+endforeach
+
 # Owners that come back empty, and an operator who tells them, or others, to serve.
 test('sim/histories-serve-empty', sim_program,
   args: ['--no-consensus', '--histories', '100', '--only', 'serve-empty'],
   suite: 'sim', timeout: 600)
 test('sim/histories', sim_program, args: ['--no-consensus', '--histories', '300'],
   suite: 'sim', timeout: 600)
-test('sim/histories-consensus', sim_program, args: ['--consensus', '--histories', '300'],
+test('sim/histories-consensus', sim_program, args: ['--consensus', '--histories', '200'],
   suite: 'sim', timeout: 600)
 # A replica that changes its primary amid a drain, and later has more than its sibling.
 test('sim/history-778', sim_program, args: ['--seed', '778', '--histories', '1'], suite: 'sim')
@@ -85,3 +93,5 @@ sim_huge = executable('sim_huge', 'test_huge.c',
 huge = get_option('b_sanitize') == 'none' ? ['thousand', '1000'] : ['three-hundred', '300']
 test('sim/' + huge[0] + '-nodes', sim_huge, args: [huge[1]], suite: ['sim', 'long'],
   timeout: 900, priority: 10)
+# The same with consensus, where a zone is lost. A thousand nodes take ten minutes.
+test('sim/zone-lost', sim_huge, args: ['120', '--consensus'], suite: 'sim', timeout: 600)

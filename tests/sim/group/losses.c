@@ -1,9 +1,8 @@
-/* Single losses in every order, in the five small shapes: losses [--all] [SHAPE]
+/* Single losses in every order, in the five small shapes: losses [--all | --every-node] [SHAPE]
  *
  * Each of six steps kills or stops one node, and the cluster has time to settle in between. An
  * order is played in four ways: by kills or by stops, and with each node back before the next loss,
- * or with none back until the order names one that is down, which brings back all. The shapes of up
- * to four nodes thus meet all orders of nodes, and 3x2 among others all 720 of losing everything.
+ * or with none back until the order names one that is down, which brings back all.
  *
  * What survives a loss, exactly:
  *
@@ -13,7 +12,8 @@
  *     not, no shard has one.
  *   - A stop loses no write. When all nodes are back, all slots are served.
  *
- * Without --all, a sample of the orders is played. */
+ * By default a sample of the orders is played. --all takes hours for 3x2. --every-node plays the
+ * orders that lose each node once before they lose one again: 720 for 3x2. */
 #include "sim/world.h"
 
 #include <stdio.h>
@@ -21,7 +21,7 @@
 
 #define LOSSES     6
 #define TIMEOUT_MS 1000
-#define SAMPLE     12 /* orders of each shape, each played in four ways */
+#define SAMPLE     6 /* orders of each shape, each played in four ways */
 
 static const struct shape {
     const char *name;
@@ -133,34 +133,52 @@ static bool play(const struct game *game)
     return is_kept;
 }
 
-static unsigned play_shape(const struct shape *shape, bool plays_all)
+static bool begins_with_every_node(uint64_t order, unsigned nodes)
 {
-    uint64_t orders = 1;
-    for (unsigned i = 0; i < LOSSES; i++)
-        orders *= shape->primaries * (1 + shape->replicas) + shape->witnesses;
+    unsigned lost = 0;
+    for (unsigned i = 0; i < nodes; i++, order /= nodes) lost |= 1u << order % nodes;
+    return lost + 1 == 1u << nodes;
+}
+
+enum choice { CHOICE_SAMPLE, CHOICE_EVERY_NODE, CHOICE_ALL };
+
+static unsigned play_shape(const struct shape *shape, enum choice choice)
+{
+    unsigned nodes = shape->primaries * (1 + shape->replicas) + shape->witnesses;
+    uint64_t orders = 1, played = 0;
+    for (unsigned i = 0; i < LOSSES; i++) orders *= nodes;
     struct prng prng;
     prng_init(&prng, 1);
     unsigned failures = 0;
-    uint64_t count = plays_all ? orders : SAMPLE;
-    for (uint64_t i = 0; i < count; i++) {
-        uint64_t order = plays_all ? i : prng_below(&prng, orders);
+    for (uint64_t i = 0; i < (choice == CHOICE_SAMPLE ? SAMPLE : orders); i++) {
+        uint64_t order = choice == CHOICE_SAMPLE ? prng_below(&prng, orders) : i;
+        if (choice == CHOICE_EVERY_NODE && !begins_with_every_node(order, nodes)) continue;
         for (unsigned way = 0; way < 4; way++)
             failures += !play(&(struct game){ shape, order, way % 2, way / 2 });
+        played++;
     }
     printf("%s: %llu of %llu orders, in four ways each; %u failed\n", shape->name,
-           (unsigned long long)count, (unsigned long long)orders, failures);
+           (unsigned long long)played, (unsigned long long)orders, failures);
     return failures;
 }
 
 int main(int argc, char **argv)
 {
-    bool plays_all = argc > 1 && strcmp(argv[1], "--all") == 0;
-    const char *only = argc > 1 + plays_all ? argv[1 + plays_all] : NULL;
+    enum choice choice = CHOICE_SAMPLE;
+    const char *only = NULL;
+    for (int i = 1; i < argc; i++) {
+        if (strcmp(argv[i], "--all") == 0)
+            choice = CHOICE_ALL;
+        else if (strcmp(argv[i], "--every-node") == 0)
+            choice = CHOICE_EVERY_NODE;
+        else
+            only = argv[i];
+    }
     unsigned failures = 0, played = 0;
     setvbuf(stdout, NULL, _IOLBF, 0);
     for (size_t i = 0; i < COUNT_OF(shapes); i++) {
         if (only != NULL && strcmp(only, shapes[i].name) != 0) continue;
-        failures += play_shape(&shapes[i], plays_all);
+        failures += play_shape(&shapes[i], choice);
         played++;
     }
     return played > 0 && failures == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

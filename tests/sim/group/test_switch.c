@@ -44,7 +44,37 @@ START_TEST(a_dead_node_without_slots_does_not_keep_consensus_off)
 }
 END_TEST
 
+/* The number of their group is above or below that of the founder's, by chance. */
+START_TEST(a_founder_that_was_cut_off_at_once_joins_the_group_of_the_others)
+{
+    struct sim *sim = shape_in_classic(3, 1, _i);
+    all_say(sim, CONSENSUS_YES);
+    unsigned founder = 0;
+    for (unsigned i = 1; i < 3; i++)
+        if (node_id_compare(&sim->nodes[i].id, &sim->nodes[founder].id) < 0) founder = i;
+    sim_run(sim, 100);
+    sim_set_disk(sim, founder, false, 20); /* it tells nobody before it has saved */
+    expect_within(sim, view_of(sim, founder).mode == MODE_PREPARING, 5000);
+    sim_isolate(sim, founder);
+    sim_set_disk(sim, founder, false, 0);
+    expect_within(sim, view_of(sim, REPLICA(founder, 0)).mode == MODE_CONSENSUS, 20000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
 /* --- off --- */
+
+/* The last commit has raised its config epoch, which Valkey did not hear. */
+START_TEST(consensus_returns_after_a_primary_was_downgraded_and_upgraded)
+{
+    struct sim *sim = shape_that_may_switch_off(3, 1, _i);
+    sim_restart_as(sim, PRIMARY(0), true);
+    expect_within(sim, sim_is_classic(sim), 10000);
+    sim_restart_as(sim, PRIMARY(0), false);
+    sim_set_consensus(sim, PRIMARY(1), CONSENSUS_YES);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
 
 START_TEST(a_primary_that_came_back_empty_feeds_nobody_after_the_group_has_ended)
 {
@@ -197,5 +227,8 @@ int main(void)
     tcase_add_loop_test(tcase, nodes_that_say_yes_can_be_made_a_cluster_by_hand_at_any_pace, 0, 6);
     tcase_add_loop_test(tcase, a_node_that_was_added_takes_a_replica_and_a_slot, 1, 3);
     tcase_add_loop_test(tcase, the_slot_of_a_silent_owner_can_be_taken_by_order, 1, 4);
+    tcase_add_loop_test(tcase, a_founder_that_was_cut_off_at_once_joins_the_group_of_the_others, 1,
+                        7);
+    tcase_add_loop_test(tcase, consensus_returns_after_a_primary_was_downgraded_and_upgraded, 1, 3);
     return run_stories(tcase, "group switch");
 }
