@@ -58,9 +58,9 @@ class WithRelease(WithOlder):
             voters.wait_voters(cluster, 3)
             self.replace_a_primary(cluster)
             voters.wait_voters(cluster, 3)
-            _, replica = primaries_and_replicas(cluster.nodes)[0]
-            self.change(cluster.nodes, replica, self.old)
-            self.wait_off([node for node in cluster.nodes if node is not replica])
+            primary = cluster.primary_of(0)  # it hands over by itself when it is stopped
+            self.change(cluster.nodes, primary, self.old)
+            self.wait_off([node for node in cluster.nodes if node is not primary])
             self.change_all(cluster.nodes, self.old)
 
     def test_one_shard_gains_failover_by_the_upgrade(self):
