@@ -92,7 +92,7 @@ static bool has_possible_successor(const struct node *node)
 /* True while a new cluster is not formed yet, or while nodes are missing after a full outage. */
 static bool waits_for_others(const struct node *node, const struct cluster_status *status)
 {
-    if (!is_discovery_over(node) || status->needs_operator) return false;
+    if (!is_discovery_over(node)) return false;
     if (status->size == 0) return true;
     return !are_all_connected(node, false) && (status->serves || !has_possible_successor(node));
 }
@@ -136,6 +136,7 @@ static const char *why_not_in_cluster(struct node *node, const struct replica_vi
     if (replica->state == REPLICA_TRANSFER) return why_no_data;
     struct cluster_status status;
     cluster_status(node->cluster, &status);
+    if (status.needs_operator) return status.why_not;
     struct group_view group;
     cluster_group_view(node->cluster, &group);
     const char *why_not = why_not_in_group(&group);
