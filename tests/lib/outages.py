@@ -108,10 +108,19 @@ def has_short_lease(node: Any) -> bool:
     return 0 < int(info["eir_lease_left_ms"]) <= int(info["eir_silence_timeout_ms"])
 
 
+def other_voters(cluster: Any, primary: Any) -> list[Any]:
+    with primary.client() as client:
+        reply = client.ask("CLUSTER", "CONSENSUS")
+    if isinstance(reply, eirtest.ReplyError):  # an earlier release
+        return [node for node in cluster.primaries() if node is not primary]
+    ports = [voter[voter.index(b"port") + 1] for voter in reply[reply.index(b"voters") + 1]]
+    return [node for node in cluster.nodes if node.port in ports and node is not primary]
+
+
 def wait_whole(cluster: Any) -> None:
     cluster.wait_ok()
     for node in cluster.primaries():
-        wait_until(lambda: lease_of(node)["by_heartbeat"] == cluster.shards - 1, 20,
+        wait_until(lambda: lease_of(node)["by_heartbeat"] == len(other_voters(cluster, node)), 20,
                    "%s has heartbeats with all" % node.name)
 
 

@@ -75,13 +75,17 @@ class Silence(eirtest.TestCase):
             free = cluster.primary_of(0)
             busy = {node.client(): eirtest.key_in_slot(min(eirtest.owned_slots(node.client())))
                     for node in cluster.primaries() if node is not free}
+            voters = outages.other_voters(cluster, free)
+            count = len(set(voters) & set(cluster.primaries()))
+            self.assertGreater(count, 0)
+            idle = dict(outages.lease_of(free), by_heartbeat=len(voters), by_ping=0, busy=0)
             for client in busy:
                 client.send("DEBUG", "SLEEP", 5)
-            wait_until(lambda: outages.lease_of(free)["busy"] == 2)
+            wait_until(lambda: outages.lease_of(free)["busy"] == count)
 
             def writes_until_they_wake():
                 self.assertEqual(free.client().ask("SET", outages.KEY, 1), "OK")
-                return outages.lease_of(free) == dict(needed=1, by_heartbeat=2, by_ping=0, busy=0)
+                return outages.lease_of(free) == idle
             wait_until(writes_until_they_wake)
             for client, key in busy.items():
                 self.assertEqual(client.read(), "OK")
@@ -89,7 +93,8 @@ class Silence(eirtest.TestCase):
             self.assertEqual(outages.epochs_of(cluster), before)
 
     def test_it_is_switched_off_and_on_while_the_cluster_runs(self):
-        with outages.wired_cluster(replicas=0) as cluster:
+        """Only classic mode renews leases by pings."""
+        with outages.wired_cluster(replicas=0, cluster_consensus="no") as cluster:
             for value, kind in (0, "by_ping"), (3000, "by_heartbeat"):
                 for node in cluster.nodes:
                     node.call("CONFIG", "SET", "cluster-silence-timeout", value)

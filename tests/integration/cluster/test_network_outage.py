@@ -13,7 +13,7 @@ from eirtest import wait_until
 
 CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
 SIOCGIFFLAGS, SIOCSIFFLAGS, IFF_UP = 0x8913, 0x8914, 1
-ALONE = "no majority of primaries is reachable"
+ALONE = "no majority of the voters is reachable"
 
 
 def switch_network(is_on):

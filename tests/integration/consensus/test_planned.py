@@ -70,6 +70,16 @@ class Planned(voters.VotersCase):
         old.kill()
         voters.wait_writer(replicas)
 
+    def test_the_lease_follows_a_new_heartbeat_timeout(self):
+        cluster = self.form(1, 3)
+        primary = cluster.primary_of(0)
+        for value in 3000, 0:  # 0 stands for the node timeout
+            for node in cluster.nodes:
+                node.call("CONFIG", "SET", "cluster-silence-timeout", value)
+            wait_until(lambda: int(voters.info(primary)["eir_lease_left_ms"])
+                       > (value or 15000) * 2 // 3)
+            self.expect_healed(cluster)
+
     def test_slots_move_there_and_back_under_load(self):
         cluster = self.form(2, 2)
         first, second = cluster.primary_of(0), cluster.primary_of(16000)

@@ -179,7 +179,7 @@ class Roles(Case):
         self.assertEqual(written(target), BOTH)
 
     def test_one_slot_that_is_taken_away(self):
-        primary, replica = self.start_shard()
+        primary, replica = self.start_shard(cluster_consensus="no")  # else it would be refused
         taker = self.cluster.primary_of(16383)
         caller = between_writes(primary)
         taker.call("CLUSTER", "BUMPEPOCH")

@@ -28,7 +28,8 @@ class Clusters(ClusterCase):
     def test_heartbeats_are_answered_beside_a_busy_loop(self):
         cluster = self.start_encrypted_cluster()
         outages.wait_whole(cluster)
-        free, busy, _ = cluster.primaries()
+        free = cluster.primary_of(0)
+        busy = outages.other_voters(cluster, free)[0]
         with busy.client() as client:
             client.send("DEBUG", "SLEEP", 20)
             wait_until(lambda: outages.lease_of(free)["busy"] == 1)
