@@ -22,6 +22,7 @@ struct holding {
 struct commits {
     struct buffer all; /* struct commit */
     struct sighting {
+        uint32_t incarnation;
         uint64_t group_number, version;
         struct consensus_value *accepted; /* owned */
     } seen[DEEP_NODES_MAX];               /* what each node had after its last iteration */
@@ -33,7 +34,6 @@ struct commits {
     struct holding holdings[GROUP_COUNT];
 
     struct buffer lost; /* struct voter_identity */
-    bool may_be_abandoned;
 };
 
 void commits_create(struct deep *deep)
@@ -77,9 +77,9 @@ static bool is_lost(const struct commits *commits, const struct voter_identity *
     return false;
 }
 
-static node_set voters_with_store(const struct deep *deep)
+static node_set voters_with_store(const struct deep *deep, const struct consensus_value *value)
 {
-    const struct voter_config *config = &deep->commits->newest.value->config;
+    const struct voter_config *config = &value->config;
     node_set voters = 0;
     for (unsigned i = 0; i < config->count; i++)
         if (!is_lost(deep->commits, &config->voters[i]))
@@ -87,17 +87,29 @@ static node_set voters_with_store(const struct deep *deep)
     return voters;
 }
 
-static bool has_majority(const struct deep *deep, node_set away)
+static bool has_majority(const struct deep *deep, const struct consensus_value *value,
+                         node_set away)
 {
-    return (unsigned)__builtin_popcount(voters_with_store(deep) & ~away) >=
-           voter_config_majority(&deep->commits->newest.value->config);
+    return (unsigned)__builtin_popcount(voters_with_store(deep, value) & ~away) >=
+           voter_config_majority(&value->config);
+}
+
+/* A proposal cannot be withdrawn, so its voters may be the ones that count. */
+static bool is_majority_lost(const struct deep *deep)
+{
+    const struct commits *commits = deep->commits;
+    const struct consensus_value *newest = commits->newest.value;
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        const struct consensus_value *accepted = commits->seen[who].accepted;
+        if (accepted != NULL && !has_majority(deep, accepted, 0)) return true;
+    }
+    return !has_majority(deep, newest, 0);
 }
 
 void commits_note_lost_store(struct deep *deep, unsigned who)
 {
-    struct commits *commits = deep->commits;
-    buffer_append(&commits->lost, bytes_of(&deep->nodes[who].voter, sizeof(struct voter_identity)));
-    if (commits_are_on(deep) && !has_majority(deep, 0)) commits->may_be_abandoned = true;
+    const struct voter_identity *voter = &deep->nodes[who].voter;
+    buffer_append(&deep->commits->lost, bytes_of(voter, sizeof(*voter)));
 }
 
 /* ---- a new commit ---- */
@@ -140,11 +152,9 @@ static void advance(struct deep *deep, struct commit commit, const struct metada
     struct commits *commits = deep->commits;
     bool is_same_group = commit.group.number == commits->newest.group.number;
     bool was_on = commits_are_on(deep) && is_same_group;
-    if (!is_same_group) commits->may_be_abandoned = false;
     commits->newest = commit;
     commits->highest_epoch = metadata->highest_epoch;
     commits->leader = node_by_id(deep, &metadata->leader);
-    if (!has_majority(deep, 0)) commits->may_be_abandoned = true;
     trace_commit(deep, metadata);
     for (unsigned group = 0; group < GROUP_COUNT; group++) {
         struct holding before = commits->holdings[group];
@@ -197,16 +207,21 @@ static void take_end(struct deep *deep, unsigned who, struct consensus_value *ac
     metadata_destroy(metadata);
 }
 
+/* Without a commit, a group ends only if too many voters have lost their stores. */
+static void take_abandonment(struct deep *deep, unsigned who, uint64_t group_number)
+{
+    struct commits *commits = deep->commits;
+    if (!commits_are_on(deep) || commits->newest.group.number != group_number) return;
+    if (!is_majority_lost(deep))
+        deep_violate(deep, "classic decision: n%u leaves a group that has not ended", who);
+    commits->newest.group.phase = GROUP_OFF;
+}
+
 /* Every classic election and migration ends in a config epoch that no commit has given. */
-static void check_epoch(struct deep *deep, unsigned who, const struct group_view *view)
+static void check_epoch(struct deep *deep, unsigned who)
 {
     struct commits *commits = deep->commits;
     if (!commits_are_on(deep)) return;
-    if (commits->may_be_abandoned) {
-        if (view->mode == MODE_CLASSIC && deep->nodes[who].membership == MEMBER)
-            commits->newest.group.phase = GROUP_OFF;
-        return;
-    }
     const struct cluster *cluster = deep->nodes[who].node->cluster;
     if (cluster_peer_slot_count(cluster, 0) == 0) return;
     struct cluster_peer_view myself;
@@ -224,15 +239,20 @@ void commits_observe(struct deep *deep, unsigned who)
     cluster_group_view(shell->node->cluster, &view);
     if (view.store != NULL) shell->voter = view.store->me;
     struct sighting *seen = &deep->commits->seen[who];
+    if (seen->incarnation != shell->incarnation) seen->group_number = 0;
+    seen->incarnation = shell->incarnation;
     bool is_seen = seen->group_number == view.group_number && seen->version == view.version;
     if (view.metadata != NULL && !is_seen)
         take_commit(deep, who, view.store->committed, view.metadata);
-    if (view.mode == MODE_CLASSIC && seen->accepted != NULL && commits_are_on(deep))
+    if (view.mode == MODE_CLASSIC && seen->group_number != 0 && seen->accepted != NULL &&
+        commits_are_on(deep))
         take_end(deep, who, seen->accepted);
+    if (view.mode == MODE_CLASSIC && seen->group_number != 0)
+        take_abandonment(deep, who, seen->group_number);
     seen->group_number = view.group_number;
     seen->version = view.version;
     consensus_value_assign(&seen->accepted, view.store != NULL ? view.store->accepted : NULL);
-    check_epoch(deep, who, &view);
+    check_epoch(deep, who);
 }
 
 /* ---- queries ---- */
@@ -259,7 +279,7 @@ unsigned commits_leader(const struct deep *deep)
 
 node_set commits_voters(const struct deep *deep)
 {
-    return commits_are_on(deep) ? voters_with_store(deep) : 0;
+    return commits_are_on(deep) ? voters_with_store(deep, deep->commits->newest.value) : 0;
 }
 
 node_set commits_shard(const struct deep *deep, unsigned group)
@@ -269,5 +289,5 @@ node_set commits_shard(const struct deep *deep, unsigned group)
 
 bool commits_survive(const struct deep *deep, node_set away)
 {
-    return commits_are_on(deep) && has_majority(deep, away);
+    return commits_are_on(deep) && has_majority(deep, deep->commits->newest.value, away);
 }

@@ -160,6 +160,7 @@ const struct fault faults[] = {
       .needs = NEEDS_OF_MOVES | NEEDS_AOF },
     { "unreplicated",    fault_move_unreplicated, .weight = 1, .needs = NEEDS_OF_MOVES },
     { "forced-move",     fault_forced_move,     .weight = 1, .needs = NEEDS_OF_MOVES },
+    { "storm",           fault_storm,           .weight = 6, .needs = NEEDS_CONSENSUS },
     { .name = NULL },
 };
 /* clang-format on */

@@ -52,6 +52,7 @@ void fault_files_of_two_shards(struct deep *deep, struct episode *episode);
 void fault_slow_sync(struct deep *deep, struct episode *episode);
 void fault_old_history(struct deep *deep, struct episode *episode);
 void fault_short_pause(struct deep *deep, struct episode *episode);
+void fault_force_full_syncs(struct deep *deep, unsigned primary, unsigned group);
 /* members.c */
 void fault_wipe(struct deep *deep, struct episode *episode);
 void fault_reused_address(struct deep *deep, struct episode *episode);
@@ -76,6 +77,10 @@ void fault_forced_move(struct deep *deep, struct episode *episode);
 void fault_leader(struct deep *deep, struct episode *episode);
 void fault_lost_store(struct deep *deep, struct episode *episode);
 void fault_switch(struct deep *deep, struct episode *episode);
+/* Ends the process, and removes or damages its metadata file. */
+void fault_lose_store(struct deep *deep, unsigned who);
+/* storm.c */
+void fault_storm(struct deep *deep, struct episode *episode);
 /* restarts.c */
 void fault_rolling_restart(struct deep *deep, struct episode *episode);
 void fault_aof_restarts(struct deep *deep, struct episode *episode);

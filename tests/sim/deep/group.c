@@ -11,14 +11,6 @@
 #define METADATA_FILE "nodes.conf.meta"
 #define TRAP_MS       15000 /* a switch may wait ten seconds for an earlier group */
 
-static node_set members(const struct deep *deep)
-{
-    node_set set = 0;
-    for (unsigned who = 0; who < deep->node_count; who++)
-        if (deep->nodes[who].membership == MEMBER) set |= NODE_BIT(who);
-    return set;
-}
-
 /* A commit is about two steps at each node. */
 static struct trap draw_trap(struct deep *deep, unsigned slot, unsigned commits)
 {
@@ -41,7 +33,7 @@ void fault_leader(struct deep *deep, struct episode *episode)
     deep_run(deep, harm_draw_duration(deep));
 }
 
-static void lose_store(struct deep *deep, unsigned who)
+void fault_lose_store(struct deep *deep, unsigned who)
 {
     struct memory_disk *disk = deep_disk(deep, who);
     harm_apply(deep, prng_chance(&deep->prng, 1, 2) ? HARM_KILL : HARM_POWER_OFF, who);
@@ -67,7 +59,7 @@ void fault_lost_store(struct deep *deep, struct episode *episode)
     for (unsigned who = 0; who < deep->node_count; who++) {
         if (deep->nodes[who].membership != MEMBER) continue;
         if (who != first && !(are_many && prng_chance(&deep->prng, 1, 2))) continue;
-        lose_store(deep, who);
+        fault_lose_store(deep, who);
         deep_start_later(deep, who, harm_draw_duration(deep) / 2);
     }
     if (prng_chance(&deep->prng, 1, 3)) harm_apply(deep, HARM_CUT, first);
@@ -78,7 +70,7 @@ static void switch_mode(struct deep *deep, struct episode *episode)
 {
     struct trap trap = draw_trap(deep, episode->slot, 3);
     if (!commits_are_on(deep) || prng_chance(&deep->prng, 1, 2))
-        trap.victim = harm_draw_node(deep, members(deep));
+        trap.victim = harm_draw_node(deep, look_members(deep));
     bool is_harmed = prng_chance(&deep->prng, 3, 4), moves = prng_chance(&deep->prng, 1, 2);
     if (moves) fault_begin_move(deep, episode, fault_draw_target(deep, episode));
     deep_run(deep, prng_between(&deep->prng, 0, 60));

@@ -85,6 +85,14 @@ bool look_is_attached(struct deep *deep, unsigned who)
     return view.state == REPLICA_CONNECTED;
 }
 
+node_set look_members(const struct deep *deep)
+{
+    node_set members = 0;
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (deep->nodes[who].membership == MEMBER) members |= NODE_BIT(who);
+    return members;
+}
+
 node_set look_owners(struct deep *deep)
 {
     node_set owners = 0;

@@ -20,6 +20,7 @@ node_set look_replicas(struct deep *deep, unsigned who);
 bool look_is_attached(struct deep *deep, unsigned who);
 /* Whether it is a replica that still has another shard's data. */
 bool look_has_foreign_data(struct deep *deep, unsigned who);
+node_set look_members(const struct deep *deep);
 /* The running members that claim slots. */
 node_set look_owners(struct deep *deep);
 /* The running member that claims this slot with the highest epoch, or DEEP_NOBODY. */

@@ -32,11 +32,9 @@ void fault_rolling_restart(struct deep *deep, struct episode *episode)
 {
     (void)episode;
     bool has_files = deep->options.saves || deep->options.has_aof;
-    node_set left = 0, owners = look_owners(deep);
-    for (unsigned who = 0; who < deep->node_count; who++) {
-        if (deep->nodes[who].membership == MEMBER) left |= NODE_BIT(who);
+    node_set left = look_members(deep), owners = look_owners(deep);
+    for (unsigned who = 0; who < deep->node_count; who++)
         if (owners & NODE_BIT(who) && look_replicas(deep, who) == 0 && !has_files) return;
-    }
     deep->ledger->is_rolling = true;
     while (left != 0 && deep_violation(deep) == NULL) {
         unsigned who = harm_draw_node(deep, left);

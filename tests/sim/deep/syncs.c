@@ -23,8 +23,16 @@ static void set_sync_speed(struct deep *deep, node_set nodes, bool is_slow)
 static void overrun_backlog(struct deep *deep, unsigned primary, unsigned group)
 {
     const char *key = deep->ledger->keys[group * KEYS_A_GROUP];
-    for (int i = 0; i < 100; i++) operator_ask(deep, primary, "SET %s:filler x%0900d", key, i);
+    for (int i = 0; i < 100; i++)
+        if (operator_ask(deep, primary, "SET %s:filler x%0900d", key, i)[0] != '+') break;
     operator_ask(deep, primary, "DEL %s:filler", key);
+}
+
+void fault_force_full_syncs(struct deep *deep, unsigned primary, unsigned group)
+{
+    operator_ask(deep, primary, "CONFIG SET rdb-key-save-delay %d", SLOW_KEY_US / 5);
+    operator_ask(deep, primary, "CLIENT KILL TYPE replica");
+    overrun_backlog(deep, primary, group);
 }
 
 /* These replicas miss so much that they will need a full sync, once the cut is healed. */

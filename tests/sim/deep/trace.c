@@ -2,6 +2,7 @@
 #include "trace.h"
 
 #include "base/log.h"
+#include "cluster/group_view.h"
 #include "cluster/view.h"
 #include "internal.h"
 #include "keyspace/keyspace.h"
@@ -76,6 +77,24 @@ void trace_note(struct deep *deep, const char *format, ...)
     print_line(deep, text);
 }
 
+static void trace_store(struct deep *deep, const struct node *node)
+{
+    struct group_view view;
+    cluster_group_view(node->cluster, &view);
+    struct buffer text = { 0 };
+    buffer_printf(&text, "mode %d (%s), committed %llu", (int)view.mode, view.reason,
+                  (unsigned long long)view.version);
+    const struct consensus_value *accepted = view.store != NULL ? view.store->accepted : NULL;
+    if (accepted != NULL)
+        buffer_printf(&text, ", term %llu, accepted %llu with the voters",
+                      (unsigned long long)view.store->term,
+                      (unsigned long long)accepted->stamp.version);
+    for (unsigned i = 0; accepted != NULL && i < accepted->config.count; i++)
+        buffer_printf(&text, " %.8s", accepted->config.voters[i].node.hex);
+    trace_note(deep, "    %.*s", (int)text.size, text.data);
+    buffer_fini(&text);
+}
+
 static void trace_node(struct deep *deep, unsigned who)
 {
     const struct node *node = deep->nodes[who].node;
@@ -88,6 +107,7 @@ static void trace_node(struct deep *deep, unsigned who)
                (unsigned long long)status.current_epoch, keyspace_count(node->keyspace, 0),
                (long long)backlog_lineage(node->backlog)->offset,
                replica_state_text(replica.state));
+    trace_store(deep, node);
     for (size_t i = 0; i < cluster_peer_count(node->cluster); i++) {
         struct buffer line = { 0 };
         cluster_print_node(node->cluster, i, &line);
