@@ -261,6 +261,7 @@ static void ask(struct cluster *cluster, struct peer *replica)
         lineage->chosen_epoch = cluster->current_epoch;
     }
     lineage->asked = replica->id;
+    lineage->asked_incarnation = replica->incarnation;
     lineage->asked_ms = cluster->now_ms;
     cluster_emit(cluster, EVENT_RESTART_ASKS_REPLICA, .node = event_peer(replica),
                  .offset = (int64_t)position_of(cluster, replica).offset);
@@ -280,9 +281,20 @@ static void log_absent_replica(struct cluster *cluster, const struct peer *repli
     cluster_emit(cluster, EVENT_RESTART_AWAITS_REPLICA, .node = event_peer(replica));
 }
 
+/* A replica has not been asked in vain if it has restarted since, or if nobody could have won. */
+static void forget_void_request(struct cluster *cluster)
+{
+    struct lineage *lineage = &cluster->lineage;
+    const struct peer *asked = peers_find(cluster, &lineage->asked);
+    if (asked == NULL) return;
+    if (asked->incarnation != lineage->asked_incarnation || !cluster->mode->can_resume(cluster))
+        lineage->asked = (struct node_id){ { 0 } };
+}
+
 static void look_for_heir(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
+    forget_void_request(cluster);
     struct heirs heirs = find_heirs(cluster);
     ensure(cluster->shown.is_data_lost);
     /* Replicas that return together with the voters must still be heard. */
@@ -509,6 +521,12 @@ void lineage_check_again(struct cluster *cluster)
     cluster->lineage.loaded_offset = 0;
     begin_loss(cluster, position_exists(cluster) && cluster->facts.has_keys);
     cluster_deadline_set(cluster, DEADLINE_LINEAGE, cluster->now_ms);
+}
+
+void lineage_on_slots_committed(struct cluster *cluster)
+{
+    cluster->lineage.boot_id = BOOT_IN_DOUBT;
+    lineage_check_again(cluster);
 }
 
 void lineage_on_peer_removed(struct cluster *cluster, struct peer *peer)

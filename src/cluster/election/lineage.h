@@ -39,6 +39,7 @@ struct lineage {
     time_ms questioned_ms; /* when replicas were last asked for their positions */
     uint64_t restart_ms;   /* for struct data_epoch, while I serve after a restart */
     struct node_id asked; /* the replica that was asked to take over */
+    uint64_t asked_incarnation;
 };
 
 enum lineage_verdict { LINEAGE_INTACT, LINEAGE_EMPTY, LINEAGE_BEHIND };
@@ -61,6 +62,8 @@ void lineage_on_role_changed(struct cluster *cluster);
 void lineage_on_slots_restored(struct cluster *cluster);
 /* This node owns slots that another process may have served since: the check of a restart. */
 void lineage_check_again(struct cluster *cluster);
+/* The same for slots that nodes.conf did not know of: its record is not that of an owner. */
+void lineage_on_slots_committed(struct cluster *cluster);
 void lineage_on_peer_removed(struct cluster *cluster, struct peer *peer);
 /* ORDER_SERVE_EMPTY. */
 void lineage_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer);

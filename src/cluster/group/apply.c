@@ -257,5 +257,5 @@ void apply_metadata(struct cluster *cluster)
     /* Slots have come to an earlier process of this node, whose data may be lost. */
     if (!had_slots && peer_has_slots(cluster->me) &&
         !group_tenure_is_mine(cluster, &application.mine->primary))
-        lineage_check_again(cluster);
+        lineage_on_slots_committed(cluster);
 }
