@@ -287,6 +287,11 @@ node_set commits_shard(const struct deep *deep, unsigned group)
     return commits_are_on(deep) ? deep->commits->holdings[group].members : 0;
 }
 
+unsigned commits_primary(const struct deep *deep, unsigned group)
+{
+    return commits_are_on(deep) ? deep->commits->holdings[group].primary : DEEP_NOBODY;
+}
+
 bool commits_survive(const struct deep *deep, node_set away)
 {
     return commits_are_on(deep) && has_majority(deep, deep->commits->newest.value, away);

@@ -21,6 +21,7 @@ unsigned commits_leader(const struct deep *deep); /* or DEEP_NOBODY */
 node_set commits_voters(const struct deep *deep);
 /* The members of the shard that owns this group of keys. */
 node_set commits_shard(const struct deep *deep, unsigned group);
+unsigned commits_primary(const struct deep *deep, unsigned group); /* or DEEP_NOBODY */
 /* Whether the voters are a majority without these nodes. */
 bool commits_survive(const struct deep *deep, node_set away);
 

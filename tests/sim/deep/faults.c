@@ -161,6 +161,9 @@ const struct fault faults[] = {
     { "unreplicated",    fault_move_unreplicated, .weight = 1, .needs = NEEDS_OF_MOVES },
     { "forced-move",     fault_forced_move,     .weight = 1, .needs = NEEDS_OF_MOVES },
     { "storm",           fault_storm,           .weight = 6, .needs = NEEDS_CONSENSUS },
+    { "successor-restarts", fault_successor_restarts, .weight = 1, .needs = NEEDS_CONSENSUS },
+    { "heir-restarts",   fault_heir_restarts,   .weight = 1,
+      .needs = NEEDS_CONSENSUS | NEEDS_AOF | NEEDS_TWO_REPLICAS },
     { .name = NULL },
 };
 /* clang-format on */

@@ -75,6 +75,8 @@ void fault_move_unreplicated(struct deep *deep, struct episode *episode);
 void fault_forced_move(struct deep *deep, struct episode *episode);
 /* group.c */
 void fault_leader(struct deep *deep, struct episode *episode);
+void fault_successor_restarts(struct deep *deep, struct episode *episode);
+void fault_heir_restarts(struct deep *deep, struct episode *episode);
 void fault_lost_store(struct deep *deep, struct episode *episode);
 void fault_switch(struct deep *deep, struct episode *episode);
 /* Ends the process, and removes or damages its metadata file. */

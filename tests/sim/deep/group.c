@@ -33,6 +33,71 @@ void fault_leader(struct deep *deep, struct episode *episode)
     deep_run(deep, harm_draw_duration(deep));
 }
 
+struct succession {
+    unsigned group, successor;
+    uint64_t version; /* of the metadata before it */
+};
+
+static void watch_start(struct deep *deep, void *context)
+{
+    const struct succession *succession = context;
+    if (commits_primary(deep, succession->group) != succession->successor) return;
+    deep->watch = NULL;
+    harm_apply(deep, HARM_RESTART, succession->successor);
+}
+
+static void watch_request(struct deep *deep, void *context)
+{
+    const struct succession *succession = context;
+    if (commits_version(deep) == succession->version) return;
+    deep->watch = NULL;
+    harm_apply(deep, HARM_KILL, succession->successor);
+}
+
+static void run_watched(struct deep *deep, void (*watch)(struct deep *deep, void *context),
+                        unsigned group, unsigned successor)
+{
+    struct succession succession = { group, successor, commits_version(deep) };
+    deep->watch = watch;
+    deep->watch_context = &succession;
+    deep_run(deep, 2 * deep->options.node_timeout_ms + 3000);
+    deep->watch = NULL;
+}
+
+/* A successor restarts before its nodes.conf says that it is one, and cannot reach the former
+ * primary, which has more data. */
+void fault_successor_restarts(struct deep *deep, struct episode *episode)
+{
+    node_set shard = look_shard(deep, episode->primary);
+    unsigned successor = harm_draw_node(deep, look_replicas(deep, episode->primary));
+    if (successor == DEEP_NOBODY) return;
+    ledger_excuse(deep, shard);
+    deep_cut(deep, NODE_BIT(successor), shard, CUT_BUS);
+    deep_cut(deep, shard, NODE_BIT(successor), CUT_BUS);
+    operator_ask(deep, successor, "CLUSTER FAILOVER FORCE");
+    run_watched(deep, watch_start, episode->group, successor);
+}
+
+/* A primary that has lost data asks its best replica, which dies. That returns with its files,
+ * together with a replica that has less. */
+void fault_heir_restarts(struct deep *deep, struct episode *episode)
+{
+    unsigned primary = episode->primary;
+    node_set replicas = look_replicas(deep, primary);
+    if (__builtin_popcount(replicas) != 2) return;
+    unsigned behind = harm_draw_node(deep, replicas);
+    unsigned heir = harm_draw_node(deep, replicas & ~NODE_BIT(behind));
+    harm_apply(deep, HARM_KILL, behind);
+    memory_disk_set_stalled(deep_disk(deep, primary), true);
+    deep_run(deep, 500);
+    ledger_protect(deep, NODE_BIT(primary) | NODE_BIT(heir));
+    harm_apply(deep, HARM_POWER_OFF, primary);
+    memory_disk_set_stalled(deep_disk(deep, primary), false);
+    deep_start(deep, primary);
+    run_watched(deep, watch_request, episode->group, heir);
+    deep_run(deep, 5000); /* cluster-manual-failover-timeout */
+}
+
 void fault_lose_store(struct deep *deep, unsigned who)
 {
     struct memory_disk *disk = deep_disk(deep, who);

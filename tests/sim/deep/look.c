@@ -240,6 +240,7 @@ static const char *why_not_in_mode(struct deep *deep, unsigned who)
     if (!view.is_member) return "is not in the metadata";
     if (!view.has_quorum) return "has no quorum";
     if (view.version != commits_version(deep)) return "lacks the newest metadata";
+    if (view.store->accepted->stamp.version > view.version) return "has an open proposal";
     for (size_t i = 0; i < view.metadata->shard_count; i++) {
         const struct metadata_shard *shard = &view.metadata->shards[i];
         if (shard->state != SHARD_SERVING && metadata_shard_has_slots(view.metadata, shard))

@@ -27,6 +27,8 @@ deep_runs = {
   'steps of a committed migration': consensus + ['--only', 'move-slots', '--sweep', '43'],
   'steps of a committed move by keys': consensus + ['--only', 'move-keys', '--sweep', '43'],
   'leaders, stores and switches': ['--only', 'leader,lost-store,switch', '--histories', '12'],
+  'a successor that restarts': ['--only', 'successor-restarts', '--histories', '6'],
+  'an heir that restarts': ['--only', 'heir-restarts', '--histories', '4'],
   'finds a kept replication id': classic + ['--only', 'aof-restarts', '--histories', '5',
     '--plant', 'kept-replication-id', '--expect', 'in sync with other data'],
   'finds a snapshot that misses a change': classic + ['--only', 'move-slots', '--histories', '20',
