@@ -98,6 +98,19 @@ static void carry_leases_over(struct cluster *cluster)
     cluster->lease.carried_until_ms = has_lease ? cluster->group->lease.until_ms : 0;
 }
 
+/* This node follows a successor that has never heard of its promotion, and that commit is lost with
+ * the metadata file. In classic mode the shard would stay without a primary. */
+static bool is_promotion_lost(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    const struct peer *primary = cluster->me->primary;
+    if (primary == NULL || primary->slot_count == 0 || group_metadata(cluster) != NULL)
+        return false;
+    return primary->group.status_number == group->number &&
+           primary->group.version < group->applied_version &&
+           group_peer_says(cluster, primary, GROUP_IS_REPLICA);
+}
+
 void switch_leave(struct cluster *cluster, enum group_standing standing, const char *cause)
 {
     struct group *group = cluster->group;
@@ -105,6 +118,7 @@ void switch_leave(struct cluster *cluster, enum group_standing standing, const c
     const struct metadata *metadata = group_metadata(cluster);
     bool has_last_word = metadata != NULL && group_has_ended(&metadata->group);
     bool has_begun = standing != STANDING_CANCELLED;
+    bool takes_slots = standing == STANDING_ABANDONED && is_promotion_lost(cluster);
     if (has_begun) carry_leases_over(cluster);
     moves_end(cluster, has_last_word);
     consensus_value_assign(&group->last_value, has_begun ? group->committed.value : NULL);
@@ -123,6 +137,10 @@ void switch_leave(struct cluster *cluster, enum group_standing standing, const c
         cluster_emit(cluster, EVENT_CONSENSUS_ABANDONED, .cause = cause);
     /* Its view may be old, and a successor may have served since. */
     if (standing == STANDING_OFF && !has_last_word) lineage_check_again(cluster);
+    if (takes_slots) {
+        role_promote(cluster, epochs_highest(cluster) + 1);
+        lineage_on_slots_committed(cluster);
+    }
     /* Claims were ignored in the group, and count again now. */
     cluster->pong_to_all = true;
     if (cluster->peer_count <= CROWD || standing == STANDING_ABANDONED)

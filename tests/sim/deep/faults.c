@@ -164,6 +164,7 @@ const struct fault faults[] = {
     { "successor-restarts", fault_successor_restarts, .weight = 1, .needs = NEEDS_CONSENSUS },
     { "heir-restarts",   fault_heir_restarts,   .weight = 1,
       .needs = NEEDS_CONSENSUS | NEEDS_AOF | NEEDS_TWO_REPLICAS },
+    { "lost-promotion",  fault_lost_promotion,  .weight = 1, .needs = NEEDS_CONSENSUS },
     { .name = NULL },
 };
 /* clang-format on */

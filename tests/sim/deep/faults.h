@@ -78,6 +78,7 @@ void fault_leader(struct deep *deep, struct episode *episode);
 void fault_successor_restarts(struct deep *deep, struct episode *episode);
 void fault_heir_restarts(struct deep *deep, struct episode *episode);
 void fault_lost_store(struct deep *deep, struct episode *episode);
+void fault_lost_promotion(struct deep *deep, struct episode *episode);
 void fault_switch(struct deep *deep, struct episode *episode);
 /* Ends the process, and removes or damages its metadata file. */
 void fault_lose_store(struct deep *deep, unsigned who);

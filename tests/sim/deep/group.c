@@ -131,6 +131,20 @@ void fault_lost_store(struct deep *deep, struct episode *episode)
     deep_run(deep, 2 * harm_draw_duration(deep));
 }
 
+/* The primary commits its successor, which is cut off by then, and loses its metadata file. */
+void fault_lost_promotion(struct deep *deep, struct episode *episode)
+{
+    unsigned primary = episode->primary;
+    unsigned successor = harm_draw_node(deep, look_replicas(deep, primary));
+    if (successor == DEEP_NOBODY) return;
+    uint64_t version = commits_version(deep);
+    operator_ask(deep, successor, "CLUSTER FAILOVER FORCE");
+    for (int ms = 0; ms < 3000 && commits_version(deep) == version; ms++) deep_run(deep, 1);
+    harm_apply(deep, HARM_CUT, primary);
+    deep_run(deep, 2500); /* nodes.conf is saved */
+    fault_lose_store(deep, primary);
+}
+
 static void switch_mode(struct deep *deep, struct episode *episode)
 {
     struct trap trap = draw_trap(deep, episode->slot, 3);

@@ -29,6 +29,7 @@ deep_runs = {
   'leaders, stores and switches': ['--only', 'leader,lost-store,switch', '--histories', '12'],
   'a successor that restarts': ['--only', 'successor-restarts', '--histories', '6'],
   'an heir that restarts': ['--only', 'heir-restarts', '--histories', '4'],
+  'a promotion that is lost with a sole voter': ['--only', 'lost-promotion', '--seed', '5'],
   'finds a kept replication id': classic + ['--only', 'aof-restarts', '--histories', '5',
     '--plant', 'kept-replication-id', '--expect', 'in sync with other data'],
   'finds a snapshot that misses a change': classic + ['--only', 'move-slots', '--histories', '20',
