@@ -49,6 +49,8 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
 {
     const struct group *group = cluster->group;
     struct outlook outlook = { .are_all_heard = true };
+    /* Nodes that trust this one as their leader do not know that its proposal cannot commit. */
+    bool is_leader = consensus_view(group->core).is_leader;
     /* Without metadata any node may be a voter, also one that has failed. */
     bool knows_members = group_metadata(cluster) != NULL && group->standing == STANDING_IN;
     PEERS_EACH(cluster, peer)
@@ -62,7 +64,7 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
             outlook.are_all_heard = false;
         } else if (its->status_number == group->number) {
             outlook.has_hope |= its->version > group_version(cluster) ||
-                                (its->status.flags & GROUP_HAS_LEADER) != 0;
+                                (!is_leader && (its->status.flags & GROUP_HAS_LEADER) != 0);
             outlook.is_off |= its->status.standing == STANDING_OFF;
             outlook.has_any_value |= its->version > 0;
         } else {
