@@ -319,6 +319,7 @@ static void on_inquiry(struct cluster *cluster, struct peer *sender,
 {
     const struct transfer *transfer = &cluster->transfer;
     ensure(cluster->me != NULL);
+    if (!cluster->mode->follows_claims) return; /* a commit may still move the slots */
     for (size_t i = 0; transfer->is_in_doubt && i < sizeof(ballot->slots.bits); i++)
         if (transfer->slots.bits[i] & ballot->slots.bits[i]) return;
     if (owner_of(cluster, &ballot->slots) == cluster->me) tell_settled(cluster, sender, *ballot);
@@ -330,8 +331,12 @@ static void on_settled(struct cluster *cluster, struct peer *sender,
     const struct transfer *transfer = &cluster->transfer;
     if (!transfer->is_in_doubt || !node_id_equal(&transfer->partner, &sender->id)) return;
     if (memcmp(&transfer->slots, &ballot->slots, sizeof(ballot->slots)) != 0) return;
-    /* With an older epoch it is about an earlier move of the same slots. */
-    if (ballot->epoch <= transfer->source_epoch) return;
+    /* A move that was requested in an abandoned group has no claim to outbid. The source has kept
+     * its epoch, and answers only when it has left the group too. */
+    bool is_abandoned =
+        transfer->role == TRANSFER_TARGET && ballot->epoch == transfer->source_epoch;
+    /* Otherwise, with an older epoch it is about an earlier move of the same slots. */
+    if (ballot->epoch <= transfer->source_epoch && !is_abandoned) return;
     if (owner_of(cluster, &transfer->slots) == sender) settle(cluster);
 }
 

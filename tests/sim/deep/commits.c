@@ -112,6 +112,11 @@ void commits_note_lost_store(struct deep *deep, unsigned who)
     buffer_append(&deep->commits->lost, bytes_of(voter, sizeof(*voter)));
 }
 
+void commits_note_abandonment(struct deep *deep)
+{
+    deep->commits->newest.group.phase = GROUP_OFF;
+}
+
 /* ---- a new commit ---- */
 
 static struct holding holding_of(const struct deep *deep, const struct metadata *metadata,

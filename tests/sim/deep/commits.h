@@ -11,6 +11,8 @@ void commits_destroy(struct deep *deep);
 void commits_observe(struct deep *deep, unsigned who);
 /* Called before a node loses its metadata file. */
 void commits_note_lost_store(struct deep *deep, unsigned who);
+/* Called before an operator ends the group. */
+void commits_note_abandonment(struct deep *deep);
 
 /* Whether the newest commit has consensus on. The rest is about that commit, and is empty or zero
  * unless it has. */

@@ -4,6 +4,7 @@
 
 #include "client.h"
 #include "cluster/view.h"
+#include "commits.h"
 #include "ledger.h"
 #include "look.h"
 #include "node/core/state.h"
@@ -17,6 +18,7 @@ enum mishap {
     DEAF, /* on the bus, it can send but not receive */
     MUTE, /* the reverse: what it sends arrives when it is healed */
     RESTARTS,
+    ABANDONS, /* mute, and then an operator ends the group at all nodes */
 };
 
 /* What happens when the target is about to request the move. Either end cancels after a second,
@@ -31,6 +33,7 @@ static const struct script {
     { "the request comes after the source has resumed", UNHARMED, MUTE, 1800 },
     { "the request comes after the target was replaced", MUTE, MUTE, 5000 },
     { "the request comes after the source has restarted", RESTARTS, MUTE, 1200 },
+    { "the group is abandoned before the request comes", MUTE, ABANDONS, 300 },
 };
 
 struct doubt {
@@ -50,7 +53,7 @@ static void befall(struct deep *deep, enum mishap mishap, unsigned who)
 {
     if (mishap != UNHARMED) ledger_excuse(deep, NODE_BIT(who));
     if (mishap == DEAF) deep_cut(deep, ALL_NODES, NODE_BIT(who), CUT_BUS);
-    if (mishap == MUTE) deep_cut(deep, NODE_BIT(who), ALL_NODES, CUT_BUS);
+    if (mishap == MUTE || mishap == ABANDONS) deep_cut(deep, NODE_BIT(who), ALL_NODES, CUT_BUS);
     if (mishap == RESTARTS) harm_apply(deep, HARM_RESTART, who);
 }
 
@@ -85,6 +88,11 @@ void fault_move_in_doubt(struct deep *deep, struct episode *episode)
     deep->watch = NULL;
     clients_hurry(deep, doubt.script->target_ms + 1000);
     deep_run(deep, doubt.script->target_ms);
+    if (doubt.script->target == ABANDONS) {
+        commits_note_abandonment(deep);
+        for (unsigned who = 0; who < deep->node_count; who++)
+            operator_ask(deep, who, "CLUSTER ABANDON");
+    }
     deep_mend(deep, NODE_BIT(doubt.target));
     deep_run(deep, 1000);
     allow_failover(deep, replicas, true);

@@ -1,6 +1,7 @@
 /* Faults of consensus mode: of the leader, of the metadata files, and while the mode changes. */
 #include "faults.h"
 
+#include "client.h"
 #include "commits.h"
 #include "ledger.h"
 #include "look.h"
@@ -87,9 +88,11 @@ void fault_heir_restarts(struct deep *deep, struct episode *episode)
     if (__builtin_popcount(replicas) != 2) return;
     unsigned behind = harm_draw_node(deep, replicas);
     unsigned heir = harm_draw_node(deep, replicas & ~NODE_BIT(behind));
-    harm_apply(deep, HARM_KILL, behind);
     memory_disk_set_stalled(deep_disk(deep, primary), true);
-    deep_run(deep, 500);
+    clients_hurry(deep, 300);
+    deep_run(deep, 50);
+    harm_apply(deep, HARM_SHUTDOWN, behind);
+    deep_run(deep, 250);
     ledger_protect(deep, NODE_BIT(primary) | NODE_BIT(heir));
     harm_apply(deep, HARM_POWER_OFF, primary);
     memory_disk_set_stalled(deep_disk(deep, primary), false);
@@ -143,6 +146,7 @@ void fault_lost_promotion(struct deep *deep, struct episode *episode)
     harm_apply(deep, HARM_CUT, primary);
     deep_run(deep, 2500); /* nodes.conf is saved */
     fault_lose_store(deep, primary);
+    wires_drop_held(deep, primary);
 }
 
 static void switch_mode(struct deep *deep, struct episode *episode)

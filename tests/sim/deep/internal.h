@@ -148,6 +148,8 @@ void wire_close(struct deep *deep, struct wire *wire, int side, enum close_cause
 /* Everything of a process that died; hosts that lost power say nothing. What it sent from
  * the event `lost_from` on does not arrive; 0: all does. */
 void wires_of_dead(struct deep *deep, unsigned who, bool is_silent, uint64_t lost_from);
+/* What a dead process sent, and a cut has held back, does not arrive. */
+void wires_drop_held(struct deep *deep, unsigned who);
 bool wire_is_cut(const struct deep *deep, const struct wire *wire, int to_side);
 /* Hands over what waited at this end. */
 void wire_release(struct deep *deep, struct wire *wire, int side);

@@ -30,6 +30,7 @@ deep_runs = {
   'a successor that restarts': ['--only', 'successor-restarts', '--histories', '6'],
   'an heir that restarts': ['--only', 'heir-restarts', '--histories', '4'],
   'a promotion that is lost with a sole voter': ['--only', 'lost-promotion', '--seed', '5'],
+  'a move in an abandoned group': ['--only', 'move-in-doubt', '--point', '5', '--histories', '3'],
   'finds a kept replication id': classic + ['--only', 'aof-restarts', '--histories', '5',
     '--plant', 'kept-replication-id', '--expect', 'in sync with other data'],
   'finds a snapshot that misses a change': classic + ['--only', 'move-slots', '--histories', '20',

@@ -184,6 +184,19 @@ void wires_of_dead(struct deep *deep, unsigned who, bool is_silent, uint64_t los
     }
 }
 
+void wires_drop_held(struct deep *deep, unsigned who)
+{
+    ensure(!deep_is_up(deep, who));
+    LIST_EACH(&deep->wires, struct wire, wire, link)
+    {
+        for (int side = 0; side < 2; side++) {
+            if (wire->ends[1 - side].who != who || !wire_is_cut(deep, wire, side)) continue;
+            buffer_clear(&wire->ends[side].waiting);
+            wire->ends[side].lost_from = 1;
+        }
+    }
+}
+
 /* ---- at the end --------------------------------------------------------------------------- */
 
 static bool end_can_hear(const struct deep *deep, const struct wire *wire, int side)
