@@ -108,11 +108,31 @@ static void apply_common(struct cluster *cluster, const struct arrival *arrival)
 static bool is_from_before_promotion(const struct cluster *cluster, const struct peer *sender,
                                      const struct cluster_message *message)
 {
-    if (!sender->was_primary || !peer_has_slots(sender)) return false;
+    bool is_circle =
+        sender == cluster->me->primary && node_id_equal(&message->primary_id, &cluster->me->id);
+    if ((!sender->was_primary && !is_circle) || !peer_has_slots(sender)) return false;
     if (node_id_is_none(&message->primary_id)) return false;
     const struct peer *former = peers_find(cluster, &message->primary_id);
     return former != NULL && peers_share_shard(former, sender) &&
            message->config_epoch < sender->config_epoch;
+}
+
+/* My primary follows me, in an epoch that I never had: a commit has promoted me, and I left the
+ * group before I heard of it. If each followed the other, the slots would have no owner. */
+static void accept_missed_promotion(struct cluster *cluster, struct peer *sender,
+                                    const struct cluster_message *message)
+{
+    struct peer *me = cluster->me;
+    if (IS_CLASSIC(cluster) || sender != me->primary || !peer_has_slots(sender)) return;
+    if (!node_id_equal(&message->primary_id, &me->id)) return;
+    if (message->config_epoch <= me->config_epoch) return;
+    const struct slot_set *slots = slot_map_set(message->slots);
+    if (message->config_epoch < sender->config_epoch || slot_set_is_empty(slots)) return;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (slot_owner(cluster, slot) == sender && !slot_set_has(slots, slot))
+            slot_bind(cluster, slot, NULL);
+    role_promote(cluster, message->config_epoch);
+    lineage_check_again(cluster);
 }
 
 /* In a group only commits change who owns what. A node that is no member yet shows its role. */
@@ -140,6 +160,7 @@ static void apply_claims(struct cluster *cluster, const struct arrival *arrival)
     sender->was_primary = node_id_is_none(&arrival->message->primary_id);
     sender->was_set_aside = identity_is_apart(cluster, arrival->message);
     if (sender->was_set_aside) return;
+    accept_missed_promotion(cluster, sender, arrival->message);
     bool was_my_replica = sender->primary == cluster->me;
     apply_flags(cluster, sender, arrival->message);
     apply_role(cluster, sender, arrival->message);

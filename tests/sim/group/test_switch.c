@@ -115,6 +115,23 @@ START_TEST(a_node_that_missed_the_end_of_its_group_does_not_bring_it_back)
 }
 END_TEST
 
+START_TEST(a_replica_that_forgets_the_group_before_it_hears_of_its_promotion_takes_over)
+{
+    struct sim *sim = shape_that_may_switch_off(1, 2, _i);
+    ck_assert_uint_eq(sim_leader(sim), 0);
+    uint64_t version = view_of(sim, 0).version;
+    sim_failover(sim, 1, FAILOVER_PLAIN);
+    expect_within(sim, view_of(sim, 0).store->accepted->stamp.version > version, 1000);
+    sim_isolate(sim, 1);
+    expect_within(sim, !sim_is_primary(sim, 0), 200);
+    sim_restart_as(sim, 1, true);
+    sim_set_consensus(sim, 0, CONSENSUS_NO);
+    expect_within(sim, view_of(sim, 0).mode == MODE_CLASSIC, 1000);
+    sim_restart_as(sim, 1, false);
+    heal_and_finish(sim, sim_is_classic);
+}
+END_TEST
+
 START_TEST(a_primary_in_doubt_about_its_hand_over_writes_again_when_the_group_ends)
 {
     struct sim *sim = shape_that_may_switch_off(3, 1, _i);
@@ -230,5 +247,7 @@ int main(void)
     tcase_add_loop_test(tcase, a_founder_that_was_cut_off_at_once_joins_the_group_of_the_others, 1,
                         7);
     tcase_add_loop_test(tcase, consensus_returns_after_a_primary_was_downgraded_and_upgraded, 1, 3);
+    tcase_add_loop_test(
+        tcase, a_replica_that_forgets_the_group_before_it_hears_of_its_promotion_takes_over, 1, 5);
     return run_stories(tcase, "group switch");
 }
