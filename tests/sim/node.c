@@ -76,6 +76,7 @@ void node_start(struct sim *sim, struct sim_node *node)
                           node->is_classic ? BYTES("") : buffer_bytes(&node->group.file));
     node->group.orders_pending = node->group.key_answer_count = 0;
     node->group.key_answers = 0;
+    node->group.accepted = (struct stamp){ 0 };
     node->state = NODE_RUNNING;
     node->is_powered = true;
     node->listens = true;

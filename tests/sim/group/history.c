@@ -124,7 +124,12 @@ static void close_open_slots(struct sim *sim, struct sim_node *node)
     for (unsigned slot = 0; slot < SLOT_COUNT && node->core != NULL; slot += SAMPLE_STRIDE) {
         struct slot_view view;
         cluster_slot_view(node->core, slot, &view);
-        if (view.state != SLOT_STABLE) sim_set_slot(sim, node->index, slot, SET_SLOT_STABLE, 0);
+        /* A replica gets the order through its stream. */
+        struct cluster_order order = { .type = ORDER_SET_SLOT,
+                                       .slot = slot,
+                                       .set_slot = SET_SLOT_STABLE,
+                                       .is_replicated = !node->status.is_primary };
+        if (view.state != SLOT_STABLE) sim_order(sim, node->index, &order, NULL);
     }
 }
 
