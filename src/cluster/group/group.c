@@ -281,7 +281,9 @@ void group_on_formed(struct cluster *cluster)
     if (group_is_active(group)) return;
     group->is_self_formed = true;
     cluster_save_later(cluster);
-    if (cluster->options.consensus != CONSENSUS_NO)
+    /* Seeds that are being probed count as peers, so the plan says whether there are others. */
+    bool is_alone = cluster->me->slot_count == SLOT_COUNT && cluster->me->replica_count == 0;
+    if (cluster->options.consensus != CONSENSUS_NO && !is_alone)
         group->awaited_until_ms = cluster->now_ms + AWAITED_MS + 4 * (time_ms)cluster->peer_count;
     group_review_at(cluster, cluster->now_ms);
 }

@@ -1,5 +1,5 @@
 /* Formation over links: seeds, discovery, the plan carried out, late comers, restarts. */
-#include "unit/cluster/toy_net.h"
+#include "unit/cluster/toy_group.h"
 
 #include <check.h>
 
@@ -110,7 +110,7 @@ START_TEST(one_node_alone_forms_a_cluster_of_one_shard)
     struct toy *toy = shaped(1, 1, 1, 0, 3);
     toy_run(toy, 1500);
     ck_assert(is_settled_as(toy, 1, 0));
-    ck_assert(toy_trace_has(toy, 0, "that needs three voting primaries"));
+    ck_assert_str_eq(toy_group(toy, 0).reason, "the cluster has only one node");
     toy_end(toy);
 }
 END_TEST
@@ -404,6 +404,7 @@ static void expect_witness_of(struct toy *toy, int witness, int member)
     ck_assert_uint_eq(status.cluster_id, toy_status(toy, member).cluster_id);
     ck_assert_uint_eq(status.slots_assigned, SLOT_COUNT);
     ck_assert(!toy_trace_has(toy, witness, "cluster-shards"));
+    ck_assert(toy_group(toy, witness).is_member);
 }
 
 START_TEST(a_witness_is_no_member_of_a_set_and_joins_once_the_cluster_has_formed)
