@@ -131,6 +131,8 @@ void leading_review(struct cluster *cluster)
     if (!view.may_propose) return;
     const struct consensus_value *accepted = group->accepted.value;
     ensure(accepted == view.store->accepted);
+    /* No cluster counts so far; a faulty member has sent this. No node could read a later one. */
+    if (accepted->stamp.version + 1 >= STAMP_NUMBER_MAX) return;
     struct draft draft = { .base = group->accepted.metadata,
                            .context = { accepted->stamp.version + 1, cluster->current_epoch } };
     bool is_on = draft.base->group.phase == GROUP_ON;

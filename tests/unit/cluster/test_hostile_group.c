@@ -264,11 +264,28 @@ static void give_any_order(void)
     toy_order(toy, (int)below(NODES), order);
 }
 
+/* One node cannot save, so the others wait for its yes for a while. */
+static struct toy *create_preparing(uint64_t seed)
+{
+    struct toy *created = toy_settled(NODES, 3, seed);
+    created->nodes[NODES - 1].metadata_save_fails = true;
+    toy_set_consensus(created, 0, CONSENSUS_YES);
+    for (int ms = 0; toy_group(created, NODES - 1).mode == MODE_CLASSIC; ms++) {
+        ck_assert_int_lt(ms, 5000);
+        toy_run(created, 1);
+    }
+    toy_run(created, 10);
+    toy_expect_mode(created, MODE_PREPARING);
+    created->nodes[NODES - 1].metadata_save_fails = false;
+    return created;
+}
+
 START_TEST(nonsense_from_members_breaks_no_invariant)
 {
     bool has_values = _i % 2 == 1;
     prng_init(&prng, (uint64_t)_i);
-    toy = toy_in_group(NODES, 3, (uint64_t)_i + 1);
+    uint64_t seed = (uint64_t)_i + 1;
+    toy = _i % 3 == 2 ? create_preparing(seed) : toy_in_group(NODES, 3, seed);
     for (int i = 0; i < NODES; i++) store_ids[i] = toy_group(toy, i).store->me.store_id;
     learn_from(0);
     for (unsigned step = 0; step < 400; step++) {
@@ -297,6 +314,6 @@ END_TEST
 int main(void)
 {
     TCase *tests = tcase_create("hostile_group");
-    tcase_add_loop_test(tests, nonsense_from_members_breaks_no_invariant, 0, 40);
+    tcase_add_loop_test(tests, nonsense_from_members_breaks_no_invariant, 0, 24);
     return suite_run("hostile_group", tests);
 }

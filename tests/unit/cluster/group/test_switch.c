@@ -136,6 +136,35 @@ START_TEST(a_replica_may_be_reset_during_a_classic_election_after_a_group)
 }
 END_TEST
 
+/* In its nodes.conf, every replica becomes one without an address. */
+static void lose_addresses(struct buffer *conf)
+{
+    struct buffer edited = { 0 };
+    for (size_t end = 1; end <= conf->size; end++) {
+        buffer_append_byte(&edited, conf->data[end - 1]);
+        if (end >= 6 && memcmp(conf->data + end - 6, " slave", 6) == 0)
+            buffer_append_text(&edited, ",fail,noaddr");
+    }
+    ck_assert_uint_gt(edited.size, conf->size);
+    buffer_fini(conf);
+    *conf = edited;
+}
+
+START_TEST(a_primary_without_metadata_does_not_abandon_a_group_whose_voters_it_cannot_hear)
+{
+    struct toy *toy = toy_in_group(3, 1, 7);
+    toy_crash(toy, 0);
+    buffer_clear(&toy->nodes[0].metadata);
+    lose_addresses(&toy->nodes[0].disk);
+    toy->nodes[0].is_cut = true;
+    toy_restart(toy, 0);
+    toy_watch(toy, 20000);
+    toy_expect_mode(toy, MODE_CONSENSUS);
+    ck_assert_int_gt(toy_executor(toy, 0), 0);
+    toy_destroy(toy);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("switch");
@@ -146,5 +175,7 @@ int main(void)
                    a_node_with_any_damage_to_its_metadata_stays_in_the_group_as_another_voter);
     tcase_add_loop_test(tests, a_node_that_has_lost_its_metadata_is_admitted_again, 0, 3);
     tcase_add_test(tests, a_replica_may_be_reset_during_a_classic_election_after_a_group);
+    tcase_add_test(tests,
+                   a_primary_without_metadata_does_not_abandon_a_group_whose_voters_it_cannot_hear);
     return suite_run("switch", tests);
 }

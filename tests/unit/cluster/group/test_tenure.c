@@ -135,6 +135,29 @@ START_TEST(a_primary_that_has_offered_its_place_writes_again_only_after_a_commit
 }
 END_TEST
 
+/* A full sync would discard the data with which a copy of its request may still start it. */
+START_TEST(a_replica_opens_no_stream_while_its_promotion_is_in_doubt)
+{
+    struct toy *toy = toy_in_group(6, 3, 9);
+    const struct cluster *replica = toy->nodes[3].core;
+    toy->nodes[3].facts.unchecked_connection = 7;
+    toy_facts(toy, 3);
+    toy_run(toy, 100);
+    ck_assert(cluster_primary_is_checked(replica, 7));
+    toy->nodes[3].is_cut = true;
+    toy_order(toy, 3, (struct cluster_order){ .type = ORDER_FAILOVER, .failover = FAILOVER_FORCE });
+    for (int round = 0; round < 80; round++) { /* the failover times out meanwhile */
+        toy_run(toy, 100);
+        ck_assert(!cluster_primary_is_checked(replica, 7));
+    }
+    toy->nodes[3].is_cut = false;
+    toy_watch(toy, 3 * TIMEOUT_MS);
+    ck_assert(toy_executes(toy, 0, 0));
+    ck_assert(cluster_primary_is_checked(replica, 7));
+    toy_destroy(toy);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("tenure");
@@ -148,5 +171,6 @@ int main(void)
     tcase_add_test(tests, a_sole_voter_needs_nobody);
     tcase_add_loop_test(tests, a_voter_confirms_no_fence_by_a_value_that_it_has_not_saved, 0, 2);
     tcase_add_test(tests, a_primary_that_has_offered_its_place_writes_again_only_after_a_commit);
+    tcase_add_test(tests, a_replica_opens_no_stream_while_its_promotion_is_in_doubt);
     return suite_run("tenure", tests);
 }
