@@ -9,6 +9,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 #define NOW_MS 5000
+#define TOKEN  77 /* as in the corpus */
 
 static void check_written(const struct cluster_message *message)
 {
@@ -23,10 +24,25 @@ static void check_written(const struct cluster_message *message)
     buffer_fini(&bytes);
 }
 
-/* Returns the number of heartbeats. */
-static size_t read_all(struct bytes input)
+struct tally {
+    size_t heartbeats;
+    size_t for_no_tenure;
+    size_t for_token; /* questions that name TOKEN */
+    size_t promises, tenure_grants;
+};
+
+static void count_heartbeat(const struct heartbeat *heartbeat, struct tally *tally)
 {
-    size_t heartbeats = 0;
+    tally->heartbeats++;
+    tally->for_no_tenure += !heartbeat->is_for_tenure;
+    tally->for_token += heartbeat->tenure_token == TOKEN;
+    tally->promises += heartbeat->promise_ms > 0;
+    tally->tenure_grants += heartbeat->tenure_ms > 0;
+}
+
+static struct tally read_all(struct bytes input)
+{
+    struct tally tally = { 0 };
     while (input.size > 0) {
         struct cluster_message *message = NULL;
         size_t used;
@@ -36,35 +52,43 @@ static size_t read_all(struct bytes input)
         input = bytes_from(input, used);
         if (result == WIRE_IGNORED) continue;
         check_written(message);
-        heartbeats += message->type == MESSAGE_HEARTBEAT;
+        if (message->type == MESSAGE_HEARTBEAT) count_heartbeat(&message->heartbeat, &tally);
         message_destroy(message);
     }
-    return heartbeats;
+    return tally;
 }
 
-static size_t count_answers(struct bytes input, size_t piece_size)
+/* The voter grants to the tenure with this token; with 0 it gives classic promises. */
+static struct tally answer_all(struct bytes input, size_t piece_size, uint64_t token)
 {
     struct lease_grant *grant = lease_grant_create();
     struct buffer unread = { 0 }, output = { 0 };
+    lease_grant_set_tenure(grant, token);
     lease_grant_instruct(grant, 2000, NOW_MS);
     for (size_t at = 0; at < input.size; at += piece_size) {
         buffer_append(&unread, bytes_of(input.data + at, MIN(piece_size, input.size - at)));
         if (!heartbeat_link_serve(grant, &unread, NOW_MS, &output)) break;
         ensure(unread.size < WIRE_QUESTION_MAX);
     }
-    size_t count = read_all(buffer_bytes(&output));
+    struct tally answers = read_all(buffer_bytes(&output));
+    size_t count = answers.promises + answers.tenure_grants;
     ensure(lease_grant_promised_until_ms(grant) == (count > 0 ? NOW_MS + 2000 : 0));
     buffer_fini(&unread);
     buffer_fini(&output);
     lease_grant_destroy(grant);
-    return count;
+    return answers;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct bytes input = bytes_of(data, size);
-    size_t answers = count_answers(input, size);
-    ensure(answers <= read_all(input));
-    ensure(answers == count_answers(input, 1 + size % 31));
+    struct tally asked = read_all(input);
+    struct tally classic = answer_all(input, size, 0);
+    ensure(classic.heartbeats <= asked.heartbeats);
+    ensure(classic.promises == classic.for_no_tenure && classic.tenure_grants == 0);
+    ensure(classic.heartbeats == answer_all(input, 1 + size % 31, 0).heartbeats);
+    struct tally tenure = answer_all(input, 1 + size % 31, TOKEN);
+    ensure(tenure.heartbeats == classic.heartbeats);
+    ensure(tenure.promises == 0 && tenure.tenure_grants <= asked.for_token);
     return 0;
 }

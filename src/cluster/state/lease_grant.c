@@ -124,11 +124,11 @@ struct cluster_message *lease_grant_answer(struct lease_grant *grant,
         atomic_store(&grant->asked_ms, asked->asked_ms);
         atomic_store(&grant->successor_offset, asked->successor_offset);
     }
-    uint64_t token = asked->is_for_tenure ? asked->tenure_token : 0;
+    uint64_t token = asked->is_for_tenure ? asked->tenure_token : 0; /* an answer names none */
     time_ms length_ms = atomic_load(&grant->tenure_token) == token ? promise(grant, now_ms) : 0;
     if (atomic_load(&grant->tenure_token) != token) length_ms = 0;
-    answer.is_for_tenure = asked->is_for_tenure;
-    *(asked->is_for_tenure ? &answer.tenure_ms : &answer.promise_ms) = (uint32_t)length_ms;
+    answer.is_for_tenure = token != 0;
+    *(answer.is_for_tenure ? &answer.tenure_ms : &answer.promise_ms) = (uint32_t)length_ms;
     if (is_newest && asked->is_extended && answer.promise_ms > 0)
         answer.long_ms = (uint32_t)atomic_load(&grant->long_ms);
     return message_create_heartbeat(answer);
