@@ -302,7 +302,9 @@ static void sim_dispatch(struct sim *sim, struct sim_event *event)
     struct sim_node *node = event->node == NOBODY ? NULL : &sim->nodes[event->node];
     switch ((enum sim_event_type)event->type) {
     case EVENT_START:
-        if (node->process == 0) node_start(sim, node);
+        if (node->process != 0) break;
+        node_start(sim, node);
+        sim_disturb(sim, node); /* nodes that knew it have missed it until now */
         break;
     case EVENT_TIMER: node_on_timer(sim, node, event->at_us); break;
     case EVENT_PACKET: net_on_packet(sim, event->packet); break;
