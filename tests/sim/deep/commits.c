@@ -247,7 +247,7 @@ void commits_observe(struct deep *deep, unsigned who)
     if (seen->incarnation != shell->incarnation) seen->group_number = 0;
     seen->incarnation = shell->incarnation;
     bool is_seen = seen->group_number == view.group_number && seen->version == view.version;
-    if (view.metadata != NULL && !is_seen)
+    if (view.store != NULL && view.metadata != NULL && !is_seen)
         take_commit(deep, who, view.store->committed, view.metadata);
     if (view.mode == MODE_CLASSIC && seen->group_number != 0 && seen->accepted != NULL &&
         commits_are_on(deep))

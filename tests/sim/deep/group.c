@@ -1,7 +1,6 @@
 /* Faults of consensus mode: of the leader, of the metadata files, and while the mode changes. */
 #include "faults.h"
 
-#include "client.h"
 #include "commits.h"
 #include "ledger.h"
 #include "look.h"
@@ -79,6 +78,15 @@ void fault_successor_restarts(struct deep *deep, struct episode *episode)
     run_watched(deep, watch_start, episode->group, successor);
 }
 
+static void lose_data_files(struct deep *deep, unsigned who)
+{
+    struct memory_disk *disk = deep_disk(deep, who), *old = memory_disk_snapshot(disk);
+    memory_disk_wipe(disk);
+    memory_disk_put(disk, "nodes.conf", memory_disk_content(old, "nodes.conf"));
+    memory_disk_put(disk, METADATA_FILE, memory_disk_content(old, METADATA_FILE));
+    memory_disk_destroy(old);
+}
+
 /* A primary that has lost data asks its best replica, which dies. That returns with its files,
  * together with a replica that has less. */
 void fault_heir_restarts(struct deep *deep, struct episode *episode)
@@ -88,14 +96,11 @@ void fault_heir_restarts(struct deep *deep, struct episode *episode)
     if (__builtin_popcount(replicas) != 2) return;
     unsigned behind = harm_draw_node(deep, replicas);
     unsigned heir = harm_draw_node(deep, replicas & ~NODE_BIT(behind));
-    memory_disk_set_stalled(deep_disk(deep, primary), true);
-    clients_hurry(deep, 300);
-    deep_run(deep, 50);
     harm_apply(deep, HARM_SHUTDOWN, behind);
-    deep_run(deep, 250);
+    deep_run(deep, 500);
     ledger_protect(deep, NODE_BIT(primary) | NODE_BIT(heir));
-    harm_apply(deep, HARM_POWER_OFF, primary);
-    memory_disk_set_stalled(deep_disk(deep, primary), false);
+    harm_apply(deep, HARM_KILL, primary);
+    lose_data_files(deep, primary);
     deep_start(deep, primary);
     run_watched(deep, watch_request, episode->group, heir);
     deep_run(deep, 5000); /* cluster-manual-failover-timeout */
