@@ -159,6 +159,19 @@ static void found(struct cluster *cluster)
     switch_absorb(cluster);
 }
 
+/* An epoch that was raised in a collision reaches other nodes only with the next PING, which may be
+ * seconds away, and until then the views differ. A crowd cannot afford a broadcast by each owner.
+ */
+static void announce_epoch(struct cluster *cluster)
+{
+    struct group *group = cluster->group;
+    if (cluster->peer_count > CROWD) return;
+    group_review_at(cluster, cluster->now_ms + TICK_MS);
+    if (!peer_has_slots(cluster->me) || group->announced_epoch == cluster->me->config_epoch) return;
+    group->announced_epoch = cluster->me->config_epoch;
+    cluster->pong_to_all = true;
+}
+
 void founding_review(struct cluster *cluster)
 {
     struct group *group = cluster->group;
@@ -173,6 +186,7 @@ void founding_review(struct cluster *cluster)
     }
     time_ms pause_ms = is_awaited ? ASK_MS * (1 + cluster->peer_count / CROWD) : UNCHANGED_MS / 2;
     if (is_awaited) group_review_at(cluster, cluster->now_ms + pause_ms);
+    if (!is_awaited && group->reason == NULL) announce_epoch(cluster);
     bool may_found = group->reason == NULL && is_founder(cluster);
     uint64_t digest = may_found ? status_digest_of_view(cluster) : 0;
     if (may_found) group->reason = why_not_yet(cluster, digest, pause_ms);

@@ -142,6 +142,7 @@ struct group {
     time_ms founding_ms;      /* not before this */
     time_ms agreed_ms;        /* since when all could prepare, with `agreed_digest`; 0: not now */
     uint64_t agreed_digest;
+    uint64_t announced_epoch; /* of this node, by its last broadcast for the switch */
     unsigned cancellations;
     time_ms refusal_logged_ms;
     const char *reason; /* for classic mode; static */

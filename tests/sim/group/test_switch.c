@@ -135,6 +135,7 @@ END_TEST
 START_TEST(a_primary_in_doubt_about_its_hand_over_writes_again_when_the_group_ends)
 {
     struct sim *sim = shape_that_may_switch_off(3, 1, _i);
+    sim_cut(sim, PRIMARY(0), REPLICA(0, 0)); /* or the replica may be promoted before it crashes */
     sim_failover(sim, REPLICA(0, 0), FAILOVER_PLAIN);
     expect_within(sim, !sim_may_write(sim, PRIMARY(0)), 100);
     sim_crash(sim, REPLICA(0, 0));
