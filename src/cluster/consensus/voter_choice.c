@@ -204,7 +204,8 @@ static struct voter_step next_single_change(const struct voter_choice *choice,
         return remove_voter(choice, &worst->identity, &current);
     }
     bool is_settled = choice->stable_for_ms >= VOTER_IMPROVEMENT_WAIT_MS;
-    bool grows = current.count < wanted && (is_settled || current.count % 2 == 0);
+    bool may_grow = choice->stable_for_ms >= VOTER_GROWTH_WAIT_MS || current.count % 2 == 0;
+    bool grows = current.count < wanted && may_grow;
     bool swaps = current.count == wanted && is_settled && available > wanted &&
                  can_improve(choice, &current);
     if (grows || swaps) add_best(choice, &current, wanted);

@@ -6,6 +6,8 @@
 
 /* Changes that only improve the voters wait so long, so that a rolling restart causes none. */
 #define VOTER_IMPROVEMENT_WAIT_MS 60000
+/* More voters survive more, so they wait only until members have stopped coming and going. */
+#define VOTER_GROWTH_WAIT_MS 3000
 
 enum member_health {
     MEMBER_HEALTHY,

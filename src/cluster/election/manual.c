@@ -290,7 +290,9 @@ static void handed_over(struct cluster *cluster, const char *failure)
 static struct peer *find_heir(const struct cluster *cluster)
 {
     struct peer *heir = NULL;
-    if (cluster->facts.replicas_online == 0) return NULL;
+    /* A replica that is reconnecting would be elected as soon as this process has ended, without
+     * the last writes. So a stop gives it the time of a hand-over to catch up. */
+    if (cluster->facts.replicas_online == 0 && !cluster->facts.is_stopping) return NULL;
     PEERS_EACH(cluster, peer) {
         if (peer->primary != cluster->me || !peer->is_eir) continue;
         if (!peer_is_connected(peer) || !peer_is_healthy(peer)) continue;

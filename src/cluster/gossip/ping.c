@@ -46,7 +46,9 @@ void heartbeat_on_second(struct cluster *cluster)
     time_ms interval_ms = cluster->options.ping_interval_ms;
     /* One PING in five less pays for the bytes of light heartbeats. */
     bool has_heartbeats = cluster->promises.silence_ms > 0 && cluster_voter_count(cluster) > 1;
-    if (interval_ms == 0) interval_ms = has_heartbeats ? 1250 : 1000;
+    /* In consensus mode there are more heartbeats, and no change of an owner waits for gossip. */
+    time_ms longer_ms = cluster->mode->has_classic_voters ? 1250 : 1750;
+    if (interval_ms == 0) interval_ms = has_heartbeats ? longer_ms : 1000;
     cluster_deadline_set(cluster, DEADLINE_SECOND,
                          cluster->now_ms + MIN(MAX(interval_ms, TICK_MS), INT32_MAX));
     if (cluster->options.skips_random_ping) return;

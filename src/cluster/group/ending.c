@@ -1,6 +1,7 @@
 /* The end of a group, as far as no commit brings it here: telling a node that has missed it, and
  * finding that a group can never commit again. */
 #include "cluster/group/internal.h"
+#include "cluster/liveness/rules.h"
 
 #define LOOK_MS 250
 
@@ -130,6 +131,19 @@ static void log_quorum(struct cluster *cluster, bool has_quorum)
                  .total = config->count, .node = missing);
 }
 
+/* With cluster-consensus yes the group goes on. A primary that obeys other rules must be replaced,
+ * although it answers. */
+static void fail_downgraded_primaries(struct cluster *cluster)
+{
+    bool is_required = group_find_saying(cluster, GROUP_SAYS_YES) != NULL;
+    PEERS_EACH(cluster, peer)
+    {
+        peer->is_downgraded = is_required && peer->is_member && peer_has_slots(peer) &&
+                              group_peer_is_incapable(cluster, peer);
+        if (peer->is_downgraded) failure_declare(cluster, peer);
+    }
+}
+
 void ending_review(struct cluster *cluster)
 {
     struct group *group = cluster->group;
@@ -140,5 +154,6 @@ void ending_review(struct cluster *cluster)
     group->looked_ms = cluster->now_ms;
     group->knows_incapable = false;
     PEERS_EACH(cluster, peer) group->knows_incapable |= group_peer_is_incapable(cluster, peer);
+    if (group->knows_incapable && has_quorum) fail_downgraded_primaries(cluster);
     if (!has_quorum) review_without_quorum(cluster);
 }

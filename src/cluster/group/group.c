@@ -297,6 +297,7 @@ void group_on_peer(struct cluster *cluster, struct peer *peer)
 
 void group_on_peer_restarted(struct cluster *cluster, struct peer *peer)
 {
+    peer->is_downgraded = false;
     peer->group = (struct group_peer){ .silent_ms = peer->group.silent_ms,
                                        .is_removed = peer->group.is_removed };
     group_on_peer(cluster, peer);

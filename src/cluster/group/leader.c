@@ -39,9 +39,9 @@ static bool may_grant(const struct cluster *cluster, const struct metadata *meta
     if (shard->state != SHARD_SERVING) return true;
     const struct peer *primary = peers_find(cluster, &shard->primary.node);
     if (primary == NULL) return false;
-    /* A leader that still hears the primary clears its FAIL, although it can get no lease. */
-    bool is_lost = reports_count(cluster, primary) >= cluster_quorum(cluster);
-    if (!peer_is_failed(primary) && !is_lost) return false;
+    /* A leader that still hears the primary clears its FAIL, although it can get no lease. Its own
+     * grants then say nothing of how long the majority has waited. */
+    if (!peer_is_failed(primary)) return reports_count(cluster, primary) >= cluster_quorum(cluster);
     return request->type == REQUEST_END_TENURE || !is_too_early_for(cluster, primary, request);
 }
 

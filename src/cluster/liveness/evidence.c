@@ -62,6 +62,7 @@ void evidence_on_message(struct cluster *cluster, struct peer *peer,
     bool is_first = !peer->is_eir;
     bool is_restarted = !is_first && peer->incarnation != message->eir.incarnation;
     peer->is_eir = true;
+    if (is_first) peer->is_downgraded = false;
     peer->eir_capabilities = message->eir.capabilities;
     peer->eir_flags = message->eir.flags;
     peer->cluster_id = message->eir.cluster_id;

@@ -139,6 +139,7 @@ struct peer {
     bool may_wait;      /* nodes.conf names it, and it was not connected to yet: gossip/ping.c */
     bool is_removed;    /* forgotten in this step; freed at its end */
     bool is_member;     /* the metadata decide its role, and whether it is known at all */
+    bool is_downgraded; /* a member without consensus mode, which stays on: it counts as failed */
     bool is_witness;    /* it only votes, and takes no data */
     uint8_t vote_right; /* enum vote_right; voters.c */
     uint8_t eir_flags;
