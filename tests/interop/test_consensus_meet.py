@@ -71,6 +71,19 @@ class Meet(voters.VotersCase, mixed_stories.InPlace):
         cluster.primary_of(0).kill()
         self.expect_healed(cluster)
 
+    def test_yes_replaces_a_primary_that_returns_downgraded(self):
+        cluster = self.form(2, 2, cluster_consensus="yes")
+        self.expected_warnings = ["unknown packet type"]  # until its first PONG says what it is
+        older = cluster.primary_of(16000)
+        successor = cluster.replicas_of(older)[0]
+        successor.call("CONFIG", "SET", "cluster-replica-no-failover", "yes")
+        self.restart_as(older, VALKEY)
+        wait_until(lambda: b"master_link_status:up" in successor.call("INFO", "replication"),
+                   what="the downgraded primary runs")
+        successor.call("CONFIG", "SET", "cluster-replica-no-failover", "no")
+        wait_until(lambda: older.call("ROLE")[0] in ("slave", b"slave"),
+                   what="its replica has replaced it")
+
 
 if __name__ == "__main__":
     eirtest.main()

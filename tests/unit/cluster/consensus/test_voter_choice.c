@@ -122,6 +122,14 @@ START_TEST(the_primaries_of_three_shards_become_a_minority_of_five_voters)
 }
 END_TEST
 
+START_TEST(more_voters_do_not_wait_as_long_as_better_ones)
+{
+    begin(6, 0x7, 0x0);
+    ck_assert_uint_eq(settle(VOTER_GROWTH_WAIT_MS - 1), 0x7);
+    ck_assert_int_eq(__builtin_popcount(settle(VOTER_GROWTH_WAIT_MS)), 5);
+}
+END_TEST
+
 START_TEST(from_any_start_the_voters_become_the_largest_odd_number_of_healthy_members)
 {
     struct prng prng;
@@ -153,6 +161,7 @@ int main(void)
     tcase_add_test(tests, a_stop_changes_nothing_while_the_other_voters_are_a_majority);
     tcase_add_test(tests, improvements_wait_and_spread_over_zones_before_they_prefer_witnesses);
     tcase_add_test(tests, the_primaries_of_three_shards_become_a_minority_of_five_voters);
+    tcase_add_test(tests, more_voters_do_not_wait_as_long_as_better_ones);
     tcase_add_test(tests,
                    from_any_start_the_voters_become_the_largest_odd_number_of_healthy_members);
     return suite_run("voter_choice", tests);
