@@ -185,7 +185,10 @@ static void print_eir_fields(const struct node *node, const struct cluster_statu
         [GUARANTEE_CLASSIC] = "classic",
         [GUARANTEE_NONE] = "none",
     };
-    const char *guarantee = guarantee_names[status->guarantee];
+    /* Of five or more classic voters, one that was replaced unawares can keep up a lease. */
+    bool has_gap = status->guarantee == GUARANTEE_LEASE && status->has_classic_voters &&
+                   status->size >= 5;
+    const char *guarantee = guarantee_names[has_gap ? GUARANTEE_CLASSIC : status->guarantee];
     const char *why_not = permit_why_not_serving(node);
     bool has_lease = status->is_primary && status->lease_until_ms != TIME_NEVER;
     time_ms left_ms = has_lease ? MAX(status->lease_until_ms - node->clock.now_ms, 0) : 0;

@@ -184,7 +184,11 @@ static bool serves(const struct cluster *cluster, const char **why_not)
 {
     ensure(cluster->me != NULL);
     if (!duplicate_id_serves(cluster, why_not)) return false;
-    if (!formation_serves(cluster, why_not) || !lineage_serves(cluster, why_not)) return false;
+    if (!formation_serves(cluster, why_not)) return false;
+    if (!lineage_serves(cluster, why_not)) {
+        group_explain_restart(cluster, why_not);
+        return false;
+    }
     if (!cluster->save_failed) return group_serves(cluster, why_not);
     *why_not = "This node cannot save nodes.conf: check its disk and directory";
     return false;
@@ -205,6 +209,7 @@ void cluster_status(const struct cluster *cluster, struct cluster_status *status
         .current_epoch = cluster->current_epoch,
         .config_epoch = me->primary != NULL ? me->primary->config_epoch : me->config_epoch,
         .last_vote_epoch = cluster->last_vote_epoch,
+        .has_classic_voters = cluster->mode->has_classic_voters,
         .may_move_slots = group_may_move_slots(cluster),
         .size = cluster->size,
         .cluster_id = cluster->cluster_id,

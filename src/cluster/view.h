@@ -92,6 +92,7 @@ struct cluster_status {
     enum cluster_guarantee guarantee;
     bool reads_need_lease; /* a successor may write once the lease has ended */
     uint64_t current_epoch, config_epoch, last_vote_epoch;
+    bool has_classic_voters; /* the primaries with slots vote */
     bool may_move_slots;  /* false while the nodes switch to consensus mode */
     unsigned slots_assigned, slots_ok, slots_pfail, slots_fail;
     unsigned nodes_pfail, nodes_fail, voters_pfail, voters_fail;

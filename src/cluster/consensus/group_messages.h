@@ -45,6 +45,7 @@ enum group_flag {
     GROUP_IS_REPLICA = 1 << 8,
     GROUP_HAS_LEADER = 1 << 9,       /* it is a voter, and trusts a leader */
     GROUP_KNOWS_INCAPABLE = 1 << 10, /* a Valkey or an older Eir node answers it */
+    GROUP_IS_RESETTING = 1 << 11,    /* CLUSTER RESET waits until it votes no more */
 };
 
 struct group_status {

@@ -29,6 +29,8 @@ bool group_has_quorum(const struct cluster *cluster);
 
 /* --- serving.c --- */
 bool group_serves(const struct cluster *cluster, const char **why_not);
+/* Replaces the reason of the restart check where that waits for the voters. */
+void group_explain_restart(const struct cluster *cluster, const char **why_not);
 bool group_may_move_slots(const struct cluster *cluster);
 
 /* --- moves.c --- */

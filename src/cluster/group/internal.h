@@ -138,6 +138,8 @@ void moves_drop_keys(struct cluster *cluster, const struct slot_set *slots);
 void moves_review(struct cluster *cluster);
 void moves_end(struct cluster *cluster, bool is_outcome_known); /* with the group */
 void stopping_begin(struct cluster *cluster);
+/* For CLUSTER RESET, since `began_ms`: true while this node should still keep its store. */
+bool stopping_holds_reset(struct cluster *cluster, time_ms began_ms);
 void stopping_review(struct cluster *cluster);
 bool joining_admits(struct cluster *cluster, const struct cluster_message *message,
                     bool is_ordered);

@@ -96,6 +96,18 @@ static enum order_progress replicate(struct cluster *cluster, struct group_order
     return ORDER_WAITS;
 }
 
+static enum order_progress reset(struct cluster *cluster, struct group_order *pending)
+{
+    /* Clients may have written while the order waited. */
+    if (cluster->now_ms > pending->began_ms) pending->order.has_keys |= cluster->facts.has_keys;
+    bool is_refused = peer_is_primary(cluster->me) && pending->order.has_keys;
+    bool is_in = cluster->group->standing == STANDING_IN;
+    if (is_in && !is_refused && stopping_holds_reset(cluster, pending->began_ms))
+        return ORDER_WAITS;
+    cluster->group->resetting_until_ms = 0;
+    return ORDER_IS_CLASSIC;
+}
+
 static enum order_progress take_over(struct cluster *cluster, struct group_order *pending)
 {
     if (peer_is_primary(cluster->me)) return pending->has_acted ? ORDER_IS_DONE : ORDER_IS_CLASSIC;
@@ -248,6 +260,7 @@ static bool needs_commit(const struct cluster_order *order)
 
 bool group_takes_order(const struct cluster *cluster, const struct cluster_order *order)
 {
+    if (order->type == ORDER_RESET) return cluster->group->standing == STANDING_IN;
     return needs_commit(order) && (group_is_active(cluster->group) || cluster->group->is_applicant);
 }
 
@@ -341,6 +354,7 @@ enum order_progress group_order_step(struct cluster *cluster, struct group_order
         cluster->group->move.is_refused = false;
     }
     if (!group_takes_order(cluster, &pending->order)) return ORDER_IS_CLASSIC;
+    if (pending->order.type == ORDER_RESET) return reset(cluster, pending);
     enum order_progress progress = advance(cluster, pending, answer);
     if (answer->is_error && !has_newest(cluster, pending)) {
         order_confirm(answer, "OK");

@@ -22,6 +22,18 @@ bool group_serves(const struct cluster *cluster, const char **why_not)
     return false;
 }
 
+/* The restart check cannot end without the voters, so its own text would mislead. */
+void group_explain_restart(const struct cluster *cluster, const char **why_not)
+{
+    const struct group *group = cluster->group;
+    if (group->standing != STANDING_IN || !cluster->shown.is_data_checked) return;
+    if (group_config(cluster) == NULL)
+        *why_not = "This node has lost its metadata file and waits for the other nodes. If one "
+                   "is gone for good and none has that file, run CLUSTER ABANDON";
+    else if (group->is_quorum_loss_logged)
+        *why_not = "This node has restarted and waits for a majority of the voters";
+}
+
 bool group_may_move_slots(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;

@@ -128,6 +128,7 @@ struct group {
     struct node_id place;        /* the primary that this node has asked to follow */
     enum event_kind place_cause; /* EVENT_FOLLOWS_* */
     time_ms place_until_ms;
+    time_ms resetting_until_ms; /* CLUSTER RESET waits no longer to give up the vote */
     time_ms leaving_ms; /* since when only the vote keeps it from shutting down; 0: it does not */
 
     /* The leader. */

@@ -10,7 +10,7 @@
     (GROUP_SAYS_YES | GROUP_SAYS_NO | GROUP_IS_WITNESS | GROUP_IS_SELF_FORMED |                    \
      GROUP_IS_STOPPING | GROUP_IS_APPLICANT)
 /* A change of these is told to the voters. */
-#define FLAGS_FOR_VOTERS (GROUP_IS_READY | GROUP_KNOWS_INCAPABLE)
+#define FLAGS_FOR_VOTERS (GROUP_IS_READY | GROUP_KNOWS_INCAPABLE | GROUP_IS_RESETTING)
 
 /* --- digests: nodes that switch on must have the same view --- */
 
@@ -131,6 +131,7 @@ static uint16_t own_flags(const struct cluster *cluster)
     if (cluster->facts.is_stopping) flags |= GROUP_IS_STOPPING;
     if (!group_is_active(group) && status_is_quiet(cluster)) flags |= GROUP_IS_QUIET;
     if (group->has_said_yes) flags |= GROUP_IS_READY;
+    if (cluster->now_ms < group->resetting_until_ms) flags |= GROUP_IS_RESETTING;
     if (group->is_applicant) flags |= GROUP_IS_APPLICANT;
     if (peer_is_replica(cluster->me)) flags |= GROUP_IS_REPLICA;
     if (has_leader(cluster)) flags |= GROUP_HAS_LEADER;

@@ -23,13 +23,13 @@ static bool is_running(const struct cluster *cluster, const struct peer *peer)
 
 /* Only a status from after the signal counts, so that two voters that stop together hear of each
  * other. They must also have the value that this node goes by. */
-static bool others_are_majority(struct cluster *cluster, const struct voter_config *config)
+static bool others_are_majority(struct cluster *cluster, const struct voter_config *config,
+                                time_ms since_ms)
 {
-    const struct group *group = cluster->group;
     unsigned running = 0;
     for (unsigned i = 0; i < config->count; i++) {
         const struct peer *voter = group_find_voter(cluster, &config->voters[i]);
-        running += is_running(cluster, voter) && voter->group.status_ms >= group->leaving_ms &&
+        running += is_running(cluster, voter) && voter->group.status_ms >= since_ms &&
                    voter->group.version >= group_version(cluster);
     }
     return running >= voter_config_majority(config);
@@ -49,13 +49,28 @@ static bool is_needed(struct cluster *cluster)
         return false;
     if (!group_has_quorum(cluster) || !has_running_member(cluster)) return false;
     status_ask_voters(cluster, 2 * LOOK_MS);
-    if (!others_are_majority(cluster, group_config(cluster))) return true;
+    if (!others_are_majority(cluster, group_config(cluster), group->leaving_ms)) return true;
     if (!consensus_view(group->core).is_leader) return false;
     const struct voter_config *config = group_config(cluster);
     for (unsigned i = 0; i < config->count; i++)
         if (is_running(cluster, group_find_voter(cluster, &config->voters[i])))
             core_hand_over(cluster, &config->voters[i]);
     return true;
+}
+
+/* A reset destroys the store, so the node gives up its vote first, whoever else runs. */
+bool stopping_holds_reset(struct cluster *cluster, time_ms began_ms)
+{
+    struct group *group = cluster->group;
+    bool has_begun = group->resetting_until_ms == began_ms + LEAVING_MS;
+    if (!has_begun && !peer_is_voter(cluster->me)) return false;
+    if (cluster->now_ms >= began_ms + LEAVING_MS) return false;
+    if (!group_has_quorum(cluster) || !has_running_member(cluster)) return false;
+    if (!has_begun) group_review_soon(cluster);
+    group->resetting_until_ms = began_ms + LEAVING_MS;
+    status_ask_voters(cluster, 2 * LOOK_MS);
+    return peer_is_voter(cluster->me) ||
+           !others_are_majority(cluster, group_config(cluster), began_ms);
 }
 
 void stopping_review(struct cluster *cluster)

@@ -187,6 +187,8 @@ void survey_phase(struct cluster *cluster, struct draft *draft)
 static bool is_being_removed(const struct cluster *cluster, const struct node_id *node)
 {
     const struct group *group = cluster->group;
+    const struct peer *peer = peers_find(cluster, node);
+    if (peer != NULL && group_peer_says(cluster, peer, GROUP_IS_RESETTING)) return true;
     for (size_t i = 0; i < group->kept_count; i++) {
         const struct metadata_request *request = &group->kept[i].request;
         if (request->type == REQUEST_REMOVE_MEMBER && node_id_equal(&request->node, node))
@@ -217,7 +219,9 @@ static struct voter_prospect prospect_of(const struct cluster *cluster,
     prospect.is_primary = peer_has_slots(peer);
     bool is_voter = voter_config_find(config, &member->identity) >= 0;
     time_ms silent_ms = peer->group.silent_ms != 0 ? cluster->now_ms - peer->group.silent_ms : 0;
-    bool is_excused = is_voter && !is_urgent && silent_ms < (time_ms)config->silence_ms * 5 / 2;
+    /* Another node at its address has most likely replaced it, as a pod without a disk does. */
+    bool may_return = is_voter && !(peer->flags & NODE_NOADDR);
+    bool is_excused = may_return && !is_urgent && silent_ms < (time_ms)config->silence_ms * 5 / 2;
     if ((prospect.is_silent && !is_excused) || is_being_removed(cluster, &peer->id))
         return prospect;
     bool is_stopping = group_peer_says(cluster, peer, GROUP_IS_STOPPING);

@@ -53,5 +53,16 @@ class Partitions(voters.VotersCase):
         self.expect_healed(cluster)
 
 
+class Guarantee(voters.VotersCase):
+    def test_five_shards_promise_one_writer_only_in_consensus_mode(self):
+        for shards, guarantee in (5, "classic"), (4, "lease"):
+            cluster = self.form(shards, 1)
+            node = cluster.nodes[0]
+            self.assertEqual(voters.info(node)["eir_write_guarantee"], "lease")
+            node.call("CONFIG", "SET", "cluster-consensus", "no")
+            voters.wait_classic(cluster)
+            self.assertEqual(voters.info(node)["eir_write_guarantee"], guarantee)
+
+
 if __name__ == "__main__":
     eirtest.main()

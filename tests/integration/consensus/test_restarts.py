@@ -58,6 +58,29 @@ class Restarts(voters.VotersCase):
                 self.expect_healed(cluster)
 
 
+class Leaving(voters.VotersCase):
+    def new_patient_cluster(self):
+        """In which no voter loses its vote by silence while the test runs."""
+        return self.form(1, 3, node_timeout_ms=600000, cluster_silence_timeout=300000)
+
+    def test_a_voter_whose_address_a_new_node_has_taken_loses_its_vote_at_once(self):
+        cluster = self.new_patient_cluster()
+        node = cluster.replicas_of(cluster.primary_of(0))[0]
+        node.kill()
+        remove(node)
+        os.remove(voters.metadata_path(node).removesuffix(".meta"))
+        node.start()
+        voters.wait_voters(cluster, 3)
+
+    def test_replicas_that_are_reset_leave_the_vote_to_their_primary(self):
+        cluster = self.new_patient_cluster()
+        primary = cluster.primary_of(0)
+        for node in cluster.replicas_of(primary):
+            self.assertEqual(node.call("CLUSTER", "RESET"), "OK")
+        eirtest.wait_until(lambda: voters.info(primary)["eir_voters"] == "1")
+        self.assertIs(voters.wait_writer([primary]), primary)
+
+
 class MetadataFile(voters.VotersCase):
     def test_one_node_that_has_lost_it_becomes_a_voter_again(self):
         cluster = self.form(1, 3, **DURABLE)
