@@ -88,6 +88,8 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
         .is_voter = peer_is_voter(peer),
         .is_witness = peer->is_witness,
         .may_succeed = may_succeed(cluster, peer),
+        .is_unsynced = is_me ? status_is_unsynced(cluster, &cluster->facts)
+                             : (peer->group.status.flags & GROUP_IS_UNSYNCED) != 0,
         .lacks_data = lacks_data(cluster, peer),
         .slot_count = peer->slot_count,
         .failure_reports = is_me ? 0 : reports_count(cluster, peer),

@@ -23,6 +23,7 @@ struct cluster_peer_view {
     bool is_witness;
     bool lacks_votes; /* so many voters suspect it that the others could not elect it */
     bool may_succeed; /* a replica that says that it could take over */
+    bool is_unsynced; /* a replica that has not synced since its start, as far as it has said */
     bool lacks_data; /* a replica that has not got yet what its primary wrote: not to be read */
     unsigned slot_count;
     unsigned failure_reports;

@@ -58,10 +58,11 @@ static struct cost cost_of(const struct voter_choice *choice, const struct selec
         cost.parts[COST_NEW] += voter_config_find(choice->config, &member->identity) < 0;
     }
     /* A majority should survive the loss of all primaries. But a sole voter is a primary: it can
-     * then go on writing whichever other node fails. */
+     * then go on writing whichever other node fails. It is no witness, whose machine is
+     * the one that nobody looks after. */
     cost.parts[COST_PRIMARY] = primaries - MIN(primaries, wanted / 2);
     if (wanted == 1) {
-        cost.parts[COST_NO_WITNESS] = 0;
+        cost.parts[COST_NO_WITNESS] = selection->count - cost.parts[COST_NO_WITNESS];
         cost.parts[COST_PRIMARY] = primaries == 0;
     }
     return cost;

@@ -267,7 +267,9 @@ void group_on_facts(struct cluster *cluster, const struct cluster_facts *before)
 {
     const struct cluster_facts *facts = &cluster->facts;
     bool is_requesting = cluster->election.state == ELECTION_REQUESTING;
-    if (before->is_stopping != facts->is_stopping || is_requesting) group_review_soon(cluster);
+    bool is_news = before->is_stopping != facts->is_stopping ||
+                   status_is_unsynced(cluster, before) != status_is_unsynced(cluster, facts);
+    if (is_news || is_requesting) group_review_soon(cluster);
 }
 
 void group_on_configure(struct cluster *cluster)

@@ -27,6 +27,10 @@ void group_on_link(struct cluster *cluster, const struct peer *peer); /* one has
 void group_review_soon(struct cluster *cluster);
 bool group_has_quorum(const struct cluster *cluster);
 
+/* --- status.c --- */
+/* This replica would not stand by itself. Other nodes say so by GROUP_IS_UNSYNCED. */
+bool status_is_unsynced(const struct cluster *cluster, const struct cluster_facts *facts);
+
 /* --- serving.c --- */
 bool group_serves(const struct cluster *cluster, const char **why_not);
 /* Replaces the reason of the restart check where that waits for the voters. */

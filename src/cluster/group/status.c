@@ -103,6 +103,12 @@ bool status_is_quiet(const struct cluster *cluster)
     return cluster->positions.has_facts && !formation_is_open(cluster) && !cluster->save_failed;
 }
 
+bool status_is_unsynced(const struct cluster *cluster, const struct cluster_facts *facts)
+{
+    bool lacks_age = facts->link_active_ms == 0 && cluster->options.replica_validity_factor > 0;
+    return peer_is_replica(cluster->me) && (lacks_age || facts->is_in_full_sync);
+}
+
 /* A primary says yes only when it could go on serving as soon as the group is on. */
 static bool may_say_yes(const struct cluster *cluster)
 {
@@ -132,6 +138,7 @@ static uint16_t own_flags(const struct cluster *cluster)
     if (!group_is_active(group) && status_is_quiet(cluster)) flags |= GROUP_IS_QUIET;
     if (group->has_said_yes) flags |= GROUP_IS_READY;
     if (cluster->now_ms < group->resetting_until_ms) flags |= GROUP_IS_RESETTING;
+    if (status_is_unsynced(cluster, &cluster->facts)) flags |= GROUP_IS_UNSYNCED;
     if (group->is_applicant) flags |= GROUP_IS_APPLICANT;
     if (peer_is_replica(cluster->me)) flags |= GROUP_IS_REPLICA;
     if (has_leader(cluster)) flags |= GROUP_HAS_LEADER;
@@ -201,7 +208,9 @@ void status_review(struct cluster *cluster)
     cluster->me->is_witness = cluster->options.is_witness;
     if (changed & FLAGS_FOR_ALL) group->is_survey_due = true;
     if (!has_spoken && !has_something_to_say(cluster)) return;
-    if (changed & FLAGS_FOR_ALL) {
+    /* Only operators read this one, so a crowd learns it from PINGs. */
+    unsigned for_all = FLAGS_FOR_ALL | (cluster->peer_count <= CROWD ? GROUP_IS_UNSYNCED : 0);
+    if (changed & for_all) {
         PEERS_EACH(cluster, peer) status_send(cluster, peer);
     } else if (changed & FLAGS_FOR_VOTERS) {
         group->is_survey_due = true;

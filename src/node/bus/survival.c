@@ -222,6 +222,8 @@ void survival_judge(const struct survival_facts *facts, struct survival *surviva
     if (judgement.weakest == NULL || survival->voters == 0) {
         say(&judgement, "cannot fail over yet: this node knows no %s",
             judgement.weakest == NULL ? "primary with slots" : "voter");
+    } else if (facts->is_down_for_slots) {
+        say(&judgement, "is down: not all slots have a primary");
     } else {
         if (judgement.spare_voters > 0 && judgement.fewest_copies > 1)
             survival->losses = MIN((unsigned)judgement.spare_voters, judgement.fewest_copies - 1);

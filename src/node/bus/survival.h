@@ -18,6 +18,7 @@ struct survival_facts {
     size_t count;
     bool is_classic;
     bool advises_consensus; /* the sentence ends with what consensus mode would change */
+    bool is_down_for_slots; /* some have no owner, and full coverage is required */
 };
 
 struct survival {

@@ -43,6 +43,7 @@ static ptrdiff_t find_owner(const struct node *node, size_t index,
     if (peer->slot_count > 0) return (ptrdiff_t)index;
     ptrdiff_t primary = cluster_peer_primary(node->cluster, index);
     if (primary < 0 || cluster_peer_slot_count(node->cluster, (size_t)primary) == 0) return -1;
+    if (peer->is_unsynced) return -1;
     /* A Valkey replica does not say whether it could stand. */
     return peer->may_succeed && (peer->is_eir || !peer->lacks_data) ? primary : -1;
 }
@@ -80,7 +81,11 @@ void voters_judge_survival(const struct node *node, struct survival *survival)
                 .is_voter = true,
                 .owner = -1,
             };
+    struct cluster_status status;
+    cluster_status(node->cluster, &status);
     struct survival_facts facts = {
+        .is_down_for_slots =
+            status.slots_assigned < SLOT_COUNT && node->config->cluster_require_full_coverage,
         .nodes = nodes,
         .count = count,
         .is_classic = group.mode != MODE_CONSENSUS,

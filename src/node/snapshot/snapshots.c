@@ -69,6 +69,7 @@ void snapshots_describe_streamed(const struct node *node, struct snapshot_option
 
 static void snapshots_init(struct node *node)
 {
+    node->snapshots->has_aof = node->config->appendonly;
     node->snapshots->last_duration_ms = -1;
     node->snapshots->last_save_wall_ms = node->clock.wall_ms;
 }
@@ -104,6 +105,10 @@ static void update_misconf(struct node *node)
 
 static void snapshots_configure(struct node *node, enum config_stage stage, uint32_t areas)
 {
+    if (node->snapshots->has_aof != node->config->appendonly) {
+        node->snapshots->has_aof = node->config->appendonly;
+        node->snapshots->aof_switched_at = keyspace_dirty(node->keyspace) + 1;
+    }
     if (stage == CONFIG_STAGE_APPLY) update_misconf(node);
 }
 
@@ -401,8 +406,11 @@ static void snapshots_add_facts(const struct node *node, struct cluster_facts *f
                                 const struct cluster_facts *told)
 {
     uint64_t in_snapshot = MAX(node->snapshots->dirty_at_start, node->snapshots->dirty_saved);
-    if (!node->config->appendonly && keyspace_dirty(node->keyspace) > in_snapshot)
-        facts->unsaved_since = in_snapshot + 1;
+    uint64_t dirty = keyspace_dirty(node->keyspace), switched = node->snapshots->aof_switched_at;
+    if (!node->config->appendonly && dirty > in_snapshot) facts->unsaved_since = in_snapshot + 1;
+    /* The next start goes by the configuration file, and may load the file that is left behind. */
+    if (switched != 0 && dirty >= switched && dirty > in_snapshot)
+        facts->unsaved_since = in_snapshot + switched + 1;
 }
 
 const struct service snapshots_service = {

@@ -34,7 +34,9 @@ struct snapshots {
     time_ms last_duration_ms; /* -1: never */
     bool last_failed;
     uint64_t dirty_at_start;
-    uint64_t dirty_saved; /* keyspace_dirty when the last snapshot was taken */
+    bool has_aof;
+    uint64_t aof_switched_at; /* the first change after CONFIG SET appendonly; 0: there was none */
+    uint64_t dirty_saved;     /* keyspace_dirty when the last snapshot was taken */
     uint64_t saves;
     size_t last_memory, last_base_memory; /* peak unwritten bytes of the last save and base */
     struct key_delay loading_delay;

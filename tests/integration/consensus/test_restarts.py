@@ -58,6 +58,46 @@ class Restarts(voters.VotersCase):
                 self.expect_healed(cluster)
 
 
+class StaleFile(voters.VotersCase):
+    def test_a_primary_that_loads_the_file_it_had_switched_away_from_waits_for_its_replica(self):
+        for before, after in ("yes", "no"), ("no", "yes"):
+            with self.subTest(before=before):
+                cluster = self.form(1, 2, appendonly=before)
+                old = cluster.primary_of(0)
+                replica, = cluster.replicas_of(old)
+                old.call("SAVE")
+                old.call("CONFIG", "SET", "appendonly", after)
+                with old.client() as client:
+                    client.call("SET", "confirmed", 1)
+                    self.assertEqual(client.call("WAIT", 1, 0), 1)
+                old.call("CLUSTER", "SAVECONFIG")  # the record is saved in the background
+                with voters.stopped(replica):
+                    old.kill()
+                    old.start()
+                    self.assertRegex(str(old.client().ask("GET", "confirmed")),
+                                     "are missing|did not shut down cleanly")
+                self.assertEqual(voters.wait_writer([replica]).call("GET", "confirmed"), b"1")
+
+
+class Survival(voters.VotersCase):
+    def test_a_replica_that_has_not_synced_since_its_restart_is_not_counted_on(self):
+        cluster = self.form(1, 3, **DURABLE)
+        primary = cluster.primary_of(0)
+
+        def survives():
+            return {voters.info(node)["eir_losses_survived"] for node in cluster.nodes}
+        primary.call("ACL", "SETUSER", "default", "-psync")
+        for node in cluster.replicas_of(primary):
+            node.stop()
+            node.start()
+            voters.wait_voters(cluster, 3)
+        for node in cluster.nodes:
+            eirtest.wait_until(lambda: "no other node that could take over"
+                               in str(node.call("CLUSTER", "CONSENSUS")))
+        primary.call("ACL", "SETUSER", "default", "+psync")
+        eirtest.wait_until(lambda: survives() == {"1"})
+
+
 class Leaving(voters.VotersCase):
     def new_patient_cluster(self):
         """In which no voter loses its vote by silence while the test runs."""

@@ -130,6 +130,15 @@ START_TEST(more_voters_do_not_wait_as_long_as_better_ones)
 }
 END_TEST
 
+START_TEST(without_a_primary_a_replica_votes_alone_and_not_the_witness)
+{
+    begin(3, 0x7, 0x4);
+    members[0].is_witness = true;
+    members[2].health = MEMBER_FAILED;
+    ck_assert_uint_eq(settle(0), 0x2);
+}
+END_TEST
+
 START_TEST(from_any_start_the_voters_become_the_largest_odd_number_of_healthy_members)
 {
     struct prng prng;
@@ -162,6 +171,7 @@ int main(void)
     tcase_add_test(tests, improvements_wait_and_spread_over_zones_before_they_prefer_witnesses);
     tcase_add_test(tests, the_primaries_of_three_shards_become_a_minority_of_five_voters);
     tcase_add_test(tests, more_voters_do_not_wait_as_long_as_better_ones);
+    tcase_add_test(tests, without_a_primary_a_replica_votes_alone_and_not_the_witness);
     tcase_add_test(tests,
                    from_any_start_the_voters_become_the_largest_odd_number_of_healthy_members);
     return suite_run("voter_choice", tests);

@@ -30,7 +30,7 @@ static const char *judge(const char *words, bool is_classic)
         word += strcspn(word, " ");
         word += *word == ' ';
     }
-    struct survival_facts facts = { nodes, count, is_classic, is_classic };
+    struct survival_facts facts = { nodes, count, is_classic, is_classic, false };
     survival_judge(&facts, &survival);
     return survival.clause;
 }
