@@ -1,6 +1,7 @@
 /* Entering and leaving a group, and what a new value changes here. */
 #include "cluster/consensus/delta.h"
 #include "cluster/group/internal.h"
+#include "cluster/liveness/rules.h"
 
 /* Before the next attempt to found a group. It doubles with each one that was cancelled. */
 #define FOUNDING_PAUSE_MIN_MS 50
@@ -272,6 +273,7 @@ static void take_effect(struct cluster *cluster, bool was_started)
     }
     if (group_metadata(cluster) != NULL) apply_metadata(cluster);
     name_voters(cluster);
+    if (group->config_committed_ms == cluster->now_ms) failure_tell_new_voters(cluster);
     if (group->committed.metadata->group.phase == GROUP_ON) emit_voters(cluster, is_first);
     emit_tenure(cluster, was_started, was_primary);
     const struct metadata_shard *shard = group_my_shard(cluster);

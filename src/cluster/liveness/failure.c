@@ -129,6 +129,15 @@ static void tell_voters(struct cluster *cluster, struct peer *subject, uint8_t f
     }
 }
 
+void failure_tell_new_voters(struct cluster *cluster)
+{
+    for (uint32_t i = 0; i < cluster->suspect_count; i++) {
+        struct peer *suspect = cluster->suspects[i];
+        if (peer_is_owner(suspect) && !is_private(cluster, suspect))
+            tell_voters(cluster, suspect, 0);
+    }
+}
+
 /* --- FAIL --- */
 
 static void set_failed(struct cluster *cluster, struct peer *peer)

@@ -253,6 +253,16 @@ static bool hears_majority(const struct cluster *cluster)
     return heard >= cluster_quorum(cluster);
 }
 
+/* A node that has become a voter while it is cut off from a primary was never told of a successor.
+ * The voters that were suspect that primary only if there is one, or after the node timeout. */
+static bool trusts_other_voters(const struct cluster *cluster, const struct peer *peer)
+{
+    if (cluster->mode->has_classic_voters || !peer_is_owner(peer)) return false;
+    time_ms asked_ms = peer->heartbeat.waiting_ms;
+    bool was_told = promise_granted_ms(peer) + cluster->promises.silence_ms >= asked_ms;
+    return !was_told && reports_count(cluster, peer) > 0;
+}
+
 static void judge(struct cluster *cluster, struct peer *peer)
 {
     if (peer->heartbeat.waiting_ms == 0 || !peer_is_healthy(peer)) return;
@@ -270,8 +280,8 @@ static void judge(struct cluster *cluster, struct peer *peer)
     time_ms since_ms = MAX(peer->answered_ms, peer->heartbeat.waiting_ms - silence_ms / ROUNDS);
     since_ms = MAX(since_ms, MAX(granted_ms, cluster->heartbeats.deaf_ms));
     /* The replica is asked before the timeout, so that its answer is here in time. */
-    bool has_successor =
-        cluster->now_ms > since_ms + silence_ms / 2 && successor_is_ready(cluster, peer);
+    bool has_successor = cluster->now_ms > since_ms + silence_ms / 2 &&
+                         (successor_is_ready(cluster, peer) || trusts_other_voters(cluster, peer));
     if (has_successor && cluster->now_ms > since_ms + silence_ms) failure_suspect(cluster, peer);
 }
 

@@ -33,6 +33,8 @@ void failure_on_fail_message(struct cluster *cluster, struct peer *sender,
 void failure_on_suspect_message(struct cluster *cluster, struct peer *sender,
                                 const struct cluster_message *message);
 void failure_suspect(struct cluster *cluster, struct peer *peer);
+/* The voters have changed: repeats this node's suspicions of primaries. */
+void failure_tell_new_voters(struct cluster *cluster);
 /* The voters have fenced it: it is FAIL here too. */
 void failure_declare(struct cluster *cluster, struct peer *peer);
 /* The peer sent something: discards the evidence of a crash. */

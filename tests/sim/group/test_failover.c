@@ -55,6 +55,28 @@ START_TEST(a_partial_partition_that_lasts_leaves_one_writer)
 }
 END_TEST
 
+/* The primary keeps a bare majority, itself included, until the leader gives its vote to a node
+ * that does not hear it either. That one was never told of a successor. */
+START_TEST(a_primary_that_loses_its_majority_by_a_change_of_voters_is_replaced_soon)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 5,
+                                                               .replicas = 1,
+                                                               .node_timeout_ms = 30000,
+                                                               .silence_timeout_ms = 2000,
+                                                               .seed = (uint64_t)_i,
+                                                               .serves_partly = true });
+    unsigned leader = sim_leader(sim), primary = 0, kept = 0;
+    while (primary == leader || !is_voter(sim, leader, primary)) primary++;
+    ck_assert_uint_lt(primary, 5);
+    for (unsigned i = 0; i < sim_node_count(sim); i++) {
+        if (i == primary) continue;
+        if (i == leader || !is_voter(sim, leader, i) || kept++ >= 3) cut_both_ways(sim, primary, i);
+    }
+    expect_within(sim, sim_may_write(sim, REPLICA(primary, 0)), 15000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
 START_TEST(a_replica_with_the_data_of_another_shard_never_wins_and_syncs_again)
 {
     struct sim *sim = shape_in_consensus(3, 1, _i);
@@ -199,13 +221,13 @@ END_TEST
 START_TEST(a_leader_that_loses_its_store_amid_a_change_of_voters_does_not_stop_the_cluster)
 {
     struct sim *sim = shape_in_consensus(1, 2, _i);
-    ck_assert_uint_eq(sim_leader(sim), 0);
-    sim_isolate(sim, 2);
-    expect_within(sim, !is_voter(sim, 0, 2), 10000);
-    sim_cut(sim, 1, 0);
+    unsigned leader = sim_leader(sim), other = (leader + 1) % 3, away = (leader + 2) % 3;
+    sim_isolate(sim, away);
+    expect_within(sim, !is_voter(sim, leader, away), 10000);
+    sim_cut(sim, other, leader);
     sim_run(sim, 100);
-    sim_crash(sim, 0);
-    sim_lose_store(sim, 0, false);
+    sim_crash(sim, leader);
+    sim_lose_store(sim, leader, false);
     heal_and_finish(sim, sim_has_consensus);
 }
 END_TEST
@@ -241,6 +263,8 @@ int main(void)
     tcase_add_loop_test(tcase, a_witness_lets_a_pair_replace_its_silent_primary, 1, 5);
     tcase_add_loop_test(tcase, three_shards_lose_all_their_primaries_at_once, 1, 6);
     tcase_add_loop_test(tcase, a_partial_partition_that_lasts_leaves_one_writer, 1, 4);
+    tcase_add_loop_test(
+        tcase, a_primary_that_loses_its_majority_by_a_change_of_voters_is_replaced_soon, 1, 4);
     tcase_add_loop_test(tcase, a_replica_with_the_data_of_another_shard_never_wins_and_syncs_again,
                         1, 3);
     tcase_add_loop_test(
