@@ -254,7 +254,7 @@ static bool answer(struct cluster *cluster, const struct metadata *metadata)
 void founding_on_value(struct cluster *cluster, struct peer *sender,
                        const struct consensus_message *message)
 {
-    ensure(message->type == CONSENSUS_RELAY && !group_is_active(cluster->group));
+    ensure(message->value != NULL && !group_is_active(cluster->group));
     struct metadata *metadata;
     if (metadata_read(consensus_value_bytes(message->value), &metadata)) return;
     bool has_entered = answer(cluster, metadata);

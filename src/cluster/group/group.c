@@ -166,7 +166,12 @@ static void on_consensus(struct cluster *cluster, struct peer *sender,
         core_receive(cluster, &inner);
         group_review_soon(cluster);
     }
-    if (is_authentic && !group_is_active(group) && inner.type == CONSENSUS_RELAY)
+    /* A voter enters by the founder's proposal, so that it knows a leader and starts no election.
+     */
+    bool is_committed =
+        inner.value != NULL &&
+        (inner.type == CONSENSUS_RELAY || stamp_compare(inner.value->stamp, inner.committed) == 0);
+    if (is_authentic && !group_is_active(group) && is_committed)
         founding_on_value(cluster, sender, &inner);
     consensus_message_fini(&inner);
 }
