@@ -287,8 +287,8 @@ void preparing_review(struct cluster *cluster)
 {
     struct group *group = cluster->group;
     const struct metadata *metadata = group->committed.metadata;
-    time_ms waited_ms = cluster->now_ms - group->began_ms;
-    if (IS_PLANTED(cluster, PLANT_RELEASE_BY_TIMEOUT) && waited_ms > 2 * UNCHANGED_MS) {
+    if (IS_PLANTED(cluster, PLANT_RELEASE_BY_TIMEOUT) &&
+        cluster->now_ms - group->began_ms > 2 * UNCHANGED_MS) {
         switch_leave(cluster, STANDING_CANCELLED, "no outcome was heard");
         return;
     }

@@ -188,12 +188,6 @@ static void claim(struct cluster *cluster, const struct metadata_shard *mine)
     request_submit(cluster, PURPOSE_MOVE, &request);
 }
 
-static bool gives_up_in_doubt(const struct cluster *cluster, bool is_source)
-{
-    return is_source ? IS_PLANTED(cluster, PLANT_SOURCE_RESUMES)
-                     : IS_PLANTED(cluster, PLANT_TARGET_DISCARDS);
-}
-
 void moves_review(struct cluster *cluster)
 {
     struct slot_move_state *move = &cluster->group->move;
@@ -213,7 +207,9 @@ void moves_review(struct cluster *cluster)
     bool is_source = transfer->role == TRANSFER_SOURCE;
     bool has_moved = are_all_of(group_metadata(cluster), &transfer->slots, mine) != is_source;
     bool is_late = cluster->now_ms >= transfer->until_ms;
-    bool is_in_doubt = move->revision == mine->revision && !gives_up_in_doubt(cluster, is_source);
+    bool is_in_doubt = move->revision == mine->revision;
+    if (IS_PLANTED(cluster, is_source ? PLANT_SOURCE_RESUMES : PLANT_TARGET_DISCARDS))
+        is_in_doubt = false;
     if (is_late && is_in_doubt)
         request_cancel(cluster, mine);
     else if (is_late || has_moved || !group_is_started(cluster))
