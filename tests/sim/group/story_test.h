@@ -65,6 +65,21 @@ static inline struct group_view view_of(struct sim *sim, sim_who who)
 }
 
 /* Whether the voters in the accepted value of `viewer` include the node. */
+/* Both are for a node that runs and is in a group. */
+static inline const struct consensus_store *store_of(struct sim *sim, sim_who who)
+{
+    const struct consensus_store *store = view_of(sim, who).store;
+    ensure(store != NULL);
+    return store;
+}
+
+static inline const struct metadata *metadata_of(struct sim *sim, sim_who who)
+{
+    const struct metadata *metadata = view_of(sim, who).metadata;
+    ensure(metadata != NULL);
+    return metadata;
+}
+
 static inline bool is_voter(struct sim *sim, sim_who viewer, sim_who who)
 {
     struct group_view view = view_of(sim, viewer);

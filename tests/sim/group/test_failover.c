@@ -249,7 +249,7 @@ START_TEST(a_leader_that_stops_or_is_forgotten_passes_on_its_leadership)
     } else {
         order_about(sim, other, ORDER_FORGET, leader);
         ck_assert(!is_voter(sim, other, leader));
-        ck_assert_uint_eq(view_of(sim, other).metadata->member_count, 4);
+        ck_assert_uint_eq(metadata_of(sim, other)->member_count, 4);
     }
     expect_throughout(sim, writer_of(sim, 0) != NOBODY, 5000);
     sim_destroy(sim);

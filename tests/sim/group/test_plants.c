@@ -147,7 +147,7 @@ static unsigned a_primary_misses_two_changes_of_the_voters(struct sim *sim)
         cut_both_ways(sim, i, leader);
         cut_both_ways(sim, i, replica);
     }
-    run_until(sim, view_of(sim, helper).store->accepted->config.count == 4, 20000);
+    run_until(sim, store_of(sim, helper)->accepted->config.count == 4, 20000);
     sim_cut(sim, leader, helper);
     sim_cut(sim, replica, helper);
     sim_run(sim, 15000);

@@ -121,7 +121,7 @@ START_TEST(a_replica_that_forgets_the_group_before_it_hears_of_its_promotion_tak
     ck_assert_uint_eq(sim_leader(sim), 0);
     uint64_t version = view_of(sim, 0).version;
     sim_failover(sim, 1, FAILOVER_PLAIN);
-    expect_within(sim, view_of(sim, 0).store->accepted->stamp.version > version, 1000);
+    expect_within(sim, store_of(sim, 0)->accepted->stamp.version > version, 1000);
     sim_isolate(sim, 1);
     expect_within(sim, !sim_is_primary(sim, 0), 200);
     sim_restart_as(sim, 1, true);
