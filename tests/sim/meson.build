@@ -84,6 +84,9 @@ test('sim/histories-consensus', sim_program, args: ['--consensus', '--histories'
   suite: 'sim', timeout: 600)
 # A replica that changes its primary amid a drain, and later has more than its sibling.
 test('sim/history-778', sim_program, args: ['--seed', '778', '--histories', '1'], suite: 'sim')
+# A restarted leader whose proposal needs a lost store, while a follower still trusts it.
+test('sim/history-26700453', sim_program,
+  args: ['--consensus', '--seed', '26700453', '--histories', '1'], suite: 'sim')
 
 # A thousand nodes. Sanitizers would make that too long for one test: there the cluster is smaller, and
 # the name of the test says so.

@@ -50,8 +50,11 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
 {
     const struct group *group = cluster->group;
     struct outlook outlook = { .are_all_heard = true };
-    /* Nodes that trust this one as their leader do not know that its proposal cannot commit. */
-    bool is_leader = consensus_view(group->core).is_leader;
+    /* Nodes that trust this one as their leader do not know that its proposal cannot commit,
+     * nor that it has restarted since. A later leader would have a newer value. */
+    const struct metadata *committed = group->committed.metadata;
+    bool is_leader = consensus_view(group->core).is_leader ||
+                     (committed != NULL && node_id_equal(&committed->leader, &cluster->me->id));
     /* Without metadata any node may be a voter, also one that has failed. */
     bool knows_members = group_metadata(cluster) != NULL && group->standing == STANDING_IN;
     PEERS_EACH(cluster, peer)

@@ -303,7 +303,10 @@ static time_ms next_round_ms(const struct cluster *cluster)
 static time_ms check_peer(struct cluster *cluster, struct peer *peer, bool is_round)
 {
     bool is_missed = peer->heartbeat.link == NULL || peer->heartbeat.waiting_ms != 0;
-    if (peer_is_voter(cluster->me)) judge(cluster, peer);
+    if (peer_is_voter(cluster->me))
+        judge(cluster, peer);
+    else if (peer->heartbeat.link != NULL && peer_is_healthy(peer))
+        note_wait(cluster, peer, unheard_ms(cluster, peer));
     if (peer->heartbeat.link == NULL || waited_ms(cluster, peer) > late_ms(cluster))
         dial(cluster, peer);
     if (is_round) ask(cluster, peer);
