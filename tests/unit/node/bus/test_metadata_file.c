@@ -95,6 +95,7 @@ END_TEST
 
 START_TEST(a_file_that_cannot_be_read_is_empty_and_logged_but_a_missing_one_is_not_logged)
 {
+    warning_count = 0; /* under sanitizers all tests run in one process */
     metadata_file_read(shell.node, &outcomes);
     ck_assert_uint_eq(warning_count, 0);
     memory_disk_put(disk, NAME, BYTES("whole"));
