@@ -14,6 +14,7 @@ struct commit {
 
 /* Who has a group of keys. */
 struct holding {
+    uint64_t first_epoch; /* the config epoch with which this primary got the group; 0: unknown */
     struct node_id shard;
     node_set members;
     unsigned primary;
@@ -125,7 +126,8 @@ static struct holding holding_of(const struct deep *deep, const struct metadata 
     uint16_t index = metadata->owners[slot];
     if (index == NO_SHARD) return (struct holding){ .primary = DEEP_NOBODY };
     const struct metadata_shard *shard = &metadata->shards[index];
-    struct holding holding = { shard->id, 0, node_by_id(deep, &shard->primary.node) };
+    struct holding holding = { .shard = shard->id,
+                               .primary = node_by_id(deep, &shard->primary.node) };
     for (size_t i = 0; i < metadata->member_count; i++)
         if (metadata->members[i].shard == index)
             holding.members |= set_of(deep, &metadata->members[i].identity.node);
@@ -164,9 +166,16 @@ static void advance(struct deep *deep, struct commit commit, const struct metada
     for (unsigned group = 0; group < GROUP_COUNT; group++) {
         struct holding before = commits->holdings[group];
         struct holding now = holding_of(deep, metadata, deep->ledger->slots[group]);
+        uint16_t owner = metadata->owners[deep->ledger->slots[group]];
+        if (was_on && owner != NO_SHARD)
+            now.first_epoch = now.primary == before.primary ? before.first_epoch
+                                                            : metadata->shards[owner].config_epoch;
         commits->holdings[group] = now;
         if (was_on && !node_id_equal(&before.shard, &now.shard))
-            ledger_group_moved(deep, group, before.primary, now.primary, now.members);
+            ledger_group_moved(
+                deep, group,
+                (struct author){ .who = before.primary, .config_epoch = before.first_epoch },
+                now.primary, now.members);
     }
 }
 

@@ -161,7 +161,7 @@ void ledger_protect(struct deep *deep, node_set nodes)
 }
 
 /* The target must have all that the source acknowledged, whatever happens to the source now. */
-void ledger_group_moved(struct deep *deep, unsigned group, unsigned source, unsigned target,
+void ledger_group_moved(struct deep *deep, unsigned group, struct author source, unsigned target,
                         node_set shard)
 {
     struct ledger *ledger = deep->ledger;
@@ -172,7 +172,9 @@ void ledger_group_moved(struct deep *deep, unsigned group, unsigned source, unsi
     for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
         struct write *write = ledger_write_at(ledger, i);
         if (write->key / KEYS_A_GROUP != group || write->holders == 0) continue;
-        if (write->state == WRITE_ACKNOWLEDGED && write->author.who == source)
+        /* What the source acknowledged before it was last replaced may have been lost then. */
+        if (write->state == WRITE_ACKNOWLEDGED && write->author.who == source.who &&
+            write->author.config_epoch >= source.config_epoch)
             write->state = WRITE_CONFIRMED;
         if (write->state != WRITE_CONFIRMED && write->state != WRITE_OLD) continue;
         write->is_moved = true;

@@ -96,7 +96,7 @@ void ledger_excuse(struct deep *deep, node_set nodes);
 /* What all of these nodes hold now counts as confirmed, though other replicas are away. */
 void ledger_protect(struct deep *deep, node_set nodes);
 /* A commit has moved the group from the primary `source` to the primary `target` of `shard`. */
-void ledger_group_moved(struct deep *deep, unsigned group, unsigned source, unsigned target,
+void ledger_group_moved(struct deep *deep, unsigned group, struct author source, unsigned target,
                         node_set shard);
 /* Called before a process ends. */
 void ledger_note_holders(struct deep *deep);
