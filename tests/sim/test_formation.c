@@ -284,6 +284,23 @@ START_TEST(fresh_nodes_wait_for_seeds_that_do_not_answer)
 }
 END_TEST
 
+/* Its probe of itself is lost, sooner or later, and it learns its address from another node. */
+START_TEST(a_node_does_not_wait_for_a_seed_that_is_itself)
+{
+    struct sim *sim = sim_create(&(struct sim_options){
+        .primaries = 1, .replicas = 2, .by_formation = true, .seed = (uint64_t)_i });
+    sim_crash(sim, 2);
+    sim_run(sim, _i);
+    sim_cut(sim, 1, 1);
+    sim_run(sim, 8000);
+    sim_heal(sim);
+    sim_run(sim, 5000);
+    sim_restart(sim, 2, RESTART_WITH_DATA);
+    wait_for(sim, sim_is_healthy, 10000, 1);
+    sim_destroy(sim);
+}
+END_TEST
+
 START_TEST(a_cluster_that_formed_while_its_seeds_were_down_leaves_them_alone)
 {
     struct sim *sim = fresh_beside_old(_i);
@@ -439,6 +456,7 @@ int main(void)
                         1, 21);
     tcase_add_loop_test(tcase, fresh_nodes_join_a_cluster_that_did_not_form_itself, 0, 8);
     tcase_add_loop_test(tcase, fresh_nodes_wait_for_seeds_that_do_not_answer, 0, 4);
+    tcase_add_loop_test(tcase, a_node_does_not_wait_for_a_seed_that_is_itself, 0, 24);
     tcase_add_loop_test(tcase, a_cluster_that_formed_while_its_seeds_were_down_leaves_them_alone, 0,
                         4);
     tcase_add_loop_test(

@@ -44,6 +44,13 @@ static void probe_add(struct cluster *cluster, size_t seed_index, const struct a
     };
 }
 
+/* A node may learn its own address while it probes it. From then on the address is not probed
+ * (peer_at), so the state of that probe would never change. */
+static bool is_myself(const struct cluster *cluster, const struct seed_probe *probe)
+{
+    return probe->address.ip[0] != 0 && is_same_place(&probe->address, &cluster->me->address);
+}
+
 /* --- the client port --- */
 
 static void check_client_port(struct cluster *cluster, struct seed_probe *probe)
@@ -92,8 +99,8 @@ static bool is_found_elsewhere(const struct cluster *cluster, const struct seed_
     ensure(probe->state < SEED_SILENT);
     for (size_t i = 0; i < seeds->probe_count; i++) {
         const struct seed_probe *other = &seeds->probes[i];
-        if (other->state >= SEED_SILENT && has_client_address(&other->address, &probe->address))
-            return true;
+        bool has_bus = other->state >= SEED_SILENT || is_myself(cluster, other);
+        if (has_bus && has_client_address(&other->address, &probe->address)) return true;
     }
     PEERS_EACH(cluster, peer)
     {
@@ -365,6 +372,7 @@ bool seeds_on_answer(struct cluster *cluster, const struct peer *peer,
 enum seed_state seeds_state(const struct cluster *cluster, const struct seed_probe *probe)
 {
     ensure(probe->state < SEED_STATE_COUNT);
+    if (is_myself(cluster, probe)) return SEED_ANSWERED;
     bool is_overdue = probe->accepted_ms != 0 && cluster->now_ms - probe->accepted_ms >= ANSWER_MS;
     if (probe->state > SEED_OTHER_SECRET && is_overdue) return SEED_SILENT;
     if (probe->state < SEED_CONNECTING || probe->state >= SEED_SILENT) return probe->state;
