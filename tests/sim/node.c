@@ -310,6 +310,8 @@ static void node_do(struct sim *sim, struct sim_node *node, struct cluster_effec
         break;
     case CLUSTER_SAVE_METADATA: disk_save_metadata(sim, node, &effect->file); break;
     case CLUSTER_CHECK_KEYS: node_check_keys(node, effect->slots); break;
+    case CLUSTER_MEASURE_LOAD:
+    case CLUSTER_EXPORT_SLOTS: break;
     case CLUSTER_ANSWER: check_order_answered(sim, node, effect->answer); break;
     case CLUSTER_EMIT: node_note(sim, node, effect->event); break;
     }

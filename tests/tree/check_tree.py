@@ -43,8 +43,8 @@ LAYERS: dict[str, list[str]] = {
 # it. "" is the directory itself. Names in one tuple are one layer, and may use each other.
 SUBLAYERS: dict[str, list] = {
     "node": ["core", "snapshot", "aof", "auth", "repl", "bus", "migrate", "clients", ""],
-    "cluster": ["codec", "consensus", "state", "liveness", "gossip", "election", "group",
-                "placement", ""],
+    "cluster": ["codec", "consensus", "planner", "state", "liveness", "gossip", "election",
+                "group", "placement", ""],
     "persist": ["", "aof"],
     "tools": ["common", "client", "cluster", "cli", "benchmark", "check", ""],
     "engine": [("", "acl", "builtin", "pubsub", "wait")],  # grouped by subject

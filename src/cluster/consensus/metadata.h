@@ -3,10 +3,12 @@
 #ifndef EIR_CLUSTER_CONSENSUS_METADATA_H
 #define EIR_CLUSTER_CONSENSUS_METADATA_H
 
+#include "cluster/consensus/shape.h"
 #include "cluster/consensus/value.h"
 
 #define METADATA_FORMAT      1
 #define METADATA_MEMBERS_MAX 16000
+#define MEMBER_NAME_MAX      63 /* a DNS label, such as the name of a pod */
 #define NO_SHARD             UINT16_MAX
 
 enum group_phase {
@@ -29,6 +31,8 @@ struct metadata_member {
     struct voter_identity identity;
     uint16_t shard; /* an index; NO_SHARD for a witness. A spare is alone in an empty shard */
     bool is_witness;
+    bool is_draining;               /* CLUSTER DRAIN: it gives up its data and its vote */
+    char name[MEMBER_NAME_MAX + 1]; /* cluster-member-name; empty: it has none */
 };
 
 /* One period in which one process is the primary of a shard. */
@@ -63,6 +67,7 @@ struct metadata_shard {
     struct tenure successor;
     /* Data below this lack keys that were moved here: no automatic failover goes to them. */
     struct shard_position minimum;
+    enum shard_mark mark;
 };
 
 struct metadata {
@@ -75,6 +80,7 @@ struct metadata {
     struct metadata_shard *shards; /* owned; each has at least one member */
     size_t shard_count;
     uint16_t owners[SLOT_COUNT]; /* the index of each slot's shard, or NO_SHARD */
+    struct metadata_shape shape;
 };
 
 /* Without members, and with all slots unassigned. */
@@ -107,6 +113,7 @@ static inline bool group_has_ended(const struct metadata_group *group)
     return group->phase == GROUP_OFF || group->phase == GROUP_CANCELLED;
 }
 
+/* metadata_codec.c */
 void metadata_write(const struct metadata *metadata, struct buffer *into);
 /* ERR_UNSUPPORTED: of a later format. */
 NODISCARD enum err metadata_read(struct bytes bytes, struct metadata **metadata);

@@ -248,7 +248,7 @@ static enum order_progress set_slot_node(struct cluster *cluster, struct group_o
 
 static bool needs_commit(const struct cluster_order *order)
 {
-    static const bool always[ORDER_ABANDON + 1] = {
+    static const bool always[ORDER_TYPE_COUNT] = {
         [ORDER_FORGET] = true,    [ORDER_REPLICATE] = true,   [ORDER_ADD_SLOTS] = true,
         [ORDER_DEL_SLOTS] = true, [ORDER_FLUSH_SLOTS] = true, [ORDER_BUMP_EPOCH] = true,
     };
@@ -284,6 +284,8 @@ bool group_refuses_order(const struct cluster *cluster, const struct cluster_ord
         order_refuse(answer, "ERR A witness (cluster-voter-only) takes no slots and no replicas");
     else if (is_import && !order->is_replicated && request_is_open(cluster, PURPOSE_PLACE))
         order_refuse(answer, "TRYAGAIN This node is about to become a replica");
+    else if (order->type >= ORDER_SCALE && order->type <= ORDER_SURVEY)
+        order_refuse(answer, "ERR This command needs consensus mode");
     else if (is_active && order->type == ORDER_TAKE_SLOTS)
         order_refuse(answer, "ERR The cluster has switched to consensus mode");
     /* In the replication stream it changes nothing: the commit moves the slot and closes it. */

@@ -34,6 +34,10 @@ enum cluster_effect_type {
     /* Answer CLUSTER_KEYS_CHECKED for `slots`, after all effects of this step and before any client
      * runs. */
     CLUSTER_CHECK_KEYS,
+    CLUSTER_MEASURE_LOAD, /* answer CLUSTER_LOAD_MEASURED soon; one answer serves for several */
+    /* Move `slots` to the primary `node`, as CLUSTER MIGRATESLOTS does. The fact `exports_slots` is
+     * true from now until that has ended. The planner orders a move that has failed again. */
+    CLUSTER_EXPORT_SLOTS,
     CLUSTER_ANSWER,      /* ticket, answer: the outcome of an order that was pending */
     CLUSTER_EMIT,        /* event: log and record it */
 };

@@ -71,6 +71,7 @@ struct cluster_options {
     bool replica_no_failover;
     enum consensus_setting consensus;
     bool is_witness;         /* cluster-voter-only */
+    bool rebalances;         /* cluster-rebalance */
     bool has_secret;         /* cluster-secret is set, required or not */
     bool has_password;       /* clients must authenticate */
     bool skips_random_ping;  /* tests: only what is due is pinged, */
@@ -119,6 +120,7 @@ struct cluster_facts {
     bool is_in_full_sync;          /* replica: a snapshot is coming in */
     bool has_diverged;             /* replica: it could not apply a write of its primary's stream */
     bool imports_slots;            /* CLUSTER MIGRATESLOTS brings slots to this shard */
+    bool exports_slots;            /* primary: such a job takes slots from here, or is about to */
     uint64_t unsaved_since;     /* without an AOF: changes with each snapshot that is followed by a
                                    write; 0: there was no such write */
     bool has_keys;              /* any key in any database */
@@ -141,6 +143,18 @@ struct cluster_facts {
     char replication_id[40];    /* of the data at hand; all zero when none */
 };
 
+/* How full and how busy this node is. The planner asks for it. */
+struct cluster_load {
+    uint64_t used_bytes;  /* what counts against the limit */
+    uint64_t limit_bytes; /* maxmemory, or else 70 % of the container's or machine's memory */
+    /* A primary: SLOT_COUNT estimates of the memory that each slot's keys take; borrowed. NULL for
+     * a replica, and while they are not known yet: the planner asks again. */
+    const uint64_t *slot_bytes;
+    uint32_t requests_per_s;         /* with keys, lately */
+    uint32_t busiest_requests_per_s; /* those of them for `busiest_slot`; 0: unknown */
+    uint16_t busiest_slot;
+};
+
 enum cluster_event_type {
     CLUSTER_TIMEOUT,        /* the deadline that cluster_deadline named */
     CLUSTER_RECEIVED,       /* link, message */
@@ -152,6 +166,7 @@ enum cluster_event_type {
     CLUSTER_SUSPENDED,      /* the process was stopped or the machine slept: gap_ms */
     CLUSTER_METADATA_SAVED, /* the oldest CLUSTER_SAVE_METADATA has ended: has_failed */
     CLUSTER_KEYS_CHECKED,   /* has_keys: in one of those slots, or a script is half done */
+    CLUSTER_LOAD_MEASURED,  /* load */
 };
 
 struct cluster_event {
@@ -169,6 +184,7 @@ struct cluster_event {
     const char (*addresses)[ADDRESS_IP_SIZE];
     size_t address_count;
     const struct cluster_facts *facts;
+    const struct cluster_load *load; /* borrowed */
     time_ms gap_ms;
     bool has_failed;
     bool has_keys;

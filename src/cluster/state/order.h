@@ -24,6 +24,14 @@ enum cluster_order_type {
     ORDER_GRANT_SLOTS, /* the same with votes, at the source: node `id` may claim `slots` */
     ORDER_CLAIM_SLOTS, /* ... and at the target: `id` granted them at its config epoch `epoch` */
     ORDER_ABANDON,     /* ends consensus mode without a commit */
+    ORDER_SCALE,       /* shards, replicas */
+    ORDER_DRAIN,       /* id */
+    ORDER_UNDRAIN,     /* id */
+    ORDER_PAUSE_PLAN,  /* pause_s */
+    ORDER_PIN,         /* slots */
+    ORDER_UNPIN,       /* slots */
+    ORDER_SURVEY,      /* changes nothing: done when the members have reported, for cluster_plan */
+    ORDER_TYPE_COUNT
 };
 
 enum failover_kind { FAILOVER_PLAIN, FAILOVER_FORCE, FAILOVER_TAKEOVER };
@@ -46,6 +54,9 @@ struct cluster_order {
     bool has_keys;      /* RESET, REPLICATE: the node holds keys */
     bool slot_has_keys; /* SETSLOT NODE, DELSLOTS: the slot does */
     bool is_replicated; /* SETSLOT that came through the primary's stream: a replica obeys */
+    unsigned shards;    /* SCALE: 1 to SHAPE_SHARDS_MAX */
+    int replicas;       /* SCALE: up to SHAPE_REPLICAS_MAX; -1: as before */
+    uint32_t pause_s;   /* PAUSE_PLAN: 0 ends a pause; it may be PAUSE_FOR_EVER */
 };
 
 /* The text of the reply without its first byte and line end: "OK", or an error such as "ERR Unknown

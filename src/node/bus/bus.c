@@ -193,6 +193,8 @@ static void bus_perform_one(struct node *node, struct cluster_effect *effect)
 {
     switch (effect->type) {
     case CLUSTER_SAVE:
+    case CLUSTER_MEASURE_LOAD:
+    case CLUSTER_EXPORT_SLOTS:
     case CLUSTER_CHECK_KEYS: break; /* done by the caller */
     case CLUSTER_SEND: bus_send(node, effect); break;
     case CLUSTER_CONNECT: bus_connect(node, effect); break;

@@ -1,0 +1,58 @@
+/* The shape: how large the operator wants the cluster to be, and what the planner must respect on
+ * the way there. It is part of the metadata, so a new leader goes on where the last one stopped. */
+#ifndef EIR_CLUSTER_CONSENSUS_SHAPE_H
+#define EIR_CLUSTER_CONSENSUS_SHAPE_H
+
+#include "cluster/codec/cursor.h"
+
+#define SHAPE_SHARDS_MAX   16000
+#define SHAPE_REPLICAS_MAX 1000
+#define PAUSE_FOR_EVER     UINT32_MAX
+
+enum shard_mark {
+    MARK_NONE,
+    MARK_FILLING, /* it is new, and has not got its share of the slots yet */
+    MARK_LEAVING, /* it gives its slots away, and its nodes become spares */
+    SHARD_MARK_COUNT
+};
+
+struct shape_size {
+    uint16_t shards;
+    uint16_t replicas; /* of each shard */
+};
+
+struct metadata_shape {
+    /* No shards: none is declared, and the planner does nothing. */
+    struct shape_size wanted;
+    /* Members' options up to these have had their effect. They do not undo a later CLUSTER SCALE.
+     */
+    struct shape_size spent_options;
+    /* Clocks differ, so each node measures both periods from when it first saw that version. */
+    uint32_t pause_s; /* CLUSTER PAUSE-PLAN; 0: not paused */
+    uint64_t pause_version;
+    uint64_t resting_version; /* that last added to `resting` */
+    struct slot_set resting;  /* recently moved, and not moved again for balance */
+    struct slot_set pinned;   /* never moved by the planner */
+};
+
+/* An operator's change. The comments name the fields of the request that each uses. */
+enum reshape_kind {
+    RESHAPE_SCALE,   /* size */
+    RESHAPE_DRAIN,   /* node; size, which is declared if none is */
+    RESHAPE_UNDRAIN, /* node */
+    RESHAPE_PAUSE,   /* pause_s */
+    RESHAPE_PIN,     /* slots */
+    RESHAPE_UNPIN,   /* slots */
+    RESHAPE_KIND_COUNT
+};
+
+struct metadata;
+
+/* Their section of the metadata. Nothing is written if they have no shape and no mark. */
+void put_shape(struct buffer *into, const struct metadata *metadata);
+void take_shape(struct cursor *cursor, struct metadata *metadata);
+
+void put_shape_size(struct buffer *into, struct shape_size size);
+struct shape_size take_shape_size(struct cursor *cursor);
+
+#endif

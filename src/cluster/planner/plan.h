@@ -1,0 +1,84 @@
+/* A plan: where the cluster stands in relation to its shape, and the steps that can begin now. */
+#ifndef EIR_CLUSTER_PLANNER_PLAN_H
+#define EIR_CLUSTER_PLANNER_PLAN_H
+
+#include "cluster/consensus/shape.h"
+
+#define PLAN_STEPS_MAX 16
+#define PLAN_NOTES_MAX 8
+#define PLAN_TEXT_MAX  200
+
+/* The first that applies. */
+enum shape_state {
+    SHAPE_PAUSED,   /* by CLUSTER PAUSE-PLAN */
+    SHAPE_CHANGING, /* a step runs, or can begin */
+    SHAPE_DEGRADED, /* a shard with slots has fewer working nodes than are wanted */
+    SHAPE_WAITING,  /* the shape is not reached, and something is missing: see `reason` */
+    SHAPE_OK,
+};
+
+enum step_action {
+    STEP_ADD_SHARD,      /* the spare `node` becomes the primary of a filling shard */
+    STEP_REMOVE_SHARD,   /* the shard of the primary `node` is marked as leaving */
+    STEP_UNMARK_SHARD,   /* the shard of the primary `node` is neither any more */
+    STEP_ADD_REPLICA,    /* `node` becomes a replica of `target` */
+    STEP_REMOVE_REPLICA, /* `node` leaves the shard of `target`, and becomes a spare */
+    STEP_FAILOVER,       /* the replica `node` takes over from `target` */
+    STEP_MOVE_SLOTS,     /* the primary `node` gives `slots` to the primary `target` */
+    STEP_ACTION_COUNT
+};
+
+enum step_reason {
+    REASON_REPLICAS, /* a shard has too few or too many */
+    REASON_DRAIN,
+    REASON_GROW,
+    REASON_SHRINK,
+    REASON_NAMES, /* the spares shall be the members with the highest names */
+    REASON_SPREAD,
+    REASON_BALANCE,
+    STEP_REASON_COUNT
+};
+
+struct plan_step {
+    enum step_action action;
+    enum step_reason reason;
+    struct node_id node, target;
+    struct slot_set slots;
+    uint64_t bytes;       /* of those slots, or of the data that a new replica copies */
+    bool is_hypothetical; /* for balance, while cluster-rebalance is off: it is only shown */
+};
+
+struct draining_node {
+    struct node_id id;
+    bool can_go; /* it holds no data that the cluster needs, and does not vote */
+};
+
+struct plan {
+    enum shape_state state;
+    char reason[PLAN_TEXT_MAX]; /* a clause in lower case: "needs 2 more nodes"; empty if OK */
+    bool is_declared;
+    struct shape_size wanted; /* if none is declared, what the cluster has or was formed with */
+    unsigned shards;          /* with slots */
+    unsigned degraded_shards;
+    unsigned spares;        /* that could be used now */
+    unsigned missing_nodes; /* for the wanted shape */
+    unsigned slots_to_move; /* until all shards that are filling or leaving are done */
+    bool is_rebalancing;    /* most members have cluster-rebalance yes */
+    uint32_t pause_left_s;  /* while SHAPE_PAUSED; it may be PAUSE_FOR_EVER */
+    struct slot_set pinned;
+    struct slot_set hot; /* too busy or too large for a move to help; the notes say which */
+    size_t step_count;
+    struct plan_step steps[PLAN_STEPS_MAX];
+    size_t note_count;
+    char notes[PLAN_NOTES_MAX][PLAN_TEXT_MAX]; /* clauses like `reason` */
+    size_t draining_count;
+    struct draining_node *draining; /* owned */
+};
+
+void plan_destroy(struct plan *plan); /* NULL is allowed */
+
+const char *shape_state_name(enum shape_state state);       /* "ok", "changing", ... */
+const char *step_action_name(enum step_action action);      /* "add-replica", "move-slots", ... */
+const char *step_reason_text(const struct plan_step *step); /* a clause in lower case */
+
+#endif
