@@ -148,6 +148,7 @@ void data_facts(const struct sim *sim, const struct sim_node *node, struct clust
     facts->has_data_files = data->has_keys;
     facts->is_stopping = data->is_stopping;
     memcpy(facts->replication_id, data->replid.hex, sizeof(facts->replication_id));
+    exports_add_facts(node, facts);
     if (data->follows_ip != NOBODY) return;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_node *other = &sim->nodes[i];
@@ -346,6 +347,11 @@ static void data_tick_primary(struct sim *sim, struct sim_node *node)
 void data_tick(struct sim *sim, struct sim_node *node)
 {
     struct sim_data *data = &node->data;
+    exports_tick(sim, node);
+    if (node->shape.is_load_wanted) {
+        node->shape.is_load_wanted = false;
+        node_input(sim, node, (struct sim_input){ .type = CLUSTER_LOAD_MEASURED });
+    }
     if (node->state == NODE_RUNNING && node->effect_next == node->effects.count) {
         bool is_replica = data->follows_ip != NOBODY;
         if (is_replica)

@@ -12,6 +12,7 @@
 #include "cluster/state/lease_grant.h"
 #include "sim/group/model.h"
 #include "sim/queue.h"
+#include "sim/shape/model.h"
 #include "sim/sim.h"
 
 #define MS                 ((time_us)1000)
@@ -184,6 +185,7 @@ struct sim_node {
     time_ms disk_stall_ms;
 
     struct group_node group;
+    struct shape_node shape;
     struct sim_data data;
     struct cluster_facts facts; /* as last told */
     bool facts_told;
@@ -278,6 +280,7 @@ struct sim {
     char complaint[128];     /* why the world was not healthy when last asked */
     struct checker checker;
     struct group_world group;
+    struct shape_world shape;
     uint64_t bus_bytes;
     void (*on_story)(struct sim *sim, uint64_t number, void *context);
     void *story_context;

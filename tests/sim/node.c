@@ -116,6 +116,7 @@ void node_die(struct sim *sim, struct sim_node *node, bool is_silent)
     sim_note(sim, node, is_silent ? "-- machine is gone" : "-- process is gone");
     check_died(sim, node, is_silent);
     disk_process_died(sim, node);
+    exports_process_died(node);
     node->state = NODE_DOWN;
     node->is_powered = !is_silent;
     node->down_us = sim->now_us;
@@ -299,7 +300,10 @@ static void node_do(struct sim *sim, struct sim_node *node, struct cluster_effec
     case CLUSTER_FOLLOW: data_follow(sim, node, &effect->node, &effect->address); break;
     case CLUSTER_LEAD: data_lead(sim, node); break;
     case CLUSTER_DRAIN: data_drain(sim, node); break;
-    case CLUSTER_DROP_KEYS: data_drop_keys(node, effect->slots); break;
+    case CLUSTER_DROP_KEYS:
+        data_drop_keys(node, effect->slots);
+        exports_keys_dropped(sim, node);
+        break;
     case CLUSTER_FLUSH: data_flush(sim, node); break;
     case CLUSTER_PAUSE_WRITES: node->data.paused_until_ms = effect->until_ms; break;
     case CLUSTER_RESUME_WRITES: node->data.paused_until_ms = 0; break;
@@ -310,8 +314,8 @@ static void node_do(struct sim *sim, struct sim_node *node, struct cluster_effec
         break;
     case CLUSTER_SAVE_METADATA: disk_save_metadata(sim, node, &effect->file); break;
     case CLUSTER_CHECK_KEYS: node_check_keys(node, effect->slots); break;
-    case CLUSTER_MEASURE_LOAD:
-    case CLUSTER_EXPORT_SLOTS: break;
+    case CLUSTER_MEASURE_LOAD: node->shape.is_load_wanted = true; break;
+    case CLUSTER_EXPORT_SLOTS: exports_order(sim, node, &effect->node, effect->slots); break;
     case CLUSTER_ANSWER: check_order_answered(sim, node, effect->answer); break;
     case CLUSTER_EMIT: node_note(sim, node, effect->event); break;
     }
@@ -395,6 +399,14 @@ static void node_step_resolved(struct sim *sim, struct sim_node *node,
     node_step(sim, node, &event);
 }
 
+static void node_step_load(struct sim *sim, struct sim_node *node)
+{
+    uint64_t *slot_bytes = memory_alloc(SLOT_COUNT * sizeof(*slot_bytes));
+    struct cluster_load load = load_measure(sim, node, slot_bytes);
+    node_step(sim, node, &(struct cluster_event){ .type = CLUSTER_LOAD_MEASURED, .load = &load });
+    memory_free(slot_bytes);
+}
+
 static void node_step_input(struct sim *sim, struct sim_node *node, struct sim_input *input)
 {
     node_show(sim, node, input->cause == CLOSE_BY_PEER ? "gets" : "gets for trouble", input->type,
@@ -409,6 +421,10 @@ static void node_step_input(struct sim *sim, struct sim_node *node, struct sim_i
     }
     if (input->type == CLUSTER_RESOLVED) {
         node_step_resolved(sim, node, input);
+        return;
+    }
+    if (input->type == CLUSTER_LOAD_MEASURED) {
+        node_step_load(sim, node);
         return;
     }
     struct cluster_event event = { .type = input->type,

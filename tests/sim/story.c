@@ -19,6 +19,13 @@ struct sim_node *sim_node(struct sim *sim, sim_who who)
     return &sim->nodes[index];
 }
 
+struct sim_node *sim_find_node(const struct sim *sim, const struct node_id *id)
+{
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (node_id_equal(&sim->nodes[i].id, id)) return &sim->nodes[i];
+    return NULL;
+}
+
 /* --- faults --- */
 
 void sim_crash(struct sim *sim, sim_who who)

@@ -276,6 +276,7 @@ void sim_destroy(struct sim *sim)
     buffer_fini(&sim->text);
     memory_free(sim->violation);
     memory_free(sim->seeds);
+    memory_free(sim->shape.slot_bytes);
     memory_free(sim->cuts);
     memory_free(sim->node_of_ip);
     memory_free(sim->nodes);

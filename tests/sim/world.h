@@ -7,12 +7,14 @@
  *   node.c data.c         one process: steps, effects, disk; its data and its writers
  *   net.c                 links
  *   group/                what consensus mode adds to all these
+ *   shape/                what the planner adds
  *   queue.c               events in order of time
  */
 #ifndef EIR_TESTS_SIM_WORLD_H
 #define EIR_TESTS_SIM_WORLD_H
 
 #include "sim/group/group.h"
+#include "sim/shape/shape.h"
 
 /* world.c */
 void sim_put(struct sim *sim, enum sim_event_type type, uint32_t node, time_us at_us,
@@ -23,6 +25,7 @@ void sim_hash(struct sim *sim, uint64_t word);
 void sim_note(struct sim *sim, struct sim_node *node, const char *text); /* into its trace */
 void sim_disturb(struct sim *sim, struct sim_node *node);
 struct sim_node *sim_node(struct sim *sim, sim_who who);
+struct sim_node *sim_find_node(const struct sim *sim, const struct node_id *id); /* or NULL */
 
 /* node.c */
 time_ms node_local_ms(const struct sim *sim, const struct sim_node *node);

@@ -43,9 +43,7 @@ struct sim_node *group_node_of(const struct sim *sim, const struct voter_identit
 {
     for (size_t i = 0; i < sim->group.lost_store_count; i++)
         if (sim->group.lost_stores[i] == identity->store_id) return NULL;
-    for (uint32_t i = 0; i < sim->node_count; i++)
-        if (node_id_equal(&sim->nodes[i].id, &identity->node)) return &sim->nodes[i];
-    return NULL;
+    return sim_find_node(sim, &identity->node);
 }
 
 static bool has_lost_majority(const struct sim *sim, const struct voter_config *config)

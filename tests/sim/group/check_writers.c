@@ -1,7 +1,8 @@
 /* Checks of the writers and their keys, in worlds that use consensus.
  *
  *   one-writer       once a process could write to a slot, no process with an older right can
- *   move-keeps-keys  a slot leaves a shard only when its primary holds no keys there
+ *   move-keeps-keys  a slot leaves a shard only when its primary holds no keys there, or has
+ *                    exported them and not written since
  *   no-write-lost    a writer holds the last acknowledged write, if no fault may have lost it
  *
  * The first does not wait for a client to write at a bad moment. It asks who could, at every tick
@@ -118,6 +119,9 @@ void check_moved_slots(struct sim *sim, const struct metadata *before, const str
         const struct sim_node *node = &sim->nodes[writer->node];
         if (!writer->is_set || node->process != writer->process) continue;
         if (now->state != SHARD_SERVING || !node_id_equal(&now->primary.node, &node->id)) continue;
+        bool is_exported = sim->shape.exported >> sample & 1 &&
+                           sim->shape.exported_writes[sample] == node->data.keys.writes[sample];
+        if (is_exported) continue;
         if (node->data.keys.filled >> sample & 1 && !sim->group.was_rolled_back)
             sim_fail(sim, "move-keeps-keys", "slot %u leaves node %u, which has keys in it", slot,
                      node->index);

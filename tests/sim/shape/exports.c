@@ -1,0 +1,244 @@
+/* Atomic slot migrations, as node/migrate/ shows them to the cluster core: a copy that takes time,
+ * a grant at the source, a claim at the target. Each end has its own state and its own ticks, so
+ * either can stand still, die or be cut off between any two steps. */
+#include "sim/world.h"
+
+#define SILENCE_US        (10000 * MS) /* repl-timeout of the model */
+#define BYTES_PER_US      200
+#define IMPORT_WRITE_SIZE 1000 /* in the target's stream */
+
+static bool is_in_transfer(const struct sim_node *node)
+{
+    struct transfer_view transfer;
+    return cluster_transfer_view(node->core, &transfer);
+}
+
+static bool are_linked(const struct sim *sim, const struct sim_node *a, const struct sim_node *b)
+{
+    return net_reaches(sim, a->index, b->index) && net_reaches(sim, b->index, a->index);
+}
+
+static bool is_primary_in_group(const struct sim_node *node, uint64_t group_number)
+{
+    return node->data.follows_ip == NOBODY && node->group.mode == MODE_CONSENSUS &&
+           node->group.group_number == group_number;
+}
+
+/* As in node/migrate/handover.c. */
+static bool is_confirmed_primary(struct sim *sim, struct sim_node *node)
+{
+    time_ms now_ms = node_local_ms(sim, node);
+    node_refresh(sim, node);
+    return !is_in_transfer(node) && node->status.may_move_slots && node->status.serves &&
+           lease_allows_writes(node->status.lease_until_ms, now_ms) &&
+           node->data.paused_until_ms <= now_ms && !node->data.is_stopping;
+}
+
+static unsigned count_owned(const struct sim_node *node, const struct slot_set *slots)
+{
+    const int16_t *owners = cluster_slot_owners(node->core);
+    unsigned count = 0, next = 0, first, last;
+    while (slot_set_next_range(slots, &next, &first, &last))
+        for (unsigned slot = first; slot <= last; slot++) count += owners[slot] == 0;
+    return count;
+}
+
+/* The answer to an operator's last order stays. */
+static void give_order(struct sim *sim, struct sim_node *node, struct cluster_order order)
+{
+    struct cluster_answer kept = node->group.answer, answer;
+    node->facts_due = true;
+    node_order(sim, node, &order, &answer);
+    if (!kept.is_pending) node->group.answer = kept;
+}
+
+/* --- the source --- */
+
+void exports_order(struct sim *sim, struct sim_node *node, const struct node_id *target,
+                   const struct slot_set *slots)
+{
+    ensure(!slot_set_is_empty(slots));
+    if (node->shape.export.state != EXPORT_NONE) return;
+    node->shape.export = (struct sim_export){ .state = EXPORT_ORDERED,
+                                              .number = ++sim->shape.exports,
+                                              .target = *target,
+                                              .slots = *slots,
+                                              .until_us = sim->now_us + SILENCE_US };
+    node->facts_due = true;
+}
+
+static void end_export(struct sim *sim, struct sim_node *node, const char *note)
+{
+    sim_note(sim, node, note);
+    node->shape.export.state = EXPORT_NONE;
+    node->facts_due = true;
+}
+
+static void begin_import(struct sim *sim, struct sim_node *source, struct sim_node *target)
+{
+    struct sim_export *export = &source->shape.export;
+    time_us copy_us = (time_us)(load_set_bytes(sim, &export->slots) / BYTES_PER_US);
+    copy_us +=
+        (time_us)prng_below(&sim->prng, prng_chance(&sim->prng, 1, 8) ? 2000 * MS : 100 * MS);
+    target->shape.import = (struct sim_import){ .state = IMPORT_COPYING,
+                                                .number = export->number,
+                                                .source = source->index,
+                                                .source_id = source->id,
+                                                .group_number = source->group.group_number,
+                                                .slots = export->slots,
+                                                .copied_us = sim->now_us + copy_us,
+                                                .heard_us = sim->now_us };
+    target->data.offset += IMPORT_WRITE_SIZE;
+    target->data.received = target->data.offset;
+    target->facts_due = true;
+    export->state = EXPORT_COPYING;
+}
+
+static void grant(struct sim *sim, struct sim_node *source, struct sim_node *target)
+{
+    struct sim_export *export = &source->shape.export;
+    struct sim_import *import = &target->shape.import;
+    import->state = IMPORT_GRANTED;
+    import->epoch = source->status.config_epoch;
+    import->keys = source->data.keys;
+    export->state = EXPORT_GRANTED;
+    for (unsigned sample = 0; sample < SAMPLE_SLOTS; sample++) {
+        if (!slot_set_has(&export->slots, sample * SAMPLE_STRIDE)) continue;
+        sim->shape.exported |= (uint64_t)1 << sample;
+        sim->shape.exported_writes[sample] = source->data.keys.writes[sample];
+    }
+    give_order(sim, source,
+               (struct cluster_order){ .type = ORDER_GRANT_SLOTS,
+                                       .id = export->target,
+                                       .slots = &export->slots,
+                                       .epoch = import->epoch });
+}
+
+/* False: the export has failed. */
+static bool advance_export(struct sim *sim, struct sim_node *node, struct sim_node *target)
+{
+    struct sim_export *export = &node->shape.export;
+    if (!is_primary_in_group(node, node->group.group_number) || target == NULL) return false;
+    if (count_owned(node, &export->slots) != slot_set_count(&export->slots)) return false;
+    if (!are_linked(sim, node, target) || target->state == NODE_FROZEN || !target->is_powered)
+        return sim->now_us < export->until_us;
+    if (target->state == NODE_DOWN || !is_primary_in_group(target, node->group.group_number))
+        return false;
+    const struct sim_import *import = &target->shape.import;
+    if (export->state == EXPORT_ORDERED) {
+        if (import->state == IMPORT_NONE) begin_import(sim, node, target);
+        return export->state == EXPORT_COPYING;
+    }
+    if (import->state != IMPORT_COPYING || import->number != export->number) return false;
+    if (sim->now_us < import->copied_us) {
+        export->until_us = sim->now_us + SILENCE_US;
+        return true;
+    }
+    if (!is_confirmed_primary(sim, target) || !is_confirmed_primary(sim, node))
+        return sim->now_us < export->until_us;
+    grant(sim, node, target);
+    return true;
+}
+
+static void tick_export(struct sim *sim, struct sim_node *node)
+{
+    struct sim_export *export = &node->shape.export;
+    if (export->state == EXPORT_GRANTED) {
+        if (is_in_transfer(node)) return;
+        bool has_moved = count_owned(node, &export->slots) == 0;
+        end_export(sim, node, has_moved ? "-- export is done" : "-- export fails after its grant");
+    } else if (!advance_export(sim, node, sim_find_node(sim, &export->target))) {
+        end_export(sim, node, "-- export fails");
+    }
+}
+
+/* --- the target --- */
+
+static void claim(struct sim *sim, struct sim_node *node)
+{
+    struct sim_import *import = &node->shape.import;
+    struct sim_data *data = &node->data;
+    data_drop_keys(node, &import->slots);
+    for (unsigned sample = 0; sample < SAMPLE_SLOTS; sample++) {
+        if (!slot_set_has(&import->slots, sample * SAMPLE_STRIDE)) continue;
+        data->keys.writes[sample] = import->keys.writes[sample];
+        data->keys.filled |= import->keys.filled & (uint64_t)1 << sample;
+    }
+    data->received_keys = data->keys;
+    data->offset += IMPORT_WRITE_SIZE;
+    data->received = data->offset;
+    data->has_keys = true;
+    import->state = IMPORT_CLAIMING;
+    give_order(sim, node,
+               (struct cluster_order){ .type = ORDER_CLAIM_SLOTS,
+                                       .id = import->source_id,
+                                       .slots = &import->slots,
+                                       .epoch = import->epoch,
+                                       .offset = data->offset });
+}
+
+/* False: the import has ended. */
+static bool advance_import(struct sim *sim, struct sim_node *node)
+{
+    struct sim_import *import = &node->shape.import;
+    const struct sim_node *source = &sim->nodes[import->source];
+    if (import->state == IMPORT_CLAIMING) {
+        if (is_in_transfer(node)) return true;
+        if (node->data.follows_ip == NOBODY && count_owned(node, &import->slots) == 0) {
+            data_drop_keys(node, &import->slots);
+            exports_keys_dropped(sim, node);
+        }
+        return false;
+    }
+    if (!is_primary_in_group(node, import->group_number)) return false;
+    /* A grant that was sent arrives, whatever has become of its sender. */
+    if (import->state == IMPORT_GRANTED && net_reaches(sim, source->index, node->index)) {
+        if (!is_confirmed_primary(sim, node) || count_owned(node, &import->slots) > 0) return false;
+        claim(sim, node);
+        return true;
+    }
+    if (!are_linked(sim, node, source) || source->state == NODE_FROZEN || !source->is_powered)
+        return sim->now_us - import->heard_us < SILENCE_US;
+    import->heard_us = sim->now_us;
+    const struct sim_export *export = &source->shape.export;
+    return export->state != EXPORT_NONE && export->number == import->number;
+}
+
+/* --- both --- */
+
+static bool is_between_steps(const struct sim_node *node)
+{
+    return node->state == NODE_RUNNING && node->effect_next == node->effects.count;
+}
+
+void exports_tick(struct sim *sim, struct sim_node *node)
+{
+    if (is_between_steps(node) && node->shape.export.state != EXPORT_NONE) tick_export(sim, node);
+    if (!is_between_steps(node) || node->shape.import.state == IMPORT_NONE) return;
+    if (advance_import(sim, node)) return;
+    node->shape.import.state = IMPORT_NONE;
+    node->facts_due = true;
+}
+
+void exports_process_died(struct sim_node *node)
+{
+    node->shape.export.state = EXPORT_NONE;
+    node->shape.import.state = IMPORT_NONE;
+    node->shape.is_load_wanted = false;
+}
+
+void exports_add_facts(const struct sim_node *node, struct cluster_facts *facts)
+{
+    facts->exports_slots = node->shape.export.state != EXPORT_NONE;
+    facts->gives_slots = node->shape.export.state == EXPORT_GRANTED;
+    facts->imports_slots = node->shape.import.state != IMPORT_NONE;
+}
+
+/* A node has keys from its first write on, unless all its slots have gone. Worlds without exports
+ * ignore that, so that their seeds keep their meaning. */
+void exports_keys_dropped(const struct sim *sim, struct sim_node *node)
+{
+    if (sim->shape.exports == 0 || cluster_peer_slot_count(node->core, 0) > 0) return;
+    node->data.has_keys = node->data.keys.filled != 0;
+    node->facts_due = true;
+}

@@ -1,0 +1,59 @@
+/* Memory in the simulated world. Each slot has a size, and a node uses what the slots of its shard
+ * take in its own view, and those that it imports. */
+#include "sim/world.h"
+
+#define PLENTY_BYTES ((uint64_t)1 << 40)
+
+uint64_t load_slot_bytes(const struct sim *sim, unsigned slot)
+{
+    return sim->shape.slot_bytes != NULL ? sim->shape.slot_bytes[slot] : SLOT_BYTES;
+}
+
+uint64_t load_set_bytes(const struct sim *sim, const struct slot_set *slots)
+{
+    uint64_t bytes = 0;
+    unsigned next = 0, first, last;
+    while (slot_set_next_range(slots, &next, &first, &last))
+        for (unsigned slot = first; slot <= last; slot++) bytes += load_slot_bytes(sim, slot);
+    return bytes;
+}
+
+void load_set_slot_bytes(struct sim *sim, unsigned first, unsigned last, uint64_t bytes)
+{
+    ensure(first <= last && last < SLOT_COUNT);
+    if (sim->shape.slot_bytes == NULL) {
+        sim->shape.slot_bytes = memory_alloc(SLOT_COUNT * sizeof(uint64_t));
+        for (unsigned slot = 0; slot < SLOT_COUNT; slot++) sim->shape.slot_bytes[slot] = SLOT_BYTES;
+    }
+    for (unsigned slot = first; slot <= last; slot++) sim->shape.slot_bytes[slot] = bytes;
+}
+
+uint64_t load_used_bytes(const struct sim *sim, const struct sim_node *node)
+{
+    const int16_t *owners = cluster_slot_owners(node->core);
+    ptrdiff_t primary = MAX(cluster_peer_primary(node->core, 0), 0);
+    const struct sim_import *import = &node->shape.import;
+    uint64_t bytes = BASE_BYTES;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        bool is_imported = import->state != IMPORT_NONE && slot_set_has(&import->slots, slot);
+        if (owners[slot] == primary || is_imported) bytes += load_slot_bytes(sim, slot);
+    }
+    return bytes;
+}
+
+uint64_t load_limit_bytes(const struct sim_node *node)
+{
+    return node->shape.limit_bytes != 0 ? node->shape.limit_bytes : PLENTY_BYTES;
+}
+
+struct cluster_load load_measure(const struct sim *sim, const struct sim_node *node,
+                                 uint64_t *slot_bytes)
+{
+    const int16_t *owners = cluster_slot_owners(node->core);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        slot_bytes[slot] = owners[slot] == 0 ? load_slot_bytes(sim, slot) : 0;
+    return (struct cluster_load){ .used_bytes = load_used_bytes(sim, node),
+                                  .limit_bytes = load_limit_bytes(node),
+                                  .slot_bytes =
+                                      node->data.follows_ip == NOBODY ? slot_bytes : NULL };
+}

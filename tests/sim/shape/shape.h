@@ -1,0 +1,29 @@
+/* The planner in the simulated world: what its files share with the rest of it.
+ *
+ *   load.c      memory by slot, and the nodes' limits
+ *   exports.c   CLUSTER MIGRATESLOTS, as far as the cluster core sees it
+ */
+#ifndef EIR_TESTS_SIM_SHAPE_SHAPE_H
+#define EIR_TESTS_SIM_SHAPE_SHAPE_H
+
+#include "sim/model.h"
+
+/* load.c */
+uint64_t load_slot_bytes(const struct sim *sim, unsigned slot);
+uint64_t load_set_bytes(const struct sim *sim, const struct slot_set *slots);
+void load_set_slot_bytes(struct sim *sim, unsigned first, unsigned last, uint64_t bytes);
+uint64_t load_used_bytes(const struct sim *sim, const struct sim_node *node); /* it must run */
+uint64_t load_limit_bytes(const struct sim_node *node);
+/* `slot_bytes` has room for all slots; the result borrows it. */
+struct cluster_load load_measure(const struct sim *sim, const struct sim_node *node,
+                                 uint64_t *slot_bytes);
+
+/* exports.c */
+void exports_order(struct sim *sim, struct sim_node *node, const struct node_id *target,
+                   const struct slot_set *slots);
+void exports_tick(struct sim *sim, struct sim_node *node);
+void exports_process_died(struct sim_node *node);
+void exports_add_facts(const struct sim_node *node, struct cluster_facts *facts);
+void exports_keys_dropped(const struct sim *sim, struct sim_node *node);
+
+#endif
