@@ -2,14 +2,15 @@
  *
  * Arguments are checked here; whether an order makes sense is the core's to say. */
 #include "admin/cluster_moves.h"
+#include "admin/cluster_orders.h"
 #include "admin/cluster_replies.h"
+#include "admin/cluster_shape.h"
 #include "admin/info.h"
 #include "admin/rows.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "cluster/view.h"
 #include "node/bus/bus.h"
-#include "node/bus/pending_orders.h"
 #include "node/core/data.h"
 #include "node/core/state.h"
 #include "node/migrate/changes.h"
@@ -18,60 +19,6 @@
 #include <stdio.h>
 
 /* ---- arguments ---------------------------------------------------------------------------- */
-
-static struct cluster_order order_of(const struct call *call, enum cluster_order_type type)
-{
-    return (struct cluster_order){ .type = type, .now_ms = call->now_ms, .wall_ms = call->wall_ms };
-}
-
-/* True: the order is carried out, and the caller replies. False: the core has refused it, or the
- * reply waits for a commit. */
-static bool try_order(struct call *call, struct cluster_order *order, struct cluster_answer *answer)
-{
-    struct node *node = node_of(call);
-    order->ticket = pending_order_begin(call, answer);
-    bus_order(node, order, answer);
-    pending_order_end(call);
-    /* The replication core is not to be stepped while it hands out a command. */
-    if (call->session->kind != SESSION_PRIMARY) repl_perform(node);
-    if (answer->is_pending) return false;
-    if (answer->is_error) reply_error(call, answer->text);
-    return !answer->is_error;
-}
-
-static void give_order(struct call *call, struct cluster_order *order)
-{
-    struct cluster_answer answer;
-    if (try_order(call, order, &answer)) reply_simple(call, answer.text);
-}
-
-/* A slot number, or the error. */
-static bool call_slot(struct call *call, uint32_t index, unsigned *slot)
-{
-    int64_t value;
-    if (!number_parse(call_arg(call, index), &value) || value < 0 || value >= SLOT_COUNT) {
-        reply_error(call, "ERR Invalid or out of range slot");
-        return false;
-    }
-    *slot = (unsigned)value;
-    return true;
-}
-
-static void refuse_node(struct call *call, uint32_t index)
-{
-    struct bytes text = call_arg(call, index);
-    reply_error_format(call, "ERR Unknown node %.*s", (int)text.size, text.data);
-}
-
-/* A known node's id, or the error. */
-static bool call_node_id(struct call *call, uint32_t index, struct node_id *id)
-{
-    const struct node *node = node_of(call);
-    bool is_id = node_id_parse(call_arg(call, index), id);
-    if (is_id && cluster_peer_find(node->cluster, id) >= 0) return true;
-    refuse_node(call, index);
-    return false;
-}
 
 static void reply_subcommand_misuse(struct call *call)
 {
@@ -82,45 +29,6 @@ static void reply_subcommand_misuse(struct call *call)
 }
 
 /* ---- slots -------------------------------------------------------------------------------- */
-
-/* Slots named one by one (is_range false) or as pairs; each at most once. */
-static bool collect_slots(struct call *call, bool is_range, struct slot_set *slots)
-{
-    memset(slots, 0, sizeof(*slots));
-    for (uint32_t at = 2; at < call->argc; at += is_range ? 2 : 1) {
-        unsigned first;
-        unsigned last;
-        if (!call_slot(call, at, &first)) return false;
-        last = first;
-        if (is_range && !call_slot(call, at + 1, &last)) return false;
-        if (first > last) {
-            reply_error_format(call, "ERR start slot number %u is greater than end slot number %u",
-                               first, last);
-            return false;
-        }
-        for (unsigned slot = first; slot <= last; slot++) {
-            if (slot_set_has(slots, slot)) {
-                reply_error_format(call, "ERR Slot %u specified multiple times", slot);
-                return false;
-            }
-            slot_set_add(slots, slot);
-        }
-    }
-    return true;
-}
-
-static void change_slots(struct call *call, enum cluster_order_type type, bool is_range)
-{
-    if (is_range && call->argc % 2 != 0) {
-        reply_wrong_arity(call);
-        return;
-    }
-    struct slot_set slots;
-    if (!collect_slots(call, is_range, &slots)) return;
-    struct cluster_order order = order_of(call, type);
-    order.slots = &slots;
-    give_order(call, &order);
-}
 
 static void run_addslots(struct call *call)
 {
@@ -561,6 +469,20 @@ static const char *const help_lines[] = {
     "    Cancel the slot migrations that this node is the source of.",
     "GETSLOTMIGRATIONS",
     "    Return running and recent slot migrations.",
+    "SCALE SHARDS <count> [REPLICAS <count>]",
+    "    Declare the number of shards, and of replicas for each. The cluster then moves there.",
+    "DRAIN [<node-id>]",
+    "    Move all data and the vote off a node (default: this one), so that it can be removed.",
+    "UNDRAIN [<node-id>]",
+    "    Let the cluster use a draining node again.",
+    "PLAN",
+    "    Return the state of the cluster's shape, and the next steps with their reasons.",
+    "PAUSE-PLAN [<seconds>]",
+    "    Begin no planned step for that time (default: until PAUSE-PLAN 0). Failover goes on.",
+    "PIN <start slot> <end slot> [<start slot> <end slot> ...]",
+    "    Keep the planner from moving these slots.",
+    "UNPIN <start slot> <end slot> [<start slot> <end slot> ...]",
+    "    Let the planner move these slots again.",
     NULL,
 };
 
@@ -757,6 +679,41 @@ static const struct command cluster_commands[] = {
       .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
       .summary = "Returns the cluster's mode, its voters, and the losses that it survives.",
       .tips = "nondeterministic_output" },
+    { .name = "scale", .run = cluster_run_scale, .arity = -4,
+      .flags = ORDER_FLAGS | CMD_NO_SCRIPT, .group = GROUP_CLUSTER,
+      .args = "SHARDS=shards:integer [REPLICAS=replicas:integer]",
+      .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
+      .summary = "Declares the number of shards and of replicas that the cluster should have." },
+    { .name = "drain", .run = cluster_run_drain, .arity = -2,
+      .flags = ORDER_FLAGS | CMD_NO_SCRIPT, .group = GROUP_CLUSTER,
+      .args = "[node-id]",
+      .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
+      .summary = "Moves all data and the vote off a node." },
+    { .name = "undrain", .run = cluster_run_undrain, .arity = -2,
+      .flags = ORDER_FLAGS | CMD_NO_SCRIPT, .group = GROUP_CLUSTER,
+      .args = "[node-id]",
+      .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
+      .summary = "Lets the cluster use a draining node again." },
+    { .name = "plan", .run = cluster_run_plan, .arity = 2,
+      .flags = ORDER_FLAGS | CMD_NO_SCRIPT, .group = GROUP_CLUSTER,
+      .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
+      .summary = "Returns the state of the cluster's shape and the next planned steps.",
+      .tips = "nondeterministic_output" },
+    { .name = "pause-plan", .run = cluster_run_pause_plan, .arity = -2,
+      .flags = ORDER_FLAGS | CMD_NO_SCRIPT, .group = GROUP_CLUSTER,
+      .args = "[seconds:integer]",
+      .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
+      .summary = "Pauses or resumes the planner." },
+    { .name = "pin", .run = cluster_run_pin, .arity = -4,
+      .flags = ORDER_FLAGS | CMD_NO_SCRIPT, .group = GROUP_CLUSTER,
+      .args = "range{start-slot:integer end-slot:integer}...",
+      .since = "9.1.0", .complexity = "O(N) where N is the number of slots",
+      .summary = "Keeps the planner from moving slots." },
+    { .name = "unpin", .run = cluster_run_unpin, .arity = -4,
+      .flags = ORDER_FLAGS | CMD_NO_SCRIPT, .group = GROUP_CLUSTER,
+      .args = "range{start-slot:integer end-slot:integer}...",
+      .since = "9.1.0", .complexity = "O(N) where N is the number of slots",
+      .summary = "Lets the planner move slots again." },
     { 0 },
 };
 

@@ -77,22 +77,8 @@ static bool find_owner(struct call *call, const struct slot_ranges *ranges, ptrd
 
 static bool may_take_part(struct call *call)
 {
-    const struct node *node = node_of(call);
-    if (node_is_replica(node))
-        return refuse(call, "ERR Slot migration can only be used on primary nodes.");
-    if (node->config->cluster_voter_only) return refuse(call, "ERR A witness holds no slots");
-    /* A primary that is not serving could migrate stale data while a replica has newer data. */
-    const char *not_serving = engine_permit(node->engine)->not_serving;
-    if (not_serving != NULL) return refuse(call, not_serving);
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
-        struct slot_view view;
-        cluster_slot_view(node->cluster, slot, &view);
-        if (view.state != SLOT_STABLE)
-            return refuse(call, view.state == SLOT_MIGRATING
-                                    ? "ERR Slots are being manually migrated"
-                                    : "ERR Slots are being manually imported");
-    }
-    return true;
+    const char *error = slot_jobs_refusal(node_of(call));
+    return error == NULL || refuse(call, error);
 }
 
 /* ---- MIGRATESLOTS ---- */

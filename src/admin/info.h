@@ -70,6 +70,9 @@ void info_modules(struct node *node, struct info_sink *sink);
 /* cluster_consensus.c: a part of CLUSTER INFO */
 void info_consensus(const struct node *node, struct info_sink *sink);
 
+/* cluster_shape.c: a part of CLUSTER INFO */
+void info_shape(const struct node *node, struct info_sink *sink);
+
 /* info_moves.c: a part of CLUSTER INFO */
 void info_slot_migrations(const struct node *node, struct info_sink *sink);
 

@@ -249,6 +249,7 @@ void info_cluster_info(struct node *node, struct info_sink *sink)
     print_traffic(node, sink);
     print_eir_fields(node, &status, sink);
     info_consensus(node, sink);
+    info_shape(node, sink);
     print_lease(node, true, sink);
     print_takeovers(node, sink);
     info_slot_migrations(node, sink);

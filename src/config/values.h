@@ -226,6 +226,7 @@ struct config {
     int64_t cluster_silence_timeout_ms;
     enum config_consensus cluster_consensus;
     bool cluster_voter_only;
+    bool cluster_rebalance;
     int64_t cluster_databases;
     bool cluster_require_full_coverage;
     bool cluster_allow_reads_when_down;

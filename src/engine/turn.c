@@ -126,6 +126,10 @@ static void batch_run(struct engine *engine)
         }
     }
     engine_measure_plain(engine, batch->items + measured, batch->count - measured);
+    if (batch->count <= engine->slot_samples.skips)
+        engine->slot_samples.skips -= batch->count;
+    else
+        slot_samples_take(engine);
     batch->count = 0;
     batch->argc = 0;
     batch->key_count = 0;

@@ -13,6 +13,7 @@
 #include "node/auth/login.h"
 #include "node/auth/secret.h"
 #include "node/bus/bus.h"
+#include "node/bus/load_report.h"
 #include "node/bus/metadata_file.h"
 #include "node/bus/nodes_conf.h"
 #include "node/bus/pending_orders.h"
@@ -87,6 +88,7 @@ static const struct service *const services[] = {
     &position_service,
 
     /* Before replication: what the cluster core decides may change the node's role. */
+    &load_report_service,
     &bus_service,
     /* Sends the stream, which is complete now, and decides which full syncs start. */
     &replication_service,

@@ -186,16 +186,17 @@ static void bus_check_keys(struct node *node, const struct slot_set *slots)
 /* The core or a client waits for the outcome of these, even if nodes.conf cannot be saved. */
 static bool is_awaited(const struct cluster_effect *effect)
 {
-    return effect->type == CLUSTER_SAVE_METADATA || effect->type == CLUSTER_ANSWER;
+    return effect->type == CLUSTER_SAVE_METADATA || effect->type == CLUSTER_ANSWER ||
+           effect->type == CLUSTER_MEASURE_LOAD;
 }
 
 static void bus_perform_one(struct node *node, struct cluster_effect *effect)
 {
     switch (effect->type) {
     case CLUSTER_SAVE:
-    case CLUSTER_MEASURE_LOAD:
-    case CLUSTER_EXPORT_SLOTS:
     case CLUSTER_CHECK_KEYS: break; /* done by the caller */
+    case CLUSTER_MEASURE_LOAD:
+    case CLUSTER_EXPORT_SLOTS: services_take_effect(node, effect); break;
     case CLUSTER_SEND: bus_send(node, effect); break;
     case CLUSTER_CONNECT: bus_connect(node, effect); break;
     case CLUSTER_CLOSE: bus_close(node, effect); break;
@@ -249,9 +250,12 @@ static void bus_perform(struct node *node, struct cluster_effects *effects)
         else if (is_saved || !effect->needs_save || is_awaited(effect))
             bus_perform_one(node, effect);
     }
-    for (size_t i = 0; i < effects->count; i++)
-        if (effects->items[i].type == CLUSTER_CHECK_KEYS)
-            bus_check_keys(node, effects->items[i].slots);
+    for (size_t i = 0; i < effects->count; i++) {
+        const struct cluster_effect *effect = &effects->items[i];
+        if (effect->type == CLUSTER_CHECK_KEYS) bus_check_keys(node, effect->slots);
+        /* So that the core sees `exports_slots` rise and fall, even if the export cannot start. */
+        if (effect->type == CLUSTER_EXPORT_SLOTS) bus_tell_facts(node);
+    }
     cluster_effects_fini(effects);
     permit_refresh_cluster(node);
 }
@@ -292,6 +296,14 @@ void bus_tell_facts(struct node *node)
     bus_collect_facts(node, &facts);
     feed_find_successor(node, &facts);
     if (memcmp(&facts, &node->bus->facts, sizeof(facts)) != 0) bus_tell(node, &facts);
+}
+
+void bus_tell_load(struct node *node, const struct cluster_load *load)
+{
+    bus_tell_facts(node);
+    struct cluster_event event = bus_event(node, CLUSTER_LOAD_MEASURED);
+    event.load = load;
+    bus_step(node, &event);
 }
 
 /* At the end of a turn. A primary's offset moves with every write, and the core need not be

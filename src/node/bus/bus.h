@@ -30,6 +30,7 @@ void bus_resolved(struct node *node, const struct node_input *input);
 void bus_gap(struct node *node, time_ms gap_ms);
 /* Reports the services' facts (offset, keys, shutdown ...) to the core, if they changed. */
 void bus_tell_facts(struct node *node);
+void bus_tell_load(struct node *node, const struct cluster_load *load);
 void bus_order(struct node *node, const struct cluster_order *order, struct cluster_answer *answer);
 /* Makes a replica replicate from the primary that the cluster view names. */
 void bus_resume_role(struct node *node);

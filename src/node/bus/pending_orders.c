@@ -12,7 +12,8 @@
 struct pending_order {
     struct list_link link;
     uint64_t ticket;
-    uint64_t session_id;
+    uint64_t session_id; /* 0: the client has its reply */
+    order_reply reply;   /* NULL: the reply is the answer's text */
 };
 
 struct pending_orders {
@@ -41,18 +42,47 @@ uint64_t pending_order_begin(struct call *call, struct cluster_answer *answer)
     return ++pending->last_ticket;
 }
 
-void pending_order_end(struct call *call)
+/* Returns the record of an order whose answer is still to come; else NULL. */
+static struct pending_order *keep_if_pending(struct call *call)
 {
-    if (!can_wait(call)) return;
+    if (!can_wait(call)) return NULL;
     struct pending_orders *pending = pending_of(node_of(call));
     bool is_pending = pending->answer->is_pending;
     pending->answer = NULL;
-    if (!is_pending) return;
+    if (!is_pending) return NULL;
     struct pending_order *order = memory_alloc(sizeof(*order));
     *order =
         (struct pending_order){ .ticket = pending->last_ticket, .session_id = call->session->id };
     list_append(&pending->orders, &order->link);
-    call_defer_part(call, order->ticket);
+    return order;
+}
+
+void pending_order_end(struct call *call)
+{
+    const struct pending_order *order = keep_if_pending(call);
+    if (order != NULL) call_defer_part(call, order->ticket);
+}
+
+void pending_order_end_with(struct call *call, const struct cluster_answer *answer,
+                            order_reply reply)
+{
+    struct pending_order *order = keep_if_pending(call);
+    if (order != NULL && call_defer_reply(call)) {
+        order->reply = reply;
+        return;
+    }
+    if (order != NULL) order->session_id = 0;
+    reply(node_of(call), call->writer, answer);
+}
+
+static void reply_deferred(struct node *node, struct session *session, order_reply reply,
+                           const struct cluster_answer *answer)
+{
+    ensure(session->blocked.reason == BLOCK_HOST);
+    session_unblock(node->engine, session);
+    if (session->blocked.is_muted) return;
+    reply(node, &session->writer, answer);
+    session_has_output(node->engine, session);
 }
 
 static struct pending_order *find_order(struct pending_orders *pending, uint64_t ticket)
@@ -75,10 +105,16 @@ void pending_order_answer(struct node *node, uint64_t ticket, const struct clust
     }
     struct pending_order *order = find_order(pending, ticket);
     ensure(order != NULL);
-    struct session *session = engine_session_find(node->engine, order->session_id);
+    struct session *session =
+        order->session_id != 0 ? engine_session_find(node->engine, order->session_id) : NULL;
+    order_reply reply = order->reply;
     list_remove(&order->link);
     memory_free(order);
     if (session == NULL) return;
+    if (reply != NULL) {
+        reply_deferred(node, session, reply, answer);
+        return;
+    }
     char line[1 + sizeof(answer->text)];
     (void)snprintf(line, sizeof(line), "%c%s", answer->is_error ? '-' : '+', answer->text);
     engine_answer_part(node->engine, session, ticket, line);

@@ -6,12 +6,19 @@
 
 struct call;
 struct node;
+struct resp_writer;
 
 /* Call before the order is given, and give it with the ticket that this returns. If the outcome is
  * known before pending_order_end, it replaces `answer`. */
 uint64_t pending_order_begin(struct call *call, struct cluster_answer *answer);
 /* Call after the order was given. Defers the call's reply if that answer is still pending. */
 void pending_order_end(struct call *call);
+/* In its place, for a reply that is more than the answer's text. `reply` writes it when the answer
+ * is known, or at once if the client cannot wait. */
+typedef void (*order_reply)(struct node *node, struct resp_writer *writer,
+                            const struct cluster_answer *answer);
+void pending_order_end_with(struct call *call, const struct cluster_answer *answer,
+                            order_reply reply);
 /* Performs CLUSTER_ANSWER. The client may be gone. */
 void pending_order_answer(struct node *node, uint64_t ticket, const struct cluster_answer *answer);
 

@@ -193,6 +193,14 @@ void services_slot_lost(struct node *node, unsigned slot)
     }
 }
 
+void services_take_effect(struct node *node, const struct cluster_effect *effect)
+{
+    EACH_ROW(node->services.rows)
+    {
+        if (row->take_effect != NULL) row->take_effect(node, effect);
+    }
+}
+
 /* ---- snapshots ---------------------------------------------------------------------------- */
 
 void services_write_aux(const struct node *node, struct snapshot_options *options, bool is_streamed)

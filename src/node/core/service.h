@@ -12,6 +12,7 @@
 
 #include "node/core/shell.h"
 
+struct cluster_effect;
 struct cluster_facts;
 struct link;
 struct permit;
@@ -108,6 +109,8 @@ struct service {
     /* Adds what the service knows. `told` is what the core was last told. */
     void (*add_facts)(const struct node *node, struct cluster_facts *facts,
                       const struct cluster_facts *told);
+    /* An effect that the bus service leaves to others. It must not step the cluster core. */
+    void (*take_effect)(struct node *node, const struct cluster_effect *effect);
 
     /* ---- Snapshots ---- */
     /* Sets its auxiliary fields for a snapshot: one for a file, or one streamed to replicas. */
@@ -123,7 +126,7 @@ struct service {
 #define SERVICE_FIELD(member)                                                                      \
     .size = sizeof(*((struct node *)NULL)->member), .field = offsetof(struct node, member)
 
-#define SERVICES_MAX 32
+#define SERVICES_MAX 40
 
 /* The services of a node. Functions that every turn calls are gathered in lists that end with NULL,
  * so that a service without such a function costs nothing. */
@@ -163,6 +166,7 @@ void services_slots_changed(struct node *node, struct permit *permit);
 void services_slot_lost(struct node *node, unsigned slot);
 void services_add_facts(const struct node *node, struct cluster_facts *facts,
                         const struct cluster_facts *told);
+void services_take_effect(struct node *node, const struct cluster_effect *effect);
 void services_write_aux(const struct node *node, struct snapshot_options *options,
                         bool is_streamed);
 void services_read_aux(struct node *node, const struct snapshot_result *result, bool is_full_sync);

@@ -150,7 +150,7 @@ struct node_options {
     uint64_t (*entropy)(void);    /* bits that nobody can guess: ACL GENPASS; may be NULL */
     uint64_t (*ticks)(void);      /* nanoseconds from anywhere: only measures and ends turns */
     void (*measure)(struct node_measures *measures); /* NULL: all zero */
-    /* The used memory that a snapshot records. NULL: that of this process. */
+    /* The used memory that a snapshot or a load report records. NULL: that of this process. */
     size_t (*snapshot_memory)(void);
     /* Requests this limit of open files, and returns the limit in force. NULL: unlimited. */
     size_t (*raise_files)(size_t wanted);

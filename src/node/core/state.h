@@ -76,6 +76,7 @@ struct node {
     struct follow *follow;
     struct limits *limits;
     struct load *load;
+    struct load_report *load_report;
     struct migrations *migrations;
     struct long_script *long_script;
     struct secret *secret;

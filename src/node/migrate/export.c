@@ -13,7 +13,7 @@
  * The source sends CAPA eir to an Eir target. That target's ACKs then carry the number of bytes
  * applied, so that the pause begins when no data are buffered on the way, and it reports why it
  * fails a job. By REQUEST-FAILOVER 1 it announces that it will ask the voters before it claims the
- * slots. */
+ * slots. CAPA planned says that the planner has ordered the move. */
 #include "node/migrate/export.h"
 
 #include "base/memory.h"
@@ -52,7 +52,8 @@ struct slot_export {
     time_us read_due_us; /* rdb-key-save-delay */
 };
 
-void slot_export_start(struct node *node, const struct node_id *target, struct slot_ranges *ranges)
+struct slot_job *slot_export_start(struct node *node, const struct node_id *target,
+                                   struct slot_ranges *ranges)
 {
     struct cluster_peer_view peer;
     cluster_peer_view(node->cluster, (size_t)cluster_peer_find(node->cluster, target), &peer);
@@ -67,6 +68,7 @@ void slot_export_start(struct node *node, const struct node_id *target, struct s
             node, peer.address.ip, address_port(&peer.address, node->config->tls_cluster));
     slot_stream_init(&export->stream,
                      peer.is_eir && node->config->repl_compression != CONFIG_COMPRESSION_NO);
+    return job;
 }
 
 static void send_syncslots(struct slot_export *export, const char *subcommand, int64_t number)
@@ -145,6 +147,17 @@ static void take_refusal(struct slot_job *job, struct bytes line)
     slot_job_decide(job, END_REFUSED, "%s: %.*s%s", when, (int)line.size, line.data, advice);
 }
 
+/* A target ignores the words that it does not know. */
+static void send_capabilities(struct slot_job *job)
+{
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("SYNCSLOTS"), BYTES("CAPA"), BYTES("eir"),
+                            BYTES("planned") };
+    struct buffer command = { 0 };
+    resp_write_command(&command, COUNT_OF(argv) - !job->is_planned, argv);
+    slot_stream_add_message(&job->export->stream, buffer_bytes(&command));
+    buffer_fini(&command);
+}
+
 static void take_line(struct node *node, struct slot_job *job, struct link *link, struct bytes line)
 {
     /* A target whose password was removed refuses the ticket, but needs none. */
@@ -154,9 +167,7 @@ static void take_line(struct node *node, struct slot_job *job, struct link *link
     } else if (job->state == EXPORT_AUTHENTICATING) {
         establish(node, job, link);
     } else if (job->state == EXPORT_ESTABLISHING) {
-        static const char capa[] =
-            "*4\r\n$7\r\nCLUSTER\r\n$9\r\nSYNCSLOTS\r\n$4\r\nCAPA\r\n$3\r\neir\r\n";
-        if (job->export->is_eir) slot_stream_add_message(&job->export->stream, bytes_text(capa));
+        if (job->export->is_eir) send_capabilities(job);
         slot_job_move(node, job, EXPORT_QUEUED);
     }
 }

@@ -7,7 +7,8 @@
 struct link;
 
 /* The slots are this node's and in no other job; the target is known. Adopts the ranges. */
-void slot_export_start(struct node *node, const struct node_id *target, struct slot_ranges *ranges);
+struct slot_job *slot_export_start(struct node *node, const struct node_id *target,
+                                   struct slot_ranges *ranges);
 /* Processes the link's input; false: the link belongs to no export. */
 bool slot_exports_received(struct node *node, struct link *link);
 void slot_exports_turn(struct node *node);

@@ -11,6 +11,7 @@
 #include "base/memory.h"
 #include "cluster/view.h"
 #include "engine/import.h"
+#include "node/bus/load_report.h"
 #include "node/core/commit.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
@@ -136,8 +137,10 @@ static void take_syncslots(struct node *node, struct slot_job *job, const struct
     if (bytes_is_word(subcommand, "ack")) {
         if (job->state == IMPORT_ESTABLISHED) slot_job_move(node, job, IMPORT_COPYING);
     } else if (bytes_is_word(subcommand, "capa")) {
-        for (uint32_t i = 3; i < request->argc; i++)
+        for (uint32_t i = 3; i < request->argc; i++) {
             import->is_eir |= bytes_is_word(request->argv[i], "eir");
+            job->is_planned |= bytes_is_word(request->argv[i], "planned");
+        }
     } else if (bytes_is_word(subcommand, "snapshot-eof") && job->state == IMPORT_COPYING) {
         request_copies(node, import);
         slot_job_move(node, job, IMPORT_COPIED);
@@ -153,12 +156,24 @@ static void take_syncslots(struct node *node, struct slot_job *job, const struct
     }
 }
 
+/* An operator's move into a full cache evicts keys afterwards (engine/import.c). The planner's must
+ * not, and was chosen by estimates that may be wrong by now. */
+static void check_planned_limit(const struct node *node, struct slot_job *job)
+{
+    uint64_t limit_bytes = load_limit_bytes(node);
+    if (load_used_bytes(node) <= limit_bytes) return;
+    slot_job_decide(job, END_MEMORY, "The slots do not fit into the target's limit of %llu bytes",
+                    (unsigned long long)limit_bytes);
+}
+
 static void take_command(struct node *node, struct slot_job *job, const struct request *request)
 {
     struct buffer error = { 0 };
     struct bytes name = bytes_of(request->argv[0].data, MIN(request->argv[0].size, 32));
     switch (engine_import(node->engine, job->import->applier, request, job->slots->bits, &error)) {
-    case IMPORT_DONE: return;
+    case IMPORT_DONE:
+        if (job->is_planned) check_planned_limit(node, job);
+        return;
     case IMPORT_NO_ROOM:
         slot_job_decide(job, END_MEMORY, "Ran out of memory (OOM) during slot import");
         break;

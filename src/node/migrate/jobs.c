@@ -63,6 +63,22 @@ void slot_jobs_fini(struct slot_jobs *jobs)
     LIST_EACH(&jobs->all, struct slot_job, job, link) job_destroy(job);
 }
 
+const char *slot_jobs_refusal(const struct node *node)
+{
+    if (node_is_replica(node)) return "ERR Slot migration can only be used on primary nodes.";
+    if (node->config->cluster_voter_only) return "ERR A witness holds no slots";
+    /* A primary that is not serving could migrate stale data while a replica has newer data. */
+    const char *not_serving = engine_permit(node->engine)->not_serving;
+    if (not_serving != NULL) return not_serving;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        struct slot_view view;
+        cluster_slot_view(node->cluster, slot, &view);
+        if (view.state == SLOT_MIGRATING) return "ERR Slots are being manually migrated";
+        if (view.state != SLOT_STABLE) return "ERR Slots are being manually imported";
+    }
+    return NULL;
+}
+
 struct slot_job *slot_jobs_with_slot(const struct list *running, unsigned slot)
 {
     LIST_EACH(running, struct slot_job, job, running_link)

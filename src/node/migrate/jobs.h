@@ -67,7 +67,8 @@ struct slot_job {
     struct node_id name;
     struct node_id source, target; /* zero on a replica, which only follows the job */
     bool is_export;
-    bool is_voted; /* its owner changes by cluster/election/transfer.c, not by Valkey's rule */
+    bool is_planned; /* the planner ordered it: the target makes no room by eviction */
+    bool is_voted;   /* its owner changes by cluster/election/transfer.c, not by Valkey's rule */
     uint64_t group_number; /* the consensus group that decides it; 0: none so far */
     struct slot_ranges ranges;
     struct slot_set *slots; /* owned; the ranges as a set, while the job runs */
@@ -97,6 +98,8 @@ static inline bool slot_jobs_run(const struct slot_jobs *jobs)
 {
     return !list_is_empty(&jobs->exports) || !list_is_empty(&jobs->imports);
 }
+/* The error that says why this node can be neither source nor target now; NULL: it can. */
+const char *slot_jobs_refusal(const struct node *node);
 /* In `exports` or `imports`; NULL: none. */
 struct slot_job *slot_jobs_with_slot(const struct list *running, unsigned slot);
 struct slot_job *slot_jobs_in_state(const struct list *running, enum slot_job_state state);

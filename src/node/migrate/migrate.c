@@ -18,6 +18,7 @@
 #include "node/migrate/export.h"
 #include "node/migrate/handover.h"
 #include "node/migrate/import.h"
+#include "node/migrate/planned.h"
 #include "node/migrate/replica.h"
 #include "node/migrate/undecided.h"
 #include "node/repl/follow.h"
@@ -35,6 +36,7 @@ static void migrations_create(struct node *node)
 static void migrations_destroy(struct node *node)
 {
     key_migrations_fini(&node->migrations->keys);
+    memory_free(node->migrations->planned);
     slot_exports_fini(node);
     slot_imports_fini(node);
     slot_handover_fini(node);
@@ -157,6 +159,7 @@ static void migrations_turn(struct node *node)
     propagate_all(node);
     if (list_is_empty(&node->migrations->jobs.imports)) engine_end_imports(node->engine);
     if (node->migrations->ask_barrier.is_up) ask_barrier_turn(node);
+    if (node->migrations->planned != NULL) planned_export_start(node);
     if (slot_jobs_run(&node->migrations->jobs)) jobs_turn(node);
     if (node->migrations->has_undecided) release_undecided(node);
     slot_jobs_trim(&node->migrations->jobs,
@@ -166,6 +169,7 @@ static void migrations_turn(struct node *node)
 static time_ms migrations_deadline(const struct node *node)
 {
     if (!may_work(node)) return TIME_NEVER;
+    if (node->migrations->planned != NULL) return node->clock.now_ms;
     time_ms due_ms = key_migrations_deadline(node);
     if (!slot_jobs_run(&node->migrations->jobs)) return due_ms;
     due_ms = MIN(due_ms, slot_exports_deadline(node));
@@ -196,6 +200,8 @@ static void migrations_add_facts(const struct node *node, struct cluster_facts *
                                  const struct cluster_facts *told)
 {
     facts->imports_slots = has_live_imports(node);
+    facts->exports_slots =
+        node->migrations->planned != NULL || !list_is_empty(&node->migrations->jobs.exports);
     facts->gives_slots =
         slot_jobs_in_state(&node->migrations->jobs.exports, EXPORT_GRANTED) != NULL;
     if (quiesce_delays_stop(node)) facts->is_stopping &= told->is_stopping;
@@ -237,6 +243,7 @@ const struct service migrate_service = {
     .slots_changed = undecided_slots_apply,
     .slot_lost = slot_replica_note_orphans,
     .add_facts = migrations_add_facts,
+    .take_effect = planned_export_take_effect,
     .write_aux = migrations_write_aux,
     .read_aux = migrations_read_aux,
 };

@@ -14,6 +14,7 @@ struct migrations {
     struct key_migrations keys;
     struct ask_barrier ask_barrier;
     struct slot_jobs jobs;
+    struct planned_export *planned; /* owned; of planned.c; NULL: none waits */
     struct quiesce quiesce;
     struct list grants;                  /* of handover.c */
     struct buffer import_aux, state_aux; /* of aux_write.c */

@@ -1,0 +1,23 @@
+/* What the subcommands of CLUSTER that give an order to the cluster core have in common. */
+#ifndef EIR_ADMIN_CLUSTER_ORDERS_H
+#define EIR_ADMIN_CLUSTER_ORDERS_H
+
+#include "cluster/state/order.h"
+
+struct call;
+
+struct cluster_order order_of(const struct call *call, enum cluster_order_type type);
+/* True: the order is carried out, and the caller replies. False: the core has refused it, or the
+ * reply waits for a commit. */
+bool try_order(struct call *call, struct cluster_order *order, struct cluster_answer *answer);
+/* Replies in every case. */
+void give_order(struct call *call, struct cluster_order *order);
+/* Gives an order for the slots from argument 2 on: named one by one, or as pairs. */
+void change_slots(struct call *call, enum cluster_order_type type, bool is_range);
+
+/* These read an argument, or reply with the error and return false. */
+bool call_slot(struct call *call, uint32_t index, unsigned *slot);
+bool call_node_id(struct call *call, uint32_t index, struct node_id *id); /* of a known node */
+void refuse_node(struct call *call, uint32_t index); /* that argument names none */
+
+#endif

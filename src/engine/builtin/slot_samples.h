@@ -1,0 +1,32 @@
+/* How busy the slots are, estimated from a sample of the requests. */
+#ifndef EIR_ENGINE_BUILTIN_SLOT_SAMPLES_H
+#define EIR_ENGINE_BUILTIN_SLOT_SAMPLES_H
+
+#include "base/units.h"
+
+struct engine;
+
+#define SLOT_SAMPLE_COUNT 1024
+
+struct slot_samples {
+    uint32_t skips; /* requests before the next one that is sampled */
+    uint64_t count; /* ever taken; the arrays are rings */
+    uint16_t slots[SLOT_SAMPLE_COUNT];
+    time_ms times_ms[SLOT_SAMPLE_COUNT];
+};
+
+/* Of requests with keys, in the last seconds. */
+struct request_rates {
+    uint32_t per_s;
+    uint32_t busiest_per_s; /* 0: too few requests to tell */
+    uint16_t busiest_slot;
+};
+
+struct request_rates engine_request_rates(const struct engine *engine, time_ms now_ms);
+
+/* ---- for the engine ---- */
+
+/* Samples the batch that has run, which has more than `skips` requests. */
+void slot_samples_take(struct engine *engine);
+
+#endif

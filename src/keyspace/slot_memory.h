@@ -1,0 +1,21 @@
+/* The memory that the keys of one slot take, measured in steps between which they may change. */
+#ifndef EIR_KEYSPACE_SLOT_MEMORY_H
+#define EIR_KEYSPACE_SLOT_MEMORY_H
+
+#include "keyspace/keyspace.h"
+
+/* Starts as all zero but for `slot`. It holds no pointer into the keyspace. */
+struct slot_memory_walk {
+    uint32_t slot;
+    uint32_t db;
+    size_t bucket;
+    uint64_t bytes;     /* so far, with the slot's tables */
+    uint64_t key_count; /* that those bytes belong to */
+};
+
+/* Goes on until the slot is measured in all databases (true), or `effort` is used up (false). A
+ * key costs one unit of it, and so does each sampled element of a collection. */
+bool keyspace_measure_slot(const struct keyspace *keyspace, struct slot_memory_walk *walk,
+                           int64_t *effort);
+
+#endif

@@ -1,0 +1,213 @@
+/* The load report, which answers CLUSTER_MEASURE_LOAD.
+ *
+ * Writes keep no account of memory by slot. Instead a pass over the keys measures it, a slice in
+ * each turn. A pass over all slots is repeated only after a rest that grows with its effort, or
+ * when the memory in use has changed. In between, a report measures just the slots whose number of
+ * keys has changed much. Effort is counted, never timed, so the simulator repeats it exactly. */
+#include "node/bus/load_report.h"
+
+#include "base/memory.h"
+#include "cluster/view.h"
+#include "engine/builtin/slot_samples.h"
+#include "keyspace/slot_memory.h"
+#include "node/bus/bus.h"
+#include "node/core/data.h"
+#include "node/core/state.h"
+
+#define LIMIT_PERCENT 70 /* of the machine's memory; the rest is for buffers and fragmentation */
+/* Keys and sampled elements in one turn: about 0.2 ms. */
+#define SLICE_EFFORT 4096
+/* A unit of effort takes about 50 ns, so passes over all slots take half a percent of a core. */
+#define EFFORT_PER_MS_OF_REST 100
+/* A pass that takes longer goes on, and the report is made of the earlier one, if there is one. */
+#define ANSWER_WITHIN_MS 200
+/* An earlier pass is too old for that so long after its rest has ended. */
+#define USABLE_AFTER_REST_MS 60000
+
+struct slot_measure {
+    uint64_t bytes;
+    uint64_t key_count;
+};
+
+struct load_report {
+    time_ms answer_due_ms;      /* 0: the core waits for no answer */
+    struct slot_measure *slots; /* owned; SLOT_COUNT, or NULL before the first pass */
+    bool is_known;              /* `slots` are usable */
+    bool is_measuring;
+    bool measures_all; /* in this pass */
+    bool is_in_slot;   /* `walk` has begun its slot */
+    struct slot_memory_walk walk;
+    /* Of the last pass over all slots. */
+    uint64_t effort;
+    uint64_t used_bytes;
+    time_ms rest_until_ms;
+};
+
+uint64_t load_used_bytes(const struct node *node)
+{
+    size_t (*simulated)(void) = node->options.snapshot_memory;
+    return simulated != NULL ? simulated() : memory_lasting();
+}
+
+uint64_t load_limit_bytes(const struct node *node)
+{
+    if (node->config->maxmemory_bytes > 0) return (uint64_t)node->config->maxmemory_bytes;
+    if (node->options.memory_total == 0) return INT64_MAX; /* unknown */
+    return (uint64_t)node->options.memory_total / 100 * LIMIT_PERCENT;
+}
+
+static bool differs(uint64_t now, uint64_t before, unsigned part)
+{
+    return MAX(now, before) - MIN(now, before) > before / part;
+}
+
+/* The keys of a slot that is being imported, or has moved away, count for its owner. */
+static uint64_t owned_key_count(const struct node *node, unsigned slot)
+{
+    return cluster_slot_owners(node->cluster)[slot] == 0 ? data_slot_key_count(node, slot) : 0;
+}
+
+/* ---- measuring ---- */
+
+static bool has_measurable_data(const struct node *node)
+{
+    return node->has_begun && !node_is_replica(node) && !node_is_loading(node);
+}
+
+static void begin_pass(const struct node *node, struct load_report *report)
+{
+    time_ms now_ms = node->clock.now_ms;
+    if (report->slots == NULL)
+        report->slots = memory_alloc_zero(SLOT_COUNT * sizeof(*report->slots));
+    if (now_ms > report->rest_until_ms + USABLE_AFTER_REST_MS) report->is_known = false;
+    report->is_measuring = true;
+    report->is_in_slot = false;
+    report->walk.slot = 0;
+    report->measures_all = !report->is_known || now_ms >= report->rest_until_ms ||
+                           differs(load_used_bytes(node), report->used_bytes, 32);
+    if (!report->measures_all) return;
+    report->effort = 0;
+    report->used_bytes = load_used_bytes(node);
+}
+
+/* False: the effort is used up before the end of the slot. */
+static bool measure_slot(const struct node *node, struct load_report *report, int64_t *effort)
+{
+    struct slot_memory_walk *walk = &report->walk;
+    struct slot_measure *measure = &report->slots[walk->slot];
+    if (!report->is_in_slot) {
+        uint64_t key_count = owned_key_count(node, walk->slot);
+        if (key_count == 0) *measure = (struct slot_measure){ 0 };
+        bool is_due = report->measures_all || differs(key_count, measure->key_count, 8);
+        if (key_count == 0 || !is_due) return true;
+        *walk = (struct slot_memory_walk){ .slot = walk->slot };
+    }
+    report->is_in_slot = !keyspace_measure_slot(node->keyspace, walk, effort);
+    if (report->is_in_slot) return false;
+    *measure = (struct slot_measure){ walk->bytes, walk->key_count };
+    return true;
+}
+
+static void measure_slice(struct node *node, struct load_report *report)
+{
+    int64_t effort = SLICE_EFFORT;
+    while (report->walk.slot < SLOT_COUNT && measure_slot(node, report, &effort))
+        report->walk.slot++;
+    node_mark(node, "load report");
+    if (report->measures_all) report->effort += (uint64_t)(SLICE_EFFORT - effort);
+    if (report->walk.slot < SLOT_COUNT) return;
+    report->is_measuring = false;
+    report->is_known = true;
+    if (report->measures_all)
+        report->rest_until_ms =
+            node->clock.now_ms + (time_ms)(report->effort / EFFORT_PER_MS_OF_REST);
+}
+
+/* ---- answering ---- */
+
+/* Scales each measure to the present number of keys. Returns NULL if a slot has changed too much
+ * for that, and the running pass has yet to measure it; otherwise the caller frees the result. */
+static uint64_t *estimate_slots(const struct node *node, const struct load_report *report)
+{
+    uint64_t *bytes = memory_alloc_zero(SLOT_COUNT * sizeof(*bytes));
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        const struct slot_measure *measure = &report->slots[slot];
+        uint64_t key_count = owned_key_count(node, slot);
+        if (key_count == 0) continue;
+        bool has_changed = differs(key_count, measure->key_count, 8);
+        if (has_changed && report->is_measuring && slot >= report->walk.slot) {
+            memory_free(bytes);
+            return NULL;
+        }
+        double scale = has_changed ? 1 : (double)key_count / (double)measure->key_count;
+        bytes[slot] = (uint64_t)((double)measure->bytes * scale);
+    }
+    return bytes;
+}
+
+static void answer(struct node *node, struct load_report *report)
+{
+    report->answer_due_ms = 0;
+    uint64_t *slot_bytes = report->is_known ? estimate_slots(node, report) : NULL;
+    struct request_rates rates = engine_request_rates(node->engine, node->clock.now_ms);
+    struct cluster_load load = { .used_bytes = load_used_bytes(node),
+                                 .limit_bytes = load_limit_bytes(node),
+                                 .slot_bytes = slot_bytes };
+    if (!node_is_replica(node)) load.requests_per_s = rates.per_s;
+    if (cluster_slot_owners(node->cluster)[rates.busiest_slot] == 0) {
+        load.busiest_requests_per_s = rates.busiest_per_s;
+        load.busiest_slot = rates.busiest_slot;
+    }
+    bus_tell_load(node, &load);
+    memory_free(slot_bytes);
+}
+
+/* ---- the service ---- */
+
+static void load_report_take_effect(struct node *node, const struct cluster_effect *effect)
+{
+    struct load_report *report = node->load_report;
+    if (effect->type != CLUSTER_MEASURE_LOAD || report->answer_due_ms != 0) return;
+    report->answer_due_ms = node->clock.now_ms + ANSWER_WITHIN_MS;
+    if (!report->is_measuring && has_measurable_data(node)) begin_pass(node, report);
+}
+
+static void load_report_turn(struct node *node)
+{
+    struct load_report *report = node->load_report;
+    if (!report->is_measuring && report->answer_due_ms == 0) return;
+    if (!has_measurable_data(node)) report->is_known = report->is_measuring = false;
+    if (report->is_measuring && node_keyspace_is_consistent(node)) measure_slice(node, report);
+    if (report->answer_due_ms == 0) return;
+    if (!report->is_measuring || node->clock.now_ms >= report->answer_due_ms) answer(node, report);
+}
+
+static time_ms load_report_deadline(const struct node *node)
+{
+    const struct load_report *report = node->load_report;
+    if (report->is_measuring && node_keyspace_is_consistent(node)) return node->clock.now_ms;
+    if (report->answer_due_ms == 0) return TIME_NEVER;
+    return report->is_measuring ? report->answer_due_ms : node->clock.now_ms;
+}
+
+/* A replica's data may be replaced at any time. */
+static void load_report_role_changed(struct node *node)
+{
+    struct load_report *report = node->load_report;
+    if (node_is_replica(node)) report->is_known = report->is_measuring = false;
+}
+
+static void load_report_destroy(struct node *node)
+{
+    memory_free(node->load_report->slots);
+}
+
+const struct service load_report_service = {
+    .name = "load_report",
+    SERVICE_FIELD(load_report),
+    .destroy = load_report_destroy,
+    .turn[PHASE_AFTER_CLIENTS] = load_report_turn,
+    .deadline = load_report_deadline,
+    .role_changed = load_report_role_changed,
+    .take_effect = load_report_take_effect,
+};

@@ -1,0 +1,20 @@
+/* Slot exports that the planner orders: CLUSTER_EXPORT_SLOTS. */
+#ifndef EIR_NODE_MIGRATE_PLANNED_H
+#define EIR_NODE_MIGRATE_PLANNED_H
+
+#include "node/migrate/jobs.h"
+
+struct cluster_effect;
+
+/* An order that waits for the turn of the migrations. */
+struct planned_export {
+    struct node_id target;
+    struct slot_set slots;
+};
+
+/* Keeps the order, in place of one that has not started. */
+void planned_export_take_effect(struct node *node, const struct cluster_effect *effect);
+/* Starts the order that is kept, or logs why it cannot start. Either way it is forgotten. */
+void planned_export_start(struct node *node);
+
+#endif
