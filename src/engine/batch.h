@@ -2,6 +2,7 @@
 #ifndef EIR_ENGINE_BATCH_H
 #define EIR_ENGINE_BATCH_H
 
+#include "engine/builtin/slot_samples.h"
 #include "engine/session.h"
 #include "engine/table.h"
 #include "keyspace/keyspace.h"
@@ -60,6 +61,7 @@ struct batch {
     uint32_t feed_count;
     uint32_t feed_capacity;
     struct request request;
+    struct slot_samples samples; /* of the batches that have run */
 };
 
 /* What keeps requests from being plain: looked at in each turn, and again behind every request that

@@ -8,7 +8,6 @@
 #include "engine/builtin/commandlog.h"
 #include "engine/builtin/latency.h"
 #include "engine/builtin/slot_counts.h"
-#include "engine/builtin/slot_samples.h"
 #include "engine/call.h"
 #include "engine/coroutine_runner.h"
 #include "engine/pubsub/pubsub.h"
@@ -165,7 +164,6 @@ struct engine {
     struct permit permit;
     struct wait_statistics wait_statistics;
     struct migration_locks migration_locks;
-    struct slot_samples slot_samples;
 };
 
 /* execute.c, run.c */

@@ -126,8 +126,8 @@ static void batch_run(struct engine *engine)
         }
     }
     engine_measure_plain(engine, batch->items + measured, batch->count - measured);
-    if (batch->count <= engine->slot_samples.skips)
-        engine->slot_samples.skips -= batch->count;
+    if (batch->count <= batch->samples.skips)
+        batch->samples.skips -= batch->count;
     else
         slot_samples_take(engine);
     batch->count = 0;

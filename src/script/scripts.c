@@ -80,6 +80,26 @@ bool scripts_load_libraries(struct scripts *scripts, const struct bytes *codes, 
     return false;
 }
 
+enum library_match scripts_match_library(struct scripts *scripts, struct bytes code,
+                                         struct buffer *name)
+{
+    struct bytes body;
+    buffer_clear(&scripts->error);
+    if (!first_line_read_library(code, name, &body, &scripts->error)) return LIBRARY_ABSENT;
+    const struct library *library = libraries_find(&scripts->libraries, buffer_bytes(name));
+    if (library == NULL) return LIBRARY_ABSENT;
+    return bytes_equal(library->code, code) ? LIBRARY_SAME : LIBRARY_DIFFERS;
+}
+
+bool scripts_add_library(struct scripts *scripts, struct bytes code, struct buffer *error)
+{
+    ensure(scripts->run == NULL);
+    struct load_request request = { &code, 1, LOAD_NEW };
+    if (libraries_load(scripts, &request)) return true;
+    buffer_append(error, buffer_bytes(&scripts->error));
+    return false;
+}
+
 void scripts_drop_libraries(struct scripts *scripts)
 {
     libraries_clear(&scripts->libraries);

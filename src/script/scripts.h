@@ -26,6 +26,12 @@ const struct bytes *scripts_libraries(struct scripts *scripts, size_t *count);
 bool scripts_load_libraries(struct scripts *scripts, const struct bytes *codes, size_t count,
                             char *reason, size_t capacity);
 void scripts_drop_libraries(struct scripts *scripts);
+/* Compares the code with the loaded library of its name, which it appends to `name`. */
+enum library_match { LIBRARY_ABSENT, LIBRARY_SAME, LIBRARY_DIFFERS };
+enum library_match scripts_match_library(struct scripts *scripts, struct bytes code,
+                                         struct buffer *name);
+/* As a client's FUNCTION LOAD, but not replicated. On failure, appends the reason to `error`. */
+bool scripts_add_library(struct scripts *scripts, struct bytes code, struct buffer *error);
 
 struct scripts_view {
     size_t eval_memory; /* of the two interpreters */

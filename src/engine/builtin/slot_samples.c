@@ -28,7 +28,7 @@ static bool has_keys(const struct batch *batch, uint32_t at)
 
 void slot_samples_take(struct engine *engine)
 {
-    struct slot_samples *samples = &engine->slot_samples;
+    struct slot_samples *samples = &engine->batch.samples;
     const struct batch *batch = &engine->batch;
     ensure(samples->skips < batch->count);
     uint32_t at = samples->skips;
@@ -50,7 +50,7 @@ static uint32_t rate_of(size_t sample_count, time_ms period_ms)
 
 struct request_rates engine_request_rates(const struct engine *engine, time_ms now_ms)
 {
-    const struct slot_samples *samples = &engine->slot_samples;
+    const struct slot_samples *samples = &engine->batch.samples;
     uint16_t *hits = memory_alloc_zero(SLOT_COUNT * sizeof(*hits));
     uint16_t busiest = 0;
     size_t count = 0;

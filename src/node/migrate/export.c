@@ -23,6 +23,7 @@
 #include "node/core/state.h"
 #include "node/core/switches.h"
 #include "node/migrate/handover.h"
+#include "node/migrate/libraries.h"
 #include "node/migrate/migrate.h"
 #include "node/migrate/outbound.h"
 #include "node/migrate/stream.h"
@@ -44,6 +45,7 @@ struct slot_export {
     bool was_primary;       /* the target was a primary when the job began */
     bool is_requested;      /* the target has sent REQUEST-FAILOVER */
     uint64_t applied_size;  /* of the stream, as far as is known */
+    uint64_t libraries_digest;
     struct login login;
     struct slot_stream stream;
     struct slot_throttle throttle;
@@ -330,6 +332,8 @@ static void advance(struct node *node, struct slot_job *job, struct link *link, 
     }
     if (job->state == EXPORT_QUEUED && may_copy) open_iterator(node, job);
     if (job->state == EXPORT_COPYING) read_iterator(node, job);
+    if (job->state == EXPORT_CATCHING_UP && export->is_eir)
+        slot_libraries_send(node, &export->stream, &export->libraries_digest);
     if (job->state < EXPORT_PAUSED) pause_or_throttle(node, job, link);
     uint64_t epoch;
     if (job->state == EXPORT_PAUSED && export->is_requested &&

@@ -19,6 +19,7 @@
 #include "node/core/stream.h"
 #include "node/core/switches.h"
 #include "node/migrate/handover.h"
+#include "node/migrate/libraries.h"
 #include "node/migrate/migrate.h"
 #include "node/migrate/replica.h"
 #include "repl/backlog.h"
@@ -245,10 +246,10 @@ static void apply_slice(struct node *node, struct slot_job *job, struct session 
         }
         rest = bytes_from(rest, request.consumed);
         if (result == REQUEST_SKIP || !has_permission(node, job, source, &request)) continue;
-        if (slot_job_is_syncslots(request.argv, request.argc))
-            take_syncslots(node, job, &request);
-        else
+        if (!slot_job_is_syncslots(request.argv, request.argc))
             take_command(node, job, &request);
+        else if (!slot_libraries_take(node, job, source, import->applier, &request))
+            take_syncslots(node, job, &request);
     }
     request_fini(&request);
     if (rest.size > engine_settings(node->engine)->query_buffer_max)

@@ -1,0 +1,18 @@
+/* The function libraries that go with a slot migration. */
+#ifndef EIR_NODE_MIGRATE_LIBRARIES_H
+#define EIR_NODE_MIGRATE_LIBRARIES_H
+
+#include "node/migrate/jobs.h"
+#include "resp/request.h"
+
+struct session;
+
+/* Source: queues all libraries, unless they are those that were queued last. `sent_digest` keeps
+ * that, and starts as 0. */
+void slot_libraries_send(struct node *node, struct slot_stream *stream, uint64_t *sent_digest);
+/* Target: loads and replicates the library in a SYNCSLOTS message, if it has none of that name.
+ * False: the message holds no library. */
+bool slot_libraries_take(struct node *node, const struct slot_job *job, struct session *source,
+                         const struct session *applier, const struct request *message);
+
+#endif
