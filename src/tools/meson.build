@@ -57,6 +57,7 @@ if edit_dep.found()
       'client/sync_file.c',
       'client/transfer.c',
       'cluster/adopt.c',
+      'cluster/atomic_move.c',
       'cluster/backup.c',
       'cluster/call.c',
       'cluster/check.c',

@@ -8,6 +8,7 @@ import eirtest
 from cluster_cli import Tool, eir, node_id, place
 from eirtest import key_slot, owned_slots, wait_until
 from mixed import EIR, VALKEY, Writer, program_of, wait_agreed, wait_serving
+from slot_moves import BY_KEYS, jobs
 
 # One key of each type and form that a server can hold, in any slot: the tag is put in for {}.
 WRITES = [
@@ -105,11 +106,13 @@ class Resharding(TestCase):
             with one.client() as client:
                 client.call("SELECT", database)
                 client.call("SET", tag, database)
-        self.reshard(one, two, 1)
-        for database in range(3):
-            with two.client() as client:
-                client.call("SELECT", database)
-                self.assertEqual(client.call("GET", tag), b"%d" % database)
+        for source, target, words in ((one, two, BY_KEYS), (two, one, ())):
+            self.assertIn("%s...\n" % place(target), self.reshard(source, target, 1, *words))
+            for database in range(3):
+                with target.client() as client:
+                    client.call("SELECT", database)
+                    self.assertEqual(client.call("GET", tag), b"%d" % database)
+        self.assertEqual([job["state"] for job in jobs(two)], ["success"])
 
     def test_keys_move_between_nodes_with_a_password(self):
         nodes = self.start_valkeys(3, requirepass="secret", primaryauth="secret")
@@ -120,7 +123,7 @@ class Resharding(TestCase):
         for options in (["-a", "secret"], ["--user", "default", "--pass", "secret"]):
             source, target = [end.call("CLUSTER", "MYID").decode() for end in ends]
             eir("reshard", self.first, "--cluster-from", source, "--cluster-to", target,
-                "--cluster-slots", 1, "--cluster-yes", options=options)
+                "--cluster-slots", 1, "--cluster-yes", *BY_KEYS, options=options)
             ends.reverse()
             self.assertEqual(ends[0].call("GET", tag), b"v")
         for end in ends:
@@ -133,7 +136,7 @@ class Resharding(TestCase):
         tag = tags_of([0])[0]
         one.call("SET", tag, "v")
         eir("reshard", "127.0.0.2:%d" % two.port, "--cluster-from", node_id(one), "--cluster-to",
-            node_id(two), "--cluster-slots", 1, "--cluster-yes")
+            node_id(two), "--cluster-slots", 1, "--cluster-yes", *BY_KEYS)
         log = one.call("COMMANDLOG", "GET", -1, "slow")
         places = [entry[3][1:3] for entry in log if entry[3][0] == b"MIGRATE"]
         self.assertEqual(places, [[b"127.0.0.1", b"%d" % two.port]])
@@ -174,7 +177,7 @@ class Resharding(TestCase):
         for slot, key in keys.items():
             self.assertEqual(client.call("GET", key), b"%d" % slot)
 
-    def test_an_eir_node_takes_keys_and_says_that_it_cannot_give_them(self):
+    def test_an_eir_node_takes_and_gives_keys_in_both_ways(self):
         one, two, _ = self.create(kinds=[VALKEY, EIR, VALKEY])
         tag = tags_of([0])[0]
         one.call("SET", tag, "v")
@@ -183,6 +186,10 @@ class Resharding(TestCase):
         self.assertEqual(two.call("GET", tag), b"v")
         self.reshard(two, one, 1)
         self.assertEqual(self.owner(0).call("GET", tag), b"v")
+        self.assertEqual([job["state"] for job in jobs(two)], ["success"] * 2)
+        for source, target in ((one, two), (two, one)):
+            self.reshard(source, target, 1, *BY_KEYS)
+            self.assertEqual(target.call("GET", tag), b"v")
 
 
 def hide(node, key, value):

@@ -5,7 +5,7 @@ import subprocess
 
 import eirtest
 from eirtest import key_in_slot, wait_until
-from slot_moves import reshard, wait_whole
+from slot_moves import BY_KEYS, reshard, wait_whole
 
 
 class Subcommands(eirtest.TestCase):
@@ -37,7 +37,7 @@ class Subcommands(eirtest.TestCase):
         wait_until(lambda: name.encode() in cluster.nodes[1].call("CLUSTER", "NODES"))
         cluster.nodes.append(new)
         expect_all_keys()
-        reshard(cli, one, new, 3)
+        reshard(cli, one, new, 3, *BY_KEYS)
         expect_all_keys()
 
         new.call("CLUSTER", "SETSLOT", 3, "IMPORTING", one.call("CLUSTER", "MYID"))

@@ -10,6 +10,7 @@ import eirtest
 from eirtest import ReplyError, Server, wait_until
 
 ENDS = ("success", "failed", "cancelled")
+BY_KEYS = ("--cluster-pipeline", "10")  # makes `reshard` use MIGRATE
 Job = dict[str, Any]
 
 
@@ -39,10 +40,10 @@ def move(source: Server, target: Server, *bounds: int) -> None:
     assert job["state"] == "success", (job, jobs(target)[:1])
 
 
-def reshard(cli: str, source: Server, target: Server, count: int) -> None:
+def reshard(cli: str, source: Server, target: Server, count: int, *words: str) -> None:
     subprocess.run([cli, "--cluster", "reshard", "127.0.0.1:%d" % source.port, "--cluster-yes",
                     "--cluster-from", source.call("CLUSTER", "MYID"), "--cluster-to",
-                    target.call("CLUSTER", "MYID"), "--cluster-slots", str(count)],
+                    target.call("CLUSTER", "MYID"), "--cluster-slots", str(count), *words],
                    check=True, stdout=subprocess.DEVNULL)
 
 

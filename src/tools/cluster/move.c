@@ -1,6 +1,6 @@
-/* Moving a slot with the standard key migration protocol: set the target to IMPORTING and the
- * source to MIGRATING, migrate the keys in batches, then assign the slot to the target. Clients are
- * served throughout, by ASK redirects.
+/* Moving slots: atomically where the nodes can (atomic_move.c), and otherwise with the standard key
+ * migration protocol: set the target to IMPORTING and the source to MIGRATING, migrate the keys in
+ * batches, then assign the slot to the target. Clients are served throughout, by ASK redirects.
  *
  * The order matters. The target must import before the source migrates, or the source would
  * redirect clients to a node that sends them back. The target must own the slot before the source
@@ -11,6 +11,7 @@
 #include "base/number.h"
 #include "os/clock.h"
 #include "os/terminal.h"
+#include "tools/cluster/atomic_move.h"
 #include <stdio.h>
 
 #define WORDS_BEFORE_KEYS 12
@@ -23,6 +24,10 @@
 #define BATCH_KEYS_MIN 10
 #define BATCH_KEYS_MAX 160
 #define BATCH_FAST_NS  2000000
+
+/* Slots per atomic move. Progress shows, and the source frees memory, only at the end of a job; but
+ * each job costs a pause of its writers, and at a Valkey source a fork. */
+#define JOB_SLOTS_MAX 1024
 
 size_t migrate_auth(const struct cli_options *options, const struct server *target,
                     struct bytes *argv)
@@ -321,5 +326,84 @@ bool mover_move_slot(struct mover *mover, struct server *from, struct server *to
         return false;
     }
     ++mover->moved_count;
+    return true;
+}
+
+/* --- Sets of slots. Both ways print the same progress, because scripts read it. --- */
+
+static void print_slot_start(struct mover *mover, const struct server *from,
+                             const struct server *to, size_t slot)
+{
+    if (mover->is_brief) return;
+    console_print(mover->view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s", slot,
+                  from->address, to->address);
+}
+
+static void print_slot_end(struct mover *mover, bool is_moved)
+{
+    if (!mover->is_brief || is_moved)
+        console_print(mover->view->console, CONSOLE_PLAIN, mover->is_brief ? "#" : "\n");
+}
+
+static bool move_by_keys(struct mover *mover, struct server *from, struct server *to,
+                         const struct slot_set *slots)
+{
+    bool is_moved = true;
+    for (size_t slot = 0; slot < SLOT_COUNT && is_moved; ++slot) {
+        if (!slot_set_has(slots, slot)) continue;
+        print_slot_start(mover, from, to, slot);
+        is_moved = mover_move_slot(mover, from, to, slot);
+        print_slot_end(mover, is_moved);
+    }
+    return is_moved;
+}
+
+static enum atomic_result move_at_once(struct mover *mover, struct server *from, struct server *to,
+                                       const struct slot_set *slots)
+{
+    /* An import would discard keys that the target has in these slots. MIGRATE keeps them, and
+     * reports a conflict. */
+    struct slot_set orphaned = { 0 };
+    size_t *key_counts = memory_alloc_zero(SLOT_COUNT * sizeof(*key_counts));
+    from->is_quiet = to->is_quiet = true; /* MIGRATE needs no permission to count keys */
+    bool is_possible = server_find_keys(to, slots, &orphaned) && orphaned.count == 0 &&
+                       (mover->is_brief || server_count_keys_by_slot(from, slots, key_counts));
+    from->is_quiet = to->is_quiet = false;
+    enum atomic_result result =
+        is_possible ? atomic_move(from, to, slots, mover->options->timeout_ms) : ATOMIC_REFUSED;
+    for (size_t slot = 0; slot < SLOT_COUNT && result == ATOMIC_MOVED; ++slot) {
+        if (!slot_set_has(slots, slot)) continue;
+        slot_set_remove(&from->self.slots, slot);
+        slot_set_add(&to->self.slots, slot);
+        ++mover->moved_count;
+        print_slot_start(mover, from, to, slot);
+        print_dots(mover->view->console, key_counts[slot]);
+        print_slot_end(mover, true);
+    }
+    memory_free(key_counts);
+    if (result == ATOMIC_FAILED)
+        console_print(mover->view->console, CONSOLE_BAD,
+                      "[ERR] %zu slots were being moved from %s to %s. One of the two has all "
+                      "their keys; '--cluster check' shows which. %zu slots had already been "
+                      "moved.\n",
+                      slots->count, from->address, to->address, mover->moved_count);
+    return result;
+}
+
+bool mover_move_slots(struct mover *mover, struct server *from, struct server *to,
+                      const struct slot_set *slots)
+{
+    bool is_atomic = mover->options->pipeline == 0;
+    for (size_t slot = 0; slot < SLOT_COUNT;) {
+        struct slot_set part = { 0 };
+        for (; slot < SLOT_COUNT && part.count < JOB_SLOTS_MAX; ++slot)
+            if (slot_set_has(slots, slot)) slot_set_add(&part, slot);
+        if (part.count == 0) break;
+        enum atomic_result result =
+            is_atomic ? move_at_once(mover, from, to, &part) : ATOMIC_REFUSED;
+        is_atomic = result == ATOMIC_MOVED;
+        if (result == ATOMIC_FAILED) return false;
+        if (result == ATOMIC_REFUSED && !move_by_keys(mover, from, to, &part)) return false;
+    }
     return true;
 }

@@ -10,7 +10,7 @@ struct mover {
     const struct cluster_options *options; /* timeout, keys per request, replace */
     size_t moved_count;                    /* slots */
     int64_t batch_keys;                    /* current adaptive number of keys per MIGRATE */
-    bool is_brief;                         /* no dot for each key */
+    bool is_brief;                         /* a # for each slot; no line, and no dot for each key */
 };
 
 /* Checks that the source can move these slots: any server can move an empty slot, but one with keys
@@ -22,6 +22,9 @@ bool mover_move_keys(struct mover *mover, struct server *from, struct server *to
 /* Moves the slot with its keys and informs every primary. On failure, prints the state that
  * remains; the slot is set back to STABLE if no key has moved. */
 bool mover_move_slot(struct mover *mover, struct server *from, struct server *to, size_t slot);
+/* Moves the slots atomically if the nodes can, otherwise one by one, and prints the progress. */
+bool mover_move_slots(struct mover *mover, struct server *from, struct server *to,
+                      const struct slot_set *slots);
 /* Makes `to` the owner and informs all other primaries. */
 bool mover_give_slot(struct mover *mover, struct server *to, size_t slot);
 

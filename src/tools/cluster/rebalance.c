@@ -123,12 +123,10 @@ static bool run_transfer(struct mover *mover, struct balance *balance, size_t in
     struct console *console = mover->view->console;
     console_print(console, CONSOLE_PLAIN, "Moving %zu slots from %s to %s\n", transfer->slot_count,
                   from->address, to->address);
-    bool is_good = true;
-    for (size_t slot = 0; slot < SLOT_COUNT && is_good; ++slot) {
-        if (!slot_set_has(&balance->slots[index], slot)) continue;
-        if (!mover->options->simulates) is_good = mover_move_slot(mover, from, to, slot);
-        if (is_good) console_print(console, CONSOLE_PLAIN, "#");
-    }
+    const struct slot_set *slots = &balance->slots[index];
+    bool is_good = mover->options->simulates || mover_move_slots(mover, from, to, slots);
+    for (size_t i = 0; mover->options->simulates && i < slots->count; ++i)
+        console_print(console, CONSOLE_PLAIN, "#");
     console_print(console, CONSOLE_PLAIN, "\n");
     return is_good;
 }

@@ -209,16 +209,8 @@ static bool move(struct mover *mover, const struct plan *plan)
 {
     for (size_t i = 0; i < plan->source_count; ++i)
         if (!mover_can(mover, plan->sources[i], &plan->slots[i])) return false;
-    for (size_t i = 0; i < plan->source_count; ++i) {
-        for (size_t slot = 0; slot < SLOT_COUNT; ++slot) {
-            if (!slot_set_has(&plan->slots[i], slot)) continue;
-            console_print(mover->view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s",
-                          slot, plan->sources[i]->address, plan->target->address);
-            bool is_moved = mover_move_slot(mover, plan->sources[i], plan->target, slot);
-            console_print(mover->view->console, CONSOLE_PLAIN, "\n");
-            if (!is_moved) return false;
-        }
-    }
+    for (size_t i = 0; i < plan->source_count; ++i)
+        if (!mover_move_slots(mover, plan->sources[i], plan->target, &plan->slots[i])) return false;
     return true;
 }
 

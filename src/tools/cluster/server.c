@@ -106,6 +106,7 @@ void server_destroy(struct server *server)
 
 void server_print_error(struct server *server, const struct resp_value *error)
 {
+    if (server->is_quiet) return;
     console_print(server->console, CONSOLE_BAD, "Node %s replied with error:\n%s\n",
                   server->address, error->text.data);
 }
@@ -168,6 +169,19 @@ int64_t server_count(struct server *server, ...)
     int64_t count = value != NULL && value->type == RESP_INTEGER ? value->integer : -1;
     resp_value_destroy(value);
     return count;
+}
+
+const char *field_text(const struct resp_value *map, const char *field)
+{
+    const struct resp_value *value = resp_value_find(map, field);
+    bool is_text = value != NULL && (value->type == RESP_BULK || value->type == RESP_SIMPLE);
+    return is_text ? value->text.data : "";
+}
+
+int64_t field_integer(const struct resp_value *map, const char *field)
+{
+    const struct resp_value *value = resp_value_find(map, field);
+    return value != NULL && value->type == RESP_INTEGER ? value->integer : 0;
 }
 
 bool server_refresh(struct server *server, struct members *others)
@@ -304,8 +318,8 @@ int64_t server_count_keys(struct server *server, size_t slot)
     return sum;
 }
 
-static bool find_keys_in_database(struct server *server, const struct slot_set *slots,
-                                  struct slot_set *found)
+static bool count_keys_in_database(struct server *server, const struct slot_set *slots,
+                                   size_t *sums)
 {
     struct buffer requests = { 0 };
     size_t asked[BATCH_MAX];
@@ -321,25 +335,35 @@ static bool find_keys_in_database(struct server *server, const struct slot_set *
         }
         is_good = ask_counts(server, buffer_bytes(&requests), counts, count);
         for (size_t i = 0; is_good && i < count; ++i)
-            if (counts[i] > 0) slot_set_add(found, asked[i]);
+            if (counts[i] > 0) sums[asked[i]] += (size_t)counts[i];
     }
     buffer_fini(&requests);
     return is_good;
 }
 
-bool server_find_keys(struct server *server, const struct slot_set *slots, struct slot_set *found)
+bool server_count_keys_by_slot(struct server *server, const struct slot_set *slots, size_t *counts)
 {
     int64_t databases = server_database_count(server);
     struct buffer request = { 0 };
     bool is_good = true;
     for (int64_t database = 0; is_good && database < databases; ++database) {
         int64_t keys = server_count(server, "DBSIZE", NULL);
-        is_good = keys == 0 || (keys > 0 && find_keys_in_database(server, slots, found));
+        is_good = keys == 0 || (keys > 0 && count_keys_in_database(server, slots, counts));
         buffer_clear(&request);
         size_t count = write_select_next(&request, is_good ? database : -1, databases);
         is_good = ask_counts(server, buffer_bytes(&request), &keys, count) && is_good;
     }
     buffer_fini(&request);
+    return is_good;
+}
+
+bool server_find_keys(struct server *server, const struct slot_set *slots, struct slot_set *found)
+{
+    size_t *counts = memory_alloc_zero(SLOT_COUNT * sizeof(*counts));
+    bool is_good = server_count_keys_by_slot(server, slots, counts);
+    for (size_t slot = 0; slot < SLOT_COUNT; ++slot)
+        if (counts[slot] > 0) slot_set_add(found, slot);
+    memory_free(counts);
     return is_good;
 }
 

@@ -13,6 +13,7 @@ struct server {
     struct cli_options options; /* for the link; its strings are borrowed */
     struct cli_link link;
     bool has_no_password; /* according to its reply to AUTH */
+    bool is_quiet;        /* error replies are not printed */
     bool is_witness, has_told_witness;
     int64_t database_count;         /* 0: not asked yet */
     struct member self;             /* owned */
@@ -49,6 +50,10 @@ struct resp_value *server_try_long(struct server *server, size_t argc, const str
 void server_extend_timeout(struct server *server, time_ms work_ms);
 void server_print_error(struct server *server, const struct resp_value *error);
 
+/* A field of a map in a reply; "" or 0 if it is missing or of another type. */
+const char *field_text(const struct resp_value *map, const char *field);
+int64_t field_integer(const struct resp_value *map, const char *field);
+
 /* The address at which other nodes reach it. This tool's address for it may be "localhost", which
  * means a different machine to them. */
 struct endpoint {
@@ -66,6 +71,9 @@ int64_t server_database_count(struct server *server);
 bool server_can_own_slots(struct server *server);
 /* Counts the slot's keys in all databases. On failure, prints an error and returns -1. */
 int64_t server_count_keys(struct server *server, size_t slot);
+/* Adds the keys of each of `slots`, in all databases, to `counts`, which is indexed by slot. On
+ * failure, prints an error. */
+bool server_count_keys_by_slot(struct server *server, const struct slot_set *slots, size_t *counts);
 /* Adds to `found` those `slots` that have keys in any database. On failure, prints an error. */
 bool server_find_keys(struct server *server, const struct slot_set *slots, struct slot_set *found);
 /* Asks whether the node supports a command, instead of inferring that from its name or version. */

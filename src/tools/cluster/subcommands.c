@@ -34,14 +34,14 @@ static const struct subcommand_row rows[] = {
       "--cluster-slots <number>\n"
       "--cluster-yes\n"
       "--cluster-timeout <milliseconds per MIGRATE>\n"
-      "--cluster-pipeline <keys per MIGRATE>\n"
+      "--cluster-pipeline <keys per MIGRATE; no atomic moves>\n"
       "--cluster-replace\n" },
     { "rebalance", subcommand_rebalance, 1, 2, true, NODE,
       "--cluster-weight <id=weight ...>\n"
       "--cluster-use-empty-primaries\n"
       "--cluster-timeout <milliseconds per MIGRATE>\n"
       "--cluster-simulate\n"
-      "--cluster-pipeline <keys per MIGRATE>\n"
+      "--cluster-pipeline <keys per MIGRATE; no atomic moves>\n"
       "--cluster-threshold <percent>\n"
       "--cluster-replace\n" },
     { "add-node", subcommand_add_node, 2, 2, false, "new_host:new_port existing_host:existing_port",

@@ -53,9 +53,9 @@ class Verbs:
         return self.start_server(cluster_enabled="yes", cluster_consensus="yes",
                                  repl_diskless_sync_delay=0)
 
-    def move_slots(self, source, target, count):
+    def move_slots(self, source, target, count, *words):
         self.tool("reshard", address(source), "--cluster-from", id_of(source), "--cluster-to",
-                  id_of(target), "--cluster-slots", count, "--cluster-yes")
+                  id_of(target), "--cluster-slots", count, "--cluster-yes", *words)
 
     def test_a_cluster_is_created_grown_repaired_and_shrunk(self):
         nodes = [self.start_node() for _ in range(3)]
@@ -72,7 +72,7 @@ class Verbs:
         self.tool("add-node", address(replica), address(first), "--cluster-slave",
                   "--cluster-master-id", id_of(added))
         wait_settled(nodes + [added, replica])
-        self.move_slots(first, added, 5)
+        self.move_slots(first, added, 5, "--cluster-pipeline", 10)
         self.assertEqual(slots_of(added), set(range(5)))
         wait_until(lambda: replica.call("DBSIZE") == 5)
 

@@ -8,7 +8,7 @@ import os
 import eirtest
 from eirtest import wait_until
 from migration_kills import moves_with_kills
-from slot_moves import move, reshard, wait_whole
+from slot_moves import BY_KEYS, move, reshard, wait_whole
 from node_libraries import NodeProcess, modules
 from python_library import LibraryWriter, redis
 
@@ -47,8 +47,8 @@ class UnderLoad(eirtest.TestCase):
 
         for step in (lambda: move(one, two, 0, 999), lambda: move(two, new, 0, 999),
                      lambda: move(new, one, 0, 999),
-                     lambda: reshard(eirtest.eir_cli(), one, two, 5),
-                     lambda: reshard(eirtest.eir_cli(), two, one, 5)):
+                     lambda: reshard(eirtest.eir_cli(), one, two, 5, *BY_KEYS),
+                     lambda: reshard(eirtest.eir_cli(), two, one, 5, *BY_KEYS)):
             step()
             wanted = python.count + 50
             wait_until(lambda: python.count >= wanted)

@@ -8,7 +8,7 @@ import socket
 
 import eirtest
 from eirtest import encode, key_in_slot, owned_slots, wait_until
-from slot_moves import ENDS, begin, fill_types, jobs, move, reshard, wait_state, wait_whole
+from slot_moves import BY_KEYS, ENDS, begin, fill_types, jobs, move, reshard, wait_state, wait_whole
 
 KEY = key_in_slot(1)
 
@@ -261,7 +261,7 @@ class ReplicaOfTarget(Moves):
     def test_reshard_goes_on_when_it_has_failed(self):
         self.prepare(cluster_node_timeout=1500)
         self.replica.kill()
-        reshard(eirtest.eir_cli(), self.source, self.target, 2)
+        reshard(eirtest.eir_cli(), self.source, self.target, 2, *BY_KEYS)
         self.assertEqual(self.target.call("GET", KEY), b"1")
 
 

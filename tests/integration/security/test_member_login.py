@@ -72,7 +72,8 @@ class Members(eirtest.TestCase):
         subprocess.run([eirtest.eir_cli(), "-a", PASSWORD, "--cluster", "reshard",
                         "127.0.0.1:%d" % self.source.port, "--cluster-slots", "1", "--cluster-yes",
                         "--cluster-from", source.call("CLUSTER", "MYID"),
-                        "--cluster-to", target.call("CLUSTER", "MYID")],
+                        "--cluster-to", target.call("CLUSTER", "MYID"),
+                        "--cluster-pipeline", "10"],
                        check=True, capture_output=True)
         self.assertEqual(target.call("GET", key_in_slot(0)), b"moved")
 

@@ -65,7 +65,8 @@ class Clusters(ClusterCase):
             wait_until(lambda: subprocess.call([*tool, "check", first],
                                                stdout=subprocess.DEVNULL) == 0)
             subprocess.run([*tool, "reshard", first, "--cluster-from", ends[0], "--cluster-to",
-                            ends[1], "--cluster-slots", "2", "--cluster-yes"], check=True)
+                            ends[1], "--cluster-slots", "2", "--cluster-yes", "--cluster-pipeline",
+                            "10"], check=True)
         self.fail_over(cluster)  # to Valkey,
         self.fail_over(cluster)  # and back
         self.assertEqual(eirtest.read_slots(cluster, keys), before)

@@ -1,0 +1,18 @@
+/* Moving a set of slots at once, by CLUSTER MIGRATESLOTS. */
+#ifndef EIR_TOOLS_CLUSTER_ATOMIC_MOVE_H
+#define EIR_TOOLS_CLUSTER_ATOMIC_MOVE_H
+
+#include "tools/cluster/server.h"
+
+enum atomic_result {
+    ATOMIC_MOVED,
+    ATOMIC_REFUSED, /* nothing was changed or printed, and MIGRATE may still work */
+    ATOMIC_FAILED,  /* an error was printed */
+};
+
+/* Starts the job and waits for its end. The nodes end a job that makes no progress. `timeout_ms`
+ * limits only how long the target may take to discard a failed import. */
+enum atomic_result atomic_move(struct server *from, struct server *to, const struct slot_set *slots,
+                               time_ms timeout_ms);
+
+#endif
