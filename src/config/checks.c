@@ -87,6 +87,19 @@ const char *config_check_cluster_name(struct bytes text)
     return NULL;
 }
 
+/* A DNS label, such as the name of a pod: MEMBER_NAME_MAX of the cluster's metadata. */
+#define MEMBER_NAME_SIZE_MAX 63
+
+const char *config_check_member_name(struct bytes text)
+{
+    if (text.size > MEMBER_NAME_SIZE_MAX)
+        return "cluster-member-name must be at most 63 characters";
+    for (size_t i = 0; i < text.size; i++)
+        if (text.data[i] <= ' ' || text.data[i] > '~')
+            return "cluster-member-name may only contain printable ASCII characters, and no spaces";
+    return NULL;
+}
+
 /* The ip field of a bus header: 45 characters and a terminator. */
 #define ANNOUNCED_SIZE_MAX 45
 

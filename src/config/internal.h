@@ -53,6 +53,7 @@ const char *config_check_ipv6(struct bytes text);
 const char *config_check_locale(struct bytes text);
 const char *config_check_title(struct bytes text);
 const char *config_check_cluster_name(struct bytes text);
+const char *config_check_member_name(struct bytes text);
 
 /* Options of one area, and their section in valkey.conf. */
 struct config_table {

@@ -222,6 +222,13 @@ static const struct config_row rows[] = {
       .area = CONFIG_AREA_CLUSTER,
       .text = "Name shared by all nodes of an automatically formed cluster, so that neighbouring "
               "clusters do not merge." },
+    { .name = "cluster-member-name", .kind = &config_text, CONFIG_FIELD(cluster_member_name),
+      .preset = "", .check = config_check_member_name, .flags = CONFIG_IMMUTABLE | CONFIG_OURS,
+      .area = CONFIG_AREA_CLUSTER,
+      .text = "Name of this node that outlives its files, such as the name of its pod. At most one "
+              "process with this name may run at a time.",
+      .more = "In consensus mode, a node that starts without its files under the name of a member "
+              "takes that member's vote and shard, and the old node id is removed." },
 };
 /* clang-format on */
 

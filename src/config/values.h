@@ -262,6 +262,7 @@ struct config {
     bool cluster_secret_required;
     bool names_secret_required; /* a line of the start did; else bus_create decides */
     char *cluster_name;
+    char *cluster_member_name;
 
     /* what Valkey does not show: help for tests */
     int64_t cluster_ping_interval_ms; /* 0: a second */

@@ -17,11 +17,12 @@ enum field {
     FIELD_TIMES = 1 << 5,  /* asked 8, length 4 */
     FIELD_SLOTS = 1 << 6,
     FIELD_REQUEST = 1 << 7,
-    FIELD_BODY = 1 << 8, /* all that is left */
+    FIELD_BODY = 1 << 8,  /* all that is left */
+    FIELD_NAME = 1 << 15, /* a name, hash 8; or nothing */
 };
 
 static const unsigned fields_of[GROUP_MESSAGE_END] = {
-    [GROUP_STATUS] = FIELD_STATUS | FIELD_SHARD,
+    [GROUP_STATUS] = FIELD_STATUS | FIELD_SHARD | FIELD_NAME,
     [GROUP_CONSENSUS] = FIELD_BODY,
     [GROUP_DELTA] = FIELD_BODY,
     [GROUP_FETCH] = 0,
@@ -82,6 +83,10 @@ void group_message_write(const struct group_message *message, struct buffer *int
     if (fields & FIELD_SLOTS) put_slots(into, &message->slots);
     if (fields & FIELD_REQUEST) put_request(into, &message->request);
     if (fields & FIELD_BODY) buffer_append(into, message->body);
+    if ((fields & FIELD_NAME) && message->name[0] != 0) {
+        put_member_name(into, message->name);
+        put_number(into, message->cluster_name_hash, 8);
+    }
     put_number(into, crc32c(0, bytes_from(buffer_bytes(into), start)), CRC_SIZE);
 }
 
@@ -104,6 +109,10 @@ static void take_fields(struct cursor *cursor, unsigned fields, struct group_mes
     if (fields & FIELD_BODY) {
         message->body = cursor->left;
         cursor->left = BYTES_EMPTY;
+    }
+    if ((fields & FIELD_NAME) && cursor->left.size > 0) {
+        take_member_name(cursor, message->name);
+        message->cluster_name_hash = take_number(cursor, 8);
     }
 }
 

@@ -8,7 +8,7 @@
 
 /* The comments name the fields that each type uses. The numbers are on the wire. */
 enum group_message_type {
-    GROUP_STATUS = 1,  /* status, shard.id, wants_reply */
+    GROUP_STATUS = 1,  /* status, shard.id, wants_reply, name, cluster_name_hash */
     GROUP_CONSENSUS,   /* body: a message of messages.h */
     GROUP_DELTA,       /* body: a committed value, as delta.h writes it */
     GROUP_FETCH,       /* asks for the receiver's committed value */
@@ -66,7 +66,9 @@ struct group_message {
 
     struct group_status status;
     bool wants_reply;
-    struct bytes body; /* borrowed from the payload */
+    char name[MEMBER_NAME_MAX + 1]; /* cluster-member-name; empty: it has none */
+    uint64_t cluster_name_hash;     /* only with a name */
+    struct bytes body;              /* borrowed from the payload */
     struct metadata_request request;
     struct node_id node;
     struct shard_revision shard;

@@ -33,6 +33,7 @@ struct metadata_member {
     bool is_witness;
     bool is_draining;               /* CLUSTER DRAIN: it gives up its data and its vote */
     char name[MEMBER_NAME_MAX + 1]; /* cluster-member-name; empty: it has none */
+    bool is_succeeded;              /* another member has its name now; it waits to be removed */
 };
 
 /* One period in which one process is the primary of a shard. */
@@ -112,6 +113,12 @@ static inline bool group_has_ended(const struct metadata_group *group)
 {
     return group->phase == GROUP_OFF || group->phase == GROUP_CANCELLED;
 }
+
+/* member_name.c. A name that is written or read is not empty. */
+void put_member_name(struct buffer *into, const char *name);
+void take_member_name(struct cursor *cursor, char name[MEMBER_NAME_MAX + 1]);
+void put_names(struct buffer *into, const struct metadata *metadata);
+void take_names(struct cursor *cursor, struct metadata *metadata);
 
 /* metadata_codec.c */
 void metadata_write(const struct metadata *metadata, struct buffer *into);

@@ -29,6 +29,7 @@ static const struct {
     void (*take)(struct cursor *cursor, struct metadata *metadata);
 } sections[] = {
     [1] = { put_shape, take_shape },
+    [2] = { put_names, take_names },
 };
 
 /* --- writing --- */

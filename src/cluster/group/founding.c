@@ -91,9 +91,10 @@ static void add_members(struct cluster *cluster, struct metadata *metadata)
         if (status_is_excused(peer)) continue;
         struct voter_identity identity = { peer->id, peer->group.status.store_id };
         if (peer == cluster->me) identity = group_identity(cluster);
-        metadata_add_member(metadata, &identity)->is_witness =
-            peer->is_witness && !peer_is_replica(peer) &&
-            peer->slot_count + peer->replica_count == 0;
+        struct metadata_member *member = metadata_add_member(metadata, &identity);
+        member->is_witness = peer->is_witness && !peer_is_replica(peer) &&
+                             peer->slot_count + peer->replica_count == 0;
+        names_give(metadata, member, group_peer_name(cluster, peer));
     }
 }
 

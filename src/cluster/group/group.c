@@ -76,6 +76,7 @@ void group_begin(struct cluster *cluster)
 
 void group_destroy(struct cluster *cluster)
 {
+    PEERS_EACH(cluster, peer) group_on_peer_removed(peer);
     requests_clear(cluster);
     core_destroy(cluster);
     consensus_value_destroy(cluster->group->last_value);
@@ -94,6 +95,7 @@ static void review_group(struct cluster *cluster)
     if (group_is_active(group)) tenure_review(cluster);
     if (group->standing == STANDING_PREPARED) preparing_review(cluster);
     if (group->standing != STANDING_IN) return;
+    names_review(cluster);
     promotion_review(cluster);
     moves_review(cluster);
     requests_review(cluster);
@@ -305,10 +307,17 @@ void group_on_peer(struct cluster *cluster, struct peer *peer)
 void group_on_peer_restarted(struct cluster *cluster, struct peer *peer)
 {
     peer->is_downgraded = false;
+    memory_free(peer->group.name);
     peer->group = (struct group_peer){ .silent_ms = peer->group.silent_ms,
                                        .is_removed = peer->group.is_removed };
     group_on_peer(cluster, peer);
     group_review_soon(cluster);
+}
+
+void group_on_peer_removed(struct peer *peer)
+{
+    memory_free(peer->group.name);
+    peer->group.name = NULL;
 }
 
 void group_on_link(struct cluster *cluster, const struct peer *peer)

@@ -21,6 +21,7 @@ void group_on_formed(struct cluster *cluster);
 /* The peer has become known, or was first seen to be Eir. */
 void group_on_peer(struct cluster *cluster, struct peer *peer);
 void group_on_peer_restarted(struct cluster *cluster, struct peer *peer);
+void group_on_peer_removed(struct peer *peer);
 void group_on_link(struct cluster *cluster, const struct peer *peer); /* one has closed */
 
 /* --- peers.c --- */

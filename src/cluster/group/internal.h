@@ -11,6 +11,7 @@
  *   promotion.c  failover and restart;  moves.c: slots;  stopping.c: SIGTERM;  joining.c
  *   tenure.c     leases;  fence.c: confirming that none runs any more
  *   requests.c   sending requests, and keeping those of others
+ *   names.c      members' names, and who is gone
  *   status.c     what nodes tell each other of themselves
  *   core.c       steps the consensus core, and performs its effects
  *   peers.c      sending, and who is silent
@@ -91,6 +92,21 @@ bool status_is_quiet(const struct cluster *cluster);
 bool status_is_excused(const struct peer *peer);
 uint64_t status_digest_of_view(const struct cluster *cluster);
 uint64_t status_digest_of_metadata(const struct metadata *metadata);
+
+/* --- names.c --- */
+void names_review(struct cluster *cluster);
+/* The name of the process that runs now; empty if it has shown none. */
+const char *group_peer_name(const struct cluster *cluster, const struct peer *peer);
+/* The member that has this name and no successor; NULL if there is none. */
+struct metadata_member *names_find_holder(const struct metadata *metadata, const char *name);
+/* Gives it that name; none, if another member holds it. True if this has changed its name. */
+bool names_give(struct metadata *metadata, struct metadata_member *member, const char *name);
+/* Whether this identity will never run again, as this node sees it: a fresh node with its name is
+ * heard while it is not, or it has returned in this group with another store. Needs no quorum. */
+bool group_member_is_gone(const struct cluster *cluster, const struct metadata_member *member);
+/* That fresh node, or the member's own peer with its new store; NULL if it is not gone. */
+struct peer *group_find_successor(const struct cluster *cluster,
+                                  const struct metadata_member *member);
 
 /* --- requests.c --- */
 struct shard_revision request_name(const struct metadata_shard *shard); /* may be NULL */

@@ -4,9 +4,18 @@
 
 #include "cluster/consensus/group_messages.h"
 
+/* Its cluster-member-name. */
+struct peer_name {
+    char text[MEMBER_NAME_MAX + 1];
+    bool has_my_cluster_name;
+    bool is_refusal_logged; /* a member that runs has this name */
+    time_ms heard_ms;       /* first */
+};
+
 /* All of it is about the process that runs now. */
 struct group_peer {
     struct group_status status;
+    struct peer_name *name;   /* owned; NULL: it has shown none */
     uint64_t status_number;   /* the group that this status is about */
     uint64_t number, version; /* from its last group message */
     time_ms status_ms;        /* when its last status arrived; 0: none has */

@@ -145,6 +145,11 @@ static uint16_t own_flags(const struct cluster *cluster)
     return (uint16_t)flags;
 }
 
+static uint64_t own_cluster_name_hash(const struct cluster *cluster)
+{
+    return hash_bytes(&(struct hash_key){ { 0 } }, bytes_text(cluster->options.name));
+}
+
 static void send(struct cluster *cluster, struct peer *peer, bool wants_reply)
 {
     const struct group *group = cluster->group;
@@ -155,6 +160,9 @@ static void send(struct cluster *cluster, struct peer *peer, bool wants_reply)
                                             .flags = own_flags(cluster),
                                             .standing = (uint8_t)group->standing };
     if (!cluster->me->is_member) message.shard.id = peer_shard_primary(cluster->me)->shard_id;
+    _Static_assert(sizeof(message.name) == sizeof(cluster->options.member_name), "one limit");
+    memcpy(message.name, cluster->options.member_name, sizeof(message.name));
+    if (message.name[0] != 0) message.cluster_name_hash = own_cluster_name_hash(cluster);
     group_send(cluster, peer, &message);
 }
 
@@ -220,6 +228,17 @@ void status_review(struct cluster *cluster)
 
 /* --- the status of others --- */
 
+/* Neither name can change while a process runs. */
+static void take_name(struct cluster *cluster, struct peer *sender,
+                      const struct group_message *message)
+{
+    if (message->name[0] == 0 || sender->group.name != NULL) return;
+    struct peer_name *name = sender->group.name = memory_alloc_zero(sizeof(*name));
+    memcpy(name->text, message->name, sizeof(name->text));
+    name->has_my_cluster_name = message->cluster_name_hash == own_cluster_name_hash(cluster);
+    name->heard_ms = cluster->now_ms;
+}
+
 void status_take(struct cluster *cluster, struct peer *sender, const struct group_message *message)
 {
     struct group_peer *its = &sender->group;
@@ -228,6 +247,7 @@ void status_take(struct cluster *cluster, struct peer *sender, const struct grou
                    its->status.store_id != status->store_id ||
                    its->status.standing != status->standing ||
                    its->status.answered != status->answered || its->status.digest != status->digest;
+    take_name(cluster, sender, message);
     its->status = *status;
     its->status_number = message->group_number;
     its->status_ms = cluster->now_ms;

@@ -66,7 +66,9 @@ static void admit(struct cluster *cluster, struct draft *draft, const struct pee
         return;
     if (metadata->member_count == METADATA_MEMBERS_MAX) return;
     struct voter_identity identity = { peer->id, status->store_id };
-    place(cluster, draft, metadata_add_member(draft_edit(draft), &identity), peer);
+    struct metadata_member *member = metadata_add_member(draft_edit(draft), &identity);
+    names_give(draft->metadata, member, group_peer_name(cluster, peer));
+    place(cluster, draft, member, peer);
     draft->metadata->members_revision = draft->context.version;
     draft->has_changed = true;
     cluster_emit(cluster, EVENT_MEMBER_ADMITTED, .node = event_peer(peer));
@@ -94,8 +96,19 @@ static void replace_store(struct cluster *cluster, struct draft *draft, const st
     (void)request_apply(metadata, &request, &draft->context);
 }
 
+/* A member may be restarted with another name, or with none. */
+static void update_name(const struct cluster *cluster, struct draft *draft, const struct peer *peer)
+{
+    const struct metadata_member *member = metadata_find_member(draft_read(draft), &peer->id);
+    const char *name = group_peer_name(cluster, peer);
+    if (member == NULL || strcmp(member->name, name) == 0) return;
+    struct metadata *metadata = draft_edit(draft);
+    draft->has_changed |= names_give(metadata, metadata_find_member(metadata, &peer->id), name);
+}
+
 void survey_members(struct cluster *cluster, struct draft *draft)
 {
+    update_name(cluster, draft, cluster->me);
     PEERS_EACH(cluster, peer)
     {
         if (peer == cluster->me || (peer->flags & NODE_HANDSHAKE)) continue;
@@ -110,6 +123,7 @@ void survey_members(struct cluster *cluster, struct draft *draft)
             admit(cluster, draft, peer);
         else if (member->identity.store_id != peer->group.status.store_id)
             replace_store(cluster, draft, peer);
+        update_name(cluster, draft, peer);
     }
 }
 

@@ -98,6 +98,8 @@ struct cluster_options {
     char name[CLUSTER_TEXT_MAX]; /* formation (cluster-name) */
     unsigned shards;             /* 0: no formation by itself */
     unsigned replicas_per_shard;
+    char member_name[64];             /* cluster-member-name; empty: none */
+    time_ms removal_timeout_ms;       /* of a dead member; only tests set it. 0: ten minutes */
     const struct cluster_seed *seeds; /* copied by cluster_create and cluster_configure */
     size_t seed_count;
 };
@@ -180,6 +182,7 @@ struct cluster_event {
     const char *local_ip;
     enum close_cause cause;
     bool is_unproved; /* LINK_DOWN: the cluster secret was asked for on it and not proved */
+    bool is_proved;   /* RECEIVED: its sender has proved the secret, a password or a certificate */
     size_t seed_index;
     const char (*addresses)[ADDRESS_IP_SIZE];
     size_t address_count;

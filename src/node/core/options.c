@@ -219,6 +219,7 @@ void options_cluster(const struct node *node, struct cluster_options *options,
     };
     options_announced(config, options);
     copy_text(options->name, sizeof(options->name), config->cluster_name);
+    copy_text(options->member_name, sizeof(options->member_name), config->cluster_member_name);
     for (size_t i = 0; i < config->cluster_seeds.count; i++) {
         const struct config_seed *seed = &config->cluster_seeds.items[i];
         copy_text(seeds[i].host, sizeof(seeds[i].host), seed->host);
