@@ -22,6 +22,7 @@ void cluster_group_view(const struct cluster *cluster, struct group_view *view)
     view->recoveries = group->recoveries;
     if (!group_is_active(group)) return;
     view->group_number = group->number;
+    view->rescue_ballot = group->rescue.promised;
     view->silence_ms = group_silence_ms(cluster);
     view->store = group->core != NULL ? consensus_view(group->core).store : NULL;
     const struct consensus_value *value = group->committed.value;

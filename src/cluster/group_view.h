@@ -25,6 +25,7 @@ struct group_view {
         struct node_id id;
         bool is_reachable;
     } voters[VOTERS_MAX];
+    uint64_t rescue_ballot;              /* the highest that this node has voted for; 0: none */
     uint64_t recoveries;                 /* promotions of this node by recovery, in this run */
     const struct consensus_store *store; /* in memory */
     const struct metadata *metadata;     /* of store->committed; NULL: none */

@@ -14,6 +14,7 @@
  *   eir-self-formed "yes": the cluster formed itself, so consensus is wanted (group/record.c)
  *   eir-store       this node's store id, and the last group that it has answered
  *   eir-group       its present or last group
+ *   eir-rescue      its vote for a rescue of that group
  *   eir-farewells   nodes that were forgotten for good, or asked back (gossip/tombstones.c) */
 #include "cluster/ours.h"
 #include "cluster/group/group.h"
@@ -68,6 +69,7 @@ static const struct field {
     { "eir-self-formed", group_write_origin, group_read_origin },
     { "eir-store", group_write_store, group_read_store },
     { "eir-group", group_write_record, group_read_record },
+    { "eir-rescue", group_write_rescue, group_read_rescue },
     { "eir-farewells", tombstone_write, tombstone_read },
 };
 

@@ -322,6 +322,7 @@ static const struct fault_row {
     [FAULT_DELETE_SLOT] = { "delete-slot", fault_delete_slot,   fault_add_slot,           0, 0, 0 },
     [FAULT_REPLICATE]   = { "replicate",   fault_replicate,     NULL,                     0, 0, 0 },
     [FAULT_ABANDON]     = { "abandon",     fault_abandon,       NULL,                     0, 0, 0 },
+    [FAULT_VOTERS_LOST] = { "voters-lost", fault_crash_voters,  fault_replace_voters,     0, 0, 0 },
     // clang-format on
 };
 

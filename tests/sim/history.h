@@ -57,6 +57,7 @@ enum fault_kind {
     FAULT_DELETE_SLOT, /* and is added elsewhere */
     FAULT_REPLICATE,
     FAULT_ABANDON,
+    FAULT_VOTERS_LOST, /* most voters return without their stores; named ones without any file */
     FAULT_KIND_COUNT
 };
 

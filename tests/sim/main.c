@@ -7,6 +7,7 @@
  *                    instead of what the seed would draw
  *   --consensus --no-consensus
  *                    the same; by default, odd seeds use consensus
+ *   --rescue         with consensus, and most voters are lost once or more in each history
  *   --only NAME      faults of this kind alone
  *   --plant NAME     plants a bug. Succeeds only if a history violates the invariant that the table
  *                    below names for it, and passes without the bug
@@ -128,6 +129,8 @@ static bool parse(struct arguments *arguments, int argc, char **argv)
             arguments->given.has_consensus = true;
         else if (strcmp(argv[i], "--no-consensus") == 0)
             arguments->given.never_consensus = true;
+        else if (strcmp(argv[i], "--rescue") == 0)
+            arguments->given.has_consensus = arguments->given.loses_voters = true;
         else if (strcmp(argv[i], "--by-conf") == 0)
             arguments->given.never_by_formation = true;
         else if (i + 1 == argc || !set_option(arguments, argv[i], argv[i + 1]))

@@ -25,6 +25,7 @@ struct sim_options {
     unsigned witnesses; /* members that only vote; they follow the replicas */
     bool has_consensus; /* by formation it is on by default; else all nodes say `yes` */
     bool never_consensus; /* histories: whatever the seed would draw */
+    bool loses_voters;    /* histories: most voters are lost, beside what the seed would draw */
     bool serves_partly;   /* cluster-require-full-coverage no */
     bool counts_bytes;    /* of the bus */
     unsigned zones;       /* node i is in zone i % zones; 0: none */

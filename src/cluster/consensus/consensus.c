@@ -144,6 +144,22 @@ void consensus_found(struct consensus *consensus, const struct voter_config *con
     end_step(consensus);
 }
 
+void consensus_rescue(struct consensus *consensus, uint64_t ballot, struct bytes data,
+                      time_ms now_ms, struct consensus_effects *effects)
+{
+    const struct consensus_value *accepted = consensus->store.accepted;
+    ensure(accepted != NULL && ballot > accepted->stamp.version);
+    begin_step(consensus, now_ms, effects);
+    struct voter_config config = { .id = { ballot, ballot },
+                                   .silence_ms = accepted->config.silence_ms,
+                                   .lease_ms = accepted->config.lease_ms };
+    (void)voter_config_add(&config, &consensus->store.me);
+    struct consensus_value *value = consensus_value_create(config.id, &config, data);
+    leader_found(consensus, value);
+    consensus_value_destroy(value);
+    end_step(consensus);
+}
+
 enum proposal_verdict consensus_propose(struct consensus *consensus, struct bytes data,
                                         const struct voter_config *config, time_ms now_ms,
                                         struct consensus_effects *effects)

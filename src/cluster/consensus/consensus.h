@@ -102,6 +102,12 @@ struct consensus_view consensus_view(const struct consensus *consensus);
 void consensus_found(struct consensus *consensus, const struct voter_config *config,
                      struct bytes data, time_ms now_ms, struct consensus_effects *effects);
 
+/* Commits `data` with this node as the sole voter, and `ballot` as term and version, which must be
+ * above the present ones. The caller has made sure that no earlier voters can commit any more. The
+ * value counts as committed once it is saved here. */
+void consensus_rescue(struct consensus *consensus, uint64_t ballot, struct bytes data,
+                      time_ms now_ms, struct consensus_effects *effects);
+
 enum proposal_verdict {
     PROPOSAL_ALLOWED,
     PROPOSAL_NOT_LEADER,

@@ -17,7 +17,8 @@ enum field {
     FIELD_TIMES = 1 << 5,  /* asked 8, length 4 */
     FIELD_SLOTS = 1 << 6,
     FIELD_REQUEST = 1 << 7,
-    FIELD_BODY = 1 << 8,  /* all that is left */
+    FIELD_STAMP = 1 << 8,
+    FIELD_BODY = 1 << 9,  /* all that is left */
     FIELD_NAME = 1 << 15, /* a name, hash 8; or nothing */
 };
 
@@ -33,6 +34,8 @@ static const unsigned fields_of[GROUP_MESSAGE_END] = {
     [GROUP_OFFER] = FIELD_SHARD | FIELD_OFFSET | FIELD_SLOTS,
     [GROUP_RELEASE] = FIELD_NODE | FIELD_SHARD | FIELD_SLOTS,
     [GROUP_RELEASE_REFUSED] = FIELD_SLOTS,
+    [GROUP_RESCUE_ASK] = FIELD_TOKEN | FIELD_STAMP,
+    [GROUP_RESCUE_VOTE] = FIELD_NODE | FIELD_TOKEN,
 };
 
 static void put_status(struct buffer *into, const struct group_message *message)
@@ -82,6 +85,7 @@ void group_message_write(const struct group_message *message, struct buffer *int
     }
     if (fields & FIELD_SLOTS) put_slots(into, &message->slots);
     if (fields & FIELD_REQUEST) put_request(into, &message->request);
+    if (fields & FIELD_STAMP) put_stamp(into, message->stamp);
     if (fields & FIELD_BODY) buffer_append(into, message->body);
     if ((fields & FIELD_NAME) && message->name[0] != 0) {
         put_member_name(into, message->name);
@@ -106,6 +110,7 @@ static void take_fields(struct cursor *cursor, unsigned fields, struct group_mes
     }
     if (fields & FIELD_SLOTS) take_slots(cursor, &message->slots);
     if (fields & FIELD_REQUEST) take_request(cursor, &message->request);
+    if (fields & FIELD_STAMP) message->stamp = take_stamp(cursor);
     if (fields & FIELD_BODY) {
         message->body = cursor->left;
         cursor->left = BYTES_EMPTY;

@@ -19,6 +19,8 @@ enum group_message_type {
     GROUP_OFFER,       /* shard: its primary holds `slots`; if there are none, all, at `offset` */
     GROUP_RELEASE,     /* shard, slots, node: an operator wants them to go to that node */
     GROUP_RELEASE_REFUSED, /* slots: their owner has keys in them */
+    GROUP_RESCUE_ASK,      /* token: the ballot; stamp: of the sender's accepted value */
+    GROUP_RESCUE_VOTE,     /* token: the highest ballot that it has voted for; node: whose */
     GROUP_MESSAGE_END
 };
 
@@ -74,6 +76,7 @@ struct group_message {
     struct shard_revision shard;
     uint64_t token;
     uint64_t offset;
+    struct stamp stamp;
     time_ms asked_ms; /* by the asker's clock */
     uint32_t length_ms;
     struct slot_set slots;

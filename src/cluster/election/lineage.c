@@ -18,6 +18,11 @@
  *   a replica is not heard      -> waits for it: it may hold the only copy. An operator decides
  *                                  otherwise by ORDER_SERVE_EMPTY, or by forgetting the replica
  *
+ * If the data are gone from every node, the first two rows serve an empty shard, as the releases
+ * do: a cluster without persistence comes back by itself. A named member in consensus mode waits
+ * for ORDER_SERVE_EMPTY instead, like a successor (group/loss.c), unless the cluster is a cache.
+ * A cache also waits for no replica longer than LOSS_PATIENCE_MS.
+ *
  * An owner that finds its data no older than the record may still be behind: the record is, and
  * what it wrote after its last snapshot is on its replicas alone. So every owner that restarts
  * looks for an heir, but as long as nothing is known to be missing it waits for replicas that it
@@ -52,6 +57,9 @@ static const char why_unclean[] = "This node did not shut down cleanly and waits
                                   "good, run CLUSTER SERVE-EMPTY";
 static const char why_lost[] = "Some or all data of this node's slots are missing; it waits for a "
                                "replica to take over. If none can, run CLUSTER SERVE-EMPTY";
+
+const char lineage_why_known_loss[] = "The data of this shard are lost on all its nodes. To serve "
+                                      "its slots without them, run CLUSTER SERVE-EMPTY here";
 
 static bool id_is_none(const char id[40])
 {
@@ -127,7 +135,7 @@ static void serve_again(struct cluster *cluster, const char *why)
     cluster_emit(cluster,
                  lineage->is_unsure ? EVENT_RESTART_SERVES : EVENT_RESTART_SERVES_WITH_LOSS,
                  .cause = why);
-    lineage->is_unsure = false;
+    lineage->is_unsure = lineage->is_loss_known = false;
     /* Above every earlier restart that is known, whatever the clock says. */
     uint64_t known_ms = MAX(lineage->record.epoch.restart_ms, cluster->facts.epoch.restart_ms);
     lineage->restart_ms = MAX((uint64_t)cluster->wall_ms, known_ms + 1);
@@ -291,6 +299,47 @@ static void forget_void_request(struct cluster *cluster)
         lineage->asked = (struct node_id){ { 0 } };
 }
 
+static bool is_out_of_patience(const struct cluster *cluster)
+{
+    time_ms waited_ms = cluster->now_ms - cluster->lineage.lost_ms;
+    return cluster->terms.accepts_loss && waited_ms >= LOSS_PATIENCE_MS;
+}
+
+static bool needs_consent(const struct cluster *cluster)
+{
+    const struct cluster_facts *facts = &cluster->facts;
+    const struct lineage_record *record = &cluster->lineage.record;
+    /* Files that are as new as the record are no loss: their keys have expired. */
+    bool is_behind = !facts->has_synced || facts->offset < record->offset;
+    return record->has_keys && !facts->has_keys && is_behind &&
+           cluster->options.member_name[0] != 0 && cluster->mode->kind == MODE_CONSENSUS &&
+           !cluster->terms.accepts_loss;
+}
+
+/* True if the data at hand are the best that the shard will ever have. */
+static bool settle_for_own_data(struct cluster *cluster, const struct heirs *heirs)
+{
+    struct lineage *lineage = &cluster->lineage;
+    bool gives_up = is_out_of_patience(cluster);
+    bool is_best = heirs->best == NULL && heirs->classic == 0 && (heirs->unheard == 0 || gives_up);
+    bool was_known = lineage->is_loss_known, must_wait = is_best && needs_consent(cluster);
+    /* Without a quorum this node may not know all its replicas, nor that it is a cache. */
+    lineage->is_loss_known = must_wait && cluster->mode->can_resume(cluster);
+    if (lineage->is_loss_known != was_known) cluster_changed(cluster);
+    if (lineage->is_loss_known && !was_known)
+        cluster_emit(cluster, EVENT_LOSS_KNOWN,
+                     .slots = event_slot_set(peer_slots(cluster, cluster->me)),
+                     .cause = "this node has restarted without them, and no replica has any");
+    if (must_wait)
+        cluster_deadline_set(cluster, DEADLINE_LINEAGE, cluster->now_ms + LOOK_MS);
+    else if (is_best && heirs->unheard > 0)
+        serve_again(cluster, "cluster-accept-loss is yes, and a replica is away for a minute");
+    else if (is_best)
+        serve_again(cluster,
+                    heirs->known == 0 ? "this shard has no replicas" : "no replica has newer data");
+    return is_best;
+}
+
 static void look_for_heir(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
@@ -299,14 +348,7 @@ static void look_for_heir(struct cluster *cluster)
     ensure(cluster->shown.is_data_lost);
     /* Replicas that return together with the voters must still be heard. */
     if (!cluster->mode->can_resume(cluster)) lineage->lost_ms = cluster->now_ms;
-    if (heirs.known == 0) {
-        serve_again(cluster, "this shard has no replicas");
-        return;
-    }
-    if (heirs.best == NULL && heirs.classic == 0 && heirs.unheard == 0) {
-        serve_again(cluster, "no replica has newer data");
-        return;
-    }
+    if (settle_for_own_data(cluster, &heirs)) return;
     /* Somebody is there and does not answer: it may take me for a copy of the process that it knew,
      * until that one has been silent for a node timeout (gossip/duplicate_id.c). Its links end at
      * that very moment, so it is remembered. */
@@ -331,7 +373,7 @@ static void look_for_heir(struct cluster *cluster)
     /* If it has restarted like me, a confirmed write may be left on the absent replica alone. */
     bool may_lack = !lineage->is_unsure || lineage->boot_id == BOOT_IN_DOUBT;
     bool has_no_heir = heirs.best == NULL ? heirs.classic == 0 : has_restarted(cluster, heirs.best);
-    if (may_lack && heirs.unheard > 0 && has_no_heir) {
+    if (may_lack && heirs.unheard > 0 && has_no_heir && !is_out_of_patience(cluster)) {
         log_absent_replica(cluster, heirs.absent);
         return;
     }
@@ -488,7 +530,7 @@ void lineage_on_role_changed(struct cluster *cluster)
         cluster_changed(cluster);
     }
     cluster->shown.is_data_lost = false;
-    lineage->is_unsure = false;
+    lineage->is_unsure = lineage->is_loss_known = false;
     cluster->shown.is_mute = false;
     cluster->shown.is_data_checked = true;
     lineage->restart_ms = 0;
@@ -553,7 +595,9 @@ bool lineage_serves(const struct cluster *cluster, const char **why_not)
 {
     const struct lineage *lineage = &cluster->lineage;
     ensure(why_not != NULL);
-    if (lineage->is_unsure && lineage->boot_id == BOOT_IN_DOUBT)
+    if (lineage->is_loss_known)
+        *why_not = lineage_why_known_loss;
+    else if (lineage->is_unsure && lineage->boot_id == BOOT_IN_DOUBT)
         *why_not = why_unclean;
     else if (cluster->shown.is_data_lost)
         *why_not = lineage->is_unsure ? why_unsure : why_lost;

@@ -27,6 +27,7 @@ struct lineage {
     bool is_unsure;  /* the data are only perhaps lost (struct shown): a replica may be ahead */
     time_ms silent_ms; /* when a replica was last connected without having answered; 0: never */
     bool is_absence_logged; /* the log has named a replica that this check waits for */
+    bool is_loss_known;     /* no node has any of the data, and the operator must consent */
     bool is_boot_unsaved; /* nodes.conf had another boot_id at the start */
     uint64_t boot_id;     /* for nodes.conf; 0: the node has stopped cleanly */
     uint64_t loaded_offset; /* that of the files, if deletions have followed the load; else 0 */
@@ -68,6 +69,7 @@ void lineage_on_peer_removed(struct cluster *cluster, struct peer *peer);
 /* ORDER_SERVE_EMPTY. */
 void lineage_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer);
 bool lineage_serves(const struct cluster *cluster, const char **why_not);
+extern const char lineage_why_known_loss[]; /* one of those reasons */
 
 /* Send no PING and no PONG. */
 bool lineage_is_mute(const struct cluster *cluster);

@@ -13,6 +13,15 @@ void known_value_fini(struct known_value *known)
     *known = (struct known_value){ 0 };
 }
 
+void known_value_learn(struct known_value *known, struct consensus_value *value)
+{
+    known_value_fini(known);
+    if (value == NULL) return;
+    known->value = consensus_value_share(value);
+    enum err err = metadata_read(consensus_value_bytes(value), &known->metadata);
+    ensure(!err); /* every value is checked before the core gets it */
+}
+
 void core_create(struct cluster *cluster, struct consensus_store *store)
 {
     struct group *group = cluster->group;
@@ -67,8 +76,18 @@ void core_save_last(struct cluster *cluster, struct consensus_value *value)
     cluster->group->saves_unwanted++;
 }
 
+/* It belongs to the time before a rescue that this node has voted for (rescue.c). */
+static bool is_superseded(const struct cluster *cluster, const struct consensus_message *message)
+{
+    if (IS_PLANTED(cluster, PLANT_HEARING_THE_GONE) && message->type == CONSENSUS_RELAY)
+        return false;
+    uint64_t number = message->value != NULL ? message->value->stamp.version : message->term;
+    return number < cluster->group->rescue.promised;
+}
+
 static void send(struct cluster *cluster, const struct consensus_effect *effect)
 {
+    if (is_superseded(cluster, &effect->message)) return;
     struct buffer body = { 0 };
     consensus_message_write(&effect->message, &body);
     group_send(cluster, peers_find(cluster, &effect->receiver),
@@ -128,7 +147,7 @@ bool core_is_of_group(const struct cluster *cluster, const struct consensus_valu
 
 void core_receive(struct cluster *cluster, const struct consensus_message *message)
 {
-    if (!core_is_of_group(cluster, message->value)) return;
+    if (is_superseded(cluster, message) || !core_is_of_group(cluster, message->value)) return;
     core_step(cluster, (struct consensus_event){ .type = CONSENSUS_RECEIVED, .message = message });
 }
 

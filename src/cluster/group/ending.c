@@ -1,5 +1,6 @@
 /* The end of a group, as far as no commit brings it here: telling a node that has missed it, and
- * finding that a group can never commit again. */
+ * finding that a group can never commit again. It is then rescued if possible (rescue.c), and
+ * otherwise abandoned. */
 #include "cluster/group/internal.h"
 #include "cluster/liveness/rules.h"
 
@@ -44,7 +45,23 @@ struct outlook {
     bool is_off;   /* a node says that the group has ended by a commit, or is in a later one */
     bool are_all_heard;
     bool has_any_value;
+    bool has_outsider; /* a member runs in classic mode, so it cannot vote for a rescue */
 };
+
+static bool has_vanished(const struct cluster *cluster, const struct node_id *node)
+{
+    const struct metadata *metadata = cluster->group->committed.metadata;
+    const struct metadata_member *member =
+        metadata != NULL ? metadata_find_member(metadata, node) : NULL;
+    return member != NULL && loss_member_has_vanished(cluster, member);
+}
+
+static bool has_newer_value(const struct cluster *cluster, const struct peer *peer)
+{
+    const struct group *group = cluster->group;
+    return peer->group.number == group->number && peer->group.version > group_version(cluster) &&
+           peer->group.version >= group->rescue.promised && !group_peer_is_silent(cluster, peer);
+}
 
 static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
 {
@@ -55,36 +72,46 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
     const struct metadata *committed = group->committed.metadata;
     bool is_leader = consensus_view(group->core).is_leader ||
                      (committed != NULL && node_id_equal(&committed->leader, &cluster->me->id));
+    bool trusts_others = !is_leader && !group_is_closed(cluster);
     /* Without metadata any node may be a voter, also one that has failed. */
     bool knows_members = group_metadata(cluster) != NULL && group->standing == STANDING_IN;
     PEERS_EACH(cluster, peer)
     {
-        if (peer == cluster->me || group_peer_is_incapable(cluster, peer)) continue;
+        if (peer == cluster->me) continue;
+        outlook.has_hope |= has_newer_value(cluster, peer);
+        if (group_peer_is_incapable(cluster, peer)) {
+            outlook.has_outsider |= peer->is_member || !knows_members;
+            continue;
+        }
         if (knows_members ? !peer->is_member : (peer->flags & NODE_HANDSHAKE) != 0) continue;
         /* All of a crowd without a quorum must not ask all others. */
         if (cluster->peer_count <= CROWD || peer_is_voter(peer)) status_ask(cluster, peer, LOOK_MS);
         const struct group_peer *its = &peer->group;
         if (its->status_ms < since_ms || group_peer_is_silent(cluster, peer)) {
-            outlook.are_all_heard = false;
+            outlook.are_all_heard &= has_vanished(cluster, &peer->id);
         } else if (its->status_number == group->number) {
-            outlook.has_hope |= its->version > group_version(cluster) ||
-                                (!is_leader && (its->status.flags & GROUP_HAS_LEADER) != 0);
+            outlook.has_hope |= trusts_others && (its->status.flags & GROUP_HAS_LEADER) != 0;
             outlook.is_off |= its->status.standing == STANDING_OFF;
             outlook.has_any_value |= its->version > 0;
         } else {
             outlook.is_off |= its->status_number > group->number;
+            outlook.has_outsider |= peer->is_member;
         }
     }
     return outlook;
 }
 
-/* So many voters run without their stores that the others are no majority. */
+/* So many voters are gone, or run without their stores, that the others are no majority. */
 static bool are_voters_lost(const struct cluster *cluster, bool must_be_classic)
 {
     const struct voter_config *config = group_electing_config(cluster);
     unsigned lost = 0;
     for (unsigned i = 0; i < config->count; i++) {
         const struct peer *peer = peers_find(cluster, &config->voters[i].node);
+        if (has_vanished(cluster, &config->voters[i].node)) {
+            lost += !must_be_classic;
+            continue;
+        }
         if (peer == NULL) continue;
         bool is_incapable = group_peer_is_incapable(cluster, peer);
         bool is_classic = is_incapable || (peer != cluster->me &&
@@ -93,6 +120,16 @@ static bool are_voters_lost(const struct cluster *cluster, bool must_be_classic)
         lost += has_lost && (is_classic || !must_be_classic);
     }
     return config->count - lost < voter_config_majority(config);
+}
+
+/* Begins a rescue if one is needed and possible. */
+static bool is_beyond_rescue(struct cluster *cluster, const struct outlook *outlook)
+{
+    bool has_value = group_config(cluster) != NULL;
+    if (!has_value && !outlook->has_any_value) return true;
+    if (!group_is_closed(cluster) && !(has_value && are_voters_lost(cluster, false))) return false;
+    if (cluster->group->standing != STANDING_IN || outlook->has_outsider) return true;
+    return !rescue_try(cluster);
 }
 
 /* With every member heard, no primary can be serving out of reach, so nothing is given up. */
@@ -108,8 +145,7 @@ static void review_without_quorum(struct cluster *cluster)
         switch_leave(cluster, STANDING_OFF, "it has ended while this node was away");
     else if (has_value && may_switch_off && are_voters_lost(cluster, true))
         switch_leave(cluster, STANDING_ABANDONED, "most voters have returned in classic mode");
-    else if (outlook.are_all_heard &&
-             (has_value ? are_voters_lost(cluster, false) : !outlook.has_any_value))
+    else if (is_beyond_rescue(cluster, &outlook) && outlook.are_all_heard)
         switch_leave(cluster, STANDING_ABANDONED, "most voters have lost their metadata files");
 }
 

@@ -78,6 +78,7 @@ void group_destroy(struct cluster *cluster)
 {
     PEERS_EACH(cluster, peer) group_on_peer_removed(peer);
     requests_clear(cluster);
+    rescue_clear(cluster);
     core_destroy(cluster);
     consensus_value_destroy(cluster->group->last_value);
     memory_free(cluster->group);
@@ -92,6 +93,8 @@ static void review_group(struct cluster *cluster)
     core_review(cluster);
     switch_absorb(cluster);
     if (group_is_active(group)) ending_review(cluster);
+    if (group_is_active(group)) rescue_review(cluster);
+    switch_absorb(cluster);
     if (group_is_active(group)) tenure_review(cluster);
     if (group->standing == STANDING_PREPARED) preparing_review(cluster);
     if (group->standing != STANDING_IN) return;
@@ -212,6 +215,8 @@ static void on_message_of_group(struct cluster *cluster, struct peer *sender,
     case GROUP_RELEASE_REFUSED:
         if (is_on) moves_on_message(cluster, sender, message);
         break;
+    case GROUP_RESCUE_ASK:
+    case GROUP_RESCUE_VOTE: rescue_on_message(cluster, sender, message); break;
     case GROUP_MESSAGE_END: ensure_unreachable();
     }
 }

@@ -38,6 +38,12 @@ bool group_serves(const struct cluster *cluster, const char **why_not);
 void group_explain_restart(const struct cluster *cluster, const char **why_not);
 bool group_may_move_slots(const struct cluster *cluster);
 
+/* --- loss.c --- */
+/* This replica's shard has no copy of its data left. */
+bool group_is_loss_known(const struct cluster *cluster);
+/* ORDER_SERVE_EMPTY. False, and not answered, unless that is so. */
+bool group_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer);
+
 /* --- moves.c --- */
 void group_on_keys_checked(struct cluster *cluster, const struct cluster_event *event);
 
@@ -80,6 +86,8 @@ bool group_refuses_order(const struct cluster *cluster, const struct cluster_ord
 void group_write_origin(const struct cluster *cluster, struct buffer *into);
 void group_write_store(const struct cluster *cluster, struct buffer *into);
 void group_write_record(const struct cluster *cluster, struct buffer *into);
+void group_write_rescue(const struct cluster *cluster, struct buffer *into);
+NODISCARD bool group_read_rescue(struct cluster *cluster, struct bytes text);
 NODISCARD bool group_read_origin(struct cluster *cluster, struct bytes text);
 NODISCARD bool group_read_store(struct cluster *cluster, struct bytes text);
 NODISCARD bool group_read_record(struct cluster *cluster, struct bytes text);

@@ -4,11 +4,13 @@
  *   orders.c     operators' commands, as requests
  *   leader.c     what the leader proposes
  *   founding.c   switching on;  ending.c: learning of an end that was not committed here
+ *   rescue.c     going on when most voters are gone
  *   survey.c     the leader's look at all nodes: members, voters and the phase
  *   switch.c     entering and leaving a group; committed values take effect
  *   apply.c      the view (roles, slots, epochs) from the metadata
  *   modes.c      the rows of struct mode
  *   promotion.c  failover and restart;  moves.c: slots;  stopping.c: SIGTERM;  joining.c
+ *   loss.c       a shard whose primary will not return: recovery, and known loss
  *   tenure.c     leases;  fence.c: confirming that none runs any more
  *   requests.c   sending requests, and keeping those of others
  *   names.c      members' names, and who is gone
@@ -51,6 +53,8 @@ time_ms group_silence_wanted_ms(const struct cluster *cluster);
 bool group_tenure_is_mine(const struct cluster *cluster, const struct tenure *tenure);
 bool group_is_started(const struct cluster *cluster);
 uint64_t group_version(const struct cluster *cluster); /* of the value that it can pass on */
+/* This node has voted for a rescue, and does not have its value yet. */
+bool group_is_closed(const struct cluster *cluster);
 void group_review_at(struct cluster *cluster, time_ms due_ms); /* at the latest */
 /* Fills in the common part. Nothing is sent if `peer` is NULL, this node, or cannot be reached. */
 void group_send(struct cluster *cluster, struct peer *peer, struct group_message *message);
@@ -67,6 +71,7 @@ const struct voter_config *group_electing_config(const struct cluster *cluster);
 
 /* --- core.c --- */
 void known_value_fini(struct known_value *known);
+void known_value_learn(struct known_value *known, struct consensus_value *value); /* may be NULL */
 void core_create(struct cluster *cluster, struct consensus_store *store);
 void core_create_empty(struct cluster *cluster);
 void core_destroy(struct cluster *cluster);
@@ -161,6 +166,21 @@ bool joining_admits(struct cluster *cluster, const struct cluster_message *messa
                     bool is_ordered);
 void joining_follow(struct cluster *cluster, struct peer *primary, enum event_kind why);
 void joining_review(struct cluster *cluster);
+
+/* --- loss.c --- */
+/* The member is gone, and no process with its node id runs any more. */
+bool loss_member_has_vanished(const struct cluster *cluster, const struct metadata_member *member);
+/* The cluster is a cache, and has waited long enough for this node. */
+bool loss_is_given_up(const struct cluster *cluster, const struct peer *peer);
+void loss_review(struct cluster *cluster); /* sets `terms.is_recovery` and `terms.accepts_loss` */
+
+/* --- rescue.c --- */
+/* The group cannot commit any more. False: all are heard, and none has a value to go on from. */
+bool rescue_try(struct cluster *cluster);
+void rescue_on_message(struct cluster *cluster, struct peer *sender,
+                       const struct group_message *message);
+void rescue_review(struct cluster *cluster);
+void rescue_clear(struct cluster *cluster); /* all but the promise */
 
 /* --- modes.c, apply.c, switch.c --- */
 const struct mode *mode_row(enum cluster_mode kind);

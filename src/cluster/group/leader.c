@@ -128,7 +128,7 @@ void leading_review(struct cluster *cluster)
 {
     struct group *group = cluster->group;
     struct consensus_view view = consensus_view(group->core);
-    if (!view.may_propose) return;
+    if (!view.may_propose || group_is_closed(cluster)) return;
     const struct consensus_value *accepted = group->accepted.value;
     ensure(accepted == view.store->accepted);
     /* No cluster counts so far; a faulty member has sent this. No node could read a later one. */

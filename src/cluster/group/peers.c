@@ -66,6 +66,14 @@ uint64_t group_version(const struct cluster *cluster)
         .version;
 }
 
+bool group_is_closed(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    if (group->rescue.promised == 0 || group->core == NULL) return false;
+    const struct consensus_value *accepted = consensus_view(group->core).store->accepted;
+    return consensus_value_stamp(accepted).version < group->rescue.promised;
+}
+
 void group_review_at(struct cluster *cluster, time_ms due_ms)
 {
     if (IS_CLASSIC(cluster)) return;
@@ -177,7 +185,7 @@ const struct voter_config *group_electing_config(const struct cluster *cluster)
 bool group_has_quorum(const struct cluster *cluster)
 {
     const struct voter_config *config = group_config(cluster);
-    if (config == NULL || cluster->group->is_forked) return false;
+    if (config == NULL || cluster->group->is_forked || group_is_closed(cluster)) return false;
     config = group_electing_config(cluster);
     if (count_heard(cluster, config) >= voter_config_majority(config)) return true;
     struct consensus_view view = consensus_view(cluster->group->core);

@@ -28,21 +28,6 @@ static void request_promotion(struct cluster *cluster, const struct metadata_sha
 
 /* --- a replica --- */
 
-/* Nothing newer can turn up: the primary was forgotten, and every other node of the shard runs. */
-static bool is_recovery(const struct cluster *cluster, const struct metadata_shard *shard)
-{
-    const struct metadata *metadata = group_metadata(cluster);
-    if (shard->state != SHARD_VACANT || metadata_find_member(metadata, &shard->primary.node))
-        return false;
-    PEERS_EACH(cluster, peer)
-    {
-        if (peer == cluster->me || !peer->is_member || !peers_share_shard(peer, cluster->me))
-            continue;
-        if (!peer_is_connected(peer) || !peer_is_healthy(peer)) return false;
-    }
-    return true;
-}
-
 static bool has_all_writes(const struct cluster *cluster, const struct metadata_shard *shard)
 {
     const struct offer *offer = &cluster->group->pause_offer;
@@ -52,12 +37,11 @@ static bool has_all_writes(const struct cluster *cluster, const struct metadata_
            cluster->facts.offset >= offer->offset;
 }
 
-static void review_replica(struct cluster *cluster, const struct metadata_shard *shard)
+static void review_replica(struct cluster *cluster, const struct metadata_shard *shard,
+                           bool was_recovery)
 {
     struct group *group = cluster->group;
     const struct election *election = &cluster->election;
-    bool was_recovery = cluster->terms.is_recovery;
-    cluster->terms.is_recovery = is_recovery(cluster, shard);
     if (election->state != ELECTION_IDLE) {
         bool has_quorum = group_has_quorum(cluster);
         if (!has_quorum || cluster->terms.is_recovery != was_recovery)
@@ -113,7 +97,7 @@ static void review_pause(struct cluster *cluster, const struct metadata_shard *s
 
 static void review_primary(struct cluster *cluster, const struct metadata_shard *shard)
 {
-    cluster->terms.is_recovery = cluster->terms.may_be_promoted = false;
+    cluster->terms.may_be_promoted = false;
     review_pause(cluster, shard);
     if (group_is_started(cluster)) return;
     group_review_at(cluster, cluster->now_ms + REPEAT_MS);
@@ -131,10 +115,12 @@ static void review_primary(struct cluster *cluster, const struct metadata_shard 
 void promotion_review(struct cluster *cluster)
 {
     const struct metadata_shard *shard = group_my_shard(cluster);
+    bool was_recovery = cluster->terms.is_recovery;
+    loss_review(cluster);
     if (shard == NULL) cluster->terms.may_be_promoted = false;
     if (shard == NULL) return;
     if (peer_is_replica(cluster->me))
-        review_replica(cluster, shard);
+        review_replica(cluster, shard, was_recovery);
     else
         review_primary(cluster, shard);
 }

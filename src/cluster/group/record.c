@@ -3,6 +3,7 @@
  *   eir-self-formed  yes
  *   eir-store        STORE-ID:ANSWERED
  *   eir-group        NUMBER:STANDING:VERSION, the version that the view in this file has reached
+ *   eir-rescue       the highest ballot of a rescue of that group that this node has voted for
  *
  * While the file names a group that has not ended, the node stays in it, with or without its
  * metadata file. In classic mode it might serve beside a successor. */
@@ -73,4 +74,18 @@ bool group_read_record(struct cluster *cluster, struct bytes text)
         return true;
     }
     return false;
+}
+
+void group_write_rescue(const struct cluster *cluster, struct buffer *into)
+{
+    uint64_t promised = cluster->group->rescue.promised;
+    if (promised != 0) buffer_printf(into, "%llu", (unsigned long long)promised);
+}
+
+bool group_read_rescue(struct cluster *cluster, struct bytes text)
+{
+    uint64_t promised;
+    if (!number_parse_unsigned(text, &promised) || promised >= STAMP_NUMBER_MAX) return false;
+    cluster->group->rescue.promised = promised;
+    return true;
 }

@@ -13,6 +13,8 @@ bool group_serves(const struct cluster *cluster, const char **why_not)
         *why_not = "This node has seen two different metadata with one version";
     else if (group->awaited_until_ms != 0)
         *why_not = "The cluster has formed, and is electing its voters";
+    else if (group_is_loss_known(cluster) && !cluster->terms.accepts_loss)
+        *why_not = lineage_why_known_loss;
     else if (is_primary && group_metadata(cluster) == NULL)
         *why_not = "This node waits for the cluster's metadata from a voter";
     else if (is_primary && shard != NULL && !group_tenure_is_mine(cluster, &shard->primary))

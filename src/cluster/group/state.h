@@ -74,6 +74,18 @@ struct slot_move_state {
     struct slot_set stray;    /* their keys are deleted when this node starts as primary */
 };
 
+struct rescue {
+    uint64_t promised;        /* in nodes.conf: the highest ballot that this node has voted for */
+    struct node_id candidate; /* whose that is; none after a restart */
+    time_ms patient_until_ms; /* so long it leaves the rescue to that one */
+    struct known_value base;  /* the accepted value, while there is no quorum */
+    uint64_t ballot;          /* of this node; 0: it does not stand */
+    bool *votes;              /* owned; for that ballot, by member of `base` */
+    time_ms asked_ms;
+    time_ms unfit_ms;       /* since when all are heard, and no candidate is fit; 0: not so */
+    struct node_id awaited; /* as last logged */
+};
+
 struct group {
     /* In nodes.conf. */
     enum group_standing standing;
@@ -103,6 +115,7 @@ struct group {
     time_ms quorum_ms; /* when there was last a quorum */
     time_ms looked_ms; /* when ending.c last walked over the nodes */
     bool is_quorum_loss_logged;
+    struct rescue rescue;
 
     uint16_t told_flags; /* of the status that all were last told */
     bool is_applicant, knows_incapable;
@@ -124,6 +137,7 @@ struct group {
     uint64_t promotion_revision; /* that this replica has last named in a promotion */
     enum takeover_reason takeover;
     bool is_recovering;
+    bool is_loss_known; /* this replica has found that its shard has no copy left */
     uint64_t recoveries;
     struct node_id place;        /* the primary that this node has asked to follow */
     enum event_kind place_cause; /* EVENT_FOLLOWS_* */

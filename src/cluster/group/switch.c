@@ -59,7 +59,7 @@ void switch_enter(struct cluster *cluster, uint64_t number, enum group_standing 
     consensus_value_assign(&group->last_value, NULL);
     group->number = number;
     group->answered = MAX(group->answered, number);
-    group->applied_version = 0;
+    group->applied_version = group->rescue.promised = 0;
     group->is_named = standing == STANDING_IN;
     core_create_empty(cluster);
     change_standing(cluster, standing);
@@ -71,6 +71,9 @@ static void forget_group(struct cluster *cluster)
     struct group *group = cluster->group;
     requests_clear(cluster);
     core_destroy(cluster);
+    rescue_clear(cluster);
+    group->rescue.promised = 0;
+    group->is_loss_known = false;
     group->lease = (struct tenure_lease){ 0 };
     group->pause_revision = group->promotion_revision = 0;
     group->pause_offer.from = (struct node_id){ { 0 } };
@@ -172,15 +175,6 @@ void group_reset(struct cluster *cluster)
 
 /* --- new values --- */
 
-static void learn(struct known_value *known, struct consensus_value *value)
-{
-    known_value_fini(known);
-    if (value == NULL) return;
-    known->value = consensus_value_share(value);
-    enum err err = metadata_read(consensus_value_bytes(value), &known->metadata);
-    ensure(!err); /* every value is checked before the core gets it */
-}
-
 static void absorb_accepted(struct cluster *cluster, struct consensus_value *accepted)
 {
     struct group *group = cluster->group;
@@ -191,7 +185,7 @@ static void absorb_accepted(struct cluster *cluster, struct consensus_value *acc
     struct voter_identity me = group_identity(cluster);
     if (accepted != NULL && voter_config_find(&accepted->config, &me) < 0) accepted = NULL;
     if (accepted == group->accepted.value) return;
-    learn(&group->accepted, accepted);
+    known_value_learn(&group->accepted, accepted);
     tenure_on_accepted(cluster);
     group_review_soon(cluster);
 }
@@ -288,7 +282,7 @@ static void absorb_committed(struct cluster *cluster, struct consensus_value *co
     struct group *group = cluster->group;
     bool was_started = group_is_started(cluster);
     consensus_value_assign(&group->previous, group->committed.value);
-    learn(&group->committed, committed);
+    known_value_learn(&group->committed, committed);
     const struct metadata *metadata = group->committed.metadata;
     enum group_phase phase = metadata->group.phase;
     if (group->previous == NULL ||

@@ -40,7 +40,8 @@ void tenure_on_accepted(struct cluster *cluster)
     const struct known_value *accepted = &cluster->group->accepted;
     (void)tenure_lease_until_ms(cluster); /* this node's grant to itself, up to this moment */
     PEERS_EACH(cluster, peer) peer->lease.tenure_token = 0;
-    for (size_t i = 0; accepted->value != NULL && i < accepted->metadata->shard_count; i++) {
+    bool grants = accepted->value != NULL && !group_is_closed(cluster);
+    for (size_t i = 0; grants && i < accepted->metadata->shard_count; i++) {
         const struct metadata_shard *shard = &accepted->metadata->shards[i];
         struct peer *primary = peers_find(cluster, &shard->primary.node);
         if (primary != NULL) primary->lease.tenure_token = token_of(cluster, accepted, shard);

@@ -52,6 +52,9 @@ enum cluster_plant {
     PLANT_REFUSAL_BY_NEW_STORE,  /* a refusal counts from a store that the value does not name */
     PLANT_LOST_STORE_IS_CLASSIC, /* a node without its metadata file starts in classic mode */
     PLANT_NO_WAIT_AFTER_OFF,     /* classic votes are cast while leases of the group may run */
+    /* Rescue. */
+    PLANT_RESCUE_BY_SOME,   /* a rescuer does not wait for members that it cannot reach */
+    PLANT_HEARING_THE_GONE, /* a node that has voted for a rescue takes a value from before it */
 };
 
 /* Everything may change at run time through cluster_configure. */

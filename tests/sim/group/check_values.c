@@ -2,8 +2,9 @@
  *
  *   one-history          nodes that show one version of a group show one value, and terms rise
  *                        with versions
- *   commit-on-disk       a value is on the disks of the voters that commit it before it takes
- * effect no-classic-election  no replica wins by classic votes while a group is on
+ *   rescue-keeps-commits a rescue goes on from every value that one of its voters ever applies
+ *   commit-on-disk       a value is on the disks of its voters before it takes effect
+ *   no-classic-election  no replica wins by classic votes while a group is on
  *   no-classic-member    a member leaves a group that is on only when that has ended
  *   order-answered       a pending order gets one answer, in time */
 #include "sim/world.h"
@@ -64,7 +65,8 @@ static bool group_has_lost_majority(const struct sim *sim, const struct group_re
         if (sim->nodes[i].core != NULL) cluster_group_view(sim->nodes[i].core, &view);
         if (view.store == NULL || view.group_number != record->group.number) continue;
         const struct consensus_value *accepted = view.store->accepted;
-        if (accepted != NULL && has_lost_majority(sim, &accepted->config)) return true;
+        if (accepted == NULL || accepted->stamp.version < record->rescue_ballot) continue;
+        if (has_lost_majority(sim, &accepted->config)) return true;
     }
     return false;
 }
@@ -105,7 +107,7 @@ void check_abandon_ordered(struct sim *sim)
 {
     sim->checker.lease_holds = false;
     for (size_t i = 0; i < sim->group.group_count; i++)
-        sim->group.groups[i].may_be_abandoned = true;
+        sim->group.groups[i].may_be_abandoned = sim->group.groups[i].is_abandon_ordered = true;
 }
 
 void check_group_fini(struct sim *sim)
@@ -152,16 +154,26 @@ static void check_on_disk(struct sim *sim, const struct group_record *record,
              (unsigned long long)value->stamp.version, holders, value->config.count);
 }
 
+static bool has_any_left(const struct sim *sim, const struct group_record *record)
+{
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (sim->nodes[i].group.left_number == record->group.number) return true;
+    return false;
+}
+
 static void note_last_value(struct sim *sim, struct group_record *record, struct sim_node *node,
                             const struct consensus_value *value)
 {
     check_on_disk(sim, record, node, value);
-    size_t count = (size_t)value->stamp.version + 1;
-    record->values = memory_realloc(record->values, count * sizeof(struct consensus_value *));
-    while (record->value_count < count) record->values[record->value_count++] = NULL;
+    /* A rescue may undo commits, and the group works again unless it was given up meanwhile. */
+    const struct consensus_value *last = group_last_value(record);
+    bool is_rescue = last != NULL && last->stamp.version < record->rescue_ballot &&
+                     value->stamp.version >= record->rescue_ballot;
+    if (is_rescue)
+        record->may_be_abandoned = record->is_abandon_ordered || has_any_left(sim, record);
     struct metadata *metadata;
     ensure(metadata_read(consensus_value_bytes(value), &metadata) == ERR_NONE);
-    if (record->metadata != NULL) check_moved_slots(sim, record->metadata, metadata);
+    if (record->metadata != NULL && !is_rescue) check_moved_slots(sim, record->metadata, metadata);
     if (record->metadata != NULL) metadata_destroy(record->metadata);
     record->metadata = metadata;
     record->group = metadata->group;
@@ -171,14 +183,24 @@ static void note_last_value(struct sim *sim, struct group_record *record, struct
 
 static bool fits_history(const struct group_record *record, const struct consensus_value *value)
 {
-    for (size_t version = 0; version < record->value_count; version++) {
-        const struct consensus_value *other = record->values[version];
-        if (other == NULL) continue;
+    for (size_t i = 0; i < record->value_count; i++) {
+        const struct consensus_value *other = record->values[i];
+        uint64_t version = other->stamp.version;
         if (version == value->stamp.version) return consensus_value_equal(other, value);
         bool is_earlier = version < value->stamp.version;
         if (is_earlier != (stamp_compare(other->stamp, value->stamp) < 0)) return false;
     }
     return true;
+}
+
+static void keep_value(struct group_record *record, struct consensus_value *value)
+{
+    size_t at = record->value_count, size = sizeof(struct consensus_value *);
+    while (at > 0 && record->values[at - 1]->stamp.version > value->stamp.version) at--;
+    if (at > 0 && record->values[at - 1]->stamp.version == value->stamp.version) return;
+    record->values = memory_realloc(record->values, (record->value_count + 1) * size);
+    memmove(record->values + at + 1, record->values + at, (record->value_count++ - at) * size);
+    record->values[at] = consensus_value_share(value);
 }
 
 static void check_committed(struct sim *sim, struct sim_node *node, const struct group_view *view)
@@ -191,10 +213,31 @@ static void check_committed(struct sim *sim, struct sim_node *node, const struct
                  node->index, (unsigned long long)value->stamp.version);
         return;
     }
-    bool is_last = value->stamp.version >= record->value_count;
+    bool is_last = value->stamp.version > consensus_value_stamp(group_last_value(record)).version;
     if (is_last) note_last_value(sim, record, node, value);
-    consensus_value_assign(&record->values[value->stamp.version], value);
+    keep_value(record, value);
     if (is_last) note_lost_majorities(sim);
+}
+
+static void check_rescue(struct sim *sim, const struct sim_node *node,
+                         const struct group_view *view)
+{
+    struct group_record *record = record_of(sim, &view->metadata->group);
+    uint64_t ballot = view->rescue_ballot;
+    const struct consensus_value *accepted = view->store->accepted;
+    bool is_rescuer = accepted->stamp.version == ballot &&
+                      voter_config_find(&accepted->config, &view->store->me) >= 0;
+    if (is_rescuer && ballot > record->rescue_ballot) {
+        record->rescue_ballot = ballot;
+        record->rescue_base = node->group.accepted;
+    }
+    struct stamp applied = view->store->committed->stamp;
+    if (ballot != record->rescue_ballot || applied.version >= ballot) return;
+    if (stamp_compare(applied, record->rescue_base) > 0 && !sim->group.was_rolled_back)
+        sim_fail(sim, "rescue-keeps-commits",
+                 "node %u applies version %llu, and has voted for a rescue from version %llu",
+                 node->index, (unsigned long long)applied.version,
+                 (unsigned long long)record->rescue_base.version);
 }
 
 /* A node in classic mode shows no value, so `off` is seen while it is only accepted. */
@@ -236,6 +279,7 @@ void check_group_step(struct sim *sim, struct sim_node *node)
     if (view.group_number != seen->group_number) seen->accepted = (struct stamp){ 0 };
     bool is_new = view.group_number != seen->group_number || view.version != seen->version;
     if (is_new && view.store != NULL && view.metadata != NULL) check_committed(sim, node, &view);
+    if (view.rescue_ballot != 0 && view.metadata != NULL) check_rescue(sim, node, &view);
     if (view.store != NULL) look_for_off(sim, node, &view);
     if (seen->mode != MODE_CLASSIC && view.mode == MODE_CLASSIC) {
         seen->left_number = seen->group_number;

@@ -30,6 +30,35 @@ void fault_back_without_store(struct sim *sim, const struct fault *fault)
     sim_restart(sim, fault->a, RESTART_WITH_DATA);
 }
 
+void fault_crash_voters(struct sim *sim, const struct fault *fault)
+{
+    const struct group_record *record = group_in_force(sim);
+    if (record == NULL || sim->node_count > 64) return;
+    const struct voter_config *config = &group_last_value(record)->config;
+    unsigned count = voter_config_majority(config) + (fault->number == 1 && config->count > 3);
+    for (unsigned i = 0; i < count; i++) {
+        struct sim_node *voter =
+            group_node_of(sim, &config->voters[(fault->a + i) % config->count]);
+        if (voter == NULL) continue;
+        node_die(sim, voter, fault->b % 2);
+        sim->group.doomed |= (uint64_t)1 << voter->index;
+    }
+}
+
+void fault_replace_voters(struct sim *sim, const struct fault *fault)
+{
+    for (uint32_t i = 0; i < MIN(sim->node_count, 64u); i++) {
+        if (!(sim->group.doomed >> i & 1) || sim->nodes[i].state != NODE_DOWN) continue;
+        if (sim->nodes[i].options.member_name[0] != 0 && fault->mask >> i % 32 * 2 & 3) {
+            sim_restart(sim, i, RESTART_WIPED);
+            continue;
+        }
+        sim_lose_store(sim, i, fault->mask % 2);
+        sim_restart(sim, i, RESTART_WITH_DATA);
+    }
+    sim->group.doomed = 0;
+}
+
 void fault_set_step_trap(struct sim *sim, const struct fault *fault)
 {
     unsigned most = fault->number % 2 ? 12 : 12 * sim->member_count;

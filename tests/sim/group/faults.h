@@ -8,6 +8,8 @@
 uint32_t fault_aim(struct sim *sim, const struct fault *fault); /* the node that it hits now */
 void fault_crash_many(struct sim *sim, const struct fault *fault);
 void fault_back_without_store(struct sim *sim, const struct fault *fault);
+void fault_crash_voters(struct sim *sim, const struct fault *fault);
+void fault_replace_voters(struct sim *sim, const struct fault *fault);
 void fault_set_step_trap(struct sim *sim, const struct fault *fault);
 void fault_cut_pairs(struct sim *sim, const struct fault *fault);
 void fault_say_no(struct sim *sim, const struct fault *fault);

@@ -87,6 +87,24 @@ static time_ms draw_moment(const struct history *history, struct prng *prng)
     }
 }
 
+/* A rescue begins a heartbeat timeout after the loss, or when the voters return. */
+static void draw_lost_voters(struct history *history, struct prng *prng)
+{
+    const struct sim_options *options = &history->options;
+    time_ms silence_ms =
+        options->silence_timeout_ms > 0 ? options->silence_timeout_ms : options->node_timeout_ms;
+    for (uint64_t left = 1 + prng_below(prng, 3); left > 0; left--) {
+        if (history->fault_count + 2 > HISTORY_FAULTS_MAX) return;
+        struct fault *fault =
+            draw_fault(history, prng, FAULT_VOTERS_LOST, draw_moment(history, prng));
+        fault->duration_ms = 1 + fault->duration_ms / 4;
+        time_ms begins_ms = fault->at_ms + MAX(fault->duration_ms, silence_ms);
+        history->active_ms = MAX(history->active_ms, begins_ms + 2000);
+        if (prng_chance(prng, 2, 3))
+            draw_fault(history, prng, FAULT_STEP_TRAP, begins_ms + prng_between(prng, 0, 300));
+    }
+}
+
 void group_history_draw(struct history *history, uint64_t seed)
 {
     struct prng prng;
@@ -114,6 +132,7 @@ void group_history_draw(struct history *history, uint64_t seed)
         at_ms += prng_chance(&prng, 1, 2) ? fault->duration_ms : 0;
         draw_fault(history, &prng, FAULT_STEP_TRAP, MAX(at_ms - 1, 0));
     }
+    if (options->loses_voters) draw_lost_voters(history, &prng);
 }
 
 /* --- the operator --- */

@@ -43,11 +43,14 @@ struct group_node {
 /* A group, as far as any node has shown it. */
 struct group_record {
     struct metadata_group group;
-    struct consensus_value **values; /* owned; the committed ones, by version; NULL: not seen */
+    struct consensus_value **values; /* owned; the committed ones, sorted by version */
     size_t value_count;
     struct metadata *metadata; /* owned; of the last value */
     bool may_be_off;           /* a node has accepted `off` */
     bool may_be_abandoned;     /* by order, or because most voters have lost their stores */
+    bool is_abandon_ordered;
+    uint64_t rescue_ballot;   /* of the last rescue; 0: there was none */
+    struct stamp rescue_base; /* of the value from which that goes on */
 };
 
 /* The process that could last acknowledge writes to a sample slot, and by which right. */
@@ -88,6 +91,7 @@ struct group_world {
     bool death_is_evident;             /* all that died then closed their links in order */
     time_us unserved_us[SAMPLE_SLOTS]; /* since when each could have had a writer; 0: it has */
     struct step_trap trap;
+    uint64_t doomed; /* a bit for each voter that FAULT_VOTERS_LOST has crashed */
 };
 
 #endif

@@ -1,0 +1,288 @@
+/* Rescue: when so many voters are gone that no majority remains, the other members go on.
+ *
+ * It is an election in which every member that is not gone must vote. A candidate draws a ballot, a
+ * number far above all terms and versions. A member votes if the candidate's accepted value is at
+ * least as new as its own. It saves the ballot first, and is *closed* from then on: it takes and
+ * sends nothing of the consensus protocol below that ballot, and grants no lease. With all votes,
+ * the candidate commits its accepted value again, with the ballot as term and version, and itself
+ * as the sole voter. The ordinary rules then choose voters and replace the primaries that are gone.
+ *
+ * - No earlier voters can commit or grant any more, whichever they are: all are gone or closed.
+ * - Every commit that a remaining node has acted on is in the candidate's value. So a primary that
+ *   remains keeps its tenure: it would know of a successor that has served, or that one is gone
+ *   with all that followed it.
+ * - Of two rescues, the later one begins from the value of the earlier, unless only gone nodes have
+ *   that.
+ *
+ * A vote is never taken back. If the group turns out to work after all, the closed member asks all
+ * others to vote, and that rescue opens it again. */
+#include "cluster/group/internal.h"
+
+/* Ballots are multiples of this, and at least so far above what the candidate knows. So they are
+ * also above what gone nodes have committed unheard. */
+#define BALLOT_STEP 1000000
+#define ASK_MS      200
+#define PATIENCE_MS 2000 /* with another candidate that has stopped asking */
+
+static const struct consensus_store *own_store(const struct cluster *cluster)
+{
+    return consensus_view(cluster->group->core).store;
+}
+
+static struct stamp own_stamp(const struct cluster *cluster)
+{
+    return consensus_value_stamp(own_store(cluster)->accepted);
+}
+
+static void stop_standing(struct rescue *rescue)
+{
+    memory_free(rescue->votes);
+    rescue->votes = NULL;
+    rescue->ballot = 0;
+}
+
+void rescue_clear(struct cluster *cluster)
+{
+    struct rescue *rescue = &cluster->group->rescue;
+    stop_standing(rescue);
+    known_value_fini(&rescue->base);
+    *rescue = (struct rescue){ .promised = rescue->promised };
+}
+
+static void promise(struct cluster *cluster, uint64_t ballot, const struct peer *candidate)
+{
+    struct rescue *rescue = &cluster->group->rescue;
+    ensure(ballot > rescue->promised && ballot > own_stamp(cluster).version);
+    if (!group_is_closed(cluster) || !node_id_equal(&rescue->candidate, &candidate->id))
+        cluster_emit(cluster, EVENT_RESCUE_VOTED, .node = event_peer(candidate));
+    rescue->promised = ballot;
+    rescue->candidate = candidate->id;
+    cluster_save_first(cluster);
+    tenure_on_accepted(cluster);
+    cluster_changed(cluster);
+}
+
+/* --- who must vote --- */
+
+/* The metadata of the accepted value; NULL: there is none. A closed node accepts no other. */
+static const struct metadata *update_base(struct cluster *cluster)
+{
+    struct rescue *rescue = &cluster->group->rescue;
+    struct consensus_value *accepted = own_store(cluster)->accepted;
+    if (accepted != rescue->base.value) {
+        stop_standing(rescue);
+        known_value_learn(&rescue->base, accepted);
+    }
+    return rescue->base.metadata;
+}
+
+/* A member that has only lost its store is needed: it may be a primary by a lost commit. */
+static bool is_needed(const struct cluster *cluster, const struct metadata_member *member)
+{
+    const struct peer *peer = peers_find(cluster, &member->identity.node);
+    if (peer == cluster->me || loss_member_has_vanished(cluster, member)) return false;
+    if (IS_PLANTED(cluster, PLANT_RESCUE_BY_SOME)) return !group_peer_is_silent(cluster, peer);
+    const struct voter_config *config = &cluster->group->rescue.base.value->config;
+    for (unsigned i = 0; i < config->count; i++)
+        if (node_id_equal(&config->voters[i].node, &member->identity.node)) return true;
+    return !loss_is_given_up(cluster, peer);
+}
+
+/* A vote closes a node until the rescue is complete, so none begins that would have to wait. */
+static const struct metadata_member *find_unheard(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    const struct metadata *base = group->rescue.base.metadata;
+    for (size_t i = 0; base != NULL && i < base->member_count; i++) {
+        if (!is_needed(cluster, &base->members[i])) continue;
+        const struct peer *peer = peers_find(cluster, &base->members[i].identity.node);
+        if (group_peer_is_silent(cluster, peer) || peer->group.status_ms < group->quorum_ms)
+            return &base->members[i];
+    }
+    return NULL;
+}
+
+/* --- the candidate --- */
+
+/* If nodes.conf is newer than the value, this node has acted on a commit that the value lacks. */
+static bool can_rescue(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    const struct known_value *base = &group->rescue.base;
+    if (base->value == NULL || consensus_view(group->core).has_stopped) return false;
+    return base->value->stamp.version >= group->applied_version &&
+           base->metadata->group.phase != GROUP_PREPARING &&
+           metadata_find_member(base->metadata, &cluster->me->id) != NULL;
+}
+
+static void complete(struct cluster *cluster)
+{
+    struct group *group = cluster->group;
+    struct rescue *rescue = &group->rescue;
+    struct metadata *metadata = metadata_clone(rescue->base.metadata);
+    unsigned remaining = 1;
+    for (size_t i = 0; i < metadata->member_count; i++) remaining += rescue->votes[i];
+    cluster_emit(cluster, EVENT_RESCUED, .count = remaining,
+                 .total = (int64_t)metadata->member_count,
+                 .offset = (int64_t)rescue->base.value->stamp.version);
+    /* If the end of the group was proposed, it would leave gone primaries to classic mode. */
+    metadata->group.phase = GROUP_ON;
+    metadata->leader = cluster->me->id;
+    metadata_find_member(metadata, &cluster->me->id)->identity = group_identity(cluster);
+    struct buffer data = { 0 };
+    metadata_write(metadata, &data);
+    metadata_destroy(metadata);
+    struct consensus_effects effects = { 0 };
+    consensus_rescue(group->core, rescue->ballot, buffer_bytes(&data), cluster->now_ms, &effects);
+    core_perform(cluster, &effects);
+    buffer_fini(&data);
+    rescue_clear(cluster);
+}
+
+static void count_votes(struct cluster *cluster)
+{
+    const struct rescue *rescue = &cluster->group->rescue;
+    if (!can_rescue(cluster) || rescue->ballot <= own_store(cluster)->term) return;
+    const struct metadata *base = rescue->base.metadata;
+    for (size_t i = 0; i < base->member_count; i++)
+        if (!rescue->votes[i] && is_needed(cluster, &base->members[i])) return;
+    complete(cluster);
+}
+
+static void ask(struct cluster *cluster)
+{
+    struct rescue *rescue = &cluster->group->rescue;
+    rescue->asked_ms = cluster->now_ms;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer->group.number != cluster->group->number) continue;
+        group_send(cluster, peer,
+                   &(struct group_message){ .type = GROUP_RESCUE_ASK,
+                                            .token = rescue->ballot,
+                                            .stamp = own_stamp(cluster) });
+    }
+}
+
+/* A closed node stands even if it cannot win: that calls the node with the newest value. */
+static void stand(struct cluster *cluster, uint64_t above)
+{
+    struct rescue *rescue = &cluster->group->rescue;
+    const struct metadata *base = update_base(cluster);
+    above = MAX(MAX(above, rescue->promised), cluster->group->applied_version);
+    above = MAX(MAX(above, own_store(cluster)->term), own_stamp(cluster).version);
+    uint64_t ballot = (above / BALLOT_STEP + 2) * BALLOT_STEP;
+    if (ballot >= STAMP_NUMBER_MAX) return;
+    stop_standing(rescue);
+    promise(cluster, ballot, cluster->me);
+    rescue->ballot = ballot;
+    if (base != NULL) rescue->votes = memory_alloc_zero(base->member_count * sizeof(bool));
+    ask(cluster);
+    group_review_soon(cluster);
+}
+
+static void on_vote(struct cluster *cluster, const struct peer *sender,
+                    const struct group_message *message)
+{
+    struct rescue *rescue = &cluster->group->rescue;
+    const struct metadata *base = update_base(cluster);
+    if (rescue->ballot == 0 || message->token < rescue->ballot || !can_rescue(cluster)) return;
+    const struct metadata_member *member = metadata_find_member(base, &sender->id);
+    if (member == NULL) return;
+    if (message->token > rescue->ballot || !node_id_equal(&message->node, &cluster->me->id)) {
+        stand(cluster, message->token);
+        return;
+    }
+    if (!rescue->votes[member - base->members]) group_review_soon(cluster);
+    rescue->votes[member - base->members] = true;
+}
+
+/* --- a voter --- */
+
+/* Of two candidates with one value, that with the smaller id goes on. */
+static bool is_fit(const struct cluster *cluster, const struct peer *candidate, struct stamp stamp)
+{
+    const struct group *group = cluster->group;
+    if (stamp.version == 0 || stamp.version < group->applied_version) return false;
+    int order = stamp_compare(stamp, own_stamp(cluster));
+    if (order != 0) return order > 0;
+    bool is_rival = group->rescue.ballot != 0 && can_rescue(cluster);
+    return !is_rival || node_id_compare(&candidate->id, &cluster->me->id) < 0;
+}
+
+/* An unfit candidate gets no answer. It hears of a better one, or the group is abandoned. */
+static void on_ask(struct cluster *cluster, struct peer *sender,
+                   const struct group_message *message)
+{
+    struct rescue *rescue = &cluster->group->rescue;
+    const struct metadata *base = update_base(cluster);
+    uint64_t ballot = message->token;
+    if (ballot <= own_stamp(cluster).version || ballot % BALLOT_STEP != 0) return;
+    if (!is_fit(cluster, sender, message->stamp)) {
+        bool has_candidate = rescue->ballot != 0 || cluster->now_ms < rescue->patient_until_ms;
+        if (!has_candidate && can_rescue(cluster) && metadata_find_member(base, &sender->id))
+            stand(cluster, ballot);
+        return;
+    }
+    stop_standing(rescue);
+    rescue->patient_until_ms = cluster->now_ms + PATIENCE_MS;
+    if (ballot > rescue->promised) promise(cluster, ballot, sender);
+    group_send(cluster, sender,
+               &(struct group_message){ .type = GROUP_RESCUE_VOTE,
+                                        .token = rescue->promised,
+                                        .node = rescue->candidate });
+}
+
+void rescue_on_message(struct cluster *cluster, struct peer *sender,
+                       const struct group_message *message)
+{
+    if (cluster->group->standing != STANDING_IN || message->token >= STAMP_NUMBER_MAX) return;
+    if (message->type == GROUP_RESCUE_ASK)
+        on_ask(cluster, sender, message);
+    else
+        on_vote(cluster, sender, message);
+}
+
+/* --- reviews --- */
+
+static void log_wait(struct cluster *cluster, const struct metadata_member *member)
+{
+    struct rescue *rescue = &cluster->group->rescue;
+    if (node_id_equal(&rescue->awaited, &member->identity.node)) return;
+    rescue->awaited = member->identity.node;
+    struct event_node node = event_peer(peers_find(cluster, &rescue->awaited));
+    node.id = rescue->awaited.hex;
+    cluster_emit(cluster, EVENT_RESCUE_AWAITS, .node = node);
+}
+
+bool rescue_try(struct cluster *cluster)
+{
+    struct rescue *rescue = &cluster->group->rescue;
+    ensure(cluster->group->standing == STANDING_IN);
+    (void)update_base(cluster);
+    const struct metadata_member *unheard = find_unheard(cluster);
+    if (unheard != NULL) log_wait(cluster, unheard);
+    if (unheard != NULL || cluster->now_ms < rescue->patient_until_ms) {
+        rescue->unfit_ms = 0;
+        return true;
+    }
+    bool is_able = can_rescue(cluster);
+    if (rescue->ballot == 0 && (is_able || group_is_closed(cluster))) stand(cluster, 0);
+    if (is_able) return true;
+    if (rescue->unfit_ms == 0) rescue->unfit_ms = cluster->now_ms;
+    return cluster->now_ms - rescue->unfit_ms < PATIENCE_MS;
+}
+
+void rescue_review(struct cluster *cluster)
+{
+    struct rescue *rescue = &cluster->group->rescue;
+    if (rescue->base.value == NULL && rescue->ballot == 0) return;
+    if (group_has_quorum(cluster)) {
+        rescue_clear(cluster);
+        return;
+    }
+    (void)update_base(cluster);
+    if (rescue->ballot != 0) count_votes(cluster);
+    if (rescue->ballot == 0) return;
+    if (cluster->now_ms - rescue->asked_ms >= ASK_MS) ask(cluster);
+    group_review_at(cluster, rescue->asked_ms + ASK_MS);
+}
