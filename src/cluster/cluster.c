@@ -301,7 +301,7 @@ static void (*const handlers[])(struct cluster *, const struct cluster_event *) 
     [CLUSTER_SUSPENDED] = on_suspended,
     [CLUSTER_METADATA_SAVED] = group_on_saved,
     [CLUSTER_KEYS_CHECKED] = group_on_keys_checked,
-    [CLUSTER_LOAD_MEASURED] = on_timeout,
+    [CLUSTER_LOAD_MEASURED] = group_on_load,
 };
 
 void cluster_step(struct cluster *cluster, const struct cluster_event *event,

@@ -434,6 +434,14 @@ static void order_abandon(struct cluster *cluster, const struct cluster_order *o
         refuse(answer, "ERR This node is not in consensus mode");
 }
 
+static void order_for_planner(struct cluster *cluster, const struct cluster_order *order,
+                              struct cluster_answer *answer)
+{
+    ensure(order->type >= ORDER_SCALE);
+    order_refuse(answer, "ERR This command needs consensus mode, which is off: %s",
+                 group_classic_reason(cluster));
+}
+
 static void order_transfer(struct cluster *cluster, const struct cluster_order *order,
                            struct cluster_answer *answer)
 {
@@ -459,6 +467,13 @@ static void (*const handlers[])(struct cluster *, const struct cluster_order *,
     [ORDER_GRANT_SLOTS] = order_transfer,
     [ORDER_CLAIM_SLOTS] = order_transfer,
     [ORDER_ABANDON] = order_abandon,
+    [ORDER_SCALE] = order_for_planner,
+    [ORDER_DRAIN] = order_for_planner,
+    [ORDER_UNDRAIN] = order_for_planner,
+    [ORDER_PAUSE_PLAN] = order_for_planner,
+    [ORDER_PIN] = order_for_planner,
+    [ORDER_UNPIN] = order_for_planner,
+    [ORDER_SURVEY] = order_for_planner,
 };
 
 /* A reshard tells every node of every slot, one after the other. Only the two primaries that it

@@ -192,15 +192,22 @@ static const struct config_row rows[] = {
       .max = 16384, .flags = CONFIG_IMMUTABLE | CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
       .text = "Number of primaries for automatic cluster formation; 0 leaves formation to the "
               "operator.",
-      .more = "It must be the same on all nodes. Automatic failover needs at least three "
-              "nodes, or three primaries with cluster-consensus no, because a majority must "
-              "vote." },
+      .more = "It must be the same on all nodes that form the cluster. The cluster grows when "
+              "most members have been restarted with a higher value; only CLUSTER SCALE shrinks "
+              "it. Automatic failover needs at least three nodes, or three primaries with "
+              "cluster-consensus no, because a majority must vote." },
     { .name = "cluster-replicas-per-shard", .kind = &config_int,
       CONFIG_FIELD(cluster_replicas_per_shard), .preset = "0", .max = 100,
       .flags = CONFIG_IMMUTABLE | CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
       .text = "Number of replicas per primary for automatic cluster formation.",
       .more = "Formation needs shards x (replicas + 1) nodes. Nodes that join later become "
-              "replicas of primaries that lack one." },
+              "replicas of primaries that lack one. A higher value takes effect as one of "
+              "cluster-shards does." },
+    { .name = "cluster-rebalance", .kind = &config_bool, CONFIG_FIELD(cluster_rebalance),
+      .preset = "no", .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
+      .text = "Moves slots automatically to even out the memory of the shards.",
+      .more = "It takes effect when most members have it, and needs consensus mode. CLUSTER PLAN "
+              "shows what it would move, also while it is off." },
     { .name = "cluster-secret", .kind = &config_list, CONFIG_FIELD(cluster_secret), .preset = "",
       .flags = CONFIG_OURS | CONFIG_SECRET, .area = CONFIG_AREA_SECRET,
       .text = "One or two shared secrets that authenticate nodes on the cluster bus. A node "

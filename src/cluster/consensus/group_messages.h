@@ -21,6 +21,9 @@ enum group_message_type {
     GROUP_RELEASE_REFUSED, /* slots: their owner has keys in them */
     GROUP_RESCUE_ASK,      /* token: the ballot; stamp: of the sender's accepted value */
     GROUP_RESCUE_VOTE,     /* token: the highest ballot that it has voted for; node: whose */
+    GROUP_REPORT_ASK,      /* token: 1 if the load is wanted too */
+    GROUP_REPORT,          /* body: a member's report (planner/messages.h) */
+    GROUP_STEP,            /* body: a step of the planner, for the node that carries it out */
     GROUP_MESSAGE_END
 };
 

@@ -107,6 +107,31 @@ static bool apply_raise_epoch(const struct change *change)
     return true;
 }
 
+/* Slots that move between shards without a mark are an operator's, or move for balance. They rest,
+ * and if a shard is added or emptied that way, the planner must not undo it. Call it before the
+ * move. */
+static void keep_shape(const struct change *change)
+{
+    struct metadata *metadata = change->metadata;
+    struct metadata_shape *shape = &metadata->shape;
+    const struct slot_set *slots = &change->request->slots;
+    if (shape->wanted.shards == 0) return;
+    bool keeps_slots = false, has_marks = false;
+    for (unsigned slot = 0; slot < SLOT_COUNT && !keeps_slots; slot++)
+        keeps_slots =
+            metadata->owners[slot] == index_of(change, change->shard) && !slot_set_has(slots, slot);
+    if (change->target != NULL && change->target->mark == MARK_NONE &&
+        !metadata_shard_has_slots(metadata, change->target))
+        shape->wanted.shards = (uint16_t)MIN(shape->wanted.shards + 1, SHAPE_SHARDS_MAX);
+    if (change->shard != NULL && change->shard->mark == MARK_NONE && !keeps_slots)
+        shape->wanted.shards = (uint16_t)MAX(shape->wanted.shards - 1, 1);
+    for (size_t i = 0; i < metadata->shard_count; i++)
+        has_marks |= metadata->shards[i].mark != MARK_NONE;
+    if (has_marks || change->shard == NULL || change->target == NULL) return;
+    for (size_t i = 0; i < sizeof(slots->bits); i++) shape->resting.bits[i] |= slots->bits[i];
+    shape->resting_version = change->context->version;
+}
+
 /* A serving source holds the slots at the revision that is named; a vacant one cannot write. The
  * primary of one that is being fenced knows of neither. */
 static bool apply_move_slots(const struct change *change)
@@ -119,6 +144,7 @@ static bool apply_move_slots(const struct change *change)
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (slot_set_has(&request->slots, slot) && owners[slot] != index_of(change, change->shard))
             return false;
+    keep_shape(change);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (slot_set_has(&request->slots, slot)) owners[slot] = index_of(change, change->target);
     if (change->target == NULL) return true;
@@ -171,6 +197,58 @@ static bool apply_remove_member(const struct change *change)
     return true;
 }
 
+static bool apply_reshape(const struct change *change)
+{
+    struct metadata_shape *shape = &change->metadata->shape;
+    const struct reshape *reshape = &change->request->reshape;
+    const uint8_t *bits = change->request->slots.bits;
+    switch (reshape->kind) {
+    case RESHAPE_SCALE:
+        if (reshape->size.shards == 0) return false;
+        shape->wanted = reshape->size;
+        return true;
+    case RESHAPE_DRAIN:
+    case RESHAPE_UNDRAIN:
+        if (change->member == NULL) return false;
+        change->member->is_draining = reshape->kind == RESHAPE_DRAIN;
+        if (change->member->is_draining && shape->wanted.shards == 0) shape->wanted = reshape->size;
+        return true;
+    case RESHAPE_PAUSE:
+        shape->pause_s = reshape->pause_s;
+        shape->pause_version = change->context->version;
+        return true;
+    case RESHAPE_PIN:
+    case RESHAPE_UNPIN:
+        for (size_t i = 0; i < sizeof(shape->pinned.bits); i++) {
+            shape->pinned.bits[i] &= (uint8_t)~bits[i];
+            if (reshape->kind == RESHAPE_PIN) shape->pinned.bits[i] |= bits[i];
+        }
+        return true;
+    case RESHAPE_KIND_COUNT: break;
+    }
+    ensure_unreachable();
+}
+
+bool reshape_holds(const struct metadata *metadata, const struct metadata_request *request,
+                   uint64_t old_version)
+{
+    const struct metadata_shape *shape = &metadata->shape;
+    enum reshape_kind kind = request->reshape.kind;
+    ensure(request->type == REQUEST_RESHAPE);
+    if (kind == RESHAPE_SCALE) return shape_size_equal(shape->wanted, request->reshape.size);
+    if (kind == RESHAPE_PAUSE)
+        return shape->pause_version > old_version && shape->pause_s == request->reshape.pause_s;
+    if (kind == RESHAPE_DRAIN || kind == RESHAPE_UNDRAIN) {
+        const struct metadata_member *member = metadata_find_member(metadata, &request->node);
+        return member != NULL && member->is_draining == (kind == RESHAPE_DRAIN);
+    }
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        bool is_pinned = slot_set_has(&shape->pinned, slot);
+        if (slot_set_has(&request->slots, slot) && is_pinned != (kind == RESHAPE_PIN)) return false;
+    }
+    return true;
+}
+
 static const struct {
     bool (*apply)(const struct change *change);
     bool touches_members;
@@ -183,6 +261,7 @@ static const struct {
     [REQUEST_JOIN_SHARD] = { apply_join_shard, false },
     [REQUEST_NEW_SHARD] = { apply_new_shard, false },
     [REQUEST_REMOVE_MEMBER] = { apply_remove_member, true },
+    [REQUEST_RESHAPE] = { apply_reshape, true },
 };
 
 /* --- revisions --- */
@@ -249,6 +328,7 @@ enum request_verdict request_apply(struct metadata *metadata,
  *
  *   | type 1 | group 8 | shard | target | members' revision 8 | node | incarnation 8 |
  *   | promotion 1 | position 16 | new shard | slots |
+ *   | only in a REQUEST_RESHAPE: kind 1 | shards 2 | replicas 2 | pause 4 |
  *
  * A shard is an optional id and a revision. */
 
@@ -268,6 +348,19 @@ void put_request(struct buffer *into, const struct metadata_request *request)
     put_number(into, request->position.offset, 8);
     put_optional_id(into, &request->new_shard);
     put_slots(into, &request->slots);
+    if (request->type != REQUEST_RESHAPE) return;
+    put_number(into, request->reshape.kind, 1);
+    put_shape_size(into, request->reshape.size);
+    put_number(into, request->reshape.pause_s, 4);
+}
+
+static void take_reshape(struct cursor *cursor, struct reshape *reshape)
+{
+    uint64_t kind = take_number(cursor, 1);
+    if (kind >= RESHAPE_KIND_COUNT) cursor->failed = true;
+    if (!cursor->failed) reshape->kind = (enum reshape_kind)kind;
+    reshape->size = take_shape_size(cursor);
+    reshape->pause_s = (uint32_t)take_number(cursor, 4);
 }
 
 void take_request(struct cursor *cursor, struct metadata_request *request)
@@ -287,6 +380,7 @@ void take_request(struct cursor *cursor, struct metadata_request *request)
     request->position.offset = take_number(cursor, 8);
     take_optional_id(cursor, &request->new_shard);
     take_slots(cursor, &request->slots);
+    if (type == REQUEST_RESHAPE) take_reshape(cursor, &request->reshape);
     if (type < REQUEST_CANCEL || type >= REQUEST_TYPE_END || promotion >= PROMOTION_KIND_COUNT)
         cursor->failed = true;
     if (cursor->failed) return;

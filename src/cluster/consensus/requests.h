@@ -21,6 +21,7 @@ enum metadata_request_type {
     REQUEST_JOIN_SHARD,    /* shard, node, target. The primary of an empty shard takes all along */
     REQUEST_NEW_SHARD,     /* shard, node, incarnation, new_shard: a replica leaves for that */
     REQUEST_REMOVE_MEMBER, /* members_revision, node, and shard if it is in one */
+    REQUEST_RESHAPE,       /* members_revision, which covers the shape too; reshape, node, slots */
     REQUEST_TYPE_END
 };
 
@@ -50,6 +51,7 @@ struct metadata_request {
     struct shard_position position;
     struct node_id new_shard;
     struct slot_set slots;
+    struct reshape reshape;
 };
 
 /* What the leader adds. */
@@ -74,6 +76,10 @@ enum request_verdict request_apply(struct metadata *metadata,
 /* Whether these committed metadata, at least as new as those that the request was made from, end
  * the doubt about it. They then show its outcome, and no copy of it can be applied any more. */
 bool request_is_settled(const struct metadata *committed, const struct metadata_request *request);
+
+/* Whether the metadata show the effect of a REQUEST_RESHAPE that was made after this version. */
+bool reshape_holds(const struct metadata *metadata, const struct metadata_request *request,
+                   uint64_t old_version);
 
 /* Changes that the leader makes by itself. Each gives what it touches a new revision. */
 

@@ -1,7 +1,7 @@
 /* The encoding of the shape.
  *
- *   | wanted: shards 2, replicas 2 | spent options 2, 2 | pause 4, version 8 |
- *   | resting: version 8, slots | pinned slots |
+ *   | wanted: shards 2, replicas 2 | spent options 2, 2 | rebalances 1 |
+ *   | pause 4, version 8 | resting: version 8, slots | pinned slots |
  *   | n 4 | n x (shard 2, mark 1) | n 4 | n x draining member 2 |
  *
  * Shards and members are named by their index, in ascending order. */
@@ -24,7 +24,7 @@ struct shape_size take_shape_size(struct cursor *cursor)
 
 static bool is_blank(const struct metadata_shape *shape)
 {
-    return (shape->wanted.shards | shape->wanted.replicas) == 0 &&
+    return !shape->rebalances && (shape->wanted.shards | shape->wanted.replicas) == 0 &&
            (shape->spent_options.shards | shape->spent_options.replicas) == 0 &&
            (shape->pause_s | shape->pause_version | shape->resting_version) == 0 &&
            slot_set_is_empty(&shape->resting) && slot_set_is_empty(&shape->pinned);
@@ -41,6 +41,7 @@ void put_shape(struct buffer *into, const struct metadata *metadata)
     if (is_blank(shape) && marked + draining == 0) return;
     put_shape_size(into, shape->wanted);
     put_shape_size(into, shape->spent_options);
+    put_number(into, shape->rebalances, 1);
     put_number(into, shape->pause_s, 4);
     put_number(into, shape->pause_version, 8);
     put_number(into, shape->resting_version, 8);
@@ -71,6 +72,7 @@ void take_shape(struct cursor *cursor, struct metadata *metadata)
     struct metadata_shape *shape = &metadata->shape;
     shape->wanted = take_shape_size(cursor);
     shape->spent_options = take_shape_size(cursor);
+    shape->rebalances = take_bool(cursor);
     shape->pause_s = (uint32_t)take_number(cursor, 4);
     shape->pause_version = take_stamp_number(cursor);
     shape->resting_version = take_stamp_number(cursor);

@@ -21,12 +21,18 @@ struct shape_size {
     uint16_t replicas; /* of each shard */
 };
 
+static inline bool shape_size_equal(struct shape_size a, struct shape_size b)
+{
+    return a.shards == b.shards && a.replicas == b.replicas;
+}
+
 struct metadata_shape {
     /* No shards: none is declared, and the planner does nothing. */
     struct shape_size wanted;
     /* Members' options up to these have had their effect. They do not undo a later CLUSTER SCALE.
      */
     struct shape_size spent_options;
+    bool rebalances; /* most members have cluster-rebalance yes */
     /* Clocks differ, so each node measures both periods from when it first saw that version. */
     uint32_t pause_s; /* CLUSTER PAUSE-PLAN; 0: not paused */
     uint64_t pause_version;
@@ -35,7 +41,7 @@ struct metadata_shape {
     struct slot_set pinned;   /* never moved by the planner */
 };
 
-/* An operator's change. The comments name the fields of the request that each uses. */
+/* An operator's change. The comments name the fields that each uses, here or in the request. */
 enum reshape_kind {
     RESHAPE_SCALE,   /* size */
     RESHAPE_DRAIN,   /* node; size, which is declared if none is */
@@ -44,6 +50,12 @@ enum reshape_kind {
     RESHAPE_PIN,     /* slots */
     RESHAPE_UNPIN,   /* slots */
     RESHAPE_KIND_COUNT
+};
+
+struct reshape {
+    enum reshape_kind kind;
+    struct shape_size size;
+    uint32_t pause_s;
 };
 
 struct metadata;

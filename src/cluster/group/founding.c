@@ -125,6 +125,7 @@ static struct metadata *metadata_of_view(struct cluster *cluster, uint64_t numbe
     group.is_self_formed = group_find_saying(cluster, GROUP_IS_SELF_FORMED) != NULL;
     struct metadata *metadata = metadata_create(&group);
     metadata->highest_epoch = epochs_highest(cluster);
+    metadata->shape.spent_options = group_size_of_options(cluster);
     add_members(cluster, metadata);
     add_shards(cluster, metadata, true);
     add_shards(cluster, metadata, false);

@@ -1,6 +1,6 @@
 /* Consensus mode's entry points: the start, messages, and the review that ends each of them. */
 #include "cluster/consensus/delta.h"
-#include "cluster/group/internal.h"
+#include "cluster/group/planning.h"
 
 #define IDLE_REVIEW_MS 1000
 #define FETCH_PAUSE_MS 50
@@ -23,6 +23,7 @@ void group_init(struct cluster *cluster)
     /* Not from the generator: a cluster that never uses consensus draws the same as without it. */
     if (group->store_id == 0) group->store_id = hash_integer(cluster->incarnation) | 1;
     group->answered = MAX(group->answered, group->number);
+    member_reports_clear(cluster);
     cluster->me->is_witness = cluster->options.is_witness;
     switch_set_mode(cluster);
 }
@@ -80,6 +81,8 @@ void group_destroy(struct cluster *cluster)
     requests_clear(cluster);
     rescue_clear(cluster);
     core_destroy(cluster);
+    member_reports_clear(cluster);
+    memory_free(cluster->group->planning);
     consensus_value_destroy(cluster->group->last_value);
     memory_free(cluster->group);
 }
@@ -103,6 +106,7 @@ static void review_group(struct cluster *cluster)
     moves_review(cluster);
     requests_review(cluster);
     fence_review(cluster);
+    member_reports_review(cluster);
 }
 
 void group_on_deadline(struct cluster *cluster)
@@ -217,6 +221,13 @@ static void on_message_of_group(struct cluster *cluster, struct peer *sender,
         break;
     case GROUP_RESCUE_ASK:
     case GROUP_RESCUE_VOTE: rescue_on_message(cluster, sender, message); break;
+    case GROUP_REPORT_ASK:
+    case GROUP_REPORT:
+        if (is_on) member_reports_on_message(cluster, sender, message);
+        break;
+    case GROUP_STEP:
+        if (is_on) steps_on_message(cluster, sender, message->body);
+        break;
     case GROUP_MESSAGE_END: ensure_unreachable();
     }
 }
@@ -282,6 +293,7 @@ void group_on_facts(struct cluster *cluster, const struct cluster_facts *before)
     bool is_news = before->is_stopping != facts->is_stopping ||
                    status_is_unsynced(cluster, before) != status_is_unsynced(cluster, facts);
     if (is_news || is_requesting) group_review_soon(cluster);
+    member_reports_on_facts(cluster);
 }
 
 void group_on_configure(struct cluster *cluster)

@@ -27,6 +27,9 @@ void group_on_link(struct cluster *cluster, const struct peer *peer); /* one has
 /* --- peers.c --- */
 void group_review_soon(struct cluster *cluster);
 bool group_has_quorum(const struct cluster *cluster);
+/* With a declared shape the planner places all nodes, and none moves by itself. */
+bool group_has_shape(const struct cluster *cluster);
+const char *group_classic_reason(const struct cluster *cluster); /* a clause in lower case */
 
 /* --- status.c --- */
 /* This replica would not stand by itself. Other nodes say so by GROUP_IS_UNSYNCED. */
@@ -47,6 +50,9 @@ bool group_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer
 /* --- moves.c --- */
 void group_on_keys_checked(struct cluster *cluster, const struct cluster_event *event);
 
+/* --- member_reports.c --- */
+void group_on_load(struct cluster *cluster, const struct cluster_event *event);
+
 /* --- switch.c --- */
 /* Both do nothing in classic mode, and the first returns false then. */
 bool group_abandon(struct cluster *cluster, const char *cause);
@@ -64,6 +70,7 @@ struct group_order {
     time_ms passed_ms;        /* when it was last passed to the owner of its slots */
     bool has_acted;           /* something was requested for it */
     uint64_t old_epoch;       /* BUMPEPOCH: the config epoch that is to be raised */
+    uint64_t old_version;     /* of the metadata, when a change of the shape was first requested */
     struct node_id new_shard; /* REPLICATE NO ONE */
 };
 

@@ -3,6 +3,7 @@
  *   group.c      takes events; reviews everything below when something has changed
  *   orders.c     operators' commands, as requests
  *   leader.c     what the leader proposes
+ *   planning.h   names the files around the planner
  *   founding.c   switching on;  ending.c: learning of an end that was not committed here
  *   rescue.c     going on when most voters are gone
  *   survey.c     the leader's look at all nodes: members, voters and the phase
@@ -50,6 +51,7 @@ struct metadata_shard *group_my_shard(const struct cluster *cluster);   /* in th
 const struct voter_config *group_config(const struct cluster *cluster); /* committed, or NULL */
 time_ms group_silence_ms(const struct cluster *cluster);
 time_ms group_silence_wanted_ms(const struct cluster *cluster);
+struct shape_size group_size_of_options(const struct cluster *cluster);
 bool group_tenure_is_mine(const struct cluster *cluster, const struct tenure *tenure);
 bool group_is_started(const struct cluster *cluster);
 uint64_t group_version(const struct cluster *cluster); /* of the value that it can pass on */
@@ -212,5 +214,16 @@ struct voter_step survey_voters(struct cluster *cluster, const struct metadata *
                                 const struct voter_config *config);
 struct voter_config survey_first_voters(struct cluster *cluster, const struct metadata *metadata);
 void leading_review(struct cluster *cluster);
+
+/* --- member_reports.c, planning.c, shape_orders.c --- */
+void member_reports_on_commit(struct cluster *cluster);
+void member_reports_on_facts(struct cluster *cluster);
+void member_reports_review(struct cluster *cluster);
+void member_reports_clear(struct cluster *cluster);
+/* For a draft that has no change yet. */
+void planning_review(struct cluster *cluster, struct draft *draft);
+bool shape_is_order(const struct cluster_order *order);
+enum order_progress shape_order_step(struct cluster *cluster, struct group_order *pending,
+                                     struct cluster_answer *answer);
 
 #endif

@@ -63,6 +63,7 @@ void joining_follow(struct cluster *cluster, struct peer *primary, enum event_ki
 {
     struct group *group = cluster->group;
     ensure(primary != cluster->me);
+    if (group_has_shape(cluster)) return;
     group->place = primary->id;
     group->place_cause = why;
     group->place_until_ms = cluster->now_ms + PLACE_MS;

@@ -149,6 +149,8 @@ void leading_review(struct cluster *cluster)
         if (is_on && !draft.has_changed)
             step = survey_voters(cluster, draft.base, &accepted->config);
     }
+    if (is_on && !view.must_propose && !draft.has_changed && step.type == VOTERS_STAY)
+        planning_review(cluster, &draft);
     if (step.type == VOTERS_HAND_OVER)
         core_hand_over(cluster, step.successor.store_id != 0 ? &step.successor : NULL);
     if (view.must_propose || draft.has_changed || step.type == VOTERS_CHANGE)

@@ -255,7 +255,7 @@ static bool needs_commit(const struct cluster_order *order)
     if (order->type == ORDER_FAILOVER) return order->failover == FAILOVER_TAKEOVER;
     if (order->type == ORDER_SET_SLOT)
         return order->set_slot == SET_SLOT_NODE && !order->is_replicated;
-    return always[order->type];
+    return always[order->type] || shape_is_order(order);
 }
 
 bool group_takes_order(const struct cluster *cluster, const struct cluster_order *order)
@@ -284,8 +284,6 @@ bool group_refuses_order(const struct cluster *cluster, const struct cluster_ord
         order_refuse(answer, "ERR A witness (cluster-voter-only) takes no slots and no replicas");
     else if (is_import && !order->is_replicated && request_is_open(cluster, PURPOSE_PLACE))
         order_refuse(answer, "TRYAGAIN This node is about to become a replica");
-    else if (order->type >= ORDER_SCALE && order->type <= ORDER_SURVEY)
-        order_refuse(answer, "ERR This command needs consensus mode");
     else if (is_active && order->type == ORDER_TAKE_SLOTS)
         order_refuse(answer, "ERR The cluster has switched to consensus mode");
     /* In the replication stream it changes nothing: the commit moves the slot and closes it. */
@@ -299,6 +297,7 @@ static enum order_progress advance(struct cluster *cluster, struct group_order *
     enum cluster_order_type type = pending->order.type;
     if (cluster->group->standing != STANDING_IN || group_metadata(cluster) == NULL)
         return ORDER_WAITS;
+    if (shape_is_order(&pending->order)) return shape_order_step(cluster, pending, answer);
     if (type == ORDER_FORGET) return forget(cluster, pending, answer);
     if (type == ORDER_SET_SLOT) return set_slot_node(cluster, pending, answer);
     if (type == ORDER_DEL_SLOTS || type == ORDER_FLUSH_SLOTS)

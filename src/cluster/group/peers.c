@@ -44,6 +44,14 @@ time_ms group_silence_ms(const struct cluster *cluster)
     return config != NULL ? config->silence_ms : group_silence_wanted_ms(cluster);
 }
 
+struct shape_size group_size_of_options(const struct cluster *cluster)
+{
+    const struct cluster_options *options = &cluster->options;
+    if (options->shards == 0) return (struct shape_size){ 0 };
+    return (struct shape_size){ (uint16_t)MIN(options->shards, SHAPE_SHARDS_MAX),
+                                (uint16_t)MIN(options->replicas_per_shard, SHAPE_REPLICAS_MAX) };
+}
+
 bool group_tenure_is_mine(const struct cluster *cluster, const struct tenure *tenure)
 {
     if (!node_id_equal(&tenure->node, &cluster->me->id)) return false;
@@ -72,6 +80,17 @@ bool group_is_closed(const struct cluster *cluster)
     if (group->rescue.promised == 0 || group->core == NULL) return false;
     const struct consensus_value *accepted = consensus_view(group->core).store->accepted;
     return consensus_value_stamp(accepted).version < group->rescue.promised;
+}
+
+bool group_has_shape(const struct cluster *cluster)
+{
+    const struct metadata *metadata = group_metadata(cluster);
+    return metadata != NULL && metadata->shape.wanted.shards > 0;
+}
+
+const char *group_classic_reason(const struct cluster *cluster)
+{
+    return cluster->group->reason;
 }
 
 void group_review_at(struct cluster *cluster, time_ms due_ms)

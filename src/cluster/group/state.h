@@ -144,6 +144,7 @@ struct group {
     time_ms place_until_ms;
     time_ms resetting_until_ms; /* CLUSTER RESET waits no longer to give up the vote */
     time_ms leaving_ms; /* since when only the vote keeps it from shutting down; 0: it does not */
+    struct planning *planning; /* owned; planning.h */
 
     /* The leader. */
     struct fence_confirmation *confirmations; /* owned */

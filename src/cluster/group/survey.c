@@ -198,11 +198,23 @@ void survey_phase(struct cluster *cluster, struct draft *draft)
 
 /* --- voters --- */
 
+/* It keeps its vote while it holds data, since the cluster cannot do without it until then. */
+static bool is_drained(const struct cluster *cluster, const struct node_id *node)
+{
+    const struct metadata *metadata = group_metadata(cluster);
+    const struct metadata_member *member =
+        metadata != NULL ? metadata_find_member(metadata, node) : NULL;
+    if (member == NULL || !member->is_draining) return false;
+    return member->is_witness ||
+           !metadata_shard_has_slots(metadata, &metadata->shards[member->shard]);
+}
+
 static bool is_being_removed(const struct cluster *cluster, const struct node_id *node)
 {
     const struct group *group = cluster->group;
     const struct peer *peer = peers_find(cluster, node);
     if (peer != NULL && group_peer_says(cluster, peer, GROUP_IS_RESETTING)) return true;
+    if (is_drained(cluster, node)) return true;
     for (size_t i = 0; i < group->kept_count; i++) {
         const struct metadata_request *request = &group->kept[i].request;
         if (request->type == REQUEST_REMOVE_MEMBER && node_id_equal(&request->node, node))

@@ -74,6 +74,7 @@ static void forget_group(struct cluster *cluster)
     rescue_clear(cluster);
     group->rescue.promised = 0;
     group->is_loss_known = false;
+    member_reports_clear(cluster);
     group->lease = (struct tenure_lease){ 0 };
     group->pause_revision = group->promotion_revision = 0;
     group->pause_offer.from = (struct node_id){ { 0 } };
@@ -290,6 +291,7 @@ static void absorb_committed(struct cluster *cluster, struct consensus_value *co
         group->config_committed_ms = cluster->now_ms;
     if (node_id_equal(&metadata->leader, &cluster->me->id)) disseminate(cluster);
     requests_on_commit(cluster);
+    member_reports_on_commit(cluster);
     if (phase == GROUP_ON || phase == GROUP_OFF) take_effect(cluster, was_started);
     tenure_on_committed(cluster); /* first: grants of the former voters count no more */
     tenure_on_accepted(cluster);  /* the view may have new nodes */

@@ -20,6 +20,7 @@
  * find each other through its gossip, and joins at the first answer of a member. */
 #include "cluster/state/rules.h"
 
+#include "cluster/group/group.h"
 #include "cluster/placement/rules.h"
 
 #define TICK_FORMATION_MS 50
@@ -388,6 +389,7 @@ static bool takes_places(const struct cluster *cluster)
 {
     const struct formation *formation = &cluster->formation;
     if (formation_is_open(cluster) || cluster->options.is_witness) return false;
+    if (group_has_shape(cluster)) return false;
     if (formation->membership == MEMBERSHIP_JOINED) return true;
     return formation->has_agreement && cluster->cluster_id != 0;
 }

@@ -28,6 +28,12 @@ enum step_action {
     STEP_ACTION_COUNT
 };
 
+/* The leader proposes a mark itself; the other steps are carried out by their `node`. */
+static inline bool step_is_mark(enum step_action action)
+{
+    return action <= STEP_UNMARK_SHARD;
+}
+
 enum step_reason {
     REASON_REPLICAS, /* a shard has too few or too many */
     REASON_DRAIN,
@@ -64,6 +70,7 @@ struct plan {
     unsigned missing_nodes; /* for the wanted shape */
     unsigned slots_to_move; /* until all shards that are filling or leaving are done */
     bool is_rebalancing;    /* most members have cluster-rebalance yes */
+    bool needs_loads;       /* more could be planned with the members' current loads */
     uint32_t pause_left_s;  /* while SHAPE_PAUSED; it may be PAUSE_FOR_EVER */
     struct slot_set pinned;
     struct slot_set hot; /* too busy or too large for a move to help; the notes say which */

@@ -209,6 +209,7 @@ void options_cluster(const struct node *node, struct cluster_options *options,
         .replica_no_failover = config->cluster_replica_no_failover,
         .consensus = consensus_of(config),
         .is_witness = config->cluster_voter_only,
+        .rebalances = config->cluster_rebalance,
         .has_secret = config->cluster_secret.count > 0 ||
                       (config->cluster_secret_file != NULL && config->cluster_secret_file[0] != 0),
         .has_password = options_has_password(node),

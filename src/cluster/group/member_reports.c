@@ -1,0 +1,391 @@
+/* Reports: what the planner needs to know of a member, and neither metadata nor gossip tell.
+ *
+ * A member sends its state to the leader when that changes, and now and then in case a message was
+ * lost. Its load takes work to measure, so that is sent only when asked for. A cluster without a
+ * shape, whose options ask for none, sends nothing. */
+#include "cluster/group/planning.h"
+
+#define REPORT_PERIOD_MS       5000
+#define CROWD_REPORT_PERIOD_MS 30000
+#define ASK_PAUSE_MS           200
+/* A node is replaced when it has been FAIL so long: for four node timeouts, if that is less. */
+#define LOST_MS 60000
+
+static uint32_t hash_text(const char *text)
+{
+    return (uint32_t)hash_bytes(&(struct hash_key){ { 0 } }, bytes_text(text)) | 1;
+}
+
+time_ms member_reports_load_period_ms(const struct cluster *cluster)
+{
+    return cluster->peer_count > CROWD ? CROWD_REPORT_PERIOD_MS : REPORT_PERIOD_MS;
+}
+
+/* --- the rows --- */
+
+static void note_period(struct period *period, uint64_t version, time_ms now_ms)
+{
+    if (period->version != version) *period = (struct period){ version, now_ms };
+}
+
+/* Both lists are sorted by id. */
+static void align_rows(struct planning *planning, const struct metadata *metadata)
+{
+    struct report_row *rows = memory_alloc_zero((metadata->member_count + 1) * sizeof(*rows));
+    size_t old = 0;
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        const struct node_id *node = &metadata->members[i].identity.node;
+        while (old < planning->row_count && node_id_compare(&planning->rows[old].node, node) < 0)
+            old++;
+        if (old < planning->row_count && node_id_equal(&planning->rows[old].node, node))
+            rows[i] = planning->rows[old];
+        rows[i].node = *node;
+    }
+    memory_free(planning->rows);
+    planning->rows = rows;
+    planning->row_count = metadata->member_count;
+}
+
+void member_reports_on_commit(struct cluster *cluster)
+{
+    struct planning *planning = cluster->group->planning;
+    const struct metadata *metadata = cluster->group->committed.metadata;
+    note_period(&planning->pause, metadata->shape.pause_version, cluster->now_ms);
+    note_period(&planning->resting, metadata->shape.resting_version, cluster->now_ms);
+    if (planning->rows != NULL) align_rows(planning, metadata);
+    planning->is_due = true;
+}
+
+void member_reports_clear(struct cluster *cluster)
+{
+    struct planning *planning = cluster->group->planning;
+    if (planning != NULL) {
+        memory_free(planning->rows);
+        memory_free(planning->slot_sizes);
+    }
+    cluster->group->planning = memory_realloc(planning, sizeof(*planning));
+    memset(cluster->group->planning, 0, sizeof(*planning));
+}
+
+struct report_row *member_reports_row(struct cluster *cluster, const struct node_id *node)
+{
+    struct planning *planning = cluster->group->planning;
+    const struct metadata *metadata = group_metadata(cluster);
+    const struct metadata_member *member = metadata_find_member(metadata, node);
+    if (member == NULL) return NULL;
+    if (planning->rows == NULL) align_rows(planning, metadata);
+    struct report_row *row = &planning->rows[member - metadata->members];
+    ensure(planning->row_count == metadata->member_count && node_id_equal(&row->node, node));
+    return row;
+}
+
+static uint64_t incarnation_of(const struct cluster *cluster, const struct peer *peer)
+{
+    return peer == cluster->me ? cluster->incarnation : peer->incarnation;
+}
+
+/* NULL unless it is about the process that runs now, and has not been silent for two periods. */
+static const struct report_row *find_row(const struct cluster *cluster, size_t index,
+                                         const struct peer *peer)
+{
+    const struct report_row *rows = cluster->group->planning->rows;
+    if (rows == NULL || peer == NULL || rows[index].state_ms == 0) return NULL;
+    if (cluster->now_ms - rows[index].state_ms > member_reports_load_period_ms(cluster) * 5 / 2)
+        return NULL;
+    return rows[index].incarnation == incarnation_of(cluster, peer) ? &rows[index] : NULL;
+}
+
+const struct member_state *member_reports_find_state(const struct cluster *cluster,
+                                                     size_t member_index)
+{
+    const struct node_id *node = &group_metadata(cluster)->members[member_index].identity.node;
+    const struct report_row *row = find_row(cluster, member_index, peers_find(cluster, node));
+    return row != NULL ? &row->state : NULL;
+}
+
+static uint64_t revision_of(const struct metadata *metadata, const struct metadata_member *member)
+{
+    return member->shard != NO_SHARD ? metadata->shards[member->shard].revision : 0;
+}
+
+static void take_sizes(struct planning *planning, const struct metadata *metadata, uint16_t shard,
+                       const struct member_report *report)
+{
+    if (planning->slot_sizes == NULL)
+        planning->slot_sizes = memory_alloc_zero(SLOT_COUNT * sizeof(*planning->slot_sizes));
+    struct cursor cursor = { .left = report->sizes };
+    unsigned first, last;
+    for (unsigned next = 0; slot_set_next_range(&report->slots, &next, &first, &last);) {
+        for (unsigned slot = first; slot <= last; slot++) {
+            uint32_t size = (uint32_t)take_number(&cursor, 4);
+            if (metadata->owners[slot] == shard) planning->slot_sizes[slot] = size;
+        }
+    }
+    ensure(cursor_end(&cursor) == ERR_NONE);
+}
+
+static void take_report(struct cluster *cluster, const struct peer *sender,
+                        const struct member_report *report)
+{
+    struct planning *planning = cluster->group->planning;
+    const struct metadata *metadata = group_metadata(cluster);
+    struct report_row *row = member_reports_row(cluster, &sender->id);
+    if (row == NULL) return;
+    if (row->incarnation != incarnation_of(cluster, sender))
+        *row = (struct report_row){ row->node, incarnation_of(cluster, sender) };
+    row->state = report->state;
+    row->state_ms = cluster->now_ms;
+    const struct metadata_member *member = metadata_find_member(metadata, &sender->id);
+    if (report->has_load && report->state.revision == revision_of(metadata, member)) {
+        row->load = report->load;
+        row->load_revision = report->state.revision;
+        row->load_ms = cluster->now_ms;
+        take_sizes(planning, metadata, member->shard, report);
+    }
+    planning->is_due = true;
+    group_review_at(cluster, cluster->now_ms + (cluster->peer_count > CROWD ? TICK_MS : 0));
+}
+
+/* --- this node's reports --- */
+
+bool member_reports_is_busy(const struct cluster *cluster)
+{
+    if (cluster->facts.exports_slots || cluster->facts.imports_slots) return true;
+    if (peer_is_primary(cluster->me) && cluster->move_count > 0) return true;
+    return cluster->transfer.role != TRANSFER_NONE || manual_is_running(cluster) ||
+           request_is_open(cluster, PURPOSE_PLACE) || !cluster->positions.has_facts ||
+           (peer_is_primary(cluster->me) && !cluster->me->is_witness && !group_is_started(cluster));
+}
+
+bool member_reports_is_synced(const struct cluster *cluster)
+{
+    const struct cluster_facts *facts = &cluster->facts;
+    return peer_is_replica(cluster->me) && position_is_attached(cluster) && facts->link_is_up &&
+           !facts->is_in_full_sync && !facts->has_diverged;
+}
+
+static struct member_state own_state(const struct cluster *cluster)
+{
+    const struct cluster_options *options = &cluster->options;
+    const struct metadata_shard *shard = group_my_shard(cluster);
+    struct member_state state = { .revision = shard != NULL ? shard->revision : 0,
+                                  .release = hash_text(EIR_VERSION) };
+    state.options = group_size_of_options(cluster);
+    if (member_reports_is_synced(cluster)) state.flags |= REPORT_IS_SYNCED;
+    if (member_reports_is_busy(cluster)) state.flags |= REPORT_IS_BUSY;
+    if (peer_is_primary(cluster->me) && cluster->me->slot_count == 0 && cluster->facts.has_keys)
+        state.flags |= REPORT_HAS_KEYS;
+    if (options->rebalances) state.flags |= REPORT_REBALANCES;
+    return state;
+}
+
+static void send_report(struct cluster *cluster, struct peer *receiver,
+                        const struct member_report *report)
+{
+    if (receiver == cluster->me) {
+        take_report(cluster, receiver, report);
+        return;
+    }
+    struct buffer body = { 0 };
+    member_report_write(report, &body);
+    group_send(cluster, receiver,
+               &(struct group_message){ .type = GROUP_REPORT, .body = buffer_bytes(&body) });
+    buffer_fini(&body);
+}
+
+static bool state_equal(const struct member_state *a, const struct member_state *b)
+{
+    return a->revision == b->revision && a->flags == b->flags &&
+           shape_size_equal(a->options, b->options);
+}
+
+void member_reports_review(struct cluster *cluster)
+{
+    struct planning *planning = cluster->group->planning;
+    const struct metadata *metadata = group_metadata(cluster);
+    if (metadata == NULL || !cluster->me->is_member) return;
+    struct member_state state = own_state(cluster);
+    bool is_wanted = metadata->shape.wanted.shards > 0 || cluster->options.rebalances ||
+                     (state.options.shards > 0 &&
+                      !shape_size_equal(state.options, metadata->shape.spent_options));
+    if (!is_wanted && planning->told_ms == 0) return;
+    bool is_news = planning->told_ms == 0 || !state_equal(&state, &planning->told) ||
+                   !node_id_equal(&metadata->leader, &planning->told_leader);
+    if (!is_news && cluster->now_ms - planning->told_ms < member_reports_load_period_ms(cluster))
+        return;
+    planning->told = state;
+    planning->told_leader = metadata->leader;
+    planning->told_ms = is_wanted ? cluster->now_ms : 0;
+    send_report(cluster, peers_find(cluster, &metadata->leader),
+                &(struct member_report){ .state = state });
+}
+
+void member_reports_on_facts(struct cluster *cluster)
+{
+    const struct planning *planning = cluster->group->planning;
+    if (planning->told_ms == 0 || group_metadata(cluster) == NULL) return;
+    struct member_state state = own_state(cluster);
+    if (!state_equal(&state, &planning->told)) group_review_soon(cluster);
+}
+
+static void answer(struct cluster *cluster, struct peer *asker, bool wants_load)
+{
+    struct planning *planning = cluster->group->planning;
+    struct member_state state = own_state(cluster);
+    send_report(cluster, asker, &(struct member_report){ .state = state });
+    if (!wants_load || !cluster->positions.has_facts) return;
+    unsigned at = 0;
+    while (at < planning->asker_count && !node_id_equal(&planning->askers[at], &asker->id)) at++;
+    if (at == ASKERS_MAX) return;
+    if (planning->asker_count == 0) planning->measured_revision = state.revision;
+    planning->askers[at] = asker->id;
+    planning->asker_count = MAX(planning->asker_count, at + 1);
+    effects_add(cluster, CLUSTER_MEASURE_LOAD)->needs_save = false;
+}
+
+static void put_sizes(const struct slot_set *slots, const uint64_t *slot_bytes, struct buffer *into)
+{
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        if (!slot_set_has(slots, slot)) continue;
+        uint64_t size = MIN(slot_bytes[slot], (uint64_t)(UINT32_MAX - 1) * SLOT_SIZE_UNIT);
+        put_number(into, (size + SLOT_SIZE_UNIT - 1) / SLOT_SIZE_UNIT, 4);
+    }
+}
+
+void group_on_load(struct cluster *cluster, const struct cluster_event *event)
+{
+    struct planning *planning = cluster->group->planning;
+    const struct cluster_load *load = event->load;
+    unsigned asker_count = planning->asker_count;
+    planning->asker_count = 0;
+    if (cluster->group->standing != STANDING_IN || group_metadata(cluster) == NULL) return;
+    struct member_report report = { .state = own_state(cluster), .has_load = true };
+    /* Slots may have come while it measured. Whoever still needs the load asks again. */
+    if (report.state.revision != planning->measured_revision) return;
+    if (peer_has_slots(cluster->me) && load->slot_bytes == NULL) return;
+    ensure(load->busiest_slot < SLOT_COUNT);
+    report.load =
+        (struct member_load){ MIN(load->used_bytes, LOAD_BYTES_MAX),
+                              MIN(load->limit_bytes, LOAD_BYTES_MAX), load->requests_per_s,
+                              load->busiest_requests_per_s, load->busiest_slot };
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (slot_owner(cluster, slot) == cluster->me) slot_set_add(&report.slots, slot);
+    struct buffer sizes = { 0 };
+    put_sizes(&report.slots, load->slot_bytes, &sizes);
+    report.sizes = buffer_bytes(&sizes);
+    for (unsigned i = 0; i < asker_count; i++)
+        send_report(cluster, peers_find(cluster, &planning->askers[i]), &report);
+    buffer_fini(&sizes);
+}
+
+void member_reports_on_message(struct cluster *cluster, struct peer *sender,
+                               const struct group_message *message)
+{
+    struct member_report report;
+    if (group_metadata(cluster) == NULL || !sender->is_member) return;
+    if (message->type == GROUP_REPORT_ASK)
+        answer(cluster, sender, message->token != 0);
+    else if (member_report_read(message->body, &report) == ERR_NONE)
+        take_report(cluster, sender, &report);
+}
+
+bool member_reports_ask(struct cluster *cluster, bool wants_loads, time_ms since_ms)
+{
+    const struct metadata *metadata = group_metadata(cluster);
+    bool is_any_missing = false;
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        const struct metadata_member *member = &metadata->members[i];
+        struct peer *peer = peers_find(cluster, &member->identity.node);
+        if (group_peer_is_silent(cluster, peer)) continue;
+        const struct report_row *known = find_row(cluster, i, peer);
+        uint64_t revision = revision_of(metadata, member);
+        bool lacks_load = wants_loads && !member->is_witness &&
+                          (known == NULL || known->load_ms == 0 || known->load_ms < since_ms ||
+                           known->load_revision != revision);
+        if (!lacks_load && known != NULL && known->state.revision == revision) continue;
+        is_any_missing = true;
+        struct report_row *row = member_reports_row(cluster, &peer->id);
+        bool is_new = row->asked_ms == 0 || (lacks_load && row->asked_ms <= row->load_ms);
+        if (!is_new && cluster->now_ms - row->asked_ms < ASK_PAUSE_MS) continue;
+        if (peer == cluster->me) answer(cluster, peer, lacks_load);
+        group_send(cluster, peer,
+                   &(struct group_message){ .type = GROUP_REPORT_ASK, .token = lacks_load });
+        row->asked_ms = cluster->now_ms;
+    }
+    return is_any_missing;
+}
+
+/* --- the planner's input --- */
+
+static enum planner_health health_of(const struct cluster *cluster, const struct peer *peer)
+{
+    if (peer == NULL) return HEALTH_LOST;
+    /* Gossip leaves out a node without an address, so a newcomer never hears of its FAIL. */
+    time_ms since_ms = peer_is_failed(peer)    ? peer->failed_ms
+                       : peer_is_suspect(peer) ? peer->ping_sent_ms
+                                               : 0;
+    bool is_silent = group_peer_is_silent(cluster, peer);
+    time_ms lost_ms = MIN(LOST_MS, 4 * cluster->options.node_timeout_ms);
+    if (is_silent && since_ms != 0 && cluster->now_ms - since_ms >= lost_ms) return HEALTH_LOST;
+    bool is_down =
+        is_silent || !peer_is_healthy(peer) || group_peer_says(cluster, peer, GROUP_IS_STOPPING);
+    return is_down ? HEALTH_DOWN : HEALTH_UP;
+}
+
+static struct planner_member describe(const struct cluster *cluster, size_t index, bool is_to_act,
+                                      bool *versions_differ)
+{
+    const struct metadata *metadata = group_metadata(cluster);
+    const struct metadata_member *entry = &metadata->members[index];
+    const struct peer *peer = peers_find(cluster, &entry->identity.node);
+    struct planner_member member = { .health = health_of(cluster, peer) };
+    if (entry->is_succeeded) member.health = HEALTH_LOST;
+    member.is_voter = voter_config_find(group_config(cluster), &entry->identity) >= 0;
+    if (peer == NULL) return member;
+    const char *zone = peer->texts != NULL ? peer->texts->zone : "";
+    member.zone = zone[0] != 0 ? hash_text(zone) : 0;
+    member.host = hash_text(peer->address.ip);
+    member.refuses_failover = (peer->flags & NODE_NOFAILOVER) != 0;
+    const struct report_row *row = find_row(cluster, index, peer);
+    uint64_t revision = revision_of(metadata, entry);
+    if (row == NULL || row->state.revision != revision) {
+        member.is_busy = is_to_act;
+        member.is_synced = !group_peer_says(cluster, peer, GROUP_IS_UNSYNCED);
+        return member;
+    }
+    *versions_differ |= row->state.release != cluster->group->planning->told.release &&
+                        cluster->group->planning->told_ms != 0;
+    member.is_synced = (row->state.flags & REPORT_IS_SYNCED) != 0;
+    member.has_keys = (row->state.flags & REPORT_HAS_KEYS) != 0;
+    member.is_busy = (row->state.flags & REPORT_IS_BUSY) != 0 ||
+                     (row->step_revision == revision && cluster->now_ms < row->step_until_ms);
+    member.load = row->load;
+    member.has_load = row->load_ms != 0 && row->load_revision == revision &&
+                      cluster->now_ms - row->load_ms <= 2 * member_reports_load_period_ms(cluster);
+    return member;
+}
+
+uint32_t member_reports_pause_left_s(const struct cluster *cluster)
+{
+    uint32_t pause_s = group_metadata(cluster)->shape.pause_s;
+    if (pause_s == PAUSE_FOR_EVER) return pause_s;
+    time_ms passed_s = (cluster->now_ms - cluster->group->planning->pause.began_ms) / 1000;
+    return pause_s - (uint32_t)MIN(passed_s, (time_ms)pause_s);
+}
+
+struct plan *member_reports_plan(const struct cluster *cluster, bool is_to_act)
+{
+    const struct planning *planning = cluster->group->planning;
+    struct planner_input input = { .metadata = group_metadata(cluster),
+                                   .slot_sizes = planning->slot_sizes,
+                                   .pause_left_s = member_reports_pause_left_s(cluster),
+                                   .rotation = planning->rotation };
+    size_t count = input.metadata->member_count;
+    struct planner_member *members = memory_alloc((count + 1) * sizeof(*members));
+    for (size_t i = 0; i < count; i++)
+        members[i] = describe(cluster, i, is_to_act, &input.versions_differ);
+    input.members = members;
+    struct plan *plan = planner_plan(&input);
+    memory_free(members);
+    return plan;
+}

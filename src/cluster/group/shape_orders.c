@@ -1,0 +1,81 @@
+/* Operators' commands about the shape. Each is one request.
+ *
+ * It is made even if this node's metadata show its effect already: they may be a commit behind, and
+ * the later of two commands must win. */
+#include "cluster/group/planning.h"
+
+#define SURVEY_MS 1000
+
+#define REFUSE(answer, ...) (order_refuse(answer, __VA_ARGS__), ORDER_IS_DONE)
+
+bool shape_is_order(const struct cluster_order *order)
+{
+    return order->type >= ORDER_SCALE && order->type <= ORDER_SURVEY;
+}
+
+static enum order_progress survey(struct cluster *cluster, const struct group_order *pending)
+{
+    /* Tools ask again and again, and a crowd must not measure all the time. */
+    time_ms since_ms = pending->began_ms;
+    if (cluster->peer_count > CROWD) since_ms -= member_reports_load_period_ms(cluster);
+    bool is_late = cluster->now_ms - pending->began_ms >= SURVEY_MS;
+    return !is_late && member_reports_ask(cluster, true, since_ms) ? ORDER_WAITS : ORDER_IS_DONE;
+}
+
+static unsigned count_assigned(const struct metadata *metadata)
+{
+    unsigned count = 0;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) count += metadata->owners[slot] != NO_SHARD;
+    return count;
+}
+
+static struct metadata_request request_for(const struct metadata *metadata,
+                                           const struct group_order *pending)
+{
+    static const enum reshape_kind kinds[ORDER_TYPE_COUNT] = {
+        [ORDER_SCALE] = RESHAPE_SCALE,     [ORDER_DRAIN] = RESHAPE_DRAIN,
+        [ORDER_UNDRAIN] = RESHAPE_UNDRAIN, [ORDER_PAUSE_PLAN] = RESHAPE_PAUSE,
+        [ORDER_PIN] = RESHAPE_PIN,         [ORDER_UNPIN] = RESHAPE_UNPIN,
+    };
+    const struct cluster_order *order = &pending->order;
+    struct metadata_request request = { .type = REQUEST_RESHAPE,
+                                        .members_revision = metadata->members_revision,
+                                        .node = order->id,
+                                        .slots = pending->slots };
+    request.reshape =
+        (struct reshape){ kinds[order->type], planner_wanted_size(metadata), order->pause_s };
+    if (order->type != ORDER_SCALE) return request;
+    ensure(order->shards >= 1 && order->shards <= SHAPE_SHARDS_MAX);
+    ensure(order->replicas <= SHAPE_REPLICAS_MAX);
+    request.reshape.size.shards = (uint16_t)order->shards;
+    if (order->replicas >= 0) request.reshape.size.replicas = (uint16_t)order->replicas;
+    return request;
+}
+
+enum order_progress shape_order_step(struct cluster *cluster, struct group_order *pending,
+                                     struct cluster_answer *answer)
+{
+    const struct cluster_order *order = &pending->order;
+    const struct metadata *metadata = group_metadata(cluster);
+    if (order->type == ORDER_SURVEY) return survey(cluster, pending);
+    if (pending->has_acted && request_is_open(cluster, PURPOSE_ORDER)) return ORDER_WAITS;
+    bool names_node = order->type == ORDER_DRAIN || order->type == ORDER_UNDRAIN;
+    if (names_node && metadata_find_member(metadata, &order->id) == NULL) {
+        if (peers_find(cluster, &order->id) != NULL) return ORDER_WAITS; /* until it is admitted */
+        return REFUSE(answer, "ERR Unknown node " ID_FORMAT, ID_TEXT(order->id));
+    }
+    struct metadata_request request = request_for(metadata, pending);
+    bool declares = order->type == ORDER_SCALE || order->type == ORDER_DRAIN;
+    if (declares && MAX(request.reshape.size.shards, 1u) > count_assigned(metadata))
+        return REFUSE(answer, "ERR The cluster has fewer assigned slots than shards");
+    if (!pending->has_acted) pending->old_version = group_version(cluster);
+    if (pending->has_acted && reshape_holds(metadata, &request, pending->old_version)) {
+        if (order->type == ORDER_SCALE)
+            cluster_emit(cluster, EVENT_SHAPE_DECLARED, .count = request.reshape.size.shards,
+                         .total = request.reshape.size.replicas, .cause = "CLUSTER SCALE was run");
+        return ORDER_IS_DONE;
+    }
+    pending->has_acted = true;
+    request_submit(cluster, PURPOSE_ORDER, &request);
+    return ORDER_WAITS;
+}

@@ -1,0 +1,200 @@
+/* The census: what the planner's input says of each shard and member, gathered in linear time. */
+#include "cluster/planner/internal.h"
+
+#include <stdlib.h>
+
+/* Comparisons of two members. They take about a fifth of a millisecond. */
+#define WORK_MAX  40000
+#define ZONES_MAX 16 /* that are told apart to break ties */
+
+/* Each outweighs all of the next, in a shard of any size. */
+#define COST_UNWANTED ((int64_t)1 << 40)
+#define COST_ZONE     ((int64_t)1 << 20)
+#define COST_HOST     1
+
+/* --- members --- */
+
+static bool is_digit(char c)
+{
+    return c >= '0' && c <= '9';
+}
+
+static size_t count_digits(const char *text)
+{
+    size_t count = 0;
+    while (is_digit(text[count])) count++;
+    return count;
+}
+
+int member_compare(const struct census_member *a, const struct census_member *b)
+{
+    const char *left = a->entry->name, *right = b->entry->name;
+    while (*left != 0 && *left == *right) left++, right++;
+    /* Of two numbers that begin alike, the one with more digits is the larger. */
+    size_t left_digits = count_digits(left), right_digits = count_digits(right);
+    if (left_digits != right_digits) return left_digits < right_digits ? -1 : 1;
+    if (*left != *right) return (unsigned char)*left < (unsigned char)*right ? -1 : 1;
+    return node_id_compare(&a->entry->identity.node, &b->entry->identity.node);
+}
+
+int64_t member_cost(struct census *census, const struct census_member *member,
+                    const struct census_shard *shard, const struct census_member *without)
+{
+    int64_t cost = member->is_unwanted ? COST_UNWANTED : 0;
+    MEMBERS_EACH(shard, other)
+    {
+        census->work_left--;
+        if (other == member || other == without || !other->is_kept) continue;
+        if (member->facts->zone != 0 && member->facts->zone == other->facts->zone)
+            cost += COST_ZONE;
+        if (member->facts->host == other->facts->host) cost += COST_HOST;
+    }
+    return cost;
+}
+
+static int compare_members(const void *a, const void *b)
+{
+    return member_compare(*(struct census_member *const *)a, *(struct census_member *const *)b);
+}
+
+/* A StatefulSet that shrinks removes its highest names, so those must be the spares. */
+static void find_unwanted(struct census *census, size_t wanted)
+{
+    struct census_member **named =
+        memory_alloc(census->member_count * sizeof(struct census_member *));
+    size_t count = 0;
+    bool are_all_named = true;
+    for (size_t i = 0; i < census->member_count; i++) {
+        struct census_member *member = &census->members[i];
+        if (member->shard == NULL || !member->is_kept) continue;
+        are_all_named &= member->entry->name[0] != 0;
+        named[count++] = member;
+    }
+    census->plan->missing_nodes = (unsigned)(wanted - MIN(wanted, count));
+    if (are_all_named && count > wanted) {
+        qsort(named, count, sizeof(struct census_member *), compare_members);
+        for (size_t i = wanted; i < count; i++) named[i]->is_unwanted = true;
+    }
+    memory_free(named);
+}
+
+/* --- shards --- */
+
+uint64_t census_slot_bytes(const struct census *census, unsigned slot)
+{
+    const uint32_t *sizes = census->input->slot_sizes;
+    return sizes != NULL ? (uint64_t)sizes[slot] * SLOT_SIZE_UNIT : 0;
+}
+
+static void count_slots(struct census *census)
+{
+    const uint16_t *owners = census->input->metadata->owners;
+    for (unsigned first = 0, end; first < SLOT_COUNT; first = end) {
+        uint64_t bytes = 0;
+        unsigned pinned = 0;
+        for (end = first; end < SLOT_COUNT && owners[end] == owners[first]; end++) {
+            bytes += census_slot_bytes(census, end);
+            pinned += slot_set_has(&census->shape->pinned, end);
+        }
+        if (owners[first] == NO_SHARD) continue;
+        struct census_shard *shard = &census->shards[owners[first]];
+        shard->slots += end - first;
+        shard->pinned += pinned;
+        shard->bytes += bytes;
+    }
+}
+
+static void count_member(struct census *census, struct census_member *member)
+{
+    struct census_shard *shard = member->shard;
+    const struct planner_member *facts = member->facts;
+    member->next = shard->members;
+    shard->members = member;
+    shard->kept += member->is_kept;
+    bool has_data = member_is_up(member) && (member_is_primary(member) || facts->is_synced);
+    if (member->is_kept && !has_data) shard->awaited = member;
+    if (!member_is_up(member)) return;
+    if (member_is_primary(member) && shard->entry->state == SHARD_SERVING) shard->primary = member;
+    shard->up++;
+    shard->copies += has_data;
+    shard->is_busy |= facts->is_busy;
+    shard->has_keys |= facts->has_keys;
+    shard->has_loads &= facts->has_load;
+    census->is_any_busy |= facts->is_busy;
+}
+
+/* --- spares --- */
+
+static void count_zones(struct census *census)
+{
+    struct {
+        uint32_t zone;
+        unsigned spares;
+    } zones[ZONES_MAX] = { 0 };
+    for (unsigned pass = 0; pass < 2; pass++) {
+        for (size_t i = 0; i < census->spare_count; i++) {
+            struct census_member *spare = census->spares[i];
+            unsigned at = 0;
+            while (at < ZONES_MAX && zones[at].spares > 0 && zones[at].zone != spare->facts->zone)
+                at++;
+            if (at == ZONES_MAX) continue;
+            zones[at].zone = spare->facts->zone;
+            zones[at].spares += pass == 0;
+            spare->zone_spares = zones[at].spares;
+        }
+    }
+}
+
+/* Keys in a shard without slots are an operator's: an import has begun, or was left undone. */
+static void find_spares(struct census *census)
+{
+    census->spares = memory_alloc(census->member_count * sizeof(struct census_member *));
+    for (size_t i = 0; i < census->member_count; i++) {
+        struct census_member *member = &census->members[i];
+        const struct census_shard *shard = member->shard;
+        if (shard == NULL || shard->slots > 0 || shard->entry->mark != MARK_NONE) continue;
+        if (member->is_kept && member_is_up(member) && !shard->has_keys)
+            census->spares[census->spare_count++] = member;
+    }
+    census->plan->spares = (unsigned)census->spare_count;
+    count_zones(census);
+}
+
+void census_init(struct census *census, const struct planner_input *input, struct plan *plan)
+{
+    const struct metadata *metadata = input->metadata;
+    ensure(metadata->member_count > 0);
+    *census = (struct census){ .input = input,
+                               .shape = &metadata->shape,
+                               .plan = plan,
+                               .member_count = metadata->member_count,
+                               .shard_count = metadata->shard_count,
+                               .size = plan->wanted.replicas + 1u,
+                               .work_left = WORK_MAX };
+    census->members = memory_alloc_zero(census->member_count * sizeof(*census->members));
+    census->shards = memory_alloc_zero((census->shard_count + 1) * sizeof(*census->shards));
+    for (size_t i = 0; i < census->shard_count; i++) {
+        census->shards[i].entry = &metadata->shards[i];
+        census->shards[i].has_loads = true;
+        census->has_marks |= metadata->shards[i].mark != MARK_NONE;
+    }
+    for (size_t i = 0; i < census->member_count; i++) {
+        struct census_member *member = &census->members[i];
+        member->entry = &metadata->members[i];
+        member->facts = &input->members[i];
+        member->is_kept = member->facts->health != HEALTH_LOST && !member->entry->is_draining;
+        if (member->entry->shard == NO_SHARD) continue;
+        member->shard = &census->shards[member->entry->shard];
+        count_member(census, member);
+    }
+    count_slots(census);
+    find_unwanted(census, (size_t)plan->wanted.shards * census->size);
+    find_spares(census);
+}
+
+void census_fini(struct census *census)
+{
+    memory_free(census->spares);
+    memory_free(census->shards);
+    memory_free(census->members);
+}

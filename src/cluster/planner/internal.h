@@ -1,0 +1,154 @@
+/* What the planner's rules share. From the top:
+ *
+ *   planner.c    the order of the rules, and the state that results
+ *   balance.c    evening out memory;  spread.c: zones, hosts and names
+ *   shards.c     adding and removing shards;  slots.c: their slots
+ *   replicas.c   adding and removing replicas; draining
+ *   steps.c      writing the plan
+ *   census.c     what the input says of each shard and member */
+#ifndef EIR_CLUSTER_PLANNER_INTERNAL_H
+#define EIR_CLUSTER_PLANNER_INTERNAL_H
+
+#include "base/memory.h"
+#include "cluster/planner/planner.h"
+
+#define ID_OF(member) ((member)->entry->identity.node.hex) /* for "%.40s" */
+
+struct census_shard;
+
+struct census_member {
+    const struct metadata_member *entry;
+    const struct planner_member *facts;
+    struct census_shard *shard; /* NULL for a witness */
+    struct census_member *next; /* in that shard */
+    bool is_kept;               /* neither lost nor draining */
+    bool is_unwanted;           /* enough members have lower names */
+    unsigned zone_spares;       /* a spare: how many there are in its zone */
+};
+
+struct census_shard {
+    const struct metadata_shard *entry;
+    struct census_member *members; /* a list */
+    struct census_member *primary; /* NULL: it has none that serves and is up */
+    unsigned slots, pinned;
+    uint64_t bytes;
+    unsigned kept, up;
+    unsigned copies; /* members that are up and have the data */
+    unsigned quota;  /* of slots, while the cluster grows or shrinks */
+    bool is_busy;
+    bool has_keys;
+    bool has_loads; /* of all members that are up */
+    /* A member that is down, or not synced. Until it is, no copy and no slot is taken away. */
+    const struct census_member *awaited;
+    /* A step of this plan touches it, or one that will be possible soon is to come first. */
+    bool is_taken;
+};
+
+struct census {
+    const struct planner_input *input;
+    const struct metadata_shape *shape;
+    struct plan *plan;
+    struct census_member *members; /* owned */
+    struct census_shard *shards;   /* owned */
+    size_t member_count, shard_count;
+    struct census_member **spares; /* owned */
+    size_t spare_count;
+    unsigned size; /* wanted members of a shard */
+    bool has_marks;
+    bool is_any_busy;
+    bool is_changing; /* something has begun, and will end by itself */
+    long work_left;   /* for searches that could take more than linear time */
+};
+
+#define SHARDS_EACH(census, shard)                                                                 \
+    for (struct census_shard *shard = (census)->shards;                                            \
+         shard != (census)->shards + (census)->shard_count; shard++)
+#define MEMBERS_EACH(shard, member)                                                                \
+    for (struct census_member *member = (shard)->members; member != NULL; member = member->next)
+
+/* It has slots, or is to get some. */
+static inline bool shard_is_used(const struct census_shard *shard)
+{
+    return shard->slots > 0 || shard->entry->mark == MARK_FILLING;
+}
+
+/* It counts towards the wanted number. */
+static inline bool shard_stays(const struct census_shard *shard)
+{
+    return shard_is_used(shard) && shard->entry->mark != MARK_LEAVING;
+}
+
+static inline bool shard_is_free(const struct census_shard *shard)
+{
+    return shard->primary != NULL && !shard->is_busy && !shard->is_taken;
+}
+
+static inline bool shard_is_settled(const struct census_shard *shard)
+{
+    return shard_is_free(shard) && shard->awaited == NULL;
+}
+
+static inline bool member_is_up(const struct census_member *member)
+{
+    return member->facts->health == HEALTH_UP;
+}
+
+static inline bool member_is_primary(const struct census_member *member)
+{
+    return node_id_equal(&member->entry->identity.node, &member->shard->entry->primary.node);
+}
+
+/* --- census.c --- */
+void census_init(struct census *census, const struct planner_input *input, struct plan *plan);
+void census_fini(struct census *census);
+uint64_t census_slot_bytes(const struct census *census, unsigned slot);
+/* By name, with numbers in their order ("a-9" before "a-10"); then by id. */
+int member_compare(const struct census_member *a, const struct census_member *b);
+/* What speaks against `member` in `shard`, beside its kept members but `without` (may be NULL): its
+ * name, then others in its zone, then others on its host. */
+int64_t member_cost(struct census *census, const struct census_member *member,
+                    const struct census_shard *shard, const struct census_member *without);
+
+/* --- steps.c --- */
+/* Takes the shards of both nodes. NULL if the plan is full. `target` is NULL for a mark. */
+struct plan_step *step_add(struct census *census, enum step_action action, enum step_reason reason,
+                           const struct census_member *node, const struct census_member *target);
+static inline bool steps_are_full(const struct census *census)
+{
+    return census->plan->step_count == PLAN_STEPS_MAX;
+}
+/* Says what is missing for the shape. */
+void plan_wait(struct census *census, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+void plan_note(struct census *census, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+void plan_await_loads(struct census *census);
+
+/* --- replicas.c --- */
+/* Whether the member could hold the shard's data. False while that is not known. */
+bool replica_fits(struct census *census, const struct census_member *member,
+                  const struct census_shard *shard);
+bool spare_can_join(const struct census_member *spare);
+/* Which of two spares or replicas that cost the same is used first. */
+bool member_is_preferred(const struct census_member *member, const struct census_member *other);
+void replicas_add(struct census *census);
+void replicas_remove(struct census *census);
+
+/* --- slots.c --- */
+/* How many bytes every member of the shard can still take. Its loads must be known. */
+uint64_t shard_room(const struct census_shard *shard);
+bool slot_is_movable(const struct census *census, const struct census_shard *shard, unsigned slot);
+enum slots_progress { SLOTS_MOVE, SLOTS_ARE_BLOCKED, SLOTS_ARE_DONE };
+enum slots_progress slots_move(struct census *census);
+
+/* A move has at most so many bytes, or one slot: a failure repeats little, and a pause is quick. */
+#define MOVE_BYTES_MAX ((uint64_t)256 << 20)
+
+/* --- shards.c, spread.c, balance.c --- */
+void shards_mark(struct census *census);
+void shards_finish(struct census *census, enum slots_progress progress);
+void spread_shards(struct census *census);
+void balance_find_hot_slots(struct census *census);
+void balance_shards(struct census *census);
+
+#endif

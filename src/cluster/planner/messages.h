@@ -1,0 +1,56 @@
+/* What members and the planning leader tell each other: reports and steps, as plain structs and as
+ * the bodies of group messages. */
+#ifndef EIR_CLUSTER_PLANNER_MESSAGES_H
+#define EIR_CLUSTER_PLANNER_MESSAGES_H
+
+#include "cluster/planner/plan.h"
+
+/* Sizes of slots are counted in these bytes, so that 32 bits reach 256 GB. */
+#define SLOT_SIZE_UNIT 64
+/* No machine has more, and sums over all members cannot overflow. */
+#define LOAD_BYTES_MAX ((uint64_t)1 << 48)
+
+enum report_flag {
+    REPORT_IS_SYNCED = 1 << 0,
+    REPORT_IS_BUSY = 1 << 1,
+    REPORT_HAS_KEYS = 1 << 2,   /* although its shard has no slots */
+    REPORT_REBALANCES = 1 << 3, /* cluster-rebalance */
+};
+
+struct member_state {
+    uint64_t revision;         /* of its shard, which the flags are about */
+    uint32_t release;          /* equal numbers for equal versions of the program */
+    struct shape_size options; /* cluster-shards and cluster-replicas-per-shard */
+    uint8_t flags;             /* enum report_flag; others are ignored */
+};
+
+/* As in struct cluster_load. */
+struct member_load {
+    uint64_t used_bytes, limit_bytes;
+    uint32_t requests_per_s, busiest_requests_per_s;
+    uint16_t busiest_slot;
+};
+
+struct member_report {
+    struct member_state state;
+    bool has_load;
+    struct member_load load;
+    struct slot_set slots; /* with a load: those of a primary */
+    struct bytes sizes;    /* of these slots, in their order: 4 bytes each; borrowed */
+};
+
+void member_report_write(const struct member_report *report, struct buffer *into);
+NODISCARD enum err member_report_read(struct bytes body, struct member_report *report);
+
+/* A step, for the node that carries it out. It applies only at these revisions. */
+struct step_message {
+    enum step_action action; /* one that a node carries out */
+    uint64_t revision, target_revision;
+    struct node_id target;
+    struct slot_set slots;
+};
+
+void step_message_write(const struct step_message *step, struct buffer *into);
+NODISCARD enum err step_message_read(struct bytes body, struct step_message *step);
+
+#endif

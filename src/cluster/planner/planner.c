@@ -1,0 +1,143 @@
+/* The planner's rules in their order, and the state that results. */
+#include "cluster/planner/internal.h"
+
+#include <stdio.h>
+
+struct shape_size planner_wanted_size(const struct metadata *metadata)
+{
+    if (metadata->shape.wanted.shards > 0) return metadata->shape.wanted;
+    struct {
+        uint16_t members;
+        bool has_slots;
+    } *shards = memory_alloc_zero((metadata->shard_count + 1) * sizeof(*shards));
+    for (size_t i = 0; i < metadata->member_count; i++)
+        if (metadata->members[i].shard != NO_SHARD) shards[metadata->members[i].shard].members++;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (metadata->owners[slot] != NO_SHARD) shards[metadata->owners[slot]].has_slots = true;
+    uint16_t with_replicas[SHAPE_REPLICAS_MAX + 1] = { 0 };
+    struct shape_size size = { 0 };
+    for (size_t i = 0; i < metadata->shard_count; i++) {
+        if (!shards[i].has_slots) continue;
+        size.shards++;
+        with_replicas[MIN(shards[i].members - 1, SHAPE_REPLICAS_MAX)]++;
+    }
+    memory_free(shards);
+    for (unsigned seen = with_replicas[0]; size.shards > 0 && seen <= size.shards / 2u;)
+        seen += with_replicas[++size.replicas];
+    const struct shape_size *formed = &metadata->shape.spent_options;
+    if (metadata->group.is_self_formed && formed->shards > 0)
+        size.replicas = MAX(size.replicas, formed->replicas);
+    return size;
+}
+
+/* Shards are marked first, so that none is repaired only to be emptied. Growth leaves the spares
+ * that repairs need. */
+static void apply_rules(struct census *census)
+{
+    struct plan *plan = census->plan;
+    if (plan->missing_nodes > 0)
+        plan_wait(census, "needs %u more node%s", plan->missing_nodes,
+                  plan->missing_nodes == 1 ? "" : "s");
+    shards_mark(census);
+    census->has_marks |= plan->step_count > 0;
+    replicas_add(census);
+    replicas_remove(census);
+    spread_shards(census);
+    if (census->has_marks) shards_finish(census, slots_move(census));
+}
+
+/* What no rule has a step for, and none has explained. */
+static void review_shard(struct census *census, const struct census_shard *shard)
+{
+    const struct census_member *awaited = shard->awaited;
+    if (shard->is_busy || shard->is_taken ||
+        (awaited != NULL && member_is_up(awaited) && shard->primary != NULL)) {
+        census->is_changing = true;
+        return;
+    }
+    if (awaited != NULL && !member_is_up(awaited))
+        plan_wait(census, "node %.40s is down", ID_OF(awaited));
+    else if (shard->primary == NULL)
+        plan_wait(census, "the shard of node %.40s has no working primary", ID_OF(shard->members));
+    if (census->plan->reason[0] != 0) return;
+    MEMBERS_EACH(shard, member)
+    {
+        if (!member->is_unwanted || census->has_marks) continue;
+        plan_wait(census, "no spare with a lower name can replace node %.40s", ID_OF(member));
+        return;
+    }
+}
+
+static void list_draining(struct census *census)
+{
+    struct plan *plan = census->plan;
+    size_t count = 0;
+    for (size_t i = 0; i < census->member_count; i++)
+        count += census->members[i].entry->is_draining;
+    if (count > 0) plan->draining = memory_alloc(count * sizeof(*plan->draining));
+    for (size_t i = 0; i < census->member_count; i++) {
+        const struct census_member *member = &census->members[i];
+        const struct census_shard *shard = member->shard;
+        if (!member->entry->is_draining) continue;
+        bool is_empty = shard == NULL || (!shard_is_used(shard) && !shard->has_keys);
+        /* One that is down cannot leave its shard, which may have replaced it all the same. */
+        bool is_replaced = !is_empty && !member_is_up(member) && shard->primary != NULL &&
+                           shard->copies >= MIN(census->size, 2u);
+        bool can_go = (is_empty || is_replaced) && !member->facts->is_voter;
+        if ((is_empty || is_replaced) && !can_go) census->is_changing = true;
+        plan->draining[plan->draining_count++] =
+            (struct draining_node){ member->entry->identity.node, can_go };
+    }
+}
+
+static bool is_reached(const struct census *census)
+{
+    SHARDS_EACH(census, shard)
+    if (shard_is_used(shard) && shard->kept != census->size) return false;
+    return !census->has_marks && census->plan->shards == census->plan->wanted.shards;
+}
+
+static void conclude(struct census *census)
+{
+    struct plan *plan = census->plan;
+    bool has_steps = plan->step_count > 0 && !plan->steps[0].is_hypothetical;
+    if (plan->is_declared && !has_steps && !census->is_changing && plan->reason[0] == 0 &&
+        !is_reached(census))
+        plan_wait(census, "a spare is down, busy or holds keys");
+    if (plan->degraded_shards > 0 && plan->reason[0] == 0 && !has_steps && !census->is_changing)
+        plan_wait(census, "a shard has fewer working replicas than are wanted");
+    if (census->input->pause_left_s > 0)
+        plan->state = SHAPE_PAUSED;
+    else if (has_steps || census->is_changing)
+        plan->state = SHAPE_CHANGING;
+    else if (plan->degraded_shards > 0)
+        plan->state = SHAPE_DEGRADED;
+    else
+        plan->state = plan->reason[0] != 0 ? SHAPE_WAITING : SHAPE_OK;
+}
+
+struct plan *planner_plan(const struct planner_input *input)
+{
+    const struct metadata_shape *shape = &input->metadata->shape;
+    struct plan *plan = memory_alloc_zero(sizeof(*plan));
+    plan->is_declared = shape->wanted.shards > 0;
+    plan->wanted = planner_wanted_size(input->metadata);
+    plan->is_rebalancing = shape->rebalances;
+    plan->pause_left_s = input->pause_left_s;
+    plan->pinned = shape->pinned;
+    struct census census;
+    census_init(&census, input, plan);
+    if (plan->is_declared) apply_rules(&census);
+    SHARDS_EACH(&census, shard)
+    {
+        plan->shards += shard->slots > 0;
+        plan->degraded_shards += shard->slots > 0 && shard->copies < census.size;
+        if (plan->is_declared && shard_is_used(shard)) review_shard(&census, shard);
+    }
+    list_draining(&census);
+    balance_find_hot_slots(&census);
+    if (plan->step_count == 0 && !census.is_changing && !census.has_marks) balance_shards(&census);
+    conclude(&census);
+    census_fini(&census);
+    return plan;
+}

@@ -1,0 +1,48 @@
+/* The planner: a pure function from the metadata, the members' health and their memory to the next
+ * steps towards the shape (docs/internals/planner.md).
+ *
+ * It keeps nothing between two calls. What must outlast a step, or a leader, is in the metadata. */
+#ifndef EIR_CLUSTER_PLANNER_PLANNER_H
+#define EIR_CLUSTER_PLANNER_PLANNER_H
+
+#include "cluster/consensus/metadata.h"
+#include "cluster/planner/messages.h"
+#include "cluster/planner/plan.h"
+
+enum planner_health {
+    HEALTH_UP,
+    HEALTH_DOWN, /* silent or stopping. It may be back soon, so its shard waits for it */
+    HEALTH_LOST, /* down for so long that another node takes its place */
+};
+
+struct planner_member {
+    enum planner_health health;
+    uint32_t zone, host; /* equal numbers for equal zones and hosts; zone 0: it has none */
+    bool is_voter;
+    bool is_synced; /* a replica that has its primary's data, and follows its stream */
+    bool is_busy;   /* slots move to or from it, it fails over, or it has not said otherwise */
+    bool has_keys;
+    bool refuses_failover; /* cluster-replica-no-failover */
+    bool has_load;         /* `load` is current, and for a primary so are the sizes of its slots */
+    struct member_load load;
+};
+
+struct planner_input {
+    const struct metadata *metadata;
+    const struct planner_member *members; /* in the order of the metadata's */
+    const uint32_t *slot_sizes; /* SLOT_COUNT, in SLOT_SIZE_UNIT; NULL if no member has a load */
+    bool versions_differ;
+    uint32_t pause_left_s;
+    /* In a large cluster one call does not look at every shard for improvements. It begins at this
+     * number, which should differ from call to call. */
+    unsigned rotation;
+};
+
+/* The caller destroys it. No two steps touch one shard. */
+struct plan *planner_plan(const struct planner_input *input);
+
+/* The declared size; otherwise the shards that have slots, and the replicas that most of them have
+ * or that the cluster was formed with. */
+struct shape_size planner_wanted_size(const struct metadata *metadata);
+
+#endif

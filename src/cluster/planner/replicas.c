@@ -1,0 +1,224 @@
+/* Replicas: each shard gets as many as are wanted, and loses those that are too many or draining.
+ *
+ * A node is always added before another is removed, and none is removed while one that stays is
+ * still syncing. Which one goes is decided afresh, by member_cost: so replacing a node needs no
+ * state, only the step that adds its replacement. */
+#include "cluster/planner/internal.h"
+
+/* --- adding --- */
+
+/* A cache is always at its limit, and fits wherever the limit is no lower. */
+bool replica_fits(struct census *census, const struct census_member *member,
+                  const struct census_shard *shard)
+{
+    const struct planner_member *primary = shard->primary->facts;
+    if (shard->slots == 0) return true;
+    if (!primary->has_load || !member->facts->has_load) {
+        plan_await_loads(census);
+        return false;
+    }
+    return member->facts->load.limit_bytes >=
+           MIN(primary->load.used_bytes, primary->load.limit_bytes);
+}
+
+/* The primary of an empty shard would take its replicas along. */
+bool spare_can_join(const struct census_member *spare)
+{
+    const struct census_shard *shard = spare->shard;
+    return !shard->is_busy && !shard->is_taken && (!member_is_primary(spare) || shard->up == 1);
+}
+
+/* Taking from the zone with most spares leaves a choice for the next shard. */
+bool member_is_preferred(const struct census_member *member, const struct census_member *other)
+{
+    if (member->zone_spares != other->zone_spares) return member->zone_spares > other->zone_spares;
+    return member_compare(member, other) < 0;
+}
+
+/* The kept member that the shard needs least. A tie spares it a failover. */
+static struct census_member *find_worst(struct census *census, const struct census_shard *shard,
+                                        int64_t *worst_cost)
+{
+    struct census_member *worst = NULL;
+    *worst_cost = -1;
+    MEMBERS_EACH(shard, member)
+    {
+        if (!member->is_kept) continue;
+        int64_t cost = member_cost(census, member, shard, NULL);
+        bool wins_tie = worst != NULL && cost == *worst_cost && !member_is_primary(member) &&
+                        (member_is_primary(worst) || member_compare(member, worst) > 0);
+        if (cost <= *worst_cost && !wins_tie) continue;
+        worst = member;
+        *worst_cost = cost;
+    }
+    ensure(worst != NULL);
+    return worst;
+}
+
+struct choice {
+    struct census_member *member; /* NULL: none yet */
+    int64_t cost;
+    bool has_misfit; /* a node was passed over for its memory */
+};
+
+static void consider(struct census *census, struct choice *choice, struct census_member *member,
+                     const struct census_shard *shard, int64_t extra_cost)
+{
+    int64_t cost = member_cost(census, member, shard, NULL) + extra_cost;
+    if (choice->member != NULL &&
+        (cost > choice->cost ||
+         (cost == choice->cost && !member_is_preferred(member, choice->member))))
+        return;
+    if (replica_fits(census, member, shard))
+        *choice = (struct choice){ member, cost };
+    else
+        choice->has_misfit = true;
+}
+
+/* Replicas of shards that have more than `least` members. Such a shard would lose its worst member
+ * anyway, so taking another costs the difference. */
+static void consider_replicas(struct census *census, struct choice *choice,
+                              const struct census_shard *shard, unsigned least)
+{
+    SHARDS_EACH(census, donor)
+    {
+        if (donor->kept <= least || !shard_stays(donor) || donor->primary == NULL) continue;
+        if (census->work_left <= 0 && choice->member != NULL) return;
+        int64_t worst_cost;
+        (void)find_worst(census, donor, &worst_cost);
+        MEMBERS_EACH(donor, member)
+        {
+            if (!member->is_kept || !member_is_up(member) || member == donor->primary) continue;
+            consider(census, choice, member, shard,
+                     worst_cost - member_cost(census, member, donor, NULL));
+        }
+    }
+}
+
+static bool has_draining_member(const struct census_shard *shard)
+{
+    MEMBERS_EACH(shard, member) if (member->entry->is_draining) return true;
+    return false;
+}
+
+/* False: there is no node for it. */
+static bool add_replica(struct census *census, struct census_shard *shard)
+{
+    struct choice choice = { 0 };
+    bool has_busy_spare = false;
+    for (size_t i = 0; i < census->spare_count; i++) {
+        struct census_member *spare = census->spares[i];
+        if (spare_can_join(spare)) consider(census, &choice, spare, shard, 0);
+        has_busy_spare |= spare->shard->is_busy;
+    }
+    consider_replicas(census, &choice, shard, census->size);
+    /* As replica migration does: no shard has two replicas while another has none. */
+    if (choice.member == NULL && !has_busy_spare && shard->kept <= 1 && shard->slots > 0)
+        consider_replicas(census, &choice, shard, 2);
+    bool is_unknown = has_busy_spare || (choice.has_misfit && census->plan->needs_loads);
+    if (choice.member == NULL && !is_unknown) {
+        if (choice.has_misfit)
+            plan_wait(census, "the data of node %.40s would not fit in the memory of any spare",
+                      ID_OF(shard->primary));
+        return false;
+    }
+    struct census_shard *donor = choice.member != NULL ? choice.member->shard : NULL;
+    if (donor != NULL && (!shard_is_used(donor) || shard_is_settled(donor)))
+        step_add(census, STEP_ADD_REPLICA,
+                 has_draining_member(shard) ? REASON_DRAIN
+                 : shard->slots == 0        ? REASON_GROW
+                                            : REASON_REPLICAS,
+                 choice.member, shard->primary);
+    shard->is_taken = census->is_changing = true;
+    if (donor != NULL) donor->is_taken = true;
+    return true;
+}
+
+/* A leaving shard needs a replica only to get through its last moves safely. */
+static bool lacks_replica(const struct census *census, const struct census_shard *shard)
+{
+    if (!shard_is_used(shard) || !shard_is_free(shard)) return false;
+    return shard->kept < (shard_stays(shard) ? census->size : MIN(census->size, 2u));
+}
+
+static bool has_donor(const struct census *census, unsigned least)
+{
+    SHARDS_EACH(census, shard) if (shard_stays(shard) && shard->kept > least) return true;
+    return false;
+}
+
+/* Shards with slots come first, and among them those with fewest members. */
+void replicas_add(struct census *census)
+{
+    bool has_surplus = census->spare_count > 0 || has_donor(census, census->size);
+    if (!has_surplus && !has_donor(census, 2)) return;
+    unsigned ranks = has_surplus ? 4 : 1;
+    for (unsigned rank = 0; rank < ranks; rank++) {
+        SHARDS_EACH(census, shard)
+        {
+            unsigned its_rank = shard->slots == 0 ? 3 : MIN(MAX(shard->kept, 1u) - 1, 2u);
+            if (its_rank != rank || !lacks_replica(census, shard)) continue;
+            if (steps_are_full(census) || census->work_left <= 0) return;
+            (void)add_replica(census, shard);
+            census->work_left -= (long)(census->spare_count + census->shard_count);
+        }
+    }
+}
+
+/* --- removing --- */
+
+static void remove_member(struct census *census, struct census_member *member,
+                          enum step_reason reason)
+{
+    struct census_shard *shard = member->shard;
+    if (member != shard->primary) {
+        step_add(census, STEP_REMOVE_REPLICA, reason, member, shard->primary);
+        return;
+    }
+    struct census_member *best = NULL;
+    int64_t best_cost = 0;
+    MEMBERS_EACH(shard, replica)
+    {
+        if (replica == member || !replica->is_kept || replica->facts->refuses_failover) continue;
+        int64_t cost = member_cost(census, replica, shard, member);
+        if (best != NULL && cost >= best_cost) continue;
+        best = replica;
+        best_cost = cost;
+    }
+    if (best != NULL)
+        step_add(census, STEP_FAILOVER, reason, best, member);
+    else
+        plan_wait(census, "primary %.40s has no replica that may take over", ID_OF(member));
+}
+
+/* No replacement can come now, or the shard would be taken. The node may leave the shard degraded,
+ * but not without a replica. */
+static bool drain(struct census *census, struct census_shard *shard)
+{
+    struct census_member *draining = shard->primary->entry->is_draining ? shard->primary : NULL;
+    MEMBERS_EACH(shard, member)
+    {
+        if (draining == NULL && member->entry->is_draining && member_is_up(member))
+            draining = member;
+    }
+    if (draining == NULL) return false;
+    if (draining == shard->primary || shard->kept >= MIN(census->size, 2u))
+        remove_member(census, draining, REASON_DRAIN);
+    else
+        plan_wait(census, "draining node %.40s is the last replica of its shard", ID_OF(draining));
+    return true;
+}
+
+void replicas_remove(struct census *census)
+{
+    SHARDS_EACH(census, shard)
+    {
+        if (steps_are_full(census)) return;
+        if (!shard_stays(shard) || !shard_is_settled(shard)) continue;
+        if (shard->slots == 0 && shard->primary->entry->is_draining) continue; /* see shards.c */
+        if (drain(census, shard) || shard->kept <= census->size) continue;
+        int64_t cost;
+        struct census_member *worst = find_worst(census, shard, &cost);
+        remove_member(census, worst, worst->is_unwanted ? REASON_NAMES : REASON_REPLICAS);
+    }
+}

@@ -1,0 +1,147 @@
+/* The number of shards: which are marked as filling or leaving, and when a mark ends.
+ *
+ * The marks make the choice once. Without them a new shard would count as complete after its first
+ * slots, and the shard to be emptied would change with every move. */
+#include "cluster/planner/internal.h"
+
+static const struct census_member *find_last_primary(const struct census_shard *shard)
+{
+    MEMBERS_EACH(shard, member) if (member_is_primary(member)) return member;
+    return shard->members;
+}
+
+static void mark(struct census *census, struct census_shard *shard, enum step_action action,
+                 enum step_reason reason)
+{
+    step_add(census, action, reason, find_last_primary(shard), NULL);
+}
+
+/* --- growing --- */
+
+static struct census_member *find_new_primary(const struct census *census, bool is_primary)
+{
+    struct census_member *best = NULL;
+    for (size_t i = 0; i < census->spare_count; i++) {
+        struct census_member *spare = census->spares[i];
+        if (spare->shard->is_busy || spare->shard->is_taken) continue;
+        if (is_primary ? spare != spare->shard->primary : member_is_primary(spare)) continue;
+        if (best == NULL ||
+            (spare->is_unwanted == best->is_unwanted ? member_is_preferred(spare, best)
+                                                     : best->is_unwanted))
+            best = spare;
+    }
+    return best;
+}
+
+/* A shard is begun only if there are spares for all of it, after those that others lack. */
+static void grow(struct census *census, unsigned missing)
+{
+    size_t needed = 0;
+    SHARDS_EACH(census, shard)
+    {
+        bool returns = missing > 0 && shard->entry->mark == MARK_LEAVING && shard->slots > 0;
+        if (returns && !shard->is_taken) mark(census, shard, STEP_ADD_SHARD, REASON_GROW);
+        missing -= returns;
+        if (shard_stays(shard) || returns) needed += census->size - MIN(census->size, shard->kept);
+    }
+    for (; missing > 0 && needed + census->size <= census->spare_count; missing--) {
+        if (steps_are_full(census)) return;
+        needed += census->size;
+        census->is_changing = true;
+        struct census_member *spare = find_new_primary(census, true);
+        if (spare != NULL) {
+            mark(census, spare->shard, STEP_ADD_SHARD, REASON_GROW);
+            continue;
+        }
+        /* The spares are replicas in an empty shard whose primary cannot be used. */
+        spare = find_new_primary(census, false);
+        if (spare != NULL)
+            step_add(census, STEP_REMOVE_REPLICA, REASON_GROW, spare,
+                     find_last_primary(spare->shard));
+        return;
+    }
+}
+
+/* --- shrinking --- */
+
+/* The higher, the sooner it leaves. */
+static uint64_t rank_for_leaving(const struct census_shard *shard)
+{
+    uint64_t going = 0;
+    MEMBERS_EACH(shard, member) going += member->is_unwanted || !member->is_kept;
+    return (uint64_t)(shard->slots == 0) << 40 | (uint64_t)(shard->primary != NULL) << 39 |
+           going << 16 | (SLOT_COUNT - shard->slots);
+}
+
+static void shrink(struct census *census, unsigned surplus)
+{
+    for (; surplus > 0 && !steps_are_full(census); surplus--) {
+        struct census_shard *leaving = NULL;
+        uint64_t highest = 0;
+        bool is_any_taken = false;
+        SHARDS_EACH(census, shard)
+        {
+            if (!shard_stays(shard) || shard->pinned > 0) continue;
+            is_any_taken |= shard->is_taken;
+            uint64_t rank = shard->is_taken ? 0 : rank_for_leaving(shard) + 1;
+            if (rank <= highest) continue;
+            leaving = shard;
+            highest = rank;
+        }
+        if (leaving == NULL) {
+            plan_wait(census, "every %sshard has pinned slots", is_any_taken ? "other " : "");
+            return;
+        }
+        mark(census, leaving, STEP_REMOVE_SHARD, REASON_SHRINK);
+    }
+}
+
+void shards_mark(struct census *census)
+{
+    unsigned staying = 0, wanted = census->plan->wanted.shards;
+    SHARDS_EACH(census, shard) staying += shard_stays(shard);
+    if (staying < wanted) grow(census, wanted - staying);
+    if (staying > wanted) shrink(census, staying - wanted);
+}
+
+/* --- the end of a mark --- */
+
+static void release(struct census *census, struct census_shard *shard, bool may_end)
+{
+    const struct census_member *primary = find_last_primary(shard);
+    MEMBERS_EACH(shard, member)
+    {
+        if (member_is_primary(member) || !member_is_up(member)) continue;
+        step_add(census, STEP_REMOVE_REPLICA, REASON_SHRINK, member, primary);
+        return;
+    }
+    if (may_end) mark(census, shard, STEP_UNMARK_SHARD, REASON_SHRINK);
+}
+
+/* A filling shard that has got no slot yet, and cannot go on. Its nodes are spares again. */
+static bool is_given_up(const struct census *census, const struct census_shard *shard)
+{
+    const struct census_member *primary = find_last_primary(shard);
+    if (shard->slots > 0) return false;
+    return !primary->is_kept || !member_is_primary(primary) ||
+           (shard->primary != NULL && shard->kept < MIN(census->size, 2u));
+}
+
+/* While any node is busy a move may be on its way to a shard that does not know of it yet. If that
+ * had no mark by then, the move would count as an operator's, and change the wanted number. */
+void shards_finish(struct census *census, enum slots_progress progress)
+{
+    SHARDS_EACH(census, shard)
+    {
+        if (shard->entry->mark == MARK_NONE || shard->is_taken || shard->is_busy) continue;
+        if (steps_are_full(census)) return;
+        if (shard->entry->mark == MARK_LEAVING) {
+            bool may_end = progress != SLOTS_MOVE && !census->is_any_busy;
+            if (shard->slots == 0) release(census, shard, may_end);
+            continue;
+        }
+        bool is_full = progress == SLOTS_ARE_DONE && shard->slots > 0;
+        if (!census->is_any_busy && (is_full || is_given_up(census, shard)))
+            mark(census, shard, STEP_UNMARK_SHARD, REASON_GROW);
+    }
+}

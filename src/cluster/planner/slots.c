@@ -1,0 +1,245 @@
+/* The slots of shards that are filling or leaving.
+ *
+ * Each shard that stays has a quota, an equal part of the slots. Slots move only from above a quota
+ * to below one, so none moves twice, and no more move than must. */
+#include "cluster/planner/internal.h"
+
+/* A tenth of the limit is left for the error of the estimates, and for writes meanwhile. */
+uint64_t shard_room(const struct census_shard *shard)
+{
+    ensure(shard->has_loads && shard->primary != NULL);
+    uint64_t room = UINT64_MAX, used = shard->primary->facts->load.used_bytes;
+    MEMBERS_EACH(shard, member)
+    {
+        if (!member_is_up(member)) continue;
+        const struct member_load *load = &member->facts->load;
+        uint64_t limit = load->limit_bytes - load->limit_bytes / 10;
+        room = MIN(room, limit - MIN(limit, MAX(used, load->used_bytes)));
+    }
+    return room;
+}
+
+bool slot_is_movable(const struct census *census, const struct census_shard *shard, unsigned slot)
+{
+    return census->input->metadata->owners[slot] == shard - census->shards &&
+           !slot_set_has(&census->shape->pinned, slot);
+}
+
+/* --- quotas --- */
+
+/* The slots that do not divide go to shards that have had slots all along. */
+static void set_quotas(struct census *census)
+{
+    unsigned total = 0, count = 0;
+    SHARDS_EACH(census, shard)
+    {
+        total += shard->slots;
+        count += shard_stays(shard);
+    }
+    if (count == 0) return;
+    unsigned rest = total % count;
+    for (unsigned pass = 0; pass < 2; pass++) {
+        SHARDS_EACH(census, shard)
+        {
+            if (!shard_stays(shard) || (shard->entry->mark == MARK_FILLING) != pass) continue;
+            shard->quota = total / count + (rest > 0);
+            rest -= rest > 0;
+        }
+    }
+}
+
+static unsigned excess_of(const struct census_shard *shard)
+{
+    return shard->slots - MIN(shard->slots, MAX(shard->quota, shard->pinned));
+}
+
+static unsigned lack_of(const struct census_shard *shard)
+{
+    return shard->quota - MIN(shard->quota, shard->slots);
+}
+
+/* --- one move --- */
+
+/* A shard gets slots only while it could lose its primary. */
+static bool can_take(const struct census *census, const struct census_shard *shard)
+{
+    return shard_is_settled(shard) && shard->copies >= MIN(census->size, 2u);
+}
+
+/* From the highest slot down, so that ranges stay whole. False: not one of them fits. */
+static bool move(struct census *census, struct census_shard *source, struct census_shard *target,
+                 unsigned count)
+{
+    struct slot_set slots = { { 0 } };
+    uint64_t room = shard_room(target), bytes = 0;
+    unsigned chosen = 0;
+    census->work_left -= SLOT_COUNT / 8;
+    for (unsigned slot = SLOT_COUNT; room > 0 && chosen < count && slot-- > 0;) {
+        if (!slot_is_movable(census, source, slot)) continue;
+        uint64_t size = census_slot_bytes(census, slot);
+        if (bytes + size > room) continue;
+        if (chosen > 0 && bytes + size > MOVE_BYTES_MAX) break;
+        slot_set_add(&slots, slot);
+        bytes += size;
+        chosen++;
+    }
+    if (chosen == 0) return false;
+    enum step_reason reason = source->entry->mark == MARK_LEAVING ? REASON_SHRINK : REASON_GROW;
+    struct plan_step *step =
+        step_add(census, STEP_MOVE_SLOTS, reason, source->primary, target->primary);
+    ensure(step != NULL);
+    step->slots = slots;
+    step->bytes = bytes;
+    return true;
+}
+
+/* --- all moves --- */
+
+struct round {
+    bool evens_all;                   /* otherwise only filling shards take from those that stay */
+    const struct census_shard *full;  /* a shard that had no room */
+    const struct census_shard *stuck; /* one that waits for something else than this plan */
+};
+
+static bool is_target(const struct round *round, const struct census_shard *source,
+                      const struct census_shard *shard)
+{
+    return lack_of(shard) > 0 && (round->evens_all || source->entry->mark == MARK_LEAVING ||
+                                  shard->entry->mark == MARK_FILLING);
+}
+
+/* False, and says why, if the shard cannot take part in a move now. */
+static bool is_ready(struct census *census, struct round *round, const struct census_shard *shard,
+                     bool is_source)
+{
+    bool is_fit = is_source ? shard_is_settled(shard) : can_take(census, shard);
+    if (is_fit && shard->has_loads) return true;
+    if (is_fit)
+        plan_await_loads(census);
+    else if (shard->is_taken || shard->is_busy)
+        census->is_changing = true;
+    else
+        round->stuck = shard;
+    return false;
+}
+
+/* If all shards below their quota are full, a leaving shard's slots go wherever there is room. */
+static void give(struct census *census, struct round *round, struct census_shard *source)
+{
+    bool are_all_full = true;
+    for (unsigned pass = 0; pass < 2 && are_all_full; pass++) {
+        SHARDS_EACH(census, target)
+        {
+            bool is_wanted = is_target(round, source, target);
+            if (pass == 1) is_wanted = !is_wanted && shard_stays(target);
+            if (!is_wanted || target == source) continue;
+            if (!is_ready(census, round, source, true)) return;
+            if (census->work_left <= 0) return;
+            if (!is_ready(census, round, target, false)) {
+                are_all_full = false;
+                continue;
+            }
+            unsigned count = excess_of(source);
+            if (move(census, source, target, pass == 0 ? MIN(count, lack_of(target)) : count))
+                return;
+            round->full = target;
+        }
+        if (source->entry->mark != MARK_LEAVING) return;
+    }
+}
+
+/* Half an emptied shard would only fill the others up. So each leaving shard begins only if all of
+ * it fits, after those before it. */
+static void give_leaving(struct census *census, struct round *round)
+{
+    uint64_t room = 0;
+    SHARDS_EACH(census, shard)
+    {
+        if (!shard_is_used(shard) || shard->primary == NULL) continue;
+        if (!shard->has_loads) {
+            plan_await_loads(census);
+            return;
+        }
+        if (shard_stays(shard)) room += shard_room(shard);
+    }
+    SHARDS_EACH(census, shard)
+    {
+        if (shard->entry->mark != MARK_LEAVING || shard->slots == 0) continue;
+        if (steps_are_full(census)) return;
+        if (shard->primary == NULL) {
+            round->stuck = shard;
+        } else if (shard->pinned > 0) {
+            plan_wait(census, "the leaving shard of node %.40s has pinned slots",
+                      ID_OF(shard->primary));
+        } else if (shard->bytes > room) {
+            plan_wait(census,
+                      "the data of node %.40s would not fit: the other shards need %llu MB more "
+                      "memory",
+                      ID_OF(shard->primary), (unsigned long long)((shard->bytes - room) >> 20) + 1);
+        } else {
+            room -= shard->bytes;
+            give(census, round, shard);
+        }
+    }
+}
+
+/* Leaving shards go first, since where their slots end up decides what else must move. */
+static unsigned count_moves(const struct census *census, const struct round *round,
+                            bool *has_leaving)
+{
+    unsigned leaving = 0, excess = 0, lack = 0;
+    SHARDS_EACH(census, shard)
+    {
+        if (shard->entry->mark == MARK_LEAVING) leaving += shard->slots;
+        if (!shard_stays(shard)) continue;
+        excess += excess_of(shard);
+        if (is_target(round, shard, shard)) lack += lack_of(shard);
+    }
+    *has_leaving = leaving > 0;
+    return MAX(leaving, MIN(leaving + excess, lack));
+}
+
+static void explain(struct census *census, const struct round *round)
+{
+    const struct census_shard *stuck = round->stuck;
+    if (round->full != NULL)
+        plan_wait(census, "more slots would not fit in the memory of node %.40s or its replicas",
+                  ID_OF(round->full->primary));
+    if (stuck == NULL) return;
+    if (stuck->primary == NULL)
+        plan_wait(census, "the shard of node %.40s has no working primary", ID_OF(stuck->members));
+    else if (stuck->awaited == NULL)
+        plan_wait(census, "node %.40s takes no slots until it has a replica",
+                  ID_OF(stuck->primary));
+}
+
+enum slots_progress slots_move(struct census *census)
+{
+    /* Where balance has placed slots by their memory, their numbers are unequal on purpose. */
+    struct round round = { .evens_all =
+                               !census->shape->rebalances || census->shape->resting_version == 0 };
+    bool has_leaving;
+    set_quotas(census);
+    census->plan->slots_to_move = count_moves(census, &round, &has_leaving);
+    if (census->plan->slots_to_move == 0) {
+        SHARDS_EACH(census, shard)
+        {
+            if (shard->entry->mark == MARK_FILLING && shard->slots == 0 && shard->primary != NULL)
+                plan_wait(census, "no slot is free for node %.40s", ID_OF(shard->primary));
+        }
+        return SLOTS_ARE_DONE;
+    }
+    /* Quotas hold only when all marks are committed. */
+    for (size_t i = 0; i < census->plan->step_count; i++)
+        if (step_is_mark(census->plan->steps[i].action)) return SLOTS_MOVE;
+    census->work_left = MAX(census->work_left, PLAN_STEPS_MAX * SLOT_COUNT / 8);
+    if (has_leaving) give_leaving(census, &round);
+    for (size_t i = 0; !has_leaving && i < census->shard_count && !steps_are_full(census); i++) {
+        struct census_shard *shard = &census->shards[i];
+        census->work_left -= (long)census->shard_count / 8;
+        if (census->work_left > 0 && excess_of(shard) > 0) give(census, &round, shard);
+    }
+    explain(census, &round);
+    bool goes_on = census->is_changing || census->plan->step_count > 0 || round.stuck != NULL;
+    return goes_on ? SLOTS_MOVE : SLOTS_ARE_BLOCKED;
+}
