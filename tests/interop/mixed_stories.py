@@ -21,6 +21,17 @@ def primaries_and_replicas(nodes):
     return pairs
 
 
+def epochs_are_at_rest(nodes):
+    """The end of consensus mode raises all config epochs, and Valkey gives up an election that a
+    higher epoch overtakes."""
+    views = []
+    for node in nodes:
+        with node.client() as client:
+            views.append(client.cluster_info())
+    return len({(view["cluster_current_epoch"], view.get("eir_consensus", "off"))
+                for view in views}) == 1
+
+
 class Deaths(TestCase):
     """A primary dies, its replica takes over, and the dead one returns."""
 
@@ -75,6 +86,7 @@ class InPlace(TestCase):
         for primary, replica in dict(pairs).items():
             for node in (node for other, node in pairs if other is primary):
                 self.change(nodes, node, kind)
+            eirtest.wait_until(lambda: epochs_are_at_rest(nodes))
             replica.call("CLUSTER", "FAILOVER")
             wait_role(replica, "master")
             wait_role(primary, "slave")
