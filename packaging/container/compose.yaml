@@ -13,7 +13,7 @@ x-node: &node
   command: >
     valkey-server --cluster-enabled yes
     --cluster-seeds node-1:6379 node-2:6379 node-3:6379
-    --cluster-shards 3 --cluster-replicas-per-shard 1
+    --cluster-shards 3 --cluster-replicas-per-shard 1 --cluster-rebalance yes
   # Makes `up --wait` return once the cluster is up.
   healthcheck:
     test: valkey-cli cluster info | grep -q cluster_state:ok
