@@ -448,6 +448,12 @@ static void order_transfer(struct cluster *cluster, const struct cluster_order *
     cluster->mode->begin_transfer(cluster, order, answer);
 }
 
+static void order_share(struct cluster *cluster, const struct cluster_order *order,
+                        struct cluster_answer *answer)
+{
+    order_refuse(answer, "ERR Consensus mode has ended. The command may have taken effect");
+}
+
 static void (*const handlers[])(struct cluster *, const struct cluster_order *,
                                 struct cluster_answer *) = {
     [ORDER_MEET] = order_meet,
@@ -474,6 +480,8 @@ static void (*const handlers[])(struct cluster *, const struct cluster_order *,
     [ORDER_PIN] = order_for_planner,
     [ORDER_UNPIN] = order_for_planner,
     [ORDER_SURVEY] = order_for_planner,
+    [ORDER_SHARE] = order_share,
+    [ORDER_NOTE_FILES] = order_share,
 };
 
 /* A reshard tells every node of every slot, one after the other. Only the two primaries that it

@@ -22,11 +22,13 @@ struct metadata *metadata_clone(const struct metadata *metadata)
     struct metadata *clone = copy_rows(metadata, sizeof(*metadata));
     clone->members = copy_rows(metadata->members, metadata->member_count * sizeof(*clone->members));
     clone->shards = copy_rows(metadata->shards, metadata->shard_count * sizeof(*clone->shards));
+    clone->shared.items = shared_items_clone(&metadata->shared.items);
     return clone;
 }
 
 void metadata_destroy(struct metadata *metadata)
 {
+    shared_items_fini(&metadata->shared.items);
     memory_free(metadata->shards);
     memory_free(metadata->members);
     memory_free(metadata);

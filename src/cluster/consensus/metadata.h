@@ -4,6 +4,7 @@
 #define EIR_CLUSTER_CONSENSUS_METADATA_H
 
 #include "cluster/consensus/shape.h"
+#include "cluster/consensus/shared.h"
 #include "cluster/consensus/value.h"
 
 #define METADATA_FORMAT      1
@@ -82,6 +83,7 @@ struct metadata {
     size_t shard_count;
     uint16_t owners[SLOT_COUNT]; /* the index of each slot's shard, or NO_SHARD */
     struct metadata_shape shape;
+    struct metadata_shared shared;
 };
 
 /* Without members, and with all slots unassigned. */

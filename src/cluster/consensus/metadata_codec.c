@@ -30,6 +30,7 @@ static const struct {
 } sections[] = {
     [1] = { put_shape, take_shape },
     [2] = { put_names, take_names },
+    [4] = { put_shared, take_shared },
 };
 
 /* --- writing --- */

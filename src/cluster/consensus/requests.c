@@ -2,6 +2,7 @@
 #include "cluster/consensus/requests.h"
 
 #include "base/memory.h"
+#include "cluster/consensus/shared_files.h"
 
 /* A request, with the shards and the member that it names; each is NULL where there is none. */
 struct change {
@@ -249,6 +250,19 @@ bool reshape_holds(const struct metadata *metadata, const struct metadata_reques
     return true;
 }
 
+static bool apply_share(const struct change *change)
+{
+    const struct metadata_request *request = change->request;
+    return shared_apply(&change->metadata->shared, request->change, request->change_id);
+}
+
+static bool apply_note_files(const struct change *change)
+{
+    const struct metadata_request *request = change->request;
+    return shared_digest(request->change) != request->shared_base &&
+           shared_apply_note(change->metadata, &request->node, request->change);
+}
+
 static const struct {
     bool (*apply)(const struct change *change);
     bool touches_members;
@@ -262,6 +276,8 @@ static const struct {
     [REQUEST_NEW_SHARD] = { apply_new_shard, false },
     [REQUEST_REMOVE_MEMBER] = { apply_remove_member, true },
     [REQUEST_RESHAPE] = { apply_reshape, true },
+    [REQUEST_SHARE] = { apply_share, false },
+    [REQUEST_NOTE_FILES] = { apply_note_files, false },
 };
 
 /* --- revisions --- */
@@ -284,6 +300,10 @@ bool request_is_settled(const struct metadata *committed, const struct metadata_
     ensure(request->type >= REQUEST_CANCEL && request->type < REQUEST_TYPE_END);
     if (committed->group.number != request->group_number) return true;
     if (group_has_ended(&committed->group)) return true;
+    if (request->type == REQUEST_SHARE) return committed->shared.revision != request->shared_base;
+    if (request->type == REQUEST_NOTE_FILES)
+        return metadata_find_member(committed, &request->node) == NULL ||
+               shared_digest(shared_note_of(committed, &request->node)) != request->shared_base;
     if (has_changed(committed, &request->shard) || has_changed(committed, &request->target))
         return true;
     return rows[request->type].touches_members &&
@@ -330,7 +350,31 @@ enum request_verdict request_apply(struct metadata *metadata,
  *   | promotion 1 | position 16 | new shard | slots |
  *   | only in a REQUEST_RESHAPE: kind 1 | shards 2 | replicas 2 | pause 4 |
  *
- * A shard is an optional id and a revision. */
+ * A shard is an optional id and a revision. Requests about shared settings go on:
+ *
+ *   | base 8 | change id 8 | size 4 | change |
+ */
+
+static bool has_change(uint64_t type)
+{
+    return type == REQUEST_SHARE || type == REQUEST_NOTE_FILES;
+}
+
+static void put_change(struct buffer *into, const struct metadata_request *request)
+{
+    put_number(into, request->shared_base, 8);
+    put_number(into, request->change_id, 8);
+    put_number(into, request->change.size, 4);
+    buffer_append(into, request->change);
+}
+
+static void take_change(struct cursor *cursor, struct metadata_request *request)
+{
+    request->shared_base = take_stamp_number(cursor);
+    request->change_id = take_number(cursor, 8);
+    size_t size = take_count(cursor, SHARED_CHANGE_MAX, 1);
+    request->change = bytes_of(take(cursor, size), size);
+}
 
 void put_request(struct buffer *into, const struct metadata_request *request)
 {
@@ -348,6 +392,7 @@ void put_request(struct buffer *into, const struct metadata_request *request)
     put_number(into, request->position.offset, 8);
     put_optional_id(into, &request->new_shard);
     put_slots(into, &request->slots);
+    if (has_change(request->type)) put_change(into, request);
     if (request->type != REQUEST_RESHAPE) return;
     put_number(into, request->reshape.kind, 1);
     put_shape_size(into, request->reshape.size);
@@ -381,6 +426,7 @@ void take_request(struct cursor *cursor, struct metadata_request *request)
     take_optional_id(cursor, &request->new_shard);
     take_slots(cursor, &request->slots);
     if (type == REQUEST_RESHAPE) take_reshape(cursor, &request->reshape);
+    if (has_change(type)) take_change(cursor, request);
     if (type < REQUEST_CANCEL || type >= REQUEST_TYPE_END || promotion >= PROMOTION_KIND_COUNT)
         cursor->failed = true;
     if (cursor->failed) return;

@@ -22,6 +22,8 @@ enum metadata_request_type {
     REQUEST_NEW_SHARD,     /* shard, node, incarnation, new_shard: a replica leaves for that */
     REQUEST_REMOVE_MEMBER, /* members_revision, node, and shard if it is in one */
     REQUEST_RESHAPE,       /* members_revision, which covers the shape too; reshape, node, slots */
+    REQUEST_SHARE,         /* shared_base: their revision; change_id; change: encoded items */
+    REQUEST_NOTE_FILES,    /* node; shared_base: the digest of its note; change: the new note */
     REQUEST_TYPE_END
 };
 
@@ -52,6 +54,8 @@ struct metadata_request {
     struct node_id new_shard;
     struct slot_set slots;
     struct reshape reshape;
+    uint64_t shared_base, change_id;
+    struct bytes change; /* borrowed */
 };
 
 /* What the leader adds. */

@@ -72,6 +72,9 @@ struct group_order {
     uint64_t old_epoch;       /* BUMPEPOCH: the config epoch that is to be raised */
     uint64_t old_version;     /* of the metadata, when a change of the shape was first requested */
     struct node_id new_shard; /* REPLICATE NO ONE */
+
+    uint64_t committed_version; /* SHARE: the first that was seen to hold the change; 0: none */
+    time_ms committed_ms;
 };
 
 enum order_progress {

@@ -2,6 +2,7 @@
  *
  *   group.c      takes events; reviews everything below when something has changed
  *   orders.c     operators' commands, as requests
+ *   sharing.c    those that change the shared settings
  *   leader.c     what the leader proposes
  *   planning.h   names the files around the planner
  *   founding.c   switching on;  ending.c: learning of an end that was not committed here
@@ -183,6 +184,9 @@ void rescue_on_message(struct cluster *cluster, struct peer *sender,
                        const struct group_message *message);
 void rescue_review(struct cluster *cluster);
 void rescue_clear(struct cluster *cluster); /* all but the promise */
+/* --- sharing.c --- */
+enum order_progress sharing_order_step(struct cluster *cluster, struct group_order *pending,
+                                       struct cluster_answer *answer);
 
 /* --- modes.c, apply.c, switch.c --- */
 const struct mode *mode_row(enum cluster_mode kind);

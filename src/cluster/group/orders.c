@@ -252,6 +252,7 @@ static bool needs_commit(const struct cluster_order *order)
         [ORDER_FORGET] = true,    [ORDER_REPLICATE] = true,   [ORDER_ADD_SLOTS] = true,
         [ORDER_DEL_SLOTS] = true, [ORDER_FLUSH_SLOTS] = true, [ORDER_BUMP_EPOCH] = true,
     };
+    if (order->type == ORDER_SHARE || order->type == ORDER_NOTE_FILES) return true;
     if (order->type == ORDER_FAILOVER) return order->failover == FAILOVER_TAKEOVER;
     if (order->type == ORDER_SET_SLOT)
         return order->set_slot == SET_SLOT_NODE && !order->is_replicated;
@@ -298,6 +299,8 @@ static enum order_progress advance(struct cluster *cluster, struct group_order *
     if (cluster->group->standing != STANDING_IN || group_metadata(cluster) == NULL)
         return ORDER_WAITS;
     if (shape_is_order(&pending->order)) return shape_order_step(cluster, pending, answer);
+    if (type == ORDER_SHARE || type == ORDER_NOTE_FILES)
+        return sharing_order_step(cluster, pending, answer);
     if (type == ORDER_FORGET) return forget(cluster, pending, answer);
     if (type == ORDER_SET_SLOT) return set_slot_node(cluster, pending, answer);
     if (type == ORDER_DEL_SLOTS || type == ORDER_FLUSH_SLOTS)

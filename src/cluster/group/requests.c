@@ -14,12 +14,28 @@ struct shard_revision request_name(const struct metadata_shard *shard)
     return (struct shard_revision){ shard->id, shard->revision };
 }
 
+/* The requests in this file's lists own the bytes of their change. */
+static void request_fini(const struct metadata_request *request)
+{
+    memory_free((char *)request->change.data);
+}
+
+static void request_assign(struct metadata_request *to, const struct metadata_request *from)
+{
+    struct bytes change = { from->change.size > 0 ? bytes_copy_text(from->change) : NULL,
+                            from->change.size };
+    request_fini(to);
+    *to = *from;
+    to->change = change;
+}
+
 /* --- a voter's part --- */
 
 void request_drop_kept(struct cluster *cluster, size_t index)
 {
     struct group *group = cluster->group;
     ensure(index < group->kept_count);
+    request_fini(&group->kept[index].request);
     memmove(&group->kept[index], &group->kept[index + 1],
             (--group->kept_count - index) * sizeof(*group->kept));
 }
@@ -37,8 +53,12 @@ static void keep(struct cluster *cluster, const struct metadata_request *request
         at++;
     if (at == group->kept_count)
         group->kept = memory_realloc(group->kept, ++group->kept_count * sizeof(*group->kept));
-    group->kept[at] =
-        (struct kept_request){ *request, *origin, cluster->now_ms + KEPT_MS, is_passed_on };
+    else
+        request_fini(&group->kept[at].request);
+    group->kept[at] = (struct kept_request){ .origin = *origin,
+                                             .until_ms = cluster->now_ms + KEPT_MS,
+                                             .is_passed_on = is_passed_on };
+    request_assign(&group->kept[at].request, request);
     group->is_survey_due |= request->type == REQUEST_REMOVE_MEMBER;
     group_review_soon(cluster);
 }
@@ -78,6 +98,7 @@ bool request_is_open(const struct cluster *cluster, enum request_purpose purpose
 void request_withdraw(struct cluster *cluster, enum request_purpose purpose)
 {
     struct own_request *own = &cluster->group->own[purpose];
+    if (own->request != NULL) request_fini(own->request);
     memory_free(own->request);
     own->request = NULL;
 }
@@ -85,6 +106,7 @@ void request_withdraw(struct cluster *cluster, enum request_purpose purpose)
 static bool is_same(const struct metadata_request *a, const struct metadata_request *b)
 {
     return a->type == b->type && a->promotion == b->promotion &&
+           a->shared_base == b->shared_base && a->change_id == b->change_id &&
            a->shard.revision == b->shard.revision && a->target.revision == b->target.revision &&
            node_id_equal(&a->shard.id, &b->shard.id) &&
            node_id_equal(&a->target.id, &b->target.id) && node_id_equal(&a->node, &b->node) &&
@@ -96,12 +118,12 @@ void request_submit(struct cluster *cluster, enum request_purpose purpose,
 {
     struct own_request *own = &cluster->group->own[purpose];
     if (own->request == NULL || !is_same(own->request, request)) {
-        own->request = memory_realloc(own->request, sizeof(*request));
+        if (own->request == NULL) own->request = memory_alloc_zero(sizeof(*request));
         own->due_ms = cluster->now_ms;
         own->pause_ms = REPEAT_MS;
         group_review_soon(cluster);
     }
-    *own->request = *request;
+    request_assign(own->request, request);
     own->request->group_number = cluster->group->number;
     ensure(!request_is_settled(group_metadata(cluster), own->request));
 }
@@ -152,9 +174,10 @@ void requests_clear(struct cluster *cluster)
     struct group *group = cluster->group;
     for (unsigned purpose = 0; purpose < PURPOSE_COUNT; purpose++)
         request_withdraw(cluster, purpose);
+    while (group->kept_count > 0) request_drop_kept(cluster, group->kept_count - 1);
     memory_free(group->kept);
     memory_free(group->confirmations);
     group->kept = NULL;
     group->confirmations = NULL;
-    group->kept_count = group->confirmation_count = 0;
+    group->confirmation_count = 0;
 }

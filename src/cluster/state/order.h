@@ -31,6 +31,8 @@ enum cluster_order_type {
     ORDER_PIN,         /* slots */
     ORDER_UNPIN,       /* slots */
     ORDER_SURVEY,      /* changes nothing: done when the members have reported, for cluster_plan */
+    ORDER_SHARE,       /* change, change_id; it was computed from `revision` of `group_number` */
+    ORDER_NOTE_FILES,  /* change: the note of this node (consensus/shared_files.h) */
     ORDER_TYPE_COUNT
 };
 
@@ -57,7 +59,14 @@ struct cluster_order {
     unsigned shards;    /* SCALE: 1 to SHAPE_SHARDS_MAX */
     int replicas;       /* SCALE: up to SHAPE_REPLICAS_MAX; -1: as before */
     uint32_t pause_s;   /* PAUSE_PLAN: 0 ends a pause; it may be PAUSE_FOR_EVER */
+
+    struct bytes change; /* borrowed until the answer */
+    uint64_t change_id;  /* random, and not 0 */
+    uint64_t group_number, revision;
 };
+
+/* The answer to ORDER_SHARE, and no error, if another change came first. */
+#define ORDER_OVERTAKEN "OVERTAKEN"
 
 /* The text of the reply without its first byte and line end: "OK", or an error such as "ERR Unknown
  * node ...". */

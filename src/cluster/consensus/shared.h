@@ -1,0 +1,58 @@
+/* The shared settings in the metadata: the users, function libraries and options that cluster-share
+ * names (docs/shared-settings.md).
+ *
+ * A change names the revision that it was computed from, and applies only to that. Whoever loses to
+ * another change computes its own again. */
+#ifndef EIR_CLUSTER_CONSENSUS_SHARED_H
+#define EIR_CLUSTER_CONSENSUS_SHARED_H
+
+#include "base/units.h"
+#include "cluster/consensus/shared_items.h"
+
+/* Of options, users and libraries together. Each commit writes them to every node's disk, also that
+ * of a failover. */
+#define SHARED_BYTES_MAX (512 * KIB)
+/* A change may remove all that there is, and put as much in its place. */
+#define SHARED_CHANGE_MAX (2 * SHARED_BYTES_MAX + 64 * KIB)
+#define SHARED_HISTORY    64
+
+/* Names of settings. The first two options are always shared; the list names the other settings. */
+#define SHARED_LIST        "cluster-share"
+#define SHARED_ACCEPT_LOSS "cluster-accept-loss"
+#define SHARED_USERS       "users"
+#define SHARED_FUNCTIONS   "functions"
+
+struct metadata_shared {
+    uint64_t revision; /* counts the changes */
+    /* The id of the change from revision r is at r % SHARED_HISTORY. A node may learn of several
+     * commits at once, and must not compute a change again that is among them. */
+    uint64_t change_ids[SHARED_HISTORY];
+    struct shared_items items;
+};
+
+enum shared_outcome {
+    SHARED_OPEN,
+    SHARED_APPLIED,
+    SHARED_OVERTAKEN, /* by another change: it can never be applied */
+    SHARED_UNKNOWN,   /* too many changes have followed */
+};
+
+struct metadata;
+
+/* The value of cluster-share: names between single spaces. */
+struct bytes shared_list(const struct shared_items *items);
+bool shared_list_has(struct bytes list, struct bytes name);
+bool metadata_accepts_loss(const struct metadata *metadata);
+
+bool shared_items_fit(const struct shared_items *items);
+/* `change` is encoded. False, and nothing has changed, if it is malformed or does not fit. */
+bool shared_apply(struct metadata_shared *shared, struct bytes change, uint64_t change_id);
+void shared_advance(struct metadata_shared *shared, uint64_t change_id);
+enum shared_outcome shared_outcome(const struct metadata_shared *shared, uint64_t revision,
+                                   uint64_t change_id);
+
+/* Their section of the metadata. Nothing is written if nothing was ever shared or noted. */
+void put_shared(struct buffer *into, const struct metadata *metadata);
+void take_shared(struct cursor *cursor, struct metadata *metadata);
+
+#endif

@@ -1,0 +1,38 @@
+/* When a changed configuration file changes a shared setting.
+ *
+ * The metadata override the files. A node without a disk does not know what its file said before,
+ * so the metadata keep a note for each member: a digest of what its files say of each shared
+ * setting. The note goes by the member's name, if it has one, so that a successor inherits it.
+ *
+ * A setting becomes due when a member's note changes to what most members' notes say, unless most
+ * said that before. One of these members then requests its file's value as any other change. So
+ * new members alone change nothing, however many they are, and neither does the repair of a stale
+ * file, nor the second half of a rolling restart. */
+#ifndef EIR_CLUSTER_CONSENSUS_SHARED_FILES_H
+#define EIR_CLUSTER_CONSENSUS_SHARED_FILES_H
+
+#include "cluster/consensus/metadata.h"
+
+#define NOTE_BYTES_MAX (4 * KIB)
+
+/* A note is a sequence of these. */
+struct note_entry {
+    struct bytes setting; /* up to 255 bytes */
+    uint32_t digest;      /* shared_digest of the value */
+    bool is_written;      /* from the shared value, by CONFIG REWRITE or ACL SAVE: it is no wish */
+};
+
+uint32_t shared_digest(struct bytes value); /* 0 for the empty one */
+void put_note_entry(struct buffer *into, const struct note_entry *entry);
+
+/* Empty if the node has none, or is no member. */
+struct bytes shared_note_of(const struct metadata *metadata, const struct node_id *node);
+/* Replaces a member's note. False, and nothing has changed, if it is malformed or does not fit. */
+bool shared_apply_note(struct metadata *metadata, const struct node_id *node, struct bytes note);
+
+/* Whether the setting is due, with the value that has this digest. */
+bool shared_is_due(const struct shared_items *items, struct bytes setting, uint32_t digest);
+/* Adds to a change that it is no longer due. */
+void shared_change_settle(struct shared_items *change, struct bytes setting, uint32_t digest);
+
+#endif

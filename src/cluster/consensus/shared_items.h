@@ -1,0 +1,69 @@
+/* Shared items: a sorted set of named values. It holds the settings that all nodes share, or a
+ * change of them. What a value means is the matter of node/share/. */
+#ifndef EIR_CLUSTER_CONSENSUS_SHARED_ITEMS_H
+#define EIR_CLUSTER_CONSENSUS_SHARED_ITEMS_H
+
+#include "cluster/codec/cursor.h"
+
+/* The numbers are in the metadata. */
+enum shared_kind {
+    SHARED_OPTION,  /* its value as CONFIG GET prints it */
+    SHARED_USER,    /* its line of ACL LIST, which has digests in place of passwords */
+    SHARED_LIBRARY, /* its code */
+    SHARED_AGREED,  /* shared_files.h: what most files say of a setting */
+    SHARED_NOTE,    /* shared_files.h: what one member's files say */
+    SHARED_KIND_COUNT
+};
+
+struct shared_item {
+    enum shared_kind kind;
+    bool is_removed;          /* only in a change; it has no value then */
+    struct bytes name, value; /* owned, in one block that `name` begins */
+};
+
+/* All zero is a valid empty set. */
+struct shared_items {
+    struct shared_item *rows; /* owned; by kind, and then by name */
+    size_t count, capacity;
+};
+
+/* for SHARED_EACH(items, kind, item). The set must not change meanwhile. */
+#define SHARED_EACH(items, of_kind, item)                                                          \
+    for (const struct shared_item *item = shared_items_first(items, of_kind); item != NULL;        \
+         item = shared_items_next(items, item))
+
+void shared_items_fini(struct shared_items *items);
+struct shared_items shared_items_clone(const struct shared_items *items);
+
+/* NULL if there is none. Borrowed until the set changes. */
+const struct shared_item *shared_items_find(const struct shared_items *items, enum shared_kind kind,
+                                            struct bytes name);
+const struct shared_item *shared_items_first(const struct shared_items *items,
+                                             enum shared_kind kind);
+const struct shared_item *shared_items_next(const struct shared_items *items,
+                                            const struct shared_item *item); /* of its kind */
+bool shared_items_have(const struct shared_items *items, enum shared_kind kind, struct bytes name,
+                       struct bytes value);
+/* The bytes that the items of a kind take in the encoding. */
+size_t shared_items_size(const struct shared_items *items, enum shared_kind kind);
+
+/* Copies both, and replaces an item of that kind and name. */
+void shared_items_put(struct shared_items *items, enum shared_kind kind, struct bytes name,
+                      struct bytes value);
+void shared_items_delete(struct shared_items *items, enum shared_kind kind, struct bytes name);
+
+/* In a change: the item is to be removed; every item that `items` have of that kind is. */
+void shared_change_remove(struct shared_items *change, enum shared_kind kind, struct bytes name);
+void shared_change_clear(struct shared_items *change, const struct shared_items *items,
+                         enum shared_kind kind);
+/* Drops from a change what would change nothing in `items`. */
+void shared_change_reduce(struct shared_items *change, const struct shared_items *items);
+/* Returns `items` with the change applied, as a new set. */
+struct shared_items shared_change_apply(const struct shared_items *change,
+                                        const struct shared_items *items);
+
+void put_shared_items(struct buffer *into, const struct shared_items *items);
+/* `items` must be empty, and finished also if the cursor fails. */
+void take_shared_items(struct cursor *cursor, bool is_change, struct shared_items *items);
+
+#endif

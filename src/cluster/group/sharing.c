@@ -1,0 +1,77 @@
+/* Orders that change the shared settings, or the note of this node's files. */
+#include "cluster/consensus/shared_files.h"
+#include "cluster/group/internal.h"
+
+/* The answer waits at most so long for members that are connected, but lack the commit. */
+#define MEMBERS_MS 1000
+
+/* A client that has its answer may go to any node next, and expects the new password there. */
+static bool do_members_know(struct cluster *cluster, struct group_order *pending)
+{
+    const struct metadata *metadata = group_metadata(cluster);
+    if (pending->committed_version == 0) {
+        pending->committed_version = group_version(cluster);
+        pending->committed_ms = cluster->now_ms;
+    }
+    bool do_all_know = true;
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        struct peer *peer = peers_find(cluster, &metadata->members[i].identity.node);
+        if (peer == cluster->me || group_peer_is_silent(cluster, peer)) continue;
+        if (peer->group.number != cluster->group->number) continue;
+        if (peer->group.version >= pending->committed_version) continue;
+        do_all_know = false;
+        bool is_first = cluster->now_ms == pending->committed_ms;
+        status_ask(cluster, peer, is_first ? 1 : REPEAT_MS * (1 + cluster->peer_count / CROWD));
+    }
+    return do_all_know || cluster->now_ms - pending->committed_ms >= MEMBERS_MS;
+}
+
+static enum order_progress submit(struct cluster *cluster, struct group_order *pending,
+                                  struct metadata_request request)
+{
+    request.change = pending->order.change;
+    pending->has_acted = true;
+    request_submit(cluster, PURPOSE_ORDER, &request);
+    return ORDER_WAITS;
+}
+
+static enum order_progress change(struct cluster *cluster, struct group_order *pending,
+                                  struct cluster_answer *answer)
+{
+    const struct cluster_order *order = &pending->order;
+    enum shared_outcome outcome =
+        shared_outcome(&group_metadata(cluster)->shared, order->revision, order->change_id);
+    if (order->group_number != cluster->group->number) outcome = SHARED_UNKNOWN;
+    if (outcome == SHARED_OPEN)
+        return submit(cluster, pending,
+                      (struct metadata_request){ .type = REQUEST_SHARE,
+                                                 .shared_base = order->revision,
+                                                 .change_id = order->change_id });
+    if (outcome == SHARED_APPLIED || pending->committed_version != 0)
+        return do_members_know(cluster, pending) ? ORDER_IS_DONE : ORDER_WAITS;
+    if (outcome == SHARED_OVERTAKEN || !pending->has_acted)
+        order_confirm(answer, ORDER_OVERTAKEN);
+    else
+        order_refuse(answer, "TRYAGAIN The outcome is unknown. The command may have taken effect");
+    return ORDER_IS_DONE;
+}
+
+static enum order_progress note(struct cluster *cluster, struct group_order *pending)
+{
+    const struct metadata *metadata = group_metadata(cluster);
+    struct bytes noted = shared_note_of(metadata, &cluster->me->id);
+    if (metadata_find_member(metadata, &cluster->me->id) == NULL) return ORDER_IS_DONE;
+    if (shared_digest(noted) == shared_digest(pending->order.change)) return ORDER_IS_DONE;
+    return submit(cluster, pending,
+                  (struct metadata_request){ .type = REQUEST_NOTE_FILES,
+                                             .node = cluster->me->id,
+                                             .shared_base = shared_digest(noted) });
+}
+
+enum order_progress sharing_order_step(struct cluster *cluster, struct group_order *pending,
+                                       struct cluster_answer *answer)
+{
+    ensure(pending->order.change.size <= SHARED_CHANGE_MAX);
+    return pending->order.type == ORDER_SHARE ? change(cluster, pending, answer)
+                                              : note(cluster, pending);
+}

@@ -1,0 +1,49 @@
+/* The shared settings as this node knows them. Changes nothing. */
+#include "cluster/shared_view.h"
+
+#include "cluster/group/internal.h"
+
+/* Not group_metadata: after a restart even an older value is newer than a configuration file. */
+const struct metadata *cluster_shared_metadata(const struct cluster *cluster)
+{
+    return cluster->group->standing == STANDING_IN ? cluster->group->committed.metadata : NULL;
+}
+
+bool cluster_shares(const struct cluster *cluster, const char *setting)
+{
+    const struct metadata *metadata = cluster != NULL ? cluster_shared_metadata(cluster) : NULL;
+    return metadata != NULL &&
+           shared_list_has(shared_list(&metadata->shared.items), bytes_text(setting));
+}
+
+bool cluster_awaits_metadata(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    if (cluster_shared_metadata(cluster) != NULL) return false;
+    return group_is_active(group) || group->is_applicant ||
+           cluster->now_ms < group->awaited_until_ms;
+}
+
+/* A member of a group follows each PING with its status. */
+static bool is_in_classic_mode(const struct cluster *cluster, const struct peer *peer)
+{
+    if (peer->answered_ms == 0) return false;
+    if (!peer_speaks_consensus(peer)) return true;
+    if (peer->group.status_ms != 0) return peer->group.status.standing != STANDING_IN;
+    return cluster->now_ms - peer->created_ms >= cluster->options.node_timeout_ms;
+}
+
+bool cluster_may_find_metadata(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    if (cluster_shared_metadata(cluster) != NULL) return false;
+    if (group->standing == STANDING_IN || group->is_applicant) return true;
+    if (cluster->options.seed_count == 0) return false;
+    if (group->standing != STANDING_NONE || group->is_self_formed) return false;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer_has_slots(peer) && (peer == cluster->me || is_in_classic_mode(cluster, peer)))
+            return false;
+    }
+    return true;
+}
