@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "node/clients/acl_store.h"
 #include "node/core/state.h"
+#include "node/share/share.h"
 
 #define GENPASS_BITS_MAX 4096
 #define SHOWN(text)      (int)MIN((text).size, KIB), (text).data /* for %.*s */
@@ -27,6 +28,7 @@ static void run_setuser(struct call *call)
         reply_error(call, "ERR Usernames can't contain spaces or null characters");
         return;
     }
+    if (share_takes_setuser(call)) return;
     struct acl_terms terms = acl_terms_of(call->engine);
     struct acl_rules rules = { call->argv + 3, call->argc - 3 };
     struct acl_error error;
@@ -36,12 +38,11 @@ static void run_setuser(struct call *call)
         reply_ok(call);
         acl_put(call->engine, user);
         acl_store_check_exposure(node_of(call));
-    } else if (error.fault == ACL_FAULT_PARENTHESIS) {
-        reply_error_format(call, "ERR %s starting at '%.*s'.", acl_fault_text(error.fault),
-                           SHOWN(error.rule));
     } else {
-        reply_error_format(call, "ERR Error in ACL SETUSER modifier '%.*s': %s", SHOWN(error.rule),
-                           acl_fault_text(error.fault));
+        struct buffer text = { 0 };
+        acl_error_print(&error, &text);
+        reply_error_format(call, "%.*s", (int)text.size, text.data);
+        buffer_fini(&text);
     }
     buffer_fini(&error.rule);
 }
@@ -54,6 +55,7 @@ static void run_deluser(struct call *call)
         reply_error(call, "ERR The 'default' user cannot be removed");
         return;
     }
+    if (share_takes_deluser(call)) return;
     reply_integer(call, (int64_t)acl_delete(call->engine, call->argv + 2, call->argc - 2));
 }
 
@@ -70,7 +72,7 @@ static bool has_file(struct call *call)
 
 static void run_load(struct call *call)
 {
-    if (!has_file(call)) return;
+    if (!has_file(call) || share_takes_acl_load(call)) return;
     struct buffer errors = { 0 };
     if (acl_store_load(node_of(call), &errors))
         reply_ok(call);
@@ -85,6 +87,7 @@ static void run_save(struct call *call)
     struct node *node = node_of(call);
     enum err err = acl_store_save(node);
     if (!err) {
+        share_on_users_written(node);
         reply_ok(call);
         return;
     }

@@ -10,6 +10,7 @@
 #include "node/core/options.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
+#include "node/share/share.h"
 #include "node/snapshot/snapshots.h"
 #include "repl/primary.h"
 #include "script/scripts.h"
@@ -132,6 +133,19 @@ static bool secret_is_possible(struct call *call, struct config_set_result *resu
     return false;
 }
 
+/* The same for a change that would leave shared settings on an open bus. */
+static bool sharing_is_possible(struct call *call, struct config_set_result *result)
+{
+    struct node *node = node_of(call);
+    const char *blamed, *why = share_check_config(node, result->before, &blamed);
+    if (why == NULL) return true;
+    config_swap(node->config, result->before);
+    config_destroy(result->before);
+    reply_error_format(call, "ERR CONFIG SET failed (possibly related to argument '%s') - %s",
+                       blamed, why);
+    return false;
+}
+
 static void run_set(struct call *call)
 {
     struct node *node = node_of(call);
@@ -148,11 +162,13 @@ static void run_set(struct call *call)
         reply_error(call, "ERR CONFIG SET failed - another change is in progress");
         return;
     }
+    if (share_takes_config_set(call, session_is_local(call->session))) return;
     struct config_set_result result = { .before = NULL };
     struct buffer error = { 0 };
     bool is_set = config_set(node->config, call->argv + 2, (call->argc - 2) / 2,
                              session_is_local(call->session), &result, &error);
-    if (is_set && clients_are_possible(call, &result) && secret_is_possible(call, &result))
+    if (is_set && sharing_is_possible(call, &result) && clients_are_possible(call, &result) &&
+        secret_is_possible(call, &result))
         carry_out(call, &result);
     if (!is_set) reply_error_format(call, "%.*s", (int)error.size, error.data);
     buffer_fini(&error);
@@ -168,6 +184,7 @@ static void run_rewrite(struct call *call)
         log_warning("CONFIG REWRITE failed: %s", text_file_error(err));
         reply_error_format(call, "ERR Rewriting config file: %s", text_file_error(err));
     } else {
+        share_on_config_written(node);
         log_notice("CONFIG REWRITE executed with success.");
         reply_ok(call);
     }

@@ -198,6 +198,9 @@ const struct config_row *config_row_at(size_t index);
 /* By name or alias, case ignored; NULL when there is none. */
 const struct config_row *config_row_find(struct bytes name);
 
+/* NULL if cluster-share may name the option; else the reason, as a clause. */
+const char *config_why_not_shared(const struct config_row *row);
+
 /* valkey.conf as it is in the tree: all options that are not hidden, each with its default. */
 void config_reference(struct buffer *into);
 

@@ -26,7 +26,7 @@ extern const struct config_kind config_bool, config_int, config_octal, config_en
     config_any_bytes, config_memory, config_memory_signed, config_memory_or_percent;
 extern const struct config_kind config_list, config_save_list, config_output_limit_list,
     config_oom_list, config_percentile_list, config_notify_flags, config_shutdown_flags,
-    config_primary, config_seed_list;
+    config_primary, config_seed_list, config_name_list;
 
 bool config_memory_parse(struct bytes text, int64_t *value);
 /* Puts `text` into `reason`; false. */
@@ -54,6 +54,9 @@ const char *config_check_locale(struct bytes text);
 const char *config_check_title(struct bytes text);
 const char *config_check_cluster_name(struct bytes text);
 const char *config_check_member_name(struct bytes text);
+
+/* Checks the names in cluster-share, and puts them into their one spelling and order. */
+bool config_share_normalize(struct config *config, struct buffer *reason);
 
 /* Options of one area, and their section in valkey.conf. */
 struct config_table {

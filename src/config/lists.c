@@ -82,6 +82,58 @@ const struct config_kind config_list = {
     .fini = list_fini,
 };
 
+/* ---- names, kept as one text ---- */
+
+static void names_fini(void *field)
+{
+    memory_free(*(char **)field);
+    *(char **)field = NULL;
+}
+
+static bool names_read(const struct config_row *row, const struct bytes *words, size_t count,
+                       bool adds, void *field, struct buffer *reason)
+{
+    for (size_t i = 0; i < count; i++)
+        if (words[i].size > 0 && bytes_index_of(words[i], '\0') >= 0)
+            return config_refuse(reason, "a name must not contain a zero byte");
+    struct buffer text = { 0 };
+    for (size_t i = 0; i < count; i++) {
+        separate(&text, i);
+        buffer_append(&text, words[i]);
+    }
+    names_fini(field);
+    *(char **)field = bytes_copy_text(text.size > 0 ? buffer_bytes(&text) : BYTES(""));
+    buffer_fini(&text);
+    return true;
+}
+
+static void names_print(const struct config_row *row, const void *field, struct buffer *into)
+{
+    buffer_append_text(into, *(char *const *)field);
+}
+
+static void names_write(const struct config_row *row, const void *field, struct buffer *into)
+{
+    const char *text = *(char *const *)field;
+    buffer_append_text(into, text[0] != '\0' ? text : "\"\"");
+}
+
+static void names_copy(const void *from, void *to)
+{
+    *(char **)to = memory_copy_text(*(char *const *)from);
+}
+
+const struct config_kind config_name_list = {
+    .name = "names",
+    .size = sizeof(char *),
+    .takes_many = true,
+    .read = names_read,
+    .print = names_print,
+    .write = names_write,
+    .copy = names_copy,
+    .fini = names_fini,
+};
+
 /* ---- save points ---- */
 
 static bool save_read(const struct config_row *row, const struct bytes *words, size_t count,

@@ -302,7 +302,7 @@ static bool opens_check(struct parser *parser)
     return true;
 }
 
-static bool whole_check(const struct config *config, struct config_error *error)
+static bool whole_check(struct config *config, struct config_error *error)
 {
     const char *reason = NULL;
     if (config->cluster_enabled && config->replicaof.host[0] != '\0')
@@ -312,9 +312,9 @@ static bool whole_check(const struct config *config, struct config_error *error)
     if (config->aclfile[0] != '\0' && config->users.count > 0)
         reason = "Configuring Valkey with users defined in valkey.conf and at the same setting an "
                  "ACL file path is invalid. Move the user lines into the ACL file";
-    if (reason == NULL) return true;
+    if (reason == NULL && config_share_normalize(config, &error->reason)) return true;
     error->kind = CONFIG_ERROR_WHOLE;
-    buffer_append_text(&error->reason, reason);
+    if (reason != NULL) buffer_append_text(&error->reason, reason);
     return false;
 }
 

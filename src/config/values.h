@@ -260,6 +260,7 @@ struct config {
     struct config_words cluster_secret;
     char *cluster_secret_file;
     bool cluster_secret_required;
+    char *cluster_share; /* sorted names between single spaces */
     bool names_secret_required; /* a line of the start did; else bus_create decides */
     char *cluster_name;
     char *cluster_member_name;

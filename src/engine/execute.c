@@ -67,6 +67,10 @@ static bool refuse_request(struct call *call)
         session_close(call->engine, session, SESSION_CLOSES_FLUSHED);
         return true;
     }
+    if (call->engine->permit.not_admitting != NULL && session->kind == SESSION_CLIENT) {
+        reply_error(call, call->engine->permit.not_admitting);
+        return true;
+    }
     if (!session->is_authenticated && (entry == NULL || !(entry->flags & CMD_NO_AUTH))) {
         if (entry != NULL && entry->flags & CMD_IS_EXEC)
             abort_exec(call, no_auth);

@@ -74,6 +74,7 @@ struct permit {
     char redirect[288];
 
     /* Cluster only. */
+    const char *not_admitting; /* NULL, or the whole error for every request of a client; static */
     const char *not_serving; /* NULL, or the whole error that refuses every command with keys:
                                 forming, or data of the lineage is missing */
     bool is_cluster_down;

@@ -363,7 +363,7 @@ uint32_t refusal_stops(const struct engine *engine)
 {
     const struct permit *permit = &engine->permit;
     bool is_in_order = !permit->is_loading && !permit->is_stale && permit->not_serving == NULL &&
-                       !permit->is_cluster_down;
+                       !permit->is_cluster_down && permit->not_admitting == NULL;
     if (!is_in_order || coroutine_is_unfinished(&engine->runner.coroutine)) return STOPS_ALL;
     uint32_t stops = engine->waits.mask;
     if (permit->misconf != NULL) stops |= CMD_WRITE | CMD_IN_MISCONF;

@@ -48,6 +48,7 @@
 #include "node/repl/rows_replication.h"
 #include "node/repl/stream_errors.h"
 #include "node/rows.h"
+#include "node/share/share.h"
 #include "node/snapshot/snapshots.h"
 #include "node/stop.h"
 #include "repl/primary.h"
@@ -90,6 +91,7 @@ static const struct service *const services[] = {
     /* Before replication: what the cluster core decides may change the node's role. */
     &load_report_service,
     &bus_service,
+    &share_service, /* opens after the bus; writes libraries only before the clients */
     /* Sends the stream, which is complete now, and decides which full syncs start. */
     &replication_service,
     &aof_reload_service, /* requests a sync that the AOF starts in the same turn */

@@ -13,10 +13,19 @@ static void note_change(struct call *call)
     keyspace_dirty_add(call->keyspace, 1);
 }
 
-/* On failure, replies with the error and returns false. */
+static bool is_diverted(struct call *call, struct library_command command)
+{
+    const struct scripts *scripts = call_scripts(call);
+    return scripts->take_change != NULL && scripts->take_change(call, &command);
+}
+
+/* Returns false if the caller has nothing more to do: it has failed, or was diverted. */
 static bool load(struct call *call, struct load_request *request)
 {
     struct scripts *scripts = call_scripts(call);
+    if (is_diverted(call,
+                    (struct library_command){ request->policy, request->codes, request->count }))
+        return false;
     request->was_accepted = call->session->kind != SESSION_CLIENT;
     if (!libraries_load(scripts, request)) {
         reply_error_bytes(call, buffer_bytes(&scripts->error), true);
@@ -29,14 +38,14 @@ static bool load(struct call *call, struct load_request *request)
 static void function_load(struct call *call)
 {
     struct bytes code = text_skip_bom(call->argv[call->argc - 1]);
-    struct load_request request = { &code, 1, LOAD_NEW };
+    struct load_request request = { &code, 1, LIBRARIES_LOAD };
     for (uint32_t i = 2; i < call->argc - 1; i++) {
         struct bytes word = call_arg(call, i);
         if (!bytes_is_word(word, "replace")) {
             reply_error_format(call, "ERR Unknown option given: %.*s", (int)word.size, word.data);
             return;
         }
-        request.policy = LOAD_REPLACE;
+        request.policy = LIBRARIES_LOAD_REPLACE;
     }
     if (!load(call, &request)) return;
     /* Valkey and earlier releases refuse a byte-order mark: it is neither stored nor replicated. */
@@ -55,11 +64,11 @@ static bool read_policy(struct call *call, struct load_request *request)
         return false;
     }
     if (call->argc == 3 || call_arg_is(call, 3, "append")) {
-        request->policy = LOAD_APPEND;
+        request->policy = LIBRARIES_APPEND;
     } else if (call_arg_is(call, 3, "replace")) {
-        request->policy = LOAD_REPLACE;
+        request->policy = LIBRARIES_REPLACE;
     } else if (call_arg_is(call, 3, "flush")) {
-        request->policy = LOAD_FLUSH;
+        request->policy = LIBRARIES_FLUSH;
     } else {
         reply_error(call, "ERR Wrong restore policy given, value should be either FLUSH, APPEND "
                           "or REPLACE.");
@@ -94,21 +103,18 @@ static void function_restore(struct call *call)
 
 static void function_delete(struct call *call)
 {
-    struct scripts *scripts = call_scripts(call);
-    struct library *library = libraries_find(&scripts->libraries, call_arg(call, 2));
-    if (library == NULL) {
+    if (is_diverted(call, (struct library_command){ LIBRARIES_DELETE, call->argv + 2, 1 })) return;
+    if (!scripts_delete_library(call_scripts(call), call_arg(call, 2))) {
         reply_error(call, "ERR Library not found");
         return;
     }
-    libraries_remove(&scripts->libraries, library);
-    if (table_count(scripts->libraries.by_name) == 0) interpreter_stop(&scripts->functions);
     note_change(call);
     reply_ok(call);
 }
 
 static void function_flush(struct call *call)
 {
-    struct load_request nothing = { .policy = LOAD_FLUSH };
+    struct load_request nothing = { .policy = LIBRARIES_FLUSH };
     if (call->argc > 3)
         reply_subcommand_error(call);
     else if (call->argc == 3 && !call_arg_is(call, 2, "sync") && !call_arg_is(call, 2, "async"))

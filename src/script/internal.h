@@ -93,6 +93,7 @@ struct scripts {
     struct cache cache;
     struct libraries libraries;
     struct script_random random;
+    bool (*take_change)(struct call *call, const struct library_command *command); /* or NULL */
 
     size_t memory_max;    /* for both interpreters and all source together */
     unsigned limit_lifts; /* above 0: the memory limit is off, for code that must not fail */
@@ -162,9 +163,11 @@ bool script_prepare(struct interpreter *interpreter, lua_CFunction work, void *c
 struct load_request {
     const struct bytes *codes;
     size_t count;
-    /* LOAD_NEW is like LOAD_APPEND, but checks the name before it compiles the code. */
-    enum { LOAD_NEW, LOAD_APPEND, LOAD_REPLACE, LOAD_FLUSH } policy;
-    bool was_accepted; /* by a primary, or before a restart */
+    /* LIBRARIES_LOAD is like LIBRARIES_APPEND, but checks the name before it compiles the code. */
+    enum library_action policy;
+    bool was_accepted;   /* by a primary, or before a restart */
+    library_visit visit; /* not NULL: they are only shown to this, and not kept */
+    void *context;
 };
 bool libraries_load(struct scripts *scripts, const struct load_request *request);
 

@@ -170,8 +170,8 @@ void libraries_clear(struct libraries *set)
 }
 
 /* A function's name is free if the library that holds it is about to be replaced. */
-static bool may_join(const struct libraries *set, const struct libraries *added, bool replaces,
-                     struct buffer *error)
+bool libraries_may_join(const struct libraries *set, const struct libraries *added, bool replaces,
+                        struct buffer *error)
 {
     LIST_EACH(&added->all, struct library, library, link)
     {
@@ -193,7 +193,7 @@ static bool may_join(const struct libraries *set, const struct libraries *added,
 bool libraries_join(struct libraries *set, struct libraries *added, bool replaces,
                     struct buffer *error)
 {
-    if (!may_join(set, added, replaces, error)) return false;
+    if (!libraries_may_join(set, added, replaces, error)) return false;
     LIST_EACH(&added->all, struct library, library, link)
     {
         struct library *old = libraries_find(set, library->name);

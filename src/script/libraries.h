@@ -53,6 +53,8 @@ struct library *libraries_add(struct libraries *set, struct bytes name, struct b
 void libraries_add_function(struct libraries *set, const struct function *model);
 void libraries_remove(struct libraries *set, struct library *library);
 
+bool libraries_may_join(const struct libraries *set, const struct libraries *added, bool replaces,
+                        struct buffer *error);
 /* Moves all of `added` into `set`. False: nothing was moved, and `error` names what collides. */
 bool libraries_join(struct libraries *set, struct libraries *added, bool replaces,
                     struct buffer *error);

@@ -58,7 +58,7 @@ static bool load_one(struct scripts *scripts, struct libraries *set, struct byte
     if (!first_line_read_library(code, &scripts->text, &body, &scripts->error)) return false;
     struct bytes name = buffer_bytes(&scripts->text);
     bool is_taken =
-        request->policy == LOAD_NEW && libraries_find(&scripts->libraries, name) != NULL;
+        request->policy == LIBRARIES_LOAD && libraries_find(&scripts->libraries, name) != NULL;
     if (is_taken || libraries_find(set, name) != NULL) {
         buffer_printf(&scripts->error, "ERR Library '%.*s' already exists", (int)name.size,
                       name.data);
@@ -68,6 +68,26 @@ static bool load_one(struct scripts *scripts, struct libraries *set, struct byte
     return run_body(scripts, &loading, body, request->was_accepted);
 }
 
+static bool finish(struct scripts *scripts, struct libraries *added,
+                   const struct load_request *request)
+{
+    bool is_flush = request->policy == LIBRARIES_FLUSH;
+    bool replaces =
+        request->policy == LIBRARIES_REPLACE || request->policy == LIBRARIES_LOAD_REPLACE;
+    buffer_clear(&scripts->error);
+    if (request->visit == NULL) {
+        if (is_flush) libraries_clear(&scripts->libraries);
+        return libraries_join(&scripts->libraries, added, replaces, &scripts->error);
+    }
+    if (!is_flush && !libraries_may_join(&scripts->libraries, added, replaces, &scripts->error))
+        return false;
+    LIST_EACH(&added->all, struct library, library, link)
+    {
+        request->visit(request->context, library->name, library->code);
+    }
+    return true;
+}
+
 bool libraries_load(struct scripts *scripts, const struct load_request *request)
 {
     struct libraries added;
@@ -75,13 +95,17 @@ bool libraries_load(struct scripts *scripts, const struct load_request *request)
     bool is_done = true;
     for (size_t i = 0; i < request->count && is_done; i++)
         is_done = load_one(scripts, &added, request->codes[i], request);
-    if (is_done) {
-        buffer_clear(&scripts->error);
-        if (request->policy == LOAD_FLUSH) libraries_clear(&scripts->libraries);
-        is_done = libraries_join(&scripts->libraries, &added, request->policy == LOAD_REPLACE,
-                                 &scripts->error);
-    }
+    if (is_done) is_done = finish(scripts, &added, request);
     libraries_clear(&added);
     if (table_count(scripts->libraries.by_name) == 0) interpreter_stop(&scripts->functions);
     return is_done;
+}
+
+bool scripts_delete_library(struct scripts *scripts, struct bytes name)
+{
+    struct library *library = libraries_find(&scripts->libraries, name);
+    if (library == NULL) return false;
+    libraries_remove(&scripts->libraries, library);
+    if (table_count(scripts->libraries.by_name) == 0) interpreter_stop(&scripts->functions);
+    return true;
 }

@@ -65,11 +65,11 @@ const struct bytes *scripts_libraries(struct scripts *scripts, size_t *count)
     return libraries_codes(&scripts->libraries);
 }
 
-bool scripts_load_libraries(struct scripts *scripts, const struct bytes *codes, size_t count,
-                            char *reason, size_t capacity)
+static bool load_accepted(struct scripts *scripts, struct load_request request, char *reason,
+                          size_t capacity)
 {
     ensure(scripts->run == NULL);
-    struct load_request request = { codes, count, LOAD_FLUSH, .was_accepted = true };
+    request.was_accepted = true;
     if (libraries_load(scripts, &request)) return true;
     struct bytes error = bytes_from(buffer_bytes(&scripts->error), strlen("ERR "));
     struct buffer text = { 0 };
@@ -78,6 +78,45 @@ bool scripts_load_libraries(struct scripts *scripts, const struct bytes *codes, 
     bytes_to_text(bytes_of(text.data, MIN(text.size, capacity - 1)), reason, capacity);
     buffer_fini(&text);
     return false;
+}
+
+bool scripts_load_libraries(struct scripts *scripts, const struct bytes *codes, size_t count,
+                            char *reason, size_t capacity)
+{
+    return load_accepted(scripts, (struct load_request){ codes, count, LIBRARIES_FLUSH }, reason,
+                         capacity);
+}
+
+bool scripts_replace_libraries(struct scripts *scripts, const struct bytes *codes, size_t count,
+                               char *reason, size_t capacity)
+{
+    return load_accepted(scripts, (struct load_request){ codes, count, LIBRARIES_REPLACE }, reason,
+                         capacity);
+}
+
+bool scripts_try_libraries(struct scripts *scripts, const struct library_command *command,
+                           library_visit visit, void *context, struct buffer *error)
+{
+    ensure(scripts->run == NULL && command->action != LIBRARIES_DELETE);
+    struct load_request request = { command->words, command->count, command->action, .visit = visit,
+                                    .context = context };
+    if (libraries_load(scripts, &request)) return true;
+    buffer_append(error, buffer_bytes(&scripts->error));
+    return false;
+}
+
+void scripts_visit_libraries(struct scripts *scripts, library_visit visit, void *context)
+{
+    LIST_EACH(&scripts->libraries.all, struct library, library, link)
+    {
+        visit(context, library->name, library->code);
+    }
+}
+
+void scripts_divert_changes(struct scripts *scripts,
+                            bool (*take)(struct call *call, const struct library_command *command))
+{
+    scripts->take_change = take;
 }
 
 enum library_match scripts_match_library(struct scripts *scripts, struct bytes code,
@@ -94,7 +133,7 @@ enum library_match scripts_match_library(struct scripts *scripts, struct bytes c
 bool scripts_add_library(struct scripts *scripts, struct bytes code, struct buffer *error)
 {
     ensure(scripts->run == NULL);
-    struct load_request request = { &code, 1, LOAD_NEW };
+    struct load_request request = { &code, 1, LIBRARIES_LOAD };
     if (libraries_load(scripts, &request)) return true;
     buffer_append(error, buffer_bytes(&scripts->error));
     return false;

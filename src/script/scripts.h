@@ -33,6 +33,36 @@ enum library_match scripts_match_library(struct scripts *scripts, struct bytes c
 /* As a client's FUNCTION LOAD, but not replicated. On failure, appends the reason to `error`. */
 bool scripts_add_library(struct scripts *scripts, struct bytes code, struct buffer *error);
 
+/* A FUNCTION command that changes libraries, parsed. */
+enum library_action {
+    LIBRARIES_LOAD, /* one code */
+    LIBRARIES_LOAD_REPLACE,
+    LIBRARIES_APPEND, /* RESTORE, with any number */
+    LIBRARIES_REPLACE,
+    LIBRARIES_FLUSH,  /* FUNCTION FLUSH has none */
+    LIBRARIES_DELETE, /* a name */
+};
+
+struct library_command {
+    enum library_action action;
+    const struct bytes *words;
+    size_t count;
+};
+
+/* Each such command is offered to `take` first. If that returns true, it sees to the reply. */
+void scripts_divert_changes(struct scripts *scripts,
+                            bool (*take)(struct call *call, const struct library_command *command));
+typedef void (*library_visit)(void *context, struct bytes name, struct bytes code);
+void scripts_visit_libraries(struct scripts *scripts, library_visit visit, void *context);
+/* Visits the libraries that the command would load, and changes nothing. If it would fail, appends
+ * its error reply and returns false. Not for LIBRARIES_DELETE. */
+bool scripts_try_libraries(struct scripts *scripts, const struct library_command *command,
+                           library_visit visit, void *context, struct buffer *error);
+/* As scripts_load_libraries, but libraries with other names stay. */
+bool scripts_replace_libraries(struct scripts *scripts, const struct bytes *codes, size_t count,
+                               char *reason, size_t capacity);
+bool scripts_delete_library(struct scripts *scripts, struct bytes name); /* false: there is none */
+
 struct scripts_view {
     size_t eval_memory; /* of the two interpreters */
     size_t functions_memory;

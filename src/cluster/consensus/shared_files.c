@@ -91,21 +91,16 @@ static void put_agreed(struct shared_items *items, struct bytes setting, uint32_
     buffer_fini(&value);
 }
 
-static bool find_agreed(const struct shared_items *items, struct bytes setting, uint32_t *digest,
-                        bool *is_due)
+bool shared_is_due(const struct shared_item *agreed)
 {
-    const struct shared_item *item = shared_items_find(items, SHARED_AGREED, setting);
-    struct cursor cursor = { .left = item != NULL ? item->value : BYTES("") };
-    *digest = (uint32_t)take_number(&cursor, 4);
-    *is_due = take_bool(&cursor);
-    return !cursor_end(&cursor);
+    ensure(agreed->kind == SHARED_AGREED);
+    return agreed->value.size == 5 && agreed->value.data[4] != 0;
 }
 
-bool shared_is_due(const struct shared_items *items, struct bytes setting, uint32_t digest)
+uint32_t shared_agreed_digest(const struct shared_item *agreed)
 {
-    uint32_t agreed;
-    bool is_due;
-    return find_agreed(items, setting, &agreed, &is_due) && is_due && agreed == digest;
+    ensure(agreed->kind == SHARED_AGREED);
+    return (uint32_t)take_number(&(struct cursor){ .left = agreed->value }, 4);
 }
 
 void shared_change_settle(struct shared_items *change, struct bytes setting, uint32_t digest)
@@ -142,10 +137,12 @@ static bool review_setting(struct metadata *metadata, struct bytes before,
     struct shared_items *items = &metadata->shared.items;
     bool is_shared = bytes_equal(entry->setting, BYTES(SHARED_LIST)) ||
                      shared_list_has(shared_list(items), entry->setting);
-    bool is_changed = has_changed(items, before, entry), was_due;
-    uint32_t agreed;
-    bool has_agreed = find_agreed(items, entry->setting, &agreed, &was_due);
-    if (!is_shared || (has_agreed && (agreed == entry->digest || !is_changed))) return false;
+    bool is_changed = has_changed(items, before, entry);
+    const struct shared_item *agreed = shared_items_find(items, SHARED_AGREED, entry->setting);
+    if (!is_shared) return false;
+    if (agreed != NULL && (!is_changed || shared_agreed_digest(agreed) == entry->digest))
+        return false;
+    bool was_due = agreed != NULL && shared_is_due(agreed);
     if (!do_most_say(metadata, entry)) return false;
     bool is_due = is_changed && !entry->is_written;
     put_agreed(items, entry->setting, entry->digest, is_due);

@@ -30,9 +30,10 @@ struct bytes shared_note_of(const struct metadata *metadata, const struct node_i
 /* Replaces a member's note. False, and nothing has changed, if it is malformed or does not fit. */
 bool shared_apply_note(struct metadata *metadata, const struct node_id *node, struct bytes note);
 
-/* Whether the setting is due, with the value that has this digest. */
-bool shared_is_due(const struct shared_items *items, struct bytes setting, uint32_t digest);
-/* Adds to a change that it is no longer due. */
+/* Of an item of the kind SHARED_AGREED, whose name is a setting. */
+bool shared_is_due(const struct shared_item *agreed);
+uint32_t shared_agreed_digest(const struct shared_item *agreed);
+/* Adds to a change that the setting is no longer due. */
 void shared_change_settle(struct shared_items *change, struct bytes setting, uint32_t digest);
 
 #endif

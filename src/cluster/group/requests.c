@@ -105,10 +105,9 @@ void request_withdraw(struct cluster *cluster, enum request_purpose purpose)
 
 static bool is_same(const struct metadata_request *a, const struct metadata_request *b)
 {
-    return a->type == b->type && a->promotion == b->promotion &&
-           a->shared_base == b->shared_base && a->change_id == b->change_id &&
-           a->shard.revision == b->shard.revision && a->target.revision == b->target.revision &&
-           node_id_equal(&a->shard.id, &b->shard.id) &&
+    return a->type == b->type && a->promotion == b->promotion && a->shared_base == b->shared_base &&
+           a->change_id == b->change_id && a->shard.revision == b->shard.revision &&
+           a->target.revision == b->target.revision && node_id_equal(&a->shard.id, &b->shard.id) &&
            node_id_equal(&a->target.id, &b->target.id) && node_id_equal(&a->node, &b->node) &&
            memcmp(&a->slots, &b->slots, sizeof(a->slots)) == 0;
 }

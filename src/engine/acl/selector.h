@@ -23,7 +23,8 @@ struct acl_selector {
 /* The context in which rules are parsed. */
 struct acl_terms {
     const struct command_table *table;
-    bool opens_channels; /* acl-pubsub-default allchannels */
+    bool opens_channels;            /* acl-pubsub-default allchannels */
+    bool ignores_missing_passwords; /* to remove one that the user lacks is no error */
 };
 
 void acl_selector_init(struct acl_selector *selector, const struct acl_terms *terms);

@@ -33,6 +33,17 @@ const char *acl_fault_text(enum acl_fault fault)
     ensure_unreachable();
 }
 
+void acl_error_print(const struct acl_error *error, struct buffer *into)
+{
+    int shown = (int)MIN(error->rule.size, KIB);
+    const char *fault = acl_fault_text(error->fault);
+    if (error->fault == ACL_FAULT_PARENTHESIS)
+        buffer_printf(into, "ERR %s starting at '%.*s'.", fault, shown, error->rule.data);
+    else
+        buffer_printf(into, "ERR Error in ACL SETUSER modifier '%.*s': %s", shown, error->rule.data,
+                      fault);
+}
+
 static bool is_password_sign(char c)
 {
     return c == '>' || c == '<' || c == '#' || c == '!';
@@ -167,7 +178,11 @@ static enum acl_fault rule_apply(struct acl_user *user, const struct acl_terms *
 {
     if (rule.size == 0) return ACL_FAULT_NONE;
     char first = rule.data[0];
-    if (is_password_sign(first)) return password_rule(user, first, bytes_from(rule, 1));
+    if (is_password_sign(first)) {
+        enum acl_fault fault = password_rule(user, first, bytes_from(rule, 1));
+        bool is_ignored = fault == ACL_FAULT_NO_SUCH_PASSWORD && terms->ignores_missing_passwords;
+        return is_ignored ? ACL_FAULT_NONE : fault;
+    }
     if (first == '(') return selector_rule(user, terms, bytes_of(rule.data + 1, rule.size - 2));
     enum acl_fault fault = acl_selector_apply(&user->selectors[0], terms, rule);
     return fault == ACL_FAULT_SYNTAX && word_rule(user, terms, rule) ? ACL_FAULT_NONE : fault;

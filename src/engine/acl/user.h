@@ -29,6 +29,8 @@ struct acl_error {
     struct buffer rule; /* the caller frees it */
 };
 const char *acl_fault_text(enum acl_fault fault);
+/* The error reply of ACL SETUSER. */
+void acl_error_print(const struct acl_error *error, struct buffer *into);
 /* False if the rule may contain a password, and so must not be logged. */
 bool acl_error_may_be_quoted(const struct acl_error *error);
 

@@ -13,8 +13,8 @@ bool call_defer_reply(struct call *call);
  * command. Returns false, having done nothing, while writes are paused. */
 bool engine_delete_moved(struct engine *engine, struct session *session, uint32_t db, uint32_t argc,
                          const struct bytes *argv);
-/* Sends the deferred reply and unblocks the session. `line` is an error if it begins with '-', and
- * a status if it begins with '+'. */
+/* Sends the deferred reply and unblocks the session. `line` is an error if it begins with '-', a
+ * status after '+', an integer after ':', and a bulk string after '$'. */
 void engine_answer_blocked(struct engine *engine, struct session *session, const char *line);
 
 /* Leaves the reply of a client's call to engine_answer_part, wherever the call stands in a

@@ -5,6 +5,7 @@
  * not land inside the array. A call outside a transaction is a reply that is one gap. */
 #include "engine/wait/deferred.h"
 
+#include "base/number.h"
 #include "engine/internal.h"
 #include "engine/wait/uncommitted.h"
 
@@ -41,8 +42,13 @@ void deferred_reply_drop(struct session *session)
 
 void deferred_write_line(struct engine *engine, struct session *session, const char *line)
 {
+    int64_t number;
     if (line[0] == '-')
         engine_error(engine, &session->writer, line + 1);
+    else if (line[0] == ':' && number_parse(bytes_text(line + 1), &number))
+        resp_integer(&session->writer, number);
+    else if (line[0] == '$')
+        resp_bulk(&session->writer, bytes_text(line + 1));
     else
         resp_simple(&session->writer, line + 1);
 }

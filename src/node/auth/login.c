@@ -7,6 +7,7 @@
  * password a round was for, so CONFIG SET requirepass needs no message. */
 #include "node/auth/login.h"
 
+#include "cluster/shared_view.h"
 #include "cluster/view.h"
 #include "engine/acl/acl.h"
 #include "node/auth/secret.h"
@@ -57,7 +58,9 @@ bool login_prepare(struct node *node, struct login *login, const struct node_id 
                    enum login_purpose purpose)
 {
     ensure(!login->has_ticket);
-    if (node->config->primaryauth.size > 0) return true;
+    /* A shared user's password may change at any time, and primaryauth would then be wrong. */
+    if (node->config->primaryauth.size > 0 && !cluster_shares(node->cluster, SHARED_USERS))
+        return true;
     if (node->secret->authenticator.count == 0 && node->config->requirepass.size == 0) return true;
     if (login->since_ms == 0) login->since_ms = node->clock.now_ms;
     time_ms waited_ms = node->clock.now_ms - login->since_ms;

@@ -12,8 +12,9 @@
 struct pending_order {
     struct list_link link;
     uint64_t ticket;
-    uint64_t session_id; /* 0: the client has its reply */
-    order_reply reply;   /* NULL: the reply is the answer's text */
+    uint64_t session_id;           /* 0: the client has its reply */
+    order_reply reply;             /* NULL: the reply is the answer's text */
+    struct cluster_answer *answer; /* borrowed; of a service that waits in place of a client */
 };
 
 struct pending_orders {
@@ -85,6 +86,21 @@ static void reply_deferred(struct node *node, struct session *session, order_rep
     session_has_output(node->engine, session);
 }
 
+uint64_t pending_order_ticket(struct node *node)
+{
+    ensure(pending_of(node)->answer == NULL);
+    return ++pending_of(node)->last_ticket;
+}
+
+uint64_t pending_order_await(struct node *node, struct cluster_answer *answer)
+{
+    struct pending_order *order = memory_alloc(sizeof(*order));
+    *order = (struct pending_order){ .ticket = pending_order_ticket(node), .answer = answer };
+    *answer = (struct cluster_answer){ .is_pending = true };
+    list_append(&pending_of(node)->orders, &order->link);
+    return order->ticket;
+}
+
 static struct pending_order *find_order(struct pending_orders *pending, uint64_t ticket)
 {
     LIST_EACH(&pending->orders, struct pending_order, order, link)
@@ -105,6 +121,7 @@ void pending_order_answer(struct node *node, uint64_t ticket, const struct clust
     }
     struct pending_order *order = find_order(pending, ticket);
     ensure(order != NULL);
+    if (order->answer != NULL) *order->answer = *answer;
     struct session *session =
         order->session_id != 0 ? engine_session_find(node->engine, order->session_id) : NULL;
     order_reply reply = order->reply;

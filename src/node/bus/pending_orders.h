@@ -19,6 +19,11 @@ typedef void (*order_reply)(struct node *node, struct resp_writer *writer,
                             const struct cluster_answer *answer);
 void pending_order_end_with(struct call *call, const struct cluster_answer *answer,
                             order_reply reply);
+/* For a service: a ticket whose outcome will replace `answer`, which is pending until then. If the
+ * core answers the order at once, pass that to pending_order_answer. */
+uint64_t pending_order_await(struct node *node, struct cluster_answer *answer);
+/* A ticket for call_defer_part that no order has. */
+uint64_t pending_order_ticket(struct node *node);
 /* Performs CLUSTER_ANSWER. The client may be gone. */
 void pending_order_answer(struct node *node, uint64_t ticket, const struct cluster_answer *answer);
 

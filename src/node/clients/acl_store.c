@@ -94,23 +94,28 @@ static void install_users(struct node *node, struct acl_users *users)
 
 /* --- the ACL file ------------------------------------------------------------------------ */
 
-bool acl_store_load(struct node *node, struct buffer *errors)
+bool acl_store_read(const struct node *node, struct acl_users *users, struct buffer *errors)
 {
     const char *path = node->config->aclfile;
     struct acl_terms terms = acl_terms_of(node->engine);
-    struct acl_users users = { 0 };
     struct buffer text = { 0 };
     enum err err = disk_read_whole(node->options.disk, path, ACL_FILE_MAX, &text);
-    bool is_read = !err && acl_users_read(&users, &terms, path, buffer_bytes(&text), errors);
+    bool is_read = !err && acl_users_read(users, &terms, path, buffer_bytes(&text), errors);
     buffer_fini(&text);
-    if (is_read)
-        install_users(node, &users);
-    else if (err)
+    if (err)
         buffer_printf(errors, "Error loading ACLs, opening file '%s': %s", path,
                       text_file_error(err));
-    else
+    else if (!is_read)
         buffer_append_text(errors, "WARNING: ACL errors detected, no change to the previously "
                                    "active ACL rules was performed");
+    return is_read;
+}
+
+bool acl_store_load(struct node *node, struct buffer *errors)
+{
+    struct acl_users users = { 0 };
+    bool is_read = acl_store_read(node, &users, errors);
+    if (is_read) install_users(node, &users);
     acl_users_fini(&users);
     return is_read;
 }

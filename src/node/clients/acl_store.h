@@ -5,9 +5,12 @@
 #include "base/buffer.h"
 #include "base/err.h"
 
+struct acl_users;
 struct node;
 struct session;
 
+/* Only reads the ACL file. The caller finishes `users` in any case. */
+bool acl_store_read(const struct node *node, struct acl_users *users, struct buffer *errors);
 /* ACL LOAD: all or nothing. */
 bool acl_store_load(struct node *node, struct buffer *errors);
 /* ACL SAVE. */

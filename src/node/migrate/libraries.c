@@ -6,6 +6,7 @@
  * be added is logged and does not fail the migration, which worked without it before. */
 #include "node/migrate/libraries.h"
 
+#include "cluster/shared_view.h"
 #include "engine/import.h"
 #include "node/core/data.h"
 #include "node/core/events.h"
@@ -17,6 +18,8 @@
 
 void slot_libraries_send(struct node *node, struct slot_stream *stream, uint64_t *sent_digest)
 {
+    /* The target has them from the metadata, and this node may be behind a deletion. */
+    if (cluster_shares(node->cluster, SHARED_FUNCTIONS)) return;
     size_t count;
     const struct bytes *codes = scripts_libraries(node->scripts, &count);
     uint64_t digest = 0;

@@ -1,0 +1,192 @@
+/* This node's files, and the changes that no client asks for: the first values of a new group, and
+ * those that most members' files have changed to (cluster/consensus/shared_files.h). */
+#include "node/core/events.h"
+#include "node/share/internal.h"
+
+void own_files_init(struct node *node)
+{
+    struct own_files *files = &share_of(node)->files;
+    files->config = config_copy(node->config);
+    shared_users_collect(node, &files->users);
+    if (!shared_items_fit(&files->users)) shared_items_fini(&files->users);
+}
+
+void own_files_fini(struct own_files *files)
+{
+    config_destroy(files->config);
+    shared_items_fini(&files->users);
+    buffer_fini(&files->note);
+}
+
+void share_on_config_written(struct node *node)
+{
+    if (node->cluster == NULL) return;
+    struct share *share = share_of(node);
+    config_destroy(share->files.config);
+    share->files.config = config_copy(node->config);
+    share->files.is_config_written = share->is_due = true;
+    share->is_current = false;
+    if (node->config->aclfile[0] == '\0') share_on_users_written(node);
+}
+
+/* --- digests --- */
+
+static uint32_t digest_of_users(const struct shared_items *items)
+{
+    struct buffer text = { 0 };
+    SHARED_EACH(items, SHARED_USER, item)
+    {
+        buffer_append(&text, item->value);
+        buffer_append_byte(&text, '\n');
+    }
+    uint32_t digest = shared_digest(buffer_bytes(&text));
+    buffer_fini(&text);
+    return digest;
+}
+
+/* False for what no file holds. */
+static bool entry_of(const struct own_files *files, struct bytes setting, struct note_entry *entry)
+{
+    if (bytes_equal(setting, BYTES(SHARED_USERS))) {
+        *entry = (struct note_entry){ setting, digest_of_users(&files->users),
+                                      files->are_users_written };
+        return files->users.count > 0;
+    }
+    struct buffer value = { 0 };
+    bool is_option = config_print(files->config, setting, &value);
+    *entry = (struct note_entry){ setting, shared_digest(buffer_bytes(&value)),
+                                  files->is_config_written };
+    buffer_fini(&value);
+    return is_option;
+}
+
+static uint32_t digest_in_effect(const struct shared_items *items, struct bytes setting)
+{
+    if (bytes_equal(setting, BYTES(SHARED_USERS))) return digest_of_users(items);
+    const struct shared_item *item = shared_items_find(items, SHARED_OPTION, setting);
+    if (item != NULL) return shared_digest(item->value);
+    const struct config_row *row = config_row_find(setting);
+    return row != NULL ? shared_digest(bytes_text(row->preset)) : 0;
+}
+
+/* The settings that files can change: the list, and what it names. */
+static struct buffer settings_of(const struct shared_items *items)
+{
+    struct buffer names = { 0 };
+    buffer_append_text(&names, SHARED_LIST);
+    if (shared_list(items).size > 0) buffer_append_byte(&names, ' ');
+    buffer_append(&names, shared_list(items));
+    return names;
+}
+
+/* --- the note --- */
+
+static void compare(struct node *node, const struct shared_items *items, struct bytes setting,
+                    const char *remedy)
+{
+    struct note_entry entry;
+    if (!entry_of(&share_of(node)->files, setting, &entry)) return;
+    if (entry.digest != digest_in_effect(items, setting))
+        node_emit(node, EVENT_SHARED_FILE_DIFFERS, .name = setting, .cause = remedy);
+}
+
+void own_files_review(struct node *node, const struct shared_items *items)
+{
+    struct own_files *files = &share_of(node)->files;
+    buffer_clear(&files->note);
+    if (share_awaits_founder(node)) return;
+    bool is_used = items->count > 0 || files->config->cluster_share[0] != '\0';
+    struct buffer names = settings_of(items);
+    struct bytes rest = buffer_bytes(&names);
+    for (struct bytes name; is_used && bytes_next_part(&rest, ' ', &name);) {
+        struct note_entry entry;
+        if (entry_of(files, name, &entry)) put_note_entry(&files->note, &entry);
+        if (!files->is_compared)
+            compare(node, items, name, "a command changes it, or most members' files change alike");
+    }
+    buffer_fini(&names);
+    if (!files->is_compared && !share_is_founder(node))
+        compare(node, items, BYTES(SHARED_ACCEPT_LOSS), "CONFIG SET changes it");
+    files->is_compared = true;
+    /* Digests of passwords are not for an open bus. */
+    if (!share_bus_is_protected(node->config)) buffer_clear(&files->note);
+}
+
+/* --- proposals --- */
+
+/* Takes back a change that cannot be made. */
+static void check(struct node *node, struct proposal *proposal, struct bytes setting)
+{
+    struct shared_items result = shared_change_apply(&proposal->change, proposal->base);
+    bool fits = shared_items_fit(&result);
+    shared_items_fini(&result);
+    if (proposal->reply.size == 0 && fits) return;
+    buffer_append_byte(&proposal->reply, '\0');
+    const char *reason = strchr(proposal->reply.data, ' '); /* after the error's code */
+    struct share *share = share_of(node);
+    if (!share->is_refusal_logged)
+        node_emit(node, EVENT_SHARED_REFUSED, .name = setting,
+                  .cause = reason != NULL ? reason + 1 : SHARE_TOO_LARGE);
+    share->is_refusal_logged = true;
+    buffer_clear(&proposal->reply);
+    shared_items_fini(&proposal->change);
+}
+
+static void propose_first_values(struct node *node, struct proposal *proposal)
+{
+    const struct shared_items *base = proposal->base;
+    if (!shared_items_find(base, SHARED_OPTION, BYTES(SHARED_LIST)) &&
+        node->config->cluster_share[0] != '\0') {
+        shared_option_propose(node, proposal, node->config, SHARED_LIST);
+        check(node, proposal, BYTES(SHARED_LIST));
+    }
+    struct buffer value = { 0 };
+    struct bytes name = BYTES(SHARED_ACCEPT_LOSS);
+    if (!shared_items_find(base, SHARED_OPTION, name) && config_print(node->config, name, &value) &&
+        shared_digest(buffer_bytes(&value)) != digest_in_effect(base, name))
+        shared_option_propose(node, proposal, node->config, SHARED_ACCEPT_LOSS);
+    buffer_fini(&value);
+}
+
+static void propose_from_files(struct node *node, struct proposal *proposal,
+                               const struct note_entry *entry)
+{
+    const struct own_files *files = &share_of(node)->files;
+    if (bytes_equal(entry->setting, BYTES(SHARED_USERS))) {
+        shared_users_replace(proposal, &files->users);
+        shared_option_propose(node, proposal, files->config, "requirepass");
+    } else {
+        shared_option_propose(node, proposal, files->config, config_row_find(entry->setting)->name);
+    }
+    share_of(node)->is_refusal_logged = false;
+    check(node, proposal, entry->setting);
+    shared_change_reduce(&proposal->change, proposal->base);
+    if (proposal->change.count > 0)
+        node_emit(node, EVENT_SHARED_FILES_AGREE, .name = entry->setting);
+    shared_change_settle(&proposal->change, entry->setting, entry->digest);
+}
+
+static void propose_due(struct node *node, struct proposal *proposal)
+{
+    SHARED_EACH(proposal->base, SHARED_AGREED, item)
+    {
+        struct note_entry entry;
+        if (!shared_is_due(item) || !entry_of(&share_of(node)->files, item->name, &entry)) continue;
+        if (entry.digest != shared_agreed_digest(item)) continue;
+        propose_from_files(node, proposal, &entry);
+        return;
+    }
+}
+
+bool own_files_propose(struct node *node, struct proposal *proposal)
+{
+    if (share_is_founder(node)) propose_first_values(node, proposal);
+    if (proposal->change.count > 0) return true;
+    if (!share_bus_is_protected(node->config) || share_awaits_founder(node)) return false;
+    propose_due(node, proposal);
+    if (proposal->change.count > 0 || share_of(node)->is_refusal_logged)
+        return proposal->change.count > 0;
+    if (share_is_in(proposal->base, SHARED_FUNCTIONS) && shared_functions_start(node, proposal))
+        check(node, proposal, BYTES(SHARED_FUNCTIONS));
+    return proposal->change.count > 0;
+}

@@ -1,0 +1,133 @@
+/* What the files of node/share/ share. From the top:
+ *
+ *   share.c      the service: follows the metadata, and proposes one change at a time
+ *   files.c      changes that no client asks for: founding, and files that most members agree on
+ *   options.c    CONFIG SET, and the list itself
+ *   users.c      ACL SETUSER, DELUSER and LOAD;  functions.c: the FUNCTION command
+ *   queue.c      which commands concern the cluster, and those that wait
+ */
+#ifndef EIR_NODE_SHARE_INTERNAL_H
+#define EIR_NODE_SHARE_INTERNAL_H
+
+#include "cluster/consensus/shared_files.h"
+#include "cluster/shared_view.h"
+#include "cluster/state/order.h"
+#include "node/core/state.h"
+#include "node/share/share.h"
+#include "script/scripts.h"
+
+/* A change in the making. */
+struct proposal {
+    const struct shared_items *base; /* committed */
+    struct shared_items change;
+    struct buffer
+        reply;      /* a line for engine_answer_part; empty: OK. With an error nothing changes */
+    bool must_wait; /* it cannot be computed yet */
+};
+
+/* A client's command. It is computed anew whenever another change has come first. */
+struct share_command {
+    struct list_link link;
+    void (*compute)(struct node *node, const struct share_command *command,
+                    struct proposal *proposal);
+    void (*committed)(struct node *node, const struct share_command *command); /* may be NULL */
+    const char *setting;       /* static; the one that it changes, or the first of them */
+    const struct bytes *words; /* in the queue: copies, in the command's block */
+    size_t word_count;
+    enum library_action action; /* FUNCTION */
+    struct shared_items users;  /* ACL LOAD; owned */
+    uint64_t session_id, ticket;
+    size_t size;
+    time_ms until_ms;
+};
+
+/* What this node's configuration file, command line and ACL file say. */
+struct own_files {
+    struct config *config;     /* owned */
+    struct shared_items users; /* owned; empty if they are too large to be shared */
+    bool is_config_written, are_users_written;
+    struct buffer note;
+    time_ms next_ms; /* no change of files.c is proposed before this */
+    bool is_compared;
+};
+
+struct share {
+    struct list commands; /* owned; oldest first */
+    size_t command_bytes;
+
+    /* The one order that the cluster core has. */
+    bool is_ordered;
+    struct share_command *ordered; /* borrowed; NULL: it is of files.c */
+    struct buffer change, reply;
+    struct cluster_answer answer;
+
+    /* The metadata that this node has followed. */
+    uint64_t group_number, revision, change_id;
+    time_ms entered_ms; /* when that group began or was joined; 0: before this process started */
+    bool is_current;    /* users and options are as they say */
+    bool are_functions_current, have_functions_failed;
+    bool is_unprotected_logged, is_refusal_logged;
+    bool is_due; /* a review, in the next turn */
+
+    struct own_files files;
+};
+
+static inline struct share *share_of(const struct node *node)
+{
+    return service_state(node, &share_service);
+}
+
+/* --- queue.c --- */
+enum share_route {
+    ROUTE_LOCAL,
+    ROUTE_SHARED,
+    ROUTE_BLOCKED, /* this node lists the setting, but its cluster is in classic mode */
+};
+enum share_route share_route(const struct node *node, const char *setting);
+bool share_is_always(const char *setting);
+bool share_is_in(const struct shared_items *items, const char *setting);
+/* The founder's values may be about to be committed. */
+bool share_awaits_founder(const struct node *node);
+bool share_is_founder(const struct node *node);
+bool share_bus_is_protected(const struct config *config);
+/* False for ROUTE_LOCAL. It copies the words, and takes the users unless it returns false. */
+bool share_take(struct call *call, struct share_command *model);
+/* Sends the reply, and frees the command. */
+void share_finish(struct node *node, struct share_command *command, const char *line);
+void share_command_destroy(struct share_command *command);
+
+#define SHARE_UNPROTECTED "cluster-share needs cluster-secret-required yes, or tls-cluster yes"
+#define SHARE_TOO_LARGE   "the shared settings must not exceed 512 KB in all"
+
+/* --- users.c --- */
+void shared_users_collect(const struct node *node, struct shared_items *into);
+/* Makes the proposal replace all users by these. */
+void shared_users_replace(struct proposal *proposal, const struct shared_items *users);
+void shared_users_require_password(struct node *node, struct proposal *proposal,
+                                   struct bytes password);
+void shared_users_apply(struct node *node, const struct shared_items *items);
+
+/* --- functions.c --- */
+bool shared_functions_take(struct call *call, const struct library_command *command);
+/* Adds this node's libraries, if it has some that may become those of the cluster. */
+bool shared_functions_start(struct node *node, struct proposal *proposal);
+void shared_functions_apply(struct node *node, const struct shared_items *items);
+
+/* --- options.c --- */
+/* NULL, or why a node with this configuration cannot share what the list names. */
+const char *shared_list_obstacle(const struct config *config, struct bytes list);
+/* Proposes the value that the option has in `config`. */
+void shared_option_propose(struct node *node, struct proposal *proposal,
+                           const struct config *config, const char *name);
+/* False if it has to wait for a CONFIG SET that is under way. */
+bool shared_options_apply(struct node *node, const struct shared_items *items);
+
+/* --- files.c --- */
+void own_files_init(struct node *node);
+void own_files_fini(struct own_files *files);
+/* Writes the note anew, and logs once where the files differ from the metadata. */
+void own_files_review(struct node *node, const struct shared_items *items);
+/* False if there is nothing to propose. */
+bool own_files_propose(struct node *node, struct proposal *proposal);
+
+#endif

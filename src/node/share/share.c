@@ -1,0 +1,301 @@
+/* The service of the shared settings. Before the clients of each turn it follows the committed
+ * metadata, answers the command whose commit has come, and proposes the next change.
+ *
+ * A command commits even a change that is empty. This node's metadata may be old, and only the
+ * commit shows that the command was computed from the newest. */
+#include "base/memory.h"
+#include "cluster/group_view.h"
+#include "node/bus/bus.h"
+#include "node/bus/pending_orders.h"
+#include "node/core/events.h"
+#include "node/share/internal.h"
+#include <stdio.h>
+
+#define RETRY_MS 1000 /* of a change of files.c that has failed */
+
+/* --- following the metadata --- */
+
+static void notice_change(struct node *node, const struct metadata *metadata)
+{
+    struct share *share = share_of(node);
+    const struct metadata_shared *shared = &metadata->shared;
+    /* A rescue may go back to an earlier revision, and on from there. */
+    uint64_t change_id = shared->change_ids[(shared->revision - 1) % SHARED_HISTORY];
+    bool is_same_group = share->group_number == metadata->group.number;
+    if (is_same_group && share->revision == shared->revision && share->change_id == change_id)
+        return;
+    if (!is_same_group) share->entered_ms = node->clock.now_ms;
+    share->group_number = metadata->group.number;
+    share->revision = shared->revision;
+    share->change_id = change_id;
+    share->is_current = share->are_functions_current = false;
+    share->have_functions_failed = share->is_refusal_logged = false;
+    share->is_due = true;
+}
+
+static void follow(struct node *node, const struct shared_items *items)
+{
+    struct share *share = share_of(node);
+    bool is_protected = share_bus_is_protected(node->config);
+    if (!share->is_current) {
+        engine_begin(node->engine, node_engine_clock(node));
+        share->is_current = shared_options_apply(node, items);
+        if (is_protected) shared_users_apply(node, items);
+        if (share->is_current) own_files_review(node, items);
+        bool is_ignored = !is_protected && shared_list(items).size > 0;
+        if (is_ignored && !share->is_unprotected_logged)
+            node_emit(node, EVENT_SHARED_NOT_APPLIED, .quote = BYTES(SHARED_LIST),
+                      .cause = SHARE_UNPROTECTED);
+        share->is_unprotected_logged = is_ignored;
+    }
+    if (is_protected && !share->are_functions_current) shared_functions_apply(node, items);
+}
+
+/* The users of a file may be older than the shared ones: it may name a user that was deleted. */
+static void review_admission(struct node *node)
+{
+    struct permit *permit = engine_permit(node->engine);
+    if (permit->not_admitting == NULL || cluster_may_find_metadata(node->cluster)) return;
+    permit->not_admitting = NULL;
+    engine_permit_changed(node->engine);
+}
+
+/* --- orders --- */
+
+static void give(struct node *node, struct cluster_order order, struct share_command *command)
+{
+    struct share *share = share_of(node);
+    ensure(!share->is_ordered);
+    share->is_ordered = true;
+    share->ordered = command;
+    order.now_ms = node->clock.now_ms;
+    order.wall_ms = node->clock.wall_ms;
+    order.change = buffer_bytes(&share->change);
+    order.ticket = pending_order_await(node, &share->answer);
+    struct cluster_answer answer;
+    bus_order(node, &order, &answer);
+    if (!answer.is_pending) pending_order_answer(node, order.ticket, &answer);
+}
+
+static void give_change(struct node *node, struct proposal *proposal, struct share_command *command)
+{
+    struct share *share = share_of(node);
+    shared_change_reduce(&proposal->change, proposal->base);
+    put_shared_items(&share->change, &proposal->change);
+    ensure(share->change.size <= SHARED_CHANGE_MAX);
+    buffer_append(&share->reply,
+                  proposal->reply.size > 0 ? buffer_bytes(&proposal->reply) : BYTES("+OK"));
+    buffer_append_byte(&share->reply, '\0');
+    give(node,
+         (struct cluster_order){ .type = ORDER_SHARE,
+                                 .change_id = prng_next(&node->prng) | 1,
+                                 .group_number = share->group_number,
+                                 .revision = share->revision },
+         command);
+}
+
+static void take_answer(struct node *node)
+{
+    struct share *share = share_of(node);
+    struct share_command *command = share->ordered;
+    if (command == NULL) {
+        if (share->answer.is_error) share->files.next_ms = node->clock.now_ms + RETRY_MS;
+    } else if (share->answer.is_error) {
+        char line[1 + sizeof(share->answer.text)];
+        (void)snprintf(line, sizeof(line), "-%s", share->answer.text);
+        share_finish(node, command, line);
+    } else if (strcmp(share->answer.text, ORDER_OVERTAKEN) != 0) {
+        if (command->committed != NULL) command->committed(node, command);
+        share_finish(node, command, share->reply.data);
+    }
+    share->is_ordered = false;
+    share->ordered = NULL;
+    buffer_fini(&share->change);
+    buffer_fini(&share->reply);
+}
+
+/* --- proposals --- */
+
+static void proposal_fini(struct proposal *proposal)
+{
+    shared_items_fini(&proposal->change);
+    buffer_fini(&proposal->reply);
+}
+
+static bool is_refused(const struct proposal *proposal)
+{
+    return proposal->reply.size > 0 && proposal->reply.data[0] == '-';
+}
+
+static void compute(struct node *node, const struct share_command *command,
+                    struct proposal *proposal)
+{
+    if (!share_is_in(proposal->base, command->setting))
+        buffer_printf(&proposal->reply, "-TRYAGAIN The cluster does not share %s",
+                      command->setting);
+    else
+        command->compute(node, command, proposal);
+    if (proposal->must_wait || is_refused(proposal)) return;
+    struct shared_items result = shared_change_apply(&proposal->change, proposal->base);
+    if (!shared_items_fit(&result)) {
+        buffer_clear(&proposal->reply);
+        buffer_append_text(&proposal->reply, "-ERR Too large: " SHARE_TOO_LARGE);
+    }
+    shared_items_fini(&result);
+}
+
+static void propose_command(struct node *node, const struct metadata *metadata,
+                            struct share_command *command)
+{
+    struct proposal proposal = { .base = &metadata->shared.items };
+    compute(node, command, &proposal);
+    if (is_refused(&proposal)) {
+        /* A reply is one line, and an error may quote what the client sent. */
+        for (size_t i = 0; i < proposal.reply.size; i++)
+            if (strchr("\r\n", proposal.reply.data[i]) != NULL) proposal.reply.data[i] = ' ';
+        buffer_append_byte(&proposal.reply, '\0');
+        share_finish(node, command, proposal.reply.data);
+    } else if (!proposal.must_wait) {
+        give_change(node, &proposal, command);
+    }
+    proposal_fini(&proposal);
+}
+
+/* Only with a quorum: an order that waits in vain delays those of the operator. */
+static void propose_own(struct node *node, const struct metadata *metadata)
+{
+    struct share *share = share_of(node);
+    struct bytes note = buffer_bytes(&share->files.note);
+    if (note.size == 0 && !share_is_founder(node)) return;
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    if (!group.has_quorum || !group.is_member || node->clock.now_ms < share->files.next_ms) return;
+    struct proposal proposal = { .base = &metadata->shared.items };
+    struct node_id me;
+    memcpy(me.hex, node->node_id, NODE_ID_SIZE);
+    if (own_files_propose(node, &proposal)) {
+        give_change(node, &proposal, NULL);
+    } else if (note.size > 0 &&
+               shared_digest(note) != shared_digest(shared_note_of(metadata, &me))) {
+        buffer_append(&share->change, note);
+        share->files.next_ms = node->clock.now_ms + 1; /* it may be answered without a commit */
+        give(node, (struct cluster_order){ .type = ORDER_NOTE_FILES }, NULL);
+    }
+    proposal_fini(&proposal);
+}
+
+static void propose_next(struct node *node, const struct metadata *metadata)
+{
+    struct share *share = share_of(node);
+    bool is_ready = metadata != NULL && share->is_current;
+    if (is_ready && !share->is_ordered) propose_own(node, metadata);
+    is_ready = is_ready && !share->is_ordered && !share_awaits_founder(node);
+    LIST_EACH(&share->commands, struct share_command, command, link)
+    {
+        if (command == share->ordered) continue;
+        if (node->clock.now_ms >= command->until_ms) {
+            share_finish(node, command,
+                         "-TRYAGAIN The shared settings cannot be changed now. The command has not "
+                         "taken effect");
+        } else if (is_ready) {
+            /* The commands of one transaction keep their order. */
+            size_t bytes_before = share->command_bytes;
+            propose_command(node, metadata, command);
+            is_ready = share->command_bytes < bytes_before;
+        }
+    }
+}
+
+/* --- the service --- */
+
+static bool is_answered(const struct share *share)
+{
+    return share->is_ordered && !share->answer.is_pending;
+}
+
+static void share_turn(struct node *node)
+{
+    if (node->cluster == NULL) return;
+    struct share *share = share_of(node);
+    const struct metadata *metadata = cluster_shared_metadata(node->cluster);
+    if (metadata != NULL) notice_change(node, metadata);
+    if (metadata != NULL) follow(node, &metadata->shared.items);
+    review_admission(node);
+    if (!share->is_due && !is_answered(share)) return;
+    share->is_due = false;
+    if (is_answered(share)) take_answer(node);
+    if (metadata != NULL) follow(node, &metadata->shared.items);
+    propose_next(node, metadata);
+}
+
+static void share_cron(struct node *node)
+{
+    if (node->cluster == NULL) return;
+    struct share *share = share_of(node);
+    share->is_due = true;
+    share->is_current &= share->files.is_compared; /* the founder's time may be over */
+}
+
+static void share_role_changed(struct node *node)
+{
+    share_of(node)->are_functions_current = false;
+}
+
+static bool share_is_busy(const struct node *node)
+{
+    if (node->cluster == NULL) return false;
+    const struct share *share = share_of(node);
+    return share->is_due || is_answered(share);
+}
+
+static void share_configure(struct node *node, enum config_stage stage, uint32_t areas)
+{
+    /* The bus may be protected now. */
+    if (stage == CONFIG_STAGE_FINAL && areas & (CONFIG_AREA_SECRET | CONFIG_AREA_TLS))
+        share_of(node)->is_current = false;
+}
+
+static void share_create(struct node *node)
+{
+    list_init(&share_of(node)->commands);
+    scripts_divert_changes(node->scripts, shared_functions_take);
+}
+
+static enum err share_open(struct node *node, char *why)
+{
+    if (node->cluster == NULL) return ERR_NONE;
+    struct bytes list = bytes_text(node->config->cluster_share);
+    const char *obstacle = shared_list_obstacle(node->config, list);
+    if (obstacle != NULL) {
+        (void)snprintf(why, 256, "Cannot start: %s", obstacle);
+        return ERR_INVALID;
+    }
+    own_files_init(node);
+    share_of(node)->group_number = bus_group_number(node);
+    if (shared_list_has(list, BYTES(SHARED_USERS)))
+        engine_permit(node->engine)->not_admitting =
+            "LOADING This node has not got the cluster's shared users yet";
+    return ERR_NONE;
+}
+
+static void share_destroy(struct node *node)
+{
+    struct share *share = share_of(node);
+    LIST_EACH(&share->commands, struct share_command, command, link) share_command_destroy(command);
+    buffer_fini(&share->change);
+    buffer_fini(&share->reply);
+    own_files_fini(&share->files);
+}
+
+const struct service share_service = {
+    .name = "share",
+    .size = sizeof(struct share),
+    .create = share_create,
+    .open = share_open,
+    .destroy = share_destroy,
+    .configure = share_configure,
+    .turn[PHASE_CRON] = share_cron,
+    .turn[PHASE_BEFORE_CLIENTS] = share_turn,
+    .is_busy = share_is_busy,
+    .role_changed = share_role_changed,
+};

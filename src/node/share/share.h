@@ -1,0 +1,30 @@
+/* Shared settings: the users, functions and options that cluster-share makes the same on all nodes.
+ *
+ * The metadata hold them (cluster/consensus/shared.h). A command does not change them here, but
+ * requests a change of the metadata; then this node follows the commit as every other does. */
+#ifndef EIR_NODE_SHARE_SHARE_H
+#define EIR_NODE_SHARE_SHARE_H
+
+#include <stdbool.h>
+
+struct call;
+struct config;
+struct node;
+
+/* Each returns false if the command is about this node alone. Otherwise it has replied, or has
+ * deferred the reply until the commit. */
+bool share_takes_config_set(struct call *call, bool is_local_client);
+bool share_takes_setuser(struct call *call);
+bool share_takes_deluser(struct call *call);
+bool share_takes_acl_load(struct call *call);
+
+/* After a local CONFIG SET: NULL, or why it must be undone. `*blamed` is the name of an option. */
+const char *share_check_config(const struct node *node, const struct config *before,
+                               const char **blamed);
+/* After CONFIG REWRITE and after ACL SAVE: the files now say what is in effect. */
+void share_on_config_written(struct node *node);
+void share_on_users_written(struct node *node);
+
+extern const struct service share_service;
+
+#endif
