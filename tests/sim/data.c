@@ -67,7 +67,7 @@ void data_follow(struct sim *sim, struct sim_node *node, const struct node_id *i
 {
     struct sim_data *data = &node->data;
     (void)id;
-    uint32_t ip = net_parse_ip(address->ip);
+    uint32_t ip = net_parse_address(address);
     uint32_t target = ip < sim->ip_count ? sim->node_of_ip[ip] : NOBODY;
     bool is_same = target != NOBODY && data->follows == target && data->stream == STREAM_FLOWING;
     data->follows_ip = ip;

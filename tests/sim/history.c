@@ -3,6 +3,7 @@
 #include "sim/history.h"
 
 #include "sim/group/faults.h"
+#include "sim/shape/faults.h"
 #include "sim/world.h"
 
 #include <stdio.h>
@@ -323,6 +324,14 @@ static const struct fault_row {
     [FAULT_REPLICATE]   = { "replicate",   fault_replicate,     NULL,                     0, 0, 0 },
     [FAULT_ABANDON]     = { "abandon",     fault_abandon,       NULL,                     0, 0, 0 },
     [FAULT_VOTERS_LOST] = { "voters-lost", fault_crash_voters,  fault_replace_voters,     0, 0, 0 },
+    [FAULT_SCALE]         = { "scale",         fault_scale,         NULL,              0, 0, 0 },
+    [FAULT_RAISE_OPTIONS] = { "raise-options", fault_raise_options, NULL,              0, 0, 0 },
+    [FAULT_DRAIN]         = { "drain",         fault_drain,         fault_undrain,     0, 0, 0 },
+    [FAULT_PIN]           = { "pin",           fault_pin,           fault_unpin,       0, 0, 0 },
+    [FAULT_PAUSE_PLAN]    = { "pause-plan",    fault_pause_plan,    fault_resume_plan, 0, 0, 0 },
+    [FAULT_SKEW]          = { "skew",          fault_skew,          NULL,              0, 0, 0 },
+    [FAULT_LIMIT_MEMORY]  = { "limit-memory",  fault_limit_memory,  NULL,              0, 0, 0 },
+    [FAULT_LOSE_ZONE]     = { "lose-zone",     fault_lose_zone,     back_all,          0, 0, 0 },
     // clang-format on
 };
 
@@ -508,7 +517,9 @@ void history_draw(struct history *history, uint64_t seed, const struct sim_optio
     prng_init(&prng, seed);
     *history = (struct history){ .seed = seed, .options = *given };
     if (given->has_consensus || (!given->never_consensus && seed % 2 == 1)) {
+        if (given->reshapes) shape_history_draw_options(&history->options, seed);
         group_history_draw(history, seed);
+        if (given->reshapes) shape_history_draw_orders(history);
         return;
     }
     history->options.seed = prng_next(&prng);
@@ -686,6 +697,8 @@ void history_run(const struct history *history, struct verdict *verdict)
     sim_run(sim, history->active_ms);
     if (sim->violation == NULL) {
         heal_all(sim);
+        if (history->options.reshapes && !sim->group.was_rolled_back)
+            shape_history_judge(history, sim, has_settled);
         /* After a roll-back two histories may exist, and their nodes stop for good. */
         if (!has_consensus || !sim->group.was_rolled_back) judge(history, sim);
     }
@@ -696,6 +709,8 @@ void history_run(const struct history *history, struct verdict *verdict)
                                  .digest = sim->digest,
                                  .events = sim->event_count,
                                  .commits = sim->group.commits,
+                                 .planned_steps = sim->shape.steps,
+                                 .planned_slots = sim->shape.slots_moved,
                                  .replaced_by_evidence = sim->checker.replaced_by_evidence,
                                  .replaced_by_silence = sim->checker.replaced_by_silence,
                                  .virtual_ms = sim_now_ms(sim) - 1000000 };
@@ -730,6 +745,10 @@ void history_print(const struct history *history)
            options->classic, options->spares, (long long)options->node_timeout_ms,
            options->by_formation ? ", by formation" : "", options->drifts ? ", drifting" : "");
     printf("  silence timeout %lld ms\n", (long long)options->silence_timeout_ms);
+    if (options->reshapes)
+        printf("  %u spare members, %u zones, %u nodes on a host%s\n", options->spare_members,
+               options->zones, MAX(options->nodes_per_host, 1u),
+               options->rebalances ? ", rebalancing" : "");
     if (options->has_consensus)
         printf("  consensus%s, %u witnesses, roll %u\n", history->awaits_start ? " is on" : "",
                options->witnesses, history->roll);

@@ -4,7 +4,7 @@
 
 #include "sim/sim.h"
 
-#define HISTORY_FAULTS_MAX 64
+#define HISTORY_FAULTS_MAX 96
 
 enum fault_kind {
     FAULT_CRASH,       /* a, then restarted with its data after duration */
@@ -58,6 +58,15 @@ enum fault_kind {
     FAULT_REPLICATE,
     FAULT_ABANDON,
     FAULT_VOTERS_LOST, /* most voters return without their stores; named ones without any file */
+    /* Only in histories with a shape. */
+    FAULT_SCALE,
+    FAULT_RAISE_OPTIONS, /* at all nodes but b */
+    FAULT_DRAIN,         /* of a. This and the next two may be taken back after the duration */
+    FAULT_PIN,
+    FAULT_PAUSE_PLAN,
+    FAULT_SKEW, /* slots change their size */
+    FAULT_LIMIT_MEMORY,
+    FAULT_LOSE_ZONE,
     FAULT_KIND_COUNT
 };
 
@@ -106,6 +115,7 @@ struct verdict {
     uint64_t events;
     time_ms virtual_ms;
     uint64_t commits;
+    uint64_t planned_steps, planned_slots; /* the latter have moved */
     unsigned replaced_by_evidence; /* dead primaries whose replacement was timed */
     unsigned replaced_by_silence;
 };

@@ -8,6 +8,7 @@
  *   --consensus --no-consensus
  *                    the same; by default, odd seeds use consensus
  *   --rescue         with consensus, and most voters are lost once or more in each history
+ *   --shape          with consensus, spares and zones, and orders that change the shape
  *   --only NAME      faults of this kind alone
  *   --plant NAME     plants a bug. Succeeds only if a history violates the invariant that the table
  *                    below names for it, and passes without the bug
@@ -131,6 +132,8 @@ static bool parse(struct arguments *arguments, int argc, char **argv)
             arguments->given.never_consensus = true;
         else if (strcmp(argv[i], "--rescue") == 0)
             arguments->given.has_consensus = arguments->given.loses_voters = true;
+        else if (strcmp(argv[i], "--shape") == 0)
+            arguments->given.reshapes = arguments->given.has_consensus = true;
         else if (strcmp(argv[i], "--by-conf") == 0)
             arguments->given.never_by_formation = true;
         else if (i + 1 == argc || !set_option(arguments, argv[i], argv[i + 1]))
@@ -183,7 +186,7 @@ int main(int argc, char **argv)
     bool is_planted = arguments.given.plant != PLANT_NONE, is_caught = false;
     ensure_on_failure(tell_seed);
     uint64_t failures = 0, events = 0, ran = 0, by_evidence = 0, by_silence = 0, digest = 0;
-    uint64_t commits = 0;
+    uint64_t commits = 0, steps = 0, slots = 0;
     time_ms virtual_ms = 0;
     for (uint64_t i = 0; i < arguments.histories; i++) {
         struct history history;
@@ -194,6 +197,8 @@ int main(int argc, char **argv)
         history_run(&history, &verdict);
         events += verdict.events;
         commits += verdict.commits;
+        steps += verdict.planned_steps;
+        slots += verdict.planned_slots;
         virtual_ms += verdict.virtual_ms;
         by_evidence += verdict.replaced_by_evidence;
         by_silence += verdict.replaced_by_silence;
@@ -214,8 +219,9 @@ int main(int argc, char **argv)
     clock_gettime(CLOCK_MONOTONIC, &end);
     double seconds =
         (double)(end.tv_sec - start.tv_sec) + (double)(end.tv_nsec - start.tv_nsec) / 1e9;
-    printf("digest %016llx, %llu commits\n", (unsigned long long)digest,
-           (unsigned long long)commits);
+    printf("digest %016llx, %llu commits, %llu steps of the planner, which moved %llu slots\n",
+           (unsigned long long)digest, (unsigned long long)commits, (unsigned long long)steps,
+           (unsigned long long)slots);
     printf("%llu histories, %llu failed, %lld virtual seconds, %llu events in %.1f s\n",
            (unsigned long long)ran, (unsigned long long)failures, (long long)virtual_ms / 1000,
            (unsigned long long)events, seconds);

@@ -16,7 +16,11 @@ sim_world = static_library('sim_world',
     'net.c',
     'node.c',
     'queue.c',
+    'shape/check.c',
+    'shape/check_rest.c',
     'shape/exports.c',
+    'shape/faults.c',
+    'shape/history.c',
     'shape/load.c',
     'story.c',
     'world.c',
@@ -35,7 +39,7 @@ foreach name : ['failover', 'formation', 'members', 'owners', 'silence', 'world'
     suite: 'sim', env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
 endforeach
 
-foreach name : ['failover', 'plants', 'switch']
+foreach name : ['failover', 'planner', 'plants', 'switch']
   test('sim/group-' + name,
     executable('sim_group' + name, 'group/test_' + name + '.c',
       include_directories: [src_inc, tests_inc], link_with: sim_world,

@@ -19,6 +19,8 @@
 #define NOBODY             UINT32_MAX
 #define TICK_US            (50 * MS) /* of the data model */
 #define GAP_MS             100       /* a shell reports a longer stand-still as CLUSTER_SUSPENDED */
+#define CLIENT_PORT 6379 /* of the first node on a host; the others count up */
+#define BUS_PORT 16379
 #define CONNECT_TIMEOUT_US (5000 * MS)
 
 /* --- links --- */

@@ -14,11 +14,11 @@ void net_print_ip(uint32_t number, char *ip)
              number & 255);
 }
 
-uint32_t net_parse_ip(const char *ip)
+uint32_t net_parse_address(const struct address *address)
 {
     unsigned a, b, c;
-    if (sscanf(ip, "10.%u.%u.%u", &a, &b, &c) != 3) return NOBODY;
-    return a << 16 | b << 8 | c;
+    if (sscanf(address->ip, "10.%u.%u.%u", &a, &b, &c) != 3) return NOBODY;
+    return (a << 16 | b << 8 | c) + (uint32_t)(MAX(address->bus_port, BUS_PORT) - BUS_PORT);
 }
 
 bool net_reaches(const struct sim *sim, uint32_t from, uint32_t to)
@@ -221,7 +221,7 @@ void net_connect(struct sim *sim, struct sim_node *node, link_number number,
 {
     struct sim_link *link = memory_alloc_zero(sizeof(*link));
     link->is_connecting = true;
-    link->target_ip = net_parse_ip(address->ip);
+    link->target_ip = net_parse_address(address);
     list_append(&sim->links, &link->in_all);
     for (unsigned side = 0; side < 2; side++) {
         list_init(&link->ends[side].held);

@@ -49,7 +49,10 @@ void node_set_ip(struct sim *sim, struct sim_node *node, uint32_t ip_number)
         sim->node_of_ip[node->ip_number] = NOBODY;
     node->ip_number = ip_number;
     sim->node_of_ip[ip_number] = node->index;
-    net_print_ip(ip_number, node->ip);
+    unsigned place = ip_number % MAX(sim->options.nodes_per_host, 1u);
+    net_print_ip(ip_number - place, node->ip);
+    node->options.announced.port = (uint16_t)(CLIENT_PORT + place);
+    node->options.announced.bus_port = (uint16_t)(BUS_PORT + place);
 }
 
 static void node_learn_id(struct sim_node *node)
@@ -173,6 +176,17 @@ void sim_set_consensus(struct sim *sim, sim_who who, enum consensus_setting sett
     node_pump(sim, node);
 }
 
+void sim_set_shape_options(struct sim *sim, sim_who who, unsigned shards, unsigned replicas)
+{
+    struct sim_node *node = sim_node(sim, who);
+    if (node->state == NODE_FROZEN || node->is_classic) return;
+    node->options.shards = shards;
+    node->options.replicas_per_shard = replicas;
+    if (node->state == NODE_DOWN) return;
+    cluster_configure(node->core, &node->options);
+    node_pump(sim, node);
+}
+
 void node_thaw(struct sim *sim, struct sim_node *node)
 {
     if (node->state != NODE_FROZEN || sim->now_us < node->thaw_us) return;
@@ -241,6 +255,7 @@ static void node_note(struct sim *sim, struct sim_node *node, const struct event
     char *text = event_text(event);
     sim_note(sim, node, text);
     memory_free(text);
+    check_planned(sim, node, event);
 }
 
 static void node_send(struct sim *sim, struct sim_node *node, struct cluster_effect *effect)

@@ -22,13 +22,17 @@ struct sim_options {
     unsigned primaries;
     unsigned replicas; /* of each primary */
     unsigned spares;   /* further nodes that know nobody: fresh, or foreign */
-    unsigned witnesses; /* members that only vote; they follow the replicas */
+    unsigned spare_members; /* members without slots or a primary; they follow the replicas */
+    unsigned witnesses; /* members that only vote; they are the last */
     bool has_consensus; /* by formation it is on by default; else all nodes say `yes` */
     bool never_consensus; /* histories: whatever the seed would draw */
     bool loses_voters;    /* histories: most voters are lost, beside what the seed would draw */
+    bool reshapes;        /* histories: with consensus, and orders that change the shape */
+    bool rebalances;      /* cluster-rebalance yes */
     bool serves_partly;   /* cluster-require-full-coverage no */
     bool counts_bytes;    /* of the bus */
     unsigned zones;       /* node i is in zone i % zones; 0: none */
+    unsigned nodes_per_host; /* with one IP address; the first host has one less */
     uint64_t seed;
     time_ms node_timeout_ms; /* 0: 2000 */
     time_ms silence_timeout_ms; /* 0: none; histories draw one for most seeds */
@@ -96,6 +100,12 @@ void sim_set_consensus(struct sim *sim, sim_who who, enum consensus_setting sett
 bool sim_set_slot(struct sim *sim, sim_who who, unsigned slot, enum set_slot_kind kind,
                   sim_who partner);
 bool sim_order_slot(struct sim *sim, sim_who who, enum cluster_order_type type, unsigned slot);
+bool sim_order_range(struct sim *sim, sim_who who, enum cluster_order_type type, unsigned first,
+                     unsigned last);
+bool sim_scale(struct sim *sim, sim_who who, unsigned shards, int replicas); /* -1: as before */
+bool sim_pause_plan(struct sim *sim, sim_who who, uint32_t seconds);
+/* cluster-shards and cluster-replicas-per-shard */
+void sim_set_shape_options(struct sim *sim, sim_who who, unsigned shards, unsigned replicas);
 /* The last order's: it is pending, or the node has answered. */
 const struct cluster_answer *sim_answer(struct sim *sim, sim_who who);
 bool sim_order(struct sim *sim, sim_who who, struct cluster_order *order, char *answer);
@@ -121,6 +131,9 @@ bool sim_is_healthy(struct sim *sim);
 bool sim_is_at_rest(struct sim *sim);
 bool sim_has_consensus(struct sim *sim); /* at rest, healthy, and in consensus mode */
 bool sim_is_classic(struct sim *sim);    /* the same in classic mode */
+/* Healthy, with the wanted shards and synced replicas, spread and drained. */
+bool sim_is_in_shape(struct sim *sim);
+bool sim_is_even(struct sim *sim); /* its slots; with cluster-rebalance its memory */
 unsigned sim_leader(struct sim *sim);    /* as it sees itself; UINT32_MAX when there is none */
 bool sim_may_write(struct sim *sim, sim_who who);
 uint64_t sim_bus_bytes(const struct sim *sim);

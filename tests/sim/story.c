@@ -173,6 +173,7 @@ bool sim_order(struct sim *sim, sim_who who, struct cluster_order *order, char *
     sim_disturb(sim, node);
     bool is_takeover = order->type == ORDER_FAILOVER && order->failover == FAILOVER_TAKEOVER;
     if (order->type == ORDER_ABANDON || is_takeover) check_abandon_ordered(sim);
+    node->shape.was_placed_by_order |= order->type == ORDER_REPLICATE;
     bool is_done = node_order(sim, node, order, &answer);
     if (order->type == ORDER_RESET && is_done) check_store_lost(sim, node);
     if (text != NULL) memcpy(text, answer.text, sizeof(answer.text));
@@ -194,11 +195,29 @@ bool sim_set_slot(struct sim *sim, sim_who who, unsigned slot, enum set_slot_kin
     return sim_order(sim, who, &order, NULL);
 }
 
-bool sim_order_slot(struct sim *sim, sim_who who, enum cluster_order_type type, unsigned slot)
+bool sim_order_range(struct sim *sim, sim_who who, enum cluster_order_type type, unsigned first,
+                     unsigned last)
 {
     struct slot_set slots = { 0 };
-    slot_set_add(&slots, slot);
+    slot_set_fill(&slots, first, last + 1, true);
     return sim_order(sim, who, &(struct cluster_order){ .type = type, .slots = &slots }, NULL);
+}
+
+bool sim_order_slot(struct sim *sim, sim_who who, enum cluster_order_type type, unsigned slot)
+{
+    return sim_order_range(sim, who, type, slot, slot);
+}
+
+bool sim_scale(struct sim *sim, sim_who who, unsigned shards, int replicas)
+{
+    struct cluster_order order = { .type = ORDER_SCALE, .shards = shards, .replicas = replicas };
+    return sim_order(sim, who, &order, NULL);
+}
+
+bool sim_pause_plan(struct sim *sim, sim_who who, uint32_t seconds)
+{
+    struct cluster_order order = { .type = ORDER_PAUSE_PLAN, .pause_s = seconds };
+    return sim_order(sim, who, &order, NULL);
 }
 
 const struct cluster_answer *sim_answer(struct sim *sim, sim_who who)
@@ -208,10 +227,9 @@ const struct cluster_answer *sim_answer(struct sim *sim, sim_who who)
 
 bool sim_meet(struct sim *sim, sim_who who, sim_who whom)
 {
-    struct cluster_order order = { .type = ORDER_MEET };
+    struct cluster_order order = { .type = ORDER_MEET,
+                                   .address = sim_node(sim, whom)->options.announced };
     memcpy(order.address.ip, sim_node(sim, whom)->ip, ADDRESS_IP_SIZE);
-    order.address.port = 6379;
-    order.address.bus_port = 16379;
     return sim_order(sim, who, &order, NULL);
 }
 

@@ -113,10 +113,10 @@ static void options_of_node(struct sim *sim, struct sim_node *node)
         .allow_replica_migration = true,
         .require_full_coverage = !options->serves_partly,
         .is_witness = is_witness(sim, node->index),
+        .rebalances = options->rebalances,
         .is_classic = node->is_classic,
         .plant = options->plant,
         .consensus = setting_of(options),
-        .announced = { .port = 6379, .bus_port = 16379 },
     };
     if (options->zones > 0)
         snprintf(node->options.zone, sizeof(node->options.zone), "zone-%u",
@@ -141,8 +141,8 @@ static void options_of_node(struct sim *sim, struct sim_node *node)
 static void make_seed(struct cluster_seed *seed, uint32_t index)
 {
     snprintf(seed->host, sizeof(seed->host), "host-%u", index);
-    seed->port = 6379;
-    seed->bus_port = 16379;
+    seed->port = CLIENT_PORT;
+    seed->bus_port = BUS_PORT;
 }
 
 static void make_seeds(struct sim *sim)
@@ -164,8 +164,8 @@ static void make_node(struct sim *sim, uint32_t index)
     node->clock_rate = sim->options.drifts ? (int)prng_between(&sim->prng, 950, 1050) : 1000;
     list_init(&node->links_list);
     list_init(&node->group.saves);
-    node_set_ip(sim, node, index + 1);
     options_of_node(sim, node);
+    node_set_ip(sim, node, index + 1);
     data_start(sim, node, false);
 }
 
@@ -173,16 +173,16 @@ static struct conf_node conf_node_of(struct sim *sim, uint32_t index, uint32_t m
 {
     const struct sim_options *options = &sim->options;
     struct sim_node *node = &sim->nodes[index];
-    bool is_primary = index < options->primaries || is_witness(sim, index);
+    bool is_empty = index >= options->primaries * (1 + options->replicas);
+    bool is_primary = index < options->primaries || is_empty;
     uint32_t shard = is_primary ? index : (index - options->primaries) / options->replicas;
     struct conf_node line = { .id = node->id, .is_connected = true, .config_epoch = shard + 1 };
+    line.address = node->options.announced;
     memcpy(line.address.ip, node->ip, ADDRESS_IP_SIZE);
-    line.address.port = 6379;
-    line.address.bus_port = 16379;
     line.flags = (is_primary ? NODE_PRIMARY : NODE_REPLICA) | (index == myself ? NODE_MYSELF : 0);
     line.shard_id = sim->nodes[shard].id;
     if (!is_primary) line.primary_id = sim->nodes[shard].id;
-    if (is_witness(sim, index)) line.config_epoch = 0;
+    if (is_empty) line.config_epoch = 0;
     if (index >= options->primaries) return line;
     unsigned first = SLOT_COUNT * shard / options->primaries;
     unsigned end = SLOT_COUNT * (shard + 1) / options->primaries;
@@ -228,7 +228,8 @@ struct sim *sim_create(const struct sim_options *options)
     if (sim->options.poll_ms == 0) sim->options.poll_ms = 10;
     prng_init(&sim->prng, options->seed);
     sim->now_us = 1000000 * MS;
-    sim->member_count = options->primaries * (1 + options->replicas) + options->witnesses;
+    sim->member_count =
+        options->primaries * (1 + options->replicas) + options->spare_members + options->witnesses;
     sim->node_count = sim->member_count + options->spares;
     sim->ip_count = sim->node_count * 4 + 16;
     sim->node_of_ip = memory_alloc(sim->ip_count * sizeof(*sim->node_of_ip));
@@ -277,6 +278,7 @@ void sim_destroy(struct sim *sim)
     memory_free(sim->violation);
     memory_free(sim->seeds);
     memory_free(sim->shape.slot_bytes);
+    memory_free(sim->shape.balanced_us);
     memory_free(sim->cuts);
     memory_free(sim->node_of_ip);
     memory_free(sim->nodes);

@@ -60,7 +60,7 @@ void data_flush(struct sim *sim, struct sim_node *node);
 void data_facts(const struct sim *sim, const struct sim_node *node, struct cluster_facts *facts);
 
 /* net.c */
-uint32_t net_parse_ip(const char *ip); /* UINT32_MAX: not one of ours */
+uint32_t net_parse_address(const struct address *address); /* UINT32_MAX: not one of ours */
 void net_print_ip(uint32_t number, char *ip);
 bool net_reaches(const struct sim *sim, uint32_t from, uint32_t to);
 void net_connect(struct sim *sim, struct sim_node *node, link_number number,

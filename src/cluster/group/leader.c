@@ -68,6 +68,9 @@ static void grant_requests(struct cluster *cluster, struct draft *draft)
         if (is_open &&
             request_apply(draft_edit(draft), request, &draft->context) == REQUEST_APPLIED)
             draft->has_changed = true;
+        if (IS_PLANTED(cluster, PLANT_ADDED_SHARD_UNWANTED) && is_open &&
+            request->type == REQUEST_MOVE_SLOTS)
+            draft->metadata->shape.wanted = draft->base->shape.wanted;
         request_drop_kept(cluster, i);
     }
 }

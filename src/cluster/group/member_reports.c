@@ -52,6 +52,9 @@ void member_reports_on_commit(struct cluster *cluster)
     const struct metadata *metadata = cluster->group->committed.metadata;
     note_period(&planning->pause, metadata->shape.pause_version, cluster->now_ms);
     note_period(&planning->resting, metadata->shape.resting_version, cluster->now_ms);
+    if (IS_PLANTED(cluster, PLANT_LEADER_FORGETS_REST) &&
+        !node_id_equal(&metadata->leader, &planning->told_leader))
+        planning->resting.began_ms -= RESTING_MS;
     if (planning->rows != NULL) align_rows(planning, metadata);
     planning->is_due = true;
 }
@@ -359,7 +362,10 @@ static struct planner_member describe(const struct cluster *cluster, size_t inde
     member.has_keys = (row->state.flags & REPORT_HAS_KEYS) != 0;
     member.is_busy = (row->state.flags & REPORT_IS_BUSY) != 0 ||
                      (row->step_revision == revision && cluster->now_ms < row->step_until_ms);
+    member.is_synced |= IS_PLANTED(cluster, PLANT_SYNC_NOT_AWAITED);
     member.load = row->load;
+    if (IS_PLANTED(cluster, PLANT_REPLICAS_ROOM_IGNORED) && peer_is_replica(peer))
+        member.load.limit_bytes = LOAD_BYTES_MAX;
     member.has_load = row->load_ms != 0 && row->load_revision == revision &&
                       cluster->now_ms - row->load_ms <= 2 * member_reports_load_period_ms(cluster);
     return member;
@@ -368,6 +374,7 @@ static struct planner_member describe(const struct cluster *cluster, size_t inde
 uint32_t member_reports_pause_left_s(const struct cluster *cluster)
 {
     uint32_t pause_s = group_metadata(cluster)->shape.pause_s;
+    if (IS_PLANTED(cluster, PLANT_PAUSE_IGNORED)) return 0;
     if (pause_s == PAUSE_FOR_EVER) return pause_s;
     time_ms passed_s = (cluster->now_ms - cluster->group->planning->pause.began_ms) / 1000;
     return pause_s - (uint32_t)MIN(passed_s, (time_ms)pause_s);
@@ -385,6 +392,9 @@ struct plan *member_reports_plan(const struct cluster *cluster, bool is_to_act)
     for (size_t i = 0; i < count; i++)
         members[i] = describe(cluster, i, is_to_act, &input.versions_differ);
     input.members = members;
+    input.TEST_FIELD(first_slots_fill) = IS_PLANTED(cluster, PLANT_FIRST_SLOTS_FILL);
+    input.TEST_FIELD(leaving_changes) = IS_PLANTED(cluster, PLANT_LEAVING_CHANGES);
+    input.TEST_FIELD(ignores_pins) = IS_PLANTED(cluster, PLANT_PINS_IGNORED);
     struct plan *plan = planner_plan(&input);
     memory_free(members);
     return plan;

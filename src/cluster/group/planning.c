@@ -3,7 +3,6 @@
 #include "cluster/group/planning.h"
 
 #define REST_MS           1000 /* between two plans, while nothing is known to have changed */
-#define RESTING_MS        600000
 #define STEP_PAUSE_MS     1000 /* before a step is repeated. It doubles each time, */
 #define STEP_PAUSE_MAX_MS 16000
 

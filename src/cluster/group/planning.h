@@ -11,6 +11,7 @@
 #include "cluster/planner/planner.h"
 
 #define ASKERS_MAX 8
+#define RESTING_MS 600000 /* of a slot that has moved */
 
 /* What this node has heard from a member, and what it has asked of it. */
 struct report_row {

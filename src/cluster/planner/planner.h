@@ -5,6 +5,7 @@
 #ifndef EIR_CLUSTER_PLANNER_PLANNER_H
 #define EIR_CLUSTER_PLANNER_PLANNER_H
 
+#include "base/test_hooks.h"
 #include "cluster/consensus/metadata.h"
 #include "cluster/planner/messages.h"
 #include "cluster/planner/plan.h"
@@ -36,6 +37,8 @@ struct planner_input {
     /* In a large cluster one call does not look at every shard for improvements. It begins at this
      * number, which should differ from call to call. */
     unsigned rotation;
+    /* Planted bugs: enum cluster_plant. */
+    bool TEST_FIELD(first_slots_fill), TEST_FIELD(leaving_changes), TEST_FIELD(ignores_pins);
 };
 
 /* The caller destroys it. No two steps touch one shard. */

@@ -84,6 +84,7 @@ static void shrink(struct census *census, unsigned surplus)
             if (!shard_stays(shard) || shard->pinned > 0) continue;
             is_any_taken |= shard->is_taken;
             uint64_t rank = shard->is_taken ? 0 : rank_for_leaving(shard) + 1;
+            if (TEST_HOOK(census->input->leaving_changes)) rank = shard->slots;
             if (rank <= highest) continue;
             leaving = shard;
             highest = rank;
@@ -96,9 +97,27 @@ static void shrink(struct census *census, unsigned surplus)
     }
 }
 
+/* Planted bugs: what a planner without marks would do. */
+static bool has_planted_step(struct census *census)
+{
+    bool fills = TEST_HOOK(census->input->first_slots_fill);
+    bool changes = TEST_HOOK(census->input->leaving_changes);
+    if ((!fills && !changes) || census->is_any_busy) return false;
+    unsigned most = 0;
+    SHARDS_EACH(census, shard) most = MAX(most, shard->slots);
+    SHARDS_EACH(census, shard)
+    {
+        bool ends = fills ? shard->entry->mark == MARK_FILLING
+                          : shard->entry->mark == MARK_LEAVING && shard->slots + 1 < most;
+        if (ends && shard->slots > 0) mark(census, shard, STEP_UNMARK_SHARD, REASON_GROW);
+    }
+    return census->plan->step_count > 0;
+}
+
 void shards_mark(struct census *census)
 {
     unsigned staying = 0, wanted = census->plan->wanted.shards;
+    if (has_planted_step(census)) return;
     SHARDS_EACH(census, shard) staying += shard_stays(shard);
     if (staying < wanted) grow(census, wanted - staying);
     if (staying > wanted) shrink(census, staying - wanted);

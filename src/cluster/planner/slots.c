@@ -22,7 +22,7 @@ uint64_t shard_room(const struct census_shard *shard)
 bool slot_is_movable(const struct census *census, const struct census_shard *shard, unsigned slot)
 {
     return census->input->metadata->owners[slot] == shard - census->shards &&
-           !slot_set_has(&census->shape->pinned, slot);
+           (!slot_set_has(&census->shape->pinned, slot) || TEST_HOOK(census->input->ignores_pins));
 }
 
 /* --- quotas --- */

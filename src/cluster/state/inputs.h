@@ -52,6 +52,15 @@ enum cluster_plant {
     PLANT_REFUSAL_BY_NEW_STORE,  /* a refusal counts from a store that the value does not name */
     PLANT_LOST_STORE_IS_CLASSIC, /* a node without its metadata file starts in classic mode */
     PLANT_NO_WAIT_AFTER_OFF,     /* classic votes are cast while leases of the group may run */
+    /* The planner. */
+    PLANT_FIRST_SLOTS_FILL,     /* a new shard counts as complete after its first slots */
+    PLANT_LEAVING_CHANGES,      /* the shard to be emptied is whichever has most slots now */
+    PLANT_LEADER_FORGETS_REST,  /* a new leader lets recently moved slots move again */
+    PLANT_ADDED_SHARD_UNWANTED, /* a shard that an operator adds leaves the wanted number alone */
+    PLANT_PINS_IGNORED,
+    PLANT_PAUSE_IGNORED,
+    PLANT_REPLICAS_ROOM_IGNORED, /* only primaries' memory limits count */
+    PLANT_SYNC_NOT_AWAITED,      /* a new replica counts as synced at once */
     /* Rescue. */
     PLANT_RESCUE_BY_SOME,   /* a rescuer does not wait for members that it cannot reach */
     PLANT_HEARING_THE_GONE, /* a node that has voted for a rescue takes a value from before it */

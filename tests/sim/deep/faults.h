@@ -28,7 +28,8 @@ enum fault_need {
     NEEDS_TO_BE_ALONE = 16,  /* no other episode */
     NEEDS_TWO_SHARDS = 32,
     NEEDS_CONSENSUS = 64,
-    NEEDS_LONG_LEASE = 128, /* and so many voters that two may be cut off */
+    NEEDS_LONG_LEASE = 128,   /* and so many voters that two may be cut off */
+    NEEDS_FIXED_ROLES = 1024, /* it follows a script, which the planner's steps would upset */
 };
 
 struct fault {

@@ -6,6 +6,7 @@
 #include "commits.h"
 #include "look.h"
 #include "operator.h"
+#include "reshape.h"
 #include "trace.h"
 #include <stdio.h>
 
@@ -143,7 +144,7 @@ static void heal_and_audit(struct deep *deep)
     }
 }
 
-static void play(struct deep *deep, struct episode *episode)
+static void play(struct deep *deep, struct episode *episode, bool reshapes)
 {
     while (operator_spread_replicas(deep) && deep_violation(deep) == NULL) heal_and_audit(deep);
     episode->group = (unsigned)prng_below(&deep->prng, GROUP_COUNT);
@@ -161,10 +162,13 @@ static void play(struct deep *deep, struct episode *episode)
         heal_and_audit(deep);
         return;
     }
+    if (reshapes && !(episode->fault->needs & NEEDS_FIXED_ROLES)) reshape_begin(deep, episode);
     episode->primary = look_owner(deep, episode->slot);
+    if (episode->primary == DEEP_NOBODY) episode->primary = commits_primary(deep, episode->group);
     trace_note(deep, "EPISODE %s: slot %u at n%u", episode->fault->name, episode->slot,
                episode->primary);
     episode->fault->play(deep, episode);
+    if (reshapes && deep_violation(deep) == NULL && operator_heal(deep)) reshape_finish(deep);
     heal_and_audit(deep);
 }
 
@@ -193,7 +197,7 @@ void history_run(const struct history_plan *plan, struct history_result *result)
     const char *stage = "formation";
     for (size_t i = 0; i < count && deep_violation(deep) == NULL; i++) {
         stage = episodes[i].fault->name;
-        play(deep, &episodes[i]);
+        play(deep, &episodes[i], plan->reshapes);
         result->episodes++;
         result->is_past_last_step = episodes[i].is_past_last_step;
     }

@@ -13,6 +13,7 @@ struct history_plan {
     enum history_mode mode;
     uint64_t kinds;       /* a bit for each row of `faults` that may be chosen */
     unsigned point;       /* unless POINT_ANY, there is one episode, with this point */
+    bool reshapes;        /* the faults meet a planner at work */
     bool reads_when_down; /* from here on: see deep_options */
     bool snapshot_iterators_miss;
     bool keeps_id;

@@ -2,6 +2,7 @@
 #include "look.h"
 
 #include "cluster/group_view.h"
+#include "cluster/plan_view.h"
 #include "cluster/view.h"
 #include "commits.h"
 #include "keyspace/keyspace.h"
@@ -258,14 +259,23 @@ static const char *why_not_agreeing(struct deep *deep, unsigned who)
     return NULL;
 }
 
+static const char *why_not_planned(struct deep *deep, unsigned who)
+{
+    if (who != commits_leader(deep)) return NULL;
+    struct group_view view;
+    cluster_group_view(cluster_of(deep, who), &view);
+    if (view.metadata == NULL || view.metadata->shape.wanted.shards == 0) return NULL;
+    struct plan *plan = cluster_plan(cluster_of(deep, who));
+    bool has_work = plan != NULL && (plan->state == SHAPE_CHANGING || plan->state == SHAPE_PAUSED);
+    plan_destroy(plan);
+    return has_work ? "does not come to the end of its plan" : NULL;
+}
+
 const char *look_why_unhealthy(struct deep *deep, unsigned *who)
 {
     /* Each check may assume that the earlier ones passed for all nodes. */
     static const char *(*const checks[])(struct deep *, unsigned) = {
-        why_not_running,
-        why_not_in_mode,
-        why_not_serving,
-        why_not_agreeing,
+        why_not_running, why_not_in_mode, why_not_serving, why_not_agreeing, why_not_planned,
     };
     for (size_t i = 0; i < COUNT_OF(checks); i++)
         for (*who = 0; *who < deep->node_count; ++*who) {

@@ -32,8 +32,8 @@ bool look_is_served(struct deep *deep, unsigned slot);
 /* Every running member knows this node by its id. */
 bool look_is_known(struct deep *deep, unsigned who);
 
-/* NULL: all members run, serve and agree, replicas are attached, and no slot migration runs.
- * Otherwise static text, and the node that it is about. */
+/* NULL: all members run, serve and agree, replicas are attached, no slot migration runs, and
+ * the planner has no step left. Otherwise static text, and the node that it is about. */
 const char *look_why_unhealthy(struct deep *deep, unsigned *who);
 bool look_is_healthy(struct deep *deep);
 /* Healthy, no keys wait to be dropped, and each replica has applied all that its primary wrote. */

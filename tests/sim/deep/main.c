@@ -19,6 +19,7 @@ static const char usage[] =
     "  --only KIND,...   draw from these kinds of fault only\n"
     "  --except KIND,... draw from all others\n"
     "  --mode MODE       classic or consensus (by the seed: two in three have consensus)\n"
+    "  --shape           in consensus mode, with orders that change the shape before the faults\n"
     "  --sweep N         of one kind of move: every Nth combination of step, victim and harm\n"
     "  --point P         one such combination\n"
     "  --trace           print faults, commands and the logs of the nodes\n"
@@ -169,6 +170,8 @@ static bool parse(int count, char **words, struct run *run)
             continue;
         else if (strcmp(words[i], "--reads-when-down") == 0)
             run->plan.reads_when_down = true;
+        else if (strcmp(words[i], "--shape") == 0)
+            run->plan.reshapes = true;
         else if (strcmp(words[i], "--repeat") == 0)
             run->repeats = true;
         else if (i + 1 < count && parse_valued(run, words[i], words[i + 1]))
@@ -176,6 +179,8 @@ static bool parse(int count, char **words, struct run *run)
         else
             return false;
     }
+    if (run->plan.reshapes && run->plan.mode == HISTORY_CLASSIC) return false;
+    if (run->plan.reshapes) run->plan.mode = HISTORY_CONSENSUS;
     bool has_any = false, needs_points = run->stride > 0 || run->plan.point != POINT_ANY;
     for (size_t i = 0; faults[i].name != NULL; i++) {
         if (!(run->plan.kinds >> i & 1)) continue;
@@ -209,6 +214,8 @@ static void run_history(struct run *run, struct history_result *result)
     if (run->plan.mode != HISTORY_ANY_MODE)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --mode %s",
                          mode_names[run->plan.mode]);
+    if (run->plan.reshapes)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --shape");
     if (run->plan.point != POINT_ANY)
         snprintf(current + size, sizeof(current) - (size_t)size, " --point %u", run->plan.point);
     history_run(&run->plan, result);

@@ -2,6 +2,7 @@
 deep_program = executable('deep',
   files('audit.c', 'client.c', 'commits.c', 'doubt.c', 'faults.c', 'group.c', 'harm.c',
     'history.c', 'ledger.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c',
+    'reshape.c',
     'restarts.c', 'storm.c', 'syncs.c', 'trace.c', 'trap.c', 'wire.c', 'world.c'),
   include_directories: [src_inc, tests_inc],
   dependencies: [hooks_deps['node'], hooks_deps['cluster'], hooks_deps['keyspace'],

@@ -2,6 +2,7 @@
 #ifndef EIR_TESTS_SIM_GROUP_FAULTS_H
 #define EIR_TESTS_SIM_GROUP_FAULTS_H
 
+#include "base/prng.h"
 #include "sim/history.h"
 
 /* faults.c */
@@ -25,6 +26,8 @@ void fault_abandon(struct sim *sim, const struct fault *fault);
 
 /* history.c */
 void group_history_draw(struct history *history, uint64_t seed);
+struct fault *group_history_draw_fault(struct history *history, struct prng *prng,
+                                       enum fault_kind kind, time_ms at_ms);
 /* When everything is healed: what an operator has to do, where the nodes may wait for one. */
 void group_history_operate(struct sim *sim);
 /* When the nodes agree on the owners: they agree on the rest, and then commit nothing more. */

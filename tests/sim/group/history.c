@@ -55,7 +55,8 @@ static struct fault *draw_fault(struct history *history, struct prng *prng, enum
                                 time_ms at_ms)
 {
     const struct sim_options *options = &history->options;
-    uint32_t count = options->primaries * (1 + options->replicas) + options->witnesses;
+    uint32_t count =
+        options->primaries * (1 + options->replicas) + options->spare_members + options->witnesses;
     /* Some troubles end before anybody may notice, and some outlast every bound of service. */
     static const time_ms timeouts[] = { 1, 1, 1, 5, 5, 12 };
     time_ms most_ms = options->node_timeout_ms * timeouts[prng_below(prng, COUNT_OF(timeouts))];
@@ -71,6 +72,12 @@ static struct fault *draw_fault(struct history *history, struct prng *prng, enum
     if (kind >= FAULT_FAILOVER && kind <= FAULT_TAKEOVER) fault->aim = AIM_NODE;
     history->members_may_change |= history_is_destructive(kind);
     return fault;
+}
+
+struct fault *group_history_draw_fault(struct history *history, struct prng *prng,
+                                       enum fault_kind kind, time_ms at_ms)
+{
+    return draw_fault(history, prng, kind, at_ms);
 }
 
 /* Most faults follow the one before closely: its consequences are then under way. */

@@ -64,6 +64,7 @@ void exports_order(struct sim *sim, struct sim_node *node, const struct node_id 
                                               .target = *target,
                                               .slots = *slots,
                                               .until_us = sim->now_us + SILENCE_US };
+    check_export(sim, node);
     node->facts_due = true;
 }
 
@@ -102,6 +103,8 @@ static void grant(struct sim *sim, struct sim_node *source, struct sim_node *tar
     import->epoch = source->status.config_epoch;
     import->keys = source->data.keys;
     export->state = EXPORT_GRANTED;
+    source->shape.granted = export->slots;
+    source->shape.has_granted_for_balance = source->shape.moves_for_balance;
     for (unsigned sample = 0; sample < SAMPLE_SLOTS; sample++) {
         if (!slot_set_has(&export->slots, sample * SAMPLE_STRIDE)) continue;
         sim->shape.exported |= (uint64_t)1 << sample;

@@ -26,6 +26,14 @@ void load_set_slot_bytes(struct sim *sim, unsigned first, unsigned last, uint64_
         for (unsigned slot = 0; slot < SLOT_COUNT; slot++) sim->shape.slot_bytes[slot] = SLOT_BYTES;
     }
     for (unsigned slot = first; slot <= last; slot++) sim->shape.slot_bytes[slot] = bytes;
+    sim->shape.load_changed_us = sim->now_us;
+}
+
+void load_set_limit(struct sim *sim, struct sim_node *node, uint64_t bytes)
+{
+    if (node->shape.limit_bytes != bytes) sim->shape.load_changed_us = sim->now_us;
+    node->shape.limit_bytes = bytes;
+    sim->shape.was_hindered |= bytes != 0;
 }
 
 uint64_t load_used_bytes(const struct sim *sim, const struct sim_node *node)

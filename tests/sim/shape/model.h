@@ -4,8 +4,9 @@
 
 #include "sim/group/model.h"
 
-#define SLOT_BYTES 10000        /* of each slot, unless a story says otherwise */
-#define BASE_BYTES (2000000ull) /* of a node without keys */
+#define SLOT_BYTES   10000        /* of each slot, unless a story says otherwise */
+#define BASE_BYTES   (2000000ull) /* of a node without keys */
+#define SLOT_REST_MS 600000       /* after a move for balance */
 
 enum export_state {
     EXPORT_NONE,
@@ -47,6 +48,13 @@ struct shape_node {
     bool is_load_wanted;  /* CLUSTER_MEASURE_LOAD has not been answered */
     struct sim_export export;
     struct sim_import import;
+
+    /* For the checkers. These outlast the process. */
+    bool moves_for_balance;  /* by the leader's last step for it */
+    struct slot_set granted; /* last */
+    bool has_granted_for_balance;
+    bool is_placed_by_plan;   /* a step has told it to change its shard */
+    bool was_placed_by_order; /* an operator has, at any time */
 };
 
 struct shape_world {
@@ -54,6 +62,20 @@ struct shape_world {
     uint64_t exports;     /* ordered so far */
     uint64_t exported;    /* a bit for each sample slot that an export has granted last ... */
     uint32_t exported_writes[SAMPLE_SLOTS]; /* ... and its last write then */
+    uint64_t steps, slots_moved;
+
+    /* For the checkers. */
+    time_us began_us;        /* when the shape was declared */
+    time_us changed_us;      /* when an owner, a role or a mark last changed */
+    time_us load_changed_us; /* when a size or a limit did */
+    time_us unreplicated_us; /* when no replicas were last wanted */
+    uint64_t pause_version;
+    time_us paused_us;
+    time_us *balanced_us;  /* owned; by slot, when it last moved for balance; NULL: none has */
+    struct slot_set moved; /* towards the present goal */
+    bool was_hindered;     /* by pins, limits or an operator's moves: quotas may be unequal */
+    bool may_shrink;
+    sim_condition has_settled; /* of a history that is being judged */
 };
 
 #endif

@@ -2,6 +2,8 @@
  *
  *   load.c      memory by slot, and the nodes' limits
  *   exports.c   CLUSTER MIGRATESLOTS, as far as the cluster core sees it
+ *   history.c faults.c   what happens to a world with a shape
+ *   check.c     the steps;  check_rest.c: the outcome
  */
 #ifndef EIR_TESTS_SIM_SHAPE_SHAPE_H
 #define EIR_TESTS_SIM_SHAPE_SHAPE_H
@@ -12,6 +14,7 @@
 uint64_t load_slot_bytes(const struct sim *sim, unsigned slot);
 uint64_t load_set_bytes(const struct sim *sim, const struct slot_set *slots);
 void load_set_slot_bytes(struct sim *sim, unsigned first, unsigned last, uint64_t bytes);
+void load_set_limit(struct sim *sim, struct sim_node *node, uint64_t bytes);  /* 0: plenty */
 uint64_t load_used_bytes(const struct sim *sim, const struct sim_node *node); /* it must run */
 uint64_t load_limit_bytes(const struct sim_node *node);
 /* `slot_bytes` has room for all slots; the result borrows it. */
@@ -25,5 +28,15 @@ void exports_tick(struct sim *sim, struct sim_node *node);
 void exports_process_died(struct sim_node *node);
 void exports_add_facts(const struct sim_node *node, struct cluster_facts *facts);
 void exports_keys_dropped(const struct sim *sim, struct sim_node *node);
+
+/* check.c */
+void check_planned(struct sim *sim, struct sim_node *leader, const struct event *event);
+void check_export(struct sim *sim, const struct sim_node *source); /* that has just begun */
+void check_shape_commit(struct sim *sim, const struct metadata *before,
+                        const struct metadata *after);
+
+/* check_rest.c */
+const struct metadata *shape_leaders_metadata(struct sim *sim); /* NULL: there is no leader */
+bool shape_member_runs(const struct sim *sim, const struct metadata_member *member);
 
 #endif

@@ -1,0 +1,13 @@
+/* Histories with a declared shape: the operator's orders, and what must come of them. */
+#ifndef EIR_TESTS_DEEP_RESHAPE_H
+#define EIR_TESTS_DEEP_RESHAPE_H
+
+#include "faults.h"
+
+/* Gives one to three orders, and returns while the planner carries them out. */
+void reshape_begin(struct deep *deep, const struct episode *episode);
+/* With the cluster healed: removes what the planner must not overcome by itself. Reports a
+ * violation unless the cluster then takes its shape. */
+void reshape_finish(struct deep *deep);
+
+#endif

@@ -1,0 +1,366 @@
+/* Scenarios of the planner. The checks of shape/check.c watch all of them. Those in the table are
+ * also played with a planted bug, which the named invariant must catch. */
+#include "cluster/plan_view.h"
+#include "sim/group/story_test.h"
+
+#define SHAPE_MS 60000
+
+static struct sim *world(struct sim_options options)
+{
+    options.serves_partly = true;
+    options.poll_ms = 50;
+    options.seed = 1;
+    return world_in_consensus(options);
+}
+
+static void scale(struct sim *sim, unsigned shards, int replicas)
+{
+    unsigned leader = sim_leader(sim);
+    sim_scale(sim, leader, shards, replicas);
+    expect_done(sim, leader);
+}
+
+static void reach_shape(struct sim *sim)
+{
+    if (!sim_run_until(sim, sim_is_in_shape, SHAPE_MS))
+        sim_fail(sim, "reaches-shape", "%s", sim_complaint(sim));
+}
+
+static void expect_even_and_still(struct sim *sim)
+{
+    reach_shape(sim);
+    uint64_t steps = sim->shape.steps;
+    sim_run(sim, 5000);
+    if (sim->shape.steps != steps) sim_fail(sim, "stays-in-shape", "the planner goes on");
+    if (!sim_is_even(sim)) sim_fail(sim, "shards-are-even", "%s", sim_complaint(sim));
+}
+
+static void finish(struct sim *sim)
+{
+    expect_even_and_still(sim);
+    sim_expect_no_violation(sim);
+    sim_destroy(sim);
+}
+
+static void expect_plan(struct sim *sim, enum shape_state state, const char *reason)
+{
+    if (sim_violation(sim) != NULL) return;
+    struct plan *plan = cluster_plan(sim_core(sim, sim_leader(sim)));
+    ck_assert_str_eq(shape_state_name(plan->state), shape_state_name(state));
+    ck_assert_msg(strstr(plan->reason, reason) != NULL, "the reason is: %s", plan->reason);
+    plan_destroy(plan);
+}
+
+static unsigned shard_count(struct sim *sim)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < sim_node_count(sim); i++) count += sim_is_primary(sim, i);
+    return count;
+}
+
+/* Whether two running nodes of one shard have the same of these texts. */
+static bool is_any_shared(struct sim *sim, bool is_about_hosts)
+{
+    for (unsigned i = 0; i < sim_node_count(sim); i++) {
+        const struct sim_node *node = sim_node(sim, i);
+        if (node->core == NULL || node->data.follows == NOBODY) continue;
+        const struct sim_node *primary = sim_node(sim, node->data.follows);
+        if (is_about_hosts ? strcmp(node->ip, primary->ip) == 0
+                           : strcmp(node->options.zone, primary->options.zone) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* --- growing and shrinking --- */
+
+START_TEST(one_shard_grows_to_four_and_shrinks_to_one_and_no_write_is_lost)
+{
+    struct sim *sim =
+        world((struct sim_options){ .primaries = 1, .replicas = 1, .spare_members = 6 });
+    sim->group.keeps_writes = true;
+    static const struct {
+        unsigned shards, fewest_slots;
+    } stages[] = { { 4, 12288 }, { 2, 8192 }, { 3, 5461 }, { 1, 10923 } };
+    for (size_t i = 0; i < COUNT_OF(stages); i++) {
+        uint64_t moved = sim->shape.slots_moved;
+        scale(sim, stages[i].shards, -1);
+        expect_even_and_still(sim);
+        sim_expect_no_violation(sim);
+        ck_assert_uint_le(sim->shape.slots_moved - moved, stages[i].fewest_slots);
+    }
+    finish(sim);
+}
+END_TEST
+
+START_TEST(a_shape_that_lacks_nodes_is_approached_and_says_so)
+{
+    struct sim *sim =
+        world((struct sim_options){ .primaries = 2, .replicas = 1, .spare_members = 2 });
+    scale(sim, 4, -1);
+    sim_run(sim, 10000);
+    ck_assert_uint_eq(shard_count(sim), 3);
+    expect_plan(sim, SHAPE_WAITING, "needs 2 more nodes");
+    scale(sim, 3, -1);
+    finish(sim);
+}
+END_TEST
+
+START_TEST(replicas_are_added_and_removed)
+{
+    struct sim *sim = world((struct sim_options){ .primaries = 2, .spare_members = 4 });
+    scale(sim, 2, 2);
+    expect_even_and_still(sim);
+    scale(sim, 3, 1);
+    expect_even_and_still(sim);
+    scale(sim, 3, 0);
+    finish(sim);
+}
+END_TEST
+
+START_TEST(options_that_most_members_have_raised_grow_the_cluster_once)
+{
+    struct sim *sim = world((struct sim_options){
+        .primaries = 2, .replicas = 1, .spare_members = 2, .by_formation = true });
+    for (unsigned i = 0; i < 3; i++) sim_set_shape_options(sim, i, 3, 1);
+    expect_throughout(sim, sim->shape.steps == 0, 10000);
+    sim_set_shape_options(sim, 3, 3, 1);
+    expect_even_and_still(sim);
+    ck_assert_uint_eq(shard_count(sim), 3);
+    scale(sim, 2, -1);
+    reach_shape(sim);
+    sim_crash(sim, sim_leader(sim));
+    for (unsigned i = 0; i < 6; i++) sim_set_shape_options(sim, i, 3, 1);
+    for (unsigned i = 0; i < 6; i++)
+        if (sim_core(sim, i) == NULL) sim_restart(sim, i, RESTART_WITH_DATA);
+    sim_run(sim, 15000);
+    ck_assert_uint_eq(shard_count(sim), 2);
+    finish(sim);
+}
+END_TEST
+
+/* One shard grows to two, or two shrink to one; the leader dies at a commit, or at a step. */
+START_TEST(a_new_leader_goes_on_wherever_the_last_one_died)
+{
+    bool grows = _i % 2;
+    for (uint64_t count = 1;; count++) {
+        struct sim *sim = world((struct sim_options){
+            .primaries = grows ? 1 : 2, .replicas = 1, .spare_members = grows ? 2 : 0 });
+        const uint64_t *counter = _i / 2 ? &sim->group.commits : &sim->shape.steps;
+        uint64_t due = *counter + count;
+        sim_scale(sim, PRIMARY(0), grows ? 2 : 1, -1);
+        run_until(sim, *counter >= due, 10000);
+        bool is_past_the_end = *counter < due;
+        ck_assert(!is_past_the_end || count > 4);
+        unsigned leader = sim_leader(sim);
+        sim_crash(sim, leader);
+        sim_run(sim, 3000);
+        sim_restart(sim, leader, RESTART_WITH_DATA);
+        finish(sim);
+        if (is_past_the_end) return;
+    }
+}
+END_TEST
+
+/* --- draining, zones and hosts --- */
+
+START_TEST(each_node_in_turn_is_drained_and_no_write_is_lost)
+{
+    struct sim *sim =
+        world((struct sim_options){ .primaries = 2, .replicas = 1, .spare_members = 1 });
+    sim->group.keeps_writes = true;
+    for (unsigned i = 0; i < sim_node_count(sim); i++) {
+        order_about(sim, i, ORDER_DRAIN, i);
+        expect_even_and_still(sim);
+        expect_within(sim, !is_voter(sim, i, i), 5000);
+        struct plan *plan = cluster_plan(sim_core(sim, sim_leader(sim)));
+        ck_assert(plan->draining_count == 1 && plan->draining[0].can_go);
+        plan_destroy(plan);
+        order_about(sim, i, ORDER_UNDRAIN, i);
+    }
+    finish(sim);
+}
+END_TEST
+
+/* The shards are {0, 3}, {1, 4} and {2, 5}, so each is in one of the three zones at first. */
+START_TEST(shards_are_spread_and_repaired_when_a_zone_is_lost_and_spread_when_it_is_back)
+{
+    struct sim *sim = world(
+        (struct sim_options){ .primaries = 3, .replicas = 1, .spare_members = 3, .zones = 3 });
+    scale(sim, 3, 1);
+    expect_even_and_still(sim);
+    ck_assert(!is_any_shared(sim, false));
+    sim_run(sim, 70000); /* the voters are spread too */
+    for (unsigned i = (unsigned)_i; i < 9; i += 3) sim_power_off(sim, i);
+    sim_run(sim, 5000);
+    expect_even_and_still(sim);
+    for (unsigned i = (unsigned)_i; i < 9; i += 3) sim_restart(sim, i, RESTART_WITH_DATA);
+    sim_run(sim, 5000);
+    expect_even_and_still(sim);
+    ck_assert(!is_any_shared(sim, false));
+    finish(sim);
+}
+END_TEST
+
+/* Nodes 0 and 1 share a host; node 2 has its own. */
+START_TEST(a_replica_leaves_the_host_of_its_primary)
+{
+    struct sim *sim = world((struct sim_options){
+        .primaries = 1, .replicas = 1, .spare_members = 1, .nodes_per_host = 3 });
+    ck_assert(is_any_shared(sim, true));
+    scale(sim, 1, 1);
+    sim_run(sim, 10000);
+    ck_assert(!is_any_shared(sim, true));
+    finish(sim);
+}
+END_TEST
+
+/* --- one rule each --- */
+
+/* The slots are so large that the new shard needs many moves. */
+static void a_new_shard_gets_all_of_its_share(struct sim *sim)
+{
+    load_set_slot_bytes(sim, 0, SLOT_COUNT - 1, 200000);
+    scale(sim, 4, -1);
+    expect_even_and_still(sim);
+}
+
+static void the_shard_that_is_emptied_stays_the_same(struct sim *sim)
+{
+    load_set_slot_bytes(sim, 0, SLOT_COUNT - 1, 200000);
+    scale(sim, 2, -1);
+    expect_even_and_still(sim);
+}
+
+static bool has_balanced(struct sim *sim)
+{
+    return sim->shape.slots_moved > 0 && sim_is_in_shape(sim) && sim_is_even(sim);
+}
+
+/* The slots that have moved grow, so that their new shard would give them away first. */
+static void a_new_leader_lets_moved_slots_rest(struct sim *sim)
+{
+    load_set_slot_bytes(sim, 12000, SLOT_COUNT - 1, 3ull * SLOT_BYTES);
+    wait_for(sim, has_balanced, SHAPE_MS, sim_leader(sim));
+    sim_run(sim, 5000);
+    unsigned leader = sim_leader(sim);
+    sim_crash(sim, leader);
+    sim_run(sim, 3000);
+    sim_restart(sim, leader, RESTART_WITH_DATA);
+    load_set_slot_bytes(sim, 16000, SLOT_COUNT - 1, 100ull * SLOT_BYTES);
+    sim->options.no_writes = true;
+    sim_run(sim, SLOT_REST_MS + 60000);
+    expect_even_and_still(sim);
+}
+
+static void a_shard_that_an_operator_adds_stays(struct sim *sim)
+{
+    scale(sim, 3, 1);
+    unsigned spare = sim_node_count(sim) - 1;
+    sim_set_slot(sim, spare, 1, SET_SLOT_NODE, spare);
+    expect_done(sim, spare);
+    reach_shape(sim);
+    sim_run(sim, 5000);
+    if (sim_violation(sim) == NULL) ck_assert_uint_eq(shard_count(sim), 4);
+}
+
+static void pinned_slots_stay_while_the_cluster_grows(struct sim *sim)
+{
+    unsigned owner = sim_owner_of(sim, 16000);
+    sim_order_range(sim, owner, ORDER_PIN, 16000, SLOT_COUNT - 1);
+    expect_done(sim, owner);
+    scale(sim, 4, -1);
+    expect_even_and_still(sim);
+}
+
+static void a_pause_holds_every_step_until_it_ends(struct sim *sim)
+{
+    sim_pause_plan(sim, PRIMARY(0), 20);
+    sim_scale(sim, PRIMARY(0), 4, -1);
+    sim_run(sim, 15000);
+    expect_plan(sim, SHAPE_PAUSED, "");
+    expect_even_and_still(sim);
+}
+
+/* The primaries have room, and their replicas have not. */
+static void a_shard_stays_while_its_data_would_not_fit_elsewhere(struct sim *sim)
+{
+    for (unsigned i = 0; i < 3; i++)
+        load_set_limit(sim, sim_node(sim, REPLICA(i, 0)), BASE_BYTES + 7000ull * SLOT_BYTES);
+    sim_run(sim, 31000);
+    scale(sim, 2, -1);
+    sim_run(sim, 10000);
+    expect_plan(sim, SHAPE_WAITING, "would not fit");
+    for (unsigned i = 0; i < 3; i++) load_set_limit(sim, sim_node(sim, REPLICA(i, 0)), 0);
+    expect_even_and_still(sim);
+}
+
+static void a_draining_replica_stays_until_another_is_synced(struct sim *sim)
+{
+    sim_run(sim, 31000);
+    order_about(sim, PRIMARY(1), ORDER_DRAIN, REPLICA(0, 0));
+    expect_even_and_still(sim);
+}
+
+static const struct {
+    void (*story)(struct sim *sim);
+    enum cluster_plant plant;
+    const char *invariant;
+    bool rebalances;
+} rows[] = {
+    // clang-format off
+    { a_new_shard_gets_all_of_its_share, PLANT_FIRST_SLOTS_FILL, "shards-are-even" },
+    { the_shard_that_is_emptied_stays_the_same, PLANT_LEAVING_CHANGES, "slots-move-once" },
+    { a_new_leader_lets_moved_slots_rest, PLANT_LEADER_FORGETS_REST, "slots-rest", true },
+    { a_shard_that_an_operator_adds_stays, PLANT_ADDED_SHARD_UNWANTED, "shrinks-only-on-order" },
+    { pinned_slots_stay_while_the_cluster_grows, PLANT_PINS_IGNORED, "pinned-slots-stay" },
+    { a_pause_holds_every_step_until_it_ends, PLANT_PAUSE_IGNORED, "rests-while-paused" },
+    { a_shard_stays_while_its_data_would_not_fit_elsewhere, PLANT_REPLICAS_ROOM_IGNORED,
+      "data-fit" },
+    { a_draining_replica_stays_until_another_is_synced, PLANT_SYNC_NOT_AWAITED, "keeps-a-replica" },
+    // clang-format on
+};
+
+static struct sim *play(int row, enum cluster_plant plant)
+{
+    struct sim *sim = world((struct sim_options){ .primaries = 3,
+                                                  .replicas = 1,
+                                                  .spare_members = 2,
+                                                  .rebalances = rows[row].rebalances,
+                                                  .plant = plant });
+    rows[row].story(sim);
+    return sim;
+}
+
+START_TEST(with_the_rule_every_invariant_holds)
+{
+    struct sim *sim = play(_i, PLANT_NONE);
+    sim_expect_no_violation(sim);
+    sim_destroy(sim);
+}
+END_TEST
+
+START_TEST(without_it_the_invariant_is_violated)
+{
+    struct sim *sim = play(_i, rows[_i].plant);
+    ck_assert_pstr_eq(sim->invariant, rows[_i].invariant);
+    sim_destroy(sim);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tcase = tcase_create("planner");
+    tcase_add_test(tcase, one_shard_grows_to_four_and_shrinks_to_one_and_no_write_is_lost);
+    tcase_add_test(tcase, a_shape_that_lacks_nodes_is_approached_and_says_so);
+    tcase_add_test(tcase, replicas_are_added_and_removed);
+    tcase_add_test(tcase, options_that_most_members_have_raised_grow_the_cluster_once);
+    tcase_add_loop_test(tcase, a_new_leader_goes_on_wherever_the_last_one_died, 0, 4);
+    tcase_add_test(tcase, each_node_in_turn_is_drained_and_no_write_is_lost);
+    tcase_add_loop_test(
+        tcase, shards_are_spread_and_repaired_when_a_zone_is_lost_and_spread_when_it_is_back, 0, 3);
+    tcase_add_test(tcase, a_replica_leaves_the_host_of_its_primary);
+    tcase_add_loop_test(tcase, with_the_rule_every_invariant_holds, 0, COUNT_OF(rows));
+    tcase_add_loop_test(tcase, without_it_the_invariant_is_violated, 0, COUNT_OF(rows));
+    return run_stories(tcase, "planner");
+}

@@ -1,0 +1,136 @@
+/* What holds when a cluster has its shape. It is judged by the leader's metadata and by what the
+ * nodes do, not by what the planner says. */
+#include "sim/world.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#define UNEVEN_BYTES (256 * KIB) /* the planner takes less for noise */
+
+__attribute__((format(printf, 2, 3))) static bool complain(struct sim *sim, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(sim->complaint, sizeof(sim->complaint), format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+const struct metadata *shape_leaders_metadata(struct sim *sim)
+{
+    unsigned leader = sim_leader(sim);
+    struct group_view view = { 0 };
+    if (leader != NOBODY) cluster_group_view(sim_core(sim, leader), &view);
+    return view.mode == MODE_CONSENSUS ? view.metadata : NULL;
+}
+
+bool shape_member_runs(const struct sim *sim, const struct metadata_member *member)
+{
+    const struct sim_node *node = sim_find_node(sim, &member->identity.node);
+    return node != NULL && node->core != NULL;
+}
+
+/* Its running members in that zone, or in any. */
+static unsigned count_members(const struct sim *sim, const struct metadata *metadata, size_t shard,
+                              const char *zone)
+{
+    unsigned count = 0;
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        const struct metadata_member *member = &metadata->members[i];
+        if (member->shard != shard || !shape_member_runs(sim, member)) continue;
+        const char *its = sim_find_node(sim, &member->identity.node)->options.zone;
+        count += zone == NULL || strcmp(its, zone) == 0;
+    }
+    return count;
+}
+
+/* Names count for more than zones. */
+static bool could_be_spread(const struct sim *sim, const struct metadata *metadata,
+                            const struct metadata_member *member, const char *zone)
+{
+    if (zone[0] == 0 || count_members(sim, metadata, member->shard, zone) == 1) return false;
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        const struct metadata_member *spare = &metadata->members[i];
+        if (spare->shard == NO_SHARD || spare->is_draining || spare->name[0] != 0) continue;
+        if (!shape_member_runs(sim, spare)) continue;
+        if (metadata_shard_has_slots(metadata, &metadata->shards[spare->shard])) continue;
+        const char *its = sim_find_node(sim, &spare->identity.node)->options.zone;
+        if (count_members(sim, metadata, member->shard, its) == 0) return true;
+    }
+    return false;
+}
+
+static bool is_in_place(struct sim *sim, const struct metadata *metadata,
+                        const struct metadata_member *member)
+{
+    const struct metadata_shard *shard = &metadata->shards[member->shard];
+    const struct sim_node *node = sim_find_node(sim, &member->identity.node);
+    const struct sim_node *primary = sim_find_node(sim, &shard->primary.node);
+    if (shard->mark != MARK_NONE)
+        return complain(sim, "the shard of node %u is marked", node->index);
+    if (!metadata_shard_has_slots(metadata, shard)) return true;
+    if (member->is_draining) return complain(sim, "node %u is not drained", node->index);
+    unsigned replicas = count_members(sim, metadata, member->shard, NULL) - 1;
+    if (replicas != metadata->shape.wanted.replicas)
+        return complain(sim, "the shard of node %u has %u replicas", node->index, replicas);
+    bool follows = primary != NULL && node->data.follows == primary->index &&
+                   node->data.stream == STREAM_FLOWING;
+    if (node != primary && !follows) return complain(sim, "node %u is not in sync", node->index);
+    if (could_be_spread(sim, metadata, member, node->options.zone))
+        return complain(sim, "node %u shares its zone, though a spare would not", node->index);
+    return true;
+}
+
+bool sim_is_in_shape(struct sim *sim)
+{
+    const struct metadata *metadata = shape_leaders_metadata(sim);
+    if (metadata == NULL) return complain(sim, "there is no leader");
+    unsigned shards = 0;
+    for (size_t i = 0; i < metadata->shard_count; i++)
+        shards += metadata_shard_has_slots(metadata, &metadata->shards[i]);
+    if (shards != metadata->shape.wanted.shards)
+        return complain(sim, "%u shards of %u", shards, metadata->shape.wanted.shards);
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        const struct metadata_member *member = &metadata->members[i];
+        if (member->shard == NO_SHARD || !shape_member_runs(sim, member)) continue;
+        if (!is_in_place(sim, metadata, member)) return false;
+    }
+    return sim_is_healthy(sim);
+}
+
+struct share {
+    unsigned slots;
+    uint64_t bytes, largest_slot_bytes;
+};
+
+static struct share share_of(const struct sim *sim, const struct metadata *metadata, size_t shard)
+{
+    struct share share = { 0 };
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        if (shard != NO_SHARD && metadata->owners[slot] != shard) continue;
+        share.slots++;
+        share.bytes += load_slot_bytes(sim, slot);
+        share.largest_slot_bytes = MAX(share.largest_slot_bytes, load_slot_bytes(sim, slot));
+    }
+    return share;
+}
+
+bool sim_is_even(struct sim *sim)
+{
+    const struct metadata *metadata = shape_leaders_metadata(sim);
+    if (metadata == NULL) return complain(sim, "there is no leader");
+    unsigned shards = metadata->shape.wanted.shards;
+    ensure(shards > 0);
+    uint64_t mean = share_of(sim, metadata, NO_SHARD).bytes / shards;
+    for (size_t i = 0; i < metadata->shard_count; i++) {
+        struct share share = share_of(sim, metadata, i);
+        uint64_t most = MAX(mean + mean / 10 + UNEVEN_BYTES, share.largest_slot_bytes);
+        if (sim->options.rebalances && share.bytes > most)
+            return complain(sim, "a shard has %llu bytes, the mean is %llu",
+                            (unsigned long long)share.bytes, (unsigned long long)mean);
+        if (sim->options.rebalances || sim->shape.was_hindered || share.slots == 0) continue;
+        if (share.slots < SLOT_COUNT / shards || share.slots > SLOT_COUNT / shards + 1)
+            return complain(sim, "one of %u shards has %u slots", shards, share.slots);
+    }
+    return true;
+}

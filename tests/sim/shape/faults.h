@@ -1,0 +1,27 @@
+/* Orders and faults that only histories with a shape draw; ../history.c has their table. */
+#ifndef EIR_TESTS_SIM_SHAPE_FAULTS_H
+#define EIR_TESTS_SIM_SHAPE_FAULTS_H
+
+#include "sim/history.h"
+
+/* faults.c */
+void fault_scale(struct sim *sim, const struct fault *fault);
+void fault_raise_options(struct sim *sim, const struct fault *fault);
+void fault_drain(struct sim *sim, const struct fault *fault);
+void fault_undrain(struct sim *sim, const struct fault *fault);
+void fault_pin(struct sim *sim, const struct fault *fault);
+void fault_unpin(struct sim *sim, const struct fault *fault);
+void fault_pause_plan(struct sim *sim, const struct fault *fault);
+void fault_resume_plan(struct sim *sim, const struct fault *fault);
+void fault_skew(struct sim *sim, const struct fault *fault);
+void fault_limit_memory(struct sim *sim, const struct fault *fault);
+void fault_lose_zone(struct sim *sim, const struct fault *fault);
+
+/* history.c */
+void shape_history_draw_options(struct sim_options *options, uint64_t seed);
+void shape_history_draw_orders(struct history *history);
+/* When everything is healed: the planner ends, and reaches the shape once nothing hinders it.
+ * `has_settled` does what else an operator has to. */
+void shape_history_judge(const struct history *history, struct sim *sim, sim_condition has_settled);
+
+#endif
