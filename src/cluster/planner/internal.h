@@ -131,6 +131,8 @@ bool replica_fits(struct census *census, const struct census_member *member,
 bool spare_can_join(const struct census_member *spare);
 /* Which of two spares or replicas that cost the same is used first. */
 bool member_is_preferred(const struct census_member *member, const struct census_member *other);
+void replica_add(struct census *census, const struct census_member *member,
+                 struct census_shard *shard, enum step_reason reason);
 void replicas_add(struct census *census);
 void replicas_remove(struct census *census);
 

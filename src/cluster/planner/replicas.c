@@ -21,11 +21,23 @@ bool replica_fits(struct census *census, const struct census_member *member,
            MIN(primary->load.used_bytes, primary->load.limit_bytes);
 }
 
-/* The primary of an empty shard would take its replicas along. */
 bool spare_can_join(const struct census_member *spare)
 {
-    const struct census_shard *shard = spare->shard;
-    return !shard->is_busy && !shard->is_taken && (!member_is_primary(spare) || shard->up == 1);
+    return !spare->shard->is_busy && !spare->shard->is_taken;
+}
+
+/* The primary of an empty shard would take its replicas along, so those leave first. */
+void replica_add(struct census *census, const struct census_member *member,
+                 struct census_shard *shard, enum step_reason reason)
+{
+    MEMBERS_EACH(member->shard, other)
+    {
+        if (!member_is_primary(member) || other == member || !member_is_up(other)) continue;
+        step_add(census, STEP_REMOVE_REPLICA, reason, other, member);
+        shard->is_taken = true;
+        return;
+    }
+    step_add(census, STEP_ADD_REPLICA, reason, member, shard->primary);
 }
 
 /* Taking from the zone with most spares leaves a choice for the next shard. */
@@ -123,12 +135,10 @@ static bool add_replica(struct census *census, struct census_shard *shard)
         return false;
     }
     struct census_shard *donor = choice.member != NULL ? choice.member->shard : NULL;
+    enum step_reason reason = shard->slots == 0 ? REASON_GROW : REASON_REPLICAS;
     if (donor != NULL && (!shard_is_used(donor) || shard_is_settled(donor)))
-        step_add(census, STEP_ADD_REPLICA,
-                 has_draining_member(shard) ? REASON_DRAIN
-                 : shard->slots == 0        ? REASON_GROW
-                                            : REASON_REPLICAS,
-                 choice.member, shard->primary);
+        replica_add(census, choice.member, shard,
+                    has_draining_member(shard) ? REASON_DRAIN : reason);
     shard->is_taken = census->is_changing = true;
     if (donor != NULL) donor->is_taken = true;
     return true;
@@ -147,16 +157,17 @@ static bool has_donor(const struct census *census, unsigned least)
     return false;
 }
 
-/* Shards with slots come first, and among them those with fewest members. */
+/* Shards with slots come first, and among them those with fewest members; leaving ones last. */
 void replicas_add(struct census *census)
 {
     bool has_surplus = census->spare_count > 0 || has_donor(census, census->size);
     if (!has_surplus && !has_donor(census, 2)) return;
-    unsigned ranks = has_surplus ? 4 : 1;
+    unsigned ranks = has_surplus ? 5 : 1;
     for (unsigned rank = 0; rank < ranks; rank++) {
         SHARDS_EACH(census, shard)
         {
             unsigned its_rank = shard->slots == 0 ? 3 : MIN(MAX(shard->kept, 1u) - 1, 2u);
+            if (!shard_stays(shard)) its_rank = 4;
             if (its_rank != rank || !lacks_replica(census, shard)) continue;
             if (steps_are_full(census) || census->work_left <= 0) return;
             (void)add_replica(census, shard);

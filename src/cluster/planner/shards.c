@@ -146,16 +146,33 @@ static bool is_given_up(const struct census *census, const struct census_shard *
            (shard->primary != NULL && shard->kept < MIN(census->size, 2u));
 }
 
+/* Slots move only while a shard has a mark. An emptied shard must lose its own, to free its nodes.
+ * False: no other has one yet. */
+static bool pass_mark_on(struct census *census)
+{
+    SHARDS_EACH(census, shard)
+    {
+        if (shard->entry->mark != MARK_NONE && shard_is_used(shard)) return true;
+    }
+    SHARDS_EACH(census, shard)
+    {
+        if (shard->slots >= shard->quota || shard->is_taken || shard->is_busy) continue;
+        mark(census, shard, STEP_ADD_SHARD, REASON_SHRINK);
+        break;
+    }
+    return false;
+}
+
 /* While any node is busy a move may be on its way to a shard that does not know of it yet. If that
  * had no mark by then, the move would count as an operator's, and change the wanted number. */
 void shards_finish(struct census *census, enum slots_progress progress)
 {
+    bool may_end = (progress != SLOTS_MOVE || pass_mark_on(census)) && !census->is_any_busy;
     SHARDS_EACH(census, shard)
     {
         if (shard->entry->mark == MARK_NONE || shard->is_taken || shard->is_busy) continue;
         if (steps_are_full(census)) return;
         if (shard->entry->mark == MARK_LEAVING) {
-            bool may_end = progress != SLOTS_MOVE && !census->is_any_busy;
             if (shard->slots == 0) release(census, shard, may_end);
             continue;
         }

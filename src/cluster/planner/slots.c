@@ -60,10 +60,13 @@ static unsigned lack_of(const struct census_shard *shard)
 
 /* --- one move --- */
 
-/* A shard gets slots only while it could lose its primary. */
-static bool can_take(const struct census *census, const struct census_shard *shard)
+/* A shard gets slots only while it could lose its primary. But one that has found no replica may
+ * get it from among the nodes of a leaving shard, which are free only after the move. */
+static bool can_take(const struct census *census, const struct census_shard *shard,
+                     const struct census_shard *source)
 {
-    return shard_is_settled(shard) && shard->copies >= MIN(census->size, 2u);
+    return shard_is_settled(shard) &&
+           (shard->copies >= MIN(census->size, 2u) || source->entry->mark == MARK_LEAVING);
 }
 
 /* From the highest slot down, so that ranges stay whole. False: not one of them fits. */
@@ -110,9 +113,9 @@ static bool is_target(const struct round *round, const struct census_shard *sour
 
 /* False, and says why, if the shard cannot take part in a move now. */
 static bool is_ready(struct census *census, struct round *round, const struct census_shard *shard,
-                     bool is_source)
+                     const struct census_shard *source)
 {
-    bool is_fit = is_source ? shard_is_settled(shard) : can_take(census, shard);
+    bool is_fit = shard == source ? shard_is_settled(shard) : can_take(census, shard, source);
     if (is_fit && shard->has_loads) return true;
     if (is_fit)
         plan_await_loads(census);
@@ -133,9 +136,9 @@ static void give(struct census *census, struct round *round, struct census_shard
             bool is_wanted = is_target(round, source, target);
             if (pass == 1) is_wanted = !is_wanted && shard_stays(target);
             if (!is_wanted || target == source) continue;
-            if (!is_ready(census, round, source, true)) return;
+            if (!is_ready(census, round, source, source)) return;
             if (census->work_left <= 0) return;
-            if (!is_ready(census, round, target, false)) {
+            if (!is_ready(census, round, target, source)) {
                 are_all_full = false;
                 continue;
             }

@@ -25,8 +25,7 @@ static void use_spare(struct census *census, struct census_shard *shard,
         cost = its_cost;
     }
     if (best != NULL)
-        step_add(census, STEP_ADD_REPLICA, member->is_unwanted ? REASON_NAMES : REASON_SPREAD, best,
-                 shard->primary);
+        replica_add(census, best, shard, member->is_unwanted ? REASON_NAMES : REASON_SPREAD);
 }
 
 /* The replica moves to another shard, which then has one too many, and gives one back. Meanwhile

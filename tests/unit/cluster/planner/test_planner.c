@@ -1,0 +1,253 @@
+/* The planner, by tables: from which cluster it comes to which, and what it says then. */
+#include "model.h"
+
+static const struct {
+    const char *from;
+    unsigned shards, replicas;
+    const char *to;
+    enum shape_state state;
+    const char *reason; /* a part of it */
+    bool is_named;
+} rows[] = {
+    /* clang-format off */
+    /* Without a shape nothing moves. */
+    { "16384 a1 a2!, 0 a3", 0, 0, "16384 a1 a2, 0 a3", SHAPE_DEGRADED, "fewer working replicas" },
+    /* Growing and shrinking. */
+    { "16384 a1 a2, 0 a3, 0 a4", 2, 1, "8192 a1 a2, 8192 a3 a4", SHAPE_OK, "" },
+    { "16384 a1, 0 a2, 0 a3", 3, 0, "5462 a1, 5461 a2, 5461 a3", SHAPE_OK, "" },
+    { "16384 a1 a2, 0 a3", 2, 1, "16384 a1 a2, 0 a3", SHAPE_WAITING, "needs 1 more node" },
+    { "16384 a1 a2, 0 a3, 0 a4", 3, 1, "8192 a1 a2, 8192 a3 a4",
+      SHAPE_WAITING, "needs 2 more nodes" },
+    { "16384 a1 a2, 0 a3 a4", 2, 1, "8192 a1 a2, 8192 a3 a4", SHAPE_OK, "" },
+    { "16384 a1, 0 a2* a3", 2, 0, "8192 a1, 0 a2, 8192 a3", SHAPE_OK, "" },
+    { "9000 a1 a2, 7384 a3 a4", 1, 1, "16384 a1 a2, 0 a3, 0 a4", SHAPE_OK, "" },
+    { "9000 a1* a2*, 7384 a3 a4", 1, 1, "0 a1, 0 a2, 16384 a3 a4", SHAPE_OK, "" },
+    { "8192 a1 a2, 8192 a3 a4", 1, 3, "16384 a3 a1 a2 a4", SHAPE_OK, "" },
+    { "16384 a1 a2 a3 a4", 2, 1, "8192 a1 a2, 8192 a3 a4", SHAPE_OK, "" },
+    { "9000 a1, 7384 a2", 1, 1, "16384 a1 a2", SHAPE_OK, "" },
+    /* Repairs come before growth, and a node that may return is waited for. */
+    { "16384 a1 a2!, 0 a3, 0 a4", 2, 1, "16384 a1 a2 a3, 0 a4",
+      SHAPE_WAITING, "needs 1 more node" },
+    { "16384 a1 a2?, 0 a3", 1, 1, "16384 a1 a2, 0 a3", SHAPE_DEGRADED, "is down" },
+    { "16384 a1 a2!", 1, 1, "16384 a1 a2", SHAPE_DEGRADED, "needs 1 more node" },
+    { "8192 a1 a2! a3!, 8192 a4 a5 a6", 2, 2, "8192 a1 a2 a3 a5, 8192 a4 a6",
+      SHAPE_DEGRADED, "needs 2" },
+    { "16384 a1 a2~ a3", 1, 1, "16384 a1 a2 a3", SHAPE_CHANGING, "" },
+    { "16384 a1 a2, 0 a3#", 1, 2, "16384 a1 a2, 0 a3", SHAPE_CHANGING, "" },
+    /* Draining. */
+    { "16384 a1* a2, 0 a3", 1, 1, "0 a1, 16384 a3 a2", SHAPE_OK, "" },
+    { "16384 a1*, 0 a2", 1, 0, "0 a1, 16384 a2", SHAPE_OK, "" },
+    { "16384 a1* a2", 1, 1, "16384 a2 a1", SHAPE_WAITING, "needs 1 more node" },
+    { "16384 a1 a2* a3", 1, 2, "16384 a1 a3, 0 a2", SHAPE_DEGRADED, "needs 1 more node" },
+    /* Zones. */
+    { "16384 a1 a2, 0 a3, 0 b4", 1, 1, "16384 a1 b4, 0 a2, 0 a3", SHAPE_OK, "" },
+    { "16384 a1 a2 b3", 1, 1, "16384 a1 b3, 0 a2", SHAPE_OK, "" },
+    { "8192 a1 a2 b3, 8192 b4 c5 c6", 2, 2, "8192 a1 b3 c5, 8192 b4 a2 c6", SHAPE_OK, "" },
+    { "8192 a1 a2, 8192 b3 b4", 2, 1, "8192 a1 a2, 8192 b3 b4", SHAPE_OK, "" },
+    { "16384 a1 b2, 0 c3, 0 c4", 2, 1, "8192 a1 c4, 8192 c3 b2", SHAPE_OK, "" },
+    /* The highest names end as the spares. */
+    { "8192 a10 a2, 8192 a9 a1", 1, 1, "16384 a2 a1, 0 a9, 0 a10", SHAPE_OK, "", true },
+    { "16384 a1 a3, 0 a2?", 1, 1, "16384 a1 a3, 0 a2", SHAPE_WAITING, "lower name", true },
+    /* clang-format on */
+};
+
+START_TEST(a_cluster_comes_to_its_shape_or_says_what_is_missing)
+{
+    model_parse(rows[_i].from);
+    model_want(rows[_i].shards, rows[_i].replicas);
+    if (rows[_i].is_named) model_name_all();
+    struct plan *plan = model_settle();
+    ck_assert_str_eq(model_text(), rows[_i].to);
+    ck_assert_str_eq(shape_state_name(plan->state), shape_state_name(rows[_i].state));
+    ck_assert_msg(strstr(plan->reason, rows[_i].reason) != NULL, "%s", plan->reason);
+    ck_assert_int_eq(model.metadata->shape.wanted.shards, rows[_i].shards);
+    plan_destroy(plan);
+}
+END_TEST
+
+static void settle_in(enum shape_state state, const char *reason)
+{
+    struct plan *plan = model_settle();
+    ck_assert_str_eq(shape_state_name(plan->state), shape_state_name(state));
+    ck_assert_msg(strstr(plan->reason, reason) != NULL, "%s", plan->reason);
+    plan_destroy(plan);
+}
+
+#define THREE "5461 a1 a2, 5462 a3 a4, 5461 a5 a6"
+
+START_TEST(a_fourth_shard_takes_a_quarter_and_no_other_slot_moves)
+{
+    model_parse(THREE ", 0 a7, 0 a8");
+    model_fill(0, SLOT_COUNT, 64 << 10);
+    model_want(4, 1);
+    settle_in(SHAPE_OK, "");
+    ck_assert_uint_eq(model.slots_moved, SLOT_COUNT / 4);
+    ck_assert_str_eq(model_text(), "4096 a1 a2, 4096 a3 a4, 4096 a5 a6, 4096 a7 a8");
+}
+END_TEST
+
+START_TEST(nothing_moves_that_would_not_fit_at_a_replica_of_the_target)
+{
+    model_parse("16384 a1 a2, 0 a3, 0 a4");
+    model_fill(0, SLOT_COUNT, 64 << 10);
+    model.facts[4].load.limit_bytes = 100 * MB;
+    model_want(2, 1);
+    settle_in(SHAPE_WAITING, "would not fit");
+    ck_assert_uint_eq(bytes_of_shard(member_of(3)->shard), 90 * MB);
+    model.facts[4].load.limit_bytes = 1000 * MB;
+    settle_in(SHAPE_OK, "");
+    ck_assert_uint_eq(model.slots_moved, SLOT_COUNT / 2);
+}
+END_TEST
+
+START_TEST(a_shard_is_emptied_only_if_all_of_it_fits)
+{
+    model_parse("4096 a1, 4096 a2, 4096 a3, 4096 a4");
+    model_fill(0, SLOT_COUNT, 64 << 10);
+    for (unsigned i = 1; i <= 4; i++) model.facts[i].load.limit_bytes = 700 * MB;
+    model_want(1, 0);
+    settle_in(SHAPE_WAITING, "would not fit");
+    ck_assert_str_eq(model_text(), "0 a1, 4096 a2, 4096 a3, 8192 a4");
+    model_want(3, 0);
+    settle_in(SHAPE_OK, "");
+    ck_assert_str_eq(model_text(), "0 a1, 5461 a2, 5461 a3, 5462 a4");
+}
+END_TEST
+
+START_TEST(a_spare_with_too_little_memory_replaces_no_replica)
+{
+    model_parse("16384 a1 a2!, 0 a3");
+    model_fill(0, SLOT_COUNT, 64 << 10);
+    model.facts[3].load.limit_bytes = 1000 * MB;
+    model_want(1, 1);
+    settle_in(SHAPE_DEGRADED, "any spare");
+}
+END_TEST
+
+START_TEST(pinned_slots_stay_where_they_are)
+{
+    model_parse("8192 a1, 8192 a2, 0 a3");
+    slot_set_fill(&model.metadata->shape.pinned, 1000, 8193, true);
+    model_want(1, 0);
+    settle_in(SHAPE_WAITING, "pinned");
+    model_want(3, 0);
+    settle_in(SHAPE_OK, "");
+    for (unsigned slot = 1000; slot < 8193; slot++) ck_assert_uint_eq(model.moves[slot], 0);
+    ck_assert_uint_gt(slots_of_shard(member_of(3)->shard), 3700);
+}
+END_TEST
+
+START_TEST(a_drained_node_can_go_when_it_votes_no_more)
+{
+    model_parse("16384 a1* a2, 0 a3");
+    model.facts[1].is_voter = true;
+    model_want(1, 1);
+    for (int is_voter = 1; is_voter >= 0; is_voter--) {
+        model.facts[1].is_voter = is_voter;
+        struct plan *plan = model_settle();
+        ck_assert_uint_eq(plan->draining_count, 1);
+        ck_assert(plan->draining[0].can_go == !is_voter);
+        plan_destroy(plan);
+    }
+}
+END_TEST
+
+START_TEST(an_operator_who_adds_or_empties_a_shard_changes_the_wanted_number)
+{
+    model_parse("16384 a1, 0 a2");
+    model_want(1, 0);
+    struct plan_step step = { STEP_MOVE_SLOTS, .node = id_of(1), .target = id_of(2) };
+    slot_set_add(&step.slots, 7);
+    model_apply(&step);
+    settle_in(SHAPE_OK, "");
+    ck_assert_str_eq(model_text(), "16383 a1, 1 a2");
+    step.node = id_of(2);
+    step.target = id_of(1);
+    model_apply(&step);
+    settle_in(SHAPE_OK, "");
+    ck_assert_str_eq(model_text(), "16384 a1, 0 a2");
+}
+END_TEST
+
+static void begin_skewed(void)
+{
+    model_parse(THREE);
+    model_want(3, 1);
+    model_fill(0, SLOT_COUNT, 6400);
+    model_fill(0, 1000, 64000);
+}
+
+START_TEST(balance_is_only_shown_while_it_is_off)
+{
+    begin_skewed();
+    struct plan *plan = model_settle();
+    ck_assert_uint_eq(model.steps, 0);
+    ck_assert(plan->state == SHAPE_OK && plan->step_count == 1 && plan->steps[0].is_hypothetical);
+    plan_destroy(plan);
+}
+END_TEST
+
+START_TEST(balance_evens_out_memory_and_moves_no_slot_twice)
+{
+    begin_skewed();
+    model.metadata->shape.rebalances = true;
+    settle_in(SHAPE_OK, "");
+    uint64_t mean = (bytes_of_shard(0) + bytes_of_shard(1) + bytes_of_shard(2)) / 3;
+    for (size_t i = 0; i < 3; i++) ck_assert_uint_le(bytes_of_shard(i), mean * 103 / 100);
+    /* The slots that have just moved become the large ones. */
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        model_fill(slot, slot + 1, model.moves[slot] > 0 ? 64000 : 640);
+    settle_in(SHAPE_OK, "");
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) ck_assert_uint_le(model.moves[slot], 1);
+}
+END_TEST
+
+START_TEST(balance_rests_while_a_node_is_down_or_versions_differ_or_little_is_gained)
+{
+    begin_skewed();
+    model.metadata->shape.rebalances = true;
+    model.versions_differ = _i == 0;
+    if (_i == 1) model.facts[6].health = HEALTH_LOST;
+    if (_i == 2) model_fill(0, 1000, 10000);
+    plan_destroy(model_settle());
+    ck_assert_uint_eq(model.steps, 0);
+}
+END_TEST
+
+START_TEST(a_slot_that_is_too_large_or_too_busy_is_named_and_not_moved)
+{
+    model_parse(THREE);
+    model_want(3, 1);
+    model.metadata->shape.rebalances = true;
+    model_fill(0, SLOT_COUNT, 640);
+    model_fill(5000, 5001, 100 * MB);
+    model.facts[3].load = (struct member_load){ 0, 100000 * MB, 9000, 8000, 6000 };
+    struct plan *plan = model_settle();
+    ck_assert_uint_eq(slot_set_count(&plan->hot), 2);
+    ck_assert_ptr_nonnull(strstr(plan->notes[0], "slot 5000 is hot"));
+    ck_assert_ptr_nonnull(strstr(plan->notes[1], "slot 6000 is hot"));
+    ck_assert_uint_eq(model.moves[5000] + model.moves[6000], 0);
+    plan_destroy(plan);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("planner");
+    tcase_add_checked_fixture(tests, NULL, model_end);
+    tcase_add_loop_test(tests, a_cluster_comes_to_its_shape_or_says_what_is_missing, 0,
+                        COUNT_OF(rows));
+    tcase_add_test(tests, a_fourth_shard_takes_a_quarter_and_no_other_slot_moves);
+    tcase_add_test(tests, nothing_moves_that_would_not_fit_at_a_replica_of_the_target);
+    tcase_add_test(tests, a_shard_is_emptied_only_if_all_of_it_fits);
+    tcase_add_test(tests, a_spare_with_too_little_memory_replaces_no_replica);
+    tcase_add_test(tests, pinned_slots_stay_where_they_are);
+    tcase_add_test(tests, a_drained_node_can_go_when_it_votes_no_more);
+    tcase_add_test(tests, an_operator_who_adds_or_empties_a_shard_changes_the_wanted_number);
+    tcase_add_test(tests, balance_is_only_shown_while_it_is_off);
+    tcase_add_test(tests, balance_evens_out_memory_and_moves_no_slot_twice);
+    tcase_add_loop_test(
+        tests, balance_rests_while_a_node_is_down_or_versions_differ_or_little_is_gained, 0, 3);
+    tcase_add_test(tests, a_slot_that_is_too_large_or_too_busy_is_named_and_not_moved);
+    return suite_run("planner", tests);
+}
