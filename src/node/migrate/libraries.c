@@ -16,10 +16,16 @@
 
 #define MESSAGE_ARGC 5
 
+/* Then the metadata say which libraries exist. A source that is behind them would bring back one
+ * that was deleted. */
+static bool are_shared(const struct node *node)
+{
+    return cluster_shares(node->cluster, SHARED_FUNCTIONS);
+}
+
 void slot_libraries_send(struct node *node, struct slot_stream *stream, uint64_t *sent_digest)
 {
-    /* The target has them from the metadata, and this node may be behind a deletion. */
-    if (cluster_shares(node->cluster, SHARED_FUNCTIONS)) return;
+    if (are_shared(node)) return;
     size_t count;
     const struct bytes *codes = scripts_libraries(node->scripts, &count);
     uint64_t digest = 0;
@@ -64,6 +70,7 @@ bool slot_libraries_take(struct node *node, const struct slot_job *job, struct s
     if (message->argc != MESSAGE_ARGC || !bytes_is_word(message->argv[2], "capa") ||
         !bytes_is_word(message->argv[3], "library"))
         return false;
+    if (are_shared(node)) return true;
     struct bytes code = message->argv[4];
     struct bytes job_name = bytes_of(job->name.hex, NODE_ID_SIZE);
     struct buffer name = { 0 }, error = { 0 };

@@ -10,8 +10,10 @@ class Balance(PlannerCase):
 
     def test_a_range_with_ten_times_the_memory_is_shared_out_and_then_nothing_moves(self):
         cluster = self.form(3, 1)
-        data = Data(cluster).write(1000).write(10000, range(2000))
+        data = Data(cluster).write(1000)
         asked, heavy = cluster.nodes[0], cluster.primary_of(0)
+        wait_plan(asked, state="ok", steps=[])
+        data.write(10000, range(2000))  # the same keys: only their size shows the change
         order(asked, "PIN", 0, 99, 5000, 5460)
         shown = wait_plan(asked, rebalance=0, pinned="0-99 5000-5460", steps=bool)["steps"][0]
         self.assertEqual((shown["action"], shown["hypothetical"]), ("move-slots", 1))

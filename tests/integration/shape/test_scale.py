@@ -3,7 +3,7 @@ import eirtest
 import voters
 from eirtest import wait_until
 from encrypted import EncryptedCase
-from planner import Data, PlannerCase, exports, order, plan, slots_by_node, wait_plan
+from planner import Data, PlannerCase, order, plan, slots_by_node, wait_plan
 
 
 class Scale(PlannerCase):
@@ -55,14 +55,35 @@ class Scale(PlannerCase):
             node.restart()
             cluster.wait_ok()
         self.expect_shape(cluster, 2, 2)
-        moves = exports(cluster)
+        shares = sorted(map(sorted, slots_by_node(cluster).values()))
         stale = cluster.nodes[2]
-        moves -= sum(row[3] == b"EXPORT" for row in stale.call("CLUSTER", "GETSLOTMIGRATIONS"))
         stale.restart()
         wait_until(lambda: voters.is_on(stale))
         self.expect_shape(cluster, 2, 2)
-        self.assertEqual((plan(stale)["wanted-shards"], exports(cluster)), (2, moves))
+        self.assertEqual(plan(stale)["wanted-shards"], 2)
+        self.assertTrue(sorted(map(sorted, slots_by_node(cluster).values())) == shares)
         data.check()
+
+
+class Functions(PlannerCase):
+    def grow_with_a_library(self, **options):
+        """Returns the logs, once both primaries can call the library's function."""
+        cluster = self.form(1, 3, **options)
+        cluster.primary_of(0).call("FUNCTION", "LOAD", "#!lua name=shop\n"
+                                   "redis.register_function('one', function() return 1 end)")
+        added, = self.join(cluster)
+        order(added, "SCALE", "SHARDS", 2, "REPLICAS", 0)
+        self.expect_shape(cluster, 2, 0)
+        for node, slots in slots_by_node(cluster).items():
+            self.assertEqual(node.call("FCALL", "one", 1, eirtest.key_in_slot(min(slots))), 1)
+        return "".join(node.log() for node in cluster.nodes)
+
+    def test_shared_libraries_do_not_come_by_the_move(self):
+        logs = self.grow_with_a_library(cluster_share="functions", cluster_secret="sesame")
+        self.assertNotIn("the function library", logs)
+
+    def test_other_libraries_do(self):
+        self.assertIn("brought the function library", self.grow_with_a_library())
 
 
 class Memory(PlannerCase):
