@@ -5,7 +5,7 @@ import mixed_stories
 import voters
 from mixed import (EIR, RELEASED, SECOND_RELEASE, fill, kind_of, program_of, wait_agreed,
                    wait_serving)
-from slot_moves import Appender, move, wait_whole
+from slot_moves import Appender, move, reshard, wait_whole
 
 
 class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
@@ -40,6 +40,18 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
     def test_an_upgrade_is_taken_back_node_by_node(self):
         cluster = self.start_cluster(shards=3, replicas=1)
         self.there_and_back(cluster.nodes, [self.old])
+
+    def test_reshard_moves_slots_to_a_released_node_and_back(self):
+        """The first release refuses atomic moves, and gives away only empty slots."""
+        cluster = self.start_cluster(shards=2, replicas=0, form="commands",
+                                     programs=[program_of(EIR), program_of(self.old)])
+        new, old = cluster.nodes
+        key = eirtest.key_in_slot(2)
+        new.call("SET", key, "v")
+        reshard(eirtest.eir_cli(), new, old, 3)
+        self.assertEqual(old.call("GET", key), b"v")
+        reshard(eirtest.eir_cli(), old, new, 2)
+        self.assertEqual(eirtest.owned_slots(new.client()) & {0, 1, 2}, {0, 1})
 
 
 @eirtest.needs_released

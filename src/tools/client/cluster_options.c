@@ -24,6 +24,7 @@ struct option_row {
 
 /* clang-format off */
 static const struct option_row rows[] = {
+    { "--cluster-shards", OPTION_INTEGER, FIELD(shards), 1, INT32_MAX },
     { "--cluster-replicas", OPTION_INTEGER, FIELD(replicas), 0, 1000 },
     { "--cluster-from", OPTION_TEXT, FIELD(from), 0, 0 },
     { "--cluster-from-user", OPTION_TEXT, FIELD(from_user), 0, 0 },
@@ -59,7 +60,9 @@ static const struct option_row rows[] = {
 
 void cluster_options_init(struct cluster_options *options)
 {
-    *options = (struct cluster_options){ .timeout_ms = 60000, .threshold = 2 };
+    *options = (struct cluster_options){
+        .shards = -1, .replicas = -1, .timeout_ms = 60000, .threshold = 2
+    };
 }
 
 static size_t words_before_option(size_t argc, char **argv)

@@ -11,7 +11,8 @@ struct cluster_options {
     size_t word_count;
     char **weights; /* borrowed: node=weight */
     size_t weight_count;
-    int64_t replicas;
+    int64_t shards;   /* -1: not given */
+    int64_t replicas; /* -1: not given */
     int64_t slots;
     int64_t timeout_ms;
     int64_t pipeline; /* keys per MIGRATE; 0: adaptive */

@@ -35,7 +35,7 @@ static bool add_nodes(struct cluster_run *run)
 
 static bool accept_count(struct cluster_run *run)
 {
-    size_t replicas = (size_t)run->options->replicas;
+    size_t replicas = (size_t)MAX(run->options->replicas, 0);
     size_t primaries = run->view.count / (replicas + 1);
     if (primaries >= PRIMARIES_MIN) return true;
     console_print(
@@ -185,7 +185,7 @@ int subcommand_create(struct cluster_run *run)
     struct layout layout;
     const char **hosts = memory_alloc(view->count * sizeof(*hosts));
     for (size_t i = 0; i < view->count; ++i) hosts[i] = view->servers[i]->link.host;
-    layout_init(&layout, hosts, view->count, (size_t)run->options->replicas);
+    layout_init(&layout, hosts, view->count, (size_t)MAX(run->options->replicas, 0));
     console_print(view->console, CONSOLE_TITLE,
                   ">>> Performing hash slots allocation on %zu node(s)...\n", view->count);
     print_plan(view, &layout);

@@ -3,6 +3,7 @@
 #include "tools/cluster/json.h"
 #include "tools/cluster/replicas.h"
 #include "tools/cluster/run.h"
+#include "tools/cluster/shape.h"
 
 struct totals {
     int64_t keys;
@@ -111,6 +112,7 @@ int subcommand_check(struct cluster_run *run)
     json_open(&json, NULL, '{');
     bool is_good = report(view, &json);
     report_survival(view, &json); /* not at the end: scripts read the verdict from the last line */
+    shape_report(view->servers[0], &json);
     is_good = cluster_is_healthy(view, true, &findings) && is_good;
     if (!(run->options->searches_owners ? check_owners : check_orphaned_keys)(view, &findings))
         is_good = false;

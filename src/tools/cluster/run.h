@@ -20,6 +20,8 @@ bool subcommand_report(struct view *view);
 int subcommand_fix(struct cluster_run *run);
 int subcommand_reshard(struct cluster_run *run);
 int subcommand_rebalance(struct cluster_run *run);
+int subcommand_scale(struct cluster_run *run);
+int subcommand_drain(struct cluster_run *run);
 int subcommand_add_node(struct cluster_run *run);
 int subcommand_del_node(struct cluster_run *run);
 int subcommand_call(struct cluster_run *run);

@@ -85,6 +85,7 @@ struct server *server_create(const struct cli_options *options, struct console *
     server->options.password = NULL; /* log_in sends AUTH, to print its own error message */
     cli_link_init(&server->link, &server->options);
     server->link.timeout_ms = server->link.patience_ms = timeout_of(server);
+    server->link.is_quiet = console->is_muted;
     cli_link_move(&server->link, host, port);
     snprintf(server->address, sizeof(server->address), "%s:%u", host, port);
     if (cli_link_open(&server->link) || !log_in(server, options)) {

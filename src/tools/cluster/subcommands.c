@@ -44,6 +44,12 @@ static const struct subcommand_row rows[] = {
       "--cluster-pipeline <keys per MIGRATE; no atomic moves>\n"
       "--cluster-threshold <percent>\n"
       "--cluster-replace\n" },
+    { "scale", subcommand_scale, 1, 3, false, "host:port [shards [replicas]]",
+      "--cluster-shards <number>\n"
+      "--cluster-replicas <replicas per shard>\n"
+      "--cluster-timeout <milliseconds to wait while the cluster takes no step>\n" },
+    { "drain", subcommand_drain, 1, 2, false, "host:port [node_id]",
+      "--cluster-timeout <milliseconds to wait while the cluster takes no step>\n" },
     { "add-node", subcommand_add_node, 2, 2, false, "new_host:new_port existing_host:existing_port",
       "--cluster-replica\n"
       "--cluster-primary-id <id>\n"
@@ -78,8 +84,8 @@ static void print_help(void)
         }
     }
     printf("\nWhere a subcommand takes one address, it may be any node of the cluster.\n"
-           "--cluster-yes answers yes to confirmation prompts. --json makes check, info, call and\n"
-           "rebalance --cluster-simulate print one JSON document.\n");
+           "--cluster-yes answers yes to confirmation prompts. --json makes check, info, call,\n"
+           "scale, drain and rebalance --cluster-simulate print one JSON document.\n");
 }
 
 static bool read_node(struct cluster_run *run, const struct subcommand_row *row)

@@ -47,7 +47,12 @@ class ClusterTool(eirtest.TestCase):
         self.assertIn("port", self.tool("status"))
         self.assertTrue(self.tool("logs", "1"))
 
-        self.assertIn("3 nodes stopped", self.tool("down"))
+        self.assertIn("must be from 1", self.tool("add", "0", fails=True))
+        self.assertIn("all have joined", self.tool("add", "1"))
+        self.assertEqual([(row["port"], row["slots"]) for row in self.rows()[3:]],
+                         [(self.port + 3, "-")])
+
+        self.assertIn("4 nodes stopped", self.tool("down"))
         self.assertFalse(os.path.exists(self.folder))
         self.assertIn("there is no cluster", self.tool("status", fails=True))
 

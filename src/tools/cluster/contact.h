@@ -1,0 +1,26 @@
+/* A connection to a cluster as a whole: to one member at a time, and to the next if that fails. */
+#ifndef EIR_TOOLS_CLUSTER_CONTACT_H
+#define EIR_TOOLS_CLUSTER_CONTACT_H
+
+#include "tools/cluster/view.h"
+
+struct contact {
+    const struct view *view; /* borrowed: its options and console */
+    struct console muted;    /* for the connections: losing one is no error */
+    struct server *server;   /* owned; NULL: not connected */
+    struct members members;  /* owned: as the last node that answered lists them */
+    size_t next;             /* the member to try next */
+};
+
+/* Connects to the entry node. On failure, prints an error, and nothing needs to be freed. */
+bool contact_init(struct contact *contact, const struct view *view, const char *host,
+                  uint16_t port);
+void contact_fini(struct contact *contact);
+
+/* Sends one request, first connecting to the next member if there is no connection. Returns the
+ * reply, which may be an error, or NULL if that one member did not answer. Prints nothing. */
+struct resp_value *contact_try(struct contact *contact, size_t argc, const struct bytes *argv);
+/* Closes the connection, so that the next request goes to another member. */
+void contact_leave(struct contact *contact);
+
+#endif

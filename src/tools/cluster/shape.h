@@ -1,0 +1,18 @@
+/* The reply of CLUSTER PLAN: where the cluster stands in relation to its shape. */
+#ifndef EIR_TOOLS_CLUSTER_SHAPE_H
+#define EIR_TOOLS_CLUSTER_SHAPE_H
+
+#include "tools/cluster/server.h"
+#include "tools/common/json.h"
+
+bool shape_is(const struct resp_value *plan, const char *state);
+/* Appends one line without its end: "changing: 3 of 4 shards, 4096 slots to move". */
+void shape_print(const struct resp_value *plan, struct buffer *into);
+/* Writes the state, its reason and the counts into the open JSON object. */
+void shape_write(const struct resp_value *plan, struct json *json);
+
+/* For `check`: warns unless the shape is reached. Valkey, earlier releases and clusters in classic
+ * mode have no plan, and nothing is printed or written for them. */
+void shape_report(struct server *server, struct json *json);
+
+#endif

@@ -1,0 +1,100 @@
+"""eir-cli --cluster scale and drain, and what check says about the shape."""
+import json
+
+import eirtest
+from cluster_cli import Tool, eir, node_id, place, run
+from eirtest import owned_slots, wait_until
+from planner import PlannerCase, plan
+
+
+class Case(PlannerCase):
+    def start(self, shards, size, spares):
+        self.cluster = self.form(shards, size)
+        self.join(self.cluster, spares)
+        self.first = self.cluster.nodes[0]
+
+    def document(self, *words, status=0):
+        done = run(eirtest.eir_cli(), *words, "--json")
+        self.assertEqual(done.status, status, done)
+        return json.loads(done.out)
+
+    def expect_success(self, tool):
+        done = tool.end()
+        self.assertEqual((done.status, done.err), (0, ""), done.out)
+        self.expect_healed(self.cluster)
+        return done.out
+
+
+class Scale(Case):
+    def test_a_cluster_grows_shrinks_and_says_what_it_lacks(self):
+        self.start(2, 2, spares=2)
+        first = place(self.first)
+        self.assertIn("[OK] The cluster has 3 shards with 1 replica each, and 0 spares.",
+                      eir("scale", first, "--cluster-shards", 3))
+        self.assertEqual(len(self.cluster.primaries()), 3)
+        self.assertNotIn("The shape is", eir("check", first))
+
+        out = eir("scale", first, 4, "--cluster-timeout", 300, status=1)
+        self.assertRegex(out, r"\[ERR\] The shape is not reached .*needs 2 more nodes")
+        self.assertRegex(eir("check", first), r"\[WARNING\] The shape is waiting.*2 more nodes")
+        self.assertEqual(self.document("check", first)["shape"]["missing_nodes"], 2)
+        found = self.document("scale", first, 4, "--cluster-timeout", 1, status=1)
+        self.assertFalse(found["ok"])
+        self.assertIn("needs 2 more nodes", found["error"])
+
+        found = self.document("scale", first, 2, "--cluster-replicas", 2)
+        self.assertEqual((found["ok"], found["shape"]["shards"], found["shape"]["spares"]),
+                         (True, 2, 0))
+        self.expect_healed(self.cluster)
+
+        self.cluster.replicas_of(self.cluster.primary_of(0))[0].kill()
+        first = place(self.cluster.running()[0])
+        wait_until(lambda: "The shape is degraded" in run(eirtest.eir_cli(), "check", first).out)
+
+    def test_it_outlives_its_node_and_waits_for_more_nodes(self):
+        self.start(2, 2, spares=0)
+        entry = self.cluster.primary_of(16383)
+        tool = Tool(eirtest.eir_cli(), "scale", place(entry), 3, "--cluster-timeout", 600000)
+        tool.read(until="needs 2 more nodes")
+        entry.kill()
+        wait_until(lambda: self.cluster.primary_of(16383))
+        entry.start()
+        self.join(self.cluster, 2)
+        self.assertIn("[OK] The cluster has 3 shards", self.expect_success(tool))
+
+    def test_wrong_arguments_and_classic_mode_are_refused(self):
+        lone = place(self.start_server(cluster_enabled="yes"))
+        for words in ([], [0], ["many"], [3, "x"], [3, "--cluster-shards", 3],
+                      [3, 1, "--cluster-replicas", 1], ["--cluster-replicas", 1]):
+            self.assertIn("Give the number of shards", eir("scale", lone, *words, status=1))
+        self.assertIn("Wrong number", eir("scale", lone, 1, 2, 3, status=1))
+        self.assertIn("from 1 to", eir("scale", lone, 10 ** 9, status=1))
+        self.assertIn("consensus mode", eir("scale", lone, 2, status=1))
+        self.assertIn("consensus mode", eir("drain", lone, status=1))
+        self.assertIn("No such node", eir("drain", lone, "0" * 40, status=1))
+        self.assertIn("not configured as a cluster node",
+                      eir("drain", place(self.start_server()), status=1))
+
+
+class Drain(Case):
+    def test_a_primary_is_drained_when_a_spare_comes(self):
+        self.start(2, 2, spares=0)
+        primary = self.cluster.primary_of(16383)
+        out = eir("drain", place(primary), "--cluster-timeout", 300, status=1)
+        self.assertRegex(out, r"\[ERR\] The node cannot go yet .*needs 1 more node")
+        tool = Tool(eirtest.eir_cli(), "drain", place(primary), "--cluster-timeout", 600000)
+        tool.read(until="needs 1 more node")
+        self.join(self.cluster, 1)
+        self.assertIn("%s (%s) is drained, and can go" % (node_id(primary), place(primary)),
+                      self.expect_success(tool))
+        self.assertEqual((owned_slots(primary.client()), primary.call("ROLE")[0]),
+                         (set(), b"master"))
+        found = self.document("drain", place(self.first), node_id(primary))
+        self.assertEqual((found["ok"], found["node"]), (True, node_id(primary)))
+        primary.kill()
+        self.expect_healed(self.cluster)
+        self.assertEqual(plan(self.cluster.running()[0])["degraded-shards"], 0)
+
+
+if __name__ == "__main__":
+    eirtest.main()
