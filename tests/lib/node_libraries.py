@@ -40,12 +40,12 @@ def modules(libraries=LIBRARIES):
 
 
 class NodeProcess:
-    """A running node_client.js."""
+    """A running node_client.js, or another script with its arguments."""
 
-    def __init__(self, library, folder, keys_file, ports):
+    def __init__(self, library, folder, keys_file, ports, script="node_client.js"):
         environment = dict(os.environ, NODE_PATH=os.path.join(folder, "node_modules"))
         self.process = subprocess.Popen(
-            ["node", os.path.join(SCRIPTS, "node_client.js"), library, keys_file,
+            ["node", os.path.join(SCRIPTS, script), library, keys_file,
              *map(str, ports)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             env=environment)
