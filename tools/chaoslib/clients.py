@@ -40,12 +40,19 @@ def values_of(reply: list[bytes]) -> Values:
     return tuple(map(value_of, reply))
 
 
+def replicas_in(view: bytes) -> set[bytes]:
+    """The replicas of the node whose CLUSTER NODES this is."""
+    lines = [line.split() for line in view.splitlines()]
+    myself = next(words[0] for words in lines if b"myself" in words[2])
+    return {words[0] for words in lines if words[3] == myself}
+
+
 class Workload:
     """The state that the clients of one cluster share."""
 
     def __init__(self, cluster: Cluster, history: History, rate: float, began: float) -> None:
         self.cluster, self.history, self.began = cluster, history, began
-        count = SLOTS_PER_SHARD * cluster.shard_count
+        count = SLOTS_PER_SHARD * cluster.shards_max
         self.slots = [(2 * index + 1) * SLOT_COUNT // (2 * count) for index in range(count)]
         self.pause_seconds = count * len(cluster.nodes) / rate
         self.key_seconds = 2 * WRITES_PER_KEY * count / rate
@@ -158,10 +165,23 @@ class LaneClient(threading.Thread):
 
     def confirm(self, node: Node) -> bool:
         cluster = self.workload.cluster
+        if cluster.is_declared:
+            return self.confirm_by_all(node)
         needed = cluster.replicas_max
         replies = self.send(node, [("WAIT", needed, WAIT_MS)])
         return (isinstance(replies, list) and isinstance(replies[0], int)
                 and replies[0] >= max(needed, cluster.replicas_max))
+
+    def confirm_by_all(self, node: Node) -> bool:
+        """The planner adds a replica before it removes one, so their number has to be asked for."""
+        first = self.send(node, [("CLUSTER", "NODES")])
+        if isinstance(first, OSError) or not isinstance(first[0], bytes):
+            return False
+        replicas = replicas_in(first[0])
+        needed = max(len(replicas), self.workload.cluster.replica_count)
+        replies = self.send(node, [("WAIT", needed, WAIT_MS), ("CLUSTER", "NODES")])
+        return (isinstance(replies, list) and isinstance(replies[0], int) and replies[0] >= needed
+                and isinstance(replies[1], bytes) and replicas_in(replies[1]) == replicas)
 
     def read(self, node: Node, key: str, is_asking: bool) -> Exception | None:
         start = self.workload.now()

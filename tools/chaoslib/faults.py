@@ -14,7 +14,7 @@ from typing import ContextManager, NamedTuple
 from .network import Network, Rule, packets
 from .nodes import BUS_PORT, PORT, Node
 from .observer import Observer
-from .topology import Cluster, NotYet, Shard, owner_of, view_of
+from .topology import Cluster, NotYet, Shard, fields_of, owner_of, view_of
 
 FAILOVER_SECONDS = 6.0  # a server aborts a manual failover after five
 CASCADE_NODES_MAX = 3
@@ -34,6 +34,8 @@ class Scene:
     tell: Callable[[str], None]
 
     def name(self, node: Node) -> str:
+        if not any(node in shard.nodes for shard in self.shards):
+            return "spare %d" % node.index
         is_primary = any(shard.primary is node for shard in self.shards)
         return "%s %d" % ("primary" if is_primary else "replica", node.index)
 
@@ -351,6 +353,53 @@ def reshard(scene: Scene) -> None:
         scene.cluster.retry(lambda: move(batches=-1))
 
 
+def reshape(scene: Scene, *words: object) -> None:
+    """Gives the planner an order, shortly before or during a fault. That hits one node, which may
+    be a spare: the nodes of a shard are not known in advance, and one must keep the data."""
+    cluster = scene.cluster
+    scene.observer.expect_any_move()
+    victim = scene.random.choice([scene.victim(), scene.random.choice(cluster.nodes),
+                                  cluster.retry(cluster.leader)])
+    disturbance = scene.random.choice([killed, killed, stopped, paused, isolated, bus_cut,
+                                       one_way_cut, partly_cut, partitioned])
+    entry = cluster.nodes[scene.random.choice(scene.others(victim))]
+    is_before = scene.random.random() < 0.75
+    if is_before:
+        scene.command(entry, *words)
+        for _ in range(scene.random.randint(1, 8)):  # scaling takes several steps
+            scene.moment()
+    with disturbance(scene, victim):
+        if not is_before:
+            scene.command(entry, *words)
+        scene.hold()
+    cluster.retry(lambda: entry.call(*words))  # the fault may have cost the quorum
+
+
+def scale(scene: Scene) -> None:
+    cluster = scene.cluster
+    counts = [count for count in range(1, cluster.shards_max + 1) if count != cluster.shard_count]
+    cluster.shard_count = scene.random.choice(counts or [cluster.shard_count])
+    reshape(scene, "CLUSTER", "SCALE", "SHARDS", cluster.shard_count)
+
+
+def drain(scene: Scene) -> None:
+    """The node is killed as soon as the cluster says that it can go, and then comes back."""
+    cluster, node = scene.cluster, scene.victim()
+    name = cluster.retry(node.id)
+    scene.tell("drain " + scene.name(node))
+    reshape(scene, "CLUSTER", "DRAIN", name)
+
+    def check_can_go() -> None:
+        plan = cluster.plan()
+        if not any(row[b"node"].decode() == name and row[b"can-go"]
+                   for row in map(fields_of, plan[b"draining"])):
+            raise NotYet("%s cannot go: %s" % (node, plan[b"reason"].decode()))
+    cluster.retry(check_can_go)
+    with killed(scene, node):
+        scene.moment()
+    cluster.retry(lambda: cluster.nodes[0].call("CLUSTER", "UNDRAIN", name))
+
+
 class Fault(NamedTuple):
     name: str
     summary: str
@@ -360,6 +409,7 @@ class Fault(NamedTuple):
     command: str = "cluster"  # that every server must have
     nodes_min: int = 2
     needs_consensus: bool = False
+    needs_spares: bool = False
 
 
 FAULTS = [
@@ -395,4 +445,8 @@ FAULTS = [
           migrate_disturbed, shards_min=2, replicas_min=1, command="cluster|migrateslots"),
     Fault("reshard", "SETSLOT and MIGRATE, with or without a planned failover halfway", reshard,
           shards_min=2, command="migrate"),
+    Fault("scale", "CLUSTER SCALE up or down, while a node fails or is cut off", scale,
+          replicas_min=1, needs_spares=True),
+    Fault("drain", "the same with CLUSTER DRAIN; the node is killed when it can go", drain,
+          replicas_min=1, needs_spares=True),
 ]

@@ -40,6 +40,10 @@ class Observer:
         self.holders[slot] = [source, target]
         self.workload.pinned.update({node: slot for node in (*source.nodes, *target.nodes)})
 
+    def expect_any_move(self) -> None:
+        """The planner chooses who holds what, so no node is known to be bound to serve."""
+        self.holders = {}
+
     def refresh_group(self) -> None:
         for node in self.nodes:
             with contextlib.suppress(*NOT_NOW):

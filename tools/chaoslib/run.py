@@ -27,6 +27,7 @@ class Settings(NamedTuple):
     servers: list[str]  # given to the nodes in turn
     shards: int
     replicas: int
+    spares: int
     options: list[str]  # NAME=VALUE
     by_seeds: bool
     faults: list[Fault]  # empty: all that fit
@@ -39,7 +40,7 @@ class Settings(NamedTuple):
 
     @property
     def node_count(self) -> int:
-        return self.shards * (1 + self.replicas)
+        return self.shards * (1 + self.replicas) + self.spares
 
 
 def command_of(settings: Settings, index: int) -> list[str]:
@@ -65,6 +66,8 @@ def why_unfit(fault: Fault, cluster: Cluster) -> str | None:
         return "needs replicas"
     if len(cluster.nodes) < fault.nodes_min:
         return "needs %d nodes" % fault.nodes_min
+    if fault.needs_spares and not cluster.is_declared:
+        return "needs --spares"
     if fault.needs_consensus and not cluster.needs_consensus:
         return "needs consensus mode"
     if any(node.attempt("COMMAND", "INFO", fault.command) == [None] for node in cluster.nodes):
@@ -130,7 +133,7 @@ class Run:
     @contextlib.contextmanager
     def formed_cluster(self) -> Iterator[Cluster]:
         settings = self.settings
-        cluster = Cluster(self.nodes, settings.shards, settings.recovery_seconds)
+        cluster = Cluster(self.nodes, settings.shards, settings.replicas, settings.recovery_seconds)
         cluster.needs_consensus = "cluster-consensus=yes" in settings.options
         self.tell("forming a cluster of %dx%d nodes" % (settings.shards, settings.replicas + 1))
         try:
@@ -141,6 +144,8 @@ class Run:
                 if not settings.by_seeds:
                     cluster.form_by_commands()
                 cluster.retry(cluster.healthy_shards)
+                if settings.spares:
+                    cluster.declare_shape()
             except NoRecovery as error:
                 raise Failure("the cluster did not form: %s" % error) from error
             cluster.restarts_crashed = True
@@ -186,6 +191,7 @@ class Run:
             history.incidents.append(Incident("failed_recoveries", self.now(), str(error)))
             for node in self.nodes:
                 node.note("CLUSTER CONSENSUS %s" % node.attempt("CLUSTER", "CONSENSUS"))
+                node.note("CLUSTER PLAN %s" % node.attempt("CLUSTER", "PLAN"))
                 view = node.attempt("CLUSTER", "NODES")
                 node.note("CLUSTER NODES\n%s" % (view.decode() if type(view) is bytes else view))
         self.record_crashes(history)
@@ -200,6 +206,13 @@ class Run:
             self.tell("#%d %s: %s" % (number, fault.name, text))
         try:
             timeouts = cluster.retry(lambda: timeouts_of(self.nodes[0]))
+            if len(shards) < fault.shards_min:  # after scaling down
+                tell("first scale to %d shards" % fault.shards_min)
+                cluster.shard_count = fault.shards_min
+                observer.expect_any_move()
+                cluster.declare_shape()
+                shards = auditor.audit()
+                observer.reset(shards)
             fault.inject(Scene(cluster, self.network, observer, shards, auditor.workload.slots,
                                *timeouts,
                                random.Random("%d/%d" % (self.settings.seed, number)), tell))

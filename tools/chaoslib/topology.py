@@ -1,10 +1,11 @@
 """The topology as an operator sees it: slot owners, their replicas, and the cluster's health."""
 import time
 from collections.abc import Callable
-from typing import NamedTuple, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 from resp_client import SLOT_COUNT
 
+from . import Failure
 from .nodes import NOT_NOW, PORT, REPLY_SECONDS, Node
 
 POLL_SECONDS = 0.1
@@ -50,14 +51,23 @@ class Group(NamedTuple):
     voters: tuple[str, ...]
 
 
+def fields_of(reply: list[Any]) -> dict[bytes, Any]:
+    return dict(zip(reply[::2], reply[1::2]))
+
+
+def shards_max_of(shards: int, replicas: int, spares: int) -> int:
+    """Scaling leaves one spare, so that any node can be drained."""
+    return shards + max(spares - 1, 0) // (1 + replicas)
+
+
 def group_of(node: Node, seconds: float = REPLY_SECONDS) -> Group | None:
     """None unless the node is in consensus mode."""
     with node.connect(seconds) as client:
         reply = client.ask("CLUSTER", "CONSENSUS")
-    fields = dict(zip(reply[::2], reply[1::2])) if isinstance(reply, list) else {}
+    fields = fields_of(reply) if isinstance(reply, list) else {}
     if fields.get(b"mode") != b"consensus":
         return None
-    voters = [dict(zip(voter[::2], voter[1::2]))[b"id"].decode() for voter in fields[b"voters"]]
+    voters = [fields_of(voter)[b"id"].decode() for voter in fields[b"voters"]]
     return Group((fields[b"term"], fields[b"version"]),
                  fields[b"leader"].decode() if fields[b"leader"] else None, tuple(voters))
 
@@ -81,7 +91,7 @@ def owner_of(shards: list[Shard], slot: int) -> Shard:
 def check_no_jobs(node: Node) -> None:
     jobs = node.attempt("CLUSTER", "GETSLOTMIGRATIONS")
     for job in jobs if isinstance(jobs, list) else []:
-        state = dict(zip(job[::2], job[1::2]))[b"state"]
+        state = fields_of(job)[b"state"]
         if state not in JOB_ENDS:
             raise NotYet("%s has a slot migration in the state %s" % (node, state.decode()))
 
@@ -94,9 +104,13 @@ def replica_offset(replica: Node, primary: Node) -> int:
 
 
 class Cluster:
-    def __init__(self, nodes: list[Node], shard_count: int, recovery_seconds: float) -> None:
+    def __init__(self, nodes: list[Node], shard_count: int, replica_count: int,
+                 recovery_seconds: float) -> None:
         self.nodes, self.shard_count, self.recovery_seconds = nodes, shard_count, recovery_seconds
-        self.replica_count = len(nodes) // shard_count - 1
+        self.replica_count = replica_count
+        self.shards_max = shards_max_of(shard_count, replica_count,
+                                        len(nodes) - shard_count * (1 + replica_count))
+        self.is_declared = False  # the cluster keeps its shape itself
         # No shard has more replicas than this. Clients read it: it is what WAIT has to count.
         self.replicas_max = self.replica_count
         self.restarts_crashed = False
@@ -151,13 +165,28 @@ class Cluster:
         return sorted(shards, key=lambda shard: shard.ranges)
 
     def healthy_shards(self) -> list[Shard]:
-        """Like `shards`, and the cluster has the shape that it began with."""
+        """Like `shards`, and the cluster has its shape."""
         shards = self.shards()
         counts = [len(shard.replicas) for shard in shards]
         if counts != [self.replica_count] * self.shard_count:
             raise NotYet("the shards have %s replicas" % counts)
         self.check_voters()
+        if self.is_declared:
+            plan = self.plan()
+            if plan[b"state"] != b"ok":
+                raise NotYet("the shape is %s: %s" % (plan[b"state"].decode(),
+                                                      plan[b"reason"].decode()))
         return shards
+
+    def plan(self) -> dict[bytes, Any]:
+        return fields_of(self.nodes[0].call("CLUSTER", "PLAN"))
+
+    def declare_shape(self) -> None:
+        if not self.needs_consensus:
+            raise Failure("--spares needs consensus mode")
+        self.retry(lambda: self.nodes[0].call("CLUSTER", "SCALE", "SHARDS", self.shard_count,
+                                              "REPLICAS", self.replica_count))
+        self.is_declared = True
 
     def check_voters(self) -> None:
         """In consensus mode, a healthy cluster has a leader, and voters that survive a loss if it
@@ -186,6 +215,9 @@ class Cluster:
 
     def restore_shape(self) -> None:
         """Gives spare nodes and surplus replicas to the shards that lack one."""
+        if self.is_declared:
+            return
+
         def step() -> None:
             shards = self.shards()
             members = [node for shard in shards for node in shard.nodes]

@@ -17,7 +17,7 @@ from typing import Any, Callable, Iterator
 import eirtest
 from eirtest import Cluster, Server, wait_until
 from migration_kills import SLOTS, moves_with_kills
-from slot_moves import ENDS, begin, jobs, reshard, wait_state, wait_whole
+from slot_moves import BY_KEYS, ENDS, begin, jobs, reshard, wait_state, wait_whole
 
 from .programs import Variant, variants, wait_mode
 
@@ -129,8 +129,10 @@ def figure_moves(arguments: argparse.Namespace) -> Figure:
 def figure_reshard(arguments: argparse.Namespace) -> Figure:
     count = arguments.keys or 200000
     seen: dict[str, list[Figure]] = {}
-    tools = {"eir-cli": eirtest.eir_cli(), "valkey-cli": eirtest.peer("valkey-cli")}
-    for index, (by, tool), (name, variant) in itertools.product(
+    tools = {"eir-cli": (eirtest.eir_cli(), ()),
+             "eir-cli with MIGRATE": (eirtest.eir_cli(), BY_KEYS),
+             "valkey-cli": (eirtest.peer("valkey-cli"), ())}
+    for index, (by, (tool, words)), (name, variant) in itertools.product(
             range(arguments.rounds or 5), tools.items(), variants().items()):
         if not tool:
             continue
@@ -139,7 +141,7 @@ def figure_reshard(arguments: argparse.Namespace) -> Figure:
             source, target = cluster.nodes[:2]
 
             def work() -> bool:
-                reshard(tool, source, target, SLOTS)
+                reshard(tool, source, target, SLOTS, *words)
                 return bool(target.call("DBSIZE") == count)
             seen.setdefault("%s, by %s" % (name, by), []).append(timed(work, source, 200, 1, count))
     return {"slots": SLOTS, "keys": count, **{row: summary(one) for row, one in seen.items()}}

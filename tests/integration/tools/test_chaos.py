@@ -61,6 +61,7 @@ class Chaos(unittest.TestCase):
         listed = self.finish(self.start("--help"))[1].partition("\nfaults:\n")[2]
         names = [line.split()[0] for line in listed.splitlines()]
         self.assertIn("cut-partial", names)
+        names = [name for name in names if name not in ("scale", "drain")]
         runs = [(half, self.start("--seed", "1", "--rounds", "1", "--faults", ",".join(half),
                                   "--rate", "150", "--outage", "60", "--json"))
                 for half in (names[::2], names[1::2])]
@@ -74,6 +75,15 @@ class Chaos(unittest.TestCase):
             self.assertGreater(result["operations"]["confirmed_writes"], 0)
             self.assertGreater(result["operations"]["reads"], 0)
         self.assertEqual(os.listdir(self.directory), [])
+
+    def test_scaling_and_draining_with_faults_end_in_the_shape(self):
+        status, output, errors = self.finish(self.start(
+            "--shards", "2", "--spares", "3", "--seed", "1", "--rounds", "1", "--faults",
+            "scale,drain", "--rate", "150", "--outage", "60", "--json"))
+        self.assertEqual(status, 0, errors + output)
+        result = json.loads(output)
+        self.assertEqual([result["faults"][name]["runs"] for name in ("scale", "drain")], [1, 1])
+        self.assertGreater(result["operations"]["confirmed_writes"], 0)
 
     def test_data_that_vanish_fail_the_run_and_the_logs_are_kept(self):
         process = self.start("--shards", "2", "--replicas", "0", "--faults", "migrate", "--json",
