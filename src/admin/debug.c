@@ -132,6 +132,7 @@ static void run_debug(struct call *call)
         { "clusterlink", 5, 5, debug_clusterlink },
         { "slotmigration", 4, 4, debug_slotmigration },
         { "drop-cluster-packet-filter", 3, 3, debug_packet_filter },
+        { "cluster-removal-timeout", 3, 3, debug_removal_timeout },
         { "help", 2, 2, debug_help },
     };
     if (!debug_is_allowed(call)) return;

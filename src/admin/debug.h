@@ -26,6 +26,7 @@ void debug_client_eviction(struct call *call);
 void debug_list_threshold(struct call *call);
 void debug_replybuffer(struct call *call);
 void debug_packet_filter(struct call *call);
+void debug_removal_timeout(struct call *call);
 void debug_clusterlink(struct call *call);
 void debug_slotmigration(struct call *call);
 bool debug_switch(struct call *call); /* false: it names none */

@@ -31,6 +31,8 @@ static const char *const lines[] = {
     "    If 1, send no pings to random nodes, only those that are due.",
     "DISABLE-CLUSTER-RECONNECTION <0|1>",
     "    If 1, do not reconnect cluster bus links that are down.",
+    "CLUSTER-REMOVAL-TIMEOUT <milliseconds>",
+    "    Remove a dead member after this time instead of ten minutes; 0: the default.",
     "DROP-CLUSTER-PACKET-FILTER <packet-type>",
     "    Drop incoming cluster bus messages of this type; -1: none, -2: all.",
     "ERROR <string>",

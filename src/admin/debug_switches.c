@@ -163,6 +163,14 @@ void debug_packet_filter(struct call *call)
     reply_ok(call);
 }
 
+void debug_removal_timeout(struct call *call)
+{
+    int64_t ms;
+    if (!call_integer(call, 2, &ms)) return;
+    switches_of(call)->removal_timeout_ms = MIN(MAX(ms, 0), INT32_MAX);
+    apply(call, CONFIG_AREA_CLUSTER);
+}
+
 void debug_clusterlink(struct call *call)
 {
     struct node *node = node_of(call);

@@ -15,11 +15,32 @@ static const char *reason_of(const struct cluster *cluster)
     return cluster->cluster_id != 0 ? "the cluster has formed itself" : "it was switched on";
 }
 
+static bool hears_leader(const struct cluster *cluster)
+{
+    PEERS_EACH(cluster, peer)
+    {
+        if (group_peer_says(cluster, peer, GROUP_HAS_LEADER) &&
+            !group_peer_is_silent(cluster, peer))
+            return true;
+    }
+    return false;
+}
+
+static bool is_voter_gone(const struct cluster *cluster, const struct voter_identity *voter)
+{
+    const struct metadata_member *member =
+        metadata_find_member(cluster->group->committed.metadata, &voter->node);
+    return member == NULL || member->identity.store_id != voter->store_id ||
+           group_member_is_gone(cluster, member);
+}
+
 void cluster_group_view(const struct cluster *cluster, struct group_view *view)
 {
     const struct group *group = cluster->group;
     *view = (struct group_view){ .mode = cluster->mode->kind, .reason = reason_of(cluster) };
     view->recoveries = group->recoveries;
+    view->is_applicant = group->is_applicant;
+    view->hears_leader = group->is_applicant && hears_leader(cluster);
     if (!group_is_active(group)) return;
     view->group_number = group->number;
     view->rescue_ballot = group->rescue.promised;
@@ -36,11 +57,13 @@ void cluster_group_view(const struct cluster *cluster, struct group_view *view)
     view->term = value->stamp.term;
     view->version = value->stamp.version;
     view->voter_count = value->config.count;
+    view->awaits_succession = names_has_predecessor(cluster);
     for (unsigned i = 0; i < value->config.count; i++) {
         const struct voter_identity *voter = &value->config.voters[i];
         view->voters[i].id = voter->node;
         view->voters[i].is_reachable =
             !group_peer_is_silent(cluster, group_find_voter(cluster, voter));
         view->voters_reachable += view->voters[i].is_reachable;
+        view->awaits_succession |= !view->voters[i].is_reachable && is_voter_gone(cluster, voter);
     }
 }

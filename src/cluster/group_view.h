@@ -12,11 +12,14 @@ struct cluster;
 struct group_view {
     enum cluster_mode mode;
     const char *reason; /* why it is this mode: a clause in lower case, without ':' or line end */
+    bool is_applicant;  /* it waits to be admitted to a group, */
+    bool hears_leader;  /* one of whose voters trusts a leader */
     /* The rest is zero in classic mode. */
     uint64_t group_number;
     bool is_member;         /* the metadata name this node and its store */
     bool has_quorum;        /* a leader works, as far as this node has heard */
     bool is_started;        /* this process is the started primary of its shard */
+    bool awaits_succession; /* a voter is gone, or the member that this node succeeds is there */
     struct node_id leader;  /* none: unknown */
     uint64_t term, version; /* of the committed value; 0: this node has none */
     time_ms silence_ms;

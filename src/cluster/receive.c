@@ -93,6 +93,7 @@ static void apply_common(struct cluster *cluster, const struct arrival *arrival)
     sender->data_received_ms = cluster->now_ms;
     identity_adopt(cluster, arrival->message);
     evidence_on_message(cluster, sender, arrival->message);
+    sender->is_proved |= arrival->link->is_proved;
     /* An epoch on disk would make a node that is still forming look like a member at a restart. */
     bool is_outsider = formation_is_open(cluster) && arrival->message->eir.cluster_id == 0;
     if (!is_outsider && !identity_is_apart(cluster, arrival->message))
@@ -233,6 +234,7 @@ static void on_meet_of_unknown(struct cluster *cluster, const struct arrival *ar
     if (formation_stays_out(cluster, message, is_again)) return;
     if (is_again && ban_has(cluster, &message->sender)) return;
     if (is_again && tombstone_exists(cluster, &message->sender)) return;
+    if (is_again && admission_awaits_proof(cluster, arrival->link, message)) return;
     if (!cluster->mode->admits(cluster, message, false)) return;
     struct address address = address_of_message(arrival->link, message);
     if (address.ip[0] == 0 || address.bus_port == 0) return;
@@ -283,13 +285,17 @@ static void take_promise(struct cluster *cluster, struct peer *peer,
 }
 
 /* A PONG on our own link: from the node that we pinged, or it proves that it is another. False
- * when the link is gone. */
+ * when the link is gone, or the answer does not count yet. */
 static bool on_answer(struct cluster *cluster, struct arrival *arrival)
 {
     struct peer *expected = arrival->link->peer;
     ensure(expected != NULL);
     bool is_stranger = (expected->flags & NODE_HANDSHAKE) &&
                        peers_find(cluster, &arrival->message->sender) == NULL;
+    admission_on_answer(cluster, arrival->link, arrival->message);
+    if (is_stranger && expected->is_own_idea &&
+        admission_awaits_proof(cluster, arrival->link, arrival->message))
+        return false;
     bool is_refused =
         is_stranger && !cluster->mode->admits(cluster, arrival->message, !expected->is_own_idea);
     if (is_refused || !seeds_on_answer(cluster, expected, arrival->message)) {
@@ -533,6 +539,7 @@ static void receive_light(struct cluster *cluster, struct arrival *arrival)
     }
     ensure(arrival->sender != cluster->me);
     arrival->sender->data_received_ms = cluster->now_ms;
+    arrival->sender->is_proved |= arrival->link->is_proved;
     if (handlers[arrival->message->type] != NULL)
         handlers[arrival->message->type](cluster, arrival);
 }
@@ -582,6 +589,7 @@ void receive(struct cluster *cluster, const struct cluster_event *event)
     if (duplicate_id_is_out(cluster)) return;
     ensure(event->message->type < MESSAGE_TYPE_COUNT);
     arrival.link->received_ms = cluster->now_ms;
+    arrival.link->is_proved = event->is_proved;
     cluster->counters.received[event->message->type]++;
     if (!is_plausible(event->message)) return;
     if (arrival.link->is_for_heartbeats) {

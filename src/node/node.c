@@ -18,6 +18,7 @@
 #include "node/bus/nodes_conf.h"
 #include "node/bus/pending_orders.h"
 #include "node/bus/position.h"
+#include "node/bus/set_aside.h"
 #include "node/bus/slot_stats.h"
 #include "node/bus/voters.h"
 #include "node/clients/acl_store.h"
@@ -109,6 +110,7 @@ static const struct service *const services[] = {
     &client_memory_service,
     &nodes_conf_service,
     &metadata_file_service,
+    &set_aside_service,
     &pending_orders_service,
     &voters_service,
     &secret_service,

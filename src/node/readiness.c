@@ -13,7 +13,9 @@
  *
  * In consensus mode a healthy cluster also has a quorum, and this node among its members. Without
  * a quorum the node is ready after LOST_MS at the latest, whoever is connected: only the voters
- * that are missing can help.
+ * that are missing can help. A node that has just started also waits until the member that it
+ * succeeds, and any voter that is gone, has been replaced: the next node to stop may be needed for
+ * it.
  *
  * A primary without a lease, or with a failing disk, stays ready. An orchestrator withdraws the
  * address of an unready node, and this one still has to answer its peers and its readers. */
@@ -34,6 +36,7 @@
 #define LOST_MS 60000
 
 static const char why_no_data[] = "the replica has not finished its sync with the primary";
+static const char why_no_member[] = "the node is not a member of the cluster yet";
 static const char why_no_stream[] = "the primary is up, but the replication link is down";
 
 static time_ms discovery_began_ms(const struct node *node)
@@ -128,7 +131,17 @@ static const char *why_not_in_group(const struct group_view *group)
 {
     if (group->mode != MODE_CONSENSUS) return NULL;
     if (!group->has_quorum) return "the cluster has no quorum: most voters are not reachable";
-    return group->is_member ? NULL : "the node is not a member of the cluster yet";
+    return group->is_member ? NULL : why_no_member;
+}
+
+/* Nodes that are not running may be what it waits for, so only a leader's refusal lasts. */
+static const char *why_not_admitted(const struct node *node, const struct group_view *group)
+{
+    bool is_early = node->clock.now_ms - discovery_began_ms(node) < LOST_MS;
+    if (group->is_applicant && (is_early || group->hears_leader)) return why_no_member;
+    if (group->awaits_succession && is_early && node->healthy_ms == 0)
+        return "a member that is gone has not been replaced yet";
+    return NULL;
 }
 
 static const char *why_not_in_cluster(struct node *node, const struct replica_view *replica)
@@ -139,7 +152,9 @@ static const char *why_not_in_cluster(struct node *node, const struct replica_vi
     if (status.needs_operator) return status.why_not;
     struct group_view group;
     cluster_group_view(node->cluster, &group);
-    const char *why_not = why_not_in_group(&group);
+    const char *why_not = why_not_admitted(node, &group);
+    if (why_not != NULL) return why_not;
+    why_not = why_not_in_group(&group);
     if (group.mode == MODE_CONSENSUS && !group.has_quorum) {
         time_ms since_ms = MAX(node->quorum_ms, discovery_began_ms(node));
         if (node->clock.now_ms - since_ms >= LOST_MS) return NULL;

@@ -242,6 +242,16 @@ static void keep_disturbed(struct sim *sim)
     }
 }
 
+/* When no seed is left that knows the cluster, named nodes may form an empty one. */
+void check_wiped(struct sim *sim, struct sim_node *node)
+{
+    node->status.cluster_id = 0;
+    for (uint32_t i = 0; i < sim->member_count; i++)
+        if (sim->nodes[i].status.cluster_id != 0) return;
+    sim->checker.formed_id = 0;
+    sim->checker.lease_holds = false;
+}
+
 static void check_formation(struct sim *sim, struct sim_node *node)
 {
     const struct cluster_status *status = &node->status;

@@ -140,6 +140,7 @@ void data_facts(const struct sim *sim, const struct sim_node *node, struct clust
     facts->is_in_full_sync = data->stream == STREAM_SYNCING && data->is_full_sync;
     facts->unchecked_connection = data->is_unchecked ? data->connections : 0;
     facts->has_keys = data->has_keys;
+    facts->set_aside_count = data->set_aside_count;
     facts->link_is_up = data->stream == STREAM_FLOWING;
     facts->link_active_ms = data->active_ms;
     facts->has_synced = data->has_synced;

@@ -81,7 +81,7 @@ static void back_wiped(struct sim *sim, const struct fault *fault)
 {
     if (sim->nodes[fault->a].state != NODE_DOWN) return;
     sim_restart(sim, fault->a, RESTART_WIPED);
-    introduce(sim, fault->a);
+    if (!sim->options.has_names) introduce(sim, fault->a);
 }
 
 static void back_older(struct sim *sim, const struct fault *fault)

@@ -9,6 +9,7 @@
  *                    the same; by default, odd seeds use consensus
  *   --rescue         with consensus, and most voters are lost once or more in each history
  *   --shape          with consensus, spares and zones, and orders that change the shape
+ *   --names          by formation; nodes have names, and often return without their disks
  *   --only NAME      faults of this kind alone
  *   --plant NAME     plants a bug. Succeeds only if a history violates the invariant that the table
  *                    below names for it, and passes without the bug
@@ -128,6 +129,9 @@ static bool parse(struct arguments *arguments, int argc, char **argv)
             arguments->given.by_formation = true;
         else if (strcmp(argv[i], "--consensus") == 0)
             arguments->given.has_consensus = true;
+        else if (strcmp(argv[i], "--names") == 0)
+            arguments->given.has_names = arguments->given.has_consensus =
+                arguments->given.by_formation = true;
         else if (strcmp(argv[i], "--no-consensus") == 0)
             arguments->given.never_consensus = true;
         else if (strcmp(argv[i], "--rescue") == 0)

@@ -39,7 +39,7 @@ foreach name : ['failover', 'formation', 'members', 'owners', 'silence', 'world'
     suite: 'sim', env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
 endforeach
 
-foreach name : ['failover', 'planner', 'plants', 'switch']
+foreach name : ['failover', 'names', 'planner', 'plants', 'switch']
   test('sim/group-' + name,
     executable('sim_group' + name, 'group/test_' + name + '.c',
       include_directories: [src_inc, tests_inc], link_with: sim_world,
@@ -89,6 +89,8 @@ test('sim/histories', sim_program, args: ['--no-consensus', '--histories', '300'
 test('sim/histories-consensus', sim_program, args: ['--consensus', '--histories', '200'],
   suite: 'sim', timeout: 600)
 test('sim/histories-rescue', sim_program, args: ['--rescue', '--histories', '60'],
+  suite: 'sim', timeout: 600)
+test('sim/histories-names', sim_program, args: ['--names', '--histories', '40'],
   suite: 'sim', timeout: 600)
 # A replica that changes its primary amid a drain, and later has more than its sibling.
 test('sim/history-778', sim_program, args: ['--seed', '778', '--histories', '1'], suite: 'sim')

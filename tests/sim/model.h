@@ -112,6 +112,7 @@ struct sim_data {
     struct data_epoch epoch;
     struct sim_keys keys, received_keys; /* in worlds with consensus */
     uint64_t connections;  /* made to primaries so far */
+    unsigned set_aside_count;
     bool is_unchecked;     /* the last one waits for the core to confirm where it leads */
     bool is_full_sync;     /* while SYNCING */
     bool has_keys;

@@ -29,6 +29,7 @@ struct sim_options {
     bool loses_voters;    /* histories: most voters are lost, beside what the seed would draw */
     bool reshapes;        /* histories: with consensus, and orders that change the shape */
     bool rebalances;      /* cluster-rebalance yes */
+    bool has_names;       /* every node has a cluster-member-name, and all members are seeds */
     bool serves_partly;   /* cluster-require-full-coverage no */
     bool counts_bytes;    /* of the bus */
     unsigned zones;       /* node i is in zone i % zones; 0: none */

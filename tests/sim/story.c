@@ -43,7 +43,15 @@ void sim_restart(struct sim *sim, sim_who who, enum sim_restart how)
     struct sim_node *node = sim_node(sim, who);
     if (node->state != NODE_DOWN) node_die(sim, node, false);
     bool keeps_data = how == RESTART_WITH_DATA;
+    bool lease_holds = sim->checker.lease_holds;
     if (how == RESTART_WIPED || how == RESTART_ROLLED_BACK) check_forgiven(sim, node);
+    /* Named nodes are meant to lose their disks. */
+    if (how == RESTART_WIPED && sim->options.has_names) sim->checker.lease_holds = lease_holds;
+    if (how == RESTART_WIPED && sim->options.has_names) {
+        node->group.mode = MODE_CLASSIC; /* it is another node, which has left no group */
+        node->group.left_number = 0;
+        check_wiped(sim, node);
+    }
     if (how == RESTART_WIPED) buffer_clear(&node->disk);
     if (how == RESTART_WIPED) disk_lose_metadata(sim, node, false);
     if (how == RESTART_ROLLED_BACK) disk_roll_back_metadata(sim, node);

@@ -118,6 +118,9 @@ static void options_of_node(struct sim *sim, struct sim_node *node)
         .plant = options->plant,
         .consensus = setting_of(options),
     };
+    if (options->has_names)
+        snprintf(node->options.member_name, sizeof(node->options.member_name), "pod-%u",
+                 node->index);
     if (options->zones > 0)
         snprintf(node->options.zone, sizeof(node->options.zone), "zone-%u",
                  node->index % options->zones);
@@ -147,7 +150,7 @@ static void make_seed(struct cluster_seed *seed, uint32_t index)
 
 static void make_seeds(struct sim *sim)
 {
-    sim->seed_count = MIN(sim->member_count, 3);
+    sim->seed_count = MIN(sim->member_count, sim->options.has_names ? 32 : 3);
     sim->seeds = memory_alloc_zero((sim->seed_count + 1) * sizeof(*sim->seeds));
     for (uint32_t i = 0; i < sim->seed_count; i++) make_seed(&sim->seeds[i], i);
     make_seed(&sim->seeds[sim->seed_count], sim->member_count);

@@ -94,6 +94,7 @@ void check_sent(struct sim *sim, struct sim_node *from, struct sim_node *to,
                 const struct cluster_message *message);
 void check_saved(struct sim *sim, struct sim_node *node);
 void check_started(struct sim *sim, struct sim_node *node);
+void check_wiped(struct sim *sim, struct sim_node *node);
 void check_forgiven(struct sim *sim, struct sim_node *node); /* its disk or id is gone */
 void check_write(struct sim *sim, struct sim_node *node, unsigned sample, uint64_t epoch);
 void check_promoted(struct sim *sim, struct sim_node *node, uint32_t old_primary);

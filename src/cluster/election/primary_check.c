@@ -42,6 +42,6 @@ void primary_check_on_answer(struct cluster *cluster, const struct peer *sender,
 bool cluster_primary_is_checked(const struct cluster *cluster, uint64_t connection)
 {
     ensure(connection != 0);
-    if (cluster->terms.may_be_promoted) return false;
+    if (cluster->terms.may_be_promoted || cluster->terms.may_be_removed) return false;
     return cluster->primary_check.connection == connection && cluster->primary_check.has_passed;
 }

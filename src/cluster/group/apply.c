@@ -38,8 +38,21 @@ static void apply_members(struct cluster *cluster, const struct metadata *metada
         struct peer *peer = find_or_add(cluster, &metadata->members[i].identity.node);
         if (peer == NULL) continue;
         peer->is_member = true;
+        peer->group.is_succeeded = metadata->members[i].is_succeeded;
         peer->is_witness = metadata->members[i].is_witness;
     }
+}
+
+/* The metadata do not say why a member was removed. If an operator has forgotten a dead one, the
+ * node that took the command makes the tombstone. Half the time allows for a node that has
+ * restarted. */
+static const char *why_removed_by_itself(const struct cluster *cluster, const struct peer *peer)
+{
+    if (tombstone_exists(cluster, &peer->id)) return NULL;
+    if (peer->group.is_succeeded) return "a node with its cluster-member-name has succeeded it";
+    bool is_dead = cluster->group->is_self_formed &&
+                   group_peer_is_dead(cluster, peer, group_removal_ms(cluster) / 2);
+    return is_dead ? "it has not been heard for a long time" : NULL;
 }
 
 /* A replica keeps a forgotten primary, as in classic mode: it stands for election against it. */
@@ -53,11 +66,17 @@ static void forget_former_members(struct cluster *cluster, const struct metadata
         peer->group.is_removed = was_member && peer == cluster->me->primary;
         if (peer == cluster->me || peer == cluster->me->primary) continue;
         if (!was_member && !tombstone_exists(cluster, &peer->id)) continue;
-        cluster_emit(cluster, EVENT_NODE_REMOVED, .node = event_peer(peer));
+        const char *cause = why_removed_by_itself(cluster, peer);
+        if (cause != NULL)
+            cluster_emit(cluster, EVENT_DEAD_NODE_REMOVED, .node = event_peer(peer),
+                         .cause = cause);
+        else
+            cluster_emit(cluster, EVENT_NODE_REMOVED, .node = event_peer(peer));
         ban_add(cluster, &peer->id, cluster->options.blacklist_ttl_ms);
         struct node_id id = peer->id;
         peer_forget(cluster, peer);
-        if (node_id_equal(&metadata->leader, &cluster->me->id)) tombstone_put(cluster, &id);
+        if (cause == NULL && node_id_equal(&metadata->leader, &cluster->me->id))
+            tombstone_put(cluster, &id);
     }
 }
 
@@ -163,6 +182,8 @@ static void follow(struct cluster *cluster, struct peer *primary)
         why = EVENT_FOLLOWS_SLOTS;
     else if (node_id_equal(&group->place, &primary->id))
         why = group->place_cause;
+    else if (names_has_predecessor(cluster))
+        why = EVENT_FOLLOWS_BY_NAME;
     group->place = (struct node_id){ { 0 } };
     group->place_until_ms = 0;
     role_follow(cluster, primary, why);

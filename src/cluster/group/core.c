@@ -145,9 +145,43 @@ bool core_is_of_group(const struct cluster *cluster, const struct consensus_valu
     return is_mine;
 }
 
+static bool removes_me(const struct cluster *cluster, const struct consensus_value *value)
+{
+    const struct group *group = cluster->group;
+    if (value == NULL || group->standing != STANDING_IN) return false;
+    if (value->stamp.version <= MAX(group->applied_version, group_version(cluster))) return false;
+    if (group_metadata(cluster) != NULL && !cluster->me->is_member) return false;
+    struct metadata *metadata;
+    if (metadata_read(consensus_value_bytes(value), &metadata)) return false;
+    bool is_member = metadata_find_member(metadata, &cluster->me->id) != NULL;
+    metadata_destroy(metadata);
+    return !is_member;
+}
+
+/* A node that learns of its removal drops its slots and follows another, also after a restart. So
+ * it learns nothing until its data are set aside; the value is fetched again. A replica that has
+ * its primary's stream has nothing of its own. */
+static bool awaits_setting_aside(struct cluster *cluster, const struct consensus_value *value)
+{
+    struct group *group = cluster->group;
+    const struct cluster_facts *facts = &cluster->facts;
+    bool may_have_own = facts->has_keys && !facts->link_is_up && !facts->is_in_full_sync;
+    if ((cluster->positions.has_facts && !may_have_own) || !removes_me(cluster, value))
+        return false;
+    if (!cluster->positions.has_facts) return true;
+    if (group->set_aside_awaited == 0) {
+        group->set_aside_awaited = facts->set_aside_count + 1;
+        effects_add(cluster, CLUSTER_SET_ASIDE)->needs_save = false;
+    }
+    if (facts->set_aside_count < group->set_aside_awaited) return true;
+    group->set_aside_awaited = 0;
+    return false;
+}
+
 void core_receive(struct cluster *cluster, const struct consensus_message *message)
 {
     if (is_superseded(cluster, message) || !core_is_of_group(cluster, message->value)) return;
+    if (awaits_setting_aside(cluster, message->value)) return;
     core_step(cluster, (struct consensus_event){ .type = CONSENSUS_RECEIVED, .message = message });
 }
 

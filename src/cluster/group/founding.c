@@ -253,6 +253,19 @@ static bool answer(struct cluster *cluster, const struct metadata *metadata)
     return true;
 }
 
+static void note_name_in_use(struct cluster *cluster, const struct metadata *metadata)
+{
+    struct group *group = cluster->group;
+    const char *name = cluster->options.member_name;
+    const struct metadata_member *holder = names_find_holder(metadata, name);
+    if (holder == NULL || !group->is_applicant || group->is_name_refused) return;
+    if (metadata_find_member(metadata, &cluster->me->id) != NULL) return;
+    group->is_name_refused = true;
+    struct event_node member = event_peer(peers_find(cluster, &holder->identity.node));
+    member.id = holder->identity.node.hex;
+    cluster_emit(cluster, EVENT_NAME_IN_USE, .node = member, .name = bytes_text(name));
+}
+
 void founding_on_value(struct cluster *cluster, struct peer *sender,
                        const struct consensus_message *message)
 {
@@ -260,6 +273,7 @@ void founding_on_value(struct cluster *cluster, struct peer *sender,
     struct metadata *metadata;
     if (metadata_read(consensus_value_bytes(message->value), &metadata)) return;
     bool has_entered = answer(cluster, metadata);
+    if (!has_entered) note_name_in_use(cluster, metadata);
     metadata_destroy(metadata);
     if (has_entered) {
         core_receive(cluster, message);

@@ -102,6 +102,7 @@ static void review_group(struct cluster *cluster)
     if (group->standing == STANDING_PREPARED) preparing_review(cluster);
     if (group->standing != STANDING_IN) return;
     names_review(cluster);
+    succession_review(cluster);
     promotion_review(cluster);
     moves_review(cluster);
     requests_review(cluster);
@@ -294,6 +295,9 @@ void group_on_facts(struct cluster *cluster, const struct cluster_facts *before)
                    status_is_unsynced(cluster, before) != status_is_unsynced(cluster, facts);
     if (is_news || is_requesting) group_review_soon(cluster);
     member_reports_on_facts(cluster);
+    /* The replies show a newer value, which this node now takes. */
+    if (before->set_aside_count != facts->set_aside_count)
+        PEERS_EACH(cluster, peer) status_ask(cluster, peer, 0);
 }
 
 void group_on_configure(struct cluster *cluster)
@@ -323,9 +327,10 @@ void group_on_peer(struct cluster *cluster, struct peer *peer)
 
 void group_on_peer_restarted(struct cluster *cluster, struct peer *peer)
 {
-    peer->is_downgraded = false;
+    peer->is_downgraded = peer->is_proved = false;
     memory_free(peer->group.name);
     peer->group = (struct group_peer){ .silent_ms = peer->group.silent_ms,
+                                       .is_succeeded = peer->group.is_succeeded,
                                        .is_removed = peer->group.is_removed };
     group_on_peer(cluster, peer);
     group_review_soon(cluster);

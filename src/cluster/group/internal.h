@@ -8,6 +8,7 @@
  *   founding.c   switching on;  ending.c: learning of an end that was not committed here
  *   rescue.c     going on when most voters are gone
  *   survey.c     the leader's look at all nodes: members, voters and the phase
+ *   succession.c successors, and the removal of dead members
  *   switch.c     entering and leaving a group; committed values take effect
  *   apply.c      the view (roles, slots, epochs) from the metadata
  *   modes.c      the rows of struct mode
@@ -40,6 +41,12 @@ struct draft {
     bool has_changed;
 };
 
+static inline struct metadata *draft_edit(struct draft *draft)
+{
+    if (draft->metadata == NULL) draft->metadata = metadata_clone(draft->base);
+    return draft->metadata;
+}
+
 /* --- peers.c --- */
 static inline bool group_is_active(const struct group *group)
 {
@@ -63,6 +70,10 @@ void group_review_at(struct cluster *cluster, time_ms due_ms); /* at the latest 
 void group_send(struct cluster *cluster, struct peer *peer, struct group_message *message);
 void group_send_value(struct cluster *cluster, struct peer *peer, struct consensus_value *value);
 bool group_peer_is_silent(const struct cluster *cluster, const struct peer *peer);
+/* After so long a dead member is removed. */
+time_ms group_removal_ms(const struct cluster *cluster);
+/* It is suspected, and nothing was heard of it for so long in this run. */
+bool group_peer_is_dead(const struct cluster *cluster, const struct peer *peer, time_ms for_ms);
 /* The process that has the voter's store; NULL if there is none, as far as is known. */
 struct peer *group_find_voter(const struct cluster *cluster, const struct voter_identity *voter);
 bool group_peer_is_incapable(const struct cluster *cluster, const struct peer *peer);
@@ -103,6 +114,8 @@ uint64_t status_digest_of_metadata(const struct metadata *metadata);
 
 /* --- names.c --- */
 void names_review(struct cluster *cluster);
+/* A member that this node has succeeded is not removed yet. */
+bool names_has_predecessor(const struct cluster *cluster);
 /* The name of the process that runs now; empty if it has shown none. */
 const char *group_peer_name(const struct cluster *cluster, const struct peer *peer);
 /* The member that has this name and no successor; NULL if there is none. */
@@ -209,8 +222,14 @@ void ending_on_message(struct cluster *cluster, struct peer *sender,
                        const struct group_message *message);
 void ending_review(struct cluster *cluster);
 
-/* --- survey.c and leader.c --- */
-struct metadata *draft_edit(struct draft *draft);
+/* --- succession.c, survey.c and leader.c --- */
+/* False if a member that is not gone has the name of this applicant. */
+bool succession_allows(struct cluster *cluster, const struct metadata *metadata, struct peer *peer);
+/* Marks the member with its name as succeeded, if any. Returns the shard to join, or NULL. */
+struct metadata_shard *succession_begin(struct cluster *cluster, struct metadata *metadata,
+                                        const struct peer *peer);
+void succession_survey(struct cluster *cluster, struct draft *draft);
+void succession_review(struct cluster *cluster); /* on every node */
 void survey_members(struct cluster *cluster, struct draft *draft);
 void survey_phase(struct cluster *cluster, struct draft *draft);
 /* The voters for these metadata, which differ from `config` by at most one safe step. */

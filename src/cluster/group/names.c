@@ -39,7 +39,8 @@ static bool is_fresh_with_name(const struct cluster *cluster, const struct peer 
 {
     const struct peer_name *its = peer->group.name;
     if (its == NULL || peer->is_member || !its->has_my_cluster_name) return false;
-    return group_peer_says(cluster, peer, GROUP_IS_APPLICANT) && strcmp(its->text, name) == 0 &&
+    if (cluster->options.requires_proof && !peer->is_proved) return false;
+    return group_peer_says(cluster, peer, GROUP_IS_FRESH) && strcmp(its->text, name) == 0 &&
            !group_peer_is_silent(cluster, peer);
 }
 
@@ -97,6 +98,17 @@ struct peer *group_find_successor(const struct cluster *cluster,
 bool group_member_is_gone(const struct cluster *cluster, const struct metadata_member *member)
 {
     return member->is_succeeded || group_find_successor(cluster, member) != NULL;
+}
+
+bool names_has_predecessor(const struct cluster *cluster)
+{
+    const struct metadata *metadata = cluster->group->committed.metadata;
+    for (size_t i = 0; metadata != NULL && i < metadata->member_count; i++) {
+        const struct metadata_member *member = &metadata->members[i];
+        if (member->is_succeeded && group_find_successor(cluster, member) == cluster->me)
+            return true;
+    }
+    return false;
 }
 
 /* An idle member says nothing for seconds, so one whose name is claimed is asked. */

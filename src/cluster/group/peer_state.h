@@ -24,6 +24,7 @@ struct group_peer {
     time_ms silent_ms;        /* a voter: since when it is suspected; 0: it is not */
     time_ms relayed_ms;       /* when it was last sent a whole value unasked */
     time_ms lease_asked_ms;   /* the unanswered GROUP_LEASE_ASK; 0: none */
+    bool is_succeeded;        /* as the metadata say; this one outlasts a restart */
     bool is_removed;          /* from the members; it is kept only as the primary of this node */
 };
 

@@ -2,6 +2,8 @@
  * plain reads of the group's state that all its rules use. */
 #include "cluster/group/internal.h"
 
+#define REMOVAL_MS 600000
+
 /* --- this node --- */
 
 struct voter_identity group_identity(const struct cluster *cluster)
@@ -170,6 +172,20 @@ bool group_peer_is_silent(const struct cluster *cluster, const struct peer *peer
     if (since_ms == 0) return false;
     since_ms = MAX(MAX(since_ms, peer->answered_ms), cluster->heartbeats.awake_ms);
     return cluster->now_ms - since_ms > group_silence_ms(cluster) / 2;
+}
+
+time_ms group_removal_ms(const struct cluster *cluster)
+{
+    time_ms wanted_ms = cluster->options.removal_timeout_ms;
+    return wanted_ms > 0 ? wanted_ms : REMOVAL_MS;
+}
+
+bool group_peer_is_dead(const struct cluster *cluster, const struct peer *peer, time_ms for_ms)
+{
+    if (peer == cluster->me || (peer_is_healthy(peer) && peer_is_placed(peer))) return false;
+    time_ms heard_ms = MAX(MAX(peer->data_received_ms, peer->answered_ms), peer->created_ms);
+    if (cluster->now_ms - MAX(heard_ms, cluster->group->began_ms) < for_ms) return false;
+    return group_peer_is_silent(cluster, peer);
 }
 
 struct peer *group_find_voter(const struct cluster *cluster, const struct voter_identity *voter)

@@ -117,6 +117,9 @@ struct group {
     bool is_quorum_loss_logged;
     struct rescue rescue;
 
+    unsigned set_aside_awaited; /* the count that the last CLUSTER_SET_ASIDE leads to; 0: none */
+    bool is_name_refused;       /* another member has this node's name; that is logged */
+
     uint16_t told_flags; /* of the status that all were last told */
     bool is_applicant, knows_incapable;
     bool has_said_yes; /* to the group that it is prepared for; that is final */

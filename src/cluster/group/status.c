@@ -8,7 +8,7 @@
 /* A change of these is told to all at once. */
 #define FLAGS_FOR_ALL                                                                              \
     (GROUP_SAYS_YES | GROUP_SAYS_NO | GROUP_IS_WITNESS | GROUP_IS_SELF_FORMED |                    \
-     GROUP_IS_STOPPING | GROUP_IS_APPLICANT)
+     GROUP_IS_STOPPING | GROUP_IS_APPLICANT | GROUP_IS_FRESH)
 /* A change of these is told to the voters. */
 #define FLAGS_FOR_VOTERS (GROUP_IS_READY | GROUP_KNOWS_INCAPABLE | GROUP_IS_RESETTING)
 
@@ -126,6 +126,16 @@ static bool has_leader(const struct cluster *cluster)
     return leader != NULL && group_find_voter(cluster, leader) != NULL;
 }
 
+/* A node that was removed has set its data aside before it has accepted that (core.c). */
+static bool is_fresh(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    if (cluster->options.member_name[0] == 0) return false;
+    if (group->is_applicant) return cluster->positions.has_facts && !cluster->facts.has_keys;
+    return group->standing == STANDING_IN && group_metadata(cluster) != NULL &&
+           !cluster->me->is_member;
+}
+
 static uint16_t own_flags(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -141,6 +151,7 @@ static uint16_t own_flags(const struct cluster *cluster)
     if (status_is_unsynced(cluster, &cluster->facts)) flags |= GROUP_IS_UNSYNCED;
     if (group->is_applicant) flags |= GROUP_IS_APPLICANT;
     if (peer_is_replica(cluster->me)) flags |= GROUP_IS_REPLICA;
+    if (is_fresh(cluster)) flags |= GROUP_IS_FRESH;
     if (has_leader(cluster)) flags |= GROUP_HAS_LEADER;
     return (uint16_t)flags;
 }

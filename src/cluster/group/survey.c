@@ -4,12 +4,6 @@
 
 #define PREPARING_MS 1000 /* doubles with each cancellation, in case a disk is that slow */
 
-struct metadata *draft_edit(struct draft *draft)
-{
-    if (draft->metadata == NULL) draft->metadata = metadata_clone(draft->base);
-    return draft->metadata;
-}
-
 static const struct metadata *draft_read(const struct draft *draft)
 {
     return draft->metadata != NULL ? draft->metadata : draft->base;
@@ -36,10 +30,11 @@ static struct metadata_shard *find_shard_to_join(const struct metadata *metadata
 }
 
 static void place(struct cluster *cluster, struct draft *draft, struct metadata_member *member,
-                  const struct peer *peer)
+                  const struct peer *peer, struct metadata_shard *inherited)
 {
     struct metadata *metadata = draft->metadata;
-    struct metadata_shard *shard = find_shard_to_join(metadata, peer);
+    struct metadata_shard *shard =
+        inherited != NULL ? inherited : find_shard_to_join(metadata, peer);
     if (shard != NULL) {
         member->shard = (uint16_t)(shard - metadata->shards);
         shard->revision = draft->context.version;
@@ -54,7 +49,7 @@ static void place(struct cluster *cluster, struct draft *draft, struct metadata_
     }
 }
 
-static void admit(struct cluster *cluster, struct draft *draft, const struct peer *peer)
+static void admit(struct cluster *cluster, struct draft *draft, struct peer *peer)
 {
     const struct group_status *status = &peer->group.status;
     bool is_back = status->standing == STANDING_IN && peer->group.version >= group_version(cluster);
@@ -65,10 +60,12 @@ static void admit(struct cluster *cluster, struct draft *draft, const struct pee
     if (!is_back && (status->flags & GROUP_IS_REPLICA) && !find_shard_to_join(metadata, peer))
         return;
     if (metadata->member_count == METADATA_MEMBERS_MAX) return;
+    if (!succession_allows(cluster, metadata, peer)) return;
+    struct metadata_shard *inherited = succession_begin(cluster, draft_edit(draft), peer);
     struct voter_identity identity = { peer->id, status->store_id };
     struct metadata_member *member = metadata_add_member(draft_edit(draft), &identity);
     names_give(draft->metadata, member, group_peer_name(cluster, peer));
-    place(cluster, draft, member, peer);
+    place(cluster, draft, member, peer, inherited);
     draft->metadata->members_revision = draft->context.version;
     draft->has_changed = true;
     cluster_emit(cluster, EVENT_MEMBER_ADMITTED, .node = event_peer(peer));
@@ -102,6 +99,7 @@ static void update_name(const struct cluster *cluster, struct draft *draft, cons
     const struct metadata_member *member = metadata_find_member(draft_read(draft), &peer->id);
     const char *name = group_peer_name(cluster, peer);
     if (member == NULL || strcmp(member->name, name) == 0) return;
+    if (member->name[0] == 0 && names_find_holder(draft_read(draft), name) != NULL) return;
     struct metadata *metadata = draft_edit(draft);
     draft->has_changed |= names_give(metadata, metadata_find_member(metadata, &peer->id), name);
 }
@@ -125,6 +123,7 @@ void survey_members(struct cluster *cluster, struct draft *draft)
             replace_store(cluster, draft, peer);
         update_name(cluster, draft, peer);
     }
+    succession_survey(cluster, draft);
 }
 
 /* --- the phase --- */
@@ -246,7 +245,7 @@ static struct voter_prospect prospect_of(const struct cluster *cluster,
     bool is_voter = voter_config_find(config, &member->identity) >= 0;
     time_ms silent_ms = peer->group.silent_ms != 0 ? cluster->now_ms - peer->group.silent_ms : 0;
     /* Another node at its address has most likely replaced it, as a pod without a disk does. */
-    bool may_return = is_voter && !(peer->flags & NODE_NOADDR);
+    bool may_return = is_voter && !(peer->flags & NODE_NOADDR) && !member->is_succeeded;
     bool is_excused = may_return && !is_urgent && silent_ms < (time_ms)config->silence_ms * 5 / 2;
     if ((prospect.is_silent && !is_excused) || is_being_removed(cluster, &peer->id))
         return prospect;

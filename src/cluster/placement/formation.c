@@ -296,7 +296,7 @@ static void show_host(struct cluster *cluster)
     const char *ip = cluster->options.announced.ip;
     if (ip[0] == 0) ip = cluster->me->address.ip;
     ensure(sizeof(agreement->host) == ADDRESS_IP_SIZE);
-    memcpy(agreement->host, ip, ADDRESS_IP_SIZE);
+    plan_name_host(agreement->host, ip, cluster->options.zone);
 }
 
 static void emit_phase(struct cluster *cluster)

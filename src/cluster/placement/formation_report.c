@@ -113,21 +113,13 @@ static void print_peers(const struct cluster *cluster, struct report *report)
 
 /* --- seeds --- */
 
-/* A name may resolve to an unused address beside one that answers, such as ::1 for localhost. */
 static bool is_worth_naming(const struct cluster *cluster, const struct seed_probe *probe,
                             enum seed_state state)
 {
-    const struct seeds *seeds = &cluster->formation.seeds;
     if (seeds_state(cluster, probe) != state) return false;
     if (probe->is_guess && state < SEED_SILENT) return false; /* its seed is named already */
     if (state != SEED_REFUSES && state != SEED_UNREACHABLE) return true;
-    bool is_ipv6 = strchr(probe->address.ip, ':') != NULL;
-    for (size_t i = 0; i < seeds->probe_count; i++) {
-        const struct seed_probe *other = &seeds->probes[i];
-        if (other->seed_index != probe->seed_index || other->state < SEED_SILENT) continue;
-        if ((strchr(other->address.ip, ':') != NULL) != is_ipv6) return false;
-    }
-    return true;
+    return !seeds_is_other_family(cluster, probe);
 }
 
 static void print_seeds_in(const struct cluster *cluster, struct report *report,
@@ -237,6 +229,8 @@ static void print_open(const struct cluster *cluster, struct report *report)
         buffer_append_text(&report->text, "; a node that owns slots has connected to this "
                                           "address");
     print_seeds(cluster, report);
+    if (found >= wanted && agreement->phase < FORMATION_LOCKED && seeds_hold_named_node(cluster))
+        buffer_append_text(&report->text, "; with cluster-member-name, every seed must answer");
 }
 
 static void print_reason(const struct cluster *cluster, struct report *report)

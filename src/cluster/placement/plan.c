@@ -4,12 +4,21 @@
  * (the primaries) lie on as many hosts as there are; replicas take the first that is left on a
  * host that their shard does not use yet. Greed can leave the last shard with a node of a host it
  * has already, where an exchange with another shard would serve both; mending makes every such
- * exchange that lowers the number of pairs that share shard and host, until there is none. */
+ * exchange that lowers the number of pairs that share shard and host, until there is none.
+ *
+ * Zones are dealt and mended in the same way, and count before hosts. Earlier releases know no
+ * zones, and every member must find the same plan. So a zone travels in the text of the host, which
+ * they only compare, and counts only if all members name one, which such a release never does. */
 #include "base/ensure.h"
+#include "base/hash.h"
 #include "base/memory.h"
 #include "cluster/placement/plan.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+
+/* "z", the hash of the zone, "/" and the hash of the IP address, in 16 hex digits each. */
+#define ZONE_SIZE (1 + 16 + 1)
 
 uint32_t plan_size(const struct plan_shape *shape)
 {
@@ -60,17 +69,41 @@ void plan_slots(uint32_t shards, uint32_t shard, unsigned *first, unsigned *last
     *last = (unsigned)high - 1;
 }
 
+static unsigned long long hash_text(const char *text)
+{
+    return hash_bytes(&(struct hash_key){ { 0 } }, bytes_text(text));
+}
+
+void plan_name_host(char host[ADDRESS_IP_SIZE], const char *ip, const char *zone)
+{
+    memset(host, 0, ADDRESS_IP_SIZE);
+    if (zone[0] == 0)
+        (void)snprintf(host, ADDRESS_IP_SIZE, "%s", ip);
+    else
+        (void)snprintf(host, ADDRESS_IP_SIZE, "z%016llx/%016llx", hash_text(zone), hash_text(ip));
+}
+
+static bool all_name_zones(const struct formation_member *members, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (members[i].host[0] != 'z' || members[i].host[ZONE_SIZE - 1] != '/') return false;
+    return true;
+}
+
 /* A member on its way to a place. */
 struct card {
     uint32_t member;
     uint32_t host;  /* hosts numbered in the order of their text */
     uint32_t round; /* how many members of the same host come before it */
+    uint32_t zone;  /* numbered likewise; 0 for all if zones do not count */
+    uint32_t turn;  /* how many members of the same zone are dealt before it */
 };
 
 struct deal {
     struct card *cards; /* owned; in the order in which they are dealt */
     uint32_t count;
     uint32_t host_count;
+    uint32_t zone_weight; /* more than all shared hosts of two shards; 0: zones do not count */
 };
 
 struct host_entry {
@@ -94,6 +127,23 @@ static int compare_cards(const void *a, const void *b)
     return left->host < right->host ? -1 : left->host > right->host;
 }
 
+static int compare_turns(const void *a, const void *b)
+{
+    const struct card *left = a;
+    const struct card *right = b;
+    if (left->turn != right->turn) return left->turn < right->turn ? -1 : 1;
+    return left->zone < right->zone ? -1 : left->zone > right->zone;
+}
+
+/* Takes a card of each zone in turn, and keeps the order within a zone. */
+static void alternate_zones(struct deal *deal)
+{
+    uint32_t *turns = memory_alloc_zero(deal->count * sizeof(*turns));
+    for (uint32_t i = 0; i < deal->count; i++) deal->cards[i].turn = turns[deal->cards[i].zone]++;
+    qsort(deal->cards, deal->count, sizeof(*deal->cards), compare_turns);
+    memory_free(turns);
+}
+
 static void deal_init(struct deal *deal, const struct formation_member *members, uint32_t count)
 {
     ensure(count > 0);
@@ -102,14 +152,19 @@ static void deal_init(struct deal *deal, const struct formation_member *members,
     qsort(entries, count, sizeof(*entries), compare_hosts);
 
     *deal = (struct deal){ .cards = memory_alloc(count * sizeof(struct card)), .count = count };
-    uint32_t round = 0;
+    uint32_t round = 0, zone = 0;
+    bool has_zones = all_name_zones(members, count);
     for (uint32_t i = 0; i < count; i++) {
         bool is_new_host = i == 0 || strcmp(entries[i - 1].member->host, entries[i].member->host);
         round = is_new_host ? 0 : round + 1;
         if (is_new_host) deal->host_count++;
-        deal->cards[i] = (struct card){ entries[i].index, deal->host_count - 1, round };
+        if (has_zones && i > 0)
+            zone += memcmp(entries[i - 1].member->host, entries[i].member->host, ZONE_SIZE) != 0;
+        deal->cards[i] = (struct card){ entries[i].index, deal->host_count - 1, round, zone, 0 };
     }
     qsort(deal->cards, count, sizeof(*deal->cards), compare_cards);
+    if (has_zones) alternate_zones(deal);
+    deal->zone_weight = zone > 0 ? 2 * count : 0;
     memory_free(entries);
 }
 
@@ -121,15 +176,17 @@ struct seating {
     uint32_t size; /* nodes in a shard */
 };
 
-/* How many of the first `filled` nodes of a shard share this host, the one at `except` left out. */
+/* How many of the first `filled` nodes of a shard share the host of this card, and with more
+ * weight its zone; the one at `except` is left out. */
 static uint32_t seating_clashes(const struct seating *seating, uint32_t shard, uint32_t filled,
-                                uint32_t except, uint32_t host)
+                                uint32_t except, const struct card *card)
 {
     ensure(filled <= seating->size);
     uint32_t clashes = 0;
     for (uint32_t i = 0; i < filled; i++) {
-        uint32_t card = seating->seats[shard * seating->size + i];
-        if (i != except && seating->deal->cards[card].host == host) clashes++;
+        const struct card *other = &seating->deal->cards[seating->seats[shard * seating->size + i]];
+        if (i != except && other->host == card->host) clashes++;
+        if (i != except && other->zone == card->zone) clashes += seating->deal->zone_weight;
     }
     return clashes;
 }
@@ -141,8 +198,8 @@ static uint32_t seating_pick(const struct seating *seating, uint32_t shard, uint
     uint32_t best_clashes = UINT32_MAX;
     for (uint32_t card = seating->shards; card < seating->deal->count; card++) {
         if (is_taken[card]) continue;
-        uint32_t host = seating->deal->cards[card].host;
-        uint32_t clashes = seating_clashes(seating, shard, filled, UINT32_MAX, host);
+        const struct card *at = &seating->deal->cards[card];
+        uint32_t clashes = seating_clashes(seating, shard, filled, UINT32_MAX, at);
         if (clashes >= best_clashes) continue;
         best = card;
         best_clashes = clashes;
@@ -176,18 +233,18 @@ static bool seating_mend(struct seating *seating, uint32_t seat)
     uint32_t size = seating->size;
     const struct card *cards = seating->deal->cards;
     uint32_t shard = seat / size;
-    uint32_t host = cards[seating->seats[seat]].host;
-    uint32_t clashes = seating_clashes(seating, shard, size, seat % size, host);
+    const struct card *mine = &cards[seating->seats[seat]];
+    uint32_t clashes = seating_clashes(seating, shard, size, seat % size, mine);
     if (clashes == 0) return false;
 
     for (uint32_t other = 0; other < seating->deal->count; other++) {
         if (other % size == 0 || other / size == shard) continue;
         uint32_t other_shard = other / size;
-        uint32_t other_host = cards[seating->seats[other]].host;
+        const struct card *theirs = &cards[seating->seats[other]];
         uint32_t now = clashes +
-                       seating_clashes(seating, other_shard, size, other % size, other_host);
-        uint32_t then = seating_clashes(seating, shard, size, seat % size, other_host) +
-                        seating_clashes(seating, other_shard, size, other % size, host);
+                       seating_clashes(seating, other_shard, size, other % size, theirs);
+        uint32_t then = seating_clashes(seating, shard, size, seat % size, theirs) +
+                        seating_clashes(seating, other_shard, size, other % size, mine);
         if (then >= now) continue;
         uint32_t card = seating->seats[seat];
         seating->seats[seat] = seating->seats[other];

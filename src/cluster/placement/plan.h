@@ -20,13 +20,17 @@ bool plan_shape_equal(const struct plan_shape *a, const struct plan_shape *b);
 uint64_t plan_number(const struct plan_shape *shape, uint32_t round,
                      const struct formation_member *members);
 
+/* What a member says of its place in its lock: its IP address, or its zone and host. */
+void plan_name_host(char host[ADDRESS_IP_SIZE], const char *ip, const char *zone);
+
 struct plan_place {
     uint32_t shard;
     bool is_primary;
 };
 
 /* One place for each of the plan_size members (sorted by id): primaries first spread over hosts,
- * then replicas on other hosts than the nodes of their shard, as far as the hosts allow. */
+ * then replicas on other hosts than the nodes of their shard, as far as the hosts allow. If all
+ * members name a zone, they are spread over zones first. */
 void plan_make(const struct plan_shape *shape, const struct formation_member *members,
                struct plan_place *places);
 /* The slots of a shard: even ranges, as valkey-cli --cluster create gives them. */

@@ -112,9 +112,9 @@ static bool is_found_elsewhere(const struct cluster *cluster, const struct seed_
 
 /* --- trying --- */
 
-/* A member needs its seeds when it has lost all peers. It also tries them for a while when it has
- * found another node at a member's address: that node may have lost its files, and would otherwise
- * form a second cluster with others like it. */
+/* A member needs its seeds when it has lost all peers, or most voters. It also tries them for a
+ * while when it has found another node at a member's address: that node may have lost its files,
+ * and would otherwise form a second cluster with others like it. */
 static bool member_needs_seeds(struct cluster *cluster)
 {
     struct seeds *seeds = &cluster->formation.seeds;
@@ -130,7 +130,9 @@ static bool member_needs_seeds(struct cluster *cluster)
     if (addressless > seeds->addressless_count)
         seeds->search_until_ms = cluster->now_ms + SEARCH_MS;
     seeds->addressless_count = addressless;
-    return !has_company || cluster->now_ms < seeds->search_until_ms;
+    bool lacks_quorum =
+        cluster->mode->kind == MODE_CONSENSUS && !cluster->mode->can_resume(cluster);
+    return !has_company || lacks_quorum || cluster->now_ms < seeds->search_until_ms;
 }
 
 static bool needs_seeds(struct cluster *cluster)
@@ -387,6 +389,34 @@ enum seed_state seeds_state(const struct cluster *cluster, const struct seed_pro
     return probe->state == SEED_CONNECTING && is_given_up ? SEED_UNREACHABLE : probe->state;
 }
 
+/* A name may resolve to an unused address beside one that answers, such as ::1 for localhost. */
+bool seeds_is_other_family(const struct cluster *cluster, const struct seed_probe *probe)
+{
+    const struct seeds *seeds = &cluster->formation.seeds;
+    bool is_ipv6 = strchr(probe->address.ip, ':') != NULL;
+    for (size_t i = 0; i < seeds->probe_count; i++) {
+        const struct seed_probe *other = &seeds->probes[i];
+        if (other->seed_index != probe->seed_index || other->state < SEED_SILENT) continue;
+        if ((strchr(other->address.ip, ':') != NULL) != is_ipv6) return true;
+    }
+    return false;
+}
+
+/* Named nodes restart without their files. Enough of them would form a second cluster while the
+ * member that has the data is down or cut off for a moment. */
+bool seeds_hold_named_node(const struct cluster *cluster)
+{
+    const struct seeds *seeds = &cluster->formation.seeds;
+    if (cluster->options.member_name[0] == 0 || IS_PLANTED(cluster, PLANT_NAMED_FORMS_EARLY))
+        return false;
+    for (size_t i = 0; i < seeds->probe_count; i++) {
+        const struct seed_probe *probe = &seeds->probes[i];
+        if (probe->is_guess || seeds_state(cluster, probe) > SEED_OTHER_SECRET) continue;
+        if (!seeds_is_other_family(cluster, probe)) return true;
+    }
+    return false;
+}
+
 bool seeds_may_hide_member(const struct cluster *cluster)
 {
     const struct seeds *seeds = &cluster->formation.seeds;
@@ -397,5 +427,5 @@ bool seeds_may_hide_member(const struct cluster *cluster)
         if (state == SEED_RESOLVING || state == SEED_CONNECTING) return true;
         if (state == SEED_NO_BUS || state == SEED_SILENT || state == SEED_OTHER_SECRET) return true;
     }
-    return false;
+    return seeds_hold_named_node(cluster);
 }

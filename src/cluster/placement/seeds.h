@@ -65,6 +65,10 @@ bool seeds_on_answer(struct cluster *cluster, const struct peer *peer,
                      const struct cluster_message *message);
 /* The state of a probe, with the time that it has had to answer taken into account. */
 enum seed_state seeds_state(const struct cluster *cluster, const struct seed_probe *probe);
+/* Whether its seed has answered at an address of the other IP version. */
+bool seeds_is_other_family(const struct cluster *cluster, const struct seed_probe *probe);
+/* Whether this node has a cluster-member-name, and an address of a seed has not answered. */
+bool seeds_hold_named_node(const struct cluster *cluster);
 /* Whether some seed may be a member of a cluster and has not said so yet. */
 bool seeds_may_hide_member(const struct cluster *cluster);
 

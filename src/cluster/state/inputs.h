@@ -64,6 +64,8 @@ enum cluster_plant {
     /* Rescue. */
     PLANT_RESCUE_BY_SOME,   /* a rescuer does not wait for members that it cannot reach */
     PLANT_HEARING_THE_GONE, /* a node that has voted for a rescue takes a value from before it */
+    /* Names. */
+    PLANT_NAMED_FORMS_EARLY, /* a named node forms although a seed has not answered */
 };
 
 /* Everything may change at run time through cluster_configure. */
@@ -86,6 +88,7 @@ struct cluster_options {
     bool rebalances;         /* cluster-rebalance */
     bool has_secret;         /* cluster-secret is set, required or not */
     bool has_password;       /* clients must authenticate */
+    bool requires_proof;     /* and it can be proved on the bus: gossip/admission.c */
     bool skips_random_ping;  /* tests: only what is due is pinged, */
     bool skips_reconnection; /* and a link that is down stays down */
 
@@ -151,6 +154,7 @@ struct cluster_facts {
     bool has_unfinished_writes; /* nor is it while MIGRATE runs, or replies are withheld */
     bool wants_successor;       /* a replica shall take over at this offset, to undo that script */
     bool gives_slots;           /* another node may have taken slots, with permission */
+    unsigned set_aside_count;   /* rises when a CLUSTER_SET_ASIDE is done */
     unsigned replicas_online;   /* primary */
     bool has_successor;         /* primary: an eligible replica sends acknowledgements */
     uint64_t successor_offset;  /* the highest offset that such a replica acknowledged */
@@ -181,6 +185,7 @@ enum cluster_event_type {
     CLUSTER_METADATA_SAVED, /* the oldest CLUSTER_SAVE_METADATA has ended: has_failed */
     CLUSTER_KEYS_CHECKED,   /* has_keys: in one of those slots, or a script is half done */
     CLUSTER_LOAD_MEASURED,  /* load */
+    CLUSTER_LINK_PROVED,    /* link: a round for the secret or the password has succeeded */
 };
 
 struct cluster_event {

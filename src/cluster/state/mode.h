@@ -54,6 +54,7 @@ struct mode {
 struct group_terms {
     time_ms silence_ms;    /* the heartbeat timeout of all members */
     uint64_t tenure_token; /* for this primary's heartbeats; 0: it has no tenure */
+    bool may_be_removed;   /* this replica has restarted, and may no longer be a member */
     bool may_be_promoted;  /* a commit may make this replica the primary at any moment */
     bool is_recovery;      /* its shard has no primary left, and all its other nodes are heard */
     bool accepts_loss;     /* cluster-accept-loss, as it holds for the cluster */

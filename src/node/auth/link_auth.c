@@ -196,3 +196,18 @@ void secret_prove_password(struct node *node, struct link *link)
     auth_begin(&secret->password, password_for(node, secret), &out);
     send_buffer(node, link, &out);
 }
+
+void secret_offer_password(struct node *node, struct link *link)
+{
+    if (node->config->requirepass.size == 0 || !link->takes_logins) return;
+    if (link->secret == NULL || link->secret->password.phase == AUTH_IDLE)
+        secret_prove_password(node, link);
+}
+
+/* This is asked for every message, so a password that has changed since the round still counts. */
+bool secret_admits(struct node *node, struct link *link)
+{
+    if (link->names.is_tls) return true; /* the bus always demands a certificate */
+    if (link->secret == NULL) return false;
+    return link->secret->password.is_proved || secret_proved(node, link, AUTH_BY_SECRET) != NULL;
+}

@@ -71,6 +71,10 @@ struct auth *secret_proved(struct node *node, struct link *link, enum auth_kind 
 bool secret_is_proving(const struct node *node, const struct link *link);
 /* Starts a round for requirepass on an outbound link, whose peer must have EIR_CAN_LOGIN. */
 void secret_prove_password(struct node *node, struct link *link);
+/* The same, if there is a password and no such round is running. */
+void secret_offer_password(struct node *node, struct link *link);
+/* Whether the other end has proved the secret, the password or a certificate. */
+bool secret_admits(struct node *node, struct link *link);
 
 extern const struct service secret_service;
 

@@ -183,6 +183,12 @@ static void bus_check_keys(struct node *node, const struct slot_set *slots)
     bus_step(node, &event);
 }
 
+static void bus_prove(struct node *node, const struct cluster_effect *effect)
+{
+    struct link *link = number_map_find(&node->bus->bus_links, effect->link);
+    if (link != NULL && node_link_is_open_bus(link)) secret_offer_password(node, link);
+}
+
 /* The core or a client waits for the outcome of these, even if nodes.conf cannot be saved. */
 static bool is_awaited(const struct cluster_effect *effect)
 {
@@ -196,10 +202,12 @@ static void bus_perform_one(struct node *node, struct cluster_effect *effect)
     case CLUSTER_SAVE:
     case CLUSTER_CHECK_KEYS: break; /* done by the caller */
     case CLUSTER_MEASURE_LOAD:
+    case CLUSTER_SET_ASIDE:
     case CLUSTER_EXPORT_SLOTS: services_take_effect(node, effect); break;
     case CLUSTER_SEND: bus_send(node, effect); break;
     case CLUSTER_CONNECT: bus_connect(node, effect); break;
     case CLUSTER_CLOSE: bus_close(node, effect); break;
+    case CLUSTER_PROVE: bus_prove(node, effect); break;
     case CLUSTER_RESPOND: bus_hand_to_responder(node, effect); break;
     case CLUSTER_RESOLVE: bus_resolve(node, effect); break;
     case CLUSTER_FOLLOW:
@@ -351,9 +359,19 @@ static void bus_accept(struct node *node, struct link *link)
     number_list_add(&node->bus->accepted, link->number);
 }
 
+/* ACL commands change the default user without a change of the configuration. */
+static void bus_watch_password(struct node *node)
+{
+    if (node->bus->has_password == options_has_password(node)) return;
+    node->bus->has_password = !node->bus->has_password;
+    options_apply(node, CONFIG_AREA_CLUSTER);
+}
+
 /* Accepting happens between turns, where effects have nowhere to go: the core hears of it now. */
 static void bus_take_accepted(struct node *node)
 {
+    /* A password counts for the very next node that asks to join. */
+    if (node->bus->accepted.count > 0) bus_watch_password(node);
     for (size_t i = 0; i < node->bus->accepted.count; i++) {
         struct link *link = node_link_find(node, node->bus->accepted.items[i]);
         if (link != NULL) bus_link_up(node, link, true);
@@ -438,6 +456,7 @@ static bool bus_message(struct node *node, connection_number number,
     struct cluster_event event = bus_event(node, CLUSTER_RECEIVED);
     event.link = link->bus_link;
     event.message = message;
+    event.is_proved = secret_admits(node, link);
     event.remote_ip = link->names.remote_ip;
     event.local_ip = link->names.local_ip;
     bus_step(node, &event);
@@ -481,9 +500,18 @@ static bool bus_admit(struct node *node, struct link *link, struct bytes bytes,
     if (!secret_blocks(node, link) && !auth_is_message(bytes))
         return message == NULL || bus_message(node, link->number, message);
     if (message != NULL) message_destroy(message);
-    if (secret_receive(node, link, bytes)) return bus_catch_up(node, link);
-    bus_cut(node, link);
-    return false;
+    bool was_proved = secret_admits(node, link);
+    if (!secret_receive(node, link, bytes)) {
+        bus_cut(node, link);
+        return false;
+    }
+    if (was_proved || !secret_admits(node, link)) return bus_catch_up(node, link);
+    connection_number number = link->number;
+    struct cluster_event event = bus_event(node, CLUSTER_LINK_PROVED);
+    event.link = link->bus_link;
+    bus_step(node, &event);
+    link = node_link_find(node, number);
+    return link != NULL && bus_catch_up(node, link);
 }
 
 /* Here and not where a message is added: closing steps the core, whose effects are then running. */
@@ -499,14 +527,6 @@ static void bus_cut_backlogs(struct node *node)
         node->traffic.bus_links_over_output++;
         bus_cut(node, link);
     }
-}
-
-/* ACL commands change the default user without a change of the configuration. */
-static void bus_watch_password(struct node *node)
-{
-    if (node->bus->has_password == options_has_password(node)) return;
-    node->bus->has_password = !node->bus->has_password;
-    options_apply(node, CONFIG_AREA_CLUSTER);
 }
 
 /* Closes links over cluster-link-sendbuf-limit. Has links prove the secret, and closes those that

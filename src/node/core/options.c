@@ -194,6 +194,7 @@ void options_cluster(const struct node *node, struct cluster_options *options,
         .syncs_every_write = config->appendonly && config->appendfsync == CONFIG_FSYNC_ALWAYS,
         .skips_random_ping = node->debug->skips_random_ping,
         .skips_reconnection = node->debug->skips_reconnection,
+        .removal_timeout_ms = node->debug->removal_timeout_ms,
         .node_timeout_ms = config->cluster_node_timeout_ms,
         .silence_timeout_ms = config->cluster_silence_timeout_ms,
         .manual_failover_timeout_ms = config->cluster_manual_failover_timeout_ms,
@@ -218,6 +219,8 @@ void options_cluster(const struct node *node, struct cluster_options *options,
         .seeds = seeds,
         .seed_count = config->cluster_seeds.count,
     };
+    options->requires_proof =
+        options->has_password && (options->has_secret || config->requirepass.size > 0);
     options_announced(config, options);
     copy_text(options->name, sizeof(options->name), config->cluster_name);
     copy_text(options->member_name, sizeof(options->member_name), config->cluster_member_name);

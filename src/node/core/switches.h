@@ -20,8 +20,9 @@ struct debug_switches {
     bool prevents_slot_failover;
     bool TEST_FIELD(slot_iterators_miss); /* a planted bug: only the simulator sets it */
     int64_t dropped_type;
-    time_ms peak_kept_ms;  /* how long a client's output peak is kept; 0: default */
-    size_t list_plain_min; /* value_rules; 0: none */
+    time_ms removal_timeout_ms; /* of a dead member; 0: default */
+    time_ms peak_kept_ms;       /* how long a client's output peak is kept; 0: default */
+    size_t list_plain_min;      /* value_rules; 0: none */
 };
 
 #endif

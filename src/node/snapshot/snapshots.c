@@ -76,16 +76,16 @@ static void snapshots_init(struct node *node)
 
 /* ---- saving ------------------------------------------------------------------------------- */
 
-static bool save_to_disk(struct node *node)
+enum err snapshots_save_as(struct node *node, const char *name)
 {
     struct snapshot_options options;
     snapshots_describe(node, &options);
     test_delay_saving(node, &options);
     struct snapshot_error error = { .reason = "" };
-    enum err err = snapshot_save(node->options.disk, file_name(node), node->options.process_id,
-                                 node->keyspace, &options, &error);
+    enum err err = snapshot_save(node->options.disk, name, node->options.process_id, node->keyspace,
+                                 &options, &error);
     if (err) log_warning("%s", error.reason);
-    return err == ERR_NONE;
+    return err;
 }
 
 #define MISCONF_TEXT                                                                               \
@@ -126,7 +126,7 @@ static void saved(struct node *node, bool is_done, uint64_t dirty)
 
 bool snapshots_save(struct node *node)
 {
-    bool is_done = save_to_disk(node);
+    bool is_done = snapshots_save_as(node, file_name(node)) == ERR_NONE;
     if (!is_done) return false; /* its caller hears of that, and writers are not stopped */
     log_notice("DB saved on disk");
     saved(node, true, keyspace_dirty(node->keyspace));

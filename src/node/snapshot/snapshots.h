@@ -45,6 +45,8 @@ struct snapshots {
 
 /* In the foreground; false: failed (logged). */
 bool snapshots_save(struct node *node);
+/* The same to another file, which does not count as a save. */
+NODISCARD enum err snapshots_save_as(struct node *node, const char *name);
 /* Replaces the data with the file's; on false they are unchanged. */
 bool snapshots_reload(struct node *node);
 /* Adds the file's keys to the keyspace. False: a key exists and may not be replaced, or the file

@@ -41,6 +41,7 @@ struct deep_options {
     bool has_consensus;
     bool has_witness;
     bool has_seeds;       /* the cluster forms by itself; otherwise the operator builds it */
+    bool has_names;       /* every node has a cluster-member-name */
     bool saves;           /* nodes have a save point, and save at shutdown */
     bool has_aof;         /* appendonly yes, with a rewrite every few seconds */
     bool reads_when_down; /* cluster-allow-reads-when-down: reads may be stale */

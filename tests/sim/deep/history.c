@@ -91,7 +91,8 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
     options.replicas = prng_chance(prng, 2, 3) ? 1 : 2;
     options.node_timeout_ms = prng_chance(prng, 1, 2) ? 1000 : 3000;
     options.silence_timeout_ms = prng_between(prng, 0, 3) * 700;
-    options.has_seeds = prng_chance(prng, 1, 2);
+    options.has_names = plan->has_names && shape != NULL;
+    options.has_seeds = prng_chance(prng, 1, 2) || options.has_names;
     options.saves = prng_chance(prng, 1, 2);
     options.has_aof = prng_chance(prng, 1, 3) || needs & NEEDS_AOF;
     if (needs & NEEDS_TWO_REPLICAS) options.replicas = 2;

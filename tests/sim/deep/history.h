@@ -15,6 +15,7 @@ struct history_plan {
     unsigned point;       /* unless POINT_ANY, there is one episode, with this point */
     bool reshapes;        /* the faults meet a planner at work */
     bool reads_when_down; /* from here on: see deep_options */
+    bool has_names;
     bool snapshot_iterators_miss;
     bool keeps_id;
     enum cluster_plant cluster_plant;

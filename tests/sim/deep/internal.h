@@ -80,7 +80,7 @@ enum membership {
 struct deep_node {
     unsigned number;
     enum membership membership;
-    char config[256];         /* its own lines */
+    char config[400];         /* its own lines */
     struct node_id id, shard; /* as last seen */
     struct voter_identity voter; /* likewise */
     bool has_loaded;          /* this process has read its files */

@@ -25,6 +25,7 @@ static const char usage[] =
     "  --trace           print faults, commands and the logs of the nodes\n"
     "  --trace-clients   and every request\n"
     "  --reads-when-down set cluster-allow-reads-when-down, and allow stale reads\n"
+    "  --names           in consensus mode nodes have names, and lose their disks in a roll\n"
     "  --repeat          run each history twice: the runs must be equal\n"
     "  --expect TEXT     succeed only if a violation with this text is found\n"
     "  --plant NAME      plant a bug of the table in main.c. Succeed only if its invariant\n"
@@ -172,6 +173,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.reads_when_down = true;
         else if (strcmp(words[i], "--shape") == 0)
             run->plan.reshapes = true;
+        else if (strcmp(words[i], "--names") == 0)
+            run->plan.has_names = true;
         else if (strcmp(words[i], "--repeat") == 0)
             run->repeats = true;
         else if (i + 1 < count && parse_valued(run, words[i], words[i + 1]))

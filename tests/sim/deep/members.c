@@ -13,6 +13,23 @@
 
 #define FORM_MS 20000
 
+static bool is_listed(struct deep *deep, const struct node_id *id)
+{
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (deep_is_up(deep, who) && cluster_peer_find(deep->nodes[who].node->cluster, id) >= 0)
+            return true;
+    return false;
+}
+
+void fault_expect_succession(struct deep *deep, unsigned who, struct node_id former)
+{
+    for (time_ms waited_ms = 0; is_listed(deep, &former); waited_ms += 100) {
+        if (waited_ms > FORM_MS) deep_violate(deep, "no succession: the former n%u is listed", who);
+        if (deep_violation(deep) != NULL) return;
+        deep_run(deep, 100);
+    }
+}
+
 /* A node returns at its address with an empty disk, and so with a new id. */
 void fault_wipe(struct deep *deep, struct episode *episode)
 {
@@ -31,6 +48,10 @@ void fault_wipe(struct deep *deep, struct episode *episode)
                       "CLUSTER FAILOVER TAKEOVER");
     fault_expect_service(deep, episode->slot, 0);
     deep_run(deep, 1000);
+    if (deep->options.has_names && commits_are_on(deep)) {
+        fault_expect_succession(deep, who, former);
+        return;
+    }
     operator_forget(deep, former);
     operator_introduce(deep, who);
     unsigned owner = look_owner(deep, episode->slot);

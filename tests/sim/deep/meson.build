@@ -28,6 +28,8 @@ deep_runs = {
   'steps of a committed migration': consensus + ['--only', 'move-slots', '--sweep', '127'],
   'steps of a committed move by keys': consensus + ['--only', 'move-keys', '--sweep', '127'],
   'leaders, stores and switches': ['--only', 'leader,lost-store,switch', '--histories', '12'],
+  'named nodes without disks': consensus + ['--names', '--only', 'wipe,rolling-restart',
+    '--histories', '6'],
   'a successor that restarts': ['--only', 'successor-restarts', '--histories', '6'],
   'an heir that restarts': ['--only', 'heir-restarts', '--histories', '4'],
   'a promotion that is lost with a sole voter': ['--only', 'lost-promotion', '--seed', '5'],

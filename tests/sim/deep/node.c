@@ -281,6 +281,8 @@ static struct config *node_shell_config(const struct deep *deep, const struct de
                   "repl-diskless-sync-delay %d\nsave %s\n%s",
                   (long long)options->node_timeout_ms, (long long)options->silence_timeout_ms,
                   options->seed % 5 == 0, options->saves ? "2 1" : "\"\"", shell->config);
+    if (options->has_names && shell->membership != FOREIGNER)
+        buffer_printf(&text, "cluster-member-name pod-%td\n", shell - deep->nodes);
     if (options->reads_when_down) buffer_append_text(&text, "cluster-allow-reads-when-down yes\n");
     /* `auto` means consensus for a cluster that forms itself, and classic mode for any other. */
     if (deep->has_switched || deep->wants_consensus != options->has_seeds)

@@ -92,13 +92,20 @@ void operator_set_consensus(struct deep *deep, bool is_on)
 
 static unsigned start_node(struct deep *deep, const char *own_lines)
 {
-    char config[160];
+    char config[400];
     snprintf(config, sizeof(config), "%s", own_lines);
     if (deep->options.has_seeds)
         snprintf(config, sizeof(config),
                  "cluster-shards %u\ncluster-replicas-per-shard %u\n"
                  "cluster-seeds node0:7000 node1:7000\n%s",
                  deep->options.shards, deep->options.replicas, own_lines);
+    /* A named node forms only when all seeds are fresh, so every first node is one. */
+    unsigned count = deep->options.shards * (1 + deep->options.replicas);
+    for (unsigned who = 0; who < count && deep->options.has_names; who++) {
+        size_t size = strlen(config);
+        snprintf(config + size, sizeof(config) - size, "%s node%u:7000%s",
+                 who == 0 ? "cluster-seeds" : "", who, who + 1 == count ? "\n" : "");
+    }
     return deep_add_node(deep, config);
 }
 

@@ -4,6 +4,7 @@
  * history would then still find whole commands, and only its data would reveal the error. */
 #include "base/digest.h"
 #include "client.h"
+#include "commits.h"
 #include "faults.h"
 #include "ledger.h"
 #include "look.h"
@@ -31,7 +32,8 @@ static bool is_ready(struct deep *deep, unsigned who)
 void fault_rolling_restart(struct deep *deep, struct episode *episode)
 {
     (void)episode;
-    bool has_files = deep->options.saves || deep->options.has_aof;
+    bool wipes = deep->options.has_names;
+    bool has_files = (deep->options.saves || deep->options.has_aof) && !wipes;
     node_set left = look_members(deep), owners = look_owners(deep);
     for (unsigned who = 0; who < deep->node_count; who++)
         if (owners & NODE_BIT(who) && look_replicas(deep, who) == 0 && !has_files) return;
@@ -43,6 +45,8 @@ void fault_rolling_restart(struct deep *deep, struct episode *episode)
         deep_terminate(deep, who);
         if (!deep_await(deep, has_exited, who, HEAL_MS))
             deep_violate(deep, "no shutdown: n%u does not exit", who);
+        if (wipes) commits_note_lost_store(deep, who);
+        if (wipes) memory_disk_wipe(deep_disk(deep, who));
         deep_run(deep, harm_draw_duration(deep) / 4);
         deep_start(deep, who);
         if (!deep_await(deep, is_ready, who, HEAL_MS))

@@ -4,6 +4,8 @@
 #include "cluster/consensus/requests.h"
 #include "sim/world.h"
 
+#include <stdio.h>
+
 /* --- drawing --- */
 
 static const struct {
@@ -126,6 +128,7 @@ void group_history_draw(struct history *history, uint64_t seed)
     const struct sim_options *options = &history->options;
     bool has_bystanders = options->by_formation && options->witnesses + options->spares > 0;
     if (history->roll == ROLL_DOWN_AND_UP && has_bystanders) history->roll = ROLL_DOWNGRADE;
+    if (options->has_names && history->roll != ROLL_NONE) history->roll = ROLL_RESTART;
     history->awaits_start = prng_chance(&prng, 3, 4) || history->roll != ROLL_NONE;
     history->active_ms = history->roll != ROLL_NONE ? 0 : prng_between(&prng, 5000, 30000);
     if (history->roll != ROLL_NONE) return;
@@ -133,6 +136,7 @@ void group_history_draw(struct history *history, uint64_t seed)
     uint64_t most = prng_chance(&prng, 1, 2) ? 8 : 24;
     for (uint64_t left = 1 + prng_below(&prng, most); left > 0; left--) {
         enum fault_kind kind = draw_kind(&prng);
+        if (options->has_names && prng_chance(&prng, 1, 5)) kind = FAULT_CRASH_WIPED;
         time_ms at_ms = draw_moment(history, &prng);
         const struct fault *fault = draw_fault(history, &prng, only > 0 ? only - 1 : kind, at_ms);
         if (!prng_chance(&prng, 1, 4)) continue;
@@ -259,12 +263,35 @@ static sim_condition final_condition(const struct sim *sim)
     return is_wanted ? sim_has_consensus : sim_is_at_rest;
 }
 
+/* A gone primary stays while no replica has data to replace it with. */
+static bool has_gone_member(struct sim *sim)
+{
+    const struct group_record *record = group_in_force(sim);
+    if (!sim->options.has_names || record == NULL || sim_leader(sim) == NOBODY) return false;
+    for (size_t i = 0; i < record->metadata->member_count; i++) {
+        const struct metadata_member *member = &record->metadata->members[i];
+        const struct node_id *id = &member->identity.node;
+        const struct metadata_shard *shard = metadata_shard_of(record->metadata, id);
+        if (shard != NULL && node_id_equal(&shard->primary.node, id)) continue;
+        for (uint32_t n = 0; n < sim->node_count; n++) {
+            const struct sim_node *node = &sim->nodes[n];
+            if (node->core == NULL || node->is_classic || node_id_equal(&node->id, id)) continue;
+            if (strcmp(node->options.member_name, member->name) != 0) continue;
+            if (cluster_peer_count(node->core) == 1) continue; /* it was reset, and stays out */
+            snprintf(sim->complaint, sizeof(sim->complaint), "the former %s is a member",
+                     member->name);
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_final(struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->node_count; i++)
         if (sim->nodes[i].state == NODE_DOWN) sim_restart(sim, i, RESTART_WITH_DATA);
     group_history_operate(sim);
-    return final_condition(sim)(sim);
+    return final_condition(sim)(sim) && !has_gone_member(sim);
 }
 
 void group_history_judge(const struct history *history, struct sim *sim)

@@ -1,5 +1,6 @@
 /* Rolling restarts, upgrades and downgrades, as a StatefulSet makes them: one node is stopped,
- * comes back with its disk, and is ready before the next one is stopped. No write may be lost. */
+ * comes back with its disk, and is ready before the next one is stopped. No write may be lost.
+ * Named nodes come back without their disks. */
 #include "sim/world.h"
 
 #define STEP_MS 30000
@@ -13,6 +14,8 @@ static bool is_ready(struct sim *sim, struct sim_node *node)
     struct group_view view;
     cluster_group_view(node->core, &view);
     if (view.mode == MODE_CONSENSUS && !view.is_member) return false;
+    bool has_place = view.is_member && !view.awaits_succession && !node->status.looks_for_place;
+    if (sim->options.has_names && !has_place) return false;
     return is_replica || !node->status.is_owner || data_may_write(sim, node);
 }
 
@@ -62,7 +65,10 @@ static void roll_once(struct sim *sim, bool to_valkey)
         sim_stop(sim, node->index);
         await(sim, node, is_down, "down");
         sim_run(sim, prng_between(&sim->prng, 1, prng_chance(&sim->prng, 1, 2) ? 300 : 8000));
-        sim_restart_as(sim, node->index, to_valkey && !node->options.is_witness);
+        if (sim->options.has_names)
+            sim_restart(sim, node->index, RESTART_WIPED);
+        else
+            sim_restart_as(sim, node->index, to_valkey && !node->options.is_witness);
         await(sim, node, is_ready, "ready");
         sim_run(sim, prng_between(&sim->prng, 1, 1000)); /* the period of the probe */
     }

@@ -119,6 +119,57 @@ START_TEST(a_shard_never_shares_a_host_where_the_hosts_allow_it)
 }
 END_TEST
 
+static void put_in_zone(struct formation_member *member, unsigned zone, unsigned host)
+{
+    char zone_text[24], ip[32];
+    snprintf(zone_text, sizeof(zone_text), "zone-%u", zone);
+    snprintf(ip, sizeof(ip), "10.0.%u.%u", zone, host);
+    plan_name_host(member->host, ip, zone_text);
+}
+
+/* With fewer zones than nodes in a shard, the nodes that share a zone still use different hosts. */
+START_TEST(a_shard_is_spread_over_zones_first_and_then_over_hosts)
+{
+    unsigned zones = 1 + (unsigned)_i % 3, size = 2 + (unsigned)_i / 3;
+    struct plan_shape shape = { .shards = 6, .replicas_per_shard = size - 1 };
+    uint32_t count = plan_size(&shape);
+    struct formation_member members[18];
+    struct plan_place places[18];
+    for (unsigned i = 0; i < count; i++) {
+        members[i] = member(i, "");
+        put_in_zone(&members[i], i % zones, i / zones % 3);
+    }
+    plan_make(&shape, members, places);
+    unsigned used[6] = { 0 }, primaries[3] = { 0 };
+    for (unsigned i = 0; i < count; i++) {
+        used[places[i].shard] |= 1u << i % zones;
+        primaries[i % zones] += places[i].is_primary;
+    }
+    for (unsigned i = 0; i < 6; i++)
+        ck_assert_int_eq(__builtin_popcount(used[i]), MIN(zones, size));
+    for (unsigned i = 0; i < zones; i++) ck_assert_uint_eq(primaries[i], 6 / zones);
+    ck_assert_uint_eq(clashes(members, places, count), 0);
+}
+END_TEST
+
+/* An earlier release goes by the order of the texts alone. Another first letter keeps it. */
+START_TEST(zones_do_not_count_in_a_set_with_a_member_that_names_none)
+{
+    struct plan_shape shape = { .shards = 3, .replicas_per_shard = 1 };
+    struct formation_member members[6];
+    struct plan_place places[6], earlier[6];
+    for (unsigned i = 0; i < 6; i++) members[i] = member(i, "10.9.9.9");
+    for (unsigned i = 1; i < 6; i++) put_in_zone(&members[i], i % 2, i);
+    plan_make(&shape, members, places);
+    for (unsigned i = 1; i < 6; i++) members[i].host[0] = 'y';
+    plan_make(&shape, members, earlier);
+    for (unsigned i = 0; i < 6; i++) {
+        ck_assert_uint_eq(places[i].shard, earlier[i].shard);
+        ck_assert_int_eq(places[i].is_primary, earlier[i].is_primary);
+    }
+}
+END_TEST
+
 START_TEST(numbers_tell_sets_apart)
 {
     struct plan_shape shape = { .shards = 1, .replicas_per_shard = 1 };
@@ -156,6 +207,8 @@ int main(void)
     tcase_add_test(tests, slots_are_even_and_without_gaps_for_any_number_of_shards);
     tcase_add_test(tests, every_shard_gets_one_primary_and_its_replicas);
     tcase_add_test(tests, a_shard_never_shares_a_host_where_the_hosts_allow_it);
+    tcase_add_loop_test(tests, a_shard_is_spread_over_zones_first_and_then_over_hosts, 0, 6);
+    tcase_add_test(tests, zones_do_not_count_in_a_set_with_a_member_that_names_none);
     tcase_add_test(tests, numbers_tell_sets_apart);
     tcase_add_test(tests, shapes_that_ask_for_too_much_have_no_size);
     suite_add_tcase(suite, tests);

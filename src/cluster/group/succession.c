@@ -1,0 +1,210 @@
+/* Succession: the leader gives a gone member's shard to the fresh node with its name, and removes
+ * members that are succeeded or have been dead for long.
+ *
+ * A successor has no data, so it always enters as a replica. A gone primary stays a member, and the
+ * primary of its shard, until a replica has replaced it by an ordinary promotion. The vote passes
+ * by the choice of voters, for which a succeeded member has failed (survey.c). */
+#include "cluster/gossip/rules.h"
+#include "cluster/group/internal.h"
+
+#define REFUSAL_MS 2000 /* a member that is gone is known to be so sooner */
+
+/* --- successors --- */
+
+/* The node is told by a value in which another has its name (founding.c). */
+static void refuse(struct cluster *cluster, struct peer *peer, const struct metadata_member *holder)
+{
+    struct peer_name *name = peer->group.name;
+    if (name->is_refusal_logged || cluster->now_ms - name->heard_ms < REFUSAL_MS) return;
+    name->is_refusal_logged = true;
+    const char *cause = "that member is still heard";
+    if (!name->has_my_cluster_name)
+        cause = "it has another cluster-name";
+    else if (!group_peer_says(cluster, peer, GROUP_IS_FRESH))
+        cause = "it has keys";
+    else if (cluster->options.requires_proof && !peer->is_proved)
+        cause = "it has not proved the password or cluster-secret";
+    struct event_node member = event_peer(peers_find(cluster, &holder->identity.node));
+    member.id = holder->identity.node.hex;
+    cluster_emit(cluster, EVENT_NAME_REFUSED, .node = event_peer(peer), .other = member,
+                 .name = bytes_text(name->text), .cause = cause);
+    group_send_value(cluster, peer, cluster->group->committed.value);
+}
+
+bool succession_allows(struct cluster *cluster, const struct metadata *metadata, struct peer *peer)
+{
+    const struct metadata_member *holder =
+        names_find_holder(metadata, group_peer_name(cluster, peer));
+    if (holder == NULL || group_find_successor(cluster, holder) == peer) return true;
+    refuse(cluster, peer, holder);
+    return false;
+}
+
+static bool is_spare(const struct metadata *metadata, const struct metadata_member *member)
+{
+    if (member->is_witness) return false;
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        const struct metadata_member *other = &metadata->members[i];
+        if (other != member && other->shard == member->shard) return false;
+    }
+    return !metadata_shard_has_slots(metadata, &metadata->shards[member->shard]);
+}
+
+/* A successor does not drain. A machine is drained to be replaced, often under the same name. */
+struct metadata_shard *succession_begin(struct cluster *cluster, struct metadata *metadata,
+                                        const struct peer *peer)
+{
+    struct metadata_member *gone = names_find_holder(metadata, group_peer_name(cluster, peer));
+    if (gone == NULL) return NULL;
+    gone->is_succeeded = true;
+    struct event_node former = event_peer(peers_find(cluster, &gone->identity.node));
+    former.id = gone->identity.node.hex;
+    cluster_emit(cluster, EVENT_MEMBER_SUCCEEDED, .node = event_peer(peer), .other = former,
+                 .name = bytes_text(gone->name));
+    bool has_place = !gone->is_witness && !is_spare(metadata, gone) &&
+                     !group_peer_says(cluster, peer, GROUP_IS_WITNESS);
+    return has_place ? &metadata->shards[gone->shard] : NULL;
+}
+
+/* --- removal --- */
+
+static bool has_started_primary(const struct cluster *cluster, const struct metadata_shard *shard)
+{
+    const struct peer *primary = peers_find(cluster, &shard->primary.node);
+    if (shard->state != SHARD_SERVING || group_peer_is_silent(cluster, primary)) return false;
+    if (primary == cluster->me) return group_tenure_is_mine(cluster, &shard->primary);
+    return primary->incarnation == shard->primary.incarnation;
+}
+
+/* A primary that restarts asks its replicas for newer data, so it must not lose one before. */
+static bool has_expired(const struct cluster *cluster, const struct metadata *metadata,
+                        const struct metadata_member *member)
+{
+    const struct peer *peer = peers_find(cluster, &member->identity.node);
+    if (!metadata->group.is_self_formed || metadata->shape.pause_s != 0 || peer == NULL)
+        return false;
+    if (!group_peer_is_dead(cluster, peer, group_removal_ms(cluster))) return false;
+    /* A leader that was cut off itself has not heard the others for as long. */
+    if (cluster->now_ms - cluster->group->stable_ms < group_silence_ms(cluster)) return false;
+    return member->is_witness || is_spare(metadata, member) ||
+           has_started_primary(cluster, &metadata->shards[member->shard]);
+}
+
+static bool is_needed(const struct cluster *cluster, const struct metadata *metadata,
+                      const struct metadata_member *member)
+{
+    const struct voter_config *config = &cluster->group->accepted.value->config;
+    for (unsigned i = 0; i < config->count; i++)
+        if (node_id_equal(&config->voters[i].node, &member->identity.node)) return true;
+    if (member->is_witness || is_spare(metadata, member)) return false;
+    return node_id_equal(&metadata->shards[member->shard].primary.node, &member->identity.node);
+}
+
+/* The promise of the name was broken. This member may have the only copy of its shard's data. */
+static void reinstate(struct cluster *cluster, struct draft *draft, const struct peer *peer)
+{
+    struct metadata_member *member = metadata_find_member(draft_edit(draft), &peer->id);
+    cluster_emit(cluster, EVENT_MEMBER_REINSTATED, .node = event_peer(peer),
+                 .name = bytes_text(group_peer_name(cluster, peer)));
+    member->is_succeeded = false;
+    memset(member->name, 0, sizeof(member->name));
+    draft->has_changed = true;
+}
+
+static bool has_returned(const struct cluster *cluster, const struct peer *peer)
+{
+    if (peer == NULL || group_peer_is_silent(cluster, peer)) return false;
+    return peer == cluster->me || peer->group.status_ms > cluster->now_ms - TICK_MS;
+}
+
+/* One at a time, and in a proposal of its own: each removal names the members' revision. */
+void succession_survey(struct cluster *cluster, struct draft *draft)
+{
+    const struct metadata *metadata = draft->base;
+    for (size_t i = 0; i < metadata->member_count && !draft->has_changed; i++) {
+        const struct metadata_member *member = &metadata->members[i];
+        if (!member->is_succeeded && !has_expired(cluster, metadata, member)) continue;
+        struct peer *peer = peers_find(cluster, &member->identity.node);
+        if (has_returned(cluster, peer)) {
+            reinstate(cluster, draft, peer);
+        } else if (!group_peer_is_silent(cluster, peer)) {
+            status_ask(cluster, peer, TICK_MS);
+        } else if (!is_needed(cluster, metadata, member)) {
+            struct metadata_request request = {
+                .type = REQUEST_REMOVE_MEMBER,
+                .group_number = metadata->group.number,
+                .shard = request_name(metadata_shard_of(metadata, &member->identity.node)),
+                .members_revision = metadata->members_revision,
+                .node = member->identity.node,
+            };
+            draft->has_changed =
+                request_apply(draft_edit(draft), &request, &draft->context) == REQUEST_APPLIED;
+        }
+    }
+}
+
+/* --- every node --- */
+
+/* No failure makes a replica stand against a primary without slots. One that has synced goes
+ * first, because it may have keys of an import. */
+static void replace_empty_primary(struct cluster *cluster, const struct peer *primary)
+{
+    if (peer_is_owner(primary) || first_slot_is_awaited(cluster)) return;
+    if (cluster->election.state != ELECTION_IDLE && cluster->election.kind != ELECTION_FAILURE)
+        return;
+    if (cluster->terms.may_be_promoted || !group_has_quorum(cluster)) return;
+    time_ms waited_ms = cluster->now_ms - primary->failed_ms;
+    if (!position_exists(cluster) && waited_ms < cluster->options.node_timeout_ms) return;
+    election_start_manual(cluster, ELECTION_FORCED, TAKEOVER_LOST_DATA,
+                          cluster->now_ms + cluster->options.manual_failover_timeout_ms);
+}
+
+/* Gossip may bring an id back after its removal, and an applicant may die before its admission. */
+static bool is_dead_stranger(const struct cluster *cluster, const struct peer *peer)
+{
+    if (peer->is_member || peer == cluster->me->primary || (peer->flags & NODE_HANDSHAKE))
+        return false;
+    if (cluster->options.member_name[0] != 0)
+        return group_peer_is_dead(cluster, peer, cluster->options.node_timeout_ms);
+    return cluster->group->is_self_formed &&
+           group_peer_is_dead(cluster, peer, group_removal_ms(cluster));
+}
+
+/* A sync would replace data that are to be set aside (core.c). So a replica that has restarted
+ * opens no stream until it has its primary's metadata. */
+static void review_return(struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    struct peer *primary = cluster->me->primary;
+    bool is_removable = group->is_self_formed || cluster->options.member_name[0] != 0;
+    bool has_old_data = cluster->facts.has_keys || !cluster->positions.has_facts;
+    cluster->terms.may_be_removed = false;
+    if (!is_removable || primary == NULL || !has_old_data || cluster->facts.link_active_ms > 0)
+        return;
+    if (group_peer_is_incapable(cluster, primary)) return;
+    const struct group_peer *its = &primary->group;
+    bool is_ahead = its->number == group->number && its->version > group_version(cluster);
+    cluster->terms.may_be_removed = its->status_ms == 0 || is_ahead;
+    if (!cluster->terms.may_be_removed) return;
+    if (peer_is_connected(primary)) status_ask(cluster, primary, TICK_MS);
+    group_review_at(cluster, cluster->now_ms + TICK_MS);
+}
+
+void succession_review(struct cluster *cluster)
+{
+    review_return(cluster);
+    if (group_metadata(cluster) == NULL) return;
+    for (uint32_t i = cluster->peer_count; i-- > 1;) {
+        struct peer *peer = cluster->peers[i];
+        if (peer->group.is_succeeded && group_peer_is_silent(cluster, peer)) {
+            failure_declare(cluster, peer);
+            if (peer == cluster->me->primary && cluster->me->is_member)
+                replace_empty_primary(cluster, peer);
+        }
+        if (!is_dead_stranger(cluster, peer) || !group_has_quorum(cluster)) continue;
+        cluster_emit(cluster, EVENT_DEAD_NODE_REMOVED, .node = event_peer(peer),
+                     .cause = "it is no member, and is not heard");
+        ban_add(cluster, &peer->id, cluster->options.blacklist_ttl_ms);
+        peer_forget(cluster, peer);
+    }
+}

@@ -1,0 +1,319 @@
+/* Scenarios of members' names: successors, dead ids, and the formation of named nodes. */
+#include "sim/group/story_test.h"
+
+#include <stdio.h>
+
+#define REMOVAL_MS 20000
+
+static struct sim *named_world(unsigned primaries, unsigned replicas, int seed)
+{
+    return world_in_consensus((struct sim_options){ .primaries = primaries,
+                                                    .replicas = replicas,
+                                                    .seed = (uint64_t)seed,
+                                                    .has_names = true,
+                                                    .by_formation = true,
+                                                    .serves_partly = true });
+}
+
+static bool is_known_to_any(struct sim *sim, struct node_id id)
+{
+    for (unsigned i = 0; i < sim_node_count(sim); i++) {
+        if (sim_core(sim, i) == NULL || node_id_equal(&sim_node(sim, i)->id, &id)) continue;
+        if (cluster_peer_find(sim_core(sim, i), &id) >= 0) return true;
+    }
+    return false;
+}
+
+static bool replicates(struct sim *sim, unsigned who, unsigned slot)
+{
+    const struct sim_data *data = &sim_node(sim, who)->data;
+    return data->stream == STREAM_FLOWING && data->follows == sim_owner_of(sim, slot);
+}
+
+static unsigned replica_of(struct sim *sim, unsigned slot)
+{
+    unsigned who = 0;
+    while (!replicates(sim, who, slot)) who++;
+    return who;
+}
+
+static bool has_logged(struct sim *sim, const char *text)
+{
+    for (unsigned i = 0; i < sim_node_count(sim); i++)
+        if (strstr(sim_trace(sim, i), text) != NULL) return true;
+    return false;
+}
+
+static void shorten_removal(struct sim *sim)
+{
+    for (unsigned i = 0; i < sim_node_count(sim); i++) {
+        struct sim_node *node = sim_node(sim, i);
+        node->options.removal_timeout_ms = REMOVAL_MS;
+        sim_set_consensus(sim, i, node->options.consensus);
+    }
+}
+
+/* Starts the world's spare, which has been down since the start, under the name of a member. */
+static void start_namesake(struct sim *sim, unsigned member)
+{
+    unsigned spare = sim_node_count(sim) - 1;
+    struct cluster_options *options = &sim_node(sim, spare)->options;
+    memcpy(options->member_name, sim_node(sim, member)->options.member_name,
+           sizeof(options->member_name));
+    sim_restart(sim, spare, RESTART_WIPED);
+}
+
+static struct sim *world_with_a_node_to_start(unsigned primaries, unsigned replicas, int seed)
+{
+    struct sim *sim = sim_create(&(struct sim_options){ .primaries = primaries,
+                                                        .replicas = replicas,
+                                                        .spares = 1,
+                                                        .seed = (uint64_t)seed,
+                                                        .has_consensus = true,
+                                                        .has_names = true,
+                                                        .by_formation = true,
+                                                        .serves_partly = true });
+    sim_run(sim, 1);
+    sim_crash(sim, sim_node_count(sim) - 1);
+    wait_for(sim, sim_has_consensus, 20000, 0);
+    sim_run(sim, 3000);
+    sim_mark(sim);
+    return sim;
+}
+
+/* --- successors --- */
+
+START_TEST(a_node_without_its_disk_takes_the_vote_and_the_shard_of_its_former_self)
+{
+    struct sim *sim = _i & 4 ? named_world(3, 1, _i) : named_world(1, 2, _i);
+    unsigned who = _i & 1 ? sim_owner_of(sim, 0) : replica_of(sim, 0);
+    struct node_id former = sim_id(sim, who);
+    uint64_t offset = sim_offset(sim, replica_of(sim, 0));
+    sim_power_off(sim, who);
+    if (_i & 2) sim_readdress(sim, who);
+    sim_restart(sim, who, RESTART_WIPED);
+    expect_within(sim, replicates(sim, who, 0) && !is_known_to_any(sim, former), 10000);
+    ck_assert(has_logged(sim, "which had the same cluster-member-name pod-"));
+    ck_assert_uint_ge(sim_offset(sim, sim_owner_of(sim, 0)), offset);
+    expect_within(sim, view_of(sim, who).voters_reachable == (_i & 4 ? 5u : 3u), 10000);
+    ck_assert_uint_eq(metadata_of(sim, who)->member_count, sim_node_count(sim));
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+/* History 13. */
+START_TEST(a_rolling_restart_without_disks_loses_no_write_and_leaves_no_dead_id)
+{
+    static const unsigned shapes[][2] = { { 1, 1 }, { 1, 2 }, { 2, 1 }, { 3, 1 } };
+    struct sim *sim = named_world(shapes[_i % 4][0], shapes[_i % 4][1], _i);
+    sim_roll(sim, ROLL_RESTART);
+    for (unsigned i = 0; i < sim_node_count(sim); i++)
+        expect_within(sim, cluster_peer_count(sim_core(sim, i)) == sim_node_count(sim), 5000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(an_empty_successor_never_replaces_a_primary_whose_replica_is_away)
+{
+    struct sim *sim = named_world(3, 1, _i);
+    unsigned primary = sim_owner_of(sim, 0), replica = replica_of(sim, 0);
+    struct node_id former = sim_id(sim, primary);
+    uint64_t offset = sim_offset(sim, replica);
+    sim_isolate(sim, replica);
+    sim_restart(sim, primary, RESTART_WIPED);
+    expect_within(sim, view_of(sim, primary).is_member, 10000);
+    expect_throughout(sim, writer_of(sim, 0) == NOBODY, 10000);
+    ck_assert(view_of(sim, primary).awaits_succession);
+    sim_heal(sim);
+    expect_within(sim, writer_of(sim, 0) == replica && replicates(sim, primary, 0), 15000);
+    ck_assert_uint_ge(sim_offset(sim, replica), offset);
+    expect_within(sim, !is_known_to_any(sim, former), 5000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(the_replica_of_a_gone_primary_without_slots_takes_its_place)
+{
+    struct sim *sim = world_with_a_node_to_start(3, 1, _i);
+    unsigned empty = sim_node_count(sim) - 1, replica = replica_of(sim, 0);
+    sim_restart(sim, empty, RESTART_WIPED);
+    expect_within(sim, view_of(sim, empty).is_member, 10000);
+    order_about(sim, replica, ORDER_REPLICATE, empty);
+    sim_run(sim, 1000);
+    struct node_id former = sim_id(sim, empty);
+    sim_restart(sim, empty, RESTART_WIPED);
+    expect_within(sim, !is_known_to_any(sim, former), 15000);
+    sim_destroy(sim);
+}
+END_TEST
+
+START_TEST(a_second_process_with_the_name_of_a_running_member_is_refused)
+{
+    struct sim *sim = world_with_a_node_to_start(1, 2, _i);
+    unsigned member = _i % 2 ? sim_owner_of(sim, 0) : replica_of(sim, 0);
+    start_namesake(sim, member);
+    expect_throughout(sim, !view_of(sim, 3).is_member && view_of(sim, member).is_member, 15000);
+    ck_assert(has_logged(sim, "and that member is still heard"));
+    ck_assert_ptr_nonnull(strstr(sim_trace(sim, 3), "This node is not admitted: member node"));
+    ck_assert(view_of(sim, 3).is_applicant && view_of(sim, 3).hears_leader);
+    struct node_id refused = sim_id(sim, 3);
+    sim_crash(sim, 3);
+    expect_within(sim, !is_known_to_any(sim, refused), 10000);
+    sim_destroy(sim);
+}
+END_TEST
+
+START_TEST(a_succeeded_primary_that_returns_before_it_is_replaced_serves_its_data_again)
+{
+    struct sim *sim = world_with_a_node_to_start(3, 0, _i);
+    unsigned primary = sim_owner_of(sim, 0);
+    uint64_t offset = sim_offset(sim, primary);
+    sim_crash(sim, primary);
+    start_namesake(sim, primary);
+    expect_within(sim, view_of(sim, 3).is_member, 10000);
+    sim_restart(sim, primary, RESTART_WITH_DATA);
+    expect_within(sim, writer_of(sim, 0) == primary && replicates(sim, 3, 0), 15000);
+    ck_assert_uint_ge(sim_offset(sim, primary), offset);
+    expect_within(sim, has_logged(sim, "It stays a member without a name"), 1000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(a_member_gets_its_name_at_a_restart)
+{
+    struct sim *sim = shape_in_consensus(1, 2, _i);
+    struct sim_node *node = sim_node(sim, REPLICA(0, 0));
+    snprintf(node->options.member_name, sizeof(node->options.member_name), "late");
+    sim_restart(sim, REPLICA(0, 0), RESTART_WITH_DATA);
+    expect_within(sim, metadata_find_member(metadata_of(sim, 0), &node->id)->name[0] != 0, 5000);
+    ck_assert_str_eq(metadata_find_member(metadata_of(sim, 0), &node->id)->name, "late");
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+/* --- dead ids --- */
+
+START_TEST(a_dead_member_is_removed_and_sets_its_data_aside_when_it_joins_again)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){
+        .primaries = 2, .replicas = 1, .seed = (uint64_t)_i, .by_formation = true });
+    shorten_removal(sim);
+    unsigned who = _i % 2 ? sim_owner_of(sim, 0) : replica_of(sim, 0);
+    struct node_id id = sim_id(sim, who);
+    sim_crash(sim, who);
+    expect_throughout(sim, is_known_to_any(sim, id), REMOVAL_MS - 2000);
+    expect_within(sim, !is_known_to_any(sim, id), 5000);
+    ck_assert(has_logged(sim, "it has not been heard for a long time"));
+    sim_restart(sim, who, RESTART_WITH_DATA);
+    const struct sim_data *data = &sim_node(sim, who)->data;
+    uint64_t offset = data->offset;
+    expect_within(sim, data->set_aside_count == 1, 20000);
+    ck_assert_uint_eq(data->offset, offset);
+    expect_within(sim, view_of(sim, who).is_member && replicates(sim, who, 0), 20000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(the_dead_nodes_of_a_shard_without_a_primary_stay)
+{
+    struct sim *sim = named_world(3, 1, _i);
+    shorten_removal(sim);
+    unsigned primary = sim_owner_of(sim, 0), replica = replica_of(sim, 0);
+    unsigned other = sim_owner_of(sim, SLOT_COUNT - 1);
+    sim_crash(sim, replica);
+    sim_crash(sim, primary);
+    expect_throughout(sim, metadata_of(sim, other)->member_count == 6, 2 * REMOVAL_MS);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(a_cluster_that_was_built_by_hand_keeps_its_dead_members)
+{
+    struct sim *sim = shape_in_consensus(1, 2, _i);
+    shorten_removal(sim);
+    sim_crash(sim, REPLICA(0, 0));
+    expect_throughout(sim, metadata_of(sim, 0)->member_count == 3, 2 * REMOVAL_MS);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+/* --- formation --- */
+
+static bool has_slots_of_its_own(struct sim *sim, unsigned who)
+{
+    return cluster_peer_slot_count(sim_core(sim, who), 0) > 0;
+}
+
+/* History 11. The second run shows that the rule is what prevents the second cluster. */
+START_TEST(named_nodes_form_no_second_cluster_while_a_seed_is_down)
+{
+    bool is_planted = _i == 1;
+    struct sim *sim = world_with_a_node_to_start(1, 1, 1);
+    unsigned primary = sim_owner_of(sim, 0), replica = 1 - primary;
+    sim_crash(sim, primary);
+    for (unsigned who = 0; who < 3 && is_planted; who++)
+        sim_node(sim, who)->options.plant = PLANT_NAMED_FORMS_EARLY;
+    sim_restart(sim, replica, RESTART_WIPED);
+    sim_restart(sim, 2, RESTART_WIPED);
+    run_until(sim, has_slots_of_its_own(sim, replica) || has_slots_of_its_own(sim, 2), 15000);
+    bool has_formed = has_slots_of_its_own(sim, replica) || has_slots_of_its_own(sim, 2);
+    ck_assert_int_eq(has_formed || sim_violation(sim) != NULL, is_planted);
+    if (!is_planted) {
+        ck_assert(has_logged(sim, "with cluster-member-name, every seed must answer"));
+        sim_restart(sim, primary, RESTART_WITH_DATA);
+        expect_within(sim, writer_of(sim, 0) == primary && replicates(sim, replica, 0), 20000);
+    }
+    sim_destroy(sim);
+}
+END_TEST
+
+START_TEST(a_fresh_node_with_another_shape_joins_as_a_spare)
+{
+    struct sim *sim = world_with_a_node_to_start(1, 2, _i);
+    sim_node(sim, 3)->options.replicas_per_shard = 0;
+    sim_restart(sim, 3, RESTART_WIPED);
+    expect_within(sim, view_of(sim, 3).is_member, 10000);
+    expect_throughout(sim, !has_slots_of_its_own(sim, 3), 5000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(formation_spreads_each_shard_and_the_primaries_over_zones)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){
+        .primaries = 3, .replicas = 2, .zones = 3, .seed = (uint64_t)_i, .by_formation = true });
+    unsigned primary_zones = 0;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot += SLOT_COUNT / 3 + 1) {
+        unsigned zones = 1u << sim_owner_of(sim, slot) % 3;
+        primary_zones |= zones;
+        for (unsigned who = 0; who < 9; who++) zones |= replicates(sim, who, slot) << who % 3;
+        ck_assert_uint_eq(zones, 7);
+    }
+    ck_assert_uint_eq(primary_zones, 7);
+    sim_destroy(sim);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tcase = tcase_create("group names");
+    tcase_add_loop_test(
+        tcase, a_node_without_its_disk_takes_the_vote_and_the_shard_of_its_former_self, 0, 8);
+    tcase_add_loop_test(tcase, a_rolling_restart_without_disks_loses_no_write_and_leaves_no_dead_id,
+                        0, 8);
+    tcase_add_loop_test(tcase, an_empty_successor_never_replaces_a_primary_whose_replica_is_away, 1,
+                        3);
+    tcase_add_loop_test(tcase, the_replica_of_a_gone_primary_without_slots_takes_its_place, 1, 3);
+    tcase_add_loop_test(tcase, a_second_process_with_the_name_of_a_running_member_is_refused, 1, 3);
+    tcase_add_loop_test(
+        tcase, a_succeeded_primary_that_returns_before_it_is_replaced_serves_its_data_again, 1, 3);
+    tcase_add_loop_test(tcase, a_member_gets_its_name_at_a_restart, 1, 2);
+    tcase_add_loop_test(tcase, a_dead_member_is_removed_and_sets_its_data_aside_when_it_joins_again,
+                        1, 3);
+    tcase_add_loop_test(tcase, the_dead_nodes_of_a_shard_without_a_primary_stay, 1, 2);
+    tcase_add_loop_test(tcase, a_cluster_that_was_built_by_hand_keeps_its_dead_members, 1, 2);
+    tcase_add_loop_test(tcase, named_nodes_form_no_second_cluster_while_a_seed_is_down, 0, 2);
+    tcase_add_loop_test(tcase, a_fresh_node_with_another_shape_joins_as_a_spare, 1, 2);
+    tcase_add_loop_test(tcase, formation_spreads_each_shard_and_the_primaries_over_zones, 1, 4);
+    return run_stories(tcase, "group names");
+}
