@@ -20,6 +20,7 @@ fuzz_harnesses = [
   ['nodes_conf', cluster_dep, '5000'],
   ['packed', base_dep],
   ['pattern', interpreter_dep],
+  ['planner', cluster_dep, '5000'],
   ['proof', cluster_dep],
   ['read', resp_dep],
   ['replica', repl_dep],

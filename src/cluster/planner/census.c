@@ -61,7 +61,7 @@ static int compare_members(const void *a, const void *b)
 static void find_unwanted(struct census *census, size_t wanted)
 {
     struct census_member **named =
-        memory_alloc(census->member_count * sizeof(struct census_member *));
+        memory_alloc((census->member_count + 1) * sizeof(struct census_member *));
     size_t count = 0;
     bool are_all_named = true;
     for (size_t i = 0; i < census->member_count; i++) {
@@ -148,7 +148,7 @@ static void count_zones(struct census *census)
 /* Keys in a shard without slots are an operator's: an import has begun, or was left undone. */
 static void find_spares(struct census *census)
 {
-    census->spares = memory_alloc(census->member_count * sizeof(struct census_member *));
+    census->spares = memory_alloc((census->member_count + 1) * sizeof(struct census_member *));
     for (size_t i = 0; i < census->member_count; i++) {
         struct census_member *member = &census->members[i];
         const struct census_shard *shard = member->shard;
@@ -163,7 +163,6 @@ static void find_spares(struct census *census)
 void census_init(struct census *census, const struct planner_input *input, struct plan *plan)
 {
     const struct metadata *metadata = input->metadata;
-    ensure(metadata->member_count > 0);
     *census = (struct census){ .input = input,
                                .shape = &metadata->shape,
                                .plan = plan,
@@ -171,7 +170,7 @@ void census_init(struct census *census, const struct planner_input *input, struc
                                .shard_count = metadata->shard_count,
                                .size = plan->wanted.replicas + 1u,
                                .work_left = WORK_MAX };
-    census->members = memory_alloc_zero(census->member_count * sizeof(*census->members));
+    census->members = memory_alloc_zero((census->member_count + 1) * sizeof(*census->members));
     census->shards = memory_alloc_zero((census->shard_count + 1) * sizeof(*census->shards));
     for (size_t i = 0; i < census->shard_count; i++) {
         census->shards[i].entry = &metadata->shards[i];

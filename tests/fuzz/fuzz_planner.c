@@ -1,0 +1,84 @@
+/* Fuzzes the planner and its messages. The input is metadata, then reports and steps, each part
+ * with two bytes of length in front. What is understood is written again as the same bytes, and the
+ * planner has an answer for any metadata that can be read, with any reports. */
+#include "base/memory.h"
+#include "cluster/planner/planner.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static struct bytes take_part(struct cursor *cursor)
+{
+    size_t size = take_number(cursor, 2);
+    size = MIN(size, cursor->left.size);
+    const char *at = take(cursor, size);
+    return at != NULL ? bytes_of(at, size) : BYTES("");
+}
+
+static void check_step(struct bytes body)
+{
+    struct step_message step;
+    if (step_message_read(body, &step)) return;
+    struct buffer again = { 0 };
+    step_message_write(&step, &again);
+    ensure(bytes_equal(buffer_bytes(&again), body));
+    buffer_fini(&again);
+}
+
+/* The bytes of `release` stand in for what a node knows from gossip. */
+static struct planner_member check_report(struct bytes body, uint32_t *slot_sizes)
+{
+    struct member_report report;
+    if (member_report_read(body, &report)) return (struct planner_member){ .is_synced = true };
+    struct buffer again = { 0 };
+    member_report_write(&report, &again);
+    ensure(bytes_equal(buffer_bytes(&again), body));
+    buffer_fini(&again);
+    struct cursor sizes = { .left = report.sizes };
+    for (unsigned slot = 0; sizes.left.size > 0; slot++)
+        if (slot_set_has(&report.slots, slot)) slot_sizes[slot] = (uint32_t)take_number(&sizes, 4);
+    uint32_t gossip = report.state.release;
+    return (struct planner_member){ .health = (enum planner_health)((gossip & 0xff) % 3),
+                                    .zone = gossip >> 8 & 3,
+                                    .host = gossip >> 16 & 3,
+                                    .is_voter = gossip >> 24 & 1,
+                                    .refuses_failover = gossip >> 25 & 1,
+                                    .is_synced = report.state.flags & REPORT_IS_SYNCED,
+                                    .is_busy = report.state.flags & REPORT_IS_BUSY,
+                                    .has_keys = report.state.flags & REPORT_HAS_KEYS,
+                                    .has_load = report.has_load,
+                                    .load = report.load };
+}
+
+static void check_plan(const struct planner_input *input)
+{
+    struct plan *plan = planner_plan(input);
+    for (size_t i = 0; i < plan->step_count; i++) {
+        const struct plan_step *step = &plan->steps[i];
+        ensure(metadata_shard_of(input->metadata, &step->node) != NULL);
+        if (step_is_mark(step->action)) continue;
+        ensure(metadata_shard_of(input->metadata, &step->target) != NULL);
+        ensure((step->action == STEP_MOVE_SLOTS) != slot_set_is_empty(&step->slots));
+    }
+    plan_destroy(plan);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct cursor cursor = { .left = bytes_of(data, size) };
+    struct metadata *metadata = NULL;
+    size_t count = metadata_read(take_part(&cursor), &metadata) ? 0 : metadata->member_count;
+    struct planner_member *members = memory_alloc_zero((count + 1) * sizeof(*members));
+    uint32_t *slot_sizes = memory_alloc_zero(SLOT_COUNT * sizeof(*slot_sizes));
+    for (size_t i = 0; !cursor.failed && cursor.left.size > 0; i++) {
+        struct bytes part = take_part(&cursor);
+        check_step(part);
+        members[MIN(i, count)] = check_report(part, slot_sizes);
+    }
+    if (metadata != NULL) {
+        check_plan(&(struct planner_input){ metadata, members, slot_sizes });
+        metadata_destroy(metadata);
+    }
+    memory_free(slot_sizes);
+    memory_free(members);
+    return 0;
+}
