@@ -202,6 +202,14 @@ static unsigned count_moves(const struct census *census, const struct round *rou
     return MAX(leaving, MIN(leaving + excess, lack));
 }
 
+/* A tenth of a target's limit stays free, so in a large cache, whose shards are all at their
+ * limits, a new shard can never get its whole quota. */
+static bool are_nearly_full(const struct census *census)
+{
+    SHARDS_EACH(census, shard) if (lack_of(shard) > shard->quota / 8) return false;
+    return true;
+}
+
 static void explain(struct census *census, const struct round *round)
 {
     const struct census_shard *stuck = round->stuck;
@@ -242,7 +250,8 @@ enum slots_progress slots_move(struct census *census)
         census->work_left -= (long)census->shard_count / 8;
         if (census->work_left > 0 && excess_of(shard) > 0) give(census, &round, shard);
     }
-    explain(census, &round);
     bool goes_on = census->is_changing || census->plan->step_count > 0 || round.stuck != NULL;
+    if (!goes_on && !has_leaving && are_nearly_full(census)) return SLOTS_ARE_DONE;
+    explain(census, &round);
     return goes_on ? SLOTS_MOVE : SLOTS_ARE_BLOCKED;
 }

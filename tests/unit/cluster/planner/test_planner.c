@@ -100,6 +100,20 @@ START_TEST(nothing_moves_that_would_not_fit_at_a_replica_of_the_target)
 }
 END_TEST
 
+START_TEST(a_cache_of_sixteen_full_shards_grows_although_the_last_slots_do_not_fit)
+{
+    model_begin();
+    for (unsigned i = 1; i <= 17; i++) {
+        model_add(i, 'a', true, i <= 16 ? 1024 : 0);
+        model.facts[i].load.limit_bytes = 64 * MB;
+    }
+    model_fill(0, SLOT_COUNT, 64 << 10);
+    model_want(17, 0);
+    settle_in(SHAPE_OK, "");
+    ck_assert_uint_eq(model.slots_moved, 1024 * 9 / 10);
+}
+END_TEST
+
 START_TEST(a_shard_is_emptied_only_if_all_of_it_fits)
 {
     model_parse("4096 a1, 4096 a2, 4096 a3, 4096 a4");
@@ -239,6 +253,7 @@ int main(void)
                         COUNT_OF(rows));
     tcase_add_test(tests, a_fourth_shard_takes_a_quarter_and_no_other_slot_moves);
     tcase_add_test(tests, nothing_moves_that_would_not_fit_at_a_replica_of_the_target);
+    tcase_add_test(tests, a_cache_of_sixteen_full_shards_grows_although_the_last_slots_do_not_fit);
     tcase_add_test(tests, a_shard_is_emptied_only_if_all_of_it_fits);
     tcase_add_test(tests, a_spare_with_too_little_memory_replaces_no_replica);
     tcase_add_test(tests, pinned_slots_stay_where_they_are);
