@@ -2,6 +2,7 @@
 #
 #   cli/        eir-cli: main, the prompt and the modes
 #   cluster/    the subcommands of eir-cli --cluster
+#   backup/     the formats of a backup: its manifest and its tar stream
 #   client/     what those two share: options, the connection, reply formats, snapshot transfer
 #   benchmark/  eir-benchmark
 #   check/      eir-check
@@ -14,6 +15,15 @@ cluster_plan_lib = static_library('eir_cluster_plan',
   include_directories: src_inc, dependencies: base_dep)
 cluster_plan_dep = declare_dependency(link_with: cluster_plan_lib, include_directories: src_inc,
   dependencies: base_dep)
+
+backup_format_lib = static_library('eir_backup_format',
+  files(
+    'backup/manifest.c',
+    'backup/stream.c',
+  ),
+  include_directories: src_inc, dependencies: [cluster_plan_dep, base_dep])
+backup_format_dep = declare_dependency(link_with: backup_format_lib, include_directories: src_inc,
+  dependencies: [cluster_plan_dep, base_dep])
 
 # The parsers of the tools' input, for unit tests and a fuzzer.
 tool_input_lib = static_library('eir_tool_input',
@@ -82,7 +92,8 @@ if edit_dep.found()
       'common/json.c',
     ),
     include_directories: src_inc,
-    dependencies: [cluster_plan_dep, tool_input_dep, resp_dep, os_dep, base_dep, edit_dep],
+    dependencies: [backup_format_dep, cluster_plan_dep, tool_input_dep, resp_dep, os_dep, base_dep,
+      edit_dep],
     install: true)
 endif
 

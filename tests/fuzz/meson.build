@@ -6,6 +6,8 @@ fuzz_harnesses = [
   ['acl', commands_dep],
   ['aof', [persist_dep, test_lib_dep]],
   ['aof_manifest', persist_dep],
+  ['backup_manifest', backup_format_dep],
+  ['backup_stream', backup_format_dep],
   ['bus', node_dep],
   ['cjson', interpreter_dep],
   ['cluster_nodes', cluster_plan_dep],

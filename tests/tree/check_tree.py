@@ -47,7 +47,7 @@ SUBLAYERS: dict[str, list] = {
     "cluster": ["codec", "consensus", "planner", "state", "liveness", "gossip", "election",
                 "group", "placement", ""],
     "persist": ["", "aof"],
-    "tools": ["common", "client", "cluster", "cli", "benchmark", "check", ""],
+    "tools": ["common", "client", "backup", "cluster", "cli", "benchmark", "check", ""],
     "engine": [("", "acl", "builtin", "pubsub", "wait")],  # grouped by subject
 }
 

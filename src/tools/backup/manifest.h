@@ -1,0 +1,102 @@
+/* The manifest of a backup: which files it has, and what each holds. It is written last, so a
+ * backup that has one is complete.
+ *
+ * It is text, one fact a line. Lines of unknown kinds are skipped, so that later releases can add
+ * some. The last line has the CRC-64 of all lines before it.
+ *
+ *     eir-backup 1
+ *     created-ms 1767225600000
+ *     tool-version 0.3.0
+ *     cluster-id ID                       absent if the cluster has none
+ *     cut yes                             or "cut no REASON"
+ *     node ID                             each node of the cluster
+ *     library NAME                        each function library
+ *     part snapshot NAME SIZE CRC64       or "part nodes", "part users"; then, of a snapshot:
+ *     source ID VERSION
+ *     slots 0-5460 7000-7000
+ *     database 0 KEYS
+ *     memory BYTES
+ *     end CRC64
+ *
+ * The header of a stream (stream.h) has the same format, with 0 for each size and checksum. */
+#ifndef EIR_TOOLS_BACKUP_MANIFEST_H
+#define EIR_TOOLS_BACKUP_MANIFEST_H
+
+#include "base/err.h"
+#include "tools/client/members.h"
+
+#define BACKUP_MANIFEST_NAME "backup.manifest"
+#define BACKUP_NODES_NAME    "nodes.json"
+#define BACKUP_USERS_NAME    "users.acl"
+
+#define BACKUP_MANIFEST_SIZE_MAX (8 * MIB)
+#define BACKUP_PARTS_MAX         4096                /* a part takes 2.5 KB of memory */
+#define BACKUP_PART_SIZE_MAX     ((uint64_t)1 << 50) /* sums of sizes and counts cannot overflow */
+#define BACKUP_NAME_MAX          256
+#define BACKUP_WORD_MAX          32
+#define BACKUP_REASON_MAX        400
+
+enum backup_part_kind {
+    BACKUP_PART_SNAPSHOT, /* an RDB file of one primary */
+    BACKUP_PART_NODES,    /* nodes.json */
+    BACKUP_PART_USERS,    /* an ACL file */
+};
+
+struct backup_database {
+    uint32_t number;
+    uint64_t key_count;
+};
+
+struct backup_part {
+    enum backup_part_kind kind;
+    char name[BACKUP_NAME_MAX]; /* satisfies backup_name_is_valid; unique in the manifest */
+    uint64_t size;
+    uint64_t checksum; /* crc64(0, content) */
+
+    /* Of a snapshot. */
+    char node_id[MEMBER_ID_SIZE + 1];
+    char server_version[BACKUP_WORD_MAX];
+    struct slot_set slots; /* no two parts share one. The file may hold keys of other slots too */
+    /* The counts are the server's. They include keys that had expired and were not yet deleted.
+     * Without a cut they are from a moment before the snapshot. */
+    struct backup_database *databases; /* owned; those with keys, in ascending order */
+    size_t database_count;
+    uint64_t memory_bytes; /* that the data took on that node */
+};
+
+/* All zero is an empty manifest. */
+struct backup_manifest {
+    time_ms created_ms; /* Unix time */
+    char tool_version[BACKUP_WORD_MAX];
+    char cluster_id[MEMBER_ID_SIZE + 1]; /* empty: the cluster has none */
+    bool has_cut;
+    char no_cut_reason[BACKUP_REASON_MAX]; /* printable ASCII */
+    struct buffer node_ids;                /* MEMBER_ID_SIZE bytes each */
+    struct buffer libraries;               /* their names, each followed by a newline */
+    struct backup_part *parts;             /* owned */
+    size_t part_count;
+};
+
+void backup_manifest_fini(struct backup_manifest *manifest);
+/* Appends a zeroed part. The pointer is valid until the next call. */
+struct backup_part *backup_manifest_add_part(struct backup_manifest *manifest,
+                                             enum backup_part_kind kind);
+/* False if the number is not above those that the part has. */
+bool backup_part_add_database(struct backup_part *part, uint32_t number, uint64_t key_count);
+/* Does nothing if the library is listed. False if no library can have this name. */
+bool backup_manifest_add_library(struct backup_manifest *manifest, struct bytes name);
+
+void backup_manifest_write(const struct backup_manifest *manifest, struct buffer *into);
+/* ERR_TOO_LARGE, ERR_TRUNCATED, ERR_CHECKSUM, ERR_MALFORMED, or ERR_UNSUPPORTED for a later
+ * format. After an error the manifest is empty. */
+NODISCARD enum err backup_manifest_parse(struct bytes text, struct backup_manifest *manifest);
+
+/* Is it the name of a file directly in the backup's directory, other than the manifest? It has only
+ * letters, digits and "-_.:%", and does not begin with a dot. */
+bool backup_name_is_valid(struct bytes name);
+uint64_t backup_part_key_count(const struct backup_part *part);
+uint64_t backup_manifest_key_count(const struct backup_manifest *manifest);
+/* By the clusters' ids if both have one, and otherwise by a node that both list. */
+bool backup_is_of_same_cluster(const struct backup_manifest *a, const struct backup_manifest *b);
+
+#endif
