@@ -3,6 +3,7 @@
 #include "node/aof/replay.h"
 
 #include "base/log.h"
+#include "base/memory.h"
 #include "engine/replay.h"
 #include "node/core/data.h"
 #include "node/core/state.h"
@@ -16,6 +17,15 @@ struct aof_location aof_location_of(const struct node *node)
     return (struct aof_location){ .disk = node->options.disk,
                                   .directory = node->config->appenddirname,
                                   .stem = node->config->appendfilename };
+}
+
+/* Every CONFIG SET replaces the texts of the configuration, also while the AOF is loaded. */
+static struct aof_location copy_location(const struct node *node)
+{
+    struct aof_location location = aof_location_of(node);
+    location.directory = memory_copy_text(location.directory);
+    location.stem = memory_copy_text(location.stem);
+    return location;
 }
 
 static enum err open_part(struct aof_replay *replay, const struct aof_part *part)
@@ -49,7 +59,7 @@ enum err aof_replay_init(struct aof_replay *replay, struct node *node,
 {
     struct session_options options = { .kind = SESSION_LOADING, .fd = -1 };
     *replay =
-        (struct aof_replay){ .location = aof_location_of(node),
+        (struct aof_replay){ .location = copy_location(node),
                              .manifest = manifest,
                              .session = session_create(node->engine, &options, node->clock.now_ms),
                              .is_done = aof_manifest_next(manifest, NULL) == NULL };
@@ -64,6 +74,9 @@ enum err aof_replay_init(struct aof_replay *replay, struct node *node,
 
 void aof_replay_fini(struct aof_replay *replay, struct node *node)
 {
+    memory_free((char *)replay->location.directory);
+    memory_free((char *)replay->location.stem);
+    replay->location.directory = replay->location.stem = NULL;
     close_part(replay);
     if (replay->session != NULL) session_destroy(node->engine, replay->session);
     replay->session = NULL;

@@ -18,7 +18,7 @@ struct aof_replay {
     struct aof_damage damage;    /* the reason for that */
     const struct aof_part *part; /* the current file; finally the last one */
 
-    struct aof_location location;
+    struct aof_location location;        /* its names are owned */
     const struct aof_manifest *manifest; /* borrowed */
     struct session *session;             /* owned */
     struct file *file;                   /* owned; NULL between two files */
