@@ -191,14 +191,15 @@ bool share_takes_acl_load(struct call *call)
                                    .setting = SHARED_USERS };
     struct acl_users users = { 0 };
     struct buffer errors = { 0 };
+    bool is_taken = true;
     if (acl_store_read(node, &users, &errors)) {
         put_users(&model.users, &users);
-        bool is_taken = share_take(call, &model);
-        ensure(is_taken); /* only clients run ACL LOAD */
+        is_taken = share_take(call, &model);
+        if (!is_taken) shared_items_fini(&model.users);
     } else {
         reply_error_format(call, "ERR %.*s", (int)errors.size, errors.data);
     }
     acl_users_fini(&users);
     buffer_fini(&errors);
-    return true;
+    return is_taken;
 }

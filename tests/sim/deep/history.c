@@ -7,6 +7,7 @@
 #include "look.h"
 #include "operator.h"
 #include "reshape.h"
+#include "sharing.h"
 #include "trace.h"
 #include <stdio.h>
 
@@ -82,6 +83,7 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         .seed = plan->seed,
         .reads_when_down = plan->reads_when_down,
         .snapshot_iterators_miss = plan->snapshot_iterators_miss,
+        .shares = plan->shares,
         .keeps_id = plan->keeps_id,
         .cluster_plant = plan->cluster_plant,
         .has_consensus = shape != NULL,
@@ -136,6 +138,7 @@ static void heal_and_audit(struct deep *deep)
 {
     if (deep_violation(deep) != NULL || !operator_heal(deep)) return;
     deep_run(deep, 200);
+    if (deep->options.shares) sharing_audit(deep);
     clients_pause(deep, true);
     if (deep_run_until(deep, is_quiet, REST_MS)) {
         trace_note(deep, "audit");
@@ -152,6 +155,7 @@ static void play(struct deep *deep, struct episode *episode, bool reshapes)
     episode->slot = deep->ledger->slots[episode->group];
     clients_focus(deep, episode->group);
     clients_pause(deep, false);
+    if (deep->options.shares) sharing_pause(deep, false);
     uint64_t epoch = commits_highest_epoch(deep);
     deep_run(deep, prng_between(&deep->prng, 200, 1500));
     if (epoch != commits_highest_epoch(deep))
@@ -211,5 +215,6 @@ void history_run(const struct history_plan *plan, struct history_result *result)
     }
     result->digest = deep->digest;
     result->counts = deep->ledger->counts;
+    if (options.shares) result->shared_changes = sharing_acknowledged(deep);
     deep_destroy(deep);
 }

@@ -16,6 +16,7 @@ struct history_plan {
     bool reshapes;        /* the faults meet a planner at work */
     bool reads_when_down; /* from here on: see deep_options */
     bool has_names;
+    bool shares;
     bool snapshot_iterators_miss;
     bool keeps_id;
     enum cluster_plant cluster_plant;
@@ -29,6 +30,7 @@ struct history_result {
     unsigned episodes;
     bool is_past_last_step; /* no later point is left to try */
     struct ledger_counts counts;
+    uint64_t shared_changes; /* that were acknowledged */
 };
 
 void history_run(const struct history_plan *plan, struct history_result *result);

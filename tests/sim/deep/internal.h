@@ -23,6 +23,7 @@ enum deep_event_type {
     DEEP_RESUME,      /* who: SIGCONT */
     DEEP_START,       /* who: its supervisor starts it */
     DEEP_CLIENT_TURN, /* who */
+    DEEP_SHARING_TURN, /* who: an administrator */
 };
 
 /* What the node was that sent a reply, at that moment. */
@@ -117,6 +118,7 @@ struct deep {
     struct clients_state *clients; /* owned */
     struct ledger *ledger;         /* owned */
     struct commits *commits;       /* owned */
+    struct sharing *sharing;       /* owned; NULL unless the options have `shares` */
     bool wants_consensus;          /* the mode that the operator has configured */
     bool has_switched;             /* ... is no longer, or has not always been, the first one */
     /* Called between any two steps of the world, unless NULL. It must not run the world. */

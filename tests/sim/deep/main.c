@@ -26,6 +26,7 @@ static const char usage[] =
     "  --trace-clients   and every request\n"
     "  --reads-when-down set cluster-allow-reads-when-down, and allow stale reads\n"
     "  --names           in consensus mode nodes have names, and lose their disks in a roll\n"
+    "  --shared          in consensus mode: change shared users, functions and options\n"
     "  --repeat          run each history twice: the runs must be equal\n"
     "  --expect TEXT     succeed only if a violation with this text is found\n"
     "  --plant NAME      plant a bug of the table in main.c. Succeed only if its invariant\n"
@@ -62,7 +63,7 @@ struct run {
     const char *expected;
     const struct plant *plant; /* NULL: none */
 
-    uint64_t histories, episodes, failed;
+    uint64_t histories, episodes, failed, shared_changes;
     uint64_t digest; /* of all events of all histories: a refactoring must not change it */
     bool has_found_expected;
     struct ledger_counts counts;
@@ -175,6 +176,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.reshapes = true;
         else if (strcmp(words[i], "--names") == 0)
             run->plan.has_names = true;
+        else if (strcmp(words[i], "--shared") == 0)
+            run->plan.shares = true;
         else if (strcmp(words[i], "--repeat") == 0)
             run->repeats = true;
         else if (i + 1 < count && parse_valued(run, words[i], words[i + 1]))
@@ -184,6 +187,7 @@ static bool parse(int count, char **words, struct run *run)
     }
     if (run->plan.reshapes && run->plan.mode == HISTORY_CLASSIC) return false;
     if (run->plan.reshapes) run->plan.mode = HISTORY_CONSENSUS;
+    if (run->plan.shares) run->plan.mode = HISTORY_CONSENSUS;
     bool has_any = false, needs_points = run->stride > 0 || run->plan.point != POINT_ANY;
     for (size_t i = 0; faults[i].name != NULL; i++) {
         if (!(run->plan.kinds >> i & 1)) continue;
@@ -214,6 +218,8 @@ static void run_history(struct run *run, struct history_result *result)
     int size =
         snprintf(current, sizeof(current), "--seed %llu%s%s", (unsigned long long)run->plan.seed,
                  run->selection, run->plan.reads_when_down ? " --reads-when-down" : "");
+    if (run->plan.shares)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --shared");
     if (run->plan.mode != HISTORY_ANY_MODE)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --mode %s",
                          mode_names[run->plan.mode]);
@@ -230,6 +236,7 @@ static void run_history(struct run *run, struct history_result *result)
     run->histories++;
     run->digest = run->digest * 31 + result->digest;
     run->episodes += result->episodes;
+    run->shared_changes += result->shared_changes;
     run->counts.acknowledged += result->counts.acknowledged;
     run->counts.confirmed += result->counts.confirmed;
     run->counts.reads += result->counts.reads;
@@ -256,6 +263,9 @@ static void run_sweep(struct run *run)
 
 static void print_totals(const struct run *run)
 {
+    if (run->plan.shares)
+        printf("%llu changes of shared settings acknowledged\n",
+               (unsigned long long)run->shared_changes);
     printf("%llu histories, %llu faults, %llu violations; %llu reads, %llu writes acknowledged, "
            "%llu confirmed; allowed losses: %llu unconfirmed, %llu whose holders all restarted\n",
            (unsigned long long)run->histories, (unsigned long long)run->episodes,

@@ -2,8 +2,8 @@
 deep_program = executable('deep',
   files('audit.c', 'client.c', 'commits.c', 'doubt.c', 'faults.c', 'group.c', 'harm.c',
     'history.c', 'ledger.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c',
-    'reshape.c',
-    'restarts.c', 'storm.c', 'syncs.c', 'trace.c', 'trap.c', 'wire.c', 'world.c'),
+    'reshape.c', 'restarts.c', 'sharing.c', 'storm.c', 'syncs.c', 'trace.c', 'trap.c', 'wire.c',
+    'world.c'),
   include_directories: [src_inc, tests_inc],
   dependencies: [hooks_deps['node'], hooks_deps['cluster'], hooks_deps['keyspace'],
     admin_dep, os_dep, test_lib_dep, base_dep])
@@ -30,6 +30,7 @@ deep_runs = {
   'leaders, stores and switches': ['--only', 'leader,lost-store,switch', '--histories', '12'],
   'named nodes without disks': consensus + ['--names', '--only', 'wipe,rolling-restart',
     '--histories', '6'],
+  'shared settings': ['--shared', '--histories', '12'],
   'a successor that restarts': ['--only', 'successor-restarts', '--histories', '6'],
   'an heir that restarts': ['--only', 'heir-restarts', '--histories', '4'],
   'a promotion that is lost with a sole voter': ['--only', 'lost-promotion', '--seed', '5'],

@@ -9,6 +9,7 @@
 #include "lib/jobs.h"
 #include "look.h"
 #include "node/core/state.h"
+#include "sharing.h"
 #include "trace.h"
 #include <stdio.h>
 #include <string.h>
@@ -264,7 +265,8 @@ void node_shell_event(struct deep *deep, struct deep_event *event)
     case DEEP_OPENED:
     case DEEP_CLOSED:
     case DEEP_START:
-    case DEEP_CLIENT_TURN: ensure_unreachable();
+    case DEEP_CLIENT_TURN:
+    case DEEP_SHARING_TURN: ensure_unreachable();
     }
 }
 
@@ -283,6 +285,7 @@ static struct config *node_shell_config(const struct deep *deep, const struct de
                   options->seed % 5 == 0, options->saves ? "2 1" : "\"\"", shell->config);
     if (options->has_names && shell->membership != FOREIGNER)
         buffer_printf(&text, "cluster-member-name pod-%td\n", shell - deep->nodes);
+    if (options->shares) sharing_write_config(shell->number, &text);
     if (options->reads_when_down) buffer_append_text(&text, "cluster-allow-reads-when-down yes\n");
     /* `auto` means consensus for a cluster that forms itself, and classic mode for any other. */
     if (deep->has_switched || deep->wants_consensus != options->has_seeds)

@@ -6,6 +6,7 @@
 #include "client.h"
 #include "commits.h"
 #include "ledger.h"
+#include "sharing.h"
 #include "trace.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -56,6 +57,7 @@ struct deep *deep_create(const struct deep_options *options)
     deep->wants_consensus = options->has_consensus;
     commits_create(deep);
     clients_create(deep);
+    if (options->shares) sharing_create(deep);
     return deep;
 }
 
@@ -68,6 +70,7 @@ void deep_destroy(struct deep *deep)
         memory_disk_destroy(deep->nodes[who].disk);
     }
     clients_destroy(deep);
+    sharing_destroy(deep);
     commits_destroy(deep);
     ledger_destroy(deep->ledger);
     wires_destroy(deep);
@@ -93,6 +96,7 @@ static void do_event(struct deep *deep, struct deep_event *event)
     case DEEP_OPENED:
     case DEEP_CLOSED: wire_event(deep, event); break;
     case DEEP_CLIENT_TURN: client_turn(deep, event->who); break;
+    case DEEP_SHARING_TURN: sharing_turn(deep, event->who); break;
     case DEEP_START: deep_start(deep, event->who); break;
     case DEEP_RESOLVED:
     case DEEP_JOB:
