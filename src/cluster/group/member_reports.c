@@ -151,10 +151,15 @@ static void take_report(struct cluster *cluster, const struct peer *sender,
 
 /* --- this node's reports --- */
 
+static bool has_open_slot(const struct cluster *cluster)
+{
+    return peer_is_primary(cluster->me) && cluster->move_count > 0;
+}
+
 bool member_reports_is_busy(const struct cluster *cluster)
 {
     if (cluster->facts.exports_slots || cluster->facts.imports_slots) return true;
-    if (peer_is_primary(cluster->me) && cluster->move_count > 0) return true;
+    if (has_open_slot(cluster)) return true;
     return cluster->transfer.role != TRANSFER_NONE || manual_is_running(cluster) ||
            request_is_open(cluster, PURPOSE_PLACE) || !cluster->positions.has_facts ||
            (peer_is_primary(cluster->me) && !cluster->me->is_witness && !group_is_started(cluster));
@@ -178,6 +183,7 @@ static struct member_state own_state(const struct cluster *cluster)
     if (member_reports_is_busy(cluster)) state.flags |= REPORT_IS_BUSY;
     if (peer_is_primary(cluster->me) && cluster->me->slot_count == 0 && cluster->facts.has_keys)
         state.flags |= REPORT_HAS_KEYS;
+    if (has_open_slot(cluster)) state.flags |= REPORT_HAS_OPEN_SLOT;
     if (options->rebalances) state.flags |= REPORT_REBALANCES;
     return state;
 }
@@ -359,6 +365,7 @@ static struct planner_member describe(const struct cluster *cluster, size_t inde
     *versions_differ |= row->state.release != cluster->group->planning->told.release &&
                         cluster->group->planning->told_ms != 0;
     member.is_synced = (row->state.flags & REPORT_IS_SYNCED) != 0;
+    member.has_open_slot = (row->state.flags & REPORT_HAS_OPEN_SLOT) != 0;
     member.has_keys = (row->state.flags & REPORT_HAS_KEYS) != 0;
     member.is_busy = (row->state.flags & REPORT_IS_BUSY) != 0 ||
                      (row->step_revision == revision && cluster->now_ms < row->step_until_ms);

@@ -13,8 +13,9 @@
 enum report_flag {
     REPORT_IS_SYNCED = 1 << 0,
     REPORT_IS_BUSY = 1 << 1,
-    REPORT_HAS_KEYS = 1 << 2,   /* although its shard has no slots */
-    REPORT_REBALANCES = 1 << 3, /* cluster-rebalance */
+    REPORT_HAS_KEYS = 1 << 2,      /* although its shard has no slots */
+    REPORT_REBALANCES = 1 << 3,    /* cluster-rebalance */
+    REPORT_HAS_OPEN_SLOT = 1 << 4, /* CLUSTER SETSLOT; it is busy too */
 };
 
 struct member_state {

@@ -97,10 +97,27 @@ static bool is_reached(const struct census *census)
     return !census->has_marks && census->plan->shards == census->plan->wanted.shards;
 }
 
+/* A tool that was interrupted leaves a slot open. What waits for that node will not go on by
+ * itself. */
+static void review_open_slots(struct census *census)
+{
+    const struct census_member *open = NULL;
+    for (size_t i = 0; i < census->member_count; i++) {
+        const struct census_member *member = &census->members[i];
+        if (member->shard == NULL || !member_is_up(member) || !member->facts->is_busy) continue;
+        if (!member->facts->has_open_slot) return;
+        open = member;
+    }
+    if (open == NULL || !census->is_changing) return;
+    census->is_changing = false;
+    plan_wait(census, "node %.40s has a slot that is migrating or importing", ID_OF(open));
+}
+
 static void conclude(struct census *census)
 {
     struct plan *plan = census->plan;
     bool has_steps = plan->step_count > 0 && !plan->steps[0].is_hypothetical;
+    if (!has_steps) review_open_slots(census);
     if (plan->is_declared && !has_steps && !census->is_changing && plan->reason[0] == 0 &&
         !is_reached(census))
         plan_wait(census, "a spare is down, busy or holds keys");

@@ -109,7 +109,7 @@ static void overlap(struct deep *deep, struct episode *episode)
     }
 }
 
-#define NEEDS_OF_MOVES (NEEDS_CONSENSUS | NEEDS_TWO_SHARDS | NEEDS_LONG_LEASE)
+#define NEEDS_OF_MOVES (NEEDS_CONSENSUS | NEEDS_TWO_SHARDS | NEEDS_LONG_LEASE | NEEDS_FIXED_ROLES)
 
 /* clang-format off */
 const struct fault faults[] = {
@@ -140,14 +140,14 @@ const struct fault faults[] = {
     { "fresh-nodes",     fault_fresh_nodes,     .weight = 1 },
     { "foreign-cluster", fault_foreign_cluster, .weight = 1 },
     { "move-slots",      fault_move_slots,      .weight = 5, .has_points = true,
-      .needs = NEEDS_TWO_SHARDS },
+      .needs = NEEDS_TWO_SHARDS | NEEDS_FIXED_ROLES },
     { "move-keys",       fault_move_keys,       .weight = 4, .has_points = true,
-      .needs = NEEDS_TWO_SHARDS },
+      .needs = NEEDS_TWO_SHARDS | NEEDS_FIXED_ROLES },
     { "crossing-moves",  fault_crossing_moves,  .weight = 2, .needs = NEEDS_TWO_SHARDS },
     { "first-slot",      fault_first_slot,      .weight = 2, .has_points = true },
     { "first-keys",      fault_first_keys,      .weight = 2, .has_points = true },
     { "scale-in",        fault_scale_in,        .weight = 2, .has_points = true,
-      .needs = NEEDS_FOUR_SHARDS | NEEDS_TWO_SHARDS },
+      .needs = NEEDS_FOUR_SHARDS | NEEDS_TWO_SHARDS | NEEDS_FIXED_ROLES },
     { "aof-restarts",    fault_aof_restarts,    .weight = 1,
       .needs = NEEDS_AOF | NEEDS_TO_BE_ALONE },
     { "mixed-files",     fault_files_of_two_shards, .weight = 1,

@@ -37,7 +37,10 @@ static bool has_final_value(struct sim *sim, struct sim_node *node, const struct
     /* Three voters come at once, and more when nothing has changed for a minute. */
     bool is_settled =
         sim->now_us - sim->group.committed_us > (VOTER_IMPROVEMENT_WAIT_MS + 9000) * MS;
-    unsigned wanted = MIN((sim->member_count - 1) | 1, is_settled ? VOTERS_WANTED_MAX : 3u);
+    unsigned candidates = sim->member_count;
+    for (size_t i = 0; i < view->metadata->member_count && candidates > 1; i++)
+        candidates -= view->metadata->members[i].is_draining;
+    unsigned wanted = MIN((candidates - 1) | 1, is_settled ? VOTERS_WANTED_MAX : 3u);
     for (uint32_t i = 0; i < sim->member_count; i++)
         if (sim->nodes[i].core == NULL) wanted = 1;
     return view->voter_count >= wanted || sim->members_may_change ||

@@ -174,7 +174,8 @@ static void note_last_value(struct sim *sim, struct group_record *record, struct
     struct metadata *metadata;
     ensure(metadata_read(consensus_value_bytes(value), &metadata) == ERR_NONE);
     if (record->metadata != NULL && !is_rescue) check_moved_slots(sim, record->metadata, metadata);
-    if (record->metadata != NULL && !is_rescue) check_shape_commit(sim, record->metadata, metadata);
+    if (record->metadata != NULL && !is_rescue)
+        check_shape_commit(sim, record->metadata, metadata, value->stamp.version);
     if (record->metadata != NULL) metadata_destroy(record->metadata);
     record->metadata = metadata;
     record->group = metadata->group;

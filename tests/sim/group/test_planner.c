@@ -32,7 +32,8 @@ static void expect_even_and_still(struct sim *sim)
     uint64_t steps = sim->shape.steps;
     sim_run(sim, 5000);
     if (sim->shape.steps != steps) sim_fail(sim, "stays-in-shape", "the planner goes on");
-    if (!sim_is_even(sim)) sim_fail(sim, "shards-are-even", "%s", sim_complaint(sim));
+    if (sim_violation(sim) == NULL && !sim_is_even(sim))
+        sim_fail(sim, "shards-are-even", "%s", sim_complaint(sim));
 }
 
 static void finish(struct sim *sim)
@@ -102,6 +103,19 @@ START_TEST(a_shape_that_lacks_nodes_is_approached_and_says_so)
     ck_assert_uint_eq(shard_count(sim), 3);
     expect_plan(sim, SHAPE_WAITING, "needs 2 more nodes");
     scale(sim, 3, -1);
+    finish(sim);
+}
+END_TEST
+
+START_TEST(a_slot_that_was_left_open_is_named_as_what_the_planner_waits_for)
+{
+    struct sim *sim =
+        world((struct sim_options){ .primaries = 2, .replicas = 1, .spare_members = 2 });
+    ck_assert(sim_set_slot(sim, PRIMARY(0), 1, SET_SLOT_MIGRATING, PRIMARY(1)));
+    scale(sim, 3, -1);
+    sim_run(sim, 10000);
+    expect_plan(sim, SHAPE_WAITING, "has a slot that is migrating or importing");
+    ck_assert(sim_set_slot(sim, PRIMARY(0), 1, SET_SLOT_STABLE, PRIMARY(0)));
     finish(sim);
 }
 END_TEST
@@ -353,6 +367,7 @@ int main(void)
     TCase *tcase = tcase_create("planner");
     tcase_add_test(tcase, one_shard_grows_to_four_and_shrinks_to_one_and_no_write_is_lost);
     tcase_add_test(tcase, a_shape_that_lacks_nodes_is_approached_and_says_so);
+    tcase_add_test(tcase, a_slot_that_was_left_open_is_named_as_what_the_planner_waits_for);
     tcase_add_test(tcase, replicas_are_added_and_removed);
     tcase_add_test(tcase, options_that_most_members_have_raised_grow_the_cluster_once);
     tcase_add_loop_test(tcase, a_new_leader_goes_on_wherever_the_last_one_died, 0, 4);

@@ -77,6 +77,8 @@ void check_planned(struct sim *sim, struct sim_node *leader, const struct event 
     if (event->kind == EVENT_PLAN_ADDS_REPLICA && other != NULL)
         check_replica_fits(sim, node, other);
     if (event->kind != EVENT_PLAN_MOVES_SLOTS) return;
+    bool is_current = leader->group.version >= sim->shape.goal;
+    node->shape.step_goal = is_current ? sim->shape.goal : UINT64_MAX;
     struct plan_step balance = { .action = STEP_MOVE_SLOTS, .reason = REASON_BALANCE };
     node->shape.moves_for_balance = strcmp(event->cause, step_reason_text(&balance)) == 0;
     if (node->shape.moves_for_balance && !sim->options.rebalances)
@@ -121,11 +123,12 @@ static bool is_same_shard(const struct metadata_shard *a, const struct metadata_
     return a == NULL || b == NULL ? a == b : node_id_equal(&a->id, &b->id);
 }
 
-static void check_planned_move(struct sim *sim, unsigned slot, bool is_for_balance)
+static void check_planned_move(struct sim *sim, unsigned slot, const struct shape_node *source)
 {
     struct shape_world *world = &sim->shape;
     world->slots_moved++;
-    if (!is_for_balance) {
+    if (!source->has_granted_for_balance) {
+        if (source->granted_goal != world->goal) return;
         if (slot_set_has(&world->moved, slot) && !world->was_hindered)
             sim_fail(sim, "slots-move-once", "slot %u moves again", slot);
         slot_set_add(&world->moved, slot);
@@ -153,7 +156,7 @@ static void check_slots(struct sim *sim, const struct metadata *before,
         if (from != NULL && from != last_source) source = sim_find_node(sim, &from->primary.node);
         last_source = from;
         if (from != NULL && source != NULL && slot_set_has(&source->shape.granted, slot))
-            check_planned_move(sim, slot, source->shape.has_granted_for_balance);
+            check_planned_move(sim, slot, &source->shape);
         else
             sim->shape.was_hindered = true;
     }
@@ -211,7 +214,7 @@ static unsigned count_staying(const struct metadata *metadata)
 }
 
 static void check_marks(struct sim *sim, const struct metadata *before,
-                        const struct metadata *after)
+                        const struct metadata *after, uint64_t version)
 {
     struct shape_world *world = &sim->shape;
     unsigned wanted = after->shape.wanted.shards, was_wanted = before->shape.wanted.shards;
@@ -228,12 +231,15 @@ static void check_marks(struct sim *sim, const struct metadata *before,
             sim_fail(sim, "shrinks-only-on-order", "the shard of %.8s is to be emptied",
                      shard->primary.node.hex);
     }
-    if (has_new_goal) world->moved = (struct slot_set){ { 0 } };
+    if (has_new_goal) {
+        world->goal = version;
+        world->moved = (struct slot_set){ { 0 } };
+    }
     if (!has_marks && count_staying(after) <= wanted) world->may_shrink = false;
 }
 
 void check_shape_commit(struct sim *sim, const struct metadata *before,
-                        const struct metadata *after)
+                        const struct metadata *after, uint64_t version)
 {
     struct shape_world *world = &sim->shape;
     if (after->shape.pause_version != before->shape.pause_version) {
@@ -250,7 +256,7 @@ void check_shape_commit(struct sim *sim, const struct metadata *before,
     if (before->shape.wanted.shards > 0 && before->shape.wanted.replicas == 0)
         world->unreplicated_us = sim->now_us;
     world->was_hindered |= !slot_set_is_empty(&after->shape.pinned);
-    check_marks(sim, before, after);
+    check_marks(sim, before, after, version);
     check_slots(sim, before, after);
     for (size_t i = 0; i < after->member_count; i++)
         check_member(sim, before, after, &after->members[i].identity.node);

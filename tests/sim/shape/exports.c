@@ -104,6 +104,7 @@ static void grant(struct sim *sim, struct sim_node *source, struct sim_node *tar
     import->keys = source->data.keys;
     export->state = EXPORT_GRANTED;
     source->shape.granted = export->slots;
+    source->shape.granted_goal = source->shape.step_goal;
     source->shape.has_granted_for_balance = source->shape.moves_for_balance;
     for (unsigned sample = 0; sample < SAMPLE_SLOTS; sample++) {
         if (!slot_set_has(&export->slots, sample * SAMPLE_STRIDE)) continue;

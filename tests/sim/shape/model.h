@@ -50,8 +50,9 @@ struct shape_node {
     struct sim_import import;
 
     /* For the checkers. These outlast the process. */
-    bool moves_for_balance;  /* by the leader's last step for it */
-    struct slot_set granted; /* last */
+    uint64_t step_goal, granted_goal; /* the world's `goal` at its last step, and grant */
+    bool moves_for_balance;           /* by the leader's last step for it */
+    struct slot_set granted;          /* last */
     bool has_granted_for_balance;
     bool is_placed_by_plan;   /* a step has told it to change its shard */
     bool was_placed_by_order; /* an operator has, at any time */
@@ -72,6 +73,7 @@ struct shape_world {
     uint64_t pause_version;
     time_us paused_us;
     time_us *balanced_us;  /* owned; by slot, when it last moved for balance; NULL: none has */
+    uint64_t goal;         /* the version that last changed the wanted number, or began a shard */
     struct slot_set moved; /* towards the present goal */
     bool was_hindered;     /* by pins, limits or an operator's moves: quotas may be unequal */
     bool may_shrink;
