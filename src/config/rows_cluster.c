@@ -72,6 +72,12 @@ static const struct config_row rows[] = {
       .text = "Makes this node a witness: it votes in consensus mode, and never holds data.",
       .more = "It appears as a primary without slots. With a witness on a third machine, one "
               "primary and one replica can fail over." },
+    { .name = "cluster-accept-loss", .kind = &config_bool, CONFIG_FIELD(cluster_accept_loss),
+      .preset = "no", .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
+      .text = "Declares the cluster a cache: a shard whose data are known to be lost serves again "
+              "without waiting for CLUSTER SERVE-EMPTY.",
+      .more = "It applies in consensus mode. A recovery then also waits no longer than a minute "
+              "for a node that may have newer data." },
     { .name = "cluster-databases", .kind = &config_int, CONFIG_FIELD(cluster_databases),
       .preset = "1", .min = 1, .max = INT32_MAX, .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_CLUSTER,

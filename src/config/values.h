@@ -227,6 +227,7 @@ struct config {
     enum config_consensus cluster_consensus;
     bool cluster_voter_only;
     bool cluster_rebalance;
+    bool cluster_accept_loss;
     int64_t cluster_databases;
     bool cluster_require_full_coverage;
     bool cluster_allow_reads_when_down;

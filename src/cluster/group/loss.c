@@ -17,7 +17,8 @@ bool loss_member_has_vanished(const struct cluster *cluster, const struct metada
 
 static bool accepts_loss(const struct cluster *cluster)
 {
-    return cluster->terms.accepts_loss;
+    const struct metadata *metadata = group_metadata(cluster);
+    return metadata != NULL && metadata_accepts_loss(metadata);
 }
 
 bool loss_is_given_up(const struct cluster *cluster, const struct peer *peer)
@@ -150,6 +151,7 @@ static void review_copies(struct cluster *cluster, const struct metadata_shard *
 void loss_review(struct cluster *cluster)
 {
     const struct metadata_shard *shard = group_my_shard(cluster);
+    cluster->terms.accepts_loss = accepts_loss(cluster);
     cluster->terms.is_recovery =
         shard != NULL && peer_is_replica(cluster->me) && is_recovery(cluster, shard);
     /* Without a quorum a replica may not know the shard's primary, or all its nodes. */

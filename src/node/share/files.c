@@ -140,12 +140,9 @@ static void propose_first_values(struct node *node, struct proposal *proposal)
         shared_option_propose(node, proposal, node->config, SHARED_LIST);
         check(node, proposal, BYTES(SHARED_LIST));
     }
-    struct buffer value = { 0 };
-    struct bytes name = BYTES(SHARED_ACCEPT_LOSS);
-    if (!shared_items_find(base, SHARED_OPTION, name) && config_print(node->config, name, &value) &&
-        shared_digest(buffer_bytes(&value)) != digest_in_effect(base, name))
+    if (!shared_items_find(base, SHARED_OPTION, BYTES(SHARED_ACCEPT_LOSS)) &&
+        node->config->cluster_accept_loss)
         shared_option_propose(node, proposal, node->config, SHARED_ACCEPT_LOSS);
-    buffer_fini(&value);
 }
 
 static void propose_from_files(struct node *node, struct proposal *proposal,
