@@ -86,7 +86,9 @@ enum share_route {
 enum share_route share_route(const struct node *node, const char *setting);
 bool share_is_always(const char *setting);
 bool share_is_in(const struct shared_items *items, const char *setting);
-/* The founder's values may be about to be committed. */
+/* This node has a list, and its group has none yet. */
+bool share_awaits_list(const struct node *node);
+/* That, for the short time in which the founder's values come before those of most files. */
 bool share_awaits_founder(const struct node *node);
 bool share_is_founder(const struct node *node);
 bool share_bus_is_protected(const struct config *config);

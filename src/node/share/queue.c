@@ -41,13 +41,18 @@ bool share_is_founder(const struct node *node)
            memcmp(metadata->group.founder.hex, node->node_id, NODE_ID_SIZE) == 0;
 }
 
-bool share_awaits_founder(const struct node *node)
+bool share_awaits_list(const struct node *node)
 {
     const struct metadata *metadata = cluster_shared_metadata(node->cluster);
-    time_ms entered_ms = share_of(node)->entered_ms;
-    return metadata != NULL && entered_ms != 0 && node->clock.now_ms - entered_ms < FOUNDER_MS &&
-           node->config->cluster_share[0] != '\0' &&
+    return metadata != NULL && node->config->cluster_share[0] != '\0' &&
            shared_items_find(&metadata->shared.items, SHARED_OPTION, BYTES(SHARED_LIST)) == NULL;
+}
+
+bool share_awaits_founder(const struct node *node)
+{
+    time_ms entered_ms = share_of(node)->entered_ms;
+    return entered_ms != 0 && node->clock.now_ms - entered_ms < FOUNDER_MS &&
+           share_awaits_list(node);
 }
 
 /* A local change of what is about to be shared would be acknowledged, and then overwritten. */
@@ -55,7 +60,7 @@ enum share_route share_route(const struct node *node, const char *setting)
 {
     if (node->cluster == NULL) return ROUTE_LOCAL;
     const struct metadata *metadata = cluster_shared_metadata(node->cluster);
-    if (metadata != NULL && !share_awaits_founder(node))
+    if (metadata != NULL && !share_awaits_list(node))
         return share_is_in(&metadata->shared.items, setting) ? ROUTE_SHARED : ROUTE_LOCAL;
     if (!is_listed(bytes_text(node->config->cluster_share), setting)) return ROUTE_LOCAL;
     if (metadata != NULL || cluster_awaits_metadata(node->cluster)) return ROUTE_SHARED;

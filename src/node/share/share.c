@@ -24,7 +24,10 @@ static void notice_change(struct node *node, const struct metadata *metadata)
     bool is_same_group = share->group_number == metadata->group.number;
     if (is_same_group && share->revision == shared->revision && share->change_id == change_id)
         return;
-    if (!is_same_group) share->entered_ms = node->clock.now_ms;
+    if (!is_same_group) {
+        share->entered_ms = node->clock.now_ms;
+        share->files.is_compared = false;
+    }
     share->group_number = metadata->group.number;
     share->revision = shared->revision;
     share->change_id = change_id;
@@ -130,7 +133,9 @@ static bool is_refused(const struct proposal *proposal)
 static void compute(struct node *node, const struct share_command *command,
                     struct proposal *proposal)
 {
-    if (!share_is_in(proposal->base, command->setting))
+    if (share_awaits_list(node) && !share_is_always(command->setting))
+        proposal->must_wait = true;
+    else if (!share_is_in(proposal->base, command->setting))
         buffer_printf(&proposal->reply, "-TRYAGAIN The cluster does not share %s",
                       command->setting);
     else
@@ -189,7 +194,7 @@ static void propose_next(struct node *node, const struct metadata *metadata)
     struct share *share = share_of(node);
     bool is_ready = metadata != NULL && share->is_current;
     if (is_ready && !share->is_ordered) propose_own(node, metadata);
-    is_ready = is_ready && !share->is_ordered && !share_awaits_founder(node);
+    is_ready = is_ready && !share->is_ordered;
     LIST_EACH(&share->commands, struct share_command, command, link)
     {
         if (command == share->ordered) continue;

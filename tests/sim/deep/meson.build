@@ -31,6 +31,7 @@ deep_runs = {
   'named nodes without disks': consensus + ['--names', '--only', 'wipe,rolling-restart',
     '--histories', '6'],
   'shared settings': ['--shared', '--histories', '12'],
+  'a founder that never shares': ['--shared', '--only', 'switch', '--seed', '31'],
   'a successor that restarts': ['--only', 'successor-restarts', '--histories', '6'],
   'an heir that restarts': ['--only', 'heir-restarts', '--histories', '4'],
   'a promotion that is lost with a sole voter': ['--only', 'lost-promotion', '--seed', '5'],
