@@ -128,7 +128,12 @@ static void net_post(struct sim *sim, struct sim_link *link, unsigned side, enum
     packet->message = message;
     list_link_init(&packet->in_held);
     time_us lag_us = net_lag(sim, link);
+    /* MAX draws the latency twice, so a packet can overtake earlier ones, as one on another link
+     * could. The seeds depend on that. But an overtaken report misleads the planner until the next
+     * one, and histories with a shape check that it has ended when it says so. */
+    time_us earliest_us = sim->options.reshapes ? end->arrives_us : 0;
     end->arrives_us = MAX(end->arrives_us, sim->now_us + lag_us + net_latency(sim));
+    end->arrives_us = MAX(end->arrives_us, earliest_us);
     net_put_packet(sim, end, packet);
 }
 
