@@ -92,6 +92,8 @@ test('sim/histories-rescue', sim_program, args: ['--rescue', '--histories', '60'
   suite: 'sim', timeout: 600)
 test('sim/histories-names', sim_program, args: ['--names', '--histories', '40'],
   suite: 'sim', timeout: 600)
+test('sim/histories-shape', sim_program, args: ['--shape', '--histories', '30'],
+  suite: 'sim', timeout: 600)
 # A replica that changes its primary amid a drain, and later has more than its sibling.
 test('sim/history-778', sim_program, args: ['--seed', '778', '--histories', '1'], suite: 'sim')
 # A restarted leader whose proposal needs a lost store, while a follower still trusts it.

@@ -1,9 +1,10 @@
 /* A cluster of many nodes is cut in two, and heals: all agree again within two node timeouts.
  *
- *   sim_huge 1000 [--consensus] [--cost]
+ *   sim_huge 1000 [--consensus] [--cost] [--grow]
  *
  * With --consensus one of three zones is cut off. With --cost nothing is: the program prints what
- * the bus costs while it is idle, and during one failover. */
+ * the bus costs while it is idle, and during one failover. With --grow a quarter of the nodes are
+ * spares, and become new shards. */
 #include "sim/sim.h"
 
 #include <stdio.h>
@@ -104,6 +105,13 @@ static bool measure_costs(struct sim *sim)
     return expect(sim, "healthy again", sim_is_healthy, 2 * TIMEOUT_MS);
 }
 
+static bool grows(struct sim *sim, unsigned shards)
+{
+    sim_scale(sim, PRIMARY(0), shards, -1);
+    return expect(sim, "it has its shape", sim_is_in_shape, 20 * TIMEOUT_MS) &&
+           expect(sim, "all have their share", sim_is_even, 0);
+}
+
 static bool has_flag(int argc, char **argv, const char *flag)
 {
     for (int i = 2; i < argc; i++)
@@ -114,10 +122,12 @@ static bool has_flag(int argc, char **argv, const char *flag)
 int main(int argc, char **argv)
 {
     unsigned nodes = argc > 1 ? (unsigned)atoi(argv[1]) : 1000;
-    bool has_consensus = has_flag(argc, argv, "--consensus");
+    unsigned spares = has_flag(argc, argv, "--grow") ? nodes / 16 * 4 : 0;
+    bool has_consensus = has_flag(argc, argv, "--consensus") || spares > 0;
     bool measures = has_flag(argc, argv, "--cost");
     unsigned copies = nodes < 12 ? 2 : 4;
-    struct sim *sim = sim_create(&(struct sim_options){ .primaries = nodes / copies,
+    struct sim *sim = sim_create(&(struct sim_options){ .primaries = (nodes - spares) / copies,
+                                                        .spare_members = spares,
                                                         .replicas = copies - 1,
                                                         .seed = 1,
                                                         .node_timeout_ms = TIMEOUT_MS,
@@ -134,7 +144,10 @@ int main(int argc, char **argv)
         is_kept = expect(sim, "consensus is on", sim_has_consensus, 2 * TIMEOUT_MS);
     if (is_kept) {
         sim_run(sim, 2000);
-        is_kept = measures ? measure_costs(sim) : survives_a_cut(sim, has_consensus);
+        if (spares > 0)
+            is_kept = grows(sim, nodes / copies);
+        else
+            is_kept = measures ? measure_costs(sim) : survives_a_cut(sim, has_consensus);
     }
     print_cost(sim, began_ms);
     if (sim_violation(sim) != NULL) printf("%s\n", sim_violation(sim));

@@ -30,6 +30,7 @@ deep_runs = {
   'leaders, stores and switches': ['--only', 'leader,lost-store,switch', '--histories', '12'],
   'named nodes without disks': consensus + ['--names', '--only', 'wipe,rolling-restart',
     '--histories', '6'],
+  'changes of the shape': ['--shape', '--histories', '10'],
   'shared settings': ['--shared', '--histories', '12'],
   'a founder that never shares': ['--shared', '--only', 'switch', '--seed', '31'],
   'a successor that restarts': ['--only', 'successor-restarts', '--histories', '6'],

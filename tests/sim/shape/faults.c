@@ -27,7 +27,7 @@ void fault_scale(struct sim *sim, const struct fault *fault)
 void fault_raise_options(struct sim *sim, const struct fault *fault)
 {
     struct shape_size size = size_of(sim, fault);
-    if (!sim->options.by_formation || !sim_is_healthy(sim)) return;
+    if (!sim->options.by_formation || group_in_force(sim) == NULL) return;
     for (uint32_t i = 0; i < sim->member_count; i++)
         if (i != fault->b) sim_set_shape_options(sim, i, size.shards, size.replicas);
 }
