@@ -96,6 +96,9 @@ test('sim/histories-shape', sim_program, args: ['--shape', '--histories', '30'],
   suite: 'sim', timeout: 600)
 # A replica that changes its primary amid a drain, and later has more than its sibling.
 test('sim/history-778', sim_program, args: ['--seed', '778', '--histories', '1'], suite: 'sim')
+# A leader whose shard changes in the millisecond in which it has measured its own load.
+test('sim/history-2013', sim_program,
+  args: ['--shape', '--rescue', '--seed', '2013', '--histories', '1'], suite: 'sim')
 # A restarted leader whose proposal needs a lost store, while a follower still trusts it.
 test('sim/history-26700453', sim_program,
   args: ['--consensus', '--seed', '26700453', '--histories', '1'], suite: 'sim')

@@ -314,7 +314,9 @@ bool member_reports_ask(struct cluster *cluster, bool wants_loads, time_ms since
         if (!lacks_load && known != NULL && known->state.revision == revision) continue;
         is_any_missing = true;
         struct report_row *row = member_reports_row(cluster, &peer->id);
-        bool is_new = row->asked_ms == 0 || (lacks_load && row->asked_ms <= row->load_ms);
+        /* This node's own answer makes it plan again at once, which must not ask again. */
+        bool is_answered = row->asked_ms <= row->load_ms && row->asked_ms < cluster->now_ms;
+        bool is_new = row->asked_ms == 0 || (lacks_load && is_answered);
         if (!is_new && cluster->now_ms - row->asked_ms < ASK_PAUSE_MS) continue;
         if (peer == cluster->me) answer(cluster, peer, lacks_load);
         group_send(cluster, peer,

@@ -60,6 +60,19 @@ static bool could_be_spread(const struct sim *sim, const struct metadata *metada
     return false;
 }
 
+/* Names count up with the nodes. */
+static bool has_lower_spare(const struct sim *sim, const struct metadata *metadata,
+                            const struct sim_node *node)
+{
+    for (uint32_t i = 0; i < node->index && sim->options.has_names; i++) {
+        const struct metadata_member *spare = metadata_find_member(metadata, &sim->nodes[i].id);
+        if (spare == NULL || spare->shard == NO_SHARD || spare->is_draining) continue;
+        if (!shape_member_runs(sim, spare)) continue;
+        if (!metadata_shard_has_slots(metadata, &metadata->shards[spare->shard])) return true;
+    }
+    return false;
+}
+
 static bool is_in_place(struct sim *sim, const struct metadata *metadata,
                         const struct metadata_member *member)
 {
@@ -76,6 +89,8 @@ static bool is_in_place(struct sim *sim, const struct metadata *metadata,
     bool follows = primary != NULL && node->data.follows == primary->index &&
                    node->data.stream == STREAM_FLOWING;
     if (node != primary && !follows) return complain(sim, "node %u is not in sync", node->index);
+    if (has_lower_spare(sim, metadata, node))
+        return complain(sim, "a spare has a lower name than node %u", node->index);
     if (could_be_spread(sim, metadata, member, node->options.zone))
         return complain(sim, "node %u shares its zone, though a spare would not", node->index);
     return true;
