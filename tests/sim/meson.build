@@ -39,7 +39,7 @@ foreach name : ['failover', 'formation', 'members', 'owners', 'silence', 'world'
     suite: 'sim', env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
 endforeach
 
-foreach name : ['failover', 'names', 'planner', 'plants', 'switch']
+foreach name : ['failover', 'names', 'planner', 'plants', 'rescue', 'switch']
   test('sim/group-' + name,
     executable('sim_group' + name, 'group/test_' + name + '.c',
       include_directories: [src_inc, tests_inc], link_with: sim_world,
@@ -88,12 +88,17 @@ test('sim/histories', sim_program, args: ['--no-consensus', '--histories', '300'
   suite: 'sim', timeout: 600)
 test('sim/histories-consensus', sim_program, args: ['--consensus', '--histories', '200'],
   suite: 'sim', timeout: 600)
-test('sim/histories-rescue', sim_program, args: ['--rescue', '--histories', '60'],
+test('sim/histories-rescue', sim_program, args: ['--rescue', '--histories', '30'],
+  suite: 'sim', timeout: 600)
+test('sim/histories-rescue-names', sim_program, args: ['--rescue', '--names', '--histories', '30'],
   suite: 'sim', timeout: 600)
 test('sim/histories-names', sim_program, args: ['--names', '--histories', '40'],
   suite: 'sim', timeout: 600)
 test('sim/histories-shape', sim_program, args: ['--shape', '--histories', '30'],
   suite: 'sim', timeout: 600)
+# The last proposal before a rescue has admitted a successor, which is not in the group yet.
+test('sim/history-rescue-83', sim_program,
+  args: ['--rescue', '--names', '--seed', '83', '--histories', '1'], suite: 'sim')
 # A replica that changes its primary amid a drain, and later has more than its sibling.
 test('sim/history-778', sim_program, args: ['--seed', '778', '--histories', '1'], suite: 'sim')
 # A leader whose shard changes in the millisecond in which it has measured its own load.

@@ -95,7 +95,7 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
             outlook.has_any_value |= its->version > 0;
         } else {
             outlook.is_off |= its->status_number > group->number;
-            outlook.has_outsider |= peer->is_member;
+            outlook.has_outsider |= peer->is_member && !(its->status.flags & GROUP_IS_APPLICANT);
         }
     }
     return outlook;

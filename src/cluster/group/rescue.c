@@ -76,11 +76,20 @@ static const struct metadata *update_base(struct cluster *cluster)
     return rescue->base.metadata;
 }
 
+/* The leader's last proposal may have admitted it. It has no value, so it has acted on none. */
+static bool is_still_applying(const struct cluster *cluster, const struct peer *peer)
+{
+    return !group_peer_is_silent(cluster, peer) && peer->group.number != cluster->group->number &&
+           peer->group.status_ms >= cluster->group->quorum_ms &&
+           group_peer_says(cluster, peer, GROUP_IS_APPLICANT);
+}
+
 /* A member that has only lost its store is needed: it may be a primary by a lost commit. */
 static bool is_needed(const struct cluster *cluster, const struct metadata_member *member)
 {
     const struct peer *peer = peers_find(cluster, &member->identity.node);
     if (peer == cluster->me || loss_member_has_vanished(cluster, member)) return false;
+    if (is_still_applying(cluster, peer)) return false;
     if (IS_PLANTED(cluster, PLANT_RESCUE_BY_SOME)) return !group_peer_is_silent(cluster, peer);
     const struct voter_config *config = &cluster->group->rescue.base.value->config;
     for (unsigned i = 0; i < config->count; i++)

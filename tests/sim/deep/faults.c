@@ -165,6 +165,10 @@ const struct fault faults[] = {
     { "heir-restarts",   fault_heir_restarts,   .weight = 1,
       .needs = NEEDS_CONSENSUS | NEEDS_AOF | NEEDS_TWO_REPLICAS },
     { "lost-promotion",  fault_lost_promotion,  .weight = 1, .needs = NEEDS_CONSENSUS },
+    { "lost-voters",     fault_lost_voters,     .weight = 4,
+      .needs = NEEDS_CONSENSUS | NEEDS_NAMES },
+    { "lost-shard",      fault_lost_shard,      .weight = 1,
+      .needs = NEEDS_CONSENSUS | NEEDS_NAMES | NEEDS_TWO_SHARDS },
     { .name = NULL },
 };
 /* clang-format on */

@@ -29,6 +29,7 @@ enum fault_need {
     NEEDS_TWO_SHARDS = 32,
     NEEDS_CONSENSUS = 64,
     NEEDS_LONG_LEASE = 128,   /* and so many voters that two may be cut off */
+    NEEDS_NAMES = 512,        /* without --names it is drawn only if nothing else may be */
     NEEDS_FIXED_ROLES = 1024, /* it follows a script, which the planner's steps would upset */
 };
 
@@ -82,6 +83,8 @@ void fault_successor_restarts(struct deep *deep, struct episode *episode);
 void fault_heir_restarts(struct deep *deep, struct episode *episode);
 void fault_lost_store(struct deep *deep, struct episode *episode);
 void fault_lost_promotion(struct deep *deep, struct episode *episode);
+void fault_lost_voters(struct deep *deep, struct episode *episode);
+void fault_lost_shard(struct deep *deep, struct episode *episode);
 void fault_switch(struct deep *deep, struct episode *episode);
 /* Ends the process, and removes or damages its metadata file. */
 void fault_lose_store(struct deep *deep, unsigned who);

@@ -154,6 +154,51 @@ void fault_lost_promotion(struct deep *deep, struct episode *episode)
     wires_drop_held(deep, primary);
 }
 
+/* They return under their names: without any file, or only without the metadata file. */
+static void lose_disks(struct deep *deep, node_set nodes, bool are_all_wiped)
+{
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        if (!(nodes & NODE_BIT(who))) continue;
+        fault_lose_store(deep, who);
+        if (are_all_wiped || prng_chance(&deep->prng, 3, 4)) memory_disk_wipe(deep_disk(deep, who));
+        deep_start_later(deep, who, harm_draw_duration(deep) / 4);
+    }
+}
+
+/* A majority of the voters that leaves each shard a node, so that no confirmed write may be lost.
+ * A second harm strikes at some step of the rescue. */
+void fault_lost_voters(struct deep *deep, struct episode *episode)
+{
+    node_set lost = 0, left = commits_voters(deep);
+    while (left != 0 && commits_survive(deep, lost)) {
+        unsigned who = harm_draw_node(deep, left);
+        left &= ~NODE_BIT(who);
+        node_set shard = look_shard(deep, who);
+        if (!(shard & look_owners(deep)) || shard & ~lost & ~NODE_BIT(who)) lost |= NODE_BIT(who);
+    }
+    struct trap trap = draw_trap(deep, episode->slot, 3);
+    trap.victim = harm_draw_node(deep, look_members(deep) & ~lost);
+    ledger_excuse(deep, ALL_NODES);
+    lose_disks(deep, lost, false);
+    if (trap.victim != DEEP_NOBODY && prng_chance(&deep->prng, 2, 3)) trap_set(deep, &trap);
+    deep_run_until(deep, trap_is_gone, TRAP_MS);
+    trap_remove(deep);
+    deep_run(deep, harm_draw_duration(deep));
+}
+
+/* The shard takes no write until the operator, who heals the cluster, has accepted the loss. */
+void fault_lost_shard(struct deep *deep, struct episode *episode)
+{
+    if (!commits_are_on(deep)) return;
+    node_set shard = look_shard(deep, episode->primary);
+    ledger_excuse(deep, shard);
+    lose_disks(deep, shard, true);
+    deep_run(deep, 3 * deep->options.node_timeout_ms + 3000);
+    unsigned owner = look_owner(deep, episode->slot);
+    if (owner != DEEP_NOBODY)
+        deep_violate(deep, "silent loss: n%u has taken the slots of a shard without data", owner);
+}
+
 static void switch_mode(struct deep *deep, struct episode *episode)
 {
     struct trap trap = draw_trap(deep, episode->slot, 3);

@@ -38,14 +38,16 @@ static const struct shape *draw_shape(const struct history_plan *plan, uint64_t 
     prng_init(&prng, plan->seed * 3 + 1);
     bool is_drawn = prng_chance(&prng, 1, 3);
     bool is_classic = plan->mode == HISTORY_ANY_MODE ? is_drawn : plan->mode == HISTORY_CLASSIC;
-    *kinds = kinds_without(plan->kinds, NEEDS_CONSENSUS);
+    uint64_t allowed = kinds_without(plan->kinds, NEEDS_NAMES);
+    if (plan->has_names || allowed == 0) allowed = plan->kinds;
+    *kinds = kinds_without(allowed, NEEDS_CONSENSUS);
     if (is_classic && *kinds != 0) return NULL;
     for (;;) {
         const struct shape *shape = &shapes[prng_below(&prng, COUNT_OF(shapes))];
         unsigned lacks = shape->shards == 1 ? NEEDS_TWO_SHARDS : 0;
         if (shape->shards == 1 || shape->shards == 2) lacks |= NEEDS_LONG_LEASE;
         if (shape->replicas == 1) lacks |= NEEDS_TWO_REPLICAS;
-        *kinds = kinds_without(plan->kinds, lacks);
+        *kinds = kinds_without(allowed, lacks);
         if (*kinds != 0) return shape;
     }
 }
@@ -93,7 +95,7 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
     options.replicas = prng_chance(prng, 2, 3) ? 1 : 2;
     options.node_timeout_ms = prng_chance(prng, 1, 2) ? 1000 : 3000;
     options.silence_timeout_ms = prng_between(prng, 0, 3) * 700;
-    options.has_names = plan->has_names && shape != NULL;
+    options.has_names = (plan->has_names || needs & NEEDS_NAMES) && shape != NULL;
     options.has_seeds = prng_chance(prng, 1, 2) || options.has_names;
     options.saves = prng_chance(prng, 1, 2);
     options.has_aof = prng_chance(prng, 1, 3) || needs & NEEDS_AOF;

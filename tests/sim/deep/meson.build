@@ -33,6 +33,7 @@ deep_runs = {
   'changes of the shape': ['--shape', '--histories', '10'],
   'shared settings': ['--shared', '--histories', '12'],
   'a founder that never shares': ['--shared', '--only', 'switch', '--seed', '31'],
+  'lost voters and shards': ['--only', 'lost-voters,lost-shard', '--histories', '6'],
   'a successor that restarts': ['--only', 'successor-restarts', '--histories', '6'],
   'an heir that restarts': ['--only', 'heir-restarts', '--histories', '4'],
   'a promotion that is lost with a sole voter': ['--only', 'lost-promotion', '--seed', '5'],

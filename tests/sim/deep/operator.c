@@ -2,8 +2,11 @@
  * directly from the node's output. */
 #include "operator.h"
 
+#include "cluster/election/lineage.h"
 #include "cluster/state/order.h"
+#include "cluster/view.h"
 #include "look.h"
+#include "node/core/state.h"
 #include "trace.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -176,9 +179,22 @@ void operator_create_cluster(struct deep *deep)
 }
 
 /* A node may take a while to shut down, so the start is retried. */
+/* As the node asks. The audit shows whether all copies were indeed lost. */
+static void accept_known_loss(struct deep *deep, unsigned who)
+{
+    if (!deep->options.has_names || !deep_is_up(deep, who)) return;
+    struct cluster_status status;
+    cluster_status(deep->nodes[who].node->cluster, &status);
+    if (!status.serves && status.why_not == lineage_why_known_loss)
+        operator_ask(deep, who, "CLUSTER SERVE-EMPTY");
+}
+
 static bool is_healthy_once_started(struct deep *deep)
 {
-    for (unsigned who = 0; who < deep->node_count; who++) deep_start(deep, who);
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        deep_start(deep, who);
+        accept_known_loss(deep, who);
+    }
     return look_is_healthy(deep);
 }
 

@@ -1,0 +1,425 @@
+/* Scenarios in which most voters, or all nodes of a shard, are gone: rescue, recovery and known
+ * loss. */
+#include "sim/group/story_test.h"
+
+#include "cluster/election/lineage.h"
+#include "cluster/state/mode.h"
+
+#define BIT(who) ((uint64_t)1 << (who))
+
+static struct sim *named_world(unsigned primaries, unsigned replicas, int seed,
+                               enum cluster_plant plant)
+{
+    return world_in_consensus((struct sim_options){ .primaries = primaries,
+                                                    .replicas = replicas,
+                                                    .seed = (uint64_t)seed,
+                                                    .by_formation = true,
+                                                    .has_names = true,
+                                                    .serves_partly = true,
+                                                    .silence_timeout_ms = 1000,
+                                                    .plant = plant });
+}
+
+static uint64_t shard_of(struct sim *sim, unsigned slot)
+{
+    const struct metadata *metadata = metadata_of(sim, writer_of(sim, slot));
+    uint64_t nodes = 0;
+    for (size_t i = 0; i < metadata->member_count; i++)
+        if (metadata->members[i].shard == metadata->owners[slot])
+            nodes |= BIT(sim_find_node(sim, &metadata->members[i].identity.node)->index);
+    return nodes;
+}
+
+static unsigned first_of(uint64_t nodes)
+{
+    ensure(nodes != 0);
+    return (unsigned)__builtin_ctzll(nodes);
+}
+
+static uint64_t all_but(struct sim *sim, uint64_t nodes)
+{
+    return (BIT(sim_node_count(sim)) - 1) & ~nodes;
+}
+
+/* A majority of the voters, primaries first, that leaves each shard a node. */
+static uint64_t most_voters(struct sim *sim)
+{
+    unsigned left = view_of(sim, 0).voter_count / 2 + 1;
+    uint64_t chosen = 0;
+    for (unsigned at = 0; at < 2 * sim_node_count(sim) && left > 0; at++) {
+        unsigned who = at % sim_node_count(sim);
+        if (!is_voter(sim, 0, who) || sim_is_primary(sim, who) != (at == who)) continue;
+        bool empties_shard = false;
+        for (unsigned slot = 0; slot < SLOT_COUNT; slot += SLOT_COUNT / 8)
+            empties_shard |= (shard_of(sim, slot) & ~(chosen | BIT(who))) == 0;
+        if (empties_shard) continue;
+        chosen |= BIT(who);
+        left--;
+    }
+    ck_assert_uint_eq(left, 0);
+    return chosen;
+}
+
+static void restart_all(struct sim *sim, uint64_t nodes, enum sim_restart how)
+{
+    for (uint64_t left = nodes; left != 0; left &= left - 1) sim_crash(sim, first_of(left));
+    for (uint64_t left = nodes; left != 0; left &= left - 1) sim_restart(sim, first_of(left), how);
+}
+
+static bool has_logged(struct sim *sim, const char *text)
+{
+    for (unsigned i = 0; i < sim_node_count(sim); i++)
+        if (strstr(sim_trace(sim, i), text) != NULL) return true;
+    return false;
+}
+
+static bool says_lost(struct sim *sim, unsigned who)
+{
+    struct cluster_status status;
+    sim_status(sim, who, &status);
+    return status.needs_operator && status.why_not == lineage_why_known_loss;
+}
+
+static void declare_a_cache(struct sim *sim)
+{
+    struct shared_items items = { 0 };
+    struct buffer change = { 0 };
+    shared_items_put(&items, SHARED_OPTION, BYTES(SHARED_ACCEPT_LOSS), BYTES("yes"));
+    put_shared_items(&change, &items);
+    sim_order(sim, 0,
+              &(struct cluster_order){ .type = ORDER_SHARE,
+                                       .change = buffer_bytes(&change),
+                                       .change_id = 1,
+                                       .group_number = view_of(sim, 0).group_number,
+                                       .revision = metadata_of(sim, 0)->shared.revision },
+              NULL);
+    expect_done(sim, 0);
+    ck_assert(metadata_accepts_loss(metadata_of(sim, 0)));
+    buffer_fini(&change);
+    shared_items_fini(&items);
+    sim_run(sim, 500);
+}
+
+static bool is_whole(struct sim *sim)
+{
+    return sim_has_consensus(sim) && metadata_of(sim, 0)->member_count == sim_node_count(sim);
+}
+
+/* --- rescue --- */
+
+static const struct {
+    unsigned primaries, replicas;
+} shapes[] = { { 1, 1 }, { 1, 2 }, { 1, 4 }, { 2, 1 }, { 3, 1 }, { 3, 2 } };
+
+/* In the first shape, the successor of a sole voter. */
+START_TEST(a_cluster_whose_voters_are_gone_goes_on_with_its_data)
+{
+    size_t row = (size_t)_i / 2;
+    struct sim *sim = named_world(shapes[row].primaries, shapes[row].replicas, _i, PLANT_NONE);
+    uint64_t number = view_of(sim, 0).group_number, lost = most_voters(sim);
+    uint64_t offset = sim_offset(sim, first_of(shard_of(sim, 0) & ~lost));
+    unsigned voter_count = view_of(sim, 0).voter_count;
+    for (uint64_t left = lost; left != 0 && _i % 2; left &= left - 1)
+        sim_power_off(sim, first_of(left));
+    restart_all(sim, lost, RESTART_WIPED);
+    expect_within(sim, writer_of(sim, 0) != NOBODY, 10000);
+    ck_assert_uint_ge(sim_offset(sim, writer_of(sim, 0)), offset);
+    expect_within(sim, is_whole(sim) && view_of(sim, 0).voter_count == voter_count, 30000);
+    ck_assert_uint_eq(view_of(sim, 0).group_number, number);
+    ck_assert(has_logged(sim, "Rescue: "));
+    ck_assert(!has_logged(sim, "waits for node"));
+    sim_destroy(sim);
+}
+END_TEST
+
+START_TEST(voters_that_lose_their_stores_keep_the_group_and_every_write)
+{
+    struct sim *sim = shape_in_consensus(shapes[_i].primaries, shapes[_i].replicas, _i);
+    uint64_t number = view_of(sim, 0).group_number, lost = most_voters(sim);
+    sim->group.keeps_writes = true;
+    for (uint64_t left = lost; left != 0; left &= left - 1) {
+        sim_crash(sim, first_of(left));
+        sim_lose_store(sim, first_of(left), false);
+    }
+    restart_all(sim, lost, RESTART_WITH_DATA);
+    expect_within(sim, sim_has_consensus(sim), 15000);
+    ck_assert_uint_eq(view_of(sim, 0).group_number, number);
+    sim_run(sim, 2000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+/* The survivor that is behind would be the first to stand, in some of these worlds. */
+START_TEST(a_rescue_waits_for_every_member_and_keeps_the_newest_commit_and_data)
+{
+    struct sim *sim = named_world(1, 4, _i, PLANT_NONE);
+    unsigned primary = writer_of(sim, 0);
+    uint64_t lost = most_voters(sim), survivors = all_but(sim, lost);
+    unsigned behind = first_of(survivors), ahead = first_of(survivors & ~BIT(behind));
+    sim_crash(sim, behind);
+    sim_order_slot(sim, primary, ORDER_PIN, 7);
+    expect_done(sim, primary);
+    sim_run(sim, 1000);
+    sim_crash(sim, ahead);
+    uint64_t offset = sim_offset(sim, ahead);
+    sim_restart(sim, behind, RESTART_WITH_DATA);
+    restart_all(sim, lost, RESTART_WIPED);
+    expect_throughout(sim, writer_of(sim, 0) == NOBODY, 90000);
+    ck_assert(has_logged(sim, "The cluster recovers by itself when every remaining member"));
+    /* Both have restarted, so neither knows the age of its data. */
+    sim_restart(sim, ahead, RESTART_WITH_DATA);
+    expect_within(sim, writer_of(sim, 0) != NOBODY, 10000);
+    ck_assert_uint_eq(writer_of(sim, 0), ahead);
+    ck_assert_uint_ge(sim_offset(sim, ahead), offset);
+    ck_assert_uint_eq(view_of(sim, ahead).recoveries, 1);
+    ck_assert(slot_set_has(&metadata_of(sim, ahead)->shape.pinned, 7));
+    heal_and_finish(sim, is_whole);
+}
+END_TEST
+
+START_TEST(a_cache_waits_for_a_member_without_a_vote_for_a_minute)
+{
+    struct sim *sim = named_world(1, 3, _i, PLANT_NONE);
+    declare_a_cache(sim);
+    uint64_t lost = most_voters(sim);
+    unsigned away = 0;
+    while (is_voter(sim, 0, away)) away++;
+    sim_crash(sim, away);
+    restart_all(sim, lost, RESTART_WIPED);
+    expect_throughout(sim, writer_of(sim, 0) == NOBODY, LOSS_PATIENCE_MS - 5000);
+    expect_within(sim, writer_of(sim, 0) != NOBODY, 15000);
+    ck_assert(metadata_accepts_loss(metadata_of(sim, writer_of(sim, 0))));
+    heal_and_finish(sim, is_whole);
+}
+END_TEST
+
+static unsigned find_rescuer(struct sim *sim)
+{
+    for (unsigned i = 0; i < sim_node_count(sim); i++) {
+        struct group_view view = view_of(sim, i);
+        if (view.rescue_ballot == 0 || view.store->accepted == NULL) continue;
+        if (view.store->accepted->stamp.version == view.rescue_ballot) return i;
+    }
+    return NOBODY;
+}
+
+static bool has_anybody_voted(struct sim *sim)
+{
+    for (unsigned i = 0; i < sim_node_count(sim); i++)
+        if (view_of(sim, i).rescue_ballot != 0) return true;
+    return false;
+}
+
+/* The trap hits whoever takes the n-th step after the first vote. */
+START_TEST(a_rescue_survives_a_fault_at_each_step)
+{
+    bool has_names = _i / STEP_FAULTS % 2 == 0;
+    for (unsigned step = 1; step <= 40; step += 1 + step / 12) {
+        struct sim *sim = has_names ? named_world(1, 4, (int)step, PLANT_NONE)
+                                    : shape_in_consensus(1, 4, (int)step);
+        uint64_t lost = most_voters(sim);
+        uint64_t offset = UINT64_MAX; /* the trap may hit the survivor that has more */
+        for (uint64_t left = all_but(sim, lost); left != 0; left &= left - 1)
+            offset = MIN(offset, sim_offset(sim, first_of(left)));
+        for (uint64_t left = lost; left != 0; left &= left - 1) {
+            sim_crash(sim, first_of(left));
+            sim_lose_store(sim, first_of(left), false);
+        }
+        restart_all(sim, lost, has_names ? RESTART_WIPED : RESTART_WITH_DATA);
+        expect_within(sim, has_anybody_voted(sim), 10000);
+        sim->group.trap = (struct step_trap){ step, _i % STEP_FAULTS, 3000 };
+        sim_run(sim, step % 2 ? 100 : 4000);
+        sim->group.trap.countdown = 0;
+        sim_heal(sim);
+        for (unsigned i = 0; i < sim_node_count(sim); i++)
+            if (sim_core(sim, i) == NULL) sim_restart(sim, i, RESTART_WITH_DATA);
+        expect_within(sim, writer_of(sim, 0) != NOBODY, 30000);
+        ck_assert_uint_ge(sim_offset(sim, writer_of(sim, 0)), offset);
+        heal_and_finish(sim, is_whole);
+    }
+}
+END_TEST
+
+/* A sole voter's own save commits the new voters, so their death cannot block that proposal. */
+START_TEST(a_sole_voter_goes_on_if_a_new_voter_dies)
+{
+    struct sim *sim = shape_in_consensus(1, 2, _i);
+    unsigned primary = writer_of(sim, 0), one = (primary + 1) % 3, other = (primary + 2) % 3;
+    sim_crash(sim, one);
+    expect_within(sim, view_of(sim, primary).voter_count == 1, 20000);
+    sim_restart(sim, one, RESTART_WITH_DATA);
+    expect_within(sim, is_voter(sim, primary, one), 10000);
+    sim_crash(sim, _i % 2 ? one : other);
+    expect_throughout(sim, sim_may_write(sim, primary), 15000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+/* --- two rules of the rescue, each with the bug that breaks it --- */
+
+/* While one survivor is down, the other becomes the primary and the sole voter, and is cut off. */
+static void a_survivor_has_become_the_sole_voter(struct sim *sim)
+{
+    uint64_t lost = most_voters(sim), survivors = all_but(sim, lost);
+    unsigned behind = first_of(survivors), last = first_of(survivors & ~BIT(behind));
+    sim_crash(sim, behind);
+    for (uint64_t left = lost; left != 0; left &= left - 1) {
+        sim_run(sim, 8000);
+        sim_stop(sim, first_of(left));
+    }
+    expect_within(sim, sim_may_write(sim, last) && view_of(sim, last).voter_count == 1, 20000);
+    sim_isolate(sim, last);
+    sim_restart(sim, behind, RESTART_WITH_DATA);
+    restart_all(sim, lost, RESTART_WIPED);
+    sim_run(sim, 5000);
+    sim_failover(sim, behind, FAILOVER_FORCE);
+    sim_run(sim, 8000);
+}
+
+/* The primary commits unheard by the survivors. When one of those has voted and the other has begun
+ * the rescue, the primary's old disk is started in place of its successor. */
+static void a_gone_node_returns_during_the_rescue(struct sim *sim)
+{
+    unsigned primary = writer_of(sim, 0);
+    uint64_t lost = most_voters(sim);
+    for (uint64_t left = all_but(sim, lost); left != 0; left &= left - 1)
+        sim_crash(sim, first_of(left));
+    run_until(sim, sim_leader(sim) != NOBODY, 3000);
+    sim_order_slot(sim, primary, ORDER_PIN, 7);
+    expect_done(sim, primary);
+    sim_run(sim, 200);
+    struct sim_node *node = sim_node(sim, primary);
+    struct buffer conf = { 0 }, file = { 0 };
+    buffer_append(&conf, buffer_bytes(&node->disk));
+    buffer_append(&file, buffer_bytes(&node->group.file));
+    restart_all(sim, lost, RESTART_WIPED);
+    restart_all(sim, all_but(sim, lost), RESTART_WITH_DATA);
+    expect_within(sim, find_rescuer(sim) != NOBODY, 10000);
+    sim_isolate(sim, find_rescuer(sim));
+    sim_crash(sim, primary);
+    buffer_fini(&node->disk);
+    buffer_fini(&node->group.file);
+    node->disk = conf;
+    node->group.file = file;
+    sim_restart(sim, primary, RESTART_EMPTY);
+    sim_run(sim, 5000);
+    sim_restart(sim, primary, RESTART_WIPED);
+}
+
+static const struct {
+    void (*story)(struct sim *sim);
+    enum cluster_plant plant;
+    const char *invariant;
+} plants[] = {
+    { a_survivor_has_become_the_sole_voter, PLANT_RESCUE_BY_SOME, "one-writer" },
+    { a_gone_node_returns_during_the_rescue, PLANT_HEARING_THE_GONE, "rescue-keeps-commits" },
+};
+
+START_TEST(with_the_rule_the_cluster_recovers)
+{
+    struct sim *sim = named_world(1, 4, 1, PLANT_NONE);
+    plants[_i].story(sim);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(without_it_the_invariant_is_violated)
+{
+    struct sim *sim = named_world(1, 4, 1, plants[_i].plant);
+    plants[_i].story(sim);
+    ck_assert_pstr_eq(sim->invariant, plants[_i].invariant);
+    sim_destroy(sim);
+}
+END_TEST
+
+/* --- known loss --- */
+
+static const enum sim_restart losses[] = { RESTART_WIPED, RESTART_EMPTY };
+
+static unsigned find_saying_lost(struct sim *sim)
+{
+    for (unsigned i = 0; i < sim_node_count(sim); i++)
+        if (says_lost(sim, i)) return i;
+    return NOBODY;
+}
+
+/* With two shards, that is also a rescue if the shard had most voters. */
+START_TEST(a_shard_without_a_copy_waits_for_the_operator)
+{
+    struct sim *sim = named_world(2 + (unsigned)_i / 2 % 2, 1, _i, PLANT_NONE);
+    restart_all(sim, shard_of(sim, 0), losses[_i % 2]);
+    expect_within(sim, find_saying_lost(sim) != NOBODY, 10000);
+    expect_throughout(sim, writer_of(sim, 0) == NOBODY, 2 * LOSS_PATIENCE_MS);
+    ck_assert_uint_ne(writer_of(sim, SLOT_COUNT - 1), NOBODY);
+    ck_assert(has_logged(sim, "To serve the slots without them, run CLUSTER SERVE-EMPTY here"));
+    unsigned who = find_saying_lost(sim);
+    ck_assert(sim_order(sim, who, &(struct cluster_order){ .type = ORDER_SERVE_EMPTY }, NULL));
+    expect_within(sim, writer_of(sim, 0) == who, 5000);
+    heal_and_finish(sim, is_whole);
+}
+END_TEST
+
+/* The cluster is called a cache before the loss, or while the shard waits. */
+START_TEST(a_cache_serves_such_a_shard_by_itself)
+{
+    struct sim *sim = named_world(3, 1, _i, PLANT_NONE);
+    if (_i / 2 % 2 == 0) declare_a_cache(sim);
+    restart_all(sim, shard_of(sim, 0), losses[_i % 2]);
+    if (_i / 2 % 2 == 1) {
+        expect_within(sim, find_saying_lost(sim) != NOBODY, 10000);
+        sim_run(sim, 2000);
+        declare_a_cache(sim);
+    }
+    expect_within(sim, writer_of(sim, 0) != NOBODY, 10000);
+    heal_and_finish(sim, is_whole);
+}
+END_TEST
+
+/* Only a node that is heard is known to have nothing, also in a cache for its first minute. */
+START_TEST(a_replica_that_is_away_is_no_known_loss)
+{
+    struct sim *sim = named_world(3, 1, _i, PLANT_NONE);
+    bool is_cache = _i / 2 % 2 == 1;
+    if (is_cache) declare_a_cache(sim);
+    unsigned primary = writer_of(sim, 0), replica = first_of(shard_of(sim, 0) & ~BIT(primary));
+    sim_crash(sim, replica);
+    sim_restart(sim, primary, losses[_i % 2]);
+    expect_throughout(sim, writer_of(sim, 0) == NOBODY && !says_lost(sim, primary),
+                      is_cache ? LOSS_PATIENCE_MS - 5000 : 2 * LOSS_PATIENCE_MS);
+    if (is_cache) sim_node(sim, primary)->data.was_emptied = false;
+    if (!is_cache) sim_restart(sim, replica, RESTART_WITH_DATA);
+    expect_within(sim, writer_of(sim, 0) == (is_cache ? primary : replica), 15000);
+    heal_and_finish(sim, is_whole);
+}
+END_TEST
+
+START_TEST(without_names_a_cluster_that_restarts_empty_serves_as_the_releases_do)
+{
+    struct sim *sim = shape_in_consensus(3, 1, _i);
+    restart_all(sim, all_but(sim, 0), RESTART_EMPTY);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tcase = tcase_create("group rescue");
+    const int shape_count = (int)COUNT_OF(shapes), plant_count = (int)COUNT_OF(plants);
+    tcase_add_loop_test(tcase, a_cluster_whose_voters_are_gone_goes_on_with_its_data, 0,
+                        2 * shape_count);
+    tcase_add_loop_test(tcase, voters_that_lose_their_stores_keep_the_group_and_every_write, 0,
+                        shape_count);
+    tcase_add_loop_test(tcase, a_rescue_waits_for_every_member_and_keeps_the_newest_commit_and_data,
+                        0, 4);
+    tcase_add_loop_test(tcase, a_cache_waits_for_a_member_without_a_vote_for_a_minute, 0, 2);
+    tcase_add_loop_test(tcase, a_rescue_survives_a_fault_at_each_step, 0, 2 * STEP_FAULTS);
+    tcase_add_loop_test(tcase, a_sole_voter_goes_on_if_a_new_voter_dies, 0, 2);
+    tcase_add_loop_test(tcase, with_the_rule_the_cluster_recovers, 0, plant_count);
+    tcase_add_loop_test(tcase, without_it_the_invariant_is_violated, 0, plant_count);
+    tcase_add_loop_test(tcase, a_shard_without_a_copy_waits_for_the_operator, 0, 4);
+    tcase_add_loop_test(tcase, a_cache_serves_such_a_shard_by_itself, 0, 4);
+    tcase_add_loop_test(tcase, a_replica_that_is_away_is_no_known_loss, 0, 4);
+    tcase_add_loop_test(
+        tcase, without_names_a_cluster_that_restarts_empty_serves_as_the_releases_do, 0, 2);
+    return run_stories(tcase, "group rescue");
+}
