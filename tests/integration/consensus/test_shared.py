@@ -209,6 +209,18 @@ class Files(SharedCase):
         first.call("CONFIG", "SET", "cluster-share", "maxmemory-samples")
         self.wait_everywhere(cluster, samples, "3")
 
+    def test_files_accept_loss_only_when_the_cluster_is_founded(self):
+        def accepts(node):
+            return option(node, "cluster-accept-loss")
+        cluster = self.form(1, 3, cluster_accept_loss="yes")
+        self.wait_everywhere(cluster, accepts, "yes")
+        cluster.nodes[1].call("CONFIG", "SET", "cluster-accept-loss", "no")
+        self.wait_everywhere(cluster, accepts, "no")
+        for node in cluster.nodes[:2]:
+            self.restart(cluster, node)
+            self.assertIn("the cluster in the shared setting cluster-accept-loss", node.log())
+        self.expect_everywhere(cluster, accepts, "no")
+
 
 class Functions(SharedCase):
     def test_libraries_reach_every_shard_and_outlive_a_failover(self):

@@ -5,6 +5,7 @@ import os
 import shutil
 
 import eirtest
+import planner
 import voters
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released")
@@ -86,6 +87,41 @@ class Samples(eirtest.TestCase):
             for number in range(expected["keys"]):
                 self.assertEqual(client.call("GET", "key:%d" % number, seconds=60),
                                  b"value %d" % number)
+
+    def test_the_shape_the_names_and_the_shared_settings_are_read_from_the_metadata(self):
+        cluster = eirtest.Cluster(shards=1, replicas=2, cluster_secret="sesame",
+                                  repl_diskless_sync_delay=0)
+        self._servers += cluster.nodes
+        for node in cluster.nodes:
+            node.options["cluster-member-name"] = node.name
+            self.copy_into(node, os.path.join(SAMPLES, "sections", node.name))
+        stored = [identity_of(node) for node in cluster.nodes]
+        first, _, last = cluster.nodes
+        with open(os.path.join(last.folder, "nodes.conf"), encoding="utf-8") as file:
+            former_id = next(line for line in file if "myself" in line).split()[0]
+
+        # Alone, so that only its own file can have told it.
+        first.start()
+        self.assertEqual(first.client().ask("AUTH", "app", "secret"), "OK")
+        for name, value in (("cluster-share", b"functions maxmemory-samples users"),
+                            ("maxmemory-samples", b"9"), ("cluster-accept-loss", b"yes")):
+            self.assertEqual(first.call("CONFIG", "GET", name)[1], value)
+        for node in cluster.nodes[1:]:
+            node.options["cluster-share"] = "users functions maxmemory-samples"  # as before
+            node.start()
+        voters.wait_voters(cluster, 3)
+        self.assertEqual([identity_of(node) for node in cluster.nodes], stored)
+        planner.wait_plan(first, wanted_shards=2, wanted_replicas=1, pinned="100-199",
+                          pause_seconds=-1)
+        eirtest.wait_until(
+            lambda: cluster.primary_of(0).client().ask("FCALL", "sample", 0) == b"kept", 30)
+
+        # A node without files takes the place of the member with its name.
+        last.kill()
+        for name in ("nodes.conf", voters.METADATA_FILE):
+            os.remove(os.path.join(last.folder, name))
+        last.start()
+        eirtest.wait_until(lambda: former_id not in first.call("CLUSTER", "NODES").decode(), 30)
 
 
 if __name__ == "__main__":
