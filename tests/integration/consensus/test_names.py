@@ -111,7 +111,7 @@ class DeadIds(NamesCase):
         self.assertIn("Its data were set aside in " + os.path.basename(path), dead.log())
         reader = self.new_server()
         shutil.copy(path, os.path.join(reader.folder, "dump.rdb"))
-        self.assertEqual(reader.start().call("GET", voters.KEY), b"before")
+        self.assertEqual(reader.start().call("GET", voters.KEYS[0]), b"before")
 
 
 class Admission(voters.VotersCase):
