@@ -32,6 +32,15 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
         wait_serving(cluster.nodes)
         fill(cluster.nodes)
 
+    def test_nodes_of_both_find_one_plan_although_those_of_today_have_zones(self):
+        cluster = eirtest.Cluster(shards=3, replicas=1,
+                                  programs=[program_of(EIR), program_of(self.old)])
+        self._servers += cluster.nodes
+        for node, zone in zip(cluster.nodes[::2], "aab"):
+            node.options["availability-zone"] = zone
+        wait_agreed(cluster.start().nodes, 6)
+        self.assertEqual([len(cluster.replicas_of(node)) for node in cluster.primaries()], [1] * 3)
+
     def test_a_released_cluster_is_upgraded_node_by_node(self):
         cluster = self.start_cluster(shards=3, replicas=1, programs=[program_of(self.old)])
         self.there_and_back(cluster.nodes, [EIR])

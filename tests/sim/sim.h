@@ -37,6 +37,7 @@ struct sim_options {
     uint64_t seed;
     time_ms node_timeout_ms; /* 0: 2000 */
     time_ms silence_timeout_ms; /* 0: none; histories draw one for most seeds */
+    time_ms removal_timeout_ms; /* of dead members; 0: ten minutes */
     bool by_formation;       /* all nodes start fresh, with seeds, instead of with nodes.conf */
     unsigned spare_shards;   /* not by formation: the spares get this shape, and the first nodes */
     unsigned spare_replicas; /* as seeds */

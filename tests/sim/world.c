@@ -105,6 +105,7 @@ static void options_of_node(struct sim *sim, struct sim_node *node)
     node->options = (struct cluster_options){
         .node_timeout_ms = options->node_timeout_ms,
         .silence_timeout_ms = options->silence_timeout_ms,
+        .removal_timeout_ms = options->removal_timeout_ms,
         .manual_failover_timeout_ms = 5000,
         .blacklist_ttl_ms = 5000,
         .repl_ping_period_ms = 10000,

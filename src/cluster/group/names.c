@@ -103,7 +103,8 @@ bool group_member_is_gone(const struct cluster *cluster, const struct metadata_m
 bool names_has_predecessor(const struct cluster *cluster)
 {
     const struct metadata *metadata = cluster->group->committed.metadata;
-    for (size_t i = 0; metadata != NULL && i < metadata->member_count; i++) {
+    if (metadata == NULL || cluster->options.member_name[0] == 0) return false;
+    for (size_t i = 0; i < metadata->member_count; i++) {
         const struct metadata_member *member = &metadata->members[i];
         if (member->is_succeeded && group_find_successor(cluster, member) == cluster->me)
             return true;

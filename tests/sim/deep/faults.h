@@ -57,8 +57,6 @@ void fault_short_pause(struct deep *deep, struct episode *episode);
 void fault_force_full_syncs(struct deep *deep, unsigned primary, unsigned group);
 /* members.c */
 void fault_wipe(struct deep *deep, struct episode *episode);
-/* Reports a violation unless the former id of this named node goes without an operator. */
-void fault_expect_succession(struct deep *deep, unsigned who, struct node_id former);
 void fault_reused_address(struct deep *deep, struct episode *episode);
 void fault_fresh_nodes(struct deep *deep, struct episode *episode);
 void fault_foreign_cluster(struct deep *deep, struct episode *episode);

@@ -223,6 +223,8 @@ static void run_history(struct run *run, struct history_result *result)
     if (run->plan.mode != HISTORY_ANY_MODE)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --mode %s",
                          mode_names[run->plan.mode]);
+    if (run->plan.has_names)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --names");
     if (run->plan.reshapes)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --shape");
     if (run->plan.point != POINT_ANY)

@@ -21,13 +21,32 @@ static bool is_listed(struct deep *deep, const struct node_id *id)
     return false;
 }
 
-void fault_expect_succession(struct deep *deep, unsigned who, struct node_id former)
+/* Without an operator. */
+static void expect_removal(struct deep *deep, unsigned who, struct node_id former)
 {
     for (time_ms waited_ms = 0; is_listed(deep, &former); waited_ms += 100) {
-        if (waited_ms > FORM_MS) deep_violate(deep, "no succession: the former n%u is listed", who);
+        if (waited_ms > FORM_MS) deep_violate(deep, "no removal: the dead id of n%u stays", who);
         if (deep_violation(deep) != NULL) return;
         deep_run(deep, 100);
     }
+}
+
+static void set_removal_timeout(struct deep *deep, time_ms timeout_ms)
+{
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        operator_ask(deep, who, "CONFIG SET cluster-blacklist-ttl 1");
+        operator_ask(deep, who, "DEBUG CLUSTER-REMOVAL-TIMEOUT %lld", (long long)timeout_ms);
+    }
+}
+
+/* A node stays down until it has been removed, and then returns with its disk. */
+static void outstay_removal(struct deep *deep, struct episode *episode, unsigned who)
+{
+    set_removal_timeout(deep, 2 * deep->options.node_timeout_ms);
+    harm_apply(deep, HARM_KILL, who);
+    fault_expect_service(deep, episode->slot, NODE_BIT(who));
+    expect_removal(deep, who, deep->nodes[who].id);
+    set_removal_timeout(deep, 0);
 }
 
 /* A node returns at its address with an empty disk, and so with a new id. */
@@ -37,19 +56,24 @@ void fault_wipe(struct deep *deep, struct episode *episode)
     node_set shard = look_shard(deep, episode->primary);
     unsigned who = harm_draw_node(deep, shard);
     struct node_id former = deep->nodes[who].id;
+    bool has_successor = deep->options.has_names && commits_are_on(deep);
+    if (has_successor && commits_survive(deep, NODE_BIT(who)) && prng_chance(&deep->prng, 1, 3)) {
+        outstay_removal(deep, episode, who);
+        return;
+    }
     harm_apply(deep, HARM_KILL, who);
     commits_note_lost_store(deep, who);
     memory_disk_wipe(deep_disk(deep, who));
     deep_run(deep, harm_draw_duration(deep) / 4);
     deep_start(deep, who);
-    /* Only an operator can replace a sole voter. */
-    if (commits_are_on(deep) && !commits_survive(deep, 0))
+    /* Without names, only an operator can replace a sole voter. */
+    if (!has_successor && commits_are_on(deep) && !commits_survive(deep, 0))
         operator_call(deep, harm_draw_node(deep, shard & ~NODE_BIT(who)),
                       "CLUSTER FAILOVER TAKEOVER");
     fault_expect_service(deep, episode->slot, 0);
     deep_run(deep, 1000);
-    if (deep->options.has_names && commits_are_on(deep)) {
-        fault_expect_succession(deep, who, former);
+    if (has_successor) {
+        expect_removal(deep, who, former);
         return;
     }
     operator_forget(deep, former);
@@ -120,7 +144,9 @@ void fault_fresh_nodes(struct deep *deep, struct episode *episode)
     node_set owners = look_owners(deep) & fresh;
     for (unsigned who = 0; who < deep->node_count; who++) {
         if (!(fresh & NODE_BIT(who))) continue;
-        if (owners & NODE_BIT(who) && (look_shard(deep, who) & ~fresh) == 0)
+        /* As most of the members, they may have made the cluster grow by their options. */
+        bool has_joined = commits_are_on(deep) && look_is_known(deep, who);
+        if (owners & NODE_BIT(who) && (look_shard(deep, who) & ~fresh) == 0 && !has_joined)
             deep_violate(deep, "second cluster: the fresh node n%u has given itself slots", who);
         if (look_is_known(deep, who)) deep->nodes[who].membership = MEMBER;
     }

@@ -41,6 +41,8 @@ static void draw_options(struct history *history, struct prng *prng)
     options->drifts = prng_chance(prng, 1, 3);
     options->spares = prng_chance(prng, 1, 5);
     options->serves_partly = prng_chance(prng, 1, 2);
+    if (options->has_names && options->seed % 2 == 0)
+        options->removal_timeout_ms = 3 * options->node_timeout_ms;
 }
 
 static enum fault_kind draw_kind(struct prng *prng)
