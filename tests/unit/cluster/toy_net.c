@@ -229,6 +229,7 @@ void toy_perform(struct toy *toy, int index)
     struct toy_node *node = &toy->nodes[index];
     bool has_failed = false;
     unsigned checks = 0;
+    bool measures = false;
     for (size_t i = 0; i < node->effects.count; i++) {
         struct cluster_effect *effect = &node->effects.items[i];
         if (has_failed && effect->needs_save) continue;
@@ -268,7 +269,7 @@ void toy_perform(struct toy *toy, int index)
         case CLUSTER_CHANGED: node->changes++; break;
         case CLUSTER_SAVE_METADATA: toy_save_begin(toy, index, buffer_bytes(&effect->file)); break;
         case CLUSTER_CHECK_KEYS: checks++; break;
-        case CLUSTER_MEASURE_LOAD:
+        case CLUSTER_MEASURE_LOAD: measures = true; break;
         case CLUSTER_PROVE:
         case CLUSTER_SET_ASIDE:
         case CLUSTER_EXPORT_SLOTS: break;
@@ -282,6 +283,11 @@ void toy_perform(struct toy *toy, int index)
     struct cluster_event checked = { .type = CLUSTER_KEYS_CHECKED,
                                      .has_keys = node->has_keys_in_slots };
     while (checks-- > 0) toy_step(toy, index, checked);
+    static const uint64_t no_bytes[SLOT_COUNT];
+    struct cluster_load load = { .limit_bytes = 1 << 30, .slot_bytes = no_bytes };
+    if (measures)
+        toy_step(toy, index,
+                 (struct cluster_event){ .type = CLUSTER_LOAD_MEASURED, .load = &load });
 }
 
 void toy_step(struct toy *toy, int index, struct cluster_event event)
