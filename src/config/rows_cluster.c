@@ -231,7 +231,7 @@ static const struct config_row rows[] = {
       .more = "If it is not set explicitly, a node with a secret starts with yes when it is new "
               "and has cluster-shards, or when it was yes in the node's previous run." },
     { .name = "cluster-share", .kind = &config_name_list, CONFIG_FIELD(cluster_share),
-      .preset = "", .flags = CONFIG_OURS,
+      .preset = "", .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
       .text = "What is the same on all nodes: users, functions, and names of options.",
       .more = "A command on any node changes it everywhere. It needs consensus mode, and "
               "cluster-secret-required or tls-cluster. See docs/shared-settings.md." },

@@ -31,7 +31,9 @@ static bool take_entry(struct cursor *cursor, struct note_entry *entry)
 {
     if (cursor->left.size == 0) return false;
     size_t size = take_number(cursor, 1);
-    entry->setting = bytes_of(take(cursor, size), size);
+    const char *setting = take(cursor, size);
+    if (setting == NULL) return false;
+    entry->setting = bytes_of(setting, size);
     entry->digest = (uint32_t)take_number(cursor, 4);
     entry->is_written = take_bool(cursor);
     return !cursor->failed;

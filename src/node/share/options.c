@@ -179,7 +179,8 @@ static void compute_set(struct node *node, const struct share_command *command,
     struct buffer error = { 0 };
     struct config *config = try_pairs(node, command->words, command->word_count / 2, false, &error);
     if (config == NULL) buffer_printf(&proposal->reply, "-%.*s", (int)error.size, error.data);
-    for (size_t i = 0; i < command->word_count && proposal->reply.size == 0; i += 2) {
+    for (size_t i = 0; config != NULL && i < command->word_count; i += 2) {
+        if (proposal->reply.size > 0) break;
         const char *name = config_row_find(command->words[i])->name;
         if (!share_is_in(proposal->base, name))
             buffer_printf(&proposal->reply, "-TRYAGAIN %s is not shared any more", name);

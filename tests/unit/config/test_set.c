@@ -265,6 +265,8 @@ static void change_everything(void)
             buffer_printf(&text, "%s %s\n", row->name, row->words[1].name);
         else if (strcmp(row->preset, "yes") == 0 || strcmp(row->preset, "no") == 0)
             buffer_printf(&text, "%s %s\n", row->name, row->preset[0] == 'y' ? "no" : "yes");
+        else if (strcmp(row->name, "cluster-share") == 0)
+            buffer_append_text(&text, "cluster-share users \"timeout MAXMEMORY\"\n");
         else if (row->check == NULL && row->preset[0] == '\0')
             buffer_printf(&text, "%s a:1\n", row->name);
     }
