@@ -679,7 +679,7 @@ static void judge(const struct history *history, struct sim *sim)
     if (sim->violation != NULL) return;
     sim_run(sim, 2 * history->options.node_timeout_ms);
     /* Late comers may just have arrived. */
-    if (history->members_may_change && sim_run_until(sim, has_settled, bound_ms)) return;
+    if (sim->members_may_change && sim_run_until(sim, has_settled, bound_ms)) return;
     if (!sim_agrees(sim))
         sim_fail(sim, "convergence", "agreement did not last: %s", sim->complaint);
 }

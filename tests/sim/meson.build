@@ -99,6 +99,12 @@ test('sim/histories-shape', sim_program, args: ['--shape', '--histories', '30'],
 # The last proposal before a rescue has admitted a successor, which is not in the group yet.
 test('sim/history-rescue-83', sim_program,
   args: ['--rescue', '--names', '--seed', '83', '--histories', '1'], suite: 'sim')
+# Successors wait while the only remaining member stands still.
+test('sim/history-rescue-458', sim_program,
+  args: ['--rescue', '--names', '--seed', '458', '--histories', '1'], suite: 'sim')
+# A replica's report of its position is lost in a recovery.
+test('sim/history-rescue-663', sim_program,
+  args: ['--rescue', '--names', '--seed', '663', '--histories', '1'], suite: 'sim')
 # A replica that changes its primary amid a drain, and later has more than its sibling.
 test('sim/history-778', sim_program, args: ['--seed', '778', '--histories', '1'], suite: 'sim')
 # A leader whose shard changes in the millisecond in which it has measured its own load.

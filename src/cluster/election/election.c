@@ -520,6 +520,14 @@ static void tell_sibling(struct cluster *cluster, struct peer *sibling)
     buffer_fini(&payload);
 }
 
+/* Recovery lets replicas stand that have told each other that they may not. It also needs the
+ * report of every sibling, so one that was lost must be repeated. */
+static void tell_siblings_in_recovery(struct cluster *cluster)
+{
+    if (!cluster->terms.is_recovery || cluster->election.state < ELECTION_WAITING) return;
+    PEERS_EACH(cluster, peer) if (is_sibling(cluster, peer)) tell_sibling(cluster, peer);
+}
+
 static void collect(struct cluster *cluster)
 {
     /* The sibling that drains longest is the one that was still connected, and so may have most. */
@@ -629,7 +637,10 @@ void election_on_deadline(struct cluster *cluster)
     case ELECTION_DRAINING: collect(cluster); break;
     case ELECTION_COLLECTING: line_up(cluster); break;
     case ELECTION_WAITING:
-    case ELECTION_REQUESTING: try_to_stand(cluster); break;
+    case ELECTION_REQUESTING:
+        tell_siblings_in_recovery(cluster);
+        try_to_stand(cluster);
+        break;
     case ELECTION_STANDING:
         if (election->is_saving)
             begin_attempt(cluster);
@@ -782,11 +793,8 @@ void election_on_primary_grew(struct cluster *cluster, struct peer *primary)
 
 void election_restart_ranks(struct cluster *cluster)
 {
-    struct election *election = &cluster->election;
-    election->bound_ms = cluster->now_ms;
-    if (!cluster->terms.is_recovery || election->state < ELECTION_WAITING) return;
-    /* Recovery lets replicas stand that have told each other that they may not. */
-    PEERS_EACH(cluster, peer) if (is_sibling(cluster, peer)) tell_sibling(cluster, peer);
+    cluster->election.bound_ms = cluster->now_ms;
+    tell_siblings_in_recovery(cluster);
 }
 
 void election_on_mode_changed(struct cluster *cluster)

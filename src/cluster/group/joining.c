@@ -38,11 +38,25 @@ static bool shows_other_group(const struct cluster *cluster, const struct peer *
            !group_peer_is_silent(cluster, peer);
 }
 
+/* While all members are silent, a successor must not become a replica by itself: with the keys of a
+ * sync it would be no fresh node any more, and the member with its name would not be gone. */
+static bool waits_for_members(const struct cluster *cluster)
+{
+    if (!cluster->group->is_applicant || cluster->options.member_name[0] == 0) return false;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer == cluster->me || group_peer_says(cluster, peer, GROUP_IS_APPLICANT)) continue;
+        if (!group_peer_is_silent(cluster, peer) || group_peer_is_incapable(cluster, peer))
+            return false;
+    }
+    return true;
+}
+
 /* The leader admits a node with the role that it shows, so the node keeps that role meanwhile. */
 static void review_application(struct cluster *cluster)
 {
     struct group *group = cluster->group;
-    bool has_group = false;
+    bool has_group = waits_for_members(cluster);
     PEERS_EACH(cluster, peer) has_group |= shows_other_group(cluster, peer);
     bool was_applicant = group->is_applicant;
     group->is_applicant = has_group && cluster->me->slot_count == 0 && !formation_is_open(cluster);

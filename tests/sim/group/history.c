@@ -225,8 +225,23 @@ static unsigned count_saying(const struct sim *sim, enum consensus_setting setti
     return count;
 }
 
+/* Nothing replaces the former id of a named node once no node has the metadata of a running group:
+ * they are all lost, or the group was switched off. */
+static bool is_succession_impossible(const struct sim *sim)
+{
+    if (!sim->options.loses_voters || sim->group.group_count == 0) return false;
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (sim->nodes[i].group.mode != MODE_CLASSIC && sim->nodes[i].group.version > 0)
+            return false;
+    const struct metadata *metadata = sim->group.groups[sim->group.group_count - 1].metadata;
+    for (size_t i = 0; i < metadata->member_count; i++)
+        if (sim_find_node(sim, &metadata->members[i].identity.node) == NULL) return true;
+    return false;
+}
+
 void group_history_operate(struct sim *sim)
 {
+    sim->members_may_change |= is_succession_impossible(sim);
     /* While a member insists on consensus, a downgraded one cannot take part. */
     for (uint32_t i = 0; i < sim->member_count; i++)
         if (sim->nodes[i].is_classic && count_saying(sim, CONSENSUS_YES) > 0)

@@ -5,7 +5,11 @@
 #include "cluster/election/lineage.h"
 #include "cluster/state/mode.h"
 
-#define BIT(who) ((uint64_t)1 << (who))
+static uint64_t bit_of(unsigned who)
+{
+    ensure(who < 64);
+    return (uint64_t)1 << who;
+}
 
 static struct sim *named_world(unsigned primaries, unsigned replicas, int seed,
                                enum cluster_plant plant)
@@ -26,7 +30,7 @@ static uint64_t shard_of(struct sim *sim, unsigned slot)
     uint64_t nodes = 0;
     for (size_t i = 0; i < metadata->member_count; i++)
         if (metadata->members[i].shard == metadata->owners[slot])
-            nodes |= BIT(sim_find_node(sim, &metadata->members[i].identity.node)->index);
+            nodes |= bit_of(sim_find_node(sim, &metadata->members[i].identity.node)->index);
     return nodes;
 }
 
@@ -38,7 +42,7 @@ static unsigned first_of(uint64_t nodes)
 
 static uint64_t all_but(struct sim *sim, uint64_t nodes)
 {
-    return (BIT(sim_node_count(sim)) - 1) & ~nodes;
+    return (bit_of(sim_node_count(sim)) - 1) & ~nodes;
 }
 
 /* A majority of the voters, primaries first, that leaves each shard a node. */
@@ -51,9 +55,9 @@ static uint64_t most_voters(struct sim *sim)
         if (!is_voter(sim, 0, who) || sim_is_primary(sim, who) != (at == who)) continue;
         bool empties_shard = false;
         for (unsigned slot = 0; slot < SLOT_COUNT; slot += SLOT_COUNT / 8)
-            empties_shard |= (shard_of(sim, slot) & ~(chosen | BIT(who))) == 0;
+            empties_shard |= (shard_of(sim, slot) & ~(chosen | bit_of(who))) == 0;
         if (empties_shard) continue;
-        chosen |= BIT(who);
+        chosen |= bit_of(who);
         left--;
     }
     ck_assert_uint_eq(left, 0);
@@ -64,6 +68,31 @@ static void restart_all(struct sim *sim, uint64_t nodes, enum sim_restart how)
 {
     for (uint64_t left = nodes; left != 0; left &= left - 1) sim_crash(sim, first_of(left));
     for (uint64_t left = nodes; left != 0; left &= left - 1) sim_restart(sim, first_of(left), how);
+}
+
+/* A node's disk, while another takes its place. */
+struct volume {
+    struct buffer conf, file;
+};
+
+static struct volume copy_volume(struct sim *sim, unsigned who)
+{
+    struct volume volume = { 0 };
+    buffer_append(&volume.conf, buffer_bytes(&sim_node(sim, who)->disk));
+    buffer_append(&volume.file, buffer_bytes(&sim_node(sim, who)->group.file));
+    return volume;
+}
+
+/* Takes the volume. */
+static void restart_on(struct sim *sim, unsigned who, struct volume volume)
+{
+    struct sim_node *node = sim_node(sim, who);
+    sim_crash(sim, who);
+    buffer_fini(&node->disk);
+    buffer_fini(&node->group.file);
+    node->disk = volume.conf;
+    node->group.file = volume.file;
+    sim_restart(sim, who, RESTART_EMPTY);
 }
 
 static bool has_logged(struct sim *sim, const char *text)
@@ -155,7 +184,7 @@ START_TEST(a_rescue_waits_for_every_member_and_keeps_the_newest_commit_and_data)
     struct sim *sim = named_world(1, 4, _i, PLANT_NONE);
     unsigned primary = writer_of(sim, 0);
     uint64_t lost = most_voters(sim), survivors = all_but(sim, lost);
-    unsigned behind = first_of(survivors), ahead = first_of(survivors & ~BIT(behind));
+    unsigned behind = first_of(survivors), ahead = first_of(survivors & ~bit_of(behind));
     sim_crash(sim, behind);
     sim_order_slot(sim, primary, ORDER_PIN, 7);
     expect_done(sim, primary);
@@ -240,6 +269,32 @@ START_TEST(a_rescue_survives_a_fault_at_each_step)
 }
 END_TEST
 
+/* Two voters start on empty disks by mistake, and then on their own. The third has voted by then,
+ * and nobody has heard of that. */
+START_TEST(a_member_that_has_voted_returns_to_a_group_that_works_after_all)
+{
+    struct sim *sim = named_world(1, 3, _i, PLANT_NONE);
+    unsigned primary = writer_of(sim, 0);
+    uint64_t lost = 0;
+    for (unsigned i = 0; i < 4 && __builtin_popcountll(lost) < 2; i++)
+        if (i != primary && is_voter(sim, primary, i)) lost |= bit_of(i);
+    unsigned one = first_of(lost), other = first_of(lost & ~bit_of(one));
+    struct volume volumes[] = { copy_volume(sim, one), copy_volume(sim, other) };
+    restart_all(sim, lost, RESTART_WIPED);
+    expect_within(sim, has_anybody_voted(sim), 10000);
+    ck_assert_uint_eq(find_rescuer(sim), NOBODY);
+    uint64_t survivors = all_but(sim, lost);
+    for (uint64_t left = survivors; left != 0; left &= left - 1) sim_power_off(sim, first_of(left));
+    restart_on(sim, one, volumes[0]);
+    restart_on(sim, other, volumes[1]);
+    expect_within(sim, sim_leader(sim) != NOBODY, 10000);
+    restart_all(sim, survivors, RESTART_WITH_DATA);
+    expect_within(sim, sim_has_consensus(sim), 30000);
+    ck_assert(has_logged(sim, "Rescue: 4 of 4 members remain"));
+    sim_destroy(sim);
+}
+END_TEST
+
 /* A sole voter's own save commits the new voters, so their death cannot block that proposal. */
 START_TEST(a_sole_voter_goes_on_if_a_new_voter_dies)
 {
@@ -261,7 +316,7 @@ END_TEST
 static void a_survivor_has_become_the_sole_voter(struct sim *sim)
 {
     uint64_t lost = most_voters(sim), survivors = all_but(sim, lost);
-    unsigned behind = first_of(survivors), last = first_of(survivors & ~BIT(behind));
+    unsigned behind = first_of(survivors), last = first_of(survivors & ~bit_of(behind));
     sim_crash(sim, behind);
     for (uint64_t left = lost; left != 0; left &= left - 1) {
         sim_run(sim, 8000);
@@ -288,20 +343,12 @@ static void a_gone_node_returns_during_the_rescue(struct sim *sim)
     sim_order_slot(sim, primary, ORDER_PIN, 7);
     expect_done(sim, primary);
     sim_run(sim, 200);
-    struct sim_node *node = sim_node(sim, primary);
-    struct buffer conf = { 0 }, file = { 0 };
-    buffer_append(&conf, buffer_bytes(&node->disk));
-    buffer_append(&file, buffer_bytes(&node->group.file));
+    struct volume volume = copy_volume(sim, primary);
     restart_all(sim, lost, RESTART_WIPED);
     restart_all(sim, all_but(sim, lost), RESTART_WITH_DATA);
     expect_within(sim, find_rescuer(sim) != NOBODY, 10000);
     sim_isolate(sim, find_rescuer(sim));
-    sim_crash(sim, primary);
-    buffer_fini(&node->disk);
-    buffer_fini(&node->group.file);
-    node->disk = conf;
-    node->group.file = file;
-    sim_restart(sim, primary, RESTART_EMPTY);
+    restart_on(sim, primary, volume);
     sim_run(sim, 5000);
     sim_restart(sim, primary, RESTART_WIPED);
 }
@@ -381,7 +428,7 @@ START_TEST(a_replica_that_is_away_is_no_known_loss)
     struct sim *sim = named_world(3, 1, _i, PLANT_NONE);
     bool is_cache = _i / 2 % 2 == 1;
     if (is_cache) declare_a_cache(sim);
-    unsigned primary = writer_of(sim, 0), replica = first_of(shard_of(sim, 0) & ~BIT(primary));
+    unsigned primary = writer_of(sim, 0), replica = first_of(shard_of(sim, 0) & ~bit_of(primary));
     sim_crash(sim, replica);
     sim_restart(sim, primary, losses[_i % 2]);
     expect_throughout(sim, writer_of(sim, 0) == NOBODY && !says_lost(sim, primary),
@@ -413,6 +460,8 @@ int main(void)
                         0, 4);
     tcase_add_loop_test(tcase, a_cache_waits_for_a_member_without_a_vote_for_a_minute, 0, 2);
     tcase_add_loop_test(tcase, a_rescue_survives_a_fault_at_each_step, 0, 2 * STEP_FAULTS);
+    tcase_add_loop_test(tcase, a_member_that_has_voted_returns_to_a_group_that_works_after_all, 0,
+                        3);
     tcase_add_loop_test(tcase, a_sole_voter_goes_on_if_a_new_voter_dies, 0, 2);
     tcase_add_loop_test(tcase, with_the_rule_the_cluster_recovers, 0, plant_count);
     tcase_add_loop_test(tcase, without_it_the_invariant_is_violated, 0, plant_count);
