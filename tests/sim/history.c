@@ -710,6 +710,7 @@ void history_run(const struct history *history, struct verdict *verdict)
                                  .digest = sim->digest,
                                  .events = sim->event_count,
                                  .commits = sim->group.commits,
+                                 .has_shape = sim->shape.is_judged,
                                  .planned_steps = sim->shape.steps,
                                  .planned_slots = sim->shape.slots_moved,
                                  .replaced_by_evidence = sim->checker.replaced_by_evidence,

@@ -115,6 +115,7 @@ struct verdict {
     uint64_t events;
     time_ms virtual_ms;
     uint64_t commits;
+    bool has_shape; /* it was held to one at its end */
     uint64_t planned_steps, planned_slots; /* the latter have moved */
     unsigned replaced_by_evidence; /* dead primaries whose replacement was timed */
     unsigned replaced_by_silence;

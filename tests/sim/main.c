@@ -53,6 +53,13 @@ static const struct {
     [PLANT_PROMISE_TOO_SHORT] = { "promise-too-short", "one-writer" },
     [PLANT_BUSY_RENEWS_LEASE] = { "busy-renews-lease", "one-writer" },
     [PLANT_VOTE_AFTER_RESTART] = { "vote-after-restart", "one-writer" },
+    /* With --shape. */
+    [PLANT_FIRST_SLOTS_FILL] = { "first-slots-fill", "shards-are-even" },
+    [PLANT_LEAVING_CHANGES] = { "leaving-changes", "slots-move-once" },
+    [PLANT_PINS_IGNORED] = { "pins-ignored", "pinned-slots-stay" },
+    [PLANT_PAUSE_IGNORED] = { "pause-ignored", "rests-while-paused" },
+    [PLANT_REPLICAS_ROOM_IGNORED] = { "replicas-room-ignored", "data-fit" },
+    [PLANT_SYNC_NOT_AWAITED] = { "sync-not-awaited", "keeps-a-replica" },
 };
 
 /* What is running when an ensure() of the core ends the program. */
@@ -66,7 +73,7 @@ static void tell_seed(void)
 static bool set_plant(struct arguments *arguments, const char *name)
 {
     for (size_t i = 0; i < COUNT_OF(plants); i++) {
-        if (strcmp(plants[i].name, name) != 0) continue;
+        if (plants[i].name == NULL || strcmp(plants[i].name, name) != 0) continue;
         arguments->given.plant = (enum cluster_plant)i;
         return true;
     }
@@ -190,7 +197,7 @@ int main(int argc, char **argv)
     bool is_planted = arguments.given.plant != PLANT_NONE, is_caught = false;
     ensure_on_failure(tell_seed);
     uint64_t failures = 0, events = 0, ran = 0, by_evidence = 0, by_silence = 0, digest = 0;
-    uint64_t commits = 0, steps = 0, slots = 0;
+    uint64_t commits = 0, steps = 0, slots = 0, shapes = 0;
     time_ms virtual_ms = 0;
     for (uint64_t i = 0; i < arguments.histories; i++) {
         struct history history;
@@ -201,6 +208,7 @@ int main(int argc, char **argv)
         history_run(&history, &verdict);
         events += verdict.events;
         commits += verdict.commits;
+        shapes += verdict.has_shape;
         steps += verdict.planned_steps;
         slots += verdict.planned_slots;
         virtual_ms += verdict.virtual_ms;
@@ -223,9 +231,10 @@ int main(int argc, char **argv)
     clock_gettime(CLOCK_MONOTONIC, &end);
     double seconds =
         (double)(end.tv_sec - start.tv_sec) + (double)(end.tv_nsec - start.tv_nsec) / 1e9;
-    printf("digest %016llx, %llu commits, %llu steps of the planner, which moved %llu slots\n",
-           (unsigned long long)digest, (unsigned long long)commits, (unsigned long long)steps,
-           (unsigned long long)slots);
+    printf("digest %016llx, %llu commits\n", (unsigned long long)digest,
+           (unsigned long long)commits);
+    printf("planner: %llu steps, %llu slots moved, %llu histories held to their shape\n",
+           (unsigned long long)steps, (unsigned long long)slots, (unsigned long long)shapes);
     printf("%llu histories, %llu failed, %lld virtual seconds, %llu events in %.1f s\n",
            (unsigned long long)ran, (unsigned long long)failures, (long long)virtual_ms / 1000,
            (unsigned long long)events, seconds);

@@ -301,7 +301,6 @@ static void a_shard_stays_while_its_data_would_not_fit_elsewhere(struct sim *sim
 {
     for (unsigned i = 0; i < 3; i++)
         load_set_limit(sim, sim_node(sim, REPLICA(i, 0)), BASE_BYTES + 7000ull * SLOT_BYTES);
-    sim_run(sim, 31000);
     scale(sim, 2, -1);
     sim_run(sim, 10000);
     expect_plan(sim, SHAPE_WAITING, "would not fit");
@@ -311,7 +310,7 @@ static void a_shard_stays_while_its_data_would_not_fit_elsewhere(struct sim *sim
 
 static void a_draining_replica_stays_until_another_is_synced(struct sim *sim)
 {
-    sim_run(sim, 31000);
+    sim_run(sim, 15000); /* until the check trusts what the planner knows */
     order_about(sim, PRIMARY(1), ORDER_DRAIN, REPLICA(0, 0));
     expect_even_and_still(sim);
 }

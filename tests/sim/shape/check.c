@@ -14,7 +14,7 @@
 #include "sim/world.h"
 
 #define FASTEST_CLOCK_PERCENT 106
-#define REPORT_AGE_US         (30000 * MS) /* the planner may act on news so old */
+#define REPORT_AGE_US         (14000 * MS) /* the planner may act on news so old */
 
 /* --- steps --- */
 

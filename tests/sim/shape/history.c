@@ -82,6 +82,8 @@ void shape_history_draw_orders(struct history *history)
     /* Half of the histories have few faults, so that the planner gets far between them. */
     if (prng_chance(&prng, 1, 2)) thin_out(history);
     if (history->options.rebalances) group_history_draw_fault(history, &prng, FAULT_SKEW, 0);
+    for (int left = 2; left > 0 && prng_chance(&prng, 1, 3); left--)
+        group_history_draw_fault(history, &prng, FAULT_LIMIT_MEMORY, 0);
     group_history_draw_fault(history, &prng, FAULT_SCALE, prng_between(&prng, 0, 2000));
     for (uint64_t left = prng_below(&prng, 10); left > 0; left--) {
         enum fault_kind kind = draw_order(&prng);
@@ -193,6 +195,7 @@ void shape_history_judge(const struct history *history, struct sim *sim, sim_con
     await(sim, has_reached_shape, "reaches-shape");
     const struct metadata *metadata = shape_leaders_metadata(sim);
     if (sim->violation != NULL || metadata == NULL) return;
+    sim->shape.is_judged = true;
     if (history->seed % 3 == 0) scale_once_more(sim, metadata);
     /* Ten minutes cost as much as ten histories. */
     bool waits_long = sim->options.rebalances || history->seed % 16 == 0;

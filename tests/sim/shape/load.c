@@ -18,6 +18,12 @@ uint64_t load_set_bytes(const struct sim *sim, const struct slot_set *slots)
     return bytes;
 }
 
+/* Before the first measurement nobody can be misled by a change. */
+static void note_change(struct sim *sim)
+{
+    if (sim->shape.has_measured) sim->shape.load_changed_us = sim->now_us;
+}
+
 void load_set_slot_bytes(struct sim *sim, unsigned first, unsigned last, uint64_t bytes)
 {
     ensure(first <= last && last < SLOT_COUNT);
@@ -26,12 +32,12 @@ void load_set_slot_bytes(struct sim *sim, unsigned first, unsigned last, uint64_
         for (unsigned slot = 0; slot < SLOT_COUNT; slot++) sim->shape.slot_bytes[slot] = SLOT_BYTES;
     }
     for (unsigned slot = first; slot <= last; slot++) sim->shape.slot_bytes[slot] = bytes;
-    sim->shape.load_changed_us = sim->now_us;
+    note_change(sim);
 }
 
 void load_set_limit(struct sim *sim, struct sim_node *node, uint64_t bytes)
 {
-    if (node->shape.limit_bytes != bytes) sim->shape.load_changed_us = sim->now_us;
+    if (node->shape.limit_bytes != bytes) note_change(sim);
     node->shape.limit_bytes = bytes;
     sim->shape.was_hindered |= bytes != 0;
 }
@@ -54,10 +60,10 @@ uint64_t load_limit_bytes(const struct sim_node *node)
     return node->shape.limit_bytes != 0 ? node->shape.limit_bytes : PLENTY_BYTES;
 }
 
-struct cluster_load load_measure(const struct sim *sim, const struct sim_node *node,
-                                 uint64_t *slot_bytes)
+struct cluster_load load_measure(struct sim *sim, const struct sim_node *node, uint64_t *slot_bytes)
 {
     const int16_t *owners = cluster_slot_owners(node->core);
+    sim->shape.has_measured = true;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         slot_bytes[slot] = owners[slot] == 0 ? load_slot_bytes(sim, slot) : 0;
     return (struct cluster_load){ .used_bytes = load_used_bytes(sim, node),

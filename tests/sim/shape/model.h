@@ -77,6 +77,8 @@ struct shape_world {
     struct slot_set moved; /* towards the present goal */
     bool was_hindered;     /* by pins, limits or an operator's moves: quotas may be unequal */
     bool may_shrink;
+    bool has_measured;         /* any node, its load */
+    bool is_judged;            /* a history has been held to its shape */
     sim_condition has_settled; /* of a history that is being judged */
 };
 

@@ -18,7 +18,7 @@ void load_set_limit(struct sim *sim, struct sim_node *node, uint64_t bytes);  /*
 uint64_t load_used_bytes(const struct sim *sim, const struct sim_node *node); /* it must run */
 uint64_t load_limit_bytes(const struct sim_node *node);
 /* `slot_bytes` has room for all slots; the result borrows it. */
-struct cluster_load load_measure(const struct sim *sim, const struct sim_node *node,
+struct cluster_load load_measure(struct sim *sim, const struct sim_node *node,
                                  uint64_t *slot_bytes);
 
 /* exports.c */
