@@ -133,7 +133,14 @@ class Views(eirtest.TestCase):
         node, other = (self.start_server(cluster_enabled="yes",
                                          cluster_config_save_behavior="best-effort")
                        for _ in range(2))
-        os.symlink("/dev/full", os.path.join(node.folder, "nodes.conf.later"))
+
+        def fill_disk():
+            with contextlib.suppress(FileExistsError):  # the save of the start is under way
+                os.symlink("/dev/full", os.path.join(node.folder, "nodes.conf.later"))
+                return True
+            return False
+
+        wait_until(fill_disk)
         other.call("CLUSTER", "MEET", "127.0.0.1", node.port)
         wait_until(lambda: "Can't save nodes.conf: " in node.log())
         self.assertIn("Can't save nodes.conf: no space left", node.log())
