@@ -4,6 +4,7 @@
 
 /* The answer waits at most so long for members that are connected, but lack the commit. */
 #define MEMBERS_MS 1000
+#define ASK_MS     5 /* the first question may overtake the commit */
 
 /* A client that has its answer may go to any node next, and expects the new password there. */
 static bool do_members_know(struct cluster *cluster, struct group_order *pending)
@@ -20,8 +21,7 @@ static bool do_members_know(struct cluster *cluster, struct group_order *pending
         if (peer->group.number != cluster->group->number) continue;
         if (peer->group.version >= pending->committed_version) continue;
         do_all_know = false;
-        bool is_first = cluster->now_ms == pending->committed_ms;
-        status_ask(cluster, peer, is_first ? 1 : REPEAT_MS * (1 + cluster->peer_count / CROWD));
+        status_ask(cluster, peer, ASK_MS * (1 + (time_ms)cluster->peer_count / CROWD));
     }
     return do_all_know || cluster->now_ms - pending->committed_ms >= MEMBERS_MS;
 }

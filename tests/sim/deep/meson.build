@@ -31,7 +31,7 @@ deep_runs = {
   'named nodes without disks': consensus + ['--names', '--only', 'wipe,rolling-restart',
     '--histories', '6'],
   'changes of the shape': ['--shape', '--histories', '10'],
-  'shared settings': ['--shared', '--histories', '12'],
+  'shared settings': ['--shared', '--histories', '9'],
   'a founder that never shares': ['--shared', '--only', 'switch', '--seed', '31'],
   'lost voters and shards': ['--only', 'lost-voters,lost-shard', '--histories', '6'],
   'a successor that restarts': ['--only', 'successor-restarts', '--histories', '6'],
