@@ -5,6 +5,7 @@
 #define REST_MS           1000 /* between two plans, while nothing is known to have changed */
 #define STEP_PAUSE_MS     1000 /* before a step is repeated. It doubles each time, */
 #define STEP_PAUSE_MAX_MS 16000
+#define LAST_SLOT_MS      1000 /* for a busy client to meet a MOVED, and to reload the slots */
 
 /* --- options --- */
 
@@ -156,6 +157,18 @@ static void send_step(struct cluster *cluster, const struct plan_step *step)
     buffer_fini(&body);
 }
 
+/* A leaving shard keeps its last slot for a moment, so that clients stop using it while they still
+ * find it listed (see planner/slots.c). */
+static bool is_step_due(struct cluster *cluster, const struct plan_step *step)
+{
+    if (!step->is_last_slot) return true;
+    struct report_row *row = member_reports_row(cluster, &step->node);
+    uint64_t revision = metadata_shard_of(group_metadata(cluster), &step->node)->revision;
+    if (row->last_slot_revision != revision) row->last_slot_due_ms = cluster->now_ms + LAST_SLOT_MS;
+    row->last_slot_revision = revision;
+    return cluster->now_ms >= row->last_slot_due_ms;
+}
+
 static void emit_step(struct cluster *cluster, const struct plan_step *step)
 {
     struct event_node node = event_peer(peers_find(cluster, &step->node));
@@ -252,7 +265,7 @@ void planning_review(struct cluster *cluster, struct draft *draft)
     emit_state(cluster, plan);
     for (size_t i = 0; i < plan->step_count && plan->state != SHAPE_PAUSED; i++) {
         const struct plan_step *step = &plan->steps[i];
-        if (step->is_hypothetical) continue;
+        if (step->is_hypothetical || !is_step_due(cluster, step)) continue;
         emit_step(cluster, step);
         if (step_is_mark(step->action))
             set_mark(draft, step);

@@ -26,6 +26,8 @@ struct report_row {
     /* It was given a step at this revision of its shard, and counts as busy meanwhile. */
     uint64_t step_revision;
     time_ms step_until_ms, step_pause_ms;
+    uint64_t last_slot_revision; /* of its shard, when only one slot was left to move */
+    time_ms last_slot_due_ms;
 };
 
 /* When this node first saw a version that begins a period. */

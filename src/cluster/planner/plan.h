@@ -51,6 +51,7 @@ struct plan_step {
     struct node_id node, target;
     struct slot_set slots;
     uint64_t bytes;       /* of those slots, or of the data that a new replica copies */
+    bool is_last_slot;    /* of a leaving shard */
     bool is_hypothetical; /* for balance, while cluster-rebalance is off: it is only shown */
 };
 

@@ -69,7 +69,10 @@ static bool can_take(const struct census *census, const struct census_shard *sha
            (shard->copies >= MIN(census->size, 2u) || source->entry->mark == MARK_LEAVING);
 }
 
-/* From the highest slot down, so that ranges stay whole. False: not one of them fits. */
+/* From the highest slot down, so that ranges stay whole. False: not one of them fits.
+ *
+ * A shard's last slot goes alone. node-redis drops its connection to a node that has left CLUSTER
+ * SLOTS, and fails the requests on it, so clients must learn of the other slots before that. */
 static bool move(struct census *census, struct census_shard *source, struct census_shard *target,
                  unsigned count)
 {
@@ -77,6 +80,7 @@ static bool move(struct census *census, struct census_shard *source, struct cens
     uint64_t room = shard_room(target), bytes = 0;
     unsigned chosen = 0;
     census->work_left -= SLOT_COUNT / 8;
+    if (source->slots > 1) count = MIN(count, source->slots - 1);
     for (unsigned slot = SLOT_COUNT; room > 0 && chosen < count && slot-- > 0;) {
         if (!slot_is_movable(census, source, slot)) continue;
         uint64_t size = census_slot_bytes(census, slot);
@@ -93,6 +97,7 @@ static bool move(struct census *census, struct census_shard *source, struct cens
     ensure(step != NULL);
     step->slots = slots;
     step->bytes = bytes;
+    step->is_last_slot = source->slots == 1;
     return true;
 }
 

@@ -70,8 +70,11 @@ class Scaling(PlannerCase):
         for shards in (1, 3, 6, 2, 3):
             eir("scale", place(first), shards, 1)
             self.assertEqual(len(cluster.primaries()), shards)
-            for client in (python, *others):
-                client.wait_progress(KEY_COUNT)
+            python.wait_progress(KEY_COUNT)
+            for client in others:
+                wanted = client.count + KEY_COUNT
+                wait_until(lambda: client.count >= wanted or client.lines, 40, "more writes")
+                self.assertEqual(client.lines, [], "at %d shards" % shards)
         for client in others:
             client.end()
             client.expect("all there")

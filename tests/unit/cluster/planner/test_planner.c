@@ -114,6 +114,26 @@ START_TEST(a_cache_of_sixteen_full_shards_grows_although_the_last_slots_do_not_f
 }
 END_TEST
 
+START_TEST(a_leaving_shard_gives_its_last_slot_alone)
+{
+    model_parse("8192 a1, 8192 a2");
+    model_want(1, 0);
+    unsigned moves = 0;
+    for (bool has_step = true; has_step;) {
+        struct plan *plan = model_plan();
+        const struct plan_step *step = plan->steps;
+        has_step = plan->step_count > 0;
+        if (has_step && step->action == STEP_MOVE_SLOTS) {
+            ck_assert_uint_eq(slot_set_count(&step->slots), moves == 0 ? 8191 : 1);
+            ck_assert(step->is_last_slot == (moves++ == 1));
+        }
+        if (has_step) model_apply(step);
+        plan_destroy(plan);
+    }
+    ck_assert_uint_eq(moves, 2);
+}
+END_TEST
+
 START_TEST(a_shard_is_emptied_only_if_all_of_it_fits)
 {
     model_parse("4096 a1, 4096 a2, 4096 a3, 4096 a4");
@@ -254,6 +274,7 @@ int main(void)
     tcase_add_test(tests, a_fourth_shard_takes_a_quarter_and_no_other_slot_moves);
     tcase_add_test(tests, nothing_moves_that_would_not_fit_at_a_replica_of_the_target);
     tcase_add_test(tests, a_cache_of_sixteen_full_shards_grows_although_the_last_slots_do_not_fit);
+    tcase_add_test(tests, a_leaving_shard_gives_its_last_slot_alone);
     tcase_add_test(tests, a_shard_is_emptied_only_if_all_of_it_fits);
     tcase_add_test(tests, a_spare_with_too_little_memory_replaces_no_replica);
     tcase_add_test(tests, pinned_slots_stay_where_they_are);
