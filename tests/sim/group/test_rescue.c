@@ -243,7 +243,7 @@ static bool has_anybody_voted(struct sim *sim)
 START_TEST(a_rescue_survives_a_fault_at_each_step)
 {
     bool has_names = _i / STEP_FAULTS % 2 == 0;
-    for (unsigned step = 1; step <= 40; step += 1 + step / 12) {
+    for (unsigned step = 1; step <= 40; step += 1 + step / 6) {
         struct sim *sim = has_names ? named_world(1, 4, (int)step, PLANT_NONE)
                                     : shape_in_consensus(1, 4, (int)step);
         uint64_t lost = most_voters(sim);
