@@ -10,10 +10,10 @@ void shape_print(const struct resp_value *plan, struct buffer *into)
 {
     int64_t slots = field_integer(plan, "slots-to-move");
     const char *reason = field_text(plan, "reason");
-    buffer_printf(into, "%s: %lld of %lld shards", field_text(plan, "state"),
+    buffer_printf(into, "%s: shards %lld, wanted %lld", field_text(plan, "state"),
                   (long long)field_integer(plan, "shards"),
                   (long long)field_integer(plan, "wanted-shards"));
-    if (slots > 0) buffer_printf(into, ", %lld slots to move", (long long)slots);
+    if (slots > 0) buffer_printf(into, ", slots to move %lld", (long long)slots);
     if (reason[0] != '\0') buffer_printf(into, "; %s", reason);
 }
 

@@ -6,7 +6,7 @@
 #include "tools/common/json.h"
 
 bool shape_is(const struct resp_value *plan, const char *state);
-/* Appends one line without its end: "changing: 3 of 4 shards, 4096 slots to move". */
+/* Appends one line without its end: "changing: shards 3, wanted 4, slots to move 4096". */
 void shape_print(const struct resp_value *plan, struct buffer *into);
 /* Writes the state, its reason and the counts into the open JSON object. */
 void shape_write(const struct resp_value *plan, struct json *json);
