@@ -21,11 +21,22 @@ static void exit_at_once(struct cluster *cluster)
     effects_add(cluster, CLUSTER_HANDED_OVER);
 }
 
+/* A successor that restarts knows that it is one only when it has heard a member. With the keys of
+ * a sync it would be no fresh node any more, and a rescue would wait for its former self. */
+static bool may_be_successor(const struct cluster *cluster, const struct peer *primary)
+{
+    if (cluster->options.member_name[0] == 0) return false;
+    if (!peer_speaks_consensus(primary)) return primary->answered_ms == 0;
+    return primary->group.status_ms == 0 || primary->group.status.standing == STANDING_IN;
+}
+
 static void follow_unless_applying(struct cluster *cluster, struct peer *primary,
                                    enum event_kind why)
 {
     if (cluster->group->is_applicant)
         joining_follow(cluster, primary, why);
+    else if (why == EVENT_FOLLOWS_AS_SPARE && may_be_successor(cluster, primary))
+        status_ask(cluster, primary, 0); /* the spare looks for a place again */
     else
         role_follow(cluster, primary, why);
 }

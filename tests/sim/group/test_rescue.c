@@ -161,6 +161,21 @@ START_TEST(a_cluster_whose_voters_are_gone_goes_on_with_its_data)
 }
 END_TEST
 
+/* They start with a nodes.conf that shows a primary without replicas. */
+START_TEST(successors_that_restart_before_the_rescue_stay_fresh)
+{
+    struct sim *sim = named_world(1, 2, _i, PLANT_NONE);
+    uint64_t lost = all_but(sim, bit_of(writer_of(sim, 0)));
+    restart_all(sim, lost, RESTART_WIPED);
+    sim_run(sim, 300);
+    for (uint64_t left = lost; left != 0; left &= left - 1) sim_crash(sim, first_of(left));
+    sim_run(sim, 1500);
+    restart_all(sim, lost, RESTART_WITH_DATA);
+    expect_within(sim, is_whole(sim), 30000);
+    sim_destroy(sim);
+}
+END_TEST
+
 START_TEST(voters_that_lose_their_stores_keep_the_group_and_every_write)
 {
     struct sim *sim = shape_in_consensus(shapes[_i].primaries, shapes[_i].replicas, _i);
@@ -470,5 +485,6 @@ int main(void)
     tcase_add_loop_test(tcase, a_replica_that_is_away_is_no_known_loss, 0, 4);
     tcase_add_loop_test(
         tcase, without_names_a_cluster_that_restarts_empty_serves_as_the_releases_do, 0, 2);
+    tcase_add_loop_test(tcase, successors_that_restart_before_the_rescue_stay_fresh, 0, 4);
     return run_stories(tcase, "group rescue");
 }
