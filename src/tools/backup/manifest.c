@@ -2,6 +2,7 @@
  * damage, and every value is checked all the same. */
 #include "tools/backup/manifest.h"
 
+#include "base/crc32c.h"
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
@@ -80,6 +81,12 @@ bool backup_manifest_add_library(struct backup_manifest *manifest, struct bytes 
     while (rest.size > 0 && bytes_next_part(&rest, '\n', &listed))
         if (bytes_equal(listed, name)) return true;
     return append_library(manifest, name);
+}
+
+/* Not CRC-64: an RDB file ends with its own, so that of the whole file is always 0. */
+uint64_t backup_checksum(uint64_t checksum, struct bytes bytes)
+{
+    return crc32c((uint32_t)checksum, bytes);
 }
 
 bool backup_name_is_valid(struct bytes name)

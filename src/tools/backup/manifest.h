@@ -11,7 +11,7 @@
  *     cut yes                             or "cut no REASON"
  *     node ID                             each node of the cluster
  *     library NAME                        each function library
- *     part snapshot NAME SIZE CRC64       or "part nodes", "part users"; then, of a snapshot:
+ *     part snapshot NAME SIZE CRC32C      or "part nodes", "part users"; then, of a snapshot:
  *     source ID VERSION
  *     slots 0-5460 7000-7000
  *     database 0 KEYS
@@ -51,7 +51,7 @@ struct backup_part {
     enum backup_part_kind kind;
     char name[BACKUP_NAME_MAX]; /* satisfies backup_name_is_valid; unique in the manifest */
     uint64_t size;
-    uint64_t checksum; /* crc64(0, content) */
+    uint64_t checksum; /* backup_checksum(0, content) */
 
     /* Of a snapshot. */
     char node_id[MEMBER_ID_SIZE + 1];
@@ -91,6 +91,8 @@ void backup_manifest_write(const struct backup_manifest *manifest, struct buffer
  * format. After an error the manifest is empty. */
 NODISCARD enum err backup_manifest_parse(struct bytes text, struct backup_manifest *manifest);
 
+/* Of a part; chainable from 0. */
+uint64_t backup_checksum(uint64_t checksum, struct bytes bytes);
 /* Is it the name of a file directly in the backup's directory, other than the manifest? It has only
  * letters, digits and "-_.:%", and does not begin with a dot. */
 bool backup_name_is_valid(struct bytes name);

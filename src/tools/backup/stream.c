@@ -266,7 +266,7 @@ static void read_chunk(struct backup_stream_reader *reader, struct bytes *input,
                                          .part_index = reader->part_index,
                                          .data = take(input, &reader->left) };
     seen->size += item->data.size;
-    seen->checksum = crc64(seen->checksum, item->data);
+    seen->checksum = backup_checksum(seen->checksum, item->data);
     if (reader->left == 0) reader->place = AT_TAR_HEADER;
 }
 

@@ -1,0 +1,21 @@
+/* The progress of long work, with the time left, on standard error. A terminal gets one line that
+ * is rewritten; a log gets a line every ten seconds. */
+#ifndef EIR_TOOLS_CLUSTER_PROGRESS_H
+#define EIR_TOOLS_CLUSTER_PROGRESS_H
+
+#include "base/units.h"
+
+struct progress {
+    const char *label; /* borrowed */
+    uint64_t total;    /* in any unit; 0: not known, and `done` counts bytes */
+    time_ms started_ms, shown_ms;
+    bool is_on_terminal, has_line;
+};
+
+void progress_begin(struct progress *progress, const char *label, uint64_t total);
+/* `done` is the sum so far. Cheap enough for every piece of work. */
+void progress_advance(struct progress *progress, uint64_t done);
+/* Clears the line. Call it before printing anything else; it may be repeated. */
+void progress_end(struct progress *progress);
+
+#endif
