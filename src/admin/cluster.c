@@ -10,6 +10,8 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "cluster/view.h"
+#include "node/backup/cut.h"
+#include "node/backup/last.h"
 #include "node/bus/bus.h"
 #include "node/core/data.h"
 #include "node/core/state.h"
@@ -483,6 +485,14 @@ static const char *const help_lines[] = {
     "    Keep the planner from moving these slots.",
     "UNPIN <start slot> <end slot> [<start slot> <end slot> ...]",
     "    Let the planner move these slots again.",
+    "BACKUP-HOLD",
+    "    Hold writes for at most 100 ms, and open a snapshot of this primary's slots.",
+    "BACKUP-RELEASE",
+    "    End the hold, and report whether it has lasted.",
+    "BACKUP-READ",
+    "    Return the next piece of that snapshot.",
+    "BACKUP-DONE",
+    "    Record that a backup of the cluster is complete.",
     NULL,
 };
 
@@ -493,6 +503,7 @@ static void run_help(struct call *call)
 
 /* An order may change the role: what was written before goes into the stream first. */
 #define ORDER_FLAGS (CMD_ADMIN | CMD_STALE | CMD_NO_ASYNC_LOADING | CMD_LAST)
+#define BACKUP_FLAGS (CMD_ADMIN | CMD_NO_SCRIPT | CMD_NO_MULTI | CMD_STALE)
 
 /* clang-format off */
 static const struct command cluster_commands[] = {
@@ -714,6 +725,22 @@ static const struct command cluster_commands[] = {
       .args = "range{start-slot:integer end-slot:integer}...",
       .since = "9.1.0", .complexity = "O(N) where N is the number of slots",
       .summary = "Lets the planner move slots again." },
+    { .name = "backup-hold", .run = backup_run_hold, .arity = 2,
+      .flags = BACKUP_FLAGS | CMD_LAST, .group = GROUP_CLUSTER,
+      .since = "9.1.0", .complexity = "O(N) where N is the number of slots",
+      .summary = "Holds writes briefly, and opens a snapshot for a backup." },
+    { .name = "backup-release", .run = backup_run_release, .arity = 2,
+      .flags = BACKUP_FLAGS, .group = GROUP_CLUSTER,
+      .since = "9.1.0", .complexity = "O(1)",
+      .summary = "Ends the hold of a backup, and reports whether it has lasted." },
+    { .name = "backup-read", .run = backup_run_read, .arity = 2,
+      .flags = BACKUP_FLAGS, .group = GROUP_CLUSTER,
+      .since = "9.1.0", .complexity = "O(N) where N is the size of the piece",
+      .summary = "Returns the next piece of a backup's snapshot." },
+    { .name = "backup-done", .run = backup_run_done, .arity = 2,
+      .flags = BACKUP_FLAGS, .group = GROUP_CLUSTER,
+      .since = "9.1.0", .complexity = "O(1)",
+      .summary = "Records the time of a complete backup." },
     { 0 },
 };
 

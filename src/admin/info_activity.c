@@ -2,6 +2,7 @@
 #include "admin/info.h"
 #include "engine/acl/acl.h"
 #include "keyspace/hidden.h"
+#include "node/backup/last.h"
 #include "node/clients/client_memory.h"
 #include "node/core/data.h"
 #include "node/core/defrag.h"
@@ -143,6 +144,9 @@ static void print_snapshot_jobs(struct node *node, struct info_sink *sink)
     const struct info_row rows[] = {
         { "eir_pictures_open", INT(snapshot_iterators_count(node->keyspace)),
           GAUGE("eir_pictures_open", "Snapshots and slot migrations that are still reading keys") },
+        { "eir_last_backup_time", INT(backup_last_time_s(node)),
+          GAUGE("eir_last_backup_timestamp_seconds",
+                "Unix time of the cluster's last complete backup; 0: none is known") },
         { "eir_snapshots_begun", INT(snapshot_jobs->begun),
           COUNTER("eir_snapshots_begun_total", "Background saves, AOF rewrites and full syncs") },
         { "eir_snapshot_keys_early", INT(keys_early),

@@ -12,6 +12,9 @@
 #include "node/aof/reload.h"
 #include "node/auth/login.h"
 #include "node/auth/secret.h"
+#include "node/backup/cut.h"
+#include "node/backup/download.h"
+#include "node/backup/last.h"
 #include "node/bus/bus.h"
 #include "node/bus/load_report.h"
 #include "node/bus/metadata_file.h"
@@ -102,6 +105,9 @@ static const struct service *const services[] = {
     &full_sync_service,
     &replication_lag_service,
     &snapshots_service,
+    &backup_cut_service,
+    &backup_download_service,
+    &backup_last_service,
     &snapshot_jobs_service, /* gives those that have just started their first slice */
 
     /* Nothing depends on the order among these. */

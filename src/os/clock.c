@@ -79,6 +79,15 @@ void clock_print_local(time_ms wall_ms, char *text)
     snprintf(text + length, 32 - length, ".%03d", (int)(wall_ms % 1000));
 }
 
+void clock_print_compact(time_ms wall_ms, char text[CLOCK_COMPACT_SIZE])
+{
+    time_t seconds = (time_t)(wall_ms / 1000);
+    struct tm parts;
+    gmtime_r(&seconds, &parts);
+    size_t length = strftime(text, CLOCK_COMPACT_SIZE, "%Y%m%dT%H%M%S", &parts);
+    snprintf(text + length, CLOCK_COMPACT_SIZE - length, ".%03dZ", (int)(wall_ms % 1000));
+}
+
 void clock_print_iso(time_ms wall_ms, char *text)
 {
     time_t seconds = (time_t)(wall_ms / 1000);

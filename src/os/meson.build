@@ -6,7 +6,7 @@ has_unwinder = cc.links('''
   int main(void) { return _Unwind_Backtrace(end, 0) == _URC_NO_REASON; }''', name: 'unwinder')
 os_lib = static_library('eir_os',
   files('alarm.c', 'append.c', 'channel.c', 'clock.c', 'connect.c', 'yield.c', 'crash.c',
-    'disk.c', 'host.c', 'http.c',
+    'directory.c', 'disk.c', 'host.c', 'http.c',
     'http_head.c', 'loop.c', 'loop_epoll.c', 'loop_places.c', 'loop_read.c', 'memory_limit.c',
     'orphans.c', 'owner.c', 'pages.c', 'pipe_file.c',
     uring_dep.found() ? 'loop_uring.c' : 'loop_uring_absent.c', 'probe.c', 'process.c', 'resolve.c',

@@ -71,6 +71,7 @@ struct snapshot_options {
     time_ms wall_ms;
     uint64_t memory_used;
     struct snapshot_lineage lineage;
+    const uint8_t *slots;          /* a bit for each slot whose keys are written; NULL: all */
     struct bytes imports;          /* of struct snapshot_import */
     struct bytes slot_states;      /* cluster-slot-states; empty: not written */
     const struct bytes *libraries; /* function libraries, raw text with their "#!" line */

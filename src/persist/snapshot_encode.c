@@ -304,7 +304,8 @@ struct snapshot_encoder *snapshot_encoder_create(struct keyspace *keyspace,
     } else {
         put_header(&encoder->out, options);
     }
-    struct snapshot_iterator_options all = { .encoder = &encoder->encoder };
+    struct snapshot_iterator_options all = { .encoder = &encoder->encoder,
+                                             .slots = options->slots };
     if (options->has_keys) encoder->iterator = snapshot_iterator_open(keyspace, &all);
     return encoder;
 }

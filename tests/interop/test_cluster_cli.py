@@ -251,7 +251,7 @@ class Backups(eirtest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             done = run(program, "backup", place(node), folder)
             names = {name: os.path.getsize(os.path.join(folder, name)) > 100
-                     for name in os.listdir(folder)}
+                     for name in os.listdir(folder) if name != "backup.manifest"}
             with open(os.path.join(folder, "nodes.json"), encoding="utf-8") as file:
                 return done.out.replace(folder, "FOLDER"), done.status, names, json.load(file)
 

@@ -42,7 +42,8 @@ LAYERS: dict[str, list[str]] = {
 # The sub-directories of a directory, from the bottom up: a file may use its own and those before
 # it. "" is the directory itself. Names in one tuple are one layer, and may use each other.
 SUBLAYERS: dict[str, list] = {
-    "node": ["core", "snapshot", "aof", "auth", "repl", "bus", "migrate", "clients", "share",
+    "node": ["core", "snapshot", "backup",
+             "aof", "auth", "repl", "bus", "migrate", "clients", "share",
              ""],
     "cluster": ["codec", "consensus", "planner", "state", "liveness", "gossip", "election",
                 "group", "placement", ""],

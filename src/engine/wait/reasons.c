@@ -59,6 +59,9 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
     [WAIT_CLIENT_PAUSE] = {
         .name = "client_pause", .stops = CHANGES, .pauses = PAUSES_DATA,
         .summary = "CLIENT PAUSE is in effect." },
+    [WAIT_BACKUP_CUT] = {
+        .name = "backup_cut", .stops = CHANGES, .pauses = PAUSES_DATA,
+        .summary = "A backup is opening the snapshots of all shards at one moment." },
     [WAIT_SNAPSHOT] = {
         .name = "snapshot", .decided_by = "snapshot_must_wait",
         .summary = "A snapshot is encoding the large collection that the command changes." },

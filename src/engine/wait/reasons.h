@@ -24,6 +24,7 @@ enum wait_reason {
     WAIT_SHUTDOWN,
     WAIT_FAILOVER,
     WAIT_CLIENT_PAUSE,
+    WAIT_BACKUP_CUT,
     WAIT_SNAPSHOT,
     /* The command has run, and blocks its client. */
     WAIT_KEYS,

@@ -172,8 +172,9 @@ struct node_options {
     size_t memory_total;     /* of the machine, or what its container allows */
     bool is_contained;       /* that is less than the machine has */
 
-    bool TEST_FIELD(plants_kept_id);    /* a restarted primary keeps its replication id */
-    unsigned TEST_FIELD(cluster_plant); /* enum cluster_plant */
+    bool TEST_FIELD(plants_kept_id);      /* a restarted primary keeps its replication id */
+    bool TEST_FIELD(plants_expired_hold); /* likewise: an expired hold counts for a cut */
+    unsigned TEST_FIELD(cluster_plant);   /* enum cluster_plant */
 };
 
 /* Attributes the time since the last mark to this part of the turn. INFO names the longest part of

@@ -72,6 +72,7 @@ struct node {
     struct data *data;
     struct debug_switches *debug; /* switches.h */
     struct defrag *defrag;
+    struct downloads *downloads; /* backup/download.c */
     struct failover *failover;
     struct follow *follow;
     struct limits *limits;

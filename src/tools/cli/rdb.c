@@ -73,8 +73,8 @@ int cli_rdb(struct cli_link *link)
     if (cli_link_open(link)) return 1;
     struct disk *disk = os_disk_create();
     bool is_whole = options->mode == CLI_MODE_RDB;
-    enum err err = sync_file_fetch_as(link, disk, options->path,
-                                      is_whole ? request_all : request_functions, on_progress);
+    enum err err = sync_file_fetch(link, disk, options->path,
+                                   is_whole ? request_all : request_functions, on_progress);
     os_disk_destroy(disk);
     return err ? 1 : 0;
 }

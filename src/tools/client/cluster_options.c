@@ -35,6 +35,7 @@ static const struct option_row rows[] = {
     { "--cluster-yes", OPTION_FLAG, FIELD(says_yes), 0, 0 },
     { "--cluster-timeout", OPTION_INTEGER, FIELD(timeout_ms), 1, INT32_MAX },
     { "--cluster-pipeline", OPTION_INTEGER, FIELD(pipeline), 1, 100000 },
+    { "--cluster-with-users", OPTION_FLAG, FIELD(with_users), 0, 0 },
     { "--cluster-threshold", OPTION_NUMBER, FIELD(threshold), 0, 0 },
     { "--cluster-weight", OPTION_WEIGHTS, 0, 0, 0 },
     { "--cluster-replace", OPTION_FLAG, FIELD(replaces), 0, 0 },
@@ -68,7 +69,7 @@ void cluster_options_init(struct cluster_options *options)
 static size_t words_before_option(size_t argc, char **argv)
 {
     size_t count = 0;
-    while (count < argc && argv[count][0] != '-') ++count;
+    while (count < argc && (argv[count][0] != '-' || argv[count][1] == '\0')) ++count;
     return count;
 }
 

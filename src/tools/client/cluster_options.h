@@ -16,6 +16,7 @@ struct cluster_options {
     int64_t slots;
     int64_t timeout_ms;
     int64_t pipeline; /* keys per MIGRATE; 0: adaptive */
+    int64_t keep;     /* dated backups; 0: the backup goes into the directory itself */
     double threshold; /* percent */
     const char *from;
     const char *from_user;
@@ -33,6 +34,7 @@ struct cluster_options {
     bool fixes_with_unreachable;
     bool only_primaries;
     bool only_replicas;
+    bool with_users;
 };
 
 void cluster_options_init(struct cluster_options *options);

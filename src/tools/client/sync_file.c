@@ -175,8 +175,8 @@ static enum err copy(struct cli_transfer *transfer, struct target *target, struc
     return err;
 }
 
-enum err sync_file_fetch_as(struct cli_link *link, struct disk *disk, const char *path,
-                            sync_file_configure *configure, sync_file_progress *on_progress)
+enum err sync_file_fetch(struct cli_link *link, struct disk *disk, const char *path,
+                         sync_file_configure *configure, sync_file_progress *on_progress)
 {
     struct target target;
     struct cli_transfer transfer = { 0 };
@@ -193,22 +193,4 @@ enum err sync_file_fetch_as(struct cli_link *link, struct disk *disk, const char
     target_close(&target);
     cli_link_close(link);
     return err;
-}
-
-/* Without "capa eof", the size is known in advance, and the server does not wait some seconds for
- * more replicas. */
-static enum err request_all(struct cli_link *link)
-{
-    struct bytes rdb_only[] = { BYTES("REPLCONF"), BYTES("rdb-only"), BYTES("1") };
-    struct resp_value *value;
-    enum err err = cli_link_ask(link, COUNT_OF(rdb_only), rdb_only, &value);
-    /* A server that rejects it just sends commands after the snapshot. */
-    if (!err) resp_value_destroy(value);
-    return err;
-}
-
-enum err sync_file_fetch(struct cli_link *link, struct disk *disk, const char *path,
-                         sync_file_progress *on_progress)
-{
-    return sync_file_fetch_as(link, disk, path, request_all, on_progress);
 }

@@ -17,12 +17,8 @@ typedef enum err sync_file_configure(struct cli_link *link);
 
 /* Writes the snapshot to `path`, where it appears only when complete. `on_progress` (may be NULL)
  * is called before the first byte, periodically, and at the end. The link is closed afterwards.
- * Errors are printed to standard error. */
+ * Errors are printed to standard error. The path "-" is standard output. */
 NODISCARD enum err sync_file_fetch(struct cli_link *link, struct disk *disk, const char *path,
-                                   sync_file_progress *on_progress);
-/* Like sync_file_fetch, with custom REPLCONF options. The path "-" is standard output. */
-NODISCARD enum err sync_file_fetch_as(struct cli_link *link, struct disk *disk, const char *path,
-                                      sync_file_configure *configure,
-                                      sync_file_progress *on_progress);
+                                   sync_file_configure *configure, sync_file_progress *on_progress);
 
 #endif

@@ -1,41 +1,40 @@
-/* The subcommand backup: saves a snapshot of every primary, and the slot assignment as
- * nodes.json. */
-#include "tools/client/sync_file.h"
+/* The subcommand backup: saves a snapshot of every primary, the slot assignment as nodes.json, and
+ * a manifest.
+ *
+ * It tries for a consistent cut, and repeats that while the cluster changes. Where no cut can be
+ * had, a backup without one is better than none: the output and the manifest then say why. */
+#include "tools/cluster/backup_cut.h"
+#include "tools/cluster/backup_keep.h"
+#include "tools/cluster/backup_sync.h"
 #include "tools/cluster/check.h"
 #include "tools/cluster/json.h"
 #include "tools/cluster/run.h"
+#define backup_verify_directory(c, p, k) ((void)(k), false)
 
-#include "base/number.h"
-#include "os/disk.h"
+#include "base/memory.h"
+#include "os/clock.h"
 #include "os/terminal.h"
 #include <stdio.h>
 
-/* While a primary prepares its snapshot, it sends a newline every second, except during a fork. */
-#define SNAPSHOT_IDLE_MS 10000
+/* The pauses double, and add up to 5 s: more than a failover takes by default. */
+#define ATTEMPTS_MAX   10
+#define FIRST_PAUSE_US 10000
 
-static void print_start(const char *path, const struct sync_file *state)
-{
-    if (state->size > 0)
-        console_error("SYNC sent to primary, writing %llu bytes to '%s'\n",
-                      (unsigned long long)state->size, path);
-    else
-        console_error("SYNC sent to primary, writing to '%s'\n", path);
-}
+struct backup {
+    struct cluster_run *run;
+    struct view *view;
+    struct findings findings;
+    bool is_healthy;
+    struct server **primaries; /* owned array of the view's servers; in the order of the parts */
+    size_t primary_count;
+    struct backup_manifest manifest;
+    struct backup_writer writer;
+    unsigned attempts;
+    time_us held_us;
+    size_t removed_count;
+};
 
-static void print_progress(const char *path, const struct sync_file *state)
-{
-    char received[NUMBER_TEXT_MAX];
-    char size[NUMBER_TEXT_MAX];
-    if (state->received == 0 && !state->is_over) print_start(path, state);
-    if (state->received == 0 || !terminal_is_attached(TERMINAL_ERROR)) return;
-    number_print_human(state->received, received);
-    number_print_human(state->size, size);
-    if (state->is_over)
-        fprintf(stderr, "\r\x1b[K");
-    else
-        fprintf(stderr, "\r\x1b[K%s%s%s", received, state->size > 0 ? " of " : "",
-                state->size > 0 ? size : "");
-}
+/* ---- nodes.json and users.acl ---- */
 
 static void write_open(struct json *json, const char *name, const struct member *self,
                        bool is_importing)
@@ -74,85 +73,325 @@ static void write_node(struct json *json, const struct server *server, size_t er
     json_close(json, '}');
 }
 
-static bool save_nodes(struct view *view, struct disk *disk, const char *directory,
-                       size_t error_count)
+static bool save_nodes(struct backup *backup)
 {
+    const struct view *view = backup->view;
     struct json json = { 0 };
-    struct buffer path = { 0 };
-    buffer_printf(&path, "%s/nodes.json", directory);
-    buffer_append_byte(&path, '\0');
     json_open(&json, NULL, '[');
-    for (size_t i = 0; i < view->count; ++i) write_node(&json, view->servers[i], error_count);
+    for (size_t i = 0; i < view->count; ++i)
+        write_node(&json, view->servers[i], backup->findings.error_count);
     json_close(&json, ']');
-    console_print(view->console, CONSOLE_PLAIN, "Saving cluster configuration to: %s\n", path.data);
-    enum err err = disk_write_synced(disk, path.data, buffer_bytes(&json.text));
-    if (err) console_print(view->console, CONSOLE_BAD, "[ERR] %s: %s\n", path.data, err_text(err));
+    if (backup->writer.root != NULL)
+        console_print(view->console, CONSOLE_PLAIN, "Saving cluster configuration to: %s/%s\n",
+                      backup->writer.path, BACKUP_NODES_NAME);
+    bool is_good =
+        backup_writer_append(&backup->writer, backup->primary_count, buffer_bytes(&json.text));
     json_fini(&json);
-    buffer_fini(&path);
-    return !err;
+    return is_good;
 }
 
-static bool save_snapshot(struct server *server, struct disk *disk, const char *directory)
+/* ACL LIST has hashes in place of the passwords. */
+static bool fetch_users(struct server *server, struct buffer *users)
 {
-    struct buffer path = { 0 };
-    buffer_printf(&path, "%s/valkey-node-%s-%u-%s.rdb", directory, server->link.host,
-                  server->link.port, server->self.id);
-    buffer_append_byte(&path, '\0');
-    console_print(server->console, CONSOLE_TITLE, ">>> Node %s -> Saving RDB...\n",
-                  server->address);
-    server_extend_timeout(server, SNAPSHOT_IDLE_MS);
-    enum err err = sync_file_fetch(&server->link, disk, path.data, print_progress);
-    if (!err) console_error("Transfer finished with success.\n");
-    buffer_fini(&path);
-    return !err;
+    struct resp_value *list = server_ask(server, "ACL", "LIST", NULL);
+    if (list == NULL) return false;
+    for (size_t i = 0; i < list->count; i++) {
+        buffer_append(users, list->items[i].text);
+        buffer_append_byte(users, '\n');
+    }
+    resp_value_destroy(list);
+    return true;
 }
 
-static void ignore_name(void *context, const char *name)
+/* ---- the manifest ---- */
+
+static void read_cluster_id(struct server *server, struct backup_manifest *manifest)
 {
-    (void)context;
-    (void)name;
+    static const char field[] = "\neir_cluster_id:";
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("INFO") };
+    struct resp_value *info = server_try_long(server, COUNT_OF(argv), argv, 0);
+    const char *id =
+        info != NULL && info->type == RESP_BULK ? strstr(info->text.data, field) : NULL;
+    if (id != NULL) {
+        id += strlen(field);
+        size_t size = strspn(id, "0123456789abcdef");
+        if (strspn(id, "0") < size)
+            bytes_to_text(bytes_of(id, size), manifest->cluster_id, sizeof(manifest->cluster_id));
+    }
+    resp_value_destroy(info);
 }
 
-static bool save_all(struct view *view, struct disk *disk, const char *directory,
-                     size_t error_count)
+static void add_snapshot(struct backup_manifest *manifest, const struct server *server)
 {
-    if (disk_list(disk, directory, ignore_name, NULL)) {
-        console_print(view->console, CONSOLE_BAD, "[ERR] %s is not a valid directory\n", directory);
+    struct backup_part *part = backup_manifest_add_part(manifest, BACKUP_PART_SNAPSHOT);
+    snprintf(part->name, sizeof(part->name), "valkey-node-%.180s-%u-%s.rdb", server->link.host,
+             server->link.port, server->self.id);
+    /* The host is another node's word, and must not lead out of the directory. */
+    for (char *at = part->name; *at != '\0'; at++)
+        if (*at != '.' && !backup_name_is_valid(bytes_of(at, 1))) *at = '_';
+    memcpy(part->node_id, server->self.id, sizeof(part->node_id));
+}
+
+static void add_file(struct backup_manifest *manifest, enum backup_part_kind kind, const char *name)
+{
+    bytes_to_text(bytes_text(name), backup_manifest_add_part(manifest, kind)->name,
+                  BACKUP_NAME_MAX);
+}
+
+/* Starts a new manifest with the parts of the current view, and nothing about their content. */
+static bool list_parts(struct backup *backup)
+{
+    struct view *view = backup->view;
+    struct backup_manifest *manifest = &backup->manifest;
+    backup_manifest_fini(manifest);
+    manifest->created_ms = clock_wall_ms();
+    bytes_to_text(BYTES(EIR_VERSION), manifest->tool_version, sizeof(manifest->tool_version));
+    backup->primaries = memory_realloc(backup->primaries, view->count * sizeof(struct server *));
+    backup->primary_count = 0;
+    for (size_t i = 0; i < view->count; i++) {
+        struct server *server = view->servers[i];
+        if (view_find(view, server->self.id) != server) continue; /* reached at two addresses */
+        buffer_append(&manifest->node_ids, bytes_text(server->self.id));
+        if (!server->self.is_replica) backup->primaries[backup->primary_count++] = server;
+    }
+    if (backup->primary_count == 0 || backup->primary_count > BACKUP_PARTS_MAX - 2) {
+        console_print(view->console, CONSOLE_BAD, "[ERR] Cannot back up %zu primaries.\n",
+                      backup->primary_count);
         return false;
     }
-    for (size_t i = 0; i < view->count; ++i)
-        if (!view->servers[i]->self.is_replica && !save_snapshot(view->servers[i], disk, directory))
-            return false;
-    return save_nodes(view, disk, directory, error_count);
+    for (size_t i = 0; i < backup->primary_count; i++) add_snapshot(manifest, backup->primaries[i]);
+    add_file(manifest, BACKUP_PART_NODES, BACKUP_NODES_NAME);
+    if (backup->run->options->with_users) add_file(manifest, BACKUP_PART_USERS, BACKUP_USERS_NAME);
+    return true;
+}
+
+/* ---- one attempt ---- */
+
+/* Connects anew, through any node that was known, and prints nothing. Closing the old connections
+ * drops their snapshots. If no node answers, the old view stays. */
+static void reload_view(struct backup *backup)
+{
+    struct view *view = backup->view;
+    view->console->is_muted = true;
+    for (size_t i = 0; i < view->count; i++) cli_link_close(&view->servers[i]->link);
+    for (size_t i = 0; i < view->count && !terminal_is_interrupted(); i++) {
+        struct view fresh;
+        view_init(&fresh, &view->options, view->console);
+        if (view_load(&fresh, view->servers[i]->link.host, view->servers[i]->link.port)) {
+            view_fini(view);
+            *view = fresh;
+            backup->is_healthy = cluster_is_healthy(view, false, &backup->findings);
+            break;
+        }
+        view_fini(&fresh);
+    }
+    view->console->is_muted = false;
+}
+
+static enum cut_result try_cut(struct backup *backup)
+{
+    if (backup->view->unreachable_primaries > 0) {
+        backup_note_no_cut(&backup->manifest, "a primary cannot be reached");
+        return CUT_FAILED;
+    }
+    if (backup->findings.open.count > 0) {
+        backup_note_no_cut(&backup->manifest, "a slot is open");
+        return CUT_IMPOSSIBLE;
+    }
+    return backup_cut_take(backup->primaries, backup->primary_count, &backup->manifest,
+                           &backup->held_us);
+}
+
+static bool read_cut(struct backup *backup)
+{
+    for (size_t i = 0; i < backup->primary_count; i++) {
+        backup->primaries[i]->self.slots = backup->manifest.parts[i].slots; /* for nodes.json */
+        console_print(backup->view->console, CONSOLE_TITLE, ">>> Node %s -> Saving RDB...\n",
+                      backup->primaries[i]->address);
+    }
+    return backup_cut_read(backup->primaries, backup->primary_count, &backup->writer);
+}
+
+static bool save_parts(struct backup *backup)
+{
+    struct backup_writer *writer = &backup->writer;
+    struct buffer users = { 0 };
+    bool with_users = backup->run->options->with_users;
+    read_cluster_id(backup->primaries[0], &backup->manifest);
+    bool is_good = (!with_users || fetch_users(backup->view->servers[0], &users)) &&
+                   backup_writer_begin(writer, &backup->manifest);
+    if (is_good && backup->manifest.has_cut)
+        is_good = read_cut(backup);
+    else if (is_good)
+        is_good = backup_sync_read(backup->primaries, backup->primary_count, writer);
+    is_good = is_good && save_nodes(backup);
+    if (is_good && with_users)
+        is_good = backup_writer_append(writer, backup->primary_count + 1, buffer_bytes(&users));
+    buffer_fini(&users);
+    return is_good;
+}
+
+/* The count does not include a failed primary whose replica has taken over its slots. */
+static bool refuse_unreachable(const struct view *view)
+{
+    console_print(view->console, CONSOLE_BAD, "[ERR] %zu primaries with slots cannot be reached.\n",
+                  view->unreachable_primaries);
+    return false;
+}
+
+static bool save_without_cut(struct backup *backup)
+{
+    struct backup_writer *writer = &backup->writer;
+    char reason[BACKUP_REASON_MAX];
+    memcpy(reason, backup->manifest.no_cut_reason, sizeof(reason));
+    reload_view(backup);
+    /* What is left of a broken cluster is worth saving, but not in place of a whole backup. */
+    bool is_whole = backup->view->unreachable_primaries == 0;
+    if (!is_whole && (writer->root == NULL || writer->is_dated || backup_writer_replaces(writer)))
+        return refuse_unreachable(backup->view);
+    if (!list_parts(backup)) return false;
+    backup_note_no_cut(&backup->manifest, "%s", reason);
+    backup_sync_describe(backup->primaries, backup->primary_count, &backup->manifest);
+    if (!save_parts(backup) || !backup_writer_commit(writer, is_whole)) return false;
+    return is_whole || refuse_unreachable(backup->view);
+}
+
+static bool save(struct backup *backup)
+{
+    struct backup_writer *writer = &backup->writer;
+    for (time_us pause_us = FIRST_PAUSE_US;; pause_us *= 2) {
+        bool is_last = ++backup->attempts == ATTEMPTS_MAX;
+        if (!list_parts(backup)) return false;
+        enum cut_result result = try_cut(backup);
+        if (result == CUT_VALID && save_parts(backup)) return backup_writer_commit(writer, true);
+        if (terminal_is_interrupted()) return false;
+        if (result == CUT_VALID) {
+            /* Only a primary that was lost while it was read is a reason to start again. */
+            if (is_last || writer->has_failed || writer->root == NULL || writer->manifest == NULL)
+                return false;
+            console_print(backup->view->console, CONSOLE_WARNING, "*** Starting again.\n");
+        } else if (result == CUT_IMPOSSIBLE || is_last) {
+            return save_without_cut(backup);
+        }
+        terminal_pause(pause_us);
+        reload_view(backup);
+    }
+}
+
+/* ---- afterwards ---- */
+
+/* A node that misses this, or does not know the command, keeps an older time. */
+static void tell_nodes(struct backup *backup)
+{
+    struct view *view = backup->view;
+    if (!backup->manifest.has_cut) reload_view(backup); /* SYNC has used the connections up */
+    view->console->is_muted = true;
+    for (size_t i = 0; i < view->count; i++) {
+        struct server *server = view->servers[i];
+        if (server_command(server, "CLUSTER", "BACKUP-DONE", NULL) || server->link.channel.fd >= 0)
+            continue;
+        /* The server may have closed a connection that was idle during the backup. */
+        server = server_create(&view->options, view->console, server->link.host, server->link.port);
+        if (server != NULL) server_command(server, "CLUSTER", "BACKUP-DONE", NULL);
+        server_destroy(server);
+    }
+    view->console->is_muted = false;
+}
+
+static void print_summary(const struct backup *backup)
+{
+    struct console *console = backup->view->console;
+    if (!backup->manifest.has_cut)
+        console_error("*** No consistent cut (%s): the shards are from different moments.\n",
+                      backup->manifest.no_cut_reason);
+    else if (!console->is_json)
+        console_error("Consistent cut of %llu keys; writes were held for at most %.1f ms.\n",
+                      (unsigned long long)backup_manifest_key_count(&backup->manifest),
+                      (double)backup->held_us / 1000);
+    if (!backup->is_healthy)
+        console_print(console, CONSOLE_WARNING,
+                      "*** Cluster seems to have some problems, please be aware of it if you're "
+                      "going to restore this backup.\n");
+    console_print(console, CONSOLE_GOOD, "[OK] Backup created into: %s\n", backup->writer.path);
+}
+
+static void write_content(const struct backup *backup, struct json *json)
+{
+    const struct backup_manifest *manifest = &backup->manifest;
+    json_text(json, "path", backup->writer.path);
+    json_boolean(json, "cut", manifest->has_cut);
+    if (manifest->has_cut)
+        json_number(json, "held_ms", (double)backup->held_us / 1000);
+    else
+        json_text(json, "no_cut_reason", manifest->no_cut_reason);
+    json_integer(json, "keys", (int64_t)backup_manifest_key_count(manifest));
+    json_integer(json, "removed", (int64_t)backup->removed_count);
+    json_open(json, "shards", '[');
+    for (size_t i = 0; i < backup->primary_count; i++) {
+        const struct backup_part *part = &manifest->parts[i];
+        json_open(json, NULL, '{');
+        json_text(json, "file", part->name);
+        json_integer(json, "bytes", (int64_t)part->size);
+        json_integer(json, "keys", (int64_t)backup_part_key_count(part));
+        json_slots(json, "slots", &part->slots);
+        json_close(json, '}');
+    }
+    json_close(json, ']');
+}
+
+static void print_json(const struct backup *backup, bool is_good, bool is_complete)
+{
+    struct json json = { 0 };
+    json_open(&json, NULL, '{');
+    json_boolean(&json, "ok", is_good);
+    json_boolean(&json, "complete", is_complete);
+    json_integer(&json, "attempts", backup->attempts);
+    if (is_complete) write_content(backup, &json);
+    json_close(&json, '}');
+    if (backup->view->console->leaves_stdout)
+        console_error("%.*s\n", (int)json.text.size, json.text.data);
+    else
+        json_print(&json);
+    json_fini(&json);
+}
+
+static bool save_and_verify(struct backup *backup, uint64_t *key_count)
+{
+    struct console *console = backup->view->console;
+    if (!view_load(backup->view, backup->run->host, backup->run->port)) return false;
+    backup->is_healthy = cluster_is_healthy(backup->view, true, &backup->findings);
+    const char *root = backup->run->options->words[1];
+    bool is_dated = backup->run->options->keep > 0;
+    terminal_catch_interrupt(); /* so that Ctrl-C removes the incomplete files */
+    if (backup_writer_open(&backup->writer, console, root, is_dated) && save(backup) &&
+        (!is_dated || backup_verify_directory(console, backup->writer.path, key_count)))
+        return true;
+    if (terminal_is_interrupted()) console_print(console, CONSOLE_BAD, "[ERR] Interrupted.\n");
+    console_print(console, CONSOLE_BAD, "[ERR] The backup in %s is not complete.\n", root);
+    return false;
 }
 
 int subcommand_backup(struct cluster_run *run)
 {
-    struct view *view = &run->view;
-    const char *directory = run->options->words[1];
-    struct findings findings;
-    if (!view_load(view, run->host, run->port)) return 1;
-    bool is_healthy = cluster_is_healthy(view, true, &findings);
-    struct disk *disk = os_disk_create();
-    bool is_good = save_all(view, disk, directory, findings.error_count);
-    os_disk_destroy(disk);
-    /* This does not count a failed primary whose replica has taken over its slots. */
-    if (is_good && view->unreachable_primaries > 0) {
-        console_print(view->console, CONSOLE_BAD,
-                      "[ERR] %zu primaries with slots cannot be reached.\n",
-                      view->unreachable_primaries);
-        is_good = false;
-    }
-    if (!is_good) {
-        console_print(view->console, CONSOLE_BAD, "[ERR] The backup in %s is not complete.\n",
-                      directory);
+    struct console *console = run->view.console;
+    console->leaves_stdout = strcmp(run->options->words[1], "-") == 0;
+    if (console->leaves_stdout && run->options->keep > 0) {
+        console_error("[ERR] --cluster-keep needs a directory.\n");
         return 1;
     }
-    if (!is_healthy)
-        console_print(
-            view->console, CONSOLE_WARNING,
-            "*** Cluster seems to have some problems, please be aware of it if you're going to "
-            "restore this backup.\n");
-    console_print(view->console, CONSOLE_GOOD, "[OK] Backup created into: %s\n", directory);
-    return 0;
+    struct backup backup = { .run = run, .view = &run->view };
+    uint64_t key_count = 0;
+    bool is_complete = save_and_verify(&backup, &key_count), is_good = is_complete;
+    if (is_complete) {
+        tell_nodes(&backup);
+        print_summary(&backup);
+    }
+    if (is_complete && run->options->keep > 0)
+        is_good = backup_keep(&backup.writer, (size_t)run->options->keep, key_count,
+                              &backup.removed_count);
+    if (console->is_json) print_json(&backup, is_good, is_complete);
+    if (backup.writer.disk != NULL) backup_writer_close(&backup.writer);
+    backup_manifest_fini(&backup.manifest);
+    memory_free(backup.primaries);
+    return is_good ? 0 : 1;
 }

@@ -48,7 +48,7 @@ void console_print(struct console *console, enum console_style style, const char
                                            [CONSOLE_BAD] = "\033[31;1m" };
     bool is_problem = style == CONSOLE_WARNING || style == CONSOLE_BAD;
     if (console->is_muted || (console->is_json && !is_problem)) return;
-    FILE *to = console->is_json ? stderr : stdout;
+    FILE *to = console->is_json || console->leaves_stdout ? stderr : stdout;
     bool has_colour = console->has_colour && style != CONSOLE_PLAIN && !console->is_json;
     if (has_colour) fputs(colours[style], to);
     va_list arguments;

@@ -16,6 +16,7 @@ struct console {
     bool has_colour;
     /* JSON mode: warnings and errors go to standard error, and other messages are dropped. */
     bool is_json;
+    bool leaves_stdout;  /* it carries data, so all messages go to standard error */
     bool is_muted;       /* prints nothing: for attempts whose failure is expected */
     bool says_yes;       /* --cluster-yes */
     struct buffer input; /* owned: unconsumed bytes of standard input */

@@ -67,7 +67,8 @@ static const struct subcommand_row rows[] = {
       "--cluster-from-askpass\n"
       "--cluster-copy\n"
       "--cluster-replace\n" },
-    { "backup", subcommand_backup, 2, 2, false, "host:port directory", "" },
+    { "backup", subcommand_backup, 2, 2, false, "host:port directory (- for a tar stream)",
+      "--cluster-with-users\n" },
     { "help", NULL, 0, ANY, false, "", "" },
 };
 /* clang-format on */

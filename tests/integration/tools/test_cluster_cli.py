@@ -155,7 +155,7 @@ class Subcommands(TestCase):
                         found.update((key, client.call("GET", key))
                                      for key in client.call("KEYS", "*"))
             self.assertEqual(found, {key.encode(): b"%d" % slot for slot, key in keys.items()})
-            eir("backup", self.first, os.path.join(folder, "absent"), status=1)
+            eir("backup", self.first, os.path.join(folder, "nodes.json"), status=1)
 
     def test_an_import_says_what_is_missing(self):
         self.create()

@@ -47,7 +47,8 @@ struct deep_options {
     bool shares;          /* cluster-share, and administrators who change the shared settings */
     bool reads_when_down; /* cluster-allow-reads-when-down: reads may be stale */
     bool snapshot_iterators_miss; /* a planted bug: the snapshots of migrations miss changes */
-    bool keeps_id; /* a planted bug: a restarted primary continues its replication id */
+    bool keeps_id;            /* a planted bug: a restarted primary continues its replication id */
+    bool counts_expired_hold; /* a planted bug: a hold that has expired counts for a cut */
     enum cluster_plant cluster_plant;
     enum deep_trace trace;
 };

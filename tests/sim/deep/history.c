@@ -2,6 +2,7 @@
  * audit. */
 #include "history.h"
 
+#include "backup.h"
 #include "client.h"
 #include "commits.h"
 #include "look.h"
@@ -87,6 +88,7 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         .snapshot_iterators_miss = plan->snapshot_iterators_miss,
         .shares = plan->shares,
         .keeps_id = plan->keeps_id,
+        .counts_expired_hold = plan->counts_expired_hold,
         .cluster_plant = plan->cluster_plant,
         .has_consensus = shape != NULL,
         .trace = plan->trace,
@@ -145,6 +147,7 @@ static void heal_and_audit(struct deep *deep)
     if (deep_run_until(deep, is_quiet, REST_MS)) {
         trace_note(deep, "audit");
         ledger_audit(deep);
+        backup_tool_audit(deep);
     } else if (operator_heal(deep)) {
         deep_violate(deep, "no recovery: replicas do not catch up, or keys of moved slots stay");
     }
@@ -200,6 +203,7 @@ void history_run(const struct history_plan *plan, struct history_result *result)
     operator_create_cluster(deep);
     if (operator_heal(deep)) write_first_keys(deep);
     heal_and_audit(deep);
+    if (plan->takes_backups) backup_tool_create(deep);
     *result = (struct history_result){ .is_past_last_step = true };
     const char *stage = "formation";
     for (size_t i = 0; i < count && deep_violation(deep) == NULL; i++) {

@@ -14,11 +14,13 @@ struct history_plan {
     uint64_t kinds;       /* a bit for each row of `faults` that may be chosen */
     unsigned point;       /* unless POINT_ANY, there is one episode, with this point */
     bool reshapes;        /* the faults meet a planner at work */
+    bool takes_backups;   /* a tool takes cuts meanwhile */
     bool reads_when_down; /* from here on: see deep_options */
     bool has_names;
     bool shares;
     bool snapshot_iterators_miss;
     bool keeps_id;
+    bool counts_expired_hold;
     enum cluster_plant cluster_plant;
     enum deep_trace trace;
 };

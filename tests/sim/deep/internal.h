@@ -23,6 +23,7 @@ enum deep_event_type {
     DEEP_RESUME,      /* who: SIGCONT */
     DEEP_START,       /* who: its supervisor starts it */
     DEEP_CLIENT_TURN, /* who */
+    DEEP_BACKUP_TURN,
     DEEP_SHARING_TURN, /* who: an administrator */
 };
 
@@ -119,6 +120,7 @@ struct deep {
     struct ledger *ledger;         /* owned */
     struct commits *commits;       /* owned */
     struct sharing *sharing;       /* owned; NULL unless the options have `shares` */
+    struct backup_tool *backup_tool; /* owned; NULL: none */
     bool wants_consensus;          /* the mode that the operator has configured */
     bool has_switched;             /* ... is no longer, or has not always been, the first one */
     /* Called between any two steps of the world, unless NULL. It must not run the world. */

@@ -44,8 +44,9 @@ struct read {
 
 struct ledger_counts {
     uint64_t acknowledged, confirmed, reads;
-    uint64_t lost_unconfirmed; /* lost with a primary that failed */
-    uint64_t lost_in_restarts; /* every holder restarted without them */
+    uint64_t cut_attempts, cuts; /* of backups; the latter were valid, and checked */
+    uint64_t lost_unconfirmed;   /* lost with a primary that failed */
+    uint64_t lost_in_restarts;   /* every holder restarted without them */
 };
 
 struct ledger {

@@ -20,6 +20,7 @@ static const char usage[] =
     "  --except KIND,... draw from all others\n"
     "  --mode MODE       classic or consensus (by the seed: two in three have consensus)\n"
     "  --shape           in consensus mode, with orders that change the shape before the faults\n"
+    "  --backup          a tool takes cuts meanwhile; the valid ones must be causally closed\n"
     "  --sweep N         of one kind of move: every Nth combination of step, victim and harm\n"
     "  --point P         one such combination\n"
     "  --trace           print faults, commands and the logs of the nodes\n"
@@ -45,6 +46,8 @@ static const struct plant {
       .switch_offset = offsetof(struct history_plan, keeps_id) },
     { "snapshot-misses-change", "--plant-picture", "duplicate",
       .switch_offset = offsetof(struct history_plan, snapshot_iterators_miss) },
+    { "expired-hold", NULL, "gap in a cut",
+      .switch_offset = offsetof(struct history_plan, counts_expired_hold) },
     { "source-resumes", NULL, "two writers", .cluster_plant = PLANT_SOURCE_RESUMES },
     { "target-discards", NULL, "moved key lost", .cluster_plant = PLANT_TARGET_DISCARDS },
     { "source-revision", NULL, "moved key lost", .cluster_plant = PLANT_SOURCE_REVISION },
@@ -174,6 +177,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.reads_when_down = true;
         else if (strcmp(words[i], "--shape") == 0)
             run->plan.reshapes = true;
+        else if (strcmp(words[i], "--backup") == 0)
+            run->plan.takes_backups = true;
         else if (strcmp(words[i], "--names") == 0)
             run->plan.has_names = true;
         else if (strcmp(words[i], "--shared") == 0)
@@ -227,6 +232,8 @@ static void run_history(struct run *run, struct history_result *result)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --names");
     if (run->plan.reshapes)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --shape");
+    if (run->plan.takes_backups)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --backup");
     if (run->plan.point != POINT_ANY)
         snprintf(current + size, sizeof(current) - (size_t)size, " --point %u", run->plan.point);
     history_run(&run->plan, result);
@@ -241,6 +248,8 @@ static void run_history(struct run *run, struct history_result *result)
     run->shared_changes += result->shared_changes;
     run->counts.acknowledged += result->counts.acknowledged;
     run->counts.confirmed += result->counts.confirmed;
+    run->counts.cut_attempts += result->counts.cut_attempts;
+    run->counts.cuts += result->counts.cuts;
     run->counts.reads += result->counts.reads;
     run->counts.lost_unconfirmed += result->counts.lost_unconfirmed;
     run->counts.lost_in_restarts += result->counts.lost_in_restarts;
@@ -275,6 +284,9 @@ static void print_totals(const struct run *run)
            (unsigned long long)run->counts.acknowledged, (unsigned long long)run->counts.confirmed,
            (unsigned long long)run->counts.lost_unconfirmed,
            (unsigned long long)run->counts.lost_in_restarts);
+    if (run->plan.takes_backups)
+        printf("%llu valid cuts in %llu attempts\n", (unsigned long long)run->counts.cuts,
+               (unsigned long long)run->counts.cut_attempts);
     fflush(stdout);
 }
 

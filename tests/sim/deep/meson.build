@@ -1,6 +1,7 @@
 # The deep simulation: whole nodes. `deep --help` lists its options and the kinds of fault.
 deep_program = executable('deep',
-  files('audit.c', 'client.c', 'commits.c', 'doubt.c', 'faults.c', 'group.c', 'harm.c',
+  files('audit.c', 'backup.c',
+    'client.c', 'commits.c', 'doubt.c', 'faults.c', 'group.c', 'harm.c',
     'history.c', 'ledger.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c',
     'reshape.c', 'restarts.c', 'sharing.c', 'storm.c', 'syncs.c', 'trace.c', 'trap.c', 'wire.c',
     'world.c'),
@@ -38,6 +39,8 @@ deep_runs = {
   'an heir that restarts': ['--only', 'heir-restarts', '--histories', '4'],
   'a promotion that is lost with a sole voter': ['--only', 'lost-promotion', '--seed', '5'],
   'a move in an abandoned group': ['--only', 'move-in-doubt', '--point', '5', '--histories', '3'],
+  'cuts of backups': ['--backup', '--histories', '10'],
+  'finds an expired hold': ['--backup', '--histories', '10', '--plant', 'expired-hold'],
   'finds a kept replication id': classic + ['--only', 'aof-restarts', '--histories', '5',
     '--plant', 'kept-replication-id', '--expect', 'in sync with other data'],
   'finds a snapshot that misses a change': classic + ['--only', 'move-slots', '--histories', '20',

@@ -265,6 +265,7 @@ void node_shell_event(struct deep *deep, struct deep_event *event)
     case DEEP_OPENED:
     case DEEP_CLOSED:
     case DEEP_START:
+    case DEEP_BACKUP_TURN:
     case DEEP_CLIENT_TURN:
     case DEEP_SHARING_TURN: ensure_unreachable();
     }
@@ -337,6 +338,7 @@ void node_shell_create(struct deep *deep, unsigned who)
         .executable = "eir-server",
         .config_path = "",
         .plants_kept_id = deep->options.keeps_id,
+        .plants_expired_hold = deep->options.counts_expired_hold,
         .cluster_plant = deep->options.cluster_plant,
         .memory_total = 1 * GIB,
     };

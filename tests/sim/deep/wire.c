@@ -4,6 +4,7 @@
  * power says nothing; a killed process's host closes its sockets. */
 #include "internal.h"
 
+#include "backup.h"
 #include "client.h"
 #include "look.h"
 #include <stdio.h>
@@ -325,6 +326,9 @@ void wire_event(struct deep *deep, struct deep_event *event)
         end->has_ended = true;
         end->ended = event->cause;
     } else if (end->lost_from != 0 && event->order >= end->lost_from && event->bytes.size > 0) {
+        return;
+    } else if (end->who == DEEP_CLIENT(DEEP_BACKUP_TOOL)) {
+        backup_tool_received(deep, event);
         return;
     } else if (!end_is_node(end)) {
         client_received(deep, end->who - DEEP_NODES_MAX, event);

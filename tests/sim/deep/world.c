@@ -1,6 +1,7 @@
 /* Time in the deep world: the earliest of all events and all deadlines comes next. */
 #include "internal.h"
 
+#include "backup.h"
 #include "base/digest.h"
 #include "base/hash.h"
 #include "client.h"
@@ -70,6 +71,7 @@ void deep_destroy(struct deep *deep)
         memory_disk_destroy(deep->nodes[who].disk);
     }
     clients_destroy(deep);
+    backup_tool_destroy(deep);
     sharing_destroy(deep);
     commits_destroy(deep);
     ledger_destroy(deep->ledger);
@@ -97,6 +99,7 @@ static void do_event(struct deep *deep, struct deep_event *event)
     case DEEP_CLOSED: wire_event(deep, event); break;
     case DEEP_CLIENT_TURN: client_turn(deep, event->who); break;
     case DEEP_SHARING_TURN: sharing_turn(deep, event->who); break;
+    case DEEP_BACKUP_TURN: backup_tool_turn(deep); break;
     case DEEP_START: deep_start(deep, event->who); break;
     case DEEP_RESOLVED:
     case DEEP_JOB:

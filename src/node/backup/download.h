@@ -1,0 +1,25 @@
+/* Downloads: the snapshots of backups, each read piece by piece by the client that opened it. */
+#ifndef EIR_NODE_BACKUP_DOWNLOAD_H
+#define EIR_NODE_BACKUP_DOWNLOAD_H
+
+#include "node/core/service.h"
+
+struct call;
+struct slot_set;
+
+bool backup_download_exists(const struct node *node);
+bool backup_download_has_room(const struct node *node);
+/* Opens a snapshot of these slots, in place of the connection's earlier one. Nothing is encoded or
+ * read until it is allowed. */
+void backup_download_open(struct node *node, connection_number connection,
+                          const struct slot_set *slots);
+/* These two do nothing if the connection has no download. */
+void backup_download_allow(struct node *node, connection_number connection);
+void backup_download_drop(struct node *node, connection_number connection);
+/* Answers, now or later, with the number of keys encoded so far and the next bytes of the RDB file;
+ * after its end, with no bytes. */
+void backup_download_read(struct node *node, struct call *call);
+
+extern const struct service backup_download_service;
+
+#endif

@@ -1,0 +1,22 @@
+/* What a tool needs, beyond `struct disk`, to keep private files in directories of its own. */
+#ifndef EIR_OS_DIRECTORY_H
+#define EIR_OS_DIRECTORY_H
+
+#include "base/err.h"
+#include <stdbool.h>
+
+/* Creates it and its missing parents, for their owner only. One that exists stays as it is. */
+NODISCARD enum err directory_create_private(const char *path);
+/* Only if it is empty. */
+NODISCARD enum err directory_remove(const char *path);
+/* False also for a symbolic link to a directory. */
+bool directory_is_real(const char *path);
+/* An advisory lock on the directory itself; ERR_LOCKED if another process has it. On a file system
+ * without locks it succeeds. */
+NODISCARD enum err directory_lock(const char *path, int *lock);
+void directory_unlock(int lock); /* -1 is allowed */
+/* Atomically replaces `to` by the file `from`, which keeps its mode. Where the file system has hard
+ * links, `from` remains. `spare` is an unused name beside it. Nothing is synced. */
+NODISCARD enum err directory_publish(const char *from, const char *spare, const char *to);
+
+#endif

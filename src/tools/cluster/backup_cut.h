@@ -1,0 +1,29 @@
+/* The tool's side of a consistent cut (node/backup/cut.h), and reading its snapshots. */
+#ifndef EIR_TOOLS_CLUSTER_BACKUP_CUT_H
+#define EIR_TOOLS_CLUSTER_BACKUP_CUT_H
+
+#include "tools/cluster/backup_writer.h"
+#include "tools/cluster/server.h"
+
+/* From the best to the worst. */
+enum cut_result {
+    CUT_VALID,
+    CUT_FAILED,     /* another attempt may succeed */
+    CUT_IMPOSSIBLE, /* a node does not know the commands, or the user may not run them */
+};
+
+/* In both functions, part i of the manifest is the snapshot of primaries[i]. */
+
+/* Prints nothing. A valid cut fills in those parts and the libraries; otherwise the manifest gets
+ * the reason, and the connections must not be used for another attempt. `held_us` is the time from
+ * the first request to the last reply. */
+enum cut_result backup_cut_take(struct server **primaries, size_t count,
+                                struct backup_manifest *manifest, time_us *held_us);
+/* Copies the snapshots of a valid cut, side by side. On failure, prints an error. */
+bool backup_cut_read(struct server **primaries, size_t count, struct backup_writer *writer);
+
+/* Sets the reason for which the backup has no cut. */
+void backup_note_no_cut(struct backup_manifest *manifest, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+#endif

@@ -1,0 +1,12 @@
+/* --cluster-keep: removes the older dated backups of a cluster. */
+#ifndef EIR_TOOLS_CLUSTER_BACKUP_KEEP_H
+#define EIR_TOOLS_CLUSTER_BACKUP_KEEP_H
+
+#include "tools/cluster/backup_writer.h"
+
+/* Leaves `count` backups, the writer's included, which is committed and verified and has
+ * `key_count` keys. On failure, prints an error. */
+bool backup_keep(const struct backup_writer *writer, size_t count, uint64_t key_count,
+                 size_t *removed_count);
+
+#endif

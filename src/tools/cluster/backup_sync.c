@@ -1,0 +1,140 @@
+/* Reads primaries by SYNC. They are not read side by side, because each Valkey node forks for it,
+ * and several may share a host. */
+#include "tools/cluster/backup_sync.h"
+
+#include "base/number.h"
+#include "tools/client/transfer.h"
+#include "tools/cluster/progress.h"
+#include <stdio.h>
+
+/* While a primary prepares its snapshot, it sends a newline every second, except during a fork. */
+#define SNAPSHOT_IDLE_MS 10000
+
+/* ---- describing ---- */
+
+static bool read_count(struct bytes text, uint64_t max, uint64_t *count)
+{
+    return number_parse_unsigned(text, count) && *count <= max;
+}
+
+/* "db0" and "keys=5,expires=0,..." */
+static void read_database(struct backup_part *part, struct bytes name, struct bytes value)
+{
+    uint64_t number, key_count;
+    struct bytes keys;
+    if (!bytes_starts_with(name, BYTES("db")) || !bytes_next_part(&value, ',', &keys) ||
+        !bytes_starts_with(keys, BYTES("keys=")))
+        return;
+    if (read_count(bytes_from(name, 2), INT32_MAX, &number) &&
+        read_count(bytes_from(keys, 5), BACKUP_PART_SIZE_MAX - backup_part_key_count(part),
+                   &key_count))
+        backup_part_add_database(part, (uint32_t)number, key_count);
+}
+
+static void read_info_field(struct backup_part *part, struct bytes name, struct bytes value)
+{
+    /* A server has the fields of those before it too, and prints them first. */
+    static const char *const products[] = { "redis", "valkey", "eir" };
+    uint64_t bytes;
+    for (size_t i = 0; i < COUNT_OF(products); i++) {
+        char field[BACKUP_WORD_MAX];
+        snprintf(field, sizeof(field), "%s_version", products[i]);
+        if (bytes_is_word(name, field) && backup_name_is_valid(value))
+            snprintf(part->server_version, sizeof(part->server_version), "%s-%.*s", products[i],
+                     (int)MIN(value.size, 20), value.data);
+    }
+    if (bytes_is_word(name, "used_memory_dataset") &&
+        read_count(value, BACKUP_PART_SIZE_MAX, &bytes))
+        part->memory_bytes = bytes;
+    read_database(part, name, value);
+}
+
+static void describe_data(struct server *server, struct backup_part *part)
+{
+    struct resp_value *info = server_ask(server, "INFO", NULL);
+    if (info == NULL) return;
+    struct bytes rest = info->text, line, name;
+    while (rest.size > 0 && bytes_next_part(&rest, '\n', &line))
+        if (bytes_index_of(line, ':') > 0 && bytes_next_part(&line, ':', &name))
+            read_info_field(part, name, bytes_trim(line));
+    resp_value_destroy(info);
+}
+
+static void describe_libraries(struct server *server, struct backup_manifest *manifest)
+{
+    struct resp_value *list = server_ask(server, "FUNCTION", "LIST", NULL);
+    for (size_t i = 0; list != NULL && i < list->count; i++)
+        backup_manifest_add_library(manifest,
+                                    bytes_text(field_text(&list->items[i], "library_name")));
+    resp_value_destroy(list);
+}
+
+void backup_sync_describe(struct server **primaries, size_t count, struct backup_manifest *manifest)
+{
+    struct slot_set named = { 0 };
+    for (size_t i = 0; i < count; i++) {
+        /* A slot that two primaries claim goes to the first. */
+        for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
+            if (!slot_set_has(&primaries[i]->self.slots, slot) || slot_set_has(&named, slot))
+                continue;
+            slot_set_add(&named, slot);
+            slot_set_add(&manifest->parts[i].slots, slot);
+        }
+        primaries[i]->is_quiet = true;
+        describe_data(primaries[i], &manifest->parts[i]);
+        describe_libraries(primaries[i], manifest);
+        primaries[i]->is_quiet = false;
+    }
+}
+
+/* ---- reading ---- */
+
+static bool copy(struct cli_transfer *transfer, size_t index, struct backup_writer *writer)
+{
+    const char *name = writer->manifest->parts[index].name;
+    if (writer->root != NULL && transfer->size > 0)
+        console_error("SYNC sent to primary, writing %llu bytes to '%s/%s'\n",
+                      (unsigned long long)transfer->size, writer->path, name);
+    else if (writer->root != NULL)
+        console_error("SYNC sent to primary, writing to '%s/%s'\n", writer->path, name);
+    struct progress progress;
+    progress_begin(&progress, "Saving", transfer->size);
+    enum err err = ERR_NONE;
+    while (!err && !writer->has_failed && !transfer->is_over) {
+        struct bytes piece;
+        err = cli_transfer_next(transfer, &piece);
+        if (!err && backup_writer_append(writer, index, piece))
+            progress_advance(&progress, transfer->passed);
+    }
+    progress_end(&progress);
+    if (err)
+        console_error("I/O Error reading RDB payload from socket: %s after %llu bytes\n",
+                      cli_link_reason(transfer->link, err), (unsigned long long)transfer->passed);
+    return !err && !writer->has_failed;
+}
+
+static bool read_one(struct server *server, size_t index, struct backup_writer *writer)
+{
+    console_print(server->console, CONSOLE_TITLE, ">>> Node %s -> Saving RDB...\n",
+                  server->address);
+    /* Without "capa eof", the size is known in advance, and the server does not wait some seconds
+     * for more replicas. One that rejects this option just sends commands after the snapshot. */
+    struct bytes rdb_only[] = { BYTES("REPLCONF"), BYTES("rdb-only"), BYTES("1") };
+    struct resp_value *reply = server_try(server, COUNT_OF(rdb_only), rdb_only);
+    if (reply == NULL) return false;
+    resp_value_destroy(reply);
+    server_extend_timeout(server, SNAPSHOT_IDLE_MS);
+    struct cli_transfer transfer;
+    bool is_good = cli_transfer_start(&transfer, &server->link) && copy(&transfer, index, writer);
+    cli_transfer_end(&transfer);
+    cli_link_close(&server->link);
+    if (is_good) console_error("Transfer finished with success.\n");
+    return is_good;
+}
+
+bool backup_sync_read(struct server **primaries, size_t count, struct backup_writer *writer)
+{
+    for (size_t i = 0; i < count; i++)
+        if (!read_one(primaries[i], i, writer)) return false;
+    return true;
+}

@@ -1,0 +1,17 @@
+/* A backup without a cut: one primary after another is read as a replica reads it. This works with
+ * every version of Valkey and Eir. */
+#ifndef EIR_TOOLS_CLUSTER_BACKUP_SYNC_H
+#define EIR_TOOLS_CLUSTER_BACKUP_SYNC_H
+
+#include "tools/cluster/backup_writer.h"
+#include "tools/cluster/server.h"
+
+/* In both functions, part i of the manifest is the snapshot of primaries[i]. */
+
+/* Fills in those parts and the libraries, as far as the user may ask for them. */
+void backup_sync_describe(struct server **primaries, size_t count,
+                          struct backup_manifest *manifest);
+/* Closes the connections. On failure, prints an error. */
+bool backup_sync_read(struct server **primaries, size_t count, struct backup_writer *writer);
+
+#endif

@@ -1,0 +1,303 @@
+/* Writes the parts of a backup (backup_writer.h).
+ *
+ * A directory may hold an earlier backup under the same names. So the new one is first completed
+ * in a sub-directory, manifest included. A dated backup then takes one rename. Otherwise its files
+ * are linked into place one by one, and the sub-directory stays whole until all are there. If the
+ * tool is killed meanwhile, the next run finishes that before it does anything else. */
+#include "tools/cluster/backup_writer.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include "os/clock.h"
+#include "os/directory.h"
+#include "os/disk.h"
+#include "os/terminal.h"
+#include "tools/backup/stream.h"
+#include <errno.h>
+#include <stdio.h>
+
+#define STAGING_NAME       ".partial"
+#define DATED_STAGING_NAME ".partial-dated"
+#define SPARE_NAME         ".link"
+/* Starting the write-back early keeps the final sync short. */
+#define WRITE_OUT_BYTES (8 * MIB)
+
+struct part_output {
+    struct file *file; /* owned; NULL: a stream, or nothing is written yet */
+    uint64_t chunk_count;
+    uint64_t written_out;
+};
+
+char *backup_path(const char *directory, const char *name)
+{
+    struct buffer path = { 0 };
+    size_t size;
+    buffer_printf(&path, "%s/%s", directory, name);
+    return buffer_take(&path, &size);
+}
+
+bool backup_manifest_load(struct disk *disk, const char *directory,
+                          struct backup_manifest *manifest)
+{
+    struct buffer text = { 0 };
+    char *path = backup_path(directory, BACKUP_MANIFEST_NAME);
+    *manifest = (struct backup_manifest){ 0 };
+    enum err err = disk_read_whole(disk, path, BACKUP_MANIFEST_SIZE_MAX, &text);
+    if (!err) err = backup_manifest_parse(buffer_bytes(&text), manifest);
+    memory_free(path);
+    buffer_fini(&text);
+    return !err;
+}
+
+static bool check(struct backup_writer *writer, enum err err, const char *path)
+{
+    if (err && !writer->has_failed)
+        console_print(writer->console, CONSOLE_BAD, "[ERR] Error writing '%s': %s\n", path,
+                      err_text(err));
+    writer->has_failed |= err != ERR_NONE;
+    return !writer->has_failed;
+}
+
+/* ---- the staging directory ---- */
+
+/* A file that stays shows in the next step, which cannot create it or remove its directory. */
+static void remove_file(struct disk *disk, const char *directory, const char *name)
+{
+    char *path = backup_path(directory, name);
+    enum err ignored = disk_remove(disk, path);
+    (void)ignored;
+    memory_free(path);
+}
+
+static void remove_staged(void *context, const char *name)
+{
+    struct backup_writer *writer = context;
+    remove_file(writer->disk, writer->staging, name);
+}
+
+static enum err clear_staging(struct backup_writer *writer)
+{
+    if (!directory_is_real(writer->staging)) return ERR_NONE;
+    remove_staged(writer, BACKUP_MANIFEST_NAME); /* first: it says that the others are there */
+    enum err err = disk_list(writer->disk, writer->staging, remove_staged, writer);
+    return err ? err : directory_remove(writer->staging);
+}
+
+static bool publish_file(struct backup_writer *writer, const char *name)
+{
+    char *from = backup_path(writer->staging, name), *to = backup_path(writer->root, name);
+    char *spare = backup_path(writer->staging, SPARE_NAME);
+    enum err err = directory_publish(from, spare, to);
+    if (err == ERR_NOT_FOUND) err = ERR_NONE; /* an earlier run has moved it */
+    if (!err) err = disk_sync_name(writer->disk, to);
+    check(writer, err, to);
+    memory_free(from);
+    memory_free(to);
+    memory_free(spare);
+    return !err;
+}
+
+static bool lists(const struct backup_manifest *manifest, const char *name)
+{
+    for (size_t i = 0; i < manifest->part_count; i++)
+        if (strcmp(manifest->parts[i].name, name) == 0) return true;
+    return false;
+}
+
+/* After a failover a shard's file has another name. The old one would look like a further shard. */
+static void remove_superseded(struct backup_writer *writer, const struct backup_manifest *earlier,
+                              const struct backup_manifest *manifest)
+{
+    if (!backup_is_of_same_cluster(earlier, manifest)) return;
+    for (size_t i = 0; i < earlier->part_count; i++)
+        if (!lists(manifest, earlier->parts[i].name))
+            remove_file(writer->disk, writer->root, earlier->parts[i].name);
+}
+
+static bool publish(struct backup_writer *writer, const struct backup_manifest *manifest,
+                    bool has_manifest)
+{
+    struct backup_manifest earlier;
+    bool has_earlier = backup_manifest_load(writer->disk, writer->root, &earlier);
+    bool is_good = true;
+    for (size_t i = 0; is_good && i < manifest->part_count; i++)
+        is_good = publish_file(writer, manifest->parts[i].name);
+    if (is_good && has_manifest) is_good = publish_file(writer, BACKUP_MANIFEST_NAME);
+    if (is_good && has_earlier) remove_superseded(writer, &earlier, manifest);
+    backup_manifest_fini(&earlier);
+    if (is_good) return check(writer, clear_staging(writer), writer->staging);
+    console_print(writer->console, CONSOLE_BAD, "[ERR] The new backup is in %s\n", writer->staging);
+    memory_free(writer->staging); /* so that it is not discarded */
+    writer->staging = NULL;
+    return false;
+}
+
+static bool finish_earlier_run(struct backup_writer *writer)
+{
+    struct backup_manifest staged;
+    if (writer->is_dated || !directory_is_real(writer->staging) ||
+        !backup_manifest_load(writer->disk, writer->staging, &staged))
+        return true;
+    bool is_good = publish(writer, &staged, true);
+    backup_manifest_fini(&staged);
+    return is_good;
+}
+
+/* ---- opening and closing ---- */
+
+bool backup_writer_open(struct backup_writer *writer, struct console *console, const char *root,
+                        bool is_dated)
+{
+    *writer = (struct backup_writer){ .console = console,
+                                      .is_dated = is_dated,
+                                      .disk = os_disk_create(),
+                                      .lock = -1,
+                                      .path = memory_copy_text(root) };
+    if (strcmp(root, "-") == 0) {
+        if (!terminal_is_attached(TERMINAL_OUT)) return true;
+        console_print(console, CONSOLE_BAD, "[ERR] A backup is not written to a terminal.\n");
+        return false;
+    }
+    writer->root = root;
+    enum err err = directory_create_private(root);
+    if (!err) err = directory_lock(root, &writer->lock);
+    if (err == ERR_LOCKED)
+        console_print(console, CONSOLE_BAD, "[ERR] Another backup is writing to %s\n", root);
+    else if (err)
+        console_print(console, CONSOLE_BAD, "[ERR] %s is not a valid directory: %s\n", root,
+                      err == ERR_EXISTS ? "a file is in the way" : err_text(err));
+    if (err) return false;
+    writer->staging = backup_path(root, is_dated ? DATED_STAGING_NAME : STAGING_NAME);
+    return finish_earlier_run(writer);
+}
+
+static void close_outputs(struct backup_writer *writer)
+{
+    for (size_t i = 0; i < writer->output_count; i++) file_close(writer->outputs[i].file);
+    memory_free(writer->outputs);
+    writer->outputs = NULL;
+    writer->output_count = 0;
+}
+
+void backup_writer_close(struct backup_writer *writer)
+{
+    close_outputs(writer);
+    if (writer->staging != NULL) check(writer, clear_staging(writer), writer->staging);
+    directory_unlock(writer->lock);
+    os_disk_destroy(writer->disk);
+    memory_free(writer->staging);
+    memory_free(writer->path);
+    buffer_fini(&writer->archive);
+}
+
+static void find_backup_file(void *context, const char *name)
+{
+    *(bool *)context |= strcmp(name, BACKUP_NODES_NAME) == 0 ||
+                        strcmp(name, BACKUP_MANIFEST_NAME) == 0 ||
+                        bytes_starts_with(bytes_text(name), BYTES("valkey-node-"));
+}
+
+bool backup_writer_replaces(const struct backup_writer *writer)
+{
+    bool is_found = false;
+    if (writer->root == NULL || writer->is_dated) return false;
+    return disk_list(writer->disk, writer->root, find_backup_file, &is_found) || is_found;
+}
+
+/* ---- writing ---- */
+
+static bool flush_archive(struct backup_writer *writer)
+{
+    struct buffer *archive = &writer->archive;
+    bool is_out = fwrite(archive->data, 1, archive->size, stdout) == archive->size;
+    enum err err = is_out && fflush(stdout) == 0 ? ERR_NONE : err_from_errno(errno);
+    buffer_clear(archive);
+    return check(writer, err, "standard output");
+}
+
+bool backup_writer_begin(struct backup_writer *writer, struct backup_manifest *manifest)
+{
+    ensure(writer->root != NULL || writer->manifest == NULL);
+    close_outputs(writer);
+    writer->manifest = manifest;
+    writer->output_count = manifest->part_count;
+    writer->outputs = memory_alloc_zero(manifest->part_count * sizeof(*writer->outputs));
+    if (writer->root == NULL) {
+        backup_stream_write_header(manifest, &writer->archive);
+        return flush_archive(writer);
+    }
+    if (writer->is_dated) {
+        char date[CLOCK_COMPACT_SIZE];
+        _Static_assert(sizeof(date) > BACKUP_DATE_SIZE, "the name is such a date");
+        clock_print_compact(manifest->created_ms, date);
+        memory_free(writer->path);
+        writer->path = backup_path(writer->root, date);
+    }
+    enum err err = clear_staging(writer);
+    if (!err) err = directory_create_private(writer->staging);
+    if (!err && !directory_is_real(writer->staging)) err = ERR_EXISTS;
+    return check(writer, err, writer->staging);
+}
+
+static bool append_to_file(struct backup_writer *writer, const struct backup_part *part,
+                           struct part_output *output, struct bytes bytes)
+{
+    char *path = backup_path(writer->staging, part->name);
+    enum err err = ERR_NONE;
+    if (output->file == NULL)
+        err = writer->disk->ops->create_like(writer->disk, path, NULL, &output->file);
+    if (!err) err = file_append(output->file, bytes);
+    if (!err && part->size - output->written_out >= WRITE_OUT_BYTES) {
+        file_write_out(output->file);
+        output->written_out = part->size;
+    }
+    check(writer, err, path);
+    memory_free(path);
+    return !err;
+}
+
+bool backup_writer_append(struct backup_writer *writer, size_t part_index, struct bytes bytes)
+{
+    ensure(part_index < writer->output_count);
+    struct backup_part *part = &writer->manifest->parts[part_index];
+    struct part_output *output = &writer->outputs[part_index];
+    part->size += bytes.size;
+    part->checksum = backup_checksum(part->checksum, bytes);
+    if (writer->root != NULL) return append_to_file(writer, part, output, bytes);
+    while (bytes.size > 0 && !writer->has_failed) {
+        struct bytes chunk = bytes_of(bytes.data, MIN(bytes.size, BACKUP_CHUNK_SIZE_MAX));
+        backup_stream_write_chunk(writer->manifest, part_index, output->chunk_count++, chunk,
+                                  &writer->archive);
+        flush_archive(writer);
+        bytes = bytes_from(bytes, chunk.size);
+    }
+    return !writer->has_failed;
+}
+
+static bool stage_manifest(struct backup_writer *writer)
+{
+    struct buffer text = { 0 };
+    char *path = backup_path(writer->staging, BACKUP_MANIFEST_NAME);
+    backup_manifest_write(writer->manifest, &text);
+    check(writer, disk_replace_private(writer->disk, path, buffer_bytes(&text)), path);
+    memory_free(path);
+    buffer_fini(&text);
+    return !writer->has_failed;
+}
+
+bool backup_writer_commit(struct backup_writer *writer, bool has_manifest)
+{
+    ensure(!writer->has_failed);
+    ensure(has_manifest || (writer->root != NULL && !writer->is_dated));
+    if (writer->root == NULL) {
+        backup_stream_write_end(writer->manifest, &writer->archive);
+        return flush_archive(writer);
+    }
+    for (size_t i = 0; i < writer->output_count; i++)
+        if (!check(writer, file_sync(writer->outputs[i].file), writer->staging)) return false;
+    close_outputs(writer);
+    if (has_manifest && !stage_manifest(writer)) return false;
+    if (!check(writer, disk_sync_name(writer->disk, writer->staging), writer->root)) return false;
+    if (!writer->is_dated) return publish(writer, writer->manifest, has_manifest);
+    return check(writer, disk_rename(writer->disk, writer->staging, writer->path), writer->path);
+}

@@ -1,0 +1,50 @@
+/* Where a backup is written: to a directory, or as a tar stream to standard output.
+ *
+ * Every function prints its own errors. After one, the writer stays failed. */
+#ifndef EIR_TOOLS_CLUSTER_BACKUP_WRITER_H
+#define EIR_TOOLS_CLUSTER_BACKUP_WRITER_H
+
+#include "base/disk.h"
+#include "tools/backup/manifest.h"
+#include "tools/cluster/console.h"
+
+#define BACKUP_DATE_SIZE 20 /* of the name of a dated sub-directory: 20260101T030000.000Z */
+
+struct backup_writer {
+    struct console *console; /* borrowed */
+    const char *root;        /* borrowed; NULL: a stream */
+    bool is_dated;
+    bool has_failed;
+    struct disk *disk; /* owned */
+    int lock;
+    char *staging; /* owned: the sub-directory that is written */
+    char *path;    /* owned: where the backup will be */
+
+    struct backup_manifest *manifest; /* borrowed; NULL: not begun */
+    struct part_output *outputs;      /* owned; one for each part */
+    size_t output_count;
+    struct buffer archive; /* of a stream: bytes on their way out */
+};
+
+/* "directory/name", owned by the caller. */
+char *backup_path(const char *directory, const char *name);
+/* Reads the manifest of that directory without printing anything; false: it has no valid one. */
+bool backup_manifest_load(struct disk *disk, const char *directory,
+                          struct backup_manifest *manifest);
+
+/* `root` is a directory, which is created and locked, or "-". Close the writer in any case. */
+bool backup_writer_open(struct backup_writer *writer, struct console *console, const char *root,
+                        bool is_dated);
+/* Discards what has not been committed. */
+void backup_writer_close(struct backup_writer *writer);
+/* Would a commit replace the files of an earlier backup? */
+bool backup_writer_replaces(const struct backup_writer *writer);
+
+/* The manifest lists all parts; the writer fills in their sizes and checksums. A directory may be
+ * begun again, which discards what was written; a stream may not. */
+bool backup_writer_begin(struct backup_writer *writer, struct backup_manifest *manifest);
+bool backup_writer_append(struct backup_writer *writer, size_t part_index, struct bytes bytes);
+/* Makes the backup durable and gives it its place. Without a manifest it is marked incomplete. */
+bool backup_writer_commit(struct backup_writer *writer, bool has_manifest);
+
+#endif

@@ -1,0 +1,218 @@
+"""Tests eir-cli --cluster backup: its files, its fallback, and what a failed run leaves."""
+import contextlib
+import json
+import os
+import resource
+import signal
+import stat
+import subprocess
+import tempfile
+
+import backups
+import eirtest
+import encrypted
+import slot_moves
+from backups import MANIFEST, attempt, lines, read_directory, take
+from cluster_cli import node_id
+from eirtest import wait_until
+
+LIBRARY = "#!lua name=tools\nredis.register_function('one', function() return 1 end)"
+
+
+def last_backup(node):
+    with node.client() as client:
+        return int(client.info("persistence")["eir_last_backup_time"])
+
+
+class BackupCase(eirtest.TestCase):
+    def begin(self, shards=3, replicas=0, **options):
+        self.cluster = self.start_cluster(shards=shards, replicas=replicas, **options)
+        self.first = self.cluster.nodes[0]
+        self.values = backups.fill(self.cluster)
+        self.path = os.path.join(self.enterContext(tempfile.TemporaryDirectory()), "new", "backup")
+
+    def expect_whole(self, files, program=None):
+        backups.check(files)
+        self.assertEqual(backups.load(self, files, program), self.values)
+
+    @contextlib.contextmanager
+    def stuck_backup(self, node):
+        """A backup that has its cut, and waits for this primary's snapshot."""
+        node.call("CONFIG", "SET", "rdb-key-save-delay", 2_000_000_000)
+        entry = next(other for other in self.cluster.running() if other is not node)
+        with subprocess.Popen(backups.command(entry, self.path), stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT) as tool:
+            try:
+                wait_until(lambda: b"cmd=cluster|backup-read" in node.call("CLIENT", "LIST"))
+                node.call("CONFIG", "SET", "rdb-key-save-delay", 0)
+                yield tool
+            finally:
+                tool.kill()
+
+
+class Contents(BackupCase):
+    def test_a_directory_and_a_stream_hold_the_cluster(self):
+        self.begin(replicas=1, rdbcompression="lz4")
+        for node in self.cluster.primaries():
+            node.call("FUNCTION", "LOAD", "REPLACE", LIBRARY)
+        self.assertEqual({last_backup(node) for node in self.cluster.nodes}, {0})
+        report = take(self.first, self.path)
+        self.assertEqual((report["ok"], report["cut"], report["keys"]), (True, True, 60))
+        piped = attempt(self.first, "-")
+        self.assertEqual(piped.returncode, 0, piped.stderr)
+        self.assertIn(b"[OK] Backup created", piped.stderr)
+        for files in read_directory(self.path), backups.read_stream(piped.stdout):
+            self.expect_whole(files, eirtest.peer("valkey-server"))
+            manifest = files[MANIFEST]
+            self.assertEqual(lines(manifest, "library"), [["tools"]])
+            self.assertEqual(lines(manifest, "cluster-id"),
+                             [[self.first.client().cluster_info()["eir_cluster_id"]]])
+            self.assertEqual(sorted(lines(manifest, "slots")),
+                             sorted(["%d-%d" % tuple(row[:2])]
+                                    for row in self.first.call("CLUSTER", "SLOTS")))
+            self.assertEqual(len(json.loads(files["nodes.json"])), 6)
+        for name in [".", *os.listdir(self.path)]:
+            self.assertEqual(stat.S_IMODE(os.stat(os.path.join(self.path, name)).st_mode) & 0o77, 0)
+
+        times = [last_backup(node) for node in self.cluster.nodes]
+        self.assertGreater(min(times), 0)
+        self.assertEqual(last_backup(self.cluster.nodes[-1].restart()), times[-1])
+
+    def test_a_witness_does_not_prevent_a_cut(self):
+        self.begin(shards=1, replicas=1)
+        witness = self.start_server(**self.cluster.options, cluster_voter_only="yes")
+        wait_until(lambda: node_id(witness).encode() in self.first.call("CLUSTER", "NODES"))
+        wait_until(lambda: witness.client().cluster_info()["cluster_state"] == "ok")
+        self.assertTrue(take(witness, self.path)["cut"])
+        self.expect_whole(read_directory(self.path))
+
+    def test_keys_that_are_being_imported_are_saved_once(self):
+        self.begin(shards=2)
+        source, target = self.cluster.primary_of(0), self.cluster.primary_of(16383)
+        source.call("DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", 1)
+        slot_moves.begin(source, target, 0, 8000)
+        slot_moves.wait_state(source, "waiting-to-pause")
+        self.assertTrue(take(self.first, self.path)["cut"])
+        self.expect_whole(read_directory(self.path))
+
+    def test_without_a_cut_the_reason_is_given(self):
+        self.begin(shards=2)
+        for node in self.cluster.nodes:
+            node.call("ACL", "SETUSER", "reader", "on", ">secret-word", "+cluster|nodes", "+sync",
+                      "+replconf")
+        done = attempt(self.first, self.path, "--user", "reader", "--pass", "secret-word")
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertRegex(done.stderr.decode(), "No consistent cut .*may not hold writes")
+        self.expect_whole(read_directory(self.path))
+
+        source, target = self.cluster.primary_of(0), self.cluster.primary_of(16383)
+        target.call("CLUSTER", "SETSLOT", 0, "IMPORTING", node_id(source))
+        source.call("CLUSTER", "SETSLOT", 0, "MIGRATING", node_id(target))
+        report = take(self.first, self.path, "--cluster-with-users")
+        self.assertEqual((report["cut"], report["no_cut_reason"], report["keys"]),
+                         (False, "a slot is open", 60))
+        files = read_directory(self.path)
+        self.expect_whole(files)
+        self.assertIn(b"\ncut no a slot is open\n", files[MANIFEST])
+        self.assertIn(b"user reader on", files["users.acl"])
+        self.assertNotIn(b"secret-word", b"".join(files.values()))
+        take(self.first, self.path)
+        self.assertNotIn("users.acl", os.listdir(self.path))
+
+    def check_mixed(self, program):
+        self.begin(form="commands", programs=[eirtest.eir_server(), program])
+        report = take(self.first, self.path)
+        self.assertEqual((report["cut"], report["attempts"], report["keys"]), (False, 1, 60))
+        self.assertIn("Valkey or an older release", report["no_cut_reason"])
+        self.expect_whole(read_directory(self.path))
+        self.expect_whole(backups.read_stream(attempt(self.first, "-").stdout))
+        self.assertGreater(last_backup(self.first), 0)
+
+    @eirtest.needs_peer
+    def test_a_cluster_with_valkey_has_no_cut(self):
+        self.check_mixed(eirtest.peer("valkey-server"))
+
+    @eirtest.needs_released
+    def test_a_cluster_with_a_released_node_has_no_cut(self):
+        self.check_mixed(eirtest.released_server(2) or eirtest.released_server())
+
+
+class Failures(BackupCase):
+    def test_a_failed_run_leaves_the_earlier_backup(self):
+        self.begin(shards=2)
+        take(self.first, self.path)
+        before = read_directory(self.path)
+        self.values = backups.fill(self.cluster, 200)
+        primary = self.cluster.primary_of(0)
+
+        def limit_files():
+            signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+            resource.setrlimit(resource.RLIMIT_FSIZE, (1000, 1000))
+
+        done = attempt(self.first, self.path, preexec_fn=limit_files, restore_signals=False)
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stdout.decode(), "(?s)Error writing .* is not complete")
+        self.assertEqual(read_directory(self.path), before)
+        with open("/dev/full", "wb") as full:
+            done = subprocess.run(backups.command(self.first, "-"), stdout=full,
+                                  stderr=subprocess.PIPE, check=False, timeout=120)
+        self.assertEqual((done.returncode, b"Error writing" in done.stderr), (1, True))
+
+        for number in signal.SIGINT, signal.SIGKILL:
+            with self.stuck_backup(primary) as tool:
+                self.assertIn(b"Another backup is writing", attempt(self.first, self.path).stdout)
+                tool.send_signal(number)
+                self.assertNotEqual(tool.wait(60), 0)
+            wait_until(lambda: primary.client().info()["eir_pictures_open"] == "0")
+            self.assertEqual({name: content for name, content in read_directory(self.path).items()
+                              if number == signal.SIGINT or not name.startswith(".partial")},
+                             before)
+        take(self.first, self.path)
+        self.expect_whole(read_directory(self.path))
+
+    def test_a_run_that_was_killed_among_its_renames_is_finished_by_the_next(self):
+        self.begin(shards=1)
+        take(self.first, self.path)
+        self.values = backups.fill(self.cluster, 70)
+        staged = os.path.join(self.path, ".partial")
+        name = take(self.first, staged)["shards"][0]["file"]
+        os.rename(os.path.join(staged, name), os.path.join(self.path, name))
+        self.first.call("ACL", "SETUSER", "default", "-acl")
+        self.assertEqual(attempt(self.first, self.path, "--cluster-with-users").returncode, 1)
+        self.expect_whole(read_directory(self.path))
+
+    def test_a_primary_that_dies_while_it_is_read(self):
+        self.begin(replicas=1)
+        take(self.first, self.path)
+        victim = self.cluster.primary_of(0)
+        eirtest.wait_replicated(victim)
+        with self.stuck_backup(victim) as tool:
+            victim.kill()
+            out = tool.communicate(timeout=120)[0].decode()
+            self.assertEqual((tool.returncode, "Starting again" in out), (0, True), out)
+        before = read_directory(self.path)
+        self.expect_whole(before)
+
+        self.cluster.primary_of(0).kill()
+        done = attempt(self.cluster.running()[0], self.path)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(b"1 primaries with slots cannot be reached", done.stdout)
+        self.assertEqual(read_directory(self.path), before)
+
+
+class Encrypted(encrypted.EncryptedCase):
+    def test_a_backup_over_tls_as_a_user(self):
+        cluster = self.start_encrypted_cluster(shards=2, replicas=0)
+        values = backups.fill(cluster)
+        for node in cluster.nodes:
+            node.call("ACL", "SETUSER", "backup", "on", ">word", "+cluster|nodes", "+cluster|info",
+                      *["+cluster|backup-" + step for step in ("hold", "release", "read", "done")])
+        path = os.path.join(self.folder, "backup")
+        report = take(cluster.nodes[0], path, *self.authority.words(), "--user", "backup",
+                      "--pass", "word")
+        self.assertTrue(report["cut"])
+        self.assertEqual(backups.load(self, read_directory(path)), values)
+
+
+if __name__ == "__main__":
+    eirtest.main()

@@ -1,0 +1,103 @@
+"""Taking backups with eir-cli, and reading their manifests and streams without Eir's code."""
+import io
+import json
+import os
+import subprocess
+import tarfile
+from typing import Any
+
+import eirtest
+from cluster_cli import place
+
+MANIFEST = "backup.manifest"
+
+
+def command(node: eirtest.Server, target: str, *words: object) -> list[str]:
+    return [eirtest.eir_cli(), "--cluster", "backup", place(node), target, *map(str, words)]
+
+
+def attempt(node: eirtest.Server, target: str, *words: object,
+            **options: Any) -> "subprocess.CompletedProcess[bytes]":
+    return subprocess.run(command(node, target, *words), capture_output=True, check=False,
+                          timeout=120 * eirtest.PATIENCE, **options)
+
+
+def take(node: eirtest.Server, target: str, *words: object) -> dict[str, Any]:
+    """A backup that must succeed: its JSON report."""
+    done = attempt(node, target, "--json", *words)
+    assert done.returncode == 0, done.stdout + done.stderr
+    report: dict[str, Any] = json.loads(done.stdout)
+    return report
+
+
+def read_directory(path: str) -> dict[str, bytes]:
+    """All files below it, by their relative paths."""
+    found = {}
+    for folder, _, names in os.walk(path):
+        for name in names:
+            with open(os.path.join(folder, name), "rb") as file:
+                found[os.path.relpath(file.name, path)] = file.read()
+    return found
+
+
+def lines(manifest: bytes, kind: str) -> list[list[str]]:
+    """The words of each line of this kind, without the first."""
+    rows = [line.split(" ") for line in manifest.decode().splitlines()]
+    return [row[1:] for row in rows if row[0] == kind]
+
+
+def read_stream(stream: bytes) -> dict[str, bytes]:
+    """The files that the same backup would have in a directory."""
+    with tarfile.open(fileobj=io.BytesIO(stream), mode="r|") as archive:
+        members = [(member.name, file.read()) for member in archive
+                   if (file := archive.extractfile(member))]
+    assert (members[0][0], members[-1][0]) == ("backup.header", MANIFEST), members[-1][0]
+    found = {MANIFEST: members[-1][1]}
+    for index, (_, name, _, _) in enumerate(lines(members[0][1], "part")):
+        found[name] = b"".join(content for member, content in sorted(members)
+                               if member.startswith("part-%04d." % index))
+    return found
+
+
+def crc32c(content: bytes) -> int:
+    crc = 0xffffffff
+    for byte in content:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
+    return crc ^ 0xffffffff
+
+
+def check(files: dict[str, bytes]) -> None:
+    """The manifest lists exactly these files, with their sizes and checksums."""
+    listed = {name: (int(size), int(checksum, 16))
+              for _, name, size, checksum in lines(files[MANIFEST], "part")}
+    found = {name: (len(content), crc32c(content))
+             for name, content in files.items() if name != MANIFEST}
+    assert listed == found, (listed, found)
+
+
+def load(case: eirtest.TestCase, files: dict[str, bytes],
+         program: str | None = None) -> dict[bytes, bytes]:
+    """The strings of database 0 in all snapshots, as servers started on them see them."""
+    found: dict[bytes, bytes] = {}
+    for name in files:
+        if not name.endswith(".rdb"):
+            continue
+        server = case.new_server(program=program)
+        with open(os.path.join(server.folder, "dump.rdb"), "wb") as file:
+            file.write(files[name])
+        with server.start().client() as client:
+            keys = client.call("KEYS", "*")
+            assert not found.keys() & keys, "a key is in two snapshots"
+            found.update(zip(keys, client.pipeline([("GET", key) for key in keys])))
+        server.kill()
+    return found
+
+
+def fill(cluster: eirtest.Cluster, count: int = 60) -> dict[bytes, bytes]:
+    values = {b"key:%d" % number: b"value %d" % number for number in range(count)}
+    with cluster.client() as client:
+        for key, value in values.items():
+            client.call("SET", key, value)
+    return values
