@@ -38,13 +38,37 @@ static bool job_is_between(const struct resp_value *job, const struct ends *ends
            job_has(job, "target_node", ends->to->self.id);
 }
 
+static bool job_is_running(const struct resp_value *job)
+{
+    return !job_has(job, "state", "success") && !job_has(job, "state", "failed") &&
+           !job_has(job, "state", "cancelled");
+}
+
+/* The ranges are as in "0-5 9-9". */
+static void remove_ranges(struct bytes ranges, struct slot_set *slots)
+{
+    for (struct bytes range, part; ranges.size > 0 && bytes_next_part(&ranges, ' ', &range);) {
+        uint64_t first, last;
+        if (!bytes_next_part(&range, '-', &part) || !number_parse_unsigned(part, &first)) return;
+        if (!number_parse_unsigned(range, &last) || last >= SLOT_COUNT) return;
+        for (size_t slot = first; slot <= last; ++slot) slot_set_remove(slots, slot);
+    }
+}
+
+void atomic_remove_moving_slots(struct server *server, struct slot_set *slots)
+{
+    struct resp_value *jobs = list_jobs(server);
+    for (size_t i = 0; jobs != NULL && jobs->type == RESP_ARRAY && i < jobs->count; ++i)
+        if (job_is_running(&jobs->items[i]))
+            remove_ranges(bytes_text(field_text(&jobs->items[i], "slot_ranges")), slots);
+    resp_value_destroy(jobs);
+}
+
 static bool has_running_job(const struct resp_value *jobs, const struct ends *ends)
 {
     for (size_t i = 0; i < jobs->count; ++i) {
         const struct resp_value *job = &jobs->items[i];
-        if (job_is_between(job, ends) && !job_has(job, "state", "success") &&
-            !job_has(job, "state", "failed") && !job_has(job, "state", "cancelled"))
-            return true;
+        if (job_is_between(job, ends) && job_is_running(job)) return true;
     }
     return false;
 }

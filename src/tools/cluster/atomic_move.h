@@ -14,5 +14,7 @@ enum atomic_result {
  * limits only how long the target may take to discard a failed import. */
 enum atomic_result atomic_move(struct server *from, struct server *to, const struct slot_set *slots,
                                time_ms timeout_ms);
+/* Removes from `slots` those that a running job brings to this node, or takes from it. */
+void atomic_remove_moving_slots(struct server *server, struct slot_set *slots);
 
 #endif

@@ -3,6 +3,7 @@
 #include "tools/cluster/check.h"
 
 #include "base/memory.h"
+#include "tools/cluster/atomic_move.h"
 #include "tools/cluster/json.h"
 
 void check_start(struct view *view, bool lists_nodes)
@@ -98,7 +99,10 @@ static struct slot_set *find_orphans(struct view *view, bool *is_complete)
         /* Keys of a slot being imported are not orphaned: clients reach them through ASK. */
         for (size_t j = 0; j < server->self.open_count; ++j)
             slot_set_remove(&foreign, server->self.open[j].slot);
+        /* Nor are the copies of an atomic move, which may also end or begin during the search. */
+        atomic_remove_moving_slots(server, &foreign);
         if (!server_find_keys(server, &foreign, &orphans[i])) *is_complete = false;
+        if (orphans[i].count > 0) atomic_remove_moving_slots(server, &orphans[i]);
     }
     return orphans;
 }

@@ -87,6 +87,15 @@ class AtomicMoves(eirtest.TestCase):
         wait_state(self.source, "waiting-to-pause")
         return tool
 
+    def test_the_copies_of_a_running_job_are_no_orphaned_keys(self):
+        tool = self.start_held()
+        wait_until(lambda: self.target.call("CLUSTER", "COUNTKEYSINSLOT", eirtest.key_slot(KEY)))
+        eir("check", place(self.source))
+        eir("fix", place(self.source), "--cluster-search-multiple-owners")
+        self.source.call("DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", 0)
+        self.assertEqual(tool.end().status, 0)
+        self.expect_moved(by_keys=False)
+
     def test_a_cancelled_job_ends_the_tool(self):
         tool = self.start_held()
         self.source.call("CLUSTER", "CANCELSLOTMIGRATIONS")
