@@ -56,14 +56,18 @@ static struct peer *find_fresh_with_name(const struct cluster *cluster, const ch
     return found;
 }
 
+/* A member that was heard while its namesake already ran has shown that the promise is broken. A
+ * short silence is then more likely a pause than its end. */
 static bool is_unheard(const struct cluster *cluster, const struct peer *peer, time_ms since_ms)
 {
     if (peer == NULL) return true;
     if (!group_peer_is_silent(cluster, peer) || group_peer_is_incapable(cluster, peer))
         return false;
     if (peer->heartbeat.is_busy && peer_is_connected(peer)) return false;
+    bool ran_together = since_ms != 0 && peer->data_received_ms - since_ms >= UNHEARD_MS;
+    time_ms patience_ms = ran_together ? LOSS_PATIENCE_MS : UNHEARD_MS;
     since_ms = MAX(MAX(since_ms, peer->data_received_ms), cluster->heartbeats.awake_ms);
-    return peer->evidence.has_crashed || cluster->now_ms - since_ms >= UNHEARD_MS;
+    return peer->evidence.has_crashed || cluster->now_ms - since_ms >= patience_ms;
 }
 
 static bool has_another_store(const struct cluster *cluster, const struct peer *peer,

@@ -100,15 +100,26 @@ static bool is_needed(const struct cluster *cluster, const struct metadata *meta
     return node_id_equal(&metadata->shards[member->shard].primary.node, &member->identity.node);
 }
 
-/* The promise of the name was broken. This member may have the only copy of its shard's data. */
+/* This member may have the only copy of its shard's data. If its successor was stopped to make way
+ * for it, the two change places. Otherwise the promise of the name was broken. */
 static void reinstate(struct cluster *cluster, struct draft *draft, const struct peer *peer)
 {
     struct metadata_member *member = metadata_find_member(draft_edit(draft), &peer->id);
+    struct metadata_member *holder = names_find_holder(draft->metadata, member->name);
+    const struct peer *successor =
+        holder != NULL && holder != member ? peers_find(cluster, &holder->identity.node) : NULL;
+    member->is_succeeded = false;
+    draft->has_changed = true;
+    if (successor != NULL && group_peer_is_silent(cluster, successor) &&
+        strcmp(group_peer_name(cluster, peer), member->name) == 0) {
+        holder->is_succeeded = true;
+        cluster_emit(cluster, EVENT_MEMBER_SUCCEEDED, .node = event_peer(peer),
+                     .other = event_peer(successor), .name = bytes_text(member->name));
+        return;
+    }
     cluster_emit(cluster, EVENT_MEMBER_REINSTATED, .node = event_peer(peer),
                  .name = bytes_text(group_peer_name(cluster, peer)));
-    member->is_succeeded = false;
     memset(member->name, 0, sizeof(member->name));
-    draft->has_changed = true;
 }
 
 static bool has_returned(const struct cluster *cluster, const struct peer *peer)

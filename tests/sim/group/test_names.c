@@ -179,6 +179,35 @@ START_TEST(a_succeeded_primary_that_returns_before_it_is_replaced_serves_its_dat
 }
 END_TEST
 
+START_TEST(a_refused_namesake_does_not_succeed_a_member_that_pauses)
+{
+    struct sim *sim = world_with_a_node_to_start(3, 0, _i);
+    unsigned member = sim_owner_of(sim, 0);
+    start_namesake(sim, member);
+    sim_run(sim, 5000);
+    sim_isolate(sim, member);
+    expect_throughout(sim, !view_of(sim, 3).is_member, 30000);
+    expect_within(sim, view_of(sim, 3).is_member, 40000);
+    sim_destroy(sim);
+}
+END_TEST
+
+START_TEST(a_succeeded_primary_takes_its_name_back_from_a_successor_that_was_stopped)
+{
+    struct sim *sim = world_with_a_node_to_start(3, 0, _i);
+    unsigned primary = sim_owner_of(sim, 0);
+    sim_crash(sim, primary);
+    start_namesake(sim, primary);
+    expect_within(sim, view_of(sim, 3).is_member, 10000);
+    struct node_id successor = sim_id(sim, 3);
+    sim_crash(sim, 3);
+    sim_restart(sim, primary, RESTART_WITH_DATA);
+    expect_within(sim, writer_of(sim, 0) == primary && !is_known_to_any(sim, successor), 15000);
+    ck_assert(!has_logged(sim, "without a name"));
+    sim_destroy(sim);
+}
+END_TEST
+
 START_TEST(a_member_gets_its_name_at_a_restart)
 {
     struct sim *sim = shape_in_consensus(1, 2, _i);
@@ -307,6 +336,9 @@ int main(void)
     tcase_add_loop_test(tcase, a_second_process_with_the_name_of_a_running_member_is_refused, 1, 3);
     tcase_add_loop_test(
         tcase, a_succeeded_primary_that_returns_before_it_is_replaced_serves_its_data_again, 1, 3);
+    tcase_add_test(tcase, a_refused_namesake_does_not_succeed_a_member_that_pauses);
+    tcase_add_loop_test(
+        tcase, a_succeeded_primary_takes_its_name_back_from_a_successor_that_was_stopped, 1, 4);
     tcase_add_loop_test(tcase, a_member_gets_its_name_at_a_restart, 1, 2);
     tcase_add_loop_test(tcase, a_dead_member_is_removed_and_sets_its_data_aside_when_it_joins_again,
                         1, 3);
