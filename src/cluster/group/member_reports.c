@@ -353,6 +353,12 @@ static struct planner_member describe(const struct cluster *cluster, size_t inde
     if (entry->is_succeeded) member.health = HEALTH_LOST;
     member.is_voter = voter_config_find(group_config(cluster), &entry->identity) >= 0;
     if (peer == NULL) return member;
+    /* A primary that has restarted may wait for its replicas, or for an operator. */
+    const struct tenure *tenure =
+        entry->is_witness ? NULL : &metadata->shards[entry->shard].primary;
+    if (member.health == HEALTH_UP && tenure != NULL && node_id_equal(&tenure->node, &peer->id) &&
+        tenure->incarnation != incarnation_of(cluster, peer))
+        member.health = HEALTH_DOWN;
     const char *zone = peer->texts != NULL ? peer->texts->zone : "";
     member.zone = zone[0] != 0 ? hash_text(zone) : 0;
     member.host = hash_text(peer->address.ip);

@@ -105,6 +105,8 @@ static bool move_from_largest(struct census *census, uint64_t mean, uint64_t thr
         uint64_t room = shard_room(target), gap = source->bytes - target->bytes;
         uint64_t wanted = MIN(MIN(source->bytes - mean, mean - target->bytes), MOVE_BYTES_MAX);
         bytes = choose_slots(census, source, MIN(wanted, room), MIN(gap - gap / 4, room), &slots);
+        /* Beside a hot slot, each slot that gets a key would be moved at once, for no gain. */
+        if (bytes < MIN(MIN(wanted, room) / 8, source->bytes / 100)) bytes = 0;
     }
     if (bytes == 0) {
         plan_note(census,

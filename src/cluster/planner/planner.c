@@ -56,7 +56,7 @@ static void review_shard(struct census *census, const struct census_shard *shard
         return;
     }
     if (awaited != NULL && !member_is_up(awaited))
-        plan_wait(census, "node %.40s is down", ID_OF(awaited));
+        plan_wait(census, "node %.40s is down, or does not serve yet", ID_OF(awaited));
     else if (shard->primary == NULL)
         plan_wait(census, "the shard of node %.40s has no working primary", ID_OF(shard->members));
     if (census->plan->reason[0] != 0) return;
@@ -118,6 +118,8 @@ static void conclude(struct census *census)
     struct plan *plan = census->plan;
     bool has_steps = plan->step_count > 0 && !plan->steps[0].is_hypothetical;
     if (!has_steps) review_open_slots(census);
+    /* A mark ends only when no node is busy. */
+    census->is_changing |= census->has_marks && census->is_any_busy && plan->reason[0] == 0;
     if (plan->is_declared && !has_steps && !census->is_changing && plan->reason[0] == 0 &&
         !is_reached(census))
         plan_wait(census, "a spare is down, busy or holds keys");

@@ -265,6 +265,18 @@ START_TEST(a_slot_that_is_too_large_or_too_busy_is_named_and_not_moved)
 }
 END_TEST
 
+START_TEST(balance_makes_no_move_that_gains_next_to_nothing)
+{
+    model_parse(THREE);
+    model_want(3, 1);
+    model.metadata->shape.rebalances = true;
+    model_fill(5000, 5001, 10 * MB);
+    model_fill(100, 105, 64);
+    settle_in(SHAPE_OK, "");
+    ck_assert_uint_eq(model.steps, 0);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("planner");
@@ -285,5 +297,6 @@ int main(void)
     tcase_add_loop_test(
         tests, balance_rests_while_a_node_is_down_or_versions_differ_or_little_is_gained, 0, 3);
     tcase_add_test(tests, a_slot_that_is_too_large_or_too_busy_is_named_and_not_moved);
+    tcase_add_test(tests, balance_makes_no_move_that_gains_next_to_nothing);
     return suite_run("planner", tests);
 }
