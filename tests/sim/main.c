@@ -58,7 +58,6 @@ static const struct {
     [PLANT_LEAVING_CHANGES] = { "leaving-changes", "slots-move-once" },
     [PLANT_PINS_IGNORED] = { "pins-ignored", "pinned-slots-stay" },
     [PLANT_PAUSE_IGNORED] = { "pause-ignored", "rests-while-paused" },
-    [PLANT_REPLICAS_ROOM_IGNORED] = { "replicas-room-ignored", "data-fit" },
     [PLANT_SYNC_NOT_AWAITED] = { "sync-not-awaited", "keeps-a-replica" },
 };
 

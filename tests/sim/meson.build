@@ -80,6 +80,15 @@ foreach plant : [['election-late', 'service-in-time'], ['rank-ignored', 'best-re
     suite: 'sim', timeout: 300)
 endforeach
 
+# Random histories notice bugs of the planner too. group/test_planner.c has all of them.
+foreach plant : ['first-slots-fill', 'leaving-changes', 'pins-ignored', 'pause-ignored',
+    'sync-not-awaited']
+  test('sim/plant-' + plant, sim_program,
+    args: ['--shape', '--only', 'lag', '--primaries', '3', '--replicas', '1', '--seed', '33',
+           '--histories', '300', '--plant', plant],
+    suite: 'sim', timeout: 300)
+endforeach
+
 # Owners that come back empty, and an operator who tells them, or others, to serve.
 test('sim/histories-serve-empty', sim_program,
   args: ['--no-consensus', '--histories', '100', '--only', 'serve-empty'],

@@ -176,6 +176,7 @@ static void note_last_value(struct sim *sim, struct group_record *record, struct
     if (record->metadata != NULL && !is_rescue) check_moved_slots(sim, record->metadata, metadata);
     if (record->metadata != NULL && !is_rescue)
         check_shape_commit(sim, record->metadata, metadata, value->stamp.version);
+    if (is_rescue) check_shape_rescued(sim);
     if (record->metadata != NULL) metadata_destroy(record->metadata);
     record->metadata = metadata;
     record->group = metadata->group;

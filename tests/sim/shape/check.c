@@ -261,3 +261,11 @@ void check_shape_commit(struct sim *sim, const struct metadata *before,
     for (size_t i = 0; i < after->member_count; i++)
         check_member(sim, before, after, &after->members[i].identity.node);
 }
+
+/* A rescue may undo commits, and may commit a proposal that no check has seen. */
+void check_shape_rescued(struct sim *sim)
+{
+    struct shape_world *world = &sim->shape;
+    world->began_us = world->unreplicated_us = sim->now_us;
+    world->may_shrink = world->was_hindered = true;
+}

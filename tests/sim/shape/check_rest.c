@@ -79,6 +79,7 @@ static bool is_in_place(struct sim *sim, const struct metadata *metadata,
     const struct metadata_shard *shard = &metadata->shards[member->shard];
     const struct sim_node *node = sim_find_node(sim, &member->identity.node);
     const struct sim_node *primary = sim_find_node(sim, &shard->primary.node);
+    ensure(node != NULL);
     if (shard->mark != MARK_NONE)
         return complain(sim, "the shard of node %u is marked", node->index);
     if (!metadata_shard_has_slots(metadata, shard)) return true;

@@ -34,6 +34,7 @@ void check_planned(struct sim *sim, struct sim_node *leader, const struct event 
 void check_export(struct sim *sim, const struct sim_node *source); /* that has just begun */
 void check_shape_commit(struct sim *sim, const struct metadata *before,
                         const struct metadata *after, uint64_t version);
+void check_shape_rescued(struct sim *sim);
 
 /* check_rest.c */
 const struct metadata *shape_leaders_metadata(struct sim *sim); /* NULL: there is no leader */
