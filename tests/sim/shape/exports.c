@@ -71,6 +71,7 @@ void exports_order(struct sim *sim, struct sim_node *node, const struct node_id 
 static void end_export(struct sim *sim, struct sim_node *node, const char *note)
 {
     sim_note(sim, node, note);
+    node->shape.granted = (struct slot_set){ { 0 } };
     node->shape.export.state = EXPORT_NONE;
     node->facts_due = true;
 }

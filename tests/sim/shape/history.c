@@ -98,7 +98,7 @@ void shape_history_draw_orders(struct history *history)
 
 static bool is_anything_pending(const struct sim *sim)
 {
-    for (uint32_t i = 0; i < sim->member_count; i++)
+    for (uint32_t i = 0; i < sim->node_count; i++)
         if (sim->nodes[i].core != NULL && sim->nodes[i].group.orders_pending > 0) return true;
     return false;
 }

@@ -52,7 +52,7 @@ struct shape_node {
     /* For the checkers. These outlast the process. */
     uint64_t step_goal, granted_goal; /* the world's `goal` at its last step, and grant */
     bool moves_for_balance;           /* by the leader's last step for it */
-    struct slot_set granted;          /* last */
+    struct slot_set granted;          /* by an export that has not ended */
     bool has_granted_for_balance;
     bool is_placed_by_plan;   /* a step has told it to change its shard */
     bool was_placed_by_order; /* an operator has, at any time */
