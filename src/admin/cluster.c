@@ -142,6 +142,11 @@ static void run_setslot(struct call *call)
                            list_is_empty(&node->migrations->jobs.imports) ? "export" : "import");
         return;
     }
+    if (!order.is_replicated && !call_arg_is(call, 3, "stable") &&
+        restore_mark_is_closed(&engine_permit(node->engine)->restore_mark)) {
+        reply_error(call, RESTORING_TEXT);
+        return;
+    }
     time_ms timeout_ms;
     if (!call_slot(call, 2, &order.slot) || !setslot_timeout(call, &timeout_ms)) return;
     order.slot_has_keys = data_slot_key_count(node, order.slot) > 0;

@@ -10,6 +10,7 @@
 #include "node/load.h"
 #include "node/migrate/migrate.h"
 #include "node/repl/follow.h"
+#include "node/restore/restore.h"
 #include "node/snapshot/snapshots.h"
 #include "node/stop.h"
 #include "repl/primary.h"
@@ -158,6 +159,19 @@ static void print_snapshot_jobs(struct node *node, struct info_sink *sink)
     info_add(sink, rows, COUNT_OF(rows));
 }
 
+static void print_restore(struct node *node, struct info_sink *sink)
+{
+    const struct restore_mark *mark = &engine_permit(node->engine)->restore_mark;
+    char text[RESTORE_MARK_TEXT_MAX];
+    const struct info_row rows[] = {
+        { "eir_restoring", INT(restore_mark_is_closed(mark)),
+          GAUGE("eir_restoring", "Whether this node is closed for a restore") },
+        { "eir_restore_mark", TEXT(restore_mark_print(mark, text)) },
+        { "eir_restore_waits_for", TEXT(restore_waits_for(node)) },
+    };
+    info_add(sink, rows, COUNT_OF(rows));
+}
+
 void info_persistence(struct node *node, struct info_sink *sink)
 {
     /* What a child would have copied is, here, what is encoded and waits to be written. */
@@ -180,6 +194,7 @@ void info_persistence(struct node *node, struct info_sink *sink)
     print_snapshots(node, sink);
     info_aof(node, sink);
     if (node_is_loading(node)) print_loading(node, sink);
+    print_restore(node, sink);
     print_snapshot_jobs(node, sink);
 }
 

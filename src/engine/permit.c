@@ -5,6 +5,7 @@
 #include "engine/permit.h"
 
 #include "engine/internal.h"
+#include "engine/wait/blocking.h"
 
 void engine_permit_changed(struct engine *engine)
 {
@@ -39,4 +40,15 @@ void engine_set_loading(struct engine *engine, enum loading_source source, bool 
     if (*flag == is_loading) return;
     *flag = is_loading;
     engine_permit_changed(engine);
+}
+
+void engine_set_restore_mark(struct engine *engine, const struct restore_mark *mark)
+{
+    bool was_closed = restore_mark_is_closed(&engine->permit.restore_mark);
+    engine->permit.restore_mark = *mark;
+    engine->permit.restorer_id = 0;
+    engine_permit_changed(engine);
+    if (restore_mark_is_closed(mark) == was_closed) return;
+    if (!was_closed) blocking_refuse_all(engine, RESTORING_TEXT);
+    engine_keys_replaced(engine); /* clients may have cached that a key is absent */
 }

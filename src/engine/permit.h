@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/digest.h"
+#include "base/restore_mark.h"
 
 struct engine;
 
@@ -53,6 +54,8 @@ enum loading_source {
     LOADING_FULL_SYNC, /* into a second keyspace, while the old data are served */
 };
 
+#define RESTORING_TEXT "LOADING A backup is being restored"
+
 /* All zero permits everything on a plain primary without a cluster. */
 struct permit {
     uint32_t generation; /* counted up by engine_permit_changed */
@@ -68,6 +71,11 @@ struct permit {
     const char *misconf;    /* NULL, or the whole error "MISCONF ..." for writes */
     bool takes_deletions;   /* in spite of it: writes that are allowed when memory is full */
     struct misconf misconf_sources[MISCONF_SOURCE_COUNT];
+
+    /* Written by engine_set_restore_mark. While it is closed, commands that use keys get LOADING,
+     * except in the session `restorer_id` (0: none). */
+    struct restore_mark restore_mark;
+    uint64_t restorer_id;
 
     /* A replica without a cluster: "REDIRECT host:port", what clients that said CLIENT CAPA
      * redirect hear instead of its data; else empty. */
@@ -96,6 +104,9 @@ void engine_permit_changed(struct engine *engine);
 void engine_set_misconf(struct engine *engine, enum misconf_source source, const char *error,
                         bool allows_deletions);
 void engine_set_loading(struct engine *engine, enum loading_source source, bool is_loading);
+/* Also ends the right of the restorer. If the mark closes the node, clients that wait for keys get
+ * their error at once. */
+void engine_set_restore_mark(struct engine *engine, const struct restore_mark *mark);
 
 /* May a primary write, as far as its lease goes: the one place that says so. */
 static inline bool permit_has_lease(const struct permit *permit, time_ms now_ms)

@@ -363,7 +363,8 @@ uint32_t refusal_stops(const struct engine *engine)
 {
     const struct permit *permit = &engine->permit;
     bool is_in_order = !permit->is_loading && !permit->is_stale && permit->not_serving == NULL &&
-                       !permit->is_cluster_down && permit->not_admitting == NULL;
+                       !permit->is_cluster_down && permit->not_admitting == NULL &&
+                       !restore_mark_is_closed(&permit->restore_mark);
     if (!is_in_order || coroutine_is_unfinished(&engine->runner.coroutine)) return STOPS_ALL;
     uint32_t stops = engine->waits.mask;
     if (permit->misconf != NULL) stops |= CMD_WRITE | CMD_IN_MISCONF;
@@ -397,6 +398,9 @@ static const char *refused_by_state(const struct engine *engine, const struct se
         return "LOADING Valkey is loading the dataset in memory";
     if (permit->is_loading && permit->is_loading_beside && flags & CMD_NO_ASYNC_LOADING)
         return "LOADING Valkey is loading the dataset in memory";
+    if (restore_mark_is_closed(&permit->restore_mark) && session->id != permit->restorer_id &&
+        flags & (CMD_READ | CMD_WRITE | CMD_RUNS) && !is_loading_ok)
+        return RESTORING_TEXT;
     if (session_is_listener(session) && flags & (CMD_READ | CMD_WRITE | CMD_MAY_REPLICATE))
         return "ERR Replica can't interact with the keyspace";
     return NULL;

@@ -20,7 +20,8 @@ enum replay_result engine_replay(struct engine *engine, struct session *session,
     const struct command_entry *entry = engine_find_streamed(engine, argv, argc);
     if (entry == NULL) return REPLAY_UNKNOWN_COMMAND;
     if (!command_takes(entry->command, argc)) return REPLAY_WRONG_ARITY;
-    if (belongs_in_aof(entry)) engine_execute(engine, session, argv, argc);
+    if (belongs_in_aof(entry) || restore_mark_is_record(argv, argc))
+        engine_execute(engine, session, argv, argc);
     return REPLAY_DONE;
 }
 

@@ -20,10 +20,11 @@ static size_t memory_over(const struct engine *engine)
     return used > limit ? used - limit : 0;
 }
 
-/* A hand-over or a paused server must not change: its replicas count offsets. */
+/* A hand-over or a paused server must not change: its replicas count offsets. A restore must not
+ * lose keys. */
 static bool may_evict(const struct engine *engine)
 {
-    return !engine_is_paused(engine);
+    return !engine_is_paused(engine) && !restore_mark_is_closed(&engine->permit.restore_mark);
 }
 
 /* Over the limit, whether something may go or not. */

@@ -51,6 +51,7 @@
 #include "node/repl/replication.h"
 #include "node/repl/rows_replication.h"
 #include "node/repl/stream_errors.h"
+#include "node/restore/restore.h"
 #include "node/rows.h"
 #include "node/share/share.h"
 #include "node/snapshot/snapshots.h"
@@ -89,6 +90,7 @@ static const struct service *const services[] = {
     /* Hands the garbage of clients and of the services above to the background. */
     &data_service,
     &defrag_service, /* after expiry: it need not move keys that are about to go */
+    &restore_service, /* adds its facts after migrate_service, and asks the AOF for syncs */
     /* Appends the epoch to the stream, before the offset is reported and the stream is sent. */
     &position_service,
 
@@ -163,6 +165,7 @@ static void register_rows(struct node *node)
     engine_register(node->engine, node_server_rows, node_server_row_count);
     engine_register(node->engine, node_replication_rows, node_replication_row_count);
     engine_register(node->engine, &node_migrate_row, 1);
+    engine_register(node->engine, &restore_row, 1);
     const struct node_rows *given = node->options.rows;
     for (; given != NULL && given->rows != NULL; given++) register_given(node, given);
 }

@@ -181,6 +181,8 @@ static const char *why_not_in_cluster(struct node *node, const struct replica_vi
 const char *node_why_not_ready(struct node *node)
 {
     if (node_is_loading(node)) return "the dataset is being loaded";
+    if (restore_mark_is_closed(&engine_permit(node->engine)->restore_mark))
+        return "a backup is being restored";
     if (node->is_stopping) return "the server is stopping";
     struct replica_view replica;
     replica_look(node->replica, &replica);

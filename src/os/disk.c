@@ -183,6 +183,20 @@ static enum err os_disk_open(struct disk *disk, const char *name, enum disk_mode
     return ERR_NONE;
 }
 
+enum err os_disk_open_regular(const char *name, struct file **file)
+{
+    /* Without O_NONBLOCK, opening a named pipe would wait for a writer. */
+    int fd = open(name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) return errno == ELOOP ? ERR_INVALID : err_from_errno(errno);
+    struct stat about;
+    if (fstat(fd, &about) < 0 || !S_ISREG(about.st_mode)) {
+        close(fd);
+        return ERR_INVALID;
+    }
+    *file = os_file_create(fd);
+    return ERR_NONE;
+}
+
 static bool take_permissions(int fd, const struct stat *model)
 {
     struct stat own;

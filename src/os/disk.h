@@ -6,6 +6,8 @@
 
 struct disk *os_disk_create(void);
 void os_disk_destroy(struct disk *disk);
+/* Opens for reading. ERR_INVALID: it is a symbolic link, or no regular file. */
+NODISCARD enum err os_disk_open_regular(const char *name, struct file **file);
 /* The name that a new file takes to replace this one: the name itself, or where its links lead;
  * owned by the caller. NULL for a device, a pipe and the like, which are written to instead. */
 char *os_disk_name_to_replace(const char *name);

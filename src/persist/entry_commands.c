@@ -395,6 +395,11 @@ void entry_commands_write_header(const struct snapshot_options *options, struct 
 {
     if (options->has_timestamp)
         buffer_printf(into, TIMESTAMP_LINE_FORMAT, (long long)(options->wall_ms / 1000));
+    if (options->restore_mark.stage != RESTORE_NONE) {
+        char word[RESTORE_MARK_TEXT_MAX];
+        struct bytes argv[] = { BYTES("PING"), restore_mark_word(&options->restore_mark, word) };
+        resp_write_command(into, COUNT_OF(argv), argv);
+    }
     for (size_t i = 0; i < options->library_count; i++) {
         struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LOAD"), options->libraries[i] };
         resp_write_command(into, COUNT_OF(argv), argv);

@@ -99,6 +99,13 @@ enum rdb_token rdb_take_little(struct rdb_cursor *cursor, size_t size, uint64_t 
 enum rdb_token rdb_take_length(struct rdb_cursor *cursor, uint64_t *length);
 /* Borrowed from the input or from `room`, until the next use of either. */
 enum rdb_token rdb_take_string(struct rdb_cursor *cursor, struct buffer *room, struct bytes *text);
+/* What stands before the bytes of a string. */
+struct rdb_string_head {
+    uint64_t stored_size; /* of the bytes that follow */
+    uint64_t size;        /* of the string; of an integer, as it is stored */
+    bool is_plain;        /* those bytes are the string */
+};
+enum rdb_token rdb_take_string_head(struct rdb_cursor *cursor, struct rdb_string_head *head);
 /* Unpacks nothing: `text` is empty unless the string stands there as it is. */
 enum rdb_token rdb_skip_string(struct rdb_cursor *cursor, struct bytes *text);
 

@@ -151,22 +151,31 @@ enum rdb_token rdb_take_string(struct rdb_cursor *cursor, struct buffer *room, s
     return rdb_bad(cursor, ERR_MALFORMED, "a string of unknown form");
 }
 
-enum rdb_token rdb_skip_string(struct rdb_cursor *cursor, struct bytes *text)
+enum rdb_token rdb_take_string_head(struct rdb_cursor *cursor, struct rdb_string_head *head)
 {
     uint64_t length = 0;
     bool is_form;
-    struct bytes skipped;
-    *text = BYTES_EMPTY;
     enum rdb_token token = take_length_or_form(cursor, &length, &is_form);
     if (token != RDB_OK) return token;
-    if (is_form) {
-        if (length <= 2) return rdb_take_bytes(cursor, (size_t)1 << length, &skipped);
-        if (length > 3) return rdb_bad(cursor, ERR_MALFORMED, "a string of unknown form");
-        uint64_t unpacked_size;
-        token = rdb_take_length(cursor, &length);
-        if (token == RDB_OK) token = rdb_take_length(cursor, &unpacked_size);
+    if (is_form && length > 3) return rdb_bad(cursor, ERR_MALFORMED, "a string of unknown form");
+    head->is_plain = !is_form;
+    head->stored_size = head->size = is_form ? (uint64_t)1 << length : length;
+    if (is_form && length == 3) {
+        token = rdb_take_length(cursor, &head->stored_size);
+        if (token == RDB_OK) token = rdb_take_length(cursor, &head->size);
         if (token != RDB_OK) return token;
     }
-    if (length > RDB_STRING_MAX) return rdb_bad(cursor, ERR_TOO_LARGE, "a string over 4 GiB");
-    return rdb_take_bytes(cursor, (size_t)length, is_form ? &skipped : text);
+    if (MAX(head->stored_size, head->size) > RDB_STRING_MAX)
+        return rdb_bad(cursor, ERR_TOO_LARGE, "a string over 4 GiB");
+    return RDB_OK;
+}
+
+enum rdb_token rdb_skip_string(struct rdb_cursor *cursor, struct bytes *text)
+{
+    struct rdb_string_head head;
+    struct bytes skipped;
+    *text = BYTES_EMPTY;
+    enum rdb_token token = rdb_take_string_head(cursor, &head);
+    if (token != RDB_OK) return token;
+    return rdb_take_bytes(cursor, (size_t)head.stored_size, head.is_plain ? text : &skipped);
 }

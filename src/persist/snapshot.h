@@ -11,6 +11,7 @@
 #include "base/data_epoch.h"
 #include "base/disk.h"
 #include "base/err.h"
+#include "base/restore_mark.h"
 #include "base/sink.h"
 #include "keyspace/keyspace.h"
 
@@ -71,6 +72,7 @@ struct snapshot_options {
     time_ms wall_ms;
     uint64_t memory_used;
     struct snapshot_lineage lineage;
+    struct restore_mark restore_mark;
     const uint8_t *slots;          /* a bit for each slot whose keys are written; NULL: all */
     struct bytes imports;          /* of struct snapshot_import */
     struct bytes slot_states;      /* cluster-slot-states; empty: not written */
@@ -106,6 +108,7 @@ struct snapshot_record {
     enum value_type type;
     struct bytes text;  /* of a string */
     const void *object; /* of all others; NULL: a collection without elements */
+    uint64_t skipped_size; /* of an unwanted value, which has only this: the size of its strings */
 };
 
 enum snapshot_sight {
@@ -137,6 +140,10 @@ struct snapshot_reader_options {
     struct keyspace *keyspace; /* empty; borrowed, and filled */
     snapshot_visit visit;      /* not NULL: sees everything, and nothing goes into the keyspace */
     void *visit_context;
+    /* NULL: all are wanted. Other values are stepped over, unchecked and in constant memory. */
+    bool (*wants_key)(void *visit_context, struct bytes key);
+    /* NULL, or told of each key that has gone into the keyspace, which may then be in use. */
+    void (*has_put)(void *visit_context, uint32_t db, const struct entry *entry);
     time_ms wall_ms;
     bool keeps_expired;    /* a replica, and the base of an append log */
     bool keeps_replicated; /* the same if it names a stream: replicas may have those keys too */
@@ -147,6 +154,7 @@ struct snapshot_reader_options {
 
 struct snapshot_result {
     struct snapshot_lineage lineage;
+    struct restore_mark restore_mark;
     int version;
     char server_version[32]; /* of the writer; empty: not told */
     int64_t created_s;       /* ctime; 0: not told */

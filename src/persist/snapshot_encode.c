@@ -102,6 +102,9 @@ static void put_header(struct rdb_writer *out, const struct snapshot_options *op
     char epoch[DATA_EPOCH_TEXT_MAX];
     if (data_epoch_is_known(&lineage->epoch))
         put_field(out, "eir-epoch", data_epoch_print(&lineage->epoch, epoch));
+    char mark[RESTORE_MARK_TEXT_MAX];
+    if (options->restore_mark.stage != RESTORE_NONE)
+        put_field(out, "eir-restore", bytes_text(restore_mark_print(&options->restore_mark, mark)));
     put_field_integer(out, "aof-base", options->is_append_base);
     if (options->slot_states.size > 0) put_field(out, "cluster-slot-states", options->slot_states);
     for (size_t i = 0; i < options->library_count; i++) {

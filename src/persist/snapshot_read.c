@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "base/number.h"
 #include "persist/internal.h"
+#include "persist/rdb_skip.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -23,6 +24,7 @@ enum reader_state {
     READER_HEADER,
     READER_OPCODE,
     READER_VALUE,
+    READER_SKIP,   /* a value that is not wanted */
     READER_MODULE, /* auxiliary data of a module, item by item */
     READER_CHECKSUM,
     READER_COMPLETE,
@@ -54,6 +56,7 @@ struct snapshot_reader {
     struct buffer room;  /* of names in auxiliary fields */
     bool module_has_key; /* its data are the value of a key */
     struct rdb_decoder decoder;
+    struct rdb_skip skip;
 };
 
 struct snapshot_reader *snapshot_reader_create(const struct snapshot_reader_options *options)
@@ -252,6 +255,8 @@ static enum rdb_token aux_take(struct snapshot_reader *reader, struct rdb_cursor
     } else if (bytes_equal(name, BYTES("eir-epoch"))) {
         /* In a form of a later release it counts as unknown: that only makes the node rank last. */
         (void)data_epoch_parse(value, &result->lineage.epoch);
+    } else if (bytes_equal(name, BYTES("eir-restore"))) {
+        result->restore_mark = restore_mark_parse(value);
     } else if (bytes_equal(name, BYTES("cluster-slot-states"))) {
         buffer_clear(&result->slot_states);
         buffer_append(&result->slot_states, value);
@@ -434,6 +439,7 @@ static void tell_record(struct snapshot_reader *reader, const struct rdb_cursor 
                                       .type = value->type,
                                       .text = value->text,
                                       .object = value->object };
+    if (reader->state == READER_SKIP) record.skipped_size = reader->skip.size;
     reader_tell(reader, cursor,
                 (struct snapshot_sighting){ .sight = SNAPSHOT_SEES_RECORD, .record = &record });
     next_record(reader);
@@ -512,6 +518,12 @@ static enum rdb_token step_key(struct snapshot_reader *reader, struct rdb_cursor
                              "key %.*s is a %s (type %d), which this build cannot hold",
                              (int)MIN(key.size, (size_t)100), key.data, codec->name, number);
     begin_value(reader, cursor, key);
+    const struct snapshot_reader_options *options = &reader->options;
+    if (options->wants_key != NULL && !options->wants_key(options->visit_context, key)) {
+        rdb_skip_begin(&reader->skip, number);
+        reader->state = READER_SKIP;
+        return RDB_OK;
+    }
     rdb_decoder_begin(&reader->decoder, codec, keyspace_value_rules(reader->options.keyspace));
     reader->state = READER_VALUE;
     return RDB_OK;
@@ -535,6 +547,8 @@ static enum rdb_token put_key(struct snapshot_reader *reader, struct rdb_cursor 
     if (reader->frequency >= 0)
         keyspace_set_frequency(keyspace, entry, (uint8_t)reader->frequency, access.wall_ms);
     reader->result.keys_loaded++;
+    if (reader->options.has_put != NULL)
+        reader->options.has_put(reader->options.visit_context, reader->db, entry);
     return RDB_OK;
 }
 
@@ -564,6 +578,13 @@ static enum rdb_token step_value(struct snapshot_reader *reader, struct rdb_curs
     enum rdb_token token = reader->decoder.codec->step(&reader->decoder, cursor);
     if (token != RDB_OK || !reader->decoder.is_done) return token;
     return finish_key(reader, cursor);
+}
+
+static enum rdb_token step_skip(struct snapshot_reader *reader, struct rdb_cursor *cursor)
+{
+    enum rdb_token token = rdb_skip_step(&reader->skip, cursor);
+    if (token == RDB_OK && rdb_skip_is_done(&reader->skip)) tell_record(reader, cursor);
+    return token;
 }
 
 static enum snapshot_part part_of(uint8_t opcode)
@@ -619,6 +640,7 @@ static enum rdb_token reader_step(struct snapshot_reader *reader, struct rdb_cur
     case READER_HEADER: return step_header(reader, cursor);
     case READER_OPCODE: return step_opcode(reader, cursor);
     case READER_VALUE: reader->part = SNAPSHOT_VALUE; return step_value(reader, cursor);
+    case READER_SKIP: reader->part = SNAPSHOT_VALUE; return step_skip(reader, cursor);
     case READER_MODULE:
         if (reader->module_has_key) reader->part = SNAPSHOT_VALUE;
         return step_module(reader, cursor);

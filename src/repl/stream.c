@@ -3,6 +3,7 @@
 
 #include "base/ensure.h"
 #include "base/number.h"
+#include "base/restore_mark.h"
 
 #define INPUT_KEEP_MAX     (256 * KIB) /* memory kept while nothing waits */
 #define INPUT_COMPACT_FROM (64 * KIB)  /* applied bytes that are worth moving the rest for */
@@ -130,7 +131,8 @@ void stream_done(struct stream *stream)
     const struct bytes *argv = stream->request.argv;
     bool sets_slot = stream->request.argc > 1 && bytes_is_word(argv[0], "cluster") &&
                      bytes_is_word(argv[1], "setslot");
-    pass_item(stream, !sets_slot && !changes_no_data(argv[0]));
+    bool is_mark = restore_mark_is_record(argv, stream->request.argc);
+    pass_item(stream, is_mark || (!sets_slot && !changes_no_data(argv[0])));
 }
 
 /* Behind MULTI: is EXEC there? Remembers how far it looked. */
@@ -191,6 +193,8 @@ static enum stream_item take_own(struct stream *stream, bool *is_own)
     struct bytes name = request->argv[0];
     *is_own = true;
     if (bytes_is_word(name, "ping")) {
+        *is_own = !restore_mark_is_record(request->argv, request->argc);
+        if (!*is_own) return STREAM_COMMAND;
         if (request->argc == 2) take_epoch(stream, request->argv[1]);
         stream_done(stream);
         return STREAM_NONE;

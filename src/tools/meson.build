@@ -25,6 +25,13 @@ backup_format_lib = static_library('eir_backup_format',
 backup_format_dep = declare_dependency(link_with: backup_format_lib, include_directories: src_inc,
   dependencies: [cluster_plan_dep, base_dep])
 
+# What restore and verify need beyond those formats.
+backup_read_lib = static_library('eir_backup_read',
+  files('backup/nodes_json.c', 'backup/survey.c'),
+  include_directories: src_inc, dependencies: [backup_format_dep, persist_dep])
+backup_read_dep = declare_dependency(link_with: backup_read_lib, include_directories: src_inc,
+  dependencies: [backup_format_dep, persist_dep])
+
 # The parsers of the tools' input, for unit tests and a fuzzer.
 tool_input_lib = static_library('eir_tool_input',
   files('cli/requests.c', 'client/context.c', 'common/uri.c'),
@@ -89,15 +96,19 @@ if edit_dep.found()
       'cluster/replicas.c',
       'cluster/report.c',
       'cluster/reshard.c',
+      'cluster/restore.c',
       'cluster/scale.c',
       'cluster/server.c',
       'cluster/shape.c',
+      'cluster/source.c',
       'cluster/subcommands.c',
+      'cluster/targets.c',
+      'cluster/verify.c',
       'cluster/view.c',
       'common/json.c',
     ),
     include_directories: src_inc,
-    dependencies: [backup_format_dep, cluster_plan_dep, tool_input_dep, resp_dep, os_dep, base_dep,
+    dependencies: [backup_read_dep, cluster_plan_dep, tool_input_dep, resp_dep, os_dep, base_dep,
       edit_dep],
     install: true)
 endif

@@ -7,9 +7,16 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static enum err load(struct bytes bytes, size_t step, struct keyspace *into, uint64_t *keys)
+static bool wants_no_key(void *context, struct bytes key)
+{
+    return false;
+}
+
+static enum err load(struct bytes bytes, size_t step, struct keyspace *into, uint64_t *keys,
+                     bool skips)
 {
     struct snapshot_reader_options options = { .keyspace = into,
+                                               .wants_key = skips ? wants_no_key : NULL,
                                                .wall_ms = 1900000000000,
                                                .is_relaxed = true,
                                                .ignores_checksum = true,
@@ -72,7 +79,7 @@ static void round_trip(struct keyspace *keyspace, uint64_t keys)
     ensure(err == ERR_NONE);
     struct keyspace *again = keyspace_new();
     uint64_t keys_again;
-    err = load(buffer_bytes(&sink.buffer), SIZE_MAX / 2, again, &keys_again);
+    err = load(buffer_bytes(&sink.buffer), SIZE_MAX / 2, again, &keys_again, false);
     ensure(err == ERR_NONE);
     ensure(keys_again == keys);
     keyspace_destroy(again);
@@ -98,11 +105,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct keyspace *pieces = keyspace_new();
     uint64_t keys_whole;
     uint64_t keys_pieces;
-    enum err err_whole = load(bytes, SIZE_MAX / 2, whole, &keys_whole);
-    enum err err_pieces = load(bytes, (size_t)data[0] + 1, pieces, &keys_pieces);
+    enum err err_whole = load(bytes, SIZE_MAX / 2, whole, &keys_whole, false);
+    enum err err_pieces = load(bytes, (size_t)data[0] + 1, pieces, &keys_pieces, false);
     ensure(err_whole == err_pieces);
     ensure(keys_whole == keys_pieces);
     if (err_whole == ERR_NONE) round_trip(whole, keys_whole);
+    /* Stepping over the values finds the end of whatever can be loaded. */
+    enum err err_skipped = load(bytes, (size_t)data[0] + 1, pieces, &keys_pieces, true);
+    ensure(err_whole != ERR_NONE || err_skipped == ERR_NONE);
     keyspace_destroy(whole);
     keyspace_destroy(pieces);
     restore(bytes);

@@ -7,6 +7,7 @@ fuzz_harnesses = [
   ['aof', [persist_dep, test_lib_dep]],
   ['aof_manifest', persist_dep],
   ['backup_manifest', backup_format_dep],
+  ['backup_read', backup_read_dep, '5000'],
   ['backup_stream', backup_format_dep],
   ['bus', node_dep],
   ['cjson', interpreter_dep],

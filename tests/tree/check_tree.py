@@ -35,6 +35,7 @@ LAYERS: dict[str, list[str]] = {
     "server": ["admin", "node", "config", "os", "base"],
     "main": ["server", "admin", "node", "config", "os", "base"],
     "tools": ["resp", "os", "base"],
+    "tools/backup": ["persist", "keyspace", "types", "resp", "os", "base"],
     "tools/check": ["persist", "cluster", "keyspace", "types", "resp", "os", "base"],
     "tools/reference": ["config", "base"],
 }
@@ -42,9 +43,8 @@ LAYERS: dict[str, list[str]] = {
 # The sub-directories of a directory, from the bottom up: a file may use its own and those before
 # it. "" is the directory itself. Names in one tuple are one layer, and may use each other.
 SUBLAYERS: dict[str, list] = {
-    "node": ["core", "snapshot", "backup",
-             "aof", "auth", "repl", "bus", "migrate", "clients", "share",
-             ""],
+    "node": ["core", "snapshot", "backup", "aof", "auth", "repl", "bus", "migrate", "restore",
+             "clients", "share", ""],
     "cluster": ["codec", "consensus", "planner", "state", "liveness", "gossip", "election",
                 "group", "placement", ""],
     "persist": ["", "aof"],

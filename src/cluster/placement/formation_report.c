@@ -243,7 +243,8 @@ static void print_reason(const struct cluster *cluster, struct report *report)
         text = "This node was reset and stays out of the cluster until CLUSTER MEET";
     else if (formation->exclusion == EXCLUSION_DATA)
         text = "This node has keys or data files, so it takes no part in forming a cluster and "
-               "becomes no replica: start it with an empty directory";
+               "becomes no replica: start it with an empty directory. To bring a backup back, run "
+               "'eir-cli --cluster restore' once the empty cluster has formed";
     else if (formation->exclusion == EXCLUSION_PAST)
         text = "This node has epochs but knows no owner of slots, so it takes no part in forming "
                "a cluster: start it without nodes.conf";

@@ -11,6 +11,13 @@
 
 static void ping(struct call *call)
 {
+    if (session_is_stream(call->session) && restore_mark_is_record(call->argv, call->argc)) {
+        struct restore_mark mark =
+            restore_mark_parse(bytes_from(call_arg(call, 1), strlen(RESTORE_MARK_PREFIX)));
+        engine_set_restore_mark(call->engine, &mark);
+        keyspace_dirty_add(call->keyspace, 1);
+        call_propagate_nothing(call);
+    }
     if (call->argc > 2) {
         reply_wrong_arity(call);
         return;

@@ -144,6 +144,14 @@ void engine_send_waiting_away(struct engine *engine)
     LIST_EACH(&engine->sessions, struct session, session, link) send_away(engine, session);
 }
 
+void blocking_refuse_all(struct engine *engine, const char *error)
+{
+    LIST_EACH(&engine->waiting.waiters, struct waiter, waiter, link)
+    {
+        session_refuse_blocked(engine, waiter->session, error);
+    }
+}
+
 void blocking_permit_changed(struct engine *engine)
 {
     bool is_demoted = engine->permit.is_replica && !engine->waiting.was_replica;

@@ -44,5 +44,7 @@ void session_refuse_blocked(struct engine *engine, struct session *session, cons
 void blocking_serve(struct engine *engine);
 /* Role or slots changed: who waits for what will not come here is told so. */
 void blocking_permit_changed(struct engine *engine);
+/* Everybody who waits for keys gets this error. */
+void blocking_refuse_all(struct engine *engine, const char *error);
 
 #endif

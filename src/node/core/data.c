@@ -86,6 +86,7 @@ void data_flush(struct node *node)
     struct access access = data_access(node, NULL);
     keyspace_flush_all(node->keyspace, &access);
     scripts_drop_libraries(node->scripts);
+    engine_set_restore_mark(node->engine, &(struct restore_mark){ 0 });
     engine_keys_replaced(node->engine);
     data_sweep(node);
 }

@@ -63,7 +63,7 @@ void slot_jobs_fini(struct slot_jobs *jobs)
     LIST_EACH(&jobs->all, struct slot_job, job, link) job_destroy(job);
 }
 
-const char *slot_jobs_refusal(const struct node *node)
+const char *slot_jobs_why_unsettled(const struct node *node)
 {
     if (node_is_replica(node)) return "ERR Slot migration can only be used on primary nodes.";
     if (node->config->cluster_voter_only) return "ERR A witness holds no slots";
@@ -77,6 +77,12 @@ const char *slot_jobs_refusal(const struct node *node)
         if (view.state != SLOT_STABLE) return "ERR Slots are being manually imported";
     }
     return NULL;
+}
+
+const char *slot_jobs_refusal(const struct node *node)
+{
+    if (restore_mark_is_closed(&engine_permit(node->engine)->restore_mark)) return RESTORING_TEXT;
+    return slot_jobs_why_unsettled(node);
 }
 
 struct slot_job *slot_jobs_with_slot(const struct list *running, unsigned slot)

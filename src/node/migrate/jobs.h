@@ -100,6 +100,8 @@ static inline bool slot_jobs_run(const struct slot_jobs *jobs)
 }
 /* The error that says why this node can be neither source nor target now; NULL: it can. */
 const char *slot_jobs_refusal(const struct node *node);
+/* The same, but a restore is no reason. */
+const char *slot_jobs_why_unsettled(const struct node *node);
 /* In `exports` or `imports`; NULL: none. */
 struct slot_job *slot_jobs_with_slot(const struct list *running, unsigned slot);
 struct slot_job *slot_jobs_in_state(const struct list *running, enum slot_job_state state);

@@ -87,6 +87,12 @@ static void run_sync(struct call *call)
 {
     struct node *node = node_of(call);
     if (call->session->kind == SESSION_REPLICA) return;
+    /* Backup tools send SYNC, and would replace a good backup by a part of one. Replicas send
+     * PSYNC. */
+    if (restore_mark_is_closed(&engine_permit(node->engine)->restore_mark)) {
+        reply_error(call, RESTORING_TEXT);
+        return;
+    }
     if (!may_serve_psync(node, call)) return;
     struct follower *follower = feed_follower(node, call->session);
     if (primary_sync(node->primary, follower, call->now_ms, node->repl_effects) == PSYNC_TAKEN)

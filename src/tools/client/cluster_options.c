@@ -39,6 +39,8 @@ static const struct option_row rows[] = {
     { "--cluster-threshold", OPTION_NUMBER, FIELD(threshold), 0, 0 },
     { "--cluster-weight", OPTION_WEIGHTS, 0, 0, 0 },
     { "--cluster-replace", OPTION_FLAG, FIELD(replaces), 0, 0 },
+    { "--cluster-flush", OPTION_TEXT, FIELD(flush), 0, 0 },
+    { "--cluster-abort", OPTION_FLAG, FIELD(aborts), 0, 0 },
     { "--cluster-copy", OPTION_FLAG, FIELD(copies), 0, 0 },
     { "--cluster-simulate", OPTION_FLAG, FIELD(simulates), 0, 0 },
     { "--cluster-replica", OPTION_FLAG, FIELD(is_replica), 0, 0 },

@@ -23,6 +23,8 @@ struct cluster_options {
     const char *from_password;
     const char *to;
     const char *primary_id;
+    const char *flush;
+    bool aborts;
     bool asks_from_password;
     bool says_yes;
     bool replaces;

@@ -28,5 +28,7 @@ int subcommand_call(struct cluster_run *run);
 int subcommand_set_timeout(struct cluster_run *run);
 int subcommand_import(struct cluster_run *run);
 int subcommand_backup(struct cluster_run *run);
+int subcommand_verify(struct cluster_run *run);
+int subcommand_restore(struct cluster_run *run);
 
 #endif

@@ -69,6 +69,11 @@ static const struct subcommand_row rows[] = {
       "--cluster-replace\n" },
     { "backup", subcommand_backup, 2, 2, false, "host:port directory (- for a tar stream)",
       "--cluster-with-users\n" },
+    { "verify", subcommand_verify, 1, 1, false, "<directory, RDB file, or - for a pipe>", "" },
+    { "restore", subcommand_restore, 1, 2, false, "host:port <directory, RDB file, or ->",
+      "--cluster-flush <id of the cluster whose keys are to be deleted>\n"
+      "--cluster-abort\n"
+      "--cluster-timeout <milliseconds to wait for replicas and AOFs>\n" },
     { "help", NULL, 0, ANY, false, "", "" },
 };
 /* clang-format on */
@@ -93,7 +98,7 @@ static bool read_node(struct cluster_run *run, const struct subcommand_row *row)
 {
     const struct cluster_options *options = run->options;
     int64_t port;
-    if (row->run == subcommand_create) return true;
+    if (row->run == subcommand_create || row->run == subcommand_verify) return true;
     if (address_read(bytes_text(options->words[0]), run->host, &run->port) &&
         (options->word_count == 1 || !row->takes_port))
         return true;

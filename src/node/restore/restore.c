@@ -1,0 +1,383 @@
+/* LOADBACKUP: one primary's share of a restore.
+ *
+ *   CLOSE run slots [FORCE]   clients get LOADING from now on; answers the number of keys
+ *   PART n slots              part n begins; slots are a bitmap of 2,048 bytes
+ *   DATA n bytes              parts may be interleaved
+ *   END n
+ *   SEAL digest               the shard has all its keys
+ *   OPEN run
+ *   CANCEL                    opens a shard that holds nothing of a backup
+ *
+ * From CLOSE to SEAL or CANCEL the restore belongs to one connection, which alone may read and
+ * write keys. It loses that right to the next CLOSE, and when the node loses its role or a slot.
+ * Nothing is ever resumed: the next run closes again, flushes, and starts over. */
+#include "node/restore/restore.h"
+
+#include "base/memory.h"
+#include "cluster/view.h"
+#include "node/core/commit.h"
+#include "node/core/events.h"
+#include "node/core/state.h"
+#include "node/migrate/migrate.h"
+#include "node/restore/part.h"
+#include "persist/snapshot.h"
+#include "repl/backlog.h"
+#include "repl/primary.h"
+
+#define PARTS_MAX SLOT_COUNT /* one for each shard */
+
+struct restore {
+    struct restore_part **parts; /* owned; PARTS_MAX of them, or NULL */
+    size_t part_count;           /* that have not ended */
+    struct slot_set slots;       /* that the node had at CLOSE */
+    struct restore_mark before;  /* the mark that CLOSE replaced */
+    bool has_loaded;             /* a part has begun since */
+
+    struct restore_mark placed; /* the last mark whose place in the stream is known */
+    int64_t offset;             /* at or behind that place */
+};
+
+static struct restore *restore_of(const struct node *node)
+{
+    return service_state(node, &restore_service);
+}
+
+static const struct restore_mark *mark_of(const struct node *node)
+{
+    return &engine_permit(node->engine)->restore_mark;
+}
+
+static void drop_parts(struct node *node)
+{
+    struct restore *restore = restore_of(node);
+    for (size_t i = 0; restore->parts != NULL && i < PARTS_MAX; i++)
+        restore_part_destroy(restore->parts[i]);
+    memory_free(restore->parts);
+    restore->parts = NULL;
+    restore->part_count = 0;
+}
+
+static void end_session(struct node *node)
+{
+    engine_permit(node->engine)->restorer_id = 0;
+    drop_parts(node);
+}
+
+static void set_mark(struct call *call, struct restore_mark mark)
+{
+    char word[RESTORE_MARK_TEXT_MAX];
+    end_session(node_of(call));
+    engine_set_restore_mark(call->engine, &mark);
+    keyspace_dirty_add(call->keyspace, 1);
+    call_propagate_in(call, -1, 2,
+                      (struct bytes[]){ BYTES("PING"), restore_mark_word(&mark, word) });
+}
+
+/* ---- arguments and conditions ---- */
+
+static bool read_number(struct call *call, int64_t most, int64_t *number)
+{
+    if (!call_integer(call, 2, number)) return false;
+    if (*number >= 0 && *number <= most) return true;
+    reply_error(call, "ERR value is out of range");
+    return false;
+}
+
+static bool read_slots(struct call *call, struct slot_set *slots)
+{
+    if (call_arg(call, 3).size != sizeof(slots->bits)) {
+        reply_error(call, "ERR The slots must be a bitmap of 2048 bytes");
+        return false;
+    }
+    memcpy(slots->bits, call_arg(call, 3).data, sizeof(slots->bits));
+    return true;
+}
+
+/* Answers an error unless the node has exactly these slots, and none of them is moving. */
+static bool has_slots(struct call *call, const struct slot_set *slots)
+{
+    const struct node *node = node_of(call);
+    if (node->cluster == NULL) return true;
+    const char *error = slot_jobs_why_unsettled(node);
+    if (error == NULL &&
+        (slot_jobs_run(&node->migrations->jobs) || node->migrations->planned != NULL))
+        error = "ERR Slots are being migrated";
+    if (error == NULL && memcmp(slots, cluster_peer_slots(node->cluster, 0), sizeof(*slots)) != 0)
+        error = "ERR The slots of this node have changed";
+    if (error != NULL) reply_error(call, error);
+    return error == NULL;
+}
+
+static uint64_t count_keys(const struct keyspace *keyspace)
+{
+    uint64_t count = 0;
+    for (uint32_t db = 0; db < keyspace_database_count(keyspace); db++)
+        count += keyspace_count(keyspace, db);
+    return count;
+}
+
+/* ---- subcommands; false: the connection may not go on with this restore ---- */
+
+static bool run_close(struct call *call, struct restore *restore)
+{
+    struct restore_mark mark = { .stage = RESTORE_LOADING };
+    const struct restore_mark *present = mark_of(node_of(call));
+    struct slot_set slots;
+    bool is_forced = call->argc == 5 && call_arg_is(call, 4, "force");
+    if (call->argc != 4u + is_forced) {
+        reply_syntax_error(call);
+        return false;
+    }
+    if (!read_number(call, INT64_MAX, &mark.run) || !read_slots(call, &slots)) return false;
+    if (!has_slots(call, &slots)) return false;
+    uint64_t key_count = count_keys(call->keyspace);
+    if (key_count > 0 && !is_forced && !restore_mark_is_closed(present)) {
+        reply_error(call, "ERR This node has keys");
+        return false;
+    }
+    restore->before = *present;
+    restore->slots = slots;
+    restore->has_loaded = false;
+    set_mark(call, mark);
+    engine_permit(call->engine)->restorer_id = call->session->id;
+    reply_integer(call, (int64_t)key_count);
+    return true;
+}
+
+static bool run_part(struct call *call, struct restore *restore)
+{
+    int64_t index;
+    struct slot_set slots;
+    if (!read_number(call, PARTS_MAX - 1, &index) || !read_slots(call, &slots)) return false;
+    const char *error = NULL;
+    if (!restore->has_loaded && count_keys(call->keyspace) > 0) error = "ERR This node has keys";
+    if (restore->parts != NULL && restore->parts[index] != NULL) error = "ERR This part has begun";
+    for (size_t i = 0; i < sizeof(slots.bits); i++)
+        if (slots.bits[i] & ~restore->slots.bits[i]) error = "ERR This node lacks one of the slots";
+    if (error != NULL) {
+        reply_error(call, error);
+        return false;
+    }
+    if (restore->parts == NULL)
+        restore->parts = memory_alloc_zero(PARTS_MAX * sizeof(struct restore_part *));
+    restore->parts[index] = restore_part_create(node_of(call), &slots);
+    restore->part_count++;
+    restore->has_loaded = true;
+    reply_ok(call);
+    return true;
+}
+
+static struct restore_part **find_part(struct call *call, struct restore *restore)
+{
+    int64_t index;
+    if (!read_number(call, PARTS_MAX - 1, &index)) return NULL;
+    if (restore->parts != NULL && restore->parts[index] != NULL) return &restore->parts[index];
+    reply_error(call, "ERR No such part");
+    return NULL;
+}
+
+/* A closed node evicts nothing, and must not be opened only to evict what it has just loaded. */
+static bool has_room(struct call *call)
+{
+    size_t limit = engine_settings(call->engine)->memory_max;
+    if (limit == 0 || memory_lasting() <= limit) return true;
+    reply_error(call, "OOM The backup does not fit into 'maxmemory'");
+    return false;
+}
+
+static bool run_data(struct call *call, struct restore *restore)
+{
+    call_hide(call, 3);
+    struct restore_part **part = find_part(call, restore);
+    return part != NULL && has_room(call) && restore_part_feed(*part, call, call_arg(call, 3));
+}
+
+static bool run_end(struct call *call, struct restore *restore)
+{
+    struct restore_part **part = find_part(call, restore);
+    if (part == NULL || !has_room(call) || !restore_part_end(*part, call)) return false;
+    restore_part_destroy(*part);
+    *part = NULL;
+    restore->part_count--;
+    return true;
+}
+
+static bool run_seal(struct call *call, struct restore *restore)
+{
+    struct restore_mark mark = { .stage = RESTORE_LOADED, .run = mark_of(node_of(call))->run };
+    if (!read_number(call, INT64_MAX, &mark.digest) || !has_slots(call, &restore->slots))
+        return false;
+    if (restore->part_count > 0 || (!restore->has_loaded && count_keys(call->keyspace) > 0)) {
+        reply_error(call, "ERR The backup is not loaded");
+        return false;
+    }
+    set_mark(call, mark);
+    reply_ok(call);
+    return true;
+}
+
+static bool run_open(struct call *call, struct restore *restore)
+{
+    struct restore_mark mark = *mark_of(node_of(call));
+    int64_t run;
+    if (!read_number(call, INT64_MAX, &run)) return false;
+    if (mark.stage < RESTORE_LOADED || mark.run != run) {
+        reply_error(call, "ERR This node does not have all keys of that restore");
+        return false;
+    }
+    mark.stage = RESTORE_OPEN;
+    set_mark(call, mark);
+    reply_ok(call);
+    return true;
+}
+
+static bool run_cancel(struct call *call, struct restore *restore)
+{
+    bool is_empty = count_keys(call->keyspace) == 0;
+    if (!is_empty && (restore->has_loaded || restore_mark_is_closed(&restore->before))) {
+        reply_error(call, "ERR This node has keys of an unfinished restore");
+        return false;
+    }
+    set_mark(call, is_empty ? (struct restore_mark){ 0 } : restore->before);
+    reply_ok(call);
+    return true;
+}
+
+static const struct subcommand {
+    const char *name;
+    bool (*run)(struct call *call, struct restore *restore);
+    uint32_t argc_min, argc_max;
+    bool is_for_restorer;
+} subcommands[] = {
+    { "close", run_close, 4, 5, false },  { "part", run_part, 4, 4, true },
+    { "data", run_data, 4, 4, true },     { "end", run_end, 3, 3, true },
+    { "seal", run_seal, 3, 3, true },     { "open", run_open, 3, 3, false },
+    { "cancel", run_cancel, 2, 2, true },
+};
+
+static void run_loadbackup(struct call *call)
+{
+    struct node *node = node_of(call);
+    const struct subcommand *row = NULL;
+    for (size_t i = 0; i < COUNT_OF(subcommands); i++)
+        if (call_arg_is(call, 1, subcommands[i].name)) row = &subcommands[i];
+    bool is_restorer = engine_permit(node->engine)->restorer_id == call->session->id;
+    call_propagate_nothing(call);
+    if (row == NULL || call->argc < row->argc_min || call->argc > row->argc_max)
+        reply_syntax_error(call);
+    else if (node_is_loading(node))
+        reply_error(call, "LOADING Valkey is loading the dataset in memory");
+    else if (node_is_replica(node) || call->session->kind != SESSION_CLIENT)
+        reply_error(call, "ERR Only a client of a primary can restore a backup");
+    else if (row->is_for_restorer && !is_restorer)
+        reply_error(call, "ERR This connection has no restore in progress");
+    else if (!row->run(call, restore_of(node)) && is_restorer)
+        end_session(node);
+}
+
+/* clang-format off */
+const struct command restore_row = {
+    .name = "loadbackup", .run = run_loadbackup, .arity = -2,
+    .flags = CMD_WRITE | CMD_ADMIN | CMD_NO_SCRIPT | CMD_NO_MULTI | CMD_LOADING,
+    .databases = DATABASES_ALL, .group = GROUP_SERVER, .doc_flags = DOC_SYSTEM,
+    .args = "step [argument...]", .since = "9.1.0",
+    .complexity = "O(N) where N is the size of the arguments",
+    .summary = "An internal command with which eir-cli restores a backup.",
+};
+/* clang-format on */
+
+/* ---- the copies of the mark ---- */
+
+struct lag_search {
+    int64_t offset;
+    bool is_found;
+};
+
+/* A replica without an AOF reports no synced offset. */
+static void find_lag(void *context, const struct follower_view *replica)
+{
+    struct lag_search *search = context;
+    search->is_found |= !commit_replica_has(replica, search->offset) ||
+                        (replica->durable_offset > 0 && replica->durable_offset < search->offset);
+}
+
+const char *restore_waits_for(const struct node *node)
+{
+    const struct restore *restore = restore_of(node);
+    if (!restore_mark_equal(&restore->placed, mark_of(node))) return "aof";
+    if (restore->placed.stage == RESTORE_NONE) return "none";
+    struct commit_goal goal = { .offset = restore->offset, .needs_local_sync = true };
+    if (node->config->appendonly && !commit_is_reached(node, &goal)) return "aof";
+    struct lag_search search = { .offset = restore->offset };
+    primary_each(node->primary, node->clock.now_ms, find_lag, &search);
+    if (node->cluster != NULL && commit_find_lagging_successor(node, restore->offset) != NULL)
+        search.is_found = true;
+    return search.is_found ? "replica" : "none";
+}
+
+/* Replicas do this too: under `appendfsync no` they would never report the mark as synced. */
+static void place_mark(struct node *node)
+{
+    struct restore *restore = restore_of(node);
+    const struct restore_mark *mark = mark_of(node);
+    int64_t offset = backlog_lineage(node->backlog)->offset;
+    if (restore_mark_equal(&restore->placed, mark) && restore->offset <= offset) return;
+    if (!node->has_begun) return;
+    if (restore_mark_is_closed(mark) != restore_mark_is_closed(&restore->placed))
+        node_emit(node, restore_mark_is_closed(mark) ? EVENT_RESTORE_CLOSED : EVENT_RESTORE_OPENED);
+    restore->placed = *mark;
+    restore->offset = offset;
+    if (mark->stage == RESTORE_NONE) return;
+    commit_request_copies(node);
+    if (node->config->appendonly) commit_request_sync(node);
+}
+
+/* ---- the service ---- */
+
+static void restore_cron(struct node *node)
+{
+    uint64_t id = engine_permit(node->engine)->restorer_id;
+    if (id == 0 || engine_session_find(node->engine, id) == NULL) end_session(node);
+}
+
+static void restore_role_changed(struct node *node)
+{
+    if (node_is_replica(node)) end_session(node);
+}
+
+static void restore_slot_lost(struct node *node, unsigned slot)
+{
+    end_session(node);
+}
+
+/* The planner leaves a node alone that reports an export. */
+static void restore_add_facts(const struct node *node, struct cluster_facts *facts,
+                              const struct cluster_facts *told)
+{
+    facts->exports_slots |= restore_mark_is_closed(mark_of(node)) && !node_is_replica(node);
+}
+
+static void restore_write_aux(const struct node *node, struct snapshot_options *options,
+                              bool is_streamed)
+{
+    options->restore_mark = *mark_of(node);
+}
+
+static void restore_read_aux(struct node *node, const struct snapshot_result *result,
+                             bool is_full_sync)
+{
+    engine_set_restore_mark(node->engine, &result->restore_mark);
+}
+
+const struct service restore_service = {
+    .name = "restore",
+    .size = sizeof(struct restore),
+    .destroy = drop_parts,
+    .turn[PHASE_CRON] = restore_cron,
+    .turn[PHASE_AFTER_CLIENTS] = place_mark,
+    .role_changed = restore_role_changed,
+    .slot_lost = restore_slot_lost,
+    .add_facts = restore_add_facts,
+    .write_aux = restore_write_aux,
+    .read_aux = restore_read_aux,
+};

@@ -1,0 +1,17 @@
+/* Restoring a backup into this node: the command LOADBACKUP, which `eir-cli --cluster restore`
+ * sends to every primary. */
+#ifndef EIR_NODE_RESTORE_RESTORE_H
+#define EIR_NODE_RESTORE_RESTORE_H
+
+#include "engine/command.h"
+
+struct node;
+
+/* Which copy lacks the restore mark, and so perhaps the keys before it: "aof" (this node's),
+ * "replica", or "none". */
+const char *restore_waits_for(const struct node *node);
+
+extern const struct command restore_row;
+extern const struct service restore_service;
+
+#endif

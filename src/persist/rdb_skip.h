@@ -1,0 +1,26 @@
+/* Stepping over a value in constant memory: only its lengths are read. */
+#ifndef EIR_PERSIST_RDB_SKIP_H
+#define EIR_PERSIST_RDB_SKIP_H
+
+#include "persist/internal.h"
+
+#define RDB_SKIP_DEPTH 3 /* a stream's groups, their consumers, and their pending ids */
+
+struct rdb_skip {
+    const char *layout; /* what is still to come */
+    uint64_t left;      /* bytes of a string that is being passed */
+    uint64_t size;      /* of the strings so far, uncompressed */
+    unsigned depth;
+    struct {
+        const char *start;
+        uint64_t count;
+    } loops[RDB_SKIP_DEPTH];
+};
+
+/* The type must have a codec with a step. */
+void rdb_skip_begin(struct rdb_skip *skip, uint8_t type);
+/* Takes one token, or as much of a string as there is. */
+enum rdb_token rdb_skip_step(struct rdb_skip *skip, struct rdb_cursor *cursor);
+bool rdb_skip_is_done(const struct rdb_skip *skip);
+
+#endif

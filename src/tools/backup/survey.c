@@ -1,0 +1,155 @@
+/* The survey of a backup, by the server's own RDB reader. */
+#include "tools/backup/survey.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include "persist/snapshot.h"
+#include <stdio.h>
+
+#define KEY_OVERHEAD       18 /* bytes that a small key takes beyond key and value */
+#define LIBRARIES_MAX      10000
+#define LIBRARIES_SIZE_MAX (64 * MIB)
+
+struct survey *survey_create(const struct backup_manifest *manifest, time_ms wall_ms)
+{
+    struct survey *survey = memory_alloc_zero(sizeof(*survey));
+    survey->keyspace = keyspace_create(
+        &(struct keyspace_options){ .database_count = 1, .values = value_rules_preset });
+    survey->wall_ms = wall_ms;
+    survey->part_count = manifest->part_count;
+    survey->parts = memory_alloc_zero(manifest->part_count * sizeof(*survey->parts));
+    for (size_t i = 0; i < manifest->part_count; i++)
+        survey->parts[i] =
+            (struct part_survey){ .survey = survey, .slots = &manifest->parts[i].slots };
+    return survey;
+}
+
+void survey_destroy(struct survey *survey)
+{
+    if (survey == NULL) return;
+    for (size_t i = 0; i < survey->part_count; i++)
+        snapshot_reader_destroy(survey->parts[i].reader);
+    for (size_t i = 0; i < survey->library_count; i++) buffer_fini(&survey->libraries[i]);
+    memory_free(survey->libraries);
+    memory_free(survey->parts);
+    keyspace_destroy(survey->keyspace);
+    memory_free(survey);
+}
+
+static void fail(struct survey *survey, const char *why)
+{
+    if (survey->why[0] == '\0') snprintf(survey->why, sizeof(survey->why), "%s", why);
+}
+
+struct bytes survey_library_name(struct bytes code)
+{
+    struct bytes line = BYTES_EMPTY, word;
+    if (code.size > 0) bytes_next_part(&code, '\n', &line);
+    while (line.size > 0 && bytes_next_part(&line, ' ', &word))
+        if (word.size > 5 && bytes_is_word(bytes_of(word.data, 5), "name="))
+            return bytes_from(word, 5);
+    return BYTES_EMPTY;
+}
+
+static void see_library(struct survey *survey, struct bytes code)
+{
+    struct bytes name = survey_library_name(code);
+    for (size_t i = 0; i < survey->library_count; i++) {
+        struct bytes other = buffer_bytes(&survey->libraries[i]);
+        if (!bytes_equal(name, survey_library_name(other))) continue;
+        survey->conflict_count += !bytes_equal(code, other);
+        return;
+    }
+    if (survey->library_count == LIBRARIES_MAX ||
+        code.size > LIBRARIES_SIZE_MAX - survey->library_bytes) {
+        fail(survey, "more than 10,000 function libraries, or more than 64 MB of them");
+        return;
+    }
+    survey->libraries =
+        memory_realloc(survey->libraries, (survey->library_count + 1) * sizeof(struct buffer));
+    survey->libraries[survey->library_count] = (struct buffer){ 0 };
+    buffer_append(&survey->libraries[survey->library_count++], code);
+    survey->library_bytes += code.size;
+}
+
+static void see_record(struct part_survey *part, const struct snapshot_record *record)
+{
+    struct survey *survey = part->survey;
+    unsigned slot = key_slot(record->key);
+    if (!slot_set_has(part->slots, slot)) {
+        survey->stray_count++;
+        return;
+    }
+    part->key_count++;
+    survey->key_count++;
+    if (record->expiry_ms != EXPIRY_NONE && record->expiry_ms <= survey->wall_ms)
+        survey->expired_count++;
+    else
+        survey->slot_bytes[slot] += KEY_OVERHEAD + record->key.size + record->skipped_size;
+}
+
+static void see(void *context, const struct snapshot_sighting *sighting)
+{
+    struct part_survey *part = context;
+    struct survey *survey = part->survey;
+    if (sighting->sight == SNAPSHOT_SEES_RECORD) see_record(part, sighting->record);
+    if (sighting->sight == SNAPSHOT_SEES_LIBRARY) see_library(survey, sighting->value);
+    if (sighting->sight == SNAPSHOT_SEES_OBSTACLE) fail(survey, sighting->why);
+    if (sighting->sight == SNAPSHOT_SEES_DATABASE)
+        survey->last_database = MAX(survey->last_database, sighting->number);
+}
+
+static void see_nothing(void *context, const struct snapshot_sighting *sighting)
+{
+}
+
+static bool wants_no_key(void *context, struct bytes key)
+{
+    return false;
+}
+
+static void begin_part(struct part_survey *part, bool decodes)
+{
+    part->reader = snapshot_reader_create(&(struct snapshot_reader_options){
+        .keyspace = part->survey->keyspace,
+        .visit = decodes ? see_nothing : see,
+        .wants_key = decodes ? NULL : wants_no_key,
+        .visit_context = part,
+        .keeps_libraries = true,
+    });
+}
+
+void survey_begin_decoding(struct survey *survey, size_t part_index)
+{
+    ensure(part_index < survey->part_count && survey->parts[part_index].reader == NULL);
+    begin_part(&survey->parts[part_index], true);
+}
+
+bool survey_feed(struct survey *survey, size_t part_index, struct bytes bytes)
+{
+    ensure(part_index < survey->part_count);
+    struct part_survey *part = &survey->parts[part_index];
+    size_t consumed;
+    if (part->reader == NULL) begin_part(part, false);
+    if (snapshot_reader_feed(part->reader, bytes, &consumed))
+        fail(survey, snapshot_reader_error(part->reader)->reason);
+    /* Such as the commands of an AOF with a preamble, which would be lost. */
+    if (consumed < bytes.size) fail(survey, "other data follow the end of the snapshot");
+    return survey->why[0] == '\0';
+}
+
+bool survey_end(struct survey *survey, size_t part_index)
+{
+    ensure(part_index < survey->part_count);
+    struct part_survey *part = &survey->parts[part_index];
+    if (part->reader == NULL) begin_part(part, false);
+    if (snapshot_reader_end(part->reader))
+        fail(survey, snapshot_reader_error(part->reader)->reason);
+    const struct snapshot_result *result = snapshot_reader_result(part->reader);
+    if (result->restore_mark.stage == RESTORE_LOADING)
+        fail(survey, "it was taken during a restore, and may have only some of the keys");
+    part->has_checksum = result->has_checksum;
+    snapshot_reader_destroy(part->reader);
+    part->reader = NULL;
+    return survey->why[0] == '\0';
+}

@@ -1,0 +1,49 @@
+/* Checking the snapshots of a backup, and counting what they hold.
+ *
+ * Values are stepped over, so memory does not grow with them: a checksum vouches for their
+ * content. */
+#ifndef EIR_TOOLS_BACKUP_SURVEY_H
+#define EIR_TOOLS_BACKUP_SURVEY_H
+
+#include "tools/backup/manifest.h"
+
+struct survey;
+
+struct part_survey {
+    struct survey *survey;
+    struct snapshot_reader *reader; /* owned; NULL before the first byte and after the end */
+    const struct slot_set *slots;   /* borrowed */
+    uint64_t key_count;             /* in those slots, expired or not */
+    bool has_checksum;              /* the file's own */
+};
+
+struct survey {
+    struct keyspace *keyspace; /* owned; stays empty */
+    time_ms wall_ms;
+    struct part_survey *parts; /* owned; one for each part of the manifest */
+    size_t part_count;
+    uint64_t key_count, expired_count; /* the first includes the second */
+    uint64_t stray_count;              /* keys in a part that does not name their slot */
+    uint64_t last_database;
+    /* Estimated memory of each slot's keys. It lacks the overhead of elements, so it is low. */
+    uint64_t slot_bytes[SLOT_COUNT];
+    struct buffer *libraries; /* owned; the code of each, the first one of its name */
+    size_t library_count, library_bytes;
+    size_t conflict_count; /* libraries left out for another of their name */
+    char why[320];         /* after an error; empty before */
+};
+
+/* The manifest must outlive the survey. */
+struct survey *survey_create(const struct backup_manifest *manifest, time_ms wall_ms);
+void survey_destroy(struct survey *survey); /* NULL is allowed */
+/* The next bytes of a snapshot part, and its end. False: `why` says what is wrong with it. */
+bool survey_feed(struct survey *survey, size_t part_index, struct bytes bytes);
+bool survey_end(struct survey *survey, size_t part_index);
+/* After its end, for a part without any checksum: feeding it again decodes each value, and counts
+ * nothing. */
+void survey_begin_decoding(struct survey *survey, size_t part_index);
+
+/* From the first line of its code; empty if that has none. */
+struct bytes survey_library_name(struct bytes code);
+
+#endif

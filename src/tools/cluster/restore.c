@@ -1,0 +1,446 @@
+/* The subcommand restore, a two-phase commit over the primaries:
+ *
+ *   close all, flush all, load all, seal all, wait for their copies;   open all, wait again
+ *
+ * Until the first one is opened no client has seen a key, and a later run starts over. From then on
+ * clients may have written, so a later run only opens the rest (base/restore_mark.h). */
+#include "base/number.h"
+#include "tools/cluster/targets.h"
+#include "tools/cluster/verify.h"
+#include "tools/common/json.h"
+#include <inttypes.h>
+
+/* Replicas are waited for after so many bytes, or a slow one would overflow its output buffer. */
+#define UNCONFIRMED_MAX (16 * MIB)
+
+struct restore {
+    struct cluster_run *run;
+    struct console *console;
+    struct targets targets;
+    struct source source;
+    bool flushes;
+    uint64_t loaded_count, expired_count;
+};
+
+/* ---- before anything is written ---- */
+
+static bool may_flush(struct restore *restore)
+{
+    const char *name = restore->run->options->flush;
+    const char *error = NULL;
+    if (name != NULL && strcmp(name, restore->targets.name) != 0)
+        error = "--cluster-flush names another cluster";
+    restore->flushes = name != NULL;
+    TARGETS_EACH(&restore->targets, target)
+    {
+        if (name == NULL && target->state.has_keys && !restore_mark_is_closed(&target->state.mark))
+            error = restore->targets.is_cluster ? "The cluster has keys" : "The server has keys";
+    }
+    if (error != NULL)
+        console_print(restore->console, CONSOLE_BAD,
+                      "[ERR] %s. To delete all its keys and functions, restore from a directory "
+                      "or file with --cluster-flush %s\n",
+                      error, restore->targets.name);
+    return error == NULL;
+}
+
+static bool has_databases(struct restore *restore)
+{
+    const struct backup_manifest *manifest = restore->source.manifest;
+    const struct view *view = &restore->run->view;
+    uint64_t last = restore->source.survey->last_database;
+    for (size_t i = 0; i < manifest->part_count; i++)
+        for (size_t j = 0; j < manifest->parts[i].database_count; j++)
+            last = MAX(last, manifest->parts[i].databases[j].number);
+    char number[NUMBER_TEXT_MAX];
+    number[number_print((int64_t)MIN(last, INT32_MAX), number)] = '\0';
+    for (size_t i = 0; last > 0 && i < view->count; i++) {
+        struct server *server = view->servers[i];
+        if (restore->targets.is_cluster && !server->self.is_replica &&
+            server->self.slots.count == 0)
+            continue;
+        if (server_command(server, "SELECT", number, NULL) &&
+            server_command(server, "SELECT", "0", NULL))
+            continue;
+        console_print(restore->console, CONSOLE_BAD,
+                      "[ERR] The backup has database %s, which node %s lacks. Raise '%s'.\n",
+                      number, server->address,
+                      restore->targets.is_cluster ? "cluster-databases" : "databases");
+        return false;
+    }
+    return true;
+}
+
+/* Of a pipe, only the header is known. */
+static uint64_t estimate_bytes(const struct source *source, const struct slot_set *slots)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < source->manifest->part_count; i++) {
+        const struct backup_part *part = &source->manifest->parts[i];
+        for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
+            if (!slot_set_has(&part->slots, slot) || !slot_set_has(slots, slot)) continue;
+            bytes += source->is_checked ? source->survey->slot_bytes[slot]
+                                        : part->memory_bytes / part->slots.count;
+        }
+    }
+    return bytes;
+}
+
+static bool has_memory(struct restore *restore)
+{
+    TARGETS_EACH(&restore->targets, target)
+    {
+        if (target->state.memory_max == 0 || restore->run->options->says_yes) continue;
+        uint64_t bytes =
+            target->state.memory_at_start + estimate_bytes(&restore->source, &target->slots);
+        if (bytes <= target->state.memory_max) continue;
+        char needed[NUMBER_TEXT_MAX], limit[NUMBER_TEXT_MAX];
+        number_print_human(bytes, needed);
+        number_print_human(target->state.memory_max, limit);
+        console_print(restore->console, CONSOLE_BAD,
+                      "[ERR] Node %s would need about %s, and its maxmemory is %s. Raise that, add "
+                      "shards, or try all the same with --cluster-yes.\n",
+                      target->server->address, needed, limit);
+        return false;
+    }
+    return true;
+}
+
+static bool accepts_gaps(struct restore *restore)
+{
+    if (backup_warn_of_gaps(&restore->source) || restore->run->options->says_yes) return true;
+    console_print(restore->console, CONSOLE_BAD,
+                  "[ERR] The backup is incomplete. To restore what it has, add --cluster-yes.\n");
+    return false;
+}
+
+/* ---- closing and loading ---- */
+
+/* If one refuses, nothing has been deleted yet, and the others are opened again. */
+static bool close_all(struct restore *restore)
+{
+    struct targets *targets = &restore->targets;
+    TARGETS_EACH(targets, target)
+    {
+        if (target_close(targets, target, restore->flushes)) continue;
+        for (struct target *closed = targets->items; closed < target; closed++)
+            if (!restore_mark_is_closed(&closed->state.mark))
+                target_step(targets, closed, "CANCEL", -1);
+        return false;
+    }
+    return true;
+}
+
+static bool flush_all(struct restore *restore)
+{
+    TARGETS_EACH(&restore->targets, target)
+    {
+        if (!target_flush(&restore->targets, target)) return false;
+        if (restore->flushes && !server_command(target->server, "FUNCTION", "FLUSH", NULL))
+            return false;
+    }
+    return true;
+}
+
+/* The slots that the target takes from the part; false if there are none. */
+static bool find_share(const struct backup_part *part, const struct target *target,
+                       uint8_t bits[SLOT_COUNT / 8])
+{
+    uint8_t any = 0;
+    for (size_t i = 0; i < SLOT_COUNT / 8; i++)
+        any |= bits[i] = part->slots.bits[i] & target->slots.bits[i];
+    return any != 0;
+}
+
+static bool begin_parts(struct restore *restore)
+{
+    const struct backup_manifest *manifest = restore->source.manifest;
+    for (size_t i = 0; i < manifest->part_count; i++) {
+        TARGETS_EACH(&restore->targets, target)
+        {
+            char index[NUMBER_TEXT_MAX];
+            uint8_t bits[SLOT_COUNT / 8];
+            struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("PART"),
+                                    bytes_of(index, number_print((int64_t)i, index)),
+                                    bytes_of(bits, sizeof(bits)) };
+            if (find_share(&manifest->parts[i], target, bits) &&
+                !target_send(&restore->targets, target, COUNT_OF(argv), argv))
+                return false;
+        }
+    }
+    return true;
+}
+
+static bool pace(struct restore *restore, struct target *target, size_t size)
+{
+    target->unconfirmed += size;
+    if (target->unconfirmed < UNCONFIRMED_MAX || target->state.replica_count == 0) return true;
+    target->unconfirmed = 0;
+    char count[NUMBER_TEXT_MAX];
+    struct bytes argv[] = {
+        BYTES("WAIT"), bytes_of(count, number_print((int64_t)target->state.replica_count, count)),
+        BYTES("1000")
+    };
+    return target_send(&restore->targets, target, COUNT_OF(argv), argv);
+}
+
+static bool forward(void *context, size_t part_index, struct bytes bytes)
+{
+    struct restore *restore = context;
+    char index[NUMBER_TEXT_MAX];
+    uint8_t bits[SLOT_COUNT / 8];
+    struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("DATA"),
+                            bytes_of(index, number_print((int64_t)part_index, index)), bytes };
+    TARGETS_EACH(&restore->targets, target)
+    {
+        if (!find_share(&restore->source.manifest->parts[part_index], target, bits)) continue;
+        if (!target_send(&restore->targets, target, COUNT_OF(argv), argv) ||
+            !pace(restore, target, bytes.size))
+            return false;
+    }
+    return true;
+}
+
+static bool end_parts(struct restore *restore)
+{
+    const struct backup_manifest *manifest = restore->source.manifest;
+    for (size_t i = 0; i < manifest->part_count; i++) {
+        TARGETS_EACH(&restore->targets, target)
+        {
+            char index[NUMBER_TEXT_MAX];
+            uint8_t bits[SLOT_COUNT / 8];
+            struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("END"),
+                                    bytes_of(index, number_print((int64_t)i, index)) };
+            if (!find_share(&manifest->parts[i], target, bits)) continue;
+            struct resp_value *reply = target_ask(&restore->targets, target, COUNT_OF(argv), argv);
+            if (reply == NULL) return false;
+            if (reply->type == RESP_ARRAY && reply->count >= 2) {
+                restore->loaded_count += (uint64_t)reply->items[0].integer;
+                restore->expired_count += (uint64_t)reply->items[1].integer;
+            }
+            resp_value_destroy(reply);
+        }
+    }
+    return true;
+}
+
+/* Every primary gets every library: the slots of any shard may have come to it. */
+static bool load_libraries(struct restore *restore)
+{
+    const struct survey *survey = restore->source.survey;
+    TARGETS_EACH(&restore->targets, target)
+    {
+        for (size_t i = 0; i < survey->library_count; i++) {
+            struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LOAD"), BYTES("REPLACE"),
+                                    buffer_bytes(&survey->libraries[i]) };
+            struct resp_value *reply = target_ask(&restore->targets, target, COUNT_OF(argv), argv);
+            if (reply == NULL) return false;
+            resp_value_destroy(reply);
+        }
+    }
+    return true;
+}
+
+static bool load_and_seal(struct restore *restore, struct restore_mark *mark)
+{
+    struct targets *targets = &restore->targets;
+    if (!flush_all(restore) || !begin_parts(restore)) return false;
+    if (!source_read(&restore->source, forward, restore) || !end_parts(restore)) return false;
+    if (restore->source.is_pipe && !accepts_gaps(restore)) return false;
+    if (!load_libraries(restore)) return false;
+    *mark =
+        (struct restore_mark){ RESTORE_LOADED, targets->run_id, source_digest(&restore->source) };
+    TARGETS_EACH(targets, target)
+    {
+        if (!target_step(targets, target, "SEAL", mark->digest)) return false;
+    }
+    console_print(restore->console, CONSOLE_TITLE, ">>> Waiting for replicas and AOFs\n");
+    return targets_await(targets, mark);
+}
+
+/* ---- opening ---- */
+
+static bool open_all(struct restore *restore, struct restore_mark mark)
+{
+    struct targets *targets = &restore->targets;
+    bool is_open = true;
+    mark.stage = RESTORE_OPEN;
+    TARGETS_EACH(targets, target)
+    {
+        /* If the first refuses, it may not be too late to start over. */
+        if (!is_open && target == targets->items + 1) break;
+        is_open &= target_step(targets, target, "OPEN", mark.run);
+    }
+    if (is_open && targets_await(targets, &mark)) return true;
+    console_print(restore->console, CONSOLE_BAD,
+                  "[ERR] The backup is loaded, but a shard may still be closed. Repeat the "
+                  "command.\n");
+    return false;
+}
+
+static bool has_opened(const struct targets *targets, int64_t run)
+{
+    TARGETS_EACH(targets, target)
+    {
+        if (target->state.mark.stage == RESTORE_OPEN && target->state.mark.run == run) return true;
+    }
+    return false;
+}
+
+/* All are flushed before any is opened, so that an interruption leaves no half to be seen. */
+static bool empty_and_open(struct targets *targets)
+{
+    TARGETS_EACH(targets, target)
+    {
+        struct restore_mark *mark = &target->state.mark;
+        if (mark->stage == RESTORE_LOADED && has_opened(targets, mark->run)) {
+            if (!target_step(targets, target, "OPEN", mark->run)) return false;
+            mark->stage = RESTORE_OPEN;
+        }
+        if (!restore_mark_is_closed(mark)) continue;
+        if (!target_close(targets, target, false) || !target_flush(targets, target)) return false;
+    }
+    TARGETS_EACH(targets, target)
+    {
+        if (restore_mark_is_closed(&target->state.mark) &&
+            !target_step(targets, target, "CANCEL", -1))
+            return false;
+    }
+    return true;
+}
+
+static void explain_half_open(struct restore *restore, enum restore_outlook outlook)
+{
+    console_print(restore->console, CONSOLE_BAD,
+                  "[ERR] An earlier restore has opened some shards, and clients may have written "
+                  "to them. %s To start over, restore with --cluster-flush %s\n",
+                  outlook == RESTORE_MUST_OPEN
+                      ? "To open the others, repeat it with the same backup, or use "
+                        "--cluster-abort --cluster-yes."
+                      : "Another shard has lost restored keys since. To open that one empty, use "
+                        "--cluster-abort --cluster-yes.",
+                  restore->targets.name);
+}
+
+static bool abort_restore(struct restore *restore)
+{
+    enum restore_outlook outlook = targets_judge(&restore->targets);
+    if (outlook > RESTORE_MAY_REPEAT && !restore->run->options->says_yes) {
+        explain_half_open(restore, outlook);
+        return false;
+    }
+    return empty_and_open(&restore->targets);
+}
+
+/* With new connections and roles, since a failover may have been the cause. */
+static bool clean_up(struct restore *restore)
+{
+    struct cluster_run *run = restore->run;
+    struct cli_options options = run->view.options;
+    restore_targets_fini(&restore->targets);
+    view_fini(&run->view);
+    view_init(&run->view, &options, restore->console);
+    int64_t run_id = restore->targets.run_id;
+    if (!restore_targets_load(&restore->targets, run)) return false;
+    TARGETS_EACH(&restore->targets, target)
+    {
+        const struct restore_mark *mark = &target->state.mark;
+        if (restore_mark_is_closed(mark) && mark->run != run_id) return false; /* taken over */
+    }
+    return empty_and_open(&restore->targets);
+}
+
+/* ---- the whole ---- */
+
+static bool finish_earlier(struct restore *restore, enum restore_outlook outlook)
+{
+    struct restore_mark mark = restore->targets.items[0].state.mark;
+    if (!restore->source.is_checked && !source_read(&restore->source, NULL, NULL)) return false;
+    if (outlook != RESTORE_MUST_OPEN || mark.digest != source_digest(&restore->source)) {
+        explain_half_open(restore, outlook);
+        return false;
+    }
+    console_print(restore->console, CONSOLE_TITLE,
+                  ">>> An earlier run has loaded this backup: opening the remaining shards\n");
+    restore->expired_count = restore->source.survey->expired_count;
+    restore->loaded_count = restore->source.survey->key_count - restore->expired_count;
+    return open_all(restore, mark);
+}
+
+static bool run_restore(struct restore *restore)
+{
+    struct source *source = &restore->source;
+    const struct cluster_options *options = restore->run->options;
+    if (!source_open(source, restore->console, options->words[1])) return false;
+    if (source->is_pipe && options->flush != NULL) {
+        console_print(restore->console, CONSOLE_BAD,
+                      "[ERR] --cluster-flush takes no pipe, which cannot be checked first.\n");
+        return false;
+    }
+    /* The check may take long, so the cluster is looked at after it. */
+    if (!source->is_pipe && (!source_read(source, NULL, NULL) || !accepts_gaps(restore)))
+        return false;
+    if (!restore_targets_load(&restore->targets, restore->run)) return false;
+    enum restore_outlook outlook = targets_judge(&restore->targets);
+    if (outlook > RESTORE_MAY_REPEAT && options->flush == NULL)
+        return finish_earlier(restore, outlook);
+    if (!may_flush(restore) || !has_databases(restore) || !has_memory(restore)) return false;
+
+    console_print(restore->console, CONSOLE_TITLE, ">>> Closing %s to clients, and loading\n",
+                  restore->targets.is_cluster ? "the cluster" : "the server");
+    struct restore_mark mark;
+    if (!close_all(restore)) return false;
+    if (load_and_seal(restore, &mark)) return open_all(restore, mark);
+    if (source->is_pipe && clean_up(restore))
+        console_print(restore->console, CONSOLE_BAD,
+                      "[ERR] The restore has failed. No key of it is left.\n");
+    else
+        console_print(restore->console, CONSOLE_BAD,
+                      "[ERR] The restore has failed, and clients get LOADING. Repeat it, or open "
+                      "the cluster empty with --cluster-abort.\n");
+    return false;
+}
+
+static void print_result(const struct restore *restore, bool is_good)
+{
+    const struct survey *survey = restore->source.survey;
+    if (restore->console->is_json) {
+        struct json json = { 0 };
+        json_open(&json, NULL, '{');
+        json_boolean(&json, "ok", is_good);
+        if (is_good && survey != NULL) {
+            json_integer(&json, "keys", (int64_t)restore->loaded_count);
+            json_integer(&json, "expired_keys", (int64_t)restore->expired_count);
+            json_integer(&json, "libraries", (int64_t)survey->library_count);
+            json_integer(&json, "shards", (int64_t)restore->targets.count);
+        }
+        json_close(&json, '}');
+        json_print(&json);
+        json_fini(&json);
+    } else if (is_good && survey == NULL) {
+        console_print(restore->console, CONSOLE_GOOD, "[OK] No shard is closed for a restore.\n");
+    } else if (is_good) {
+        console_print(restore->console, CONSOLE_GOOD,
+                      "[OK] Restored. Keys: %" PRIu64 " (and %" PRIu64
+                      " that had expired). Function libraries: %zu\n",
+                      restore->loaded_count, restore->expired_count, survey->library_count);
+    }
+}
+
+int subcommand_restore(struct cluster_run *run)
+{
+    struct restore restore = { .run = run, .console = run->view.console };
+    const struct cluster_options *options = run->options;
+    if (options->aborts ? options->flush != NULL : options->word_count != 2) {
+        console_error("[ERR] restore takes either a backup, or --cluster-abort without "
+                      "--cluster-flush\n");
+        return 1;
+    }
+    bool is_good = options->aborts
+                       ? restore_targets_load(&restore.targets, run) && abort_restore(&restore)
+                       : run_restore(&restore);
+    print_result(&restore, is_good);
+    restore_targets_fini(&restore.targets);
+    source_fini(&restore.source);
+    return is_good ? 0 : 1;
+}

@@ -1,0 +1,306 @@
+/* Talking to the primaries of a restore. A connection that is lost is never made again: the node
+ * would not let a new one go on. */
+#include "tools/cluster/targets.h"
+
+#include "base/memory.h"
+#include "base/number.h"
+#include "os/clock.h"
+#include "os/terminal.h"
+#include <stdio.h>
+
+#define AWAITED_MAX 16 /* requests in flight to one primary */
+#define POLL_US     10000
+
+static struct bytes info_field(struct bytes info, const char *name)
+{
+    struct bytes line, wanted = bytes_text(name);
+    while (info.size > 0 && bytes_next_part(&info, '\n', &line))
+        if (bytes_starts_with(line, wanted) && line.size >= wanted.size + 2 &&
+            line.data[wanted.size] == ':')
+            return bytes_of(line.data + wanted.size + 1, line.size - wanted.size - 2);
+    return BYTES_EMPTY;
+}
+
+static uint64_t info_number(struct bytes info, const char *name)
+{
+    uint64_t number;
+    return number_parse_unsigned(info_field(info, name), &number) ? number : 0;
+}
+
+static bool read_state(struct server *server, struct target_state *state)
+{
+    struct resp_value *reply = server_ask(server, "INFO", NULL);
+    if (reply == NULL) return false;
+    struct bytes info = reply->text;
+    struct bytes mark = info_field(info, "eir_restore_mark");
+    *state = (struct target_state){
+        .can_restore = mark.size > 0,
+        .is_cluster = info_number(info, "cluster_enabled") == 1,
+        .is_primary = bytes_equal(info_field(info, "role"), BYTES("master")),
+        .has_keys = info.size > 0 && strstr(info.data, ":keys=") != NULL,
+        .mark = mark.size > 0 ? restore_mark_parse(mark) : (struct restore_mark){ 0 },
+        .memory_max = info_number(info, "maxmemory"),
+        .memory_at_start = info_number(info, "used_memory_startup"),
+        .replica_count = info_number(info, "connected_slaves"),
+    };
+    bytes_to_text(info_field(info, "eir_restore_waits_for"), state->waits_for,
+                  sizeof(state->waits_for));
+    resp_value_destroy(reply);
+    return true;
+}
+
+static bool refuse(struct targets *targets, const struct server *server, const char *why)
+{
+    console_print(targets->console, CONSOLE_BAD, "[ERR] Node %s %s\n", server->address, why);
+    return false;
+}
+
+/* ---- finding them ---- */
+
+static bool add_server(struct targets *targets, struct server *server)
+{
+    struct target target = { .server = server, .slots = server->self.slots };
+    if (!read_state(server, &target.state)) return false;
+    if (!targets->is_cluster) slot_set_add_range(&target.slots, 0, SLOT_COUNT - 1);
+    if (targets->is_cluster && server->self.is_replica) {
+        if (!target.state.can_restore)
+            console_print(targets->console, CONSOLE_WARNING,
+                          "*** Replica %s is Valkey or an earlier Eir: it gets all keys, but "
+                          "serves READONLY clients during the restore.\n",
+                          server->address);
+        return true;
+    }
+    if (server->self.open_count > 0 && !targets->run->options->aborts)
+        return refuse(targets, server,
+                      "has an open slot. Run --cluster fix first, after restore --cluster-abort if "
+                      "shards are closed.");
+    if (target.slots.count == 0 && !restore_mark_is_closed(&target.state.mark)) return true;
+    if (!target.state.can_restore)
+        return refuse(targets, server,
+                      "is Valkey or an earlier Eir, and cannot be closed for a restore. Upgrade "
+                      "it, or fail over to a replica of this release.");
+    if (!target.state.is_primary) return refuse(targets, server, "is a replica.");
+    targets->items = memory_realloc(targets->items, (targets->count + 1) * sizeof(target));
+    targets->items[targets->count++] = target;
+    return true;
+}
+
+static bool covers_slots_once(struct targets *targets)
+{
+    struct slot_set covered;
+    size_t sum = 0;
+    view_covered(&targets->run->view, &covered);
+    TARGETS_EACH(targets, target) sum += target->slots.count;
+    if (covered.count == SLOT_COUNT && sum == SLOT_COUNT) return true;
+    console_print(targets->console, CONSOLE_BAD,
+                  "[ERR] Not every slot has exactly one reachable owner. Wait until the cluster "
+                  "has formed or failed over; --cluster check has the details.\n");
+    return false;
+}
+
+static bool read_name(struct targets *targets)
+{
+    struct resp_value *reply = server_ask(targets->run->view.servers[0], "CLUSTER", "INFO", NULL);
+    if (reply == NULL) return false;
+    struct bytes id = info_field(reply->text, "eir_cluster_id");
+    if (id.size > 0 && !bytes_equal(id, BYTES("0000000000000000")))
+        bytes_to_text(id, targets->name, sizeof(targets->name));
+    resp_value_destroy(reply);
+    return true;
+}
+
+bool restore_targets_load(struct targets *targets, struct cluster_run *run)
+{
+    struct view *view = &run->view;
+    struct target_state state;
+    *targets = (struct targets){ .run = run,
+                                 .console = view->console,
+                                 .run_id = (int64_t)(clock_entropy() >> 1) };
+    struct server *entry = server_create(&view->options, view->console, run->host, run->port);
+    if (entry == NULL || !read_state(entry, &state)) {
+        server_destroy(entry);
+        return false;
+    }
+    snprintf(targets->name, sizeof(targets->name), "%s", entry->address);
+    targets->is_cluster = state.is_cluster;
+    if (!targets->is_cluster) {
+        view->servers = memory_alloc(sizeof(struct server *));
+        view->servers[view->count++] = entry;
+        return add_server(targets, entry);
+    }
+    server_destroy(entry);
+    if (!view_load(view, run->host, run->port) || !read_name(targets)) return false;
+    for (size_t i = 0; i < view->count; i++)
+        if (!add_server(targets, view->servers[i])) return false;
+    return covers_slots_once(targets);
+}
+
+void restore_targets_fini(struct targets *targets)
+{
+    memory_free(targets->items);
+}
+
+enum restore_outlook targets_judge(const struct targets *targets)
+{
+    struct restore_mark *marks = memory_alloc(targets->count * sizeof(*marks));
+    for (size_t i = 0; i < targets->count; i++) marks[i] = targets->items[i].state.mark;
+    enum restore_outlook outlook = restore_marks_judge(marks, targets->count);
+    memory_free(marks);
+    return outlook;
+}
+
+/* ---- requests ---- */
+
+/* Replies that were still due would be taken for those of later requests. */
+static bool lose(struct targets *targets, struct target *target, enum err err)
+{
+    console_print(targets->console, CONSOLE_BAD, "[ERR] Lost the connection to node %s: %s\n",
+                  target->server->address, err_text(err));
+    cli_link_close(&target->server->link);
+    target->awaited_count = 0;
+    return false;
+}
+
+static struct resp_value *take_reply(struct targets *targets, struct target *target)
+{
+    struct resp_value *reply;
+    enum err err = cli_link_read_reply(&target->server->link, &reply);
+    if (err) {
+        lose(targets, target, err);
+        return NULL;
+    }
+    target->awaited_count--;
+    if (reply->type != RESP_ERROR) return reply;
+    server_print_error(target->server, reply);
+    resp_value_destroy(reply);
+    return NULL;
+}
+
+static bool take_replies(struct targets *targets, struct target *target, size_t left)
+{
+    while (target->awaited_count > left) {
+        struct resp_value *reply = take_reply(targets, target);
+        if (reply == NULL) return false;
+        resp_value_destroy(reply);
+    }
+    return true;
+}
+
+bool target_send(struct targets *targets, struct target *target, size_t argc,
+                 const struct bytes *argv)
+{
+    struct cli_link *link = &target->server->link;
+    if (link->channel.fd < 0) return false;
+    server_extend_timeout(target->server, targets->run->options->timeout_ms);
+    if (!take_replies(targets, target, AWAITED_MAX - 1)) return false;
+    enum err err = cli_link_send(link, argc, argv);
+    if (err) return lose(targets, target, err);
+    target->awaited_count++;
+    return true;
+}
+
+struct resp_value *target_ask(struct targets *targets, struct target *target, size_t argc,
+                              const struct bytes *argv)
+{
+    if (!take_replies(targets, target, 0) || !target_send(targets, target, argc, argv)) return NULL;
+    return take_reply(targets, target);
+}
+
+static bool target_command(struct targets *targets, struct target *target, size_t argc,
+                           const struct bytes *argv)
+{
+    struct resp_value *reply = target_ask(targets, target, argc, argv);
+    resp_value_destroy(reply);
+    return reply != NULL;
+}
+
+bool target_step(struct targets *targets, struct target *target, const char *step, int64_t number)
+{
+    char text[NUMBER_TEXT_MAX];
+    struct bytes argv[] = { BYTES("LOADBACKUP"), bytes_text(step),
+                            bytes_of(text, number_print(number, text)) };
+    return target_command(targets, target, number < 0 ? 2 : 3, argv);
+}
+
+bool target_close(struct targets *targets, struct target *target, bool is_forced)
+{
+    char run[NUMBER_TEXT_MAX];
+    struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("CLOSE"),
+                            bytes_of(run, number_print(targets->run_id, run)),
+                            bytes_of(target->slots.bits, sizeof(target->slots.bits)),
+                            BYTES("FORCE") };
+    struct resp_value *reply = target_ask(targets, target, COUNT_OF(argv) - !is_forced, argv);
+    if (reply == NULL) return false;
+    target->needs_flush = reply->type != RESP_INTEGER || reply->integer > 0;
+    resp_value_destroy(reply);
+    return true;
+}
+
+bool target_flush(struct targets *targets, struct target *target)
+{
+    struct bytes argv[] = { BYTES("FLUSHALL"), BYTES("ASYNC") };
+    return !target->needs_flush || target_command(targets, target, COUNT_OF(argv), argv);
+}
+
+/* ---- waiting for the copies ---- */
+
+static bool await_node(struct targets *targets, struct server *server,
+                       const struct restore_mark *mark, time_ms deadline_ms)
+{
+    bool is_replica = server->self.is_replica;
+    for (struct target_state state;; terminal_pause(POLL_US)) {
+        /* The primary knows whether a replica that is gone may still take over. */
+        if (!read_state(server, &state)) return is_replica;
+        if (is_replica && !state.can_restore) return true;
+        bool has_mark = restore_mark_equal(&state.mark, mark);
+        if (state.is_primary == is_replica || (!is_replica && !has_mark))
+            return refuse(targets, server, "has had a failover, or got another restore.");
+        if (has_mark && strcmp(state.waits_for, "none") == 0) return true;
+        if (clock_now_ms() < deadline_ms) continue;
+        return refuse(targets, server,
+                      !has_mark ? "has not caught up with its primary within --cluster-timeout."
+                      : strcmp(state.waits_for, "aof") == 0
+                          ? "has not synced its AOF within --cluster-timeout."
+                          : "has a replica that has not caught up within --cluster-timeout.");
+    }
+}
+
+static bool is_replica_of_target(const struct targets *targets, const struct server *server)
+{
+    TARGETS_EACH(targets, target)
+    {
+        if (server->self.is_replica &&
+            strcmp(server->self.primary_id, target->server->self.id) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool targets_await(struct targets *targets, const struct restore_mark *mark)
+{
+    const struct view *view = &targets->run->view;
+    time_ms deadline_ms = clock_now_ms() + targets->run->options->timeout_ms;
+    TARGETS_EACH(targets, target)
+    {
+        if (!await_node(targets, target->server, mark, deadline_ms)) return false;
+    }
+    /* A primary cannot tell a replica without an AOF from one that is rewriting it. */
+    for (size_t i = 0; i < view->count; i++) {
+        struct server *server = view->servers[i];
+        if (is_replica_of_target(targets, server) && server->link.channel.fd >= 0 &&
+            !await_node(targets, server, mark, deadline_ms))
+            return false;
+    }
+    if (!restore_mark_is_closed(mark)) return true;
+    /* That took time, in which a primary may have been replaced or have lost a slot. */
+    TARGETS_EACH(targets, target)
+    {
+        struct server *server = target->server;
+        if (!await_node(targets, server, mark, deadline_ms)) return false;
+        if (!targets->is_cluster) continue;
+        if (!server_refresh(server, NULL)) return false;
+        if (memcmp(server->self.slots.bits, target->slots.bits, sizeof(target->slots.bits)) != 0)
+            return refuse(targets, server, "has other slots than when it was closed.");
+    }
+    return true;
+}

@@ -1,0 +1,62 @@
+/* The primaries into which a backup is restored, or one stand-alone server, and the steps of
+ * LOADBACKUP (node/restore/restore.c). On failure, each function prints an error and returns
+ * false. */
+#ifndef EIR_TOOLS_CLUSTER_TARGETS_H
+#define EIR_TOOLS_CLUSTER_TARGETS_H
+
+#include "base/restore_mark.h"
+#include "tools/cluster/run.h"
+
+/* What a node's INFO says. */
+struct target_state {
+    bool can_restore; /* it is of a release that has LOADBACKUP */
+    bool is_cluster, is_primary, has_keys;
+    struct restore_mark mark;
+    char waits_for[16];
+    uint64_t memory_max, memory_at_start, replica_count;
+};
+
+struct target {
+    struct server *server; /* borrowed from the view */
+    struct slot_set slots;
+    struct target_state state;
+    bool needs_flush;     /* it had keys when this run closed it */
+    size_t awaited_count; /* replies to targets_send */
+    uint64_t unconfirmed; /* bytes sent since its replicas were last waited for */
+};
+
+struct targets {
+    struct cluster_run *run; /* borrowed */
+    struct console *console; /* borrowed */
+    struct target *items;    /* owned */
+    size_t count;
+    bool is_cluster;
+    char name[ADDRESS_TEXT_MAX]; /* for --cluster-flush: the cluster's id, or the given address */
+    int64_t run_id;
+};
+
+#define TARGETS_EACH(targets, target)                                                              \
+    for (struct target *target = (targets)->items; target < (targets)->items + (targets)->count;   \
+         target++)
+
+/* Fails unless every slot has a reachable owner of this release. Finish `targets` in any case. */
+bool restore_targets_load(struct targets *targets, struct cluster_run *run);
+void restore_targets_fini(struct targets *targets);
+enum restore_outlook targets_judge(const struct targets *targets);
+
+/* Sends a request without waiting for its reply, unless many are due already. */
+bool target_send(struct targets *targets, struct target *target, size_t argc,
+                 const struct bytes *argv);
+/* Reads the replies that are due, and sends one more request. The caller owns its reply, which is
+ * no error; NULL on failure. */
+struct resp_value *target_ask(struct targets *targets, struct target *target, size_t argc,
+                              const struct bytes *argv);
+/* LOADBACKUP step [number] */
+bool target_step(struct targets *targets, struct target *target, const char *step, int64_t number);
+bool target_close(struct targets *targets, struct target *target, bool is_forced);
+bool target_flush(struct targets *targets, struct target *target);
+/* Waits until the mark is on all primaries and their replicas, and in their AOFs. Fails if one of
+ * the primaries has lost its role or a slot. */
+bool targets_await(struct targets *targets, const struct restore_mark *mark);
+
+#endif

@@ -1,0 +1,126 @@
+/* The subcommand verify: checks a backup, and prints what it holds. */
+#include "tools/cluster/verify.h"
+
+#include "os/clock.h"
+#include "tools/cluster/json.h"
+#include "tools/cluster/run.h"
+#include <inttypes.h>
+
+bool backup_verify_directory(struct console *console, const char *path, uint64_t *key_count)
+{
+    struct source source;
+    bool is_good = source_open(&source, console, path) && source_read(&source, NULL, NULL);
+    *key_count = is_good ? source.survey->key_count : 0;
+    source_fini(&source);
+    return is_good;
+}
+
+bool backup_warn_of_gaps(const struct source *source)
+{
+    struct console *console = source->console;
+    const struct survey *survey = source->survey;
+    size_t missing = source_missing_slot_count(source);
+    /* At a cut no slot is open: other keys are copies, such as those of an unfinished import. */
+    bool loses_strays = survey->stray_count > 0 && !source->manifest->has_cut;
+    if (missing > 0)
+        console_print(console, CONSOLE_WARNING,
+                      "*** The backup lacks %zu slots: they had no reachable owner.\n", missing);
+    if (loses_strays)
+        console_print(console, CONSOLE_WARNING,
+                      "*** %" PRIu64 " keys are in the snapshot of a node that did not own their "
+                      "slot, as during a slot move. A restore leaves them out.\n",
+                      survey->stray_count);
+    if (survey->conflict_count > 0)
+        console_print(console, CONSOLE_WARNING,
+                      "*** The shards had different function libraries of one name. A restore "
+                      "loads only the first.\n");
+    return missing == 0 && !loses_strays;
+}
+
+static bool has_cut(const struct source *source)
+{
+    return source->manifest->has_cut || source->index == SOURCE_ONE_FILE;
+}
+
+static void print_json(const struct source *source, bool is_complete)
+{
+    const struct backup_manifest *manifest = source->manifest;
+    const struct survey *survey = source->survey;
+    struct json json = { 0 };
+    json_open(&json, NULL, '{');
+    json_boolean(&json, "complete", is_complete);
+    json_boolean(&json, "manifest", source->index == SOURCE_MANIFEST);
+    json_boolean(&json, "cut", has_cut(source));
+    if (manifest->created_ms > 0) json_integer(&json, "created_ms", manifest->created_ms);
+    if (manifest->cluster_id[0] != '\0') json_text(&json, "cluster_id", manifest->cluster_id);
+    json_integer(&json, "keys", (int64_t)survey->key_count);
+    json_integer(&json, "expired_keys", (int64_t)survey->expired_count);
+    json_integer(&json, "stray_keys", (int64_t)survey->stray_count);
+    json_integer(&json, "databases", (int64_t)survey->last_database + 1);
+    json_integer(&json, "libraries", (int64_t)survey->library_count);
+    json_open(&json, "parts", '[');
+    for (size_t i = 0; i < manifest->part_count; i++) {
+        if (manifest->parts[i].kind != BACKUP_PART_SNAPSHOT) continue;
+        json_open(&json, NULL, '{');
+        json_text(&json, "name", manifest->parts[i].name);
+        json_integer(&json, "keys", (int64_t)survey->parts[i].key_count);
+        json_slots(&json, "slots", &manifest->parts[i].slots);
+        json_close(&json, '}');
+    }
+    json_close(&json, ']');
+    json_close(&json, '}');
+    json_print(&json);
+    json_fini(&json);
+}
+
+static void print_text(const struct source *source)
+{
+    struct console *console = source->console;
+    const struct backup_manifest *manifest = source->manifest;
+    const struct survey *survey = source->survey;
+    if (source->index == SOURCE_MANIFEST) {
+        char time[64];
+        clock_print_iso(manifest->created_ms, time);
+        console_print(console, CONSOLE_PLAIN, "Taken at %s%s%s\n", time,
+                      manifest->cluster_id[0] != '\0' ? " of cluster " : "", manifest->cluster_id);
+    }
+    if (!has_cut(source))
+        console_print(console, CONSOLE_PLAIN, "The shards are not from one moment: %s\n",
+                      source->index == SOURCE_MANIFEST ? manifest->no_cut_reason
+                                                       : "the backup has no manifest");
+    for (size_t i = 0; i < manifest->part_count; i++) {
+        const struct backup_part *part = &manifest->parts[i];
+        if (part->kind == BACKUP_PART_USERS)
+            console_print(console, CONSOLE_PLAIN, "%s: users, which a restore leaves out\n",
+                          part->name);
+        if (part->kind == BACKUP_PART_SNAPSHOT && source->index != SOURCE_ONE_FILE)
+            console_print(console, CONSOLE_PLAIN, "%s: %" PRIu64 " keys in %zu slots\n", part->name,
+                          survey->parts[i].key_count, part->slots.count);
+    }
+    for (size_t i = 0; i < survey->library_count; i++) {
+        struct bytes name = survey_library_name(buffer_bytes(&survey->libraries[i]));
+        console_print(console, CONSOLE_PLAIN, "Function library %.*s\n", (int)name.size, name.data);
+    }
+    console_print(console, CONSOLE_PLAIN,
+                  "Keys: %" PRIu64 ", of which %" PRIu64 " have expired. Databases: %" PRIu64 "\n",
+                  survey->key_count, survey->expired_count, survey->last_database + 1);
+}
+
+int subcommand_verify(struct cluster_run *run)
+{
+    struct console *console = run->view.console;
+    struct source source;
+    bool is_good =
+        source_open(&source, console, run->options->words[0]) && source_read(&source, NULL, NULL);
+    if (is_good) {
+        print_text(&source);
+        is_good = backup_warn_of_gaps(&source);
+        if (console->is_json) print_json(&source, is_good);
+        if (is_good)
+            console_print(console, CONSOLE_GOOD, "[OK] The backup is intact.\n");
+        else
+            console_print(console, CONSOLE_BAD, "[ERR] The backup is intact, but incomplete.\n");
+    }
+    source_fini(&source);
+    return is_good ? 0 : 1;
+}

@@ -1,0 +1,54 @@
+"""Restoring backups of Valkey and of earlier releases, and with their nodes in the cluster."""
+import shutil
+import subprocess
+import tempfile
+
+import eirtest
+from cluster_cli import eir, place
+from restores import content, fill, snapshot_of
+
+
+class Restore(eirtest.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.folder = tempfile.mkdtemp()
+        self.addCleanup(shutil.rmtree, self.folder)
+
+    @eirtest.needs_peer
+    def test_a_backup_of_valkey_by_valkey_cli_comes_back(self):
+        source = self.start_cluster(shards=3, replicas=0, form="commands",
+                                    programs=[eirtest.peer("valkey-server")] * 3,
+                                    repl_diskless_sync_delay=0)
+        fill(source.primaries())
+        subprocess.run([eirtest.peer("valkey-cli"), "--cluster", "backup", place(source.nodes[0]),
+                        self.folder], check=True, capture_output=True)
+        target = self.start_server()
+        eir("restore", place(target), self.folder)
+        self.assertEqual(content([target]), content(source.primaries()))
+        self.assertIn("is Valkey or an earlier Eir",
+                      eir("restore", place(source.nodes[0]), self.folder, status=1))
+
+    def check_replica(self, program):
+        source = self.start_server()
+        fill([source])
+        primary = self.start_server(repl_diskless_sync_delay=0, appendonly="yes")
+        replica = self.start_server(program=program, replicaof=("127.0.0.1", primary.port))
+        eirtest.wait_replicated(primary)
+        eir("restore", place(primary), snapshot_of(source, self.folder))
+        self.assertEqual(content([replica]), content([source]))
+        self.assertEqual(primary.client().info("stats")["sync_full"], "1")
+        primary.stop()
+        successor = self.start_server(program=program, folder=primary.folder, appendonly="yes")
+        self.assertEqual(content([successor]), content([source]))
+
+    @eirtest.needs_peer
+    def test_valkey_takes_the_stream_and_the_aof_of_a_restore(self):
+        self.check_replica(eirtest.peer("valkey-server"))
+
+    @eirtest.needs_released
+    def test_the_second_release_takes_them_too(self):
+        self.check_replica(eirtest.released_server(2))
+
+
+if __name__ == "__main__":
+    eirtest.main()
