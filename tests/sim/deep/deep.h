@@ -45,6 +45,7 @@ struct deep_options {
     bool saves;           /* nodes have a save point, and save at shutdown */
     bool has_aof;         /* appendonly yes, with a rewrite every few seconds */
     bool shares;          /* cluster-share, and administrators who change the shared settings */
+    bool restores;        /* backups are restored, and the clients stay paused */
     bool reads_when_down; /* cluster-allow-reads-when-down: reads may be stale */
     bool snapshot_iterators_miss; /* a planted bug: the snapshots of migrations miss changes */
     bool keeps_id;            /* a planted bug: a restarted primary continues its replication id */

@@ -149,7 +149,7 @@ const struct fault faults[] = {
     { "scale-in",        fault_scale_in,        .weight = 2, .has_points = true,
       .needs = NEEDS_FOUR_SHARDS | NEEDS_TWO_SHARDS | NEEDS_FIXED_ROLES },
     { "aof-restarts",    fault_aof_restarts,    .weight = 1,
-      .needs = NEEDS_AOF | NEEDS_TO_BE_ALONE },
+      .needs = NEEDS_AOF | NEEDS_TO_BE_ALONE | NEEDS_ITS_KEYS },
     { "mixed-files",     fault_files_of_two_shards, .weight = 1,
       .needs = NEEDS_AOF | NEEDS_TWO_SHARDS },
     { "rolling-restart", fault_rolling_restart, .weight = 2 },

@@ -8,6 +8,7 @@
 #include "look.h"
 #include "operator.h"
 #include "reshape.h"
+#include "restoring.h"
 #include "sharing.h"
 #include "trace.h"
 #include <stdio.h>
@@ -87,6 +88,7 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         .reads_when_down = plan->reads_when_down,
         .snapshot_iterators_miss = plan->snapshot_iterators_miss,
         .shares = plan->shares,
+        .restores = plan->restores,
         .keeps_id = plan->keeps_id,
         .counts_expired_hold = plan->counts_expired_hold,
         .cluster_plant = plan->cluster_plant,
@@ -143,6 +145,10 @@ static void heal_and_audit(struct deep *deep)
     if (deep_violation(deep) != NULL || !operator_heal(deep)) return;
     deep_run(deep, 200);
     if (deep->options.shares) sharing_audit(deep);
+    if (deep->options.restores) {
+        restoring_audit(deep);
+        return;
+    }
     clients_pause(deep, true);
     if (deep_run_until(deep, is_quiet, REST_MS)) {
         trace_note(deep, "audit");
@@ -159,7 +165,8 @@ static void play(struct deep *deep, struct episode *episode, bool reshapes)
     episode->group = (unsigned)prng_below(&deep->prng, GROUP_COUNT);
     episode->slot = deep->ledger->slots[episode->group];
     clients_focus(deep, episode->group);
-    clients_pause(deep, false);
+    clients_pause(deep, deep->options.restores);
+    if (deep->options.restores) restoring_begin(deep);
     if (deep->options.shares) sharing_pause(deep, false);
     uint64_t epoch = commits_highest_epoch(deep);
     deep_run(deep, prng_between(&deep->prng, 200, 1500));
@@ -201,7 +208,7 @@ void history_run(const struct history_plan *plan, struct history_result *result)
                options.saves ? ", snapshots" : "", options.has_aof ? ", AOF" : "",
                options.has_consensus ? ", consensus" : "", options.has_witness ? ", witness" : "");
     operator_create_cluster(deep);
-    if (operator_heal(deep)) write_first_keys(deep);
+    if (operator_heal(deep) && !options.restores) write_first_keys(deep);
     heal_and_audit(deep);
     if (plan->takes_backups) backup_tool_create(deep);
     *result = (struct history_result){ .is_past_last_step = true };
@@ -222,5 +229,7 @@ void history_run(const struct history_plan *plan, struct history_result *result)
     result->digest = deep->digest;
     result->counts = deep->ledger->counts;
     if (options.shares) result->shared_changes = sharing_acknowledged(deep);
+    if (options.restores) result->restores = restoring_finished(deep);
+    if (options.restores) result->failed_restores = restoring_failed(deep);
     deep_destroy(deep);
 }

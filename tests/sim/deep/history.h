@@ -17,6 +17,7 @@ struct history_plan {
     bool takes_backups;   /* a tool takes cuts meanwhile */
     bool reads_when_down; /* from here on: see deep_options */
     bool has_names;
+    bool restores;
     bool shares;
     bool snapshot_iterators_miss;
     bool keeps_id;
@@ -32,6 +33,7 @@ struct history_result {
     unsigned episodes;
     bool is_past_last_step; /* no later point is left to try */
     struct ledger_counts counts;
+    uint64_t restores, failed_restores;
     uint64_t shared_changes; /* that were acknowledged */
 };
 

@@ -25,6 +25,7 @@ enum deep_event_type {
     DEEP_CLIENT_TURN, /* who */
     DEEP_BACKUP_TURN,
     DEEP_SHARING_TURN, /* who: an administrator */
+    DEEP_RESTORING_TURN,
 };
 
 /* What the node was that sent a reply, at that moment. */
@@ -121,6 +122,7 @@ struct deep {
     struct commits *commits;       /* owned */
     struct sharing *sharing;       /* owned; NULL unless the options have `shares` */
     struct backup_tool *backup_tool; /* owned; NULL: none */
+    struct restoring *restoring;   /* owned; NULL unless the options have `restores` */
     bool wants_consensus;          /* the mode that the operator has configured */
     bool has_switched;             /* ... is no longer, or has not always been, the first one */
     /* Called between any two steps of the world, unless NULL. It must not run the world. */

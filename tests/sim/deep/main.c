@@ -28,6 +28,7 @@ static const char usage[] =
     "  --reads-when-down set cluster-allow-reads-when-down, and allow stale reads\n"
     "  --names           in consensus mode nodes have names, and lose their disks in a roll\n"
     "  --shared          in consensus mode: change shared users, functions and options\n"
+    "  --restore         backups are restored during the faults, in place of the clients\n"
     "  --repeat          run each history twice: the runs must be equal\n"
     "  --expect TEXT     succeed only if a violation with this text is found\n"
     "  --plant NAME      plant a bug of the table in main.c. Succeed only if its invariant\n"
@@ -67,6 +68,7 @@ struct run {
     const struct plant *plant; /* NULL: none */
 
     uint64_t histories, episodes, failed, shared_changes;
+    uint64_t restores, failed_restores;
     uint64_t digest; /* of all events of all histories: a refactoring must not change it */
     bool has_found_expected;
     struct ledger_counts counts;
@@ -183,6 +185,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.has_names = true;
         else if (strcmp(words[i], "--shared") == 0)
             run->plan.shares = true;
+        else if (strcmp(words[i], "--restore") == 0)
+            run->plan.restores = true;
         else if (strcmp(words[i], "--repeat") == 0)
             run->repeats = true;
         else if (i + 1 < count && parse_valued(run, words[i], words[i + 1]))
@@ -193,6 +197,8 @@ static bool parse(int count, char **words, struct run *run)
     if (run->plan.reshapes && run->plan.mode == HISTORY_CLASSIC) return false;
     if (run->plan.reshapes) run->plan.mode = HISTORY_CONSENSUS;
     if (run->plan.shares) run->plan.mode = HISTORY_CONSENSUS;
+    for (size_t i = 0; run->plan.restores && faults[i].name != NULL; i++)
+        if (faults[i].needs & NEEDS_ITS_KEYS) run->plan.kinds &= ~((uint64_t)1 << i);
     bool has_any = false, needs_points = run->stride > 0 || run->plan.point != POINT_ANY;
     for (size_t i = 0; faults[i].name != NULL; i++) {
         if (!(run->plan.kinds >> i & 1)) continue;
@@ -225,6 +231,8 @@ static void run_history(struct run *run, struct history_result *result)
                  run->selection, run->plan.reads_when_down ? " --reads-when-down" : "");
     if (run->plan.shares)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --shared");
+    if (run->plan.restores)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --restore");
     if (run->plan.mode != HISTORY_ANY_MODE)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --mode %s",
                          mode_names[run->plan.mode]);
@@ -245,6 +253,8 @@ static void run_history(struct run *run, struct history_result *result)
     run->histories++;
     run->digest = run->digest * 31 + result->digest;
     run->episodes += result->episodes;
+    run->restores += result->restores;
+    run->failed_restores += result->failed_restores;
     run->shared_changes += result->shared_changes;
     run->counts.acknowledged += result->counts.acknowledged;
     run->counts.confirmed += result->counts.confirmed;
@@ -274,6 +284,9 @@ static void run_sweep(struct run *run)
 
 static void print_totals(const struct run *run)
 {
+    if (run->plan.restores)
+        printf("%llu restores finished, %llu failed or interrupted\n",
+               (unsigned long long)run->restores, (unsigned long long)run->failed_restores);
     if (run->plan.shares)
         printf("%llu changes of shared settings acknowledged\n",
                (unsigned long long)run->shared_changes);

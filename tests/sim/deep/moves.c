@@ -12,6 +12,7 @@
 #include "node/core/state.h"
 #include "node/core/switches.h"
 #include "operator.h"
+#include "restoring.h"
 #include "trace.h"
 #include "trap.h"
 
@@ -87,7 +88,9 @@ static bool is_struck_or_over(struct deep *deep)
 
 static void migrate_slots(struct deep *deep, struct move *move)
 {
-    if (!order_migration(deep, move)) deep_violate(deep, "no move: MIGRATESLOTS is refused");
+    /* A node that is closed for a restore must refuse. */
+    if (!order_migration(deep, move) && !deep->options.restores)
+        deep_violate(deep, "no move: MIGRATESLOTS is refused");
     deep_run_until(deep, is_struck_or_over, MOVE_MS);
 }
 
@@ -142,7 +145,8 @@ static void repair_open_slot(struct deep *deep, const struct move *move)
         unsigned owner = look_owner(deep, move->slot);
         unsigned source = primary_now(deep, move->nodes[SOURCE]);
         unsigned target = primary_now(deep, move->nodes[TARGET]);
-        if (owner == source && source != target) {
+        /* A restore waits for the slot to be closed, and will replace its keys. */
+        if (owner == source && source != target && !restoring_is_due(deep)) {
             migrate_keys(deep, move, source, target, true);
             continue;
         }
@@ -193,7 +197,7 @@ static void play_move(struct deep *deep, struct episode *episode, struct move mo
     }
     trap_remove(deep);
     episode->is_past_last_step = !move.trap.has_struck;
-    if (!move.trap.has_struck && look_owner(deep, move.slot) != target)
+    if (!move.trap.has_struck && look_owner(deep, move.slot) != target && !deep->options.restores)
         deep_violate(deep, "no move: slot %u does not reach n%u, without a fault", move.slot,
                      target);
     if (move.trap.has_struck) deep_run(deep, harm_draw_duration(deep));

@@ -267,6 +267,7 @@ void node_shell_event(struct deep *deep, struct deep_event *event)
     case DEEP_START:
     case DEEP_BACKUP_TURN:
     case DEEP_CLIENT_TURN:
+    case DEEP_RESTORING_TURN:
     case DEEP_SHARING_TURN: ensure_unreachable();
     }
 }

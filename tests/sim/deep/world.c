@@ -7,6 +7,7 @@
 #include "client.h"
 #include "commits.h"
 #include "ledger.h"
+#include "restoring.h"
 #include "sharing.h"
 #include "trace.h"
 #include <stdarg.h>
@@ -59,6 +60,7 @@ struct deep *deep_create(const struct deep_options *options)
     commits_create(deep);
     clients_create(deep);
     if (options->shares) sharing_create(deep);
+    if (options->restores) restoring_create(deep);
     return deep;
 }
 
@@ -73,6 +75,7 @@ void deep_destroy(struct deep *deep)
     clients_destroy(deep);
     backup_tool_destroy(deep);
     sharing_destroy(deep);
+    restoring_destroy(deep);
     commits_destroy(deep);
     ledger_destroy(deep->ledger);
     wires_destroy(deep);
@@ -98,6 +101,7 @@ static void do_event(struct deep *deep, struct deep_event *event)
     case DEEP_OPENED:
     case DEEP_CLOSED: wire_event(deep, event); break;
     case DEEP_CLIENT_TURN: client_turn(deep, event->who); break;
+    case DEEP_RESTORING_TURN: restoring_turn(deep); break;
     case DEEP_SHARING_TURN: sharing_turn(deep, event->who); break;
     case DEEP_BACKUP_TURN: backup_tool_turn(deep); break;
     case DEEP_START: deep_start(deep, event->who); break;
