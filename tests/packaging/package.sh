@@ -114,7 +114,7 @@ for page in $(grep -o 'docs/[a-z/-]*\.md' "$root/valkey.conf" | sort -u) valkey.
 done
 echo "ok: the package has the pages that its configuration cites"
 if command -v systemd-analyze > /dev/null; then
-    for unit in eir-server eir-valkey; do
+    for unit in eir-server eir-valkey eir-backup; do
         file=$system/tmp/$unit.service
         sed "s#/usr/bin#$system&#" "$system/usr/lib/systemd/system/$unit.service" > "$file"
         said=$(systemd-analyze verify --man=no "$file" 2>&1) || said="$said (status $?)"

@@ -27,6 +27,7 @@ struct download {
     bool is_awaited; /* the client is blocked in BACKUP-READ */
     time_ms read_ms; /* of its last request or answer */
     struct buffer ready;
+    size_t memory_reported;
     uint64_t lag;     /* bytes left in the spool after the last batch */
     uint64_t spilled; /* the spool's count, as last seen */
 
@@ -108,6 +109,8 @@ static void target_returned(struct node *node, struct snapshot_job *snapshot)
     struct download *download = DOWNLOAD_OF(snapshot);
     if (download->next.size > 0) buffer_append(&download->ready, buffer_bytes(&download->next));
     buffer_clear(&download->next);
+    memory_waits_now(MEMORY_SNAPSHOTS, &download->memory_reported,
+                     download->ready.capacity + download->next.capacity);
     download->lag = download->spool.end - download->at;
     node->snapshots->snapshot_jobs.bytes_spilled += download->spool.spilled - download->spilled;
     download->spilled = download->spool.spilled;
@@ -140,6 +143,7 @@ static void target_destroy(struct snapshot_job *snapshot)
     spool_fini(&download->spool);
     buffer_fini(&download->ready);
     buffer_fini(&download->next);
+    memory_waits_now(MEMORY_SNAPSHOTS, &download->memory_reported, 0);
     memory_free(download);
 }
 

@@ -9,7 +9,7 @@
 #include "tools/cluster/check.h"
 #include "tools/cluster/json.h"
 #include "tools/cluster/run.h"
-#define backup_verify_directory(c, p, k) ((void)(k), false)
+#include "tools/cluster/verify.h"
 
 #include "base/memory.h"
 #include "os/clock.h"

@@ -68,6 +68,7 @@ static const struct subcommand_row rows[] = {
       "--cluster-copy\n"
       "--cluster-replace\n" },
     { "backup", subcommand_backup, 2, 2, false, "host:port directory (- for a tar stream)",
+      "--cluster-keep <number of dated backups>\n"
       "--cluster-with-users\n" },
     { "verify", subcommand_verify, 1, 1, false, "<directory, RDB file, or - for a pipe>", "" },
     { "restore", subcommand_restore, 1, 2, false, "host:port <directory, RDB file, or ->",
@@ -91,7 +92,8 @@ static void print_help(void)
     }
     printf("\nWhere a subcommand takes one address, it may be any node of the cluster.\n"
            "--cluster-yes answers yes to confirmation prompts. --json makes check, info, call,\n"
-           "scale, drain and rebalance --cluster-simulate print one JSON document.\n");
+           "scale, drain, backup, verify, restore and rebalance --cluster-simulate print one\n"
+           "JSON document.\n");
 }
 
 static bool read_node(struct cluster_run *run, const struct subcommand_row *row)

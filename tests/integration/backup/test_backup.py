@@ -2,6 +2,8 @@
 import contextlib
 import json
 import os
+import pathlib
+import re
 import resource
 import signal
 import stat
@@ -13,7 +15,7 @@ import eirtest
 import encrypted
 import slot_moves
 from backups import MANIFEST, attempt, lines, read_directory, take
-from cluster_cli import node_id
+from cluster_cli import node_id, place
 from eirtest import wait_until
 
 LIBRARY = "#!lua name=tools\nredis.register_function('one', function() return 1 end)"
@@ -26,7 +28,8 @@ def last_backup(node):
 
 class BackupCase(eirtest.TestCase):
     def begin(self, shards=3, replicas=0, **options):
-        self.cluster = self.start_cluster(shards=shards, replicas=replicas, **options)
+        self.cluster = self.start_cluster(shards=shards, replicas=replicas,
+                                          repl_diskless_sync_delay=0, **options)
         self.first = self.cluster.nodes[0]
         self.values = backups.fill(self.cluster)
         self.path = os.path.join(self.enterContext(tempfile.TemporaryDirectory()), "new", "backup")
@@ -119,6 +122,13 @@ class Contents(BackupCase):
         take(self.first, self.path)
         self.assertNotIn("users.acl", os.listdir(self.path))
 
+    def test_a_cluster_that_is_down_is_saved_without_a_cut(self):
+        self.begin(shards=1, form="commands")
+        self.first.call("CLUSTER", "DELSLOTS", 0)
+        report = take(self.first, self.path)
+        self.assertEqual((report["cut"], report["attempts"]), (False, 10))
+        self.expect_whole(read_directory(self.path))
+
     def check_mixed(self, program):
         self.begin(form="commands", programs=[eirtest.eir_server(), program])
         report = take(self.first, self.path)
@@ -198,6 +208,46 @@ class Failures(BackupCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn(b"1 primaries with slots cannot be reached", done.stdout)
         self.assertEqual(read_directory(self.path), before)
+
+
+class Keeping(BackupCase):
+    def keep(self, node, count):
+        return os.path.basename(take(node, self.path, "--cluster-keep", count)["path"])
+
+    def test_only_older_backups_of_this_cluster_are_removed(self):
+        self.begin(shards=1)
+        other = self.start_cluster(shards=1, replicas=0, form="commands").nodes[0]
+        others = [self.keep(other, 1), "20000101T000000.000Z", "20000102T000000.000Z", "mine"]
+        take(self.first, os.path.join(self.path, "mine"))
+        os.symlink("mine", os.path.join(self.path, others[1]))
+        os.mkdir(os.path.join(self.path, others[2]))
+        names = [self.keep(self.first, 2) for _ in range(4)]
+        self.assertEqual(sorted(os.listdir(self.path)), sorted(others + names[2:]))
+        self.expect_whole(read_directory(os.path.join(self.path, names[3])))
+        self.expect_whole(read_directory(os.path.join(self.path, "mine")))
+        self.assertEqual(attempt(self.first, "-", "--cluster-keep", 1).returncode, 1)
+
+    def test_nothing_is_removed_after_half_the_keys_are_lost(self):
+        self.begin(shards=1)
+        self.keep(self.first, 1)
+        for number in range(30):
+            self.first.call("DEL", "key:%d" % number)
+        for count in 2, 3:
+            done = attempt(self.first, self.path, "--cluster-keep", 1)
+            self.assertEqual((done.returncode, b"fallen by half" in done.stdout), (1, True))
+            self.assertEqual(len(os.listdir(self.path)), count)
+
+    def test_the_command_of_the_timer_works(self):
+        self.begin(shards=1)
+        unit = pathlib.Path(eirtest.ROOT, "packaging/debian/eir.eir-backup.service").read_text()
+        defaults, words = (re.search("^%s=(.*)" % name, unit, re.M)[1]
+                           for name in ("Environment", "ExecStart"))
+        script = "%s NODE=%s DIRECTORY=%s; %s" % (
+            defaults, place(self.first), self.path,
+            words.replace("/usr/bin/eir-cli", eirtest.eir_cli()))
+        subprocess.run(["sh", "-c", script], check=True, capture_output=True, timeout=120)
+        (name,) = os.listdir(self.path)
+        self.expect_whole(read_directory(os.path.join(self.path, name)))
 
 
 class Encrypted(encrypted.EncryptedCase):

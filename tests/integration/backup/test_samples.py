@@ -1,8 +1,10 @@
 """Backups that a release wrote (tests/data/released/backup) stay readable."""
 import os
+import subprocess
 
 import backups
 import eirtest
+from cluster_cli import place
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released", "backup")
 VALUES = {b"key:%d" % number: b"value %d" % number for number in range(60)}
@@ -19,6 +21,14 @@ class Samples(eirtest.TestCase):
         for files in backups.read_directory(self.directory), backups.read_stream(self.stream):
             backups.check(files)
             self.assertEqual(backups.load(self, files), VALUES)
+
+    def test_they_are_restored(self):
+        for source in self.directory, "-":
+            server = self.start_server()
+            subprocess.run([eirtest.eir_cli(), "--cluster", "restore", place(server), source],
+                           input=self.stream, check=True, capture_output=True, timeout=120)
+            self.assertEqual(server.call("MGET", *VALUES), list(VALUES.values()))
+            self.assertEqual(server.call("FCALL", "one", 0), 1)
 
 
 if __name__ == "__main__":

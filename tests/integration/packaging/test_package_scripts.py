@@ -30,7 +30,8 @@ class Scripts(unittest.TestCase):
                 asked |= {(script.name, verb, unit) for unit in re.findall(r"eir-\w+", units)}
         self.assertEqual(asked, {(script, verb, unit) for unit in ("eir-server", "eir-valkey")
                                  for script, verb in (("postinst", "try-restart"),
-                                                      ("prerm", "stop"))})
+                                                      ("prerm", "stop"))}
+                         | {("prerm", "stop", "eir-backup")})
 
 
 class Contents(unittest.TestCase):
