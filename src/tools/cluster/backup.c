@@ -251,7 +251,8 @@ static bool save_without_cut(struct backup *backup)
         return refuse_unreachable(backup->view);
     if (!list_parts(backup)) return false;
     backup_note_no_cut(&backup->manifest, "%s", reason);
-    backup_sync_describe(backup->primaries, backup->primary_count, &backup->manifest);
+    if (!backup_sync_describe(backup->primaries, backup->primary_count, &backup->manifest))
+        return false;
     if (!save_parts(backup) || !backup_writer_commit(writer, is_whole)) return false;
     return is_whole || refuse_unreachable(backup->view);
 }

@@ -49,15 +49,18 @@ static void read_info_field(struct backup_part *part, struct bytes name, struct 
     read_database(part, name, value);
 }
 
-static void describe_data(struct server *server, struct backup_part *part)
+/* False: it is closed for a restore, and may have only some of its keys. */
+static bool describe_data(struct server *server, struct backup_part *part)
 {
     struct resp_value *info = server_ask(server, "INFO", NULL);
-    if (info == NULL) return;
+    if (info == NULL) return true;
+    bool is_restoring = info->type == RESP_BULK && strstr(info->text.data, "\neir_restoring:1");
     struct bytes rest = info->text, line, name;
     while (rest.size > 0 && bytes_next_part(&rest, '\n', &line))
         if (bytes_index_of(line, ':') > 0 && bytes_next_part(&line, ':', &name))
             read_info_field(part, name, bytes_trim(line));
     resp_value_destroy(info);
+    return !is_restoring;
 }
 
 static void describe_libraries(struct server *server, struct backup_manifest *manifest)
@@ -69,7 +72,7 @@ static void describe_libraries(struct server *server, struct backup_manifest *ma
     resp_value_destroy(list);
 }
 
-void backup_sync_describe(struct server **primaries, size_t count, struct backup_manifest *manifest)
+bool backup_sync_describe(struct server **primaries, size_t count, struct backup_manifest *manifest)
 {
     struct slot_set named = { 0 };
     for (size_t i = 0; i < count; i++) {
@@ -81,10 +84,15 @@ void backup_sync_describe(struct server **primaries, size_t count, struct backup
             slot_set_add(&manifest->parts[i].slots, slot);
         }
         primaries[i]->is_quiet = true;
-        describe_data(primaries[i], &manifest->parts[i]);
+        if (!describe_data(primaries[i], &manifest->parts[i])) {
+            console_print(primaries[i]->console, CONSOLE_BAD, "[ERR] Node %s is being restored.\n",
+                          primaries[i]->address);
+            return false;
+        }
         describe_libraries(primaries[i], manifest);
         primaries[i]->is_quiet = false;
     }
+    return true;
 }
 
 /* ---- reading ---- */

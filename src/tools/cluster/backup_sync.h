@@ -8,8 +8,9 @@
 
 /* In both functions, part i of the manifest is the snapshot of primaries[i]. */
 
-/* Fills in those parts and the libraries, as far as the user may ask for them. */
-void backup_sync_describe(struct server **primaries, size_t count,
+/* Fills in those parts and the libraries, as far as the user may ask for them. If a primary
+ * must not be saved, prints an error and returns false. */
+bool backup_sync_describe(struct server **primaries, size_t count,
                           struct backup_manifest *manifest);
 /* Closes the connections. On failure, prints an error. */
 bool backup_sync_read(struct server **primaries, size_t count, struct backup_writer *writer);

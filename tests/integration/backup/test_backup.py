@@ -191,6 +191,15 @@ class Failures(BackupCase):
         self.assertEqual(attempt(self.first, self.path, "--cluster-with-users").returncode, 1)
         self.expect_whole(read_directory(self.path))
 
+    def test_a_cluster_that_is_being_restored_is_not_saved(self):
+        self.begin(shards=1)
+        take(self.first, self.path)
+        before = read_directory(self.path)
+        self.first.call("LOADBACKUP", "CLOSE", 1, b"\xff" * 2048)
+        done = attempt(self.first, self.path)
+        self.assertEqual((done.returncode, b"is being restored" in done.stdout), (1, True))
+        self.assertEqual(read_directory(self.path), before)
+
     def test_a_primary_that_dies_while_it_is_read(self):
         self.begin(replicas=1)
         take(self.first, self.path)
