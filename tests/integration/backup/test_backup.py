@@ -195,6 +195,7 @@ class Failures(BackupCase):
         self.begin(shards=1)
         take(self.first, self.path)
         before = read_directory(self.path)
+        self.first.call("FLUSHALL")
         self.first.call("LOADBACKUP", "CLOSE", 1, b"\xff" * 2048)
         done = attempt(self.first, self.path)
         self.assertEqual((done.returncode, b"is being restored" in done.stdout), (1, True))
