@@ -192,6 +192,7 @@ void follower_look(const struct follower *follower, time_ms now_ms, struct follo
         .port = follower->port,
         .offset = follower->acked_offset,
         .durable_offset = follower->durable_offset,
+        .has_aof = follower->has_aof,
         .lag_ms = follower->acked_ms < 0 ? -1 : now_ms - follower->acked_ms,
         .node_id = follower->node_id,
         .knows_functions = follower->capabilities & CAPABILITY_FUNCTIONS,

@@ -74,6 +74,7 @@ struct follower {
     struct backlog_cursor cursor;
     int64_t acked_offset;
     int64_t durable_offset; /* FACK; -1: not told */
+    bool has_aof;
     time_ms acked_ms;       /* when it last acknowledged, or came online; -1: never */
     time_ms since_ms;       /* waits since */
 

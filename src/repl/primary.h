@@ -149,6 +149,7 @@ struct follower_view {
     uint16_t port;
     int64_t offset; /* acknowledged */
     int64_t durable_offset;
+    bool has_aof;        /* its last ACK said what it has synced */
     time_ms lag_ms;      /* since the last ACK; -1 before the first */
     size_t pending;      /* bytes held for it beyond its output */
     const char *node_id; /* 40 characters, terminated; empty when not told */

@@ -221,7 +221,9 @@ static void replconf_ack(struct primary *primary, struct follower *follower, siz
     follower->acked_ms = now_ms;
     bool is_news = acked > follower->acked_offset;
     follower->acked_offset = MAX(acked, follower->acked_offset);
+    follower->has_aof = false;
     if (argc >= 5 && bytes_is_word(argv[3], "fack") && number_parse(argv[4], &durable)) {
+        follower->has_aof = durable >= 0;
         is_news = is_news || durable > follower->durable_offset;
         follower->durable_offset = MAX(durable, follower->durable_offset);
     }

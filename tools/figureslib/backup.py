@@ -65,6 +65,16 @@ def spread(values: list[float]) -> dict[str, float]:
     return {"median": round(statistics.median(values), 2), "worst": round(max(values), 2)}
 
 
+def restore(path: str, count: int) -> Run:
+    cluster = Cluster(shards=2, replicas=0, node_timeout_ms=15000, loglevel="notice")
+    try:
+        run = run_tool("restore", cluster.start(), path)
+        assert sum(node.call("DBSIZE") for node in cluster.nodes) == count, run
+        return run
+    finally:
+        cluster.cleanup()
+
+
 def figure_backup(arguments: argparse.Namespace) -> dict[str, Any]:
     count = arguments.keys or 3000000
     with tempfile.TemporaryDirectory() as path:
@@ -75,8 +85,11 @@ def figure_backup(arguments: argparse.Namespace) -> dict[str, Any]:
         finally:
             cluster.cleanup()
         assert all(run.report["cut"] and run.report["keys"] == count for run in runs), runs
+        restores = [restore(path, count) for _ in range(arguments.rounds or 3)]
         size = sum(entry.stat().st_size for entry in os.scandir(path))
         return {"keys": count, "size, MB": round(size / 2**20),
                 "writes held for the cut, ms": spread([run.report["held_ms"] for run in runs]),
                 "backup, s": spread([run.seconds for run in runs]),
-                "memory of the tool in a backup, MB": spread([run.memory_mb for run in runs])}
+                "memory of the tool in a backup, MB": spread([run.memory_mb for run in runs]),
+                "restore to two shards, s": spread([run.seconds for run in restores]),
+                "memory of the tool in a restore, MB": spread([run.memory_mb for run in restores])}

@@ -293,12 +293,11 @@ struct lag_search {
     bool is_found;
 };
 
-/* A replica without an AOF reports no synced offset. */
 static void find_lag(void *context, const struct follower_view *replica)
 {
     struct lag_search *search = context;
     search->is_found |= !commit_replica_has(replica, search->offset) ||
-                        (replica->durable_offset > 0 && replica->durable_offset < search->offset);
+                        (replica->has_aof && replica->durable_offset < search->offset);
 }
 
 const char *restore_waits_for(const struct node *node)

@@ -298,6 +298,16 @@ class Interruptions(TestCase):
                 self.assertIsInstance(client.ask("LOADBACKUP", *step), ReplyError)
         self.assertTrue(is_closed(node))
 
+    def test_a_replica_that_has_turned_its_aof_off_is_not_waited_for(self):
+        node = self.start_server(repl_diskless_sync_delay=0)
+        replica = self.start_server(replicaof=("127.0.0.1", node.port), appendonly="yes")
+        eirtest.wait_replicated(node)
+        self.assertEqual(node.client().pipeline([["SET", "a", 1], ["DEL", "a"],
+                                                 ["WAITAOF", 0, 1, 0]])[2], [0, 1])
+        replica.call("CONFIG", "SET", "appendonly", "no")
+        eir("restore", place(node), self.path, "--cluster-timeout", 20000)
+        self.assertEqual(content([replica]), content([self.source]))
+
     def test_no_shard_is_opened_before_its_replica_has_the_keys(self):
         node = self.start_server(repl_diskless_sync_delay=0)
         replica = self.start_server(replicaof=("127.0.0.1", node.port))
