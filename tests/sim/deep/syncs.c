@@ -161,8 +161,9 @@ void fault_short_pause(struct deep *deep, struct episode *episode)
     time_ms pause_ms = deep->options.node_timeout_ms / 2;
     deep_stop(deep, episode->primary, pause_ms);
     deep_run(deep, pause_ms - 1);
-    struct cluster_status status;
-    cluster_status(deep->nodes[harm_draw_node(deep, others)].node->cluster, &status);
+    struct cluster_status status = { .is_ok = true };
+    if (others != 0) /* the planner may have left a single shard */
+        cluster_status(deep->nodes[harm_draw_node(deep, others)].node->cluster, &status);
     if (must_stay && !status.is_ok)
         deep_violate(deep, "no service: a pause of n%u below the node timeout stops the cluster",
                      episode->primary);
