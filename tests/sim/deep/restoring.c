@@ -462,7 +462,10 @@ static bool check_marked_shards(struct deep *deep)
 void restoring_audit(struct deep *deep)
 {
     await_rest(deep);
-    if (deep_violation(deep) != NULL || check_marked_shards(deep)) return;
+    /* An operator who forces a slot to another shard gives up its keys. */
+    bool was_forced = deep->ledger->forced_group != GROUP_COUNT;
+    deep->ledger->forced_group = GROUP_COUNT;
+    if (deep_violation(deep) != NULL || (!was_forced && check_marked_shards(deep))) return;
     deep->restoring->wanted = 1;
     await_rest(deep);
     if (deep_violation(deep) == NULL && !check_marked_shards(deep))
