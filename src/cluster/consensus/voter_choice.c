@@ -1,6 +1,8 @@
 /* The choice of voters: the largest odd number of healthy members, at most seven, placed so that
  * one failure takes as few as possible.
  *
+ * Spares are always a minority, since their machines are the ones that are switched off.
+ *
  * Failed voters are removed before others are added. Adding to {A, B, failed} would need three of
  * four, and a proposal cannot be withdrawn: if the new voter failed too, nothing could commit.
  * Healthy voters are removed only after their replacement was added. */
@@ -8,6 +10,7 @@
 
 /* The criteria in their order of importance. Lower is better in each. */
 enum cost_part {
+    COST_SPARES,
     COST_ZONE,
     COST_HOST,
     COST_NO_WITNESS,
@@ -46,7 +49,7 @@ static struct cost cost_of(const struct voter_choice *choice, const struct selec
                            unsigned wanted)
 {
     struct cost cost = { .parts[COST_NOT_LEADER] = !selection_has(selection, &choice->leader) };
-    unsigned primaries = 0;
+    unsigned primaries = 0, spares = 0;
     for (unsigned i = 0; i < selection->count; i++) {
         const struct voter_prospect *member = selection->members[i];
         for (unsigned j = 0; j < i; j++) {
@@ -54,9 +57,11 @@ static struct cost cost_of(const struct voter_choice *choice, const struct selec
             cost.parts[COST_HOST] += selection->members[j]->host == member->host;
         }
         primaries += member->is_primary;
+        spares += member->is_spare;
         cost.parts[COST_NO_WITNESS] += !member->is_witness;
         cost.parts[COST_NEW] += voter_config_find(choice->config, &member->identity) < 0;
     }
+    cost.parts[COST_SPARES] = spares - MIN(spares, wanted / 2);
     /* A majority should survive the loss of all primaries. But a sole voter is a primary: it can
      * then go on writing whichever other node fails. It is no witness, whose machine is
      * the one that nobody looks after. */
@@ -204,7 +209,8 @@ static struct voter_step next_single_change(const struct voter_choice *choice,
         const struct voter_prospect *worst = remove_worst(choice, &current, wanted);
         return remove_voter(choice, &worst->identity, &current);
     }
-    bool is_settled = choice->stable_for_ms >= VOTER_IMPROVEMENT_WAIT_MS;
+    bool is_settled = choice->stable_for_ms >= VOTER_IMPROVEMENT_WAIT_MS ||
+                      cost_of(choice, &current, wanted).parts[COST_SPARES] > 0;
     bool may_grow = choice->stable_for_ms >= VOTER_GROWTH_WAIT_MS || current.count % 2 == 0;
     bool grows = current.count < wanted && may_grow;
     bool swaps = current.count == wanted && is_settled && available > wanted &&
@@ -219,17 +225,19 @@ struct voter_step voter_choice_next(const struct voter_choice *choice)
     ensure(voter_config_find(config, &choice->leader) >= 0);
     bool has_majority = has_running_majority(choice);
     struct selection current = { 0 };
-    unsigned available = 0;
+    unsigned available = 0, spares = 0;
     for (size_t i = 0; i < choice->member_count; i++) {
         const struct voter_prospect *member = &choice->members[i];
         if (!may_vote(choice, member, has_majority)) continue;
         available++;
+        spares += member->is_spare;
         if (voter_config_find(config, &member->identity) >= 0)
             current.members[current.count++] = member;
     }
     /* The last nodes to stop keep their votes, and elect a leader again when they return. */
-    if (available == 0) return (struct voter_step){ .type = VOTERS_STAY };
-    unsigned wanted = MIN(MAX(available, 1u), (unsigned)VOTERS_WANTED_MAX);
+    if (available == spares) return (struct voter_step){ .type = VOTERS_STAY };
+    unsigned wanted =
+        MIN(MIN(available, 2 * (available - spares) - 1), (unsigned)VOTERS_WANTED_MAX);
     if (wanted % 2 == 0) wanted--;
     if (config->count > 2) return next_single_change(choice, current, available, wanted);
 

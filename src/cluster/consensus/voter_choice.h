@@ -23,6 +23,8 @@ struct voter_prospect {
     bool is_silent;      /* suspected right now, whatever its health */
     bool is_witness;
     bool is_primary;
+    bool
+        is_spare; /* that the declared shape does not need: an operator may remove it at any time */
 };
 
 struct voter_choice {

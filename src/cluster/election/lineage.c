@@ -58,7 +58,7 @@ static const char why_unclean[] = "This node did not shut down cleanly and waits
 static const char why_lost[] = "Some or all data of this node's slots are missing; it waits for a "
                                "replica to take over. If none can, run CLUSTER SERVE-EMPTY";
 
-const char lineage_why_known_loss[] = "The data of this shard are lost on all its nodes. To serve "
+const char lineage_why_known_loss[] = "Data of this shard are lost on all its nodes. To serve "
                                       "its slots without them, run CLUSTER SERVE-EMPTY here";
 
 static bool id_is_none(const char id[40])

@@ -271,6 +271,17 @@ static bool is_change_urgent(const struct cluster *cluster, const struct voter_c
     return leaving > 0 && staying < voter_config_majority(config);
 }
 
+static void find_spares(const struct metadata *metadata, struct voter_prospect *members)
+{
+    if (metadata->shape.wanted.shards == 0) return;
+    bool *has_slots = memory_alloc_zero((metadata->shard_count + 1) * sizeof(*has_slots));
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (metadata->owners[slot] != NO_SHARD) has_slots[metadata->owners[slot]] = true;
+    for (size_t i = 0; i < metadata->member_count; i++)
+        members[i].is_spare = !members[i].is_witness && !has_slots[metadata->members[i].shard];
+    memory_free(has_slots);
+}
+
 /* The caller frees them. Notes when members, their health or their roles last changed. */
 static struct voter_prospect *list_prospects(struct cluster *cluster,
                                              const struct metadata *metadata,
@@ -284,6 +295,7 @@ static struct voter_prospect *list_prospects(struct cluster *cluster,
         members[i] = prospect_of(cluster, &metadata->members[i], config, is_urgent);
         digest = hash_integer(digest + members[i].identity.store_id + members[i].health);
     }
+    find_spares(metadata, members);
     if (digest != group->survey_digest) group->stable_ms = cluster->now_ms;
     group->survey_digest = digest;
     return members;

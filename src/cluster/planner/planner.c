@@ -90,6 +90,18 @@ static void list_draining(struct census *census)
     }
 }
 
+/* The leader changes that at once. Until then the spares must not be switched off. */
+static bool do_spares_outvote(const struct census *census)
+{
+    int lead = 0;
+    for (size_t i = 0; i < census->member_count; i++) {
+        const struct census_member *member = &census->members[i];
+        if (member->facts->is_voter)
+            lead += member->shard != NULL && member->shard->slots == 0 ? 1 : -1;
+    }
+    return lead > 0;
+}
+
 static bool is_reached(const struct census *census)
 {
     SHARDS_EACH(census, shard)
@@ -118,6 +130,8 @@ static void conclude(struct census *census)
     struct plan *plan = census->plan;
     bool has_steps = plan->step_count > 0 && !plan->steps[0].is_hypothetical;
     if (!has_steps) review_open_slots(census);
+    census->is_changing |= plan->is_declared && plan->shards > 0 && plan->degraded_shards == 0 &&
+                           do_spares_outvote(census);
     /* A mark ends only when no node is busy. */
     census->is_changing |= census->has_marks && census->is_any_busy && plan->reason[0] == 0;
     if (plan->is_declared && !has_steps && !census->is_changing && plan->reason[0] == 0 &&

@@ -4,7 +4,7 @@ import voters
 from eirtest import wait_until
 from test_names import NamesCase, readiness, wipe
 
-LOST = "The data of this shard are lost on all its nodes"
+LOST = "Data of this shard are lost on all its nodes"
 
 
 def restart_without_disks(nodes):

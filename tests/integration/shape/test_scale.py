@@ -29,6 +29,10 @@ class Scale(PlannerCase):
         self.scale(cluster, data, 1, 1)
         wait_plan(cluster.nodes[0], spares=4)
         wait_until(lambda: sum(node.call("DBSIZE") > 0 for node in cluster.nodes) == 2)
+        for node in [node for node in cluster.nodes if node.call("DBSIZE") == 0]:
+            node.kill()
+        data.check()
+        self.assertIsNotNone(voters.wait_writer(cluster.running()))
 
     def test_a_cluster_built_by_hand_says_what_is_missing_and_grows_when_it_comes(self):
         cluster = self.form(3, 1, form="commands", cluster_consensus="yes")

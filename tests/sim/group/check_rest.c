@@ -22,6 +22,18 @@ static bool holds_nothing_back(struct sim *sim, struct sim_node *node)
     return node->group.mode != MODE_PREPARING || complain(sim, node, "it is prepared");
 }
 
+/* Spares are a minority of the voters. */
+static unsigned count_with_data(const struct metadata *metadata)
+{
+    unsigned count = 0;
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        const struct metadata_member *member = &metadata->members[i];
+        count += !member->is_witness &&
+                 metadata_shard_has_slots(metadata, &metadata->shards[member->shard]);
+    }
+    return count;
+}
+
 static bool has_final_value(struct sim *sim, struct sim_node *node, const struct group_view *view)
 {
     if (!view->is_member) return complain(sim, node, "it is no member");
@@ -40,6 +52,8 @@ static bool has_final_value(struct sim *sim, struct sim_node *node, const struct
     unsigned candidates = sim->member_count;
     for (size_t i = 0; i < view->metadata->member_count && candidates > 1; i++)
         candidates -= view->metadata->members[i].is_draining;
+    if (view->metadata->shape.wanted.shards > 0)
+        candidates = MIN(candidates, 2 * MAX(count_with_data(view->metadata), 1u) - 1);
     unsigned wanted = MIN((candidates - 1) | 1, is_settled ? VOTERS_WANTED_MAX : 3u);
     for (uint32_t i = 0; i < sim->member_count; i++)
         if (sim->nodes[i].core == NULL) wanted = 1;

@@ -162,6 +162,18 @@ START_TEST(from_any_start_the_voters_become_the_largest_odd_number_of_healthy_me
 }
 END_TEST
 
+START_TEST(spares_become_a_minority_of_the_voters_at_once)
+{
+    static const unsigned voters_of[] = { [1] = 1, [2] = 3, [3] = 5, [4] = 5 };
+    begin(6, 0x3e, 1);
+    for (unsigned i = _i; i < 6; i++) members[i].is_spare = true;
+    elect();
+    while (take_step()) continue;
+    ck_assert_uint_eq(config.count, voters_of[_i]);
+    ck_assert_uint_lt(2 * __builtin_popcount(voters_now() >> _i), config.count);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("voter_choice");
@@ -174,5 +186,6 @@ int main(void)
     tcase_add_test(tests, without_a_primary_a_replica_votes_alone_and_not_the_witness);
     tcase_add_test(tests,
                    from_any_start_the_voters_become_the_largest_odd_number_of_healthy_members);
+    tcase_add_loop_test(tests, spares_become_a_minority_of_the_voters_at_once, 1, 5);
     return suite_run("voter_choice", tests);
 }
