@@ -407,9 +407,19 @@ static void work(struct deep *deep)
     }
 }
 
+/* A shard may restart from a snapshot that it saved during the restore. */
+static bool has_closed_owner(struct deep *deep)
+{
+    node_set owners = look_owners(deep);
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (owners & NODE_BIT(who) && restore_mark_is_closed(mark_at(deep, who))) return true;
+    return false;
+}
+
 void restoring_turn(struct deep *deep)
 {
     struct restoring *restoring = deep->restoring;
+    if (restoring->wanted == 0 && has_closed_owner(deep)) restoring->wanted = 1;
     if (restoring->step != STEP_IDLE)
         work(deep);
     else if (restoring->wanted > 0 && prng_chance(&deep->prng, 1, 10))
