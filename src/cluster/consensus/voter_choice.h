@@ -23,8 +23,7 @@ struct voter_prospect {
     bool is_silent;      /* suspected right now, whatever its health */
     bool is_witness;
     bool is_primary;
-    bool
-        is_spare; /* that the declared shape does not need: an operator may remove it at any time */
+    bool is_spare; /* the declared shape does not need it, so it may be removed at any time */
 };
 
 struct voter_choice {

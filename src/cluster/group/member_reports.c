@@ -138,6 +138,7 @@ static void take_report(struct cluster *cluster, const struct peer *sender,
         *row = (struct report_row){ row->node, incarnation_of(cluster, sender) };
     row->state = report->state;
     row->state_ms = cluster->now_ms;
+    if (report->state.flags & REPORT_HAS_NEW_LIMIT) row->load_ms = 0;
     const struct metadata_member *member = metadata_find_member(metadata, &sender->id);
     if (report->has_load && report->state.revision == revision_of(metadata, member)) {
         row->load = report->load;
@@ -185,6 +186,8 @@ static struct member_state own_state(const struct cluster *cluster)
         state.flags |= REPORT_HAS_KEYS;
     if (has_open_slot(cluster)) state.flags |= REPORT_HAS_OPEN_SLOT;
     if (options->rebalances) state.flags |= REPORT_REBALANCES;
+    if (cluster->facts.maxmemory_bytes != cluster->group->planning->measured_maxmemory_bytes)
+        state.flags |= REPORT_HAS_NEW_LIMIT;
     return state;
 }
 
@@ -273,6 +276,8 @@ void group_on_load(struct cluster *cluster, const struct cluster_event *event)
     if (report.state.revision != planning->measured_revision) return;
     if (peer_has_slots(cluster->me) && load->slot_bytes == NULL) return;
     ensure(load->busiest_slot < SLOT_COUNT);
+    planning->measured_maxmemory_bytes = cluster->facts.maxmemory_bytes;
+    report.state.flags &= (uint8_t)~REPORT_HAS_NEW_LIMIT;
     report.load =
         (struct member_load){ MIN(load->used_bytes, LOAD_BYTES_MAX),
                               MIN(load->limit_bytes, LOAD_BYTES_MAX), load->requests_per_s,

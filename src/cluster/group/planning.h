@@ -48,7 +48,8 @@ struct planning {
     time_ms told_ms;                   /* 0: it has had nothing to say */
     struct node_id askers[ASKERS_MAX]; /* who waits for its load */
     unsigned asker_count;
-    uint64_t measured_revision; /* of its shard, when it began to measure */
+    uint64_t measured_revision;        /* of its shard, when it began to measure */
+    uint64_t measured_maxmemory_bytes; /* when it last sent its load */
 
     /* The leader. */
     time_ms planned_ms;

@@ -16,6 +16,7 @@ enum report_flag {
     REPORT_HAS_KEYS = 1 << 2,      /* although its shard has no slots */
     REPORT_REBALANCES = 1 << 3,    /* cluster-rebalance */
     REPORT_HAS_OPEN_SLOT = 1 << 4, /* CLUSTER SETSLOT; it is busy too */
+    REPORT_HAS_NEW_LIMIT = 1 << 5, /* maxmemory has changed since it last sent a load */
 };
 
 struct member_state {

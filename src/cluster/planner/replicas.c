@@ -188,9 +188,15 @@ static void remove_member(struct census *census, struct census_member *member,
     }
     struct census_member *best = NULL;
     int64_t best_cost = 0;
+    bool has_misfit = false;
     MEMBERS_EACH(shard, replica)
     {
         if (replica == member || !replica->is_kept || replica->facts->refuses_failover) continue;
+        /* A replica ignores its maxmemory, and would begin to evict once it is the primary. */
+        if (!replica_fits(census, replica, shard)) {
+            has_misfit = true;
+            continue;
+        }
         int64_t cost = member_cost(census, replica, shard, member);
         if (best != NULL && cost >= best_cost) continue;
         best = replica;
@@ -198,8 +204,11 @@ static void remove_member(struct census *census, struct census_member *member,
     }
     if (best != NULL)
         step_add(census, STEP_FAILOVER, reason, best, member);
-    else
+    else if (!has_misfit)
         plan_wait(census, "primary %.40s has no replica that may take over", ID_OF(member));
+    else if (!census->plan->needs_loads)
+        plan_wait(census, "the data of node %.40s would not fit in the memory of any replica",
+                  ID_OF(member));
 }
 
 /* No replacement can come now, or the shard would be taken. The node may leave the shard degraded,

@@ -180,10 +180,11 @@ static void give_leaving(struct census *census, struct round *round)
             plan_wait(census, "the leaving shard of node %.40s has pinned slots",
                       ID_OF(shard->primary));
         } else if (shard->bytes > room) {
+            uint64_t missing = (shard->bytes - room) / 9 * 10; /* shard_room leaves a tenth */
             plan_wait(census,
                       "the data of node %.40s would not fit: the other shards need %llu MB more "
                       "memory",
-                      ID_OF(shard->primary), (unsigned long long)((shard->bytes - room) >> 20) + 1);
+                      ID_OF(shard->primary), (unsigned long long)(missing >> 20) + 1);
         } else {
             room -= shard->bytes;
             give(census, round, shard);

@@ -159,6 +159,7 @@ struct cluster_facts {
     bool has_successor;         /* primary: an eligible replica sends acknowledgements */
     uint64_t successor_offset;  /* the highest offset that such a replica acknowledged */
     char replication_id[40];    /* of the data at hand; all zero when none */
+    uint64_t maxmemory_bytes;   /* when it changes, so does the limit in struct cluster_load */
 };
 
 /* How full and how busy this node is. The planner asks for it. */

@@ -47,7 +47,6 @@ static const char *why_not_sole_writer(const struct node *node, const struct clu
     const struct permit *permit = engine_permit(node->engine);
     if (!status->is_primary || node_is_replica(node)) return "This node is not a primary";
     if (restore_mark_is_closed(&permit->restore_mark)) return "A backup is being restored";
-    if (restore_mark_is_closed(&permit->restore_mark)) return "A backup is being restored";
     if (status->import_or_migration_open) return "A slot is open";
     if (!status->is_owner) return NULL;
     if (!status->serves || !status->is_ok) return "This primary is not serving";

@@ -286,6 +286,7 @@ static void bus_collect_facts(const struct node *node, struct cluster_facts *fac
     facts->has_data_files = node->has_data_files;
     facts->is_stopping = node->is_stopping;
     facts->disk_alarms = aof_alarms(node);
+    facts->maxmemory_bytes = (uint64_t)node->config->maxmemory_bytes;
     services_add_facts(node, facts, &node->bus->facts);
 }
 

@@ -116,6 +116,21 @@ class Memory(PlannerCase):
         self.expect_shape(cluster, 1, 1)
         data.check()
 
+    def test_a_limit_that_was_just_lowered_counts(self):
+        cluster = self.form(2, 1, repl_backlog_size="64kb", cluster_rebalance="yes")
+        data = Data(cluster).write(4000)
+        asked = cluster.nodes[0]
+        order(asked, "SCALE", "SHARDS", 1)
+        self.expect_shape(cluster, 1, 0)
+        (primary,) = [node for node in cluster.nodes if node.call("DBSIZE") > 0]
+        (spare,) = [node for node in cluster.nodes if node is not primary]
+        # To balance memory, the leader always has a recent load of the spare.
+        self.limit(spare, 100_000)
+        order(primary, "DRAIN")
+        wait_plan(asked, state="waiting", reason=lambda text: "memory" in text)
+        self.assertEqual(spare.call("DBSIZE"), 0)
+        data.check()
+
     def test_slots_that_outgrow_the_limit_on_their_way_cause_no_eviction(self):
         cluster = self.form(3, 1)
         data = Data(cluster).write(100)

@@ -178,6 +178,15 @@ END_TEST
 
 /* --- draining, zones and hosts --- */
 
+static bool can_go(struct sim *sim)
+{
+    if (sim_leader(sim) == UINT32_MAX) return false;
+    struct plan *plan = cluster_plan(sim_core(sim, sim_leader(sim)));
+    bool is_drained = plan->draining_count == 1 && plan->draining[0].can_go;
+    plan_destroy(plan);
+    return is_drained;
+}
+
 START_TEST(each_node_in_turn_is_drained_and_no_write_is_lost)
 {
     struct sim *sim =
@@ -186,10 +195,8 @@ START_TEST(each_node_in_turn_is_drained_and_no_write_is_lost)
     for (unsigned i = 0; i < sim_node_count(sim); i++) {
         order_about(sim, i, ORDER_DRAIN, i);
         expect_even_and_still(sim);
-        expect_within(sim, !is_voter(sim, i, i), 5000);
-        struct plan *plan = cluster_plan(sim_core(sim, sim_leader(sim)));
-        ck_assert(plan->draining_count == 1 && plan->draining[0].can_go);
-        plan_destroy(plan);
+        expect_within(sim, can_go(sim), 5000);
+        ck_assert(!is_voter(sim, sim_leader(sim), i));
         order_about(sim, i, ORDER_UNDRAIN, i);
     }
     finish(sim);

@@ -171,6 +171,19 @@ START_TEST(pinned_slots_stay_where_they_are)
 }
 END_TEST
 
+START_TEST(a_draining_primary_hands_over_only_to_a_replica_that_can_hold_its_data)
+{
+    model_parse("16384 a1* a2 a3");
+    model_fill(0, SLOT_COUNT, 8 << 10);
+    model.facts[2].load.limit_bytes = model.facts[3].load.limit_bytes = 100 * MB;
+    model_want(1, 1);
+    settle_in(SHAPE_WAITING, "would not fit in the memory of any replica");
+    model.facts[3].load.limit_bytes = 1000 * MB;
+    plan_destroy(model_settle());
+    ck_assert_str_eq(model_text(), "0 a1, 16384 a3 a2");
+}
+END_TEST
+
 START_TEST(a_drained_node_can_go_when_it_votes_no_more)
 {
     model_parse("16384 a1* a2, 0 a3");
@@ -290,6 +303,7 @@ int main(void)
     tcase_add_test(tests, a_shard_is_emptied_only_if_all_of_it_fits);
     tcase_add_test(tests, a_spare_with_too_little_memory_replaces_no_replica);
     tcase_add_test(tests, pinned_slots_stay_where_they_are);
+    tcase_add_test(tests, a_draining_primary_hands_over_only_to_a_replica_that_can_hold_its_data);
     tcase_add_test(tests, a_drained_node_can_go_when_it_votes_no_more);
     tcase_add_test(tests, an_operator_who_adds_or_empties_a_shard_changes_the_wanted_number);
     tcase_add_test(tests, balance_is_only_shown_while_it_is_off);
