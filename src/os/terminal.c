@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/ioctl.h>
@@ -13,6 +14,15 @@
 #define READ_SIZE (64 * KIB)
 
 static volatile sig_atomic_t is_interrupted; /* a signal handler is given nothing */
+
+void terminal_prepare(void)
+{
+    /* open takes the lowest free number. In the wrong direction, each use is an error. */
+    for (int fd = TERMINAL_IN; fd <= TERMINAL_ERROR; fd++)
+        if (fcntl(fd, F_GETFD) < 0)
+            (void)open("/dev/null", fd == TERMINAL_IN ? O_WRONLY : O_RDONLY);
+    signal(SIGXFSZ, SIG_IGN);
+}
 
 bool terminal_is_attached(enum terminal_stream stream)
 {

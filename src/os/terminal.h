@@ -11,6 +11,9 @@ enum terminal_stream {
     TERMINAL_ERROR = 2,
 };
 
+/* For the start of a program. A standard stream that is closed fails from now on, instead of
+ * becoming the next socket; and a file at its size limit fails like one on a full disk. */
+void terminal_prepare(void);
 bool terminal_is_attached(enum terminal_stream stream);
 /* Adds what can be read from standard input, waiting for at least one byte; ERR_CLOSED at its
  * end. */

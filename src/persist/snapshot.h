@@ -136,12 +136,16 @@ struct snapshot_sighting {
 
 typedef void (*snapshot_visit)(void *context, const struct snapshot_sighting *sighting);
 
+enum snapshot_duplicate { DUPLICATE_IS_ERROR, DUPLICATE_IS_SKIPPED, DUPLICATE_REPLACES };
+
 struct snapshot_reader_options {
     struct keyspace *keyspace; /* empty; borrowed, and filled */
     snapshot_visit visit;      /* not NULL: sees everything, and nothing goes into the keyspace */
     void *visit_context;
     /* NULL: all are wanted. Other values are stepped over, unchecked and in constant memory. */
     bool (*wants_key)(void *visit_context, struct bytes key);
+    /* What becomes of a key that the keyspace has already. NULL: it is an error. */
+    enum snapshot_duplicate (*on_duplicate)(void *visit_context, struct bytes key);
     /* NULL, or told of each key that has gone into the keyspace, which may then be in use. */
     void (*has_put)(void *visit_context, uint32_t db, const struct entry *entry);
     time_ms wall_ms;

@@ -537,16 +537,22 @@ static enum rdb_token put_key(struct snapshot_reader *reader, struct rdb_cursor 
     struct put put = { .expiry_ms = reader->expiry_ms };
     struct key key = keyspace_key(keyspace, reader->db, buffer_bytes(&reader->key));
     size_t count = keyspace_count(keyspace, reader->db);
+    enum snapshot_duplicate duplicate = DUPLICATE_IS_ERROR;
+    if (reader->options.on_duplicate != NULL)
+        duplicate = reader->options.on_duplicate(reader->options.visit_context, key.bytes);
+    if (duplicate == DUPLICATE_IS_SKIPPED && keyspace_peek(keyspace, &access, &key) != NULL)
+        return RDB_OK;
 
     struct entry *entry = rdb_value_put(&reader->decoder.value, keyspace, &access, &key, &put);
-    if (keyspace_count(keyspace, reader->db) == count)
+    bool is_new = keyspace_count(keyspace, reader->db) != count;
+    if (!is_new && duplicate != DUPLICATE_REPLACES)
         return reader_refuse(reader, cursor, ERR_MALFORMED, "key %.*s appears twice",
                              (int)MIN(key.bytes.size, (size_t)100), key.bytes.data);
     if (reader->idle_s >= 0)
         keyspace_set_idle_seconds(keyspace, entry, (uint64_t)reader->idle_s, access.wall_ms);
     if (reader->frequency >= 0)
         keyspace_set_frequency(keyspace, entry, (uint8_t)reader->frequency, access.wall_ms);
-    reader->result.keys_loaded++;
+    reader->result.keys_loaded += is_new;
     if (reader->options.has_put != NULL)
         reader->options.has_put(reader->options.visit_context, reader->db, entry);
     return RDB_OK;

@@ -35,6 +35,7 @@ static void align_rows(struct planning *planning, const struct metadata *metadat
     size_t old = 0;
     for (size_t i = 0; i < metadata->member_count; i++) {
         const struct node_id *node = &metadata->members[i].identity.node;
+        ensure(planning->rows != NULL || planning->row_count == 0);
         while (old < planning->row_count && node_id_compare(&planning->rows[old].node, node) < 0)
             old++;
         if (old < planning->row_count && node_id_equal(&planning->rows[old].node, node))
@@ -76,6 +77,7 @@ struct report_row *member_reports_row(struct cluster *cluster, const struct node
     const struct metadata *metadata = group_metadata(cluster);
     const struct metadata_member *member = metadata_find_member(metadata, node);
     if (member == NULL) return NULL;
+    ensure(node != NULL);
     if (planning->rows == NULL) align_rows(planning, metadata);
     struct report_row *row = &planning->rows[member - metadata->members];
     ensure(planning->row_count == metadata->member_count && node_id_equal(&row->node, node));

@@ -11,7 +11,7 @@
 
 struct restore_part {
     struct snapshot_reader *reader; /* owned */
-    struct slot_set slots;
+    struct slot_set slots, open;
     struct call *call; /* borrowed while bytes are fed */
     struct buffer payload;
 };
@@ -19,7 +19,17 @@ struct restore_part {
 static bool wants_key(void *context, struct bytes key)
 {
     const struct restore_part *part = context;
-    return slot_set_has(&part->slots, key_slot(key));
+    unsigned slot = key_slot(key);
+    return slot_set_has(&part->slots, slot) || slot_set_has(&part->open, slot);
+}
+
+/* While a slot's owner has a key, clients are served that copy. */
+static enum snapshot_duplicate on_duplicate(void *context, struct bytes key)
+{
+    const struct restore_part *part = context;
+    unsigned slot = key_slot(key);
+    if (!slot_set_has(&part->open, slot)) return DUPLICATE_IS_ERROR;
+    return slot_set_has(&part->slots, slot) ? DUPLICATE_REPLACES : DUPLICATE_IS_SKIPPED;
 }
 
 static void propagate_key(void *context, uint32_t db, const struct entry *entry)
@@ -39,23 +49,27 @@ static void propagate_key(void *context, uint32_t db, const struct entry *entry)
     }
     enum err err = dump_write(entry, false, &part->payload);
     ensure(err == ERR_NONE); /* it was just read from this format */
-    struct bytes argv[] = { BYTES("RESTORE"), entry_key(entry), expiry,
-                            buffer_bytes(&part->payload), BYTES("ABSTTL") };
+    struct bytes argv[] = { BYTES("RESTORE"), entry_key(entry),
+                            expiry,           buffer_bytes(&part->payload),
+                            BYTES("ABSTTL"),  BYTES("REPLACE") };
     call_propagate_in(part->call, (int32_t)db, COUNT_OF(argv), argv);
     buffer_clear(&part->payload);
     buffer_trim(&part->payload, PAYLOAD_KEEP_MAX);
 }
 
-struct restore_part *restore_part_create(struct node *node, const struct slot_set *slots)
+struct restore_part *restore_part_create(struct node *node, const struct slot_set *slots,
+                                         const struct slot_set *open)
 {
     struct restore_part *part = memory_alloc_zero(sizeof(*part));
     part->slots = *slots;
+    part->open = *open;
     part->reader = snapshot_reader_create(&(struct snapshot_reader_options){
         .keyspace = node->keyspace,
         .wall_ms = node->clock.wall_ms,
         .is_relaxed = node->config->rdb_version_check == CONFIG_VERSION_RELAXED,
         .keeps_libraries = true,
         .wants_key = wants_key,
+        .on_duplicate = on_duplicate,
         .has_put = propagate_key,
         .visit_context = part,
     });

@@ -1,7 +1,8 @@
 /* LOADBACKUP: one primary's share of a restore.
  *
+ *   CHECK policy code...      would these libraries load? The policy is FLUSH or REPLACE
  *   CLOSE run slots [FORCE]   clients get LOADING from now on; answers the number of keys
- *   PART n slots              part n begins; slots are a bitmap of 2,048 bytes
+ *   PART n slots [open]       part n begins (part.h); slots are a bitmap of 2,048 bytes
  *   DATA n bytes              parts may be interleaved
  *   END n
  *   SEAL digest               the shard has all its keys
@@ -20,9 +21,11 @@
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
 #include "node/restore/part.h"
+#include "node/snapshot/snapshots.h"
 #include "persist/snapshot.h"
 #include "repl/backlog.h"
 #include "repl/primary.h"
+#include "script/scripts.h"
 
 #define PARTS_MAX SLOT_COUNT /* one for each shard */
 
@@ -83,13 +86,13 @@ static bool read_number(struct call *call, int64_t most, int64_t *number)
     return false;
 }
 
-static bool read_slots(struct call *call, struct slot_set *slots)
+static bool read_slots(struct call *call, uint32_t index, struct slot_set *slots)
 {
-    if (call_arg(call, 3).size != sizeof(slots->bits)) {
+    if (call_arg(call, index).size != sizeof(slots->bits)) {
         reply_error(call, "ERR The slots must be a bitmap of 2048 bytes");
         return false;
     }
-    memcpy(slots->bits, call_arg(call, 3).data, sizeof(slots->bits));
+    memcpy(slots->bits, call_arg(call, index).data, sizeof(slots->bits));
     return true;
 }
 
@@ -118,6 +121,26 @@ static uint64_t count_keys(const struct keyspace *keyspace)
 
 /* ---- subcommands; false: the connection may not go on with this restore ---- */
 
+static void ignore_library(void *context, struct bytes name, struct bytes code)
+{
+}
+
+static bool run_check(struct call *call, struct restore *restore)
+{
+    struct library_command command = { call_arg_is(call, 2, "flush") ? LIBRARIES_FLUSH
+                                                                     : LIBRARIES_REPLACE,
+                                       call->argv + 3, call->argc - 3 };
+    struct buffer error = { 0 };
+    if (command.action != LIBRARIES_FLUSH && !call_arg_is(call, 2, "replace"))
+        reply_syntax_error(call);
+    else if (scripts_try_libraries(node_of(call)->scripts, &command, ignore_library, NULL, &error))
+        reply_ok(call);
+    else
+        reply_error_bytes(call, buffer_bytes(&error), true);
+    buffer_fini(&error);
+    return true;
+}
+
 static bool run_close(struct call *call, struct restore *restore)
 {
     struct restore_mark mark = { .stage = RESTORE_LOADING };
@@ -128,7 +151,7 @@ static bool run_close(struct call *call, struct restore *restore)
         reply_syntax_error(call);
         return false;
     }
-    if (!read_number(call, INT64_MAX, &mark.run) || !read_slots(call, &slots)) return false;
+    if (!read_number(call, INT64_MAX, &mark.run) || !read_slots(call, 3, &slots)) return false;
     if (!has_slots(call, &slots)) return false;
     uint64_t key_count = count_keys(call->keyspace);
     if (key_count > 0 && !is_forced && !restore_mark_is_closed(present)) {
@@ -147,20 +170,22 @@ static bool run_close(struct call *call, struct restore *restore)
 static bool run_part(struct call *call, struct restore *restore)
 {
     int64_t index;
-    struct slot_set slots;
-    if (!read_number(call, PARTS_MAX - 1, &index) || !read_slots(call, &slots)) return false;
+    struct slot_set slots, open = { { 0 } };
+    if (!read_number(call, PARTS_MAX - 1, &index) || !read_slots(call, 3, &slots)) return false;
+    if (call->argc == 5 && !read_slots(call, 4, &open)) return false;
     const char *error = NULL;
     if (!restore->has_loaded && count_keys(call->keyspace) > 0) error = "ERR This node has keys";
     if (restore->parts != NULL && restore->parts[index] != NULL) error = "ERR This part has begun";
     for (size_t i = 0; i < sizeof(slots.bits); i++)
-        if (slots.bits[i] & ~restore->slots.bits[i]) error = "ERR This node lacks one of the slots";
+        if ((slots.bits[i] | open.bits[i]) & ~restore->slots.bits[i])
+            error = "ERR This node lacks one of the slots";
     if (error != NULL) {
         reply_error(call, error);
         return false;
     }
     if (restore->parts == NULL)
         restore->parts = memory_alloc_zero(PARTS_MAX * sizeof(struct restore_part *));
-    restore->parts[index] = restore_part_create(node_of(call), &slots);
+    restore->parts[index] = restore_part_create(node_of(call), &slots, &open);
     restore->part_count++;
     restore->has_loaded = true;
     reply_ok(call);
@@ -249,10 +274,10 @@ static const struct subcommand {
     uint32_t argc_min, argc_max;
     bool is_for_restorer;
 } subcommands[] = {
-    { "close", run_close, 4, 5, false },  { "part", run_part, 4, 4, true },
+    { "close", run_close, 4, 5, false },  { "part", run_part, 4, 5, true },
     { "data", run_data, 4, 4, true },     { "end", run_end, 3, 3, true },
     { "seal", run_seal, 3, 3, true },     { "open", run_open, 3, 3, false },
-    { "cancel", run_cancel, 2, 2, true },
+    { "cancel", run_cancel, 2, 2, true }, { "check", run_check, 3, UINT32_MAX, false },
 };
 
 static void run_loadbackup(struct call *call)
@@ -322,8 +347,10 @@ static void place_mark(struct node *node)
     int64_t offset = backlog_lineage(node->backlog)->offset;
     if (restore_mark_equal(&restore->placed, mark) && restore->offset <= offset) return;
     if (!node->has_begun) return;
-    if (restore_mark_is_closed(mark) != restore_mark_is_closed(&restore->placed))
+    if (restore_mark_is_closed(mark) != restore_mark_is_closed(&restore->placed)) {
         node_emit(node, restore_mark_is_closed(mark) ? EVENT_RESTORE_CLOSED : EVENT_RESTORE_OPENED);
+        snapshots_renew(node); /* without an AOF, the snapshot decides whether it starts closed */
+    }
     restore->placed = *mark;
     restore->offset = offset;
     if (mark->stage == RESTORE_NONE) return;

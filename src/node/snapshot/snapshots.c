@@ -256,6 +256,11 @@ enum snapshot_start snapshots_save_in_background(struct node *node, bool may_wai
     return SNAPSHOT_STARTED;
 }
 
+void snapshots_renew(struct node *node)
+{
+    if (node->config->save.count > 0) node->snapshots->is_save_queued = true;
+}
+
 void snapshots_save_for_replicas(struct node *node, bool may_pack, snapshots_saved then)
 {
     save_begin(node, may_pack);

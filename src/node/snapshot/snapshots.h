@@ -54,6 +54,8 @@ bool snapshots_reload(struct node *node);
 bool snapshots_merge(struct node *node, bool replaces);
 enum snapshot_start { SNAPSHOT_STARTED, SNAPSHOT_BUSY, SNAPSHOT_SCHEDULED };
 enum snapshot_start snapshots_save_in_background(struct node *node, bool may_wait);
+/* With save points: saves soon, after any save that is running, whatever they say. */
+void snapshots_renew(struct node *node);
 /* Starts at once; no other file may be in progress. */
 void snapshots_save_for_replicas(struct node *node, bool may_pack, snapshots_saved then);
 bool snapshots_is_saving(const struct node *node);

@@ -75,6 +75,16 @@ static bool append_library(struct backup_manifest *manifest, struct bytes name)
     return true;
 }
 
+void backup_claim_slots(const struct slot_set *wanted, struct slot_set *taken,
+                        struct slot_set *slots)
+{
+    for (size_t slot = 0; wanted->count > 0 && slot < SLOT_COUNT; slot++) {
+        if (!slot_set_has(wanted, slot) || slot_set_has(taken, slot)) continue;
+        slot_set_add(taken, slot);
+        slot_set_add(slots, slot);
+    }
+}
+
 bool backup_manifest_add_library(struct backup_manifest *manifest, struct bytes name)
 {
     struct bytes rest = buffer_bytes(&manifest->libraries), listed;
@@ -123,17 +133,24 @@ bool backup_is_of_same_cluster(const struct backup_manifest *a, const struct bac
 
 /* ---- writing ---- */
 
+static void write_slots(const char *name, const struct slot_set *slots, struct buffer *into)
+{
+    buffer_append(into, bytes_text(name));
+    struct slot_range range;
+    for (size_t from = 0; slot_set_find_range(slots, from, &range); from = range.last + 1)
+        buffer_printf(into, " %zu-%zu", range.first, range.last);
+    buffer_append_byte(into, '\n');
+}
+
 static void write_part(const struct backup_part *part, struct buffer *into)
 {
     ensure(backup_name_is_valid(bytes_text(part->name)));
     buffer_printf(into, "part %s %s %" PRIu64 " %016" PRIx64 "\n", kind_names[part->kind],
                   part->name, part->size, part->checksum);
     if (part->kind != BACKUP_PART_SNAPSHOT) return;
-    buffer_printf(into, "source %s %s\nslots", part->node_id, part->server_version);
-    struct slot_range range;
-    for (size_t from = 0; slot_set_find_range(&part->slots, from, &range); from = range.last + 1)
-        buffer_printf(into, " %zu-%zu", range.first, range.last);
-    buffer_append_byte(into, '\n');
+    buffer_printf(into, "source %s %s\n", part->node_id, part->server_version);
+    write_slots("slots", &part->slots, into);
+    if (part->importing.count > 0) write_slots("importing", &part->importing, into);
     for (size_t i = 0; i < part->database_count; i++)
         buffer_printf(into, "database %" PRIu32 " %" PRIu64 "\n", part->databases[i].number,
                       part->databases[i].key_count);
@@ -164,9 +181,9 @@ void backup_manifest_write(const struct backup_manifest *manifest, struct buffer
 
 struct parser {
     struct backup_manifest *manifest;
-    struct backup_part *snapshot; /* that the following lines describe, or NULL */
-    uint64_t key_count;           /* of that snapshot */
-    struct slot_set named;        /* by any part */
+    struct backup_part *snapshot;    /* that the following lines describe, or NULL */
+    uint64_t key_count;              /* of that snapshot */
+    struct slot_set named, imported; /* by any part */
 };
 
 static struct bytes take_until(struct bytes *rest, char separator)
@@ -274,7 +291,7 @@ static bool read_source(struct parser *parser, struct bytes rest)
            read_printable(rest, parser->snapshot->server_version, BACKUP_WORD_MAX);
 }
 
-static bool read_slots(struct parser *parser, struct bytes rest)
+static bool read_ranges(struct bytes rest, struct slot_set *all, struct slot_set *slots)
 {
     while (rest.size > 0) {
         struct bytes range = take_until(&rest, ' ');
@@ -282,12 +299,22 @@ static bool read_slots(struct parser *parser, struct bytes rest)
         if (!read_number(take_until(&range, '-'), SLOT_COUNT - 1, &first)) return false;
         if (!read_number(range, SLOT_COUNT - 1, &last) || last < first) return false;
         for (size_t slot = first; slot <= last; slot++) {
-            if (slot_set_has(&parser->named, slot)) return false;
-            slot_set_add(&parser->named, slot);
-            slot_set_add(&parser->snapshot->slots, slot);
+            if (slot_set_has(all, slot)) return false;
+            slot_set_add(all, slot);
+            slot_set_add(slots, slot);
         }
     }
     return true;
+}
+
+static bool read_slots(struct parser *parser, struct bytes rest)
+{
+    return read_ranges(rest, &parser->named, &parser->snapshot->slots);
+}
+
+static bool read_importing(struct parser *parser, struct bytes rest)
+{
+    return read_ranges(rest, &parser->imported, &parser->snapshot->importing);
 }
 
 static bool read_database(struct parser *parser, struct bytes rest)
@@ -318,6 +345,7 @@ static const struct {
     { "part", read_part, false },
     { "source", read_source, true },
     { "slots", read_slots, true },
+    { "importing", read_importing, true },
     { "database", read_database, true },
     { "memory", read_memory, true },
 };

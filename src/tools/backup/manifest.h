@@ -14,6 +14,7 @@
  *     part snapshot NAME SIZE CRC32C      or "part nodes", "part users"; then, of a snapshot:
  *     source ID VERSION
  *     slots 0-5460 7000-7000
+ *     importing 6000-6000                 only if the node was importing slots
  *     database 0 KEYS
  *     memory BYTES
  *     end CRC64
@@ -28,9 +29,10 @@
 #define BACKUP_MANIFEST_NAME "backup.manifest"
 #define BACKUP_NODES_NAME    "nodes.json"
 #define BACKUP_USERS_NAME    "users.acl"
+#define BACKUP_STAGING_NAME  ".partial" /* the sub-directory in which the next backup is written */
 
 #define BACKUP_MANIFEST_SIZE_MAX (8 * MIB)
-#define BACKUP_PARTS_MAX         4096                /* a part takes 2.5 KB of memory */
+#define BACKUP_PARTS_MAX         4096                /* a part takes 4.5 KB of memory */
 #define BACKUP_PART_SIZE_MAX     ((uint64_t)1 << 50) /* sums of sizes and counts cannot overflow */
 #define BACKUP_NAME_MAX          256
 #define BACKUP_WORD_MAX          32
@@ -57,6 +59,7 @@ struct backup_part {
     char node_id[MEMBER_ID_SIZE + 1];
     char server_version[BACKUP_WORD_MAX];
     struct slot_set slots; /* no two parts share one. The file may hold keys of other slots too */
+    struct slot_set importing; /* open slots, of which it has the keys that had moved; likewise */
     /* The counts are the server's. They include keys that had expired and were not yet deleted.
      * Without a cut they are from a moment before the snapshot. */
     struct backup_database *databases; /* owned; those with keys, in ascending order */
@@ -83,6 +86,10 @@ struct backup_part *backup_manifest_add_part(struct backup_manifest *manifest,
                                              enum backup_part_kind kind);
 /* False if the number is not above those that the part has. */
 bool backup_part_add_database(struct backup_part *part, uint32_t number, uint64_t key_count);
+/* Adds those of `wanted` that are not in `taken` to it and to `slots`: a slot that two primaries
+ * claim goes to the first. */
+void backup_claim_slots(const struct slot_set *wanted, struct slot_set *taken,
+                        struct slot_set *slots);
 /* Does nothing if the library is listed. False if no library can have this name. */
 bool backup_manifest_add_library(struct backup_manifest *manifest, struct bytes name);
 

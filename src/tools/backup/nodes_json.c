@@ -1,4 +1,5 @@
-/* nodes.json is an array of objects. Of each, "name", "replicate" and "slots" are read. */
+/* nodes.json is an array of objects. Of each, "name", "replicate", "slots" and "importing" are
+ * read. */
 #include "tools/backup/nodes_json.h"
 
 #include "base/number.h"
@@ -8,7 +9,7 @@
 struct node_entry {
     struct bytes id;
     bool is_replica;
-    struct slot_set slots;
+    struct slot_set slots, importing;
 };
 
 static bool is_one_of(char c, const char *set)
@@ -94,19 +95,35 @@ static bool take_slots(struct bytes *rest, struct slot_set *slots)
     return take_char(rest, ']');
 }
 
+/* An object whose names are slots. */
+static bool take_importing(struct bytes *rest, struct slot_set *slots)
+{
+    if (!take_char(rest, '{')) return false;
+    if (take_char(rest, '}')) return true;
+    do {
+        struct bytes name;
+        uint64_t slot;
+        if (!take_string(rest, &name) || !take_slot(&name, &slot)) return false;
+        if (!take_char(rest, ':') || !skip_value(rest)) return false;
+        slot_set_add(slots, slot);
+    } while (take_char(rest, ','));
+    return take_char(rest, '}');
+}
+
 static bool take_field(struct bytes *rest, struct node_entry *entry)
 {
     struct bytes name, primary;
     if (!take_string(rest, &name) || !take_char(rest, ':')) return false;
     if (bytes_equal(name, BYTES("name"))) return take_string(rest, &entry->id);
     if (bytes_equal(name, BYTES("slots"))) return take_slots(rest, &entry->slots);
+    if (bytes_equal(name, BYTES("importing"))) return take_importing(rest, &entry->importing);
     if (!bytes_equal(name, BYTES("replicate"))) return skip_value(rest);
     entry->is_replica = take_string(rest, &primary);
     return entry->is_replica || bytes_equal(take_word(rest), BYTES("null"));
 }
 
 static enum err take_node(struct bytes *rest, struct backup_manifest *manifest,
-                          struct slot_set *named)
+                          struct slot_set *named, struct slot_set *imported)
 {
     struct node_entry entry = { 0 };
     if (!take_char(rest, '{')) return ERR_MALFORMED;
@@ -115,7 +132,7 @@ static enum err take_node(struct bytes *rest, struct backup_manifest *manifest,
     } while (take_char(rest, ','));
     if (!take_char(rest, '}') || entry.id.size != MEMBER_ID_SIZE || !backup_name_is_valid(entry.id))
         return ERR_MALFORMED;
-    if (entry.is_replica || entry.slots.count == 0) return ERR_NONE;
+    if (entry.is_replica || entry.slots.count + entry.importing.count == 0) return ERR_NONE;
     if (manifest->part_count == BACKUP_PARTS_MAX) return ERR_MALFORMED;
     for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(&entry.slots, slot)) continue;
@@ -125,16 +142,17 @@ static enum err take_node(struct bytes *rest, struct backup_manifest *manifest,
     struct backup_part *part = backup_manifest_add_part(manifest, BACKUP_PART_SNAPSHOT);
     memcpy(part->node_id, entry.id.data, MEMBER_ID_SIZE);
     part->slots = entry.slots;
+    backup_claim_slots(&entry.importing, imported, &part->importing);
     return ERR_NONE;
 }
 
 enum err nodes_json_parse(struct bytes text, struct backup_manifest *manifest)
 {
-    struct slot_set named = { 0 };
+    struct slot_set named = { 0 }, imported = { 0 };
     *manifest = (struct backup_manifest){ 0 };
     if (text.size > NODES_JSON_SIZE_MAX || !take_char(&text, '[')) return ERR_MALFORMED;
-    enum err err = take_node(&text, manifest, &named);
-    while (!err && take_char(&text, ',')) err = take_node(&text, manifest, &named);
+    enum err err = take_node(&text, manifest, &named, &imported);
+    while (!err && take_char(&text, ',')) err = take_node(&text, manifest, &named, &imported);
     if (!err && (!take_char(&text, ']') || manifest->part_count == 0)) err = ERR_MALFORMED;
     skip_blanks(&text);
     if (!err && text.size > 0) err = ERR_MALFORMED;

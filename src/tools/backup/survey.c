@@ -19,8 +19,7 @@ struct survey *survey_create(const struct backup_manifest *manifest, time_ms wal
     survey->part_count = manifest->part_count;
     survey->parts = memory_alloc_zero(manifest->part_count * sizeof(*survey->parts));
     for (size_t i = 0; i < manifest->part_count; i++)
-        survey->parts[i] =
-            (struct part_survey){ .survey = survey, .slots = &manifest->parts[i].slots };
+        survey->parts[i] = (struct part_survey){ .survey = survey, .entry = &manifest->parts[i] };
     return survey;
 }
 
@@ -76,7 +75,7 @@ static void see_record(struct part_survey *part, const struct snapshot_record *r
 {
     struct survey *survey = part->survey;
     unsigned slot = key_slot(record->key);
-    if (!slot_set_has(part->slots, slot)) {
+    if (!slot_set_has(&part->entry->slots, slot) && !slot_set_has(&part->entry->importing, slot)) {
         survey->stray_count++;
         return;
     }

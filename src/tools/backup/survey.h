@@ -11,10 +11,10 @@ struct survey;
 
 struct part_survey {
     struct survey *survey;
-    struct snapshot_reader *reader; /* owned; NULL before the first byte and after the end */
-    const struct slot_set *slots;   /* borrowed */
-    uint64_t key_count;             /* in those slots, expired or not */
-    bool has_checksum;              /* the file's own */
+    struct snapshot_reader *reader;  /* owned; NULL before the first byte and after the end */
+    const struct backup_part *entry; /* borrowed */
+    uint64_t key_count;              /* in its slots, expired or not */
+    bool has_checksum;               /* the file's own */
 };
 
 struct survey {

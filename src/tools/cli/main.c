@@ -105,6 +105,7 @@ int main(int argc, char **argv)
 {
     struct cli_options options;
     int status = 1;
+    terminal_prepare();
     if (cli_options_read(&options, argc, argv)) {
         if (options.shows_password && !options.is_quiet_of_password)
             fprintf(stderr, "Warning: Using a password with '-a' or '-u' option on the command "

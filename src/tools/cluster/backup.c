@@ -239,6 +239,18 @@ static bool refuse_unreachable(const struct view *view)
     return false;
 }
 
+/* Keys that moved to a primary that had been read are missing. That is better than no backup, but
+ * must not take the place of an earlier one. */
+static bool may_commit_without_cut(struct backup *backup)
+{
+    static const char why[] = "slots moved while the shards were read, so keys may be missing";
+    if (!backup_sync_have_slots_moved(&backup->manifest, backup->view)) return true;
+    backup_note_no_cut(&backup->manifest, "%s", why);
+    if (!backup->writer.is_dated && !backup_writer_replaces(&backup->writer)) return true;
+    console_print(backup->view->console, CONSOLE_BAD, "[ERR] No consistent cut: %s.\n", why);
+    return false;
+}
+
 static bool save_without_cut(struct backup *backup)
 {
     struct backup_writer *writer = &backup->writer;
@@ -253,7 +265,10 @@ static bool save_without_cut(struct backup *backup)
     backup_note_no_cut(&backup->manifest, "%s", reason);
     if (!backup_sync_describe(backup->primaries, backup->primary_count, &backup->manifest))
         return false;
-    if (!save_parts(backup) || !backup_writer_commit(writer, is_whole)) return false;
+    if (!save_parts(backup)) return false;
+    reload_view(backup); /* SYNC has used the connections up */
+    if (is_whole && !may_commit_without_cut(backup)) return false;
+    if (!backup_writer_commit(writer, is_whole)) return false;
     return is_whole || refuse_unreachable(backup->view);
 }
 
@@ -285,7 +300,6 @@ static bool save(struct backup *backup)
 static void tell_nodes(struct backup *backup)
 {
     struct view *view = backup->view;
-    if (!backup->manifest.has_cut) reload_view(backup); /* SYNC has used the connections up */
     view->console->is_muted = true;
     for (size_t i = 0; i < view->count; i++) {
         struct server *server = view->servers[i];

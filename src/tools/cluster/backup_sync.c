@@ -72,17 +72,21 @@ static void describe_libraries(struct server *server, struct backup_manifest *ma
     resp_value_destroy(list);
 }
 
+static struct slot_set importing_slots(const struct server *server)
+{
+    struct slot_set slots = { 0 };
+    for (size_t i = 0; i < server->self.open_count; i++)
+        if (server->self.open[i].is_importing) slot_set_add(&slots, server->self.open[i].slot);
+    return slots;
+}
+
 bool backup_sync_describe(struct server **primaries, size_t count, struct backup_manifest *manifest)
 {
-    struct slot_set named = { 0 };
+    struct slot_set named = { 0 }, imported = { 0 };
     for (size_t i = 0; i < count; i++) {
-        /* A slot that two primaries claim goes to the first. */
-        for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
-            if (!slot_set_has(&primaries[i]->self.slots, slot) || slot_set_has(&named, slot))
-                continue;
-            slot_set_add(&named, slot);
-            slot_set_add(&manifest->parts[i].slots, slot);
-        }
+        struct slot_set importing = importing_slots(primaries[i]);
+        backup_claim_slots(&primaries[i]->self.slots, &named, &manifest->parts[i].slots);
+        backup_claim_slots(&importing, &imported, &manifest->parts[i].importing);
         primaries[i]->is_quiet = true;
         if (!describe_data(primaries[i], &manifest->parts[i])) {
             console_print(primaries[i]->console, CONSOLE_BAD, "[ERR] Node %s is being restored.\n",
@@ -142,7 +146,38 @@ static bool read_one(struct server *server, size_t index, struct backup_writer *
 
 bool backup_sync_read(struct server **primaries, size_t count, struct backup_writer *writer)
 {
-    for (size_t i = 0; i < count; i++)
-        if (!read_one(primaries[i], i, writer)) return false;
+    /* Importing nodes come last, so that a key that moves meanwhile is in one of the snapshots. */
+    for (int imports = 0; imports <= 1; imports++) {
+        for (size_t i = 0; i < count; i++) {
+            if ((writer->manifest->parts[i].importing.count > 0) != imports) continue;
+            if (!read_one(primaries[i], i, writer)) return false;
+        }
+    }
     return true;
+}
+
+/* ---- afterwards ---- */
+
+/* By its slots and not its id, since a failover moves no key. */
+static bool is_shard_unchanged(const struct backup_part *part, const struct view *view)
+{
+    for (size_t i = 0; i < view->count; i++) {
+        const struct server *server = view->servers[i];
+        if (server->self.is_replica) continue;
+        if (memcmp(server->self.slots.bits, part->slots.bits, sizeof(part->slots.bits)) != 0)
+            continue;
+        struct slot_set importing = importing_slots(server);
+        if (memcmp(importing.bits, part->importing.bits, sizeof(importing.bits)) == 0) return true;
+    }
+    return false;
+}
+
+bool backup_sync_have_slots_moved(const struct backup_manifest *manifest, const struct view *view)
+{
+    for (size_t i = 0; i < manifest->part_count; i++) {
+        const struct backup_part *part = &manifest->parts[i];
+        if (part->slots.count + part->importing.count > 0 && !is_shard_unchanged(part, view))
+            return true;
+    }
+    return false;
 }

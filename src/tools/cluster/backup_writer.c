@@ -16,7 +16,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#define STAGING_NAME       ".partial"
 #define DATED_STAGING_NAME ".partial-dated"
 #define SPARE_NAME         ".link"
 /* Starting the write-back early keeps the final sync short. */
@@ -167,7 +166,7 @@ bool backup_writer_open(struct backup_writer *writer, struct console *console, c
         console_print(console, CONSOLE_BAD, "[ERR] %s is not a valid directory: %s\n", root,
                       err == ERR_EXISTS ? "a file is in the way" : err_text(err));
     if (err) return false;
-    writer->staging = backup_path(root, is_dated ? DATED_STAGING_NAME : STAGING_NAME);
+    writer->staging = backup_path(root, is_dated ? DATED_STAGING_NAME : BACKUP_STAGING_NAME);
     return finish_earlier_run(writer);
 }
 

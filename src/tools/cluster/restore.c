@@ -4,6 +4,7 @@
  *
  * Until the first one is opened no client has seen a key, and a later run starts over. From then on
  * clients may have written, so a later run only opens the rest (base/restore_mark.h). */
+#include "base/memory.h"
 #include "base/number.h"
 #include "tools/cluster/targets.h"
 #include "tools/cluster/verify.h"
@@ -19,6 +20,7 @@ struct restore {
     struct targets targets;
     struct source source;
     bool flushes;
+    bool skips_bad_libraries;
     uint64_t loaded_count, expired_count;
 };
 
@@ -106,9 +108,56 @@ static bool has_memory(struct restore *restore)
     return true;
 }
 
+/* Each of these requests is malformed, so a user who may send it gets a harmless error. */
+static bool has_rights(struct restore *restore)
+{
+    bool has_libraries =
+        restore->source.survey->library_count > 0 || restore->source.manifest->libraries.size > 0;
+    TARGETS_EACH(&restore->targets, target)
+    {
+        if ((target->state.has_keys && !target_may_run(target, "FLUSHALL", "-")) ||
+            (restore->flushes && !target_may_run(target, "FUNCTION", "FLUSH")) ||
+            (has_libraries && !target_may_run(target, "FUNCTION", "LOAD")) ||
+            (target->state.replica_count > 0 && !target_may_run(target, "WAIT", "-")))
+            return false;
+    }
+    return true;
+}
+
+/* Libraries of different shards, or those that the cluster has, may define the same function. */
+static bool takes_libraries(struct restore *restore)
+{
+    const struct survey *survey = restore->source.survey;
+    bool says_yes = restore->run->options->says_yes, is_good = true;
+    struct bytes *argv = memory_alloc((3 + survey->library_count) * sizeof(*argv));
+    argv[0] = BYTES("LOADBACKUP");
+    argv[1] = BYTES("CHECK");
+    argv[2] = restore->flushes ? BYTES("FLUSH") : BYTES("REPLACE");
+    for (size_t i = 0; i < survey->library_count; i++)
+        argv[3 + i] = buffer_bytes(&survey->libraries[i]);
+    TARGETS_EACH(&restore->targets, target)
+    {
+        if (!is_good || survey->library_count == 0) break;
+        struct resp_value *reply =
+            target_ask(&restore->targets, target, 3 + survey->library_count, argv);
+        is_good = reply != NULL;
+        resp_value_destroy(reply);
+    }
+    memory_free(argv);
+    restore->skips_bad_libraries = says_yes && (!is_good || restore->source.is_pipe);
+    if (!is_good && !says_yes)
+        console_print(restore->console, CONSOLE_BAD,
+                      "[ERR] Not all function libraries would load. To restore without those that "
+                      "fail, add --cluster-yes.\n");
+    return is_good || says_yes;
+}
+
 static bool accepts_gaps(struct restore *restore)
 {
-    if (backup_warn_of_gaps(&restore->source) || restore->run->options->says_yes) return true;
+    const struct cluster_options *options = restore->run->options;
+    bool is_complete = backup_warn_of_gaps(&restore->source);
+    if (options->flush != NULL && source_is_one_shard(&restore->source)) is_complete = false;
+    if (is_complete || options->says_yes) return true;
     console_print(restore->console, CONSOLE_BAD,
                   "[ERR] The backup is incomplete. To restore what it has, add --cluster-yes.\n");
     return false;
@@ -142,30 +191,43 @@ static bool flush_all(struct restore *restore)
     return true;
 }
 
-/* The slots that the target takes from the part; false if there are none. */
-static bool find_share(const struct backup_part *part, const struct target *target,
-                       uint8_t bits[SLOT_COUNT / 8])
+static bool has_share(const struct backup_part *part, const struct target *target)
 {
     uint8_t any = 0;
     for (size_t i = 0; i < SLOT_COUNT / 8; i++)
-        any |= bits[i] = part->slots.bits[i] & target->slots.bits[i];
+        any |= (part->slots.bits[i] | part->importing.bits[i]) & target->slots.bits[i];
     return any != 0;
+}
+
+/* `moving` has the slots that any part was importing. */
+static bool begin_part(struct restore *restore, size_t part_index, struct target *target,
+                       const uint8_t moving[SLOT_COUNT / 8])
+{
+    const struct backup_part *part = &restore->source.manifest->parts[part_index];
+    if (!has_share(part, target)) return true;
+    char index[NUMBER_TEXT_MAX];
+    uint8_t slots[SLOT_COUNT / 8], open[SLOT_COUNT / 8];
+    for (size_t i = 0; i < SLOT_COUNT / 8; i++) {
+        slots[i] = part->slots.bits[i] & target->slots.bits[i];
+        open[i] = (slots[i] & moving[i]) | (part->importing.bits[i] & target->slots.bits[i]);
+    }
+    struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("PART"),
+                            bytes_of(index, number_print((int64_t)part_index, index)),
+                            bytes_of(slots, sizeof(slots)), bytes_of(open, sizeof(open)) };
+    return target_send(&restore->targets, target, COUNT_OF(argv), argv);
 }
 
 static bool begin_parts(struct restore *restore)
 {
     const struct backup_manifest *manifest = restore->source.manifest;
+    uint8_t moving[SLOT_COUNT / 8] = { 0 };
+    for (size_t i = 0; i < manifest->part_count; i++)
+        for (size_t j = 0; j < sizeof(moving); j++)
+            moving[j] |= manifest->parts[i].importing.bits[j];
     for (size_t i = 0; i < manifest->part_count; i++) {
         TARGETS_EACH(&restore->targets, target)
         {
-            char index[NUMBER_TEXT_MAX];
-            uint8_t bits[SLOT_COUNT / 8];
-            struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("PART"),
-                                    bytes_of(index, number_print((int64_t)i, index)),
-                                    bytes_of(bits, sizeof(bits)) };
-            if (find_share(&manifest->parts[i], target, bits) &&
-                !target_send(&restore->targets, target, COUNT_OF(argv), argv))
-                return false;
+            if (!begin_part(restore, i, target, moving)) return false;
         }
     }
     return true;
@@ -188,12 +250,11 @@ static bool forward(void *context, size_t part_index, struct bytes bytes)
 {
     struct restore *restore = context;
     char index[NUMBER_TEXT_MAX];
-    uint8_t bits[SLOT_COUNT / 8];
     struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("DATA"),
                             bytes_of(index, number_print((int64_t)part_index, index)), bytes };
     TARGETS_EACH(&restore->targets, target)
     {
-        if (!find_share(&restore->source.manifest->parts[part_index], target, bits)) continue;
+        if (!has_share(&restore->source.manifest->parts[part_index], target)) continue;
         if (!target_send(&restore->targets, target, COUNT_OF(argv), argv) ||
             !pace(restore, target, bytes.size))
             return false;
@@ -208,10 +269,9 @@ static bool end_parts(struct restore *restore)
         TARGETS_EACH(&restore->targets, target)
         {
             char index[NUMBER_TEXT_MAX];
-            uint8_t bits[SLOT_COUNT / 8];
             struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("END"),
                                     bytes_of(index, number_print((int64_t)i, index)) };
-            if (!find_share(&manifest->parts[i], target, bits)) continue;
+            if (!has_share(&manifest->parts[i], target)) continue;
             struct resp_value *reply = target_ask(&restore->targets, target, COUNT_OF(argv), argv);
             if (reply == NULL) return false;
             if (reply->type == RESP_ARRAY && reply->count >= 2) {
@@ -234,8 +294,14 @@ static bool load_libraries(struct restore *restore)
             struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LOAD"), BYTES("REPLACE"),
                                     buffer_bytes(&survey->libraries[i]) };
             struct resp_value *reply = target_ask(&restore->targets, target, COUNT_OF(argv), argv);
-            if (reply == NULL) return false;
+            bool is_loaded = reply != NULL;
             resp_value_destroy(reply);
+            if (is_loaded) continue;
+            if (!restore->skips_bad_libraries) return false;
+            struct bytes name = survey_library_name(argv[3]);
+            console_print(restore->console, CONSOLE_WARNING,
+                          "*** Node %s does not get the function library %.*s\n",
+                          target->server->address, (int)name.size, name.data);
         }
     }
     return true;
@@ -298,6 +364,8 @@ static bool empty_and_open(struct targets *targets)
             mark->stage = RESTORE_OPEN;
         }
         if (!restore_mark_is_closed(mark)) continue;
+        console_print(targets->console, CONSOLE_TITLE, ">>> Deleting the keys of node %s\n",
+                      target->server->address);
         if (!target_close(targets, target, false) || !target_flush(targets, target)) return false;
     }
     TARGETS_EACH(targets, target)
@@ -385,6 +453,7 @@ static bool run_restore(struct restore *restore)
     if (outlook > RESTORE_MAY_REPEAT && options->flush == NULL)
         return finish_earlier(restore, outlook);
     if (!may_flush(restore) || !has_databases(restore) || !has_memory(restore)) return false;
+    if (!has_rights(restore) || !takes_libraries(restore)) return false;
 
     console_print(restore->console, CONSOLE_TITLE, ">>> Closing %s to clients, and loading\n",
                   restore->targets.is_cluster ? "the cluster" : "the server");
@@ -404,6 +473,13 @@ static bool run_restore(struct restore *restore)
 static void print_result(const struct restore *restore, bool is_good)
 {
     const struct survey *survey = restore->source.survey;
+    size_t missed =
+        is_good && survey != NULL ? targets_count_missed_replicas(&restore->targets) : 0;
+    if (missed > 0)
+        console_print(restore->console, CONSOLE_WARNING,
+                      "*** %zu replicas could not be reached. If one takes over before it has "
+                      "synced, its shard loses the restored keys.\n",
+                      missed);
     if (restore->console->is_json) {
         struct json json = { 0 };
         json_open(&json, NULL, '{');
@@ -413,6 +489,7 @@ static void print_result(const struct restore *restore, bool is_good)
             json_integer(&json, "expired_keys", (int64_t)restore->expired_count);
             json_integer(&json, "libraries", (int64_t)survey->library_count);
             json_integer(&json, "shards", (int64_t)restore->targets.count);
+            json_integer(&json, "unreachable_replicas", (int64_t)missed);
         }
         json_close(&json, '}');
         json_print(&json);

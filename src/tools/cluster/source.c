@@ -10,9 +10,10 @@
 #include "tools/backup/nodes_json.h"
 #include <stdio.h>
 
-#define SLICE_SIZE (256 * KIB) /* a few milliseconds of a server's time */
-#define FILES_MAX  32          /* read side by side, so that many primaries load at once */
-#define MAGIC_SIZE 6
+#define SLICE_SIZE      (256 * KIB) /* a few milliseconds of a server's time */
+#define FILES_MAX       32          /* read side by side, so that many primaries load at once */
+#define MAGIC_SIZE      6
+#define SHARD_NAME_PART "-node-" /* after "valkey" or "redis" */
 
 static bool fail(struct source *source, const char *name, const char *why)
 {
@@ -104,38 +105,29 @@ static bool take_one_file(struct source *source, const char *name)
     return true;
 }
 
-static bool open_path(struct source *source)
+static enum err read_slice(struct source *source)
 {
-    struct name_search search = { .suffix = ".rdb" };
-    source->is_directory = disk_list(source->disk, source->path, match_name, &search) == ERR_NONE;
-    if (!source->is_directory) return take_one_file(source, "");
-    enum err err = parse_file(source, BACKUP_MANIFEST_NAME, backup_manifest_parse);
-    if (err != ERR_NOT_FOUND) return !err || fail_err(source, BACKUP_MANIFEST_NAME, err);
-    err = parse_file(source, BACKUP_NODES_NAME, nodes_json_parse);
-    if (!err) return find_snapshots(source);
-    if (err == ERR_EXISTS) return fail(source, BACKUP_NODES_NAME, "two primaries have one slot");
-    if (err != ERR_NOT_FOUND) return fail_err(source, BACKUP_NODES_NAME, err);
-    /* One such file is what an interrupted backup of a cluster leaves. */
-    if (search.count == 1 && strstr(search.name, "-node-") == NULL)
-        return take_one_file(source, search.name);
-    return fail(source, "",
-                "no complete backup: it has neither " BACKUP_MANIFEST_NAME
-                " nor " BACKUP_NODES_NAME);
+    size_t got = 0;
+    char *room = buffer_reserve(&source->input, SLICE_SIZE);
+    enum err err = file_read(source->file, source->offset, room, SLICE_SIZE, &got);
+    source->offset += got;
+    source->input.size += got;
+    return !err && got == 0 ? ERR_CLOSED : err;
 }
 
 /* ERR_CLOSED at the end. */
-static enum err read_pipe(struct source *source)
+static enum err read_input(struct source *source)
 {
     if (source->unread.size == 0) buffer_clear(&source->input);
-    enum err err = terminal_read(&source->input);
+    enum err err = source->is_pipe ? terminal_read(&source->input) : read_slice(source);
     source->unread = buffer_bytes(&source->input);
     return err;
 }
 
-static bool open_pipe(struct source *source)
+static bool open_stream(struct source *source)
 {
     enum err err = ERR_NONE;
-    while (!err && source->unread.size < MAGIC_SIZE) err = read_pipe(source);
+    while (!err && source->unread.size < MAGIC_SIZE) err = read_input(source);
     if (bytes_starts_with(source->unread, BYTES("REDIS")) ||
         bytes_starts_with(source->unread, BYTES("VALKEY")) ||
         bytes_starts_with(source->unread, BYTES("VCS")))
@@ -149,10 +141,75 @@ static bool open_pipe(struct source *source)
             source->manifest = item.manifest;
             return true;
         }
-        err = read_pipe(source);
+        err = read_input(source);
     }
     return err == ERR_CLOSED ? fail(source, "", "it ends before its header")
                              : fail_err(source, "", err);
+}
+
+/* A tar file begins with the name of its first member. */
+static bool open_one_file(struct source *source)
+{
+    enum err err = open_file(source, "", &source->file);
+    if (err) return fail_err(source, "", err);
+    err = read_input(source);
+    if (!err && bytes_starts_with(source->unread, BYTES(BACKUP_HEADER_NAME)))
+        return open_stream(source);
+    if (err && err != ERR_CLOSED)
+        return fail(source, "", "it cannot be read. For a pipe, use - and standard input");
+    return take_one_file(source, "");
+}
+
+static bool has_entry(const struct source *source, const char *suffix)
+{
+    struct name_search search = { 0 };
+    snprintf(search.suffix, sizeof(search.suffix), "%s", suffix);
+    return disk_list(source->disk, source->path, match_name, &search) == ERR_NONE &&
+           search.count > 0;
+}
+
+/* The snapshot in a server's directory is not always what that server, or its cluster, has. */
+static bool take_servers_file(struct source *source, const char *name)
+{
+    if (has_entry(source, "appendonlydir") || has_entry(source, ".aof"))
+        return fail(source, "",
+                    "it has an AOF, which may be newer than its snapshot. Run SAVE on a server "
+                    "that has loaded it, and name the RDB file");
+    if (has_entry(source, "nodes.conf"))
+        return fail(source, "",
+                    "it is the directory of one node of a cluster. For only that node's keys, name "
+                    "the RDB file");
+    return take_one_file(source, name);
+}
+
+static void warn_of_interrupted_move(const struct source *source)
+{
+    struct file *file;
+    if (open_file(source, BACKUP_STAGING_NAME "/" BACKUP_MANIFEST_NAME, &file)) return;
+    file_close(file);
+    console_print(source->console, CONSOLE_WARNING,
+                  "*** A newer backup was being moved into place. It is whole in %s/%s\n",
+                  source->path, BACKUP_STAGING_NAME);
+}
+
+static bool open_path(struct source *source)
+{
+    struct name_search search = { .suffix = ".rdb" };
+    source->is_directory = disk_list(source->disk, source->path, match_name, &search) == ERR_NONE;
+    if (!source->is_directory) return open_one_file(source);
+    warn_of_interrupted_move(source);
+    enum err err = parse_file(source, BACKUP_MANIFEST_NAME, backup_manifest_parse);
+    if (err != ERR_NOT_FOUND) return !err || fail_err(source, BACKUP_MANIFEST_NAME, err);
+    err = parse_file(source, BACKUP_NODES_NAME, nodes_json_parse);
+    if (!err) return find_snapshots(source);
+    if (err == ERR_EXISTS) return fail(source, BACKUP_NODES_NAME, "two primaries have one slot");
+    if (err != ERR_NOT_FOUND) return fail_err(source, BACKUP_NODES_NAME, err);
+    /* One such file is what an interrupted backup of a cluster leaves. */
+    if (search.count == 1 && strstr(search.name, SHARD_NAME_PART) == NULL)
+        return take_servers_file(source, search.name);
+    return fail(source, "",
+                "no complete backup: it has neither " BACKUP_MANIFEST_NAME
+                " nor " BACKUP_NODES_NAME);
 }
 
 bool source_open(struct source *source, struct console *console, const char *path)
@@ -162,7 +219,7 @@ bool source_open(struct source *source, struct console *console, const char *pat
                                .disk = os_disk_create(),
                                .is_pipe = strcmp(path, "-") == 0,
                                .manifest = &source->own_manifest };
-    if (!(source->is_pipe ? open_pipe(source) : open_path(source))) return false;
+    if (!(source->is_pipe ? open_stream(source) : open_path(source))) return false;
     source->survey = survey_create(source->manifest, clock_wall_ms());
     source->checksums = memory_alloc_zero(source->manifest->part_count * sizeof(uint64_t));
     return true;
@@ -173,6 +230,8 @@ void source_fini(struct source *source)
     survey_destroy(source->survey);
     memory_free(source->checksums);
     backup_stream_reader_destroy(source->stream);
+    backup_stream_reader_destroy(source->checked_stream);
+    file_close(source->file);
     backup_manifest_fini(&source->own_manifest);
     buffer_fini(&source->input);
     if (source->disk != NULL) os_disk_destroy(source->disk);
@@ -291,7 +350,11 @@ static bool take_unread(struct reading *reading)
             source->unread = BYTES_EMPTY;
         else if (backup_stream_read(source->stream, &source->unread, &item))
             return fail(source, "", backup_stream_reader_why(source->stream));
-        if (item.type == BACKUP_STREAM_MANIFEST) source->manifest = item.manifest;
+        if (item.type == BACKUP_STREAM_MANIFEST && !source->is_checked)
+            source->manifest = item.manifest;
+        if (item.type == BACKUP_STREAM_HEADER &&
+            item.manifest->part_count != source->manifest->part_count)
+            return fail(source, "", "it has changed since it was checked");
         if (item.type == BACKUP_STREAM_DATA && !take_bytes(reading, item.part_index, item.data))
             return false;
     }
@@ -302,7 +365,7 @@ static bool read_all_input(struct reading *reading)
 {
     struct source *source = reading->source;
     enum err err = ERR_NONE;
-    for (; !err; err = read_pipe(source))
+    for (; !err; err = read_input(source))
         if (!take_unread(reading)) return false;
     if (err != ERR_CLOSED) return fail_err(source, "", err);
     if (source->stream != NULL && backup_stream_reader_end(source->stream))
@@ -312,11 +375,24 @@ static bool read_all_input(struct reading *reading)
     return true;
 }
 
+/* The first reader stays, since it owns the manifest. */
+static void rewind_stream(struct source *source)
+{
+    ensure(!source->is_pipe && source->checked_stream == NULL);
+    source->checked_stream = source->stream;
+    source->stream = backup_stream_reader_create();
+    source->offset = 0;
+    source->unread = BYTES_EMPTY;
+}
+
 bool source_read(struct source *source, source_consumer consume, void *context)
 {
     ensure(!(source->is_pipe && source->is_checked));
+    bool is_one_input = source->is_pipe || source->stream != NULL;
     uint64_t total = 0;
-    if (!source->is_pipe && !measure_files(source, &total)) return false;
+    if (!is_one_input && !measure_files(source, &total)) return false;
+    if (is_one_input && source->file != NULL && file_size(source->file, &total)) total = 0;
+    if (is_one_input && source->is_checked) rewind_stream(source);
     struct reading reading = {
         .source = source,
         .consume = consume,
@@ -326,7 +402,7 @@ bool source_read(struct source *source, source_consumer consume, void *context)
         .slice = memory_alloc(SLICE_SIZE),
     };
     progress_begin(&source->progress, consume != NULL ? "Restoring" : "Checking", total);
-    source->is_checked = source->is_pipe ? read_all_input(&reading) : read_all_files(&reading);
+    source->is_checked = is_one_input ? read_all_input(&reading) : read_all_files(&reading);
     progress_end(&source->progress);
     memory_free(reading.checksums);
     memory_free(reading.slice);
@@ -340,6 +416,13 @@ int64_t source_digest(const struct source *source)
     for (size_t i = 0; i < source->manifest->part_count; i++)
         digest = digest * 1000003 + source->checksums[i];
     return (int64_t)(digest & INT64_MAX);
+}
+
+bool source_is_one_shard(const struct source *source)
+{
+    const char *slash = strrchr(source->path, '/');
+    return source->index == SOURCE_ONE_FILE &&
+           strstr(slash != NULL ? slash : source->path, SHARD_NAME_PART) != NULL;
 }
 
 size_t source_missing_slot_count(const struct source *source)

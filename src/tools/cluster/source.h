@@ -1,4 +1,4 @@
-/* A backup that is being read: a directory, one RDB file, or standard input. */
+/* A backup that is being read: a directory, one RDB or tar file, or standard input. */
 #ifndef EIR_TOOLS_CLUSTER_SOURCE_H
 #define EIR_TOOLS_CLUSTER_SOURCE_H
 
@@ -28,9 +28,12 @@ struct source {
     uint64_t *checksums;   /* owned: of each part, as it was read then */
     struct progress progress;
 
-    struct backup_stream_reader *stream; /* owned; NULL unless the pipe has a tar stream */
-    struct buffer input;                 /* from the pipe */
-    struct bytes unread;                 /* of `input` */
+    struct backup_stream_reader *stream;         /* owned; NULL unless it is a tar stream */
+    struct backup_stream_reader *checked_stream; /* owned: of the first reading of a tar file */
+    struct file *file;                           /* owned; NULL for a directory or a pipe */
+    uint64_t offset;                             /* in it */
+    struct buffer input;                         /* from the pipe or the tar file */
+    struct bytes unread;                         /* of `input` */
 };
 
 /* Gets the bytes of the snapshot parts, which are interleaved. False ends the reading. */
@@ -47,6 +50,8 @@ void source_fini(struct source *source);
 
 /* Of a checked source: identifies its snapshots. Not negative. */
 int64_t source_digest(const struct source *source);
+/* It is one snapshot, under the name that a backup of a cluster has given it. */
+bool source_is_one_shard(const struct source *source);
 /* How many slots no part names. */
 size_t source_missing_slot_count(const struct source *source);
 

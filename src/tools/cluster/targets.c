@@ -214,6 +214,19 @@ static bool target_command(struct targets *targets, struct target *target, size_
     return reply != NULL;
 }
 
+bool target_may_run(struct target *target, const char *command, const char *word)
+{
+    struct bytes argv[] = { bytes_text(command), bytes_text(word), BYTES("-") };
+    struct resp_value *reply = server_try(target->server, COUNT_OF(argv), argv);
+    if (reply == NULL) return false;
+    bool is_refused =
+        reply->type == RESP_ERROR && (bytes_starts_with(reply->text, BYTES("NOPERM")) ||
+                                      bytes_starts_with(reply->text, BYTES("ERR unknown command")));
+    if (is_refused) server_print_error(target->server, reply);
+    resp_value_destroy(reply);
+    return !is_refused;
+}
+
 bool target_step(struct targets *targets, struct target *target, const char *step, int64_t number)
 {
     char text[NUMBER_TEXT_MAX];
@@ -303,4 +316,14 @@ bool targets_await(struct targets *targets, const struct restore_mark *mark)
             return refuse(targets, server, "has other slots than when it was closed.");
     }
     return true;
+}
+
+size_t targets_count_missed_replicas(const struct targets *targets)
+{
+    const struct view *view = &targets->run->view;
+    size_t count = 0;
+    for (size_t i = 0; i < view->absent.count; i++) count += view->absent.items[i].is_replica;
+    for (size_t i = 0; i < view->count; i++)
+        count += view->servers[i]->self.is_replica && view->servers[i]->link.channel.fd < 0;
+    return count;
 }

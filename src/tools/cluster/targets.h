@@ -51,6 +51,9 @@ bool target_send(struct targets *targets, struct target *target, size_t argc,
  * no error; NULL on failure. */
 struct resp_value *target_ask(struct targets *targets, struct target *target, size_t argc,
                               const struct bytes *argv);
+/* Sends these two words and "-", to see whether the ACL or rename-command stands in the way. The
+ * request must be one that the command itself refuses. */
+bool target_may_run(struct target *target, const char *command, const char *word);
 /* LOADBACKUP step [number] */
 bool target_step(struct targets *targets, struct target *target, const char *step, int64_t number);
 bool target_close(struct targets *targets, struct target *target, bool is_forced);
@@ -58,5 +61,7 @@ bool target_flush(struct targets *targets, struct target *target);
 /* Waits until the mark is on all primaries and their replicas, and in their AOFs. Fails if one of
  * the primaries has lost its role or a slot. */
 bool targets_await(struct targets *targets, const struct restore_mark *mark);
+/* Those that were never reached, or were lost since. */
+size_t targets_count_missed_replicas(const struct targets *targets);
 
 #endif

@@ -9,7 +9,8 @@
 bool backup_verify_directory(struct console *console, const char *path, uint64_t *key_count)
 {
     struct source source;
-    bool is_good = source_open(&source, console, path) && source_read(&source, NULL, NULL);
+    bool is_good = source_open(&source, console, path) && source_read(&source, NULL, NULL) &&
+                   backup_warn_of_gaps(&source);
     *key_count = is_good ? source.survey->key_count : 0;
     source_fini(&source);
     return is_good;
@@ -30,6 +31,9 @@ bool backup_warn_of_gaps(const struct source *source)
                       "*** %" PRIu64 " keys are in the snapshot of a node that did not own their "
                       "slot, as during a slot move. A restore leaves them out.\n",
                       survey->stray_count);
+    if (source_is_one_shard(source))
+        console_print(console, CONSOLE_WARNING,
+                      "*** This file is one shard of a backup. For all, name its directory.\n");
     if (survey->conflict_count > 0)
         console_print(console, CONSOLE_WARNING,
                       "*** The shards had different function libraries of one name. A restore "
@@ -48,6 +52,7 @@ static void print_json(const struct source *source, bool is_complete)
     const struct survey *survey = source->survey;
     struct json json = { 0 };
     json_open(&json, NULL, '{');
+    json_boolean(&json, "ok", is_complete);
     json_boolean(&json, "complete", is_complete);
     json_boolean(&json, "manifest", source->index == SOURCE_MANIFEST);
     json_boolean(&json, "cut", has_cut(source));

@@ -122,6 +122,22 @@ class Contents(BackupCase):
         take(self.first, self.path)
         self.assertNotIn("users.acl", os.listdir(self.path))
 
+    def test_a_backup_during_which_slots_moved_replaces_no_earlier_one(self):
+        self.begin()
+        take(self.first, self.path)
+        before = read_directory(self.path)
+        source, target = self.cluster.primary_of(0), self.cluster.primary_of(16383)
+        target.call("CLUSTER", "SETSLOT", 0, "IMPORTING", node_id(source))
+        source.call("CLUSTER", "SETSLOT", 0, "MIGRATING", node_id(target))
+        target.call("CONFIG", "SET", "rdb-key-save-delay", 400_000)
+        with subprocess.Popen(backups.command(self.first, self.path), stdout=subprocess.PIPE,
+                              stderr=subprocess.DEVNULL) as tool:
+            wait_until(lambda: target.client().info()["eir_pictures_open"] == "1")
+            target.call("CLUSTER", "SETSLOT", 1, "IMPORTING", node_id(source))
+            target.call("CONFIG", "SET", "rdb-key-save-delay", 0)
+            self.assertIn(b"slots moved while the shards were read", tool.stdout.read())
+        self.assertEqual((tool.returncode, read_directory(self.path)), (1, before))
+
     def test_a_cluster_that_is_down_is_saved_without_a_cut(self):
         self.begin(shards=1, form="commands")
         self.first.call("CLUSTER", "DELSLOTS", 0)
@@ -159,13 +175,15 @@ class Failures(BackupCase):
             signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
             resource.setrlimit(resource.RLIMIT_FSIZE, (1000, 1000))
 
-        done = attempt(self.first, self.path, preexec_fn=limit_files, restore_signals=False)
+        done = attempt(self.first, self.path, preexec_fn=limit_files)
         self.assertEqual(done.returncode, 1)
         self.assertRegex(done.stdout.decode(), "(?s)Error writing .* is not complete")
         self.assertEqual(read_directory(self.path), before)
         with open("/dev/full", "wb") as full:
             done = subprocess.run(backups.command(self.first, "-"), stdout=full,
                                   stderr=subprocess.PIPE, check=False, timeout=120)
+        self.assertEqual((done.returncode, b"Error writing" in done.stderr), (1, True))
+        done = attempt(self.first, "-", preexec_fn=lambda: os.close(1))
         self.assertEqual((done.returncode, b"Error writing" in done.stderr), (1, True))
 
         for number in signal.SIGINT, signal.SIGKILL:

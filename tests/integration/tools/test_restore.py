@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 
 import eirtest
-from cluster_cli import eir, place
+from cluster_cli import eir, node_id, place
 from eirtest import wait_until
 from resp_client import ReplyError
 from restores import (LIBRARY, bitmap, content, fill, is_closed, piped, restore_in_steps,
@@ -83,6 +83,7 @@ class Shapes(TestCase):
             with open(path, "wb") as file:
                 file.write(damaged)
             piped(path, "verify", "-", status=1)
+            eir("verify", path, status=1)
             self.assertIn("No key of it is left",
                           piped(path, "restore", place(cluster.nodes[0]), "-", status=1))
             self.assertEqual([node.call("DBSIZE") for node in cluster.nodes], [0, 0, 0])
@@ -91,6 +92,39 @@ class Shapes(TestCase):
         self.assertIn("Keys: %d," % len(expected), piped(path, "verify", "-"))
         piped(path, "restore", place(cluster.nodes[0]), "-")
         self.assert_holds(cluster, expected)
+        server = self.start_server()
+        server.call("SET", "earlier", 1)
+        eir("restore", place(server), path, "--cluster-flush", place(server))
+        self.assertEqual(content([server]), expected)
+
+    def test_the_keys_of_an_open_slot_come_back_from_both_of_its_nodes(self):
+        cluster = self.start_cluster(shards=3, replicas=0)
+        folder, other = self.scratch(), self.start_server()
+        moves = [(1, cluster.primary_of(1), cluster.primary_of(16383)),
+                 (16383, cluster.primary_of(16383), cluster.primary_of(1))]
+        for slot, source, target in moves:
+            tag = eirtest.key_in_slot(slot)
+            for name in "stays", "moved", "copied":
+                source.call("RPUSH", tag + name, "old")
+            target.call("CLUSTER", "SETSLOT", slot, "IMPORTING", node_id(source))
+            source.call("CLUSTER", "SETSLOT", slot, "MIGRATING", node_id(target))
+            source.call("MIGRATE", "127.0.0.1", target.port, tag + "moved", 0, 5000)
+            source.call("MIGRATE", "127.0.0.1", target.port, tag + "copied", 0, 5000, "COPY")
+            source.call("LSET", tag + "copied", 0, "new")
+        eir("backup", place(cluster.nodes[0]), folder)
+        replica = self.start_server(replicaof="127.0.0.1 %d" % other.port)
+        wait_until(lambda: replica.client().info("replication")["master_link_status"] == "up")
+        for _ in "with its manifest", "as valkey-cli writes it":
+            eir("restore", place(other), folder, "--cluster-flush", place(other))
+            for node in other, replica:
+                self.assertEqual([node.call("LINDEX", eirtest.key_in_slot(slot) + name, 0)
+                                  for slot, _, _ in moves for name in ("stays", "moved", "copied")],
+                                 [b"old", b"old", b"new"] * 2)
+            for path in glob.glob(folder + "/backup.manifest"):
+                os.remove(path)
+        self.assertIn("one shard of a backup",
+                      eir("restore", place(other), glob.glob(folder + "/*.rdb")[0],
+                          "--cluster-flush", place(other), status=1))
 
     def test_a_plain_snapshot_goes_into_a_cluster_that_shares_functions(self):
         source = self.start_server(rdbcompression="lz4")
@@ -177,6 +211,31 @@ class Refusals(TestCase):
         eir("restore", place(target), folder, "--cluster-yes")
         self.assertEqual(target.call("MGET", low, high), [b"a", b"b"])
 
+    def test_missing_rights_and_clashing_functions_are_found_before_anything_is_closed(self):
+        source, target = self.start_server(), self.start_server()
+        fill([source])
+        path = snapshot_of(source, self.scratch())
+        target.call("FUNCTION", "LOAD", LIBRARY.replace("answers", "other"))
+        self.assertIn("Function answer already exists",
+                      eir("restore", place(target), path, status=1))
+        self.assertFalse(is_closed(target))
+        self.assertIn("does not get the function library answers",
+                      eir("restore", place(target), path, "--cluster-yes"))
+        for rule in "-flushall", "-function|flush", "-function|load":
+            target.call("ACL", "SETUSER", "tool", "on", ">word", "~*", "+@all", rule)
+            self.assertIn("NOPERM", eir("restore", place(target), path, "--cluster-flush",
+                                        place(target), "--user", "tool", "--pass", "word",
+                                        status=1))
+            self.assertEqual(content([target]), content([source]))
+
+    def test_a_servers_directory_is_refused_if_its_snapshot_may_not_be_all(self):
+        for options, why in (({"appendonly": "yes"}, "it has an AOF"),
+                             ({"cluster_enabled": "yes"}, "one node of a cluster")):
+            server = self.start_server(**options)
+            server.call("SAVE")
+            self.assertIn(why, eir("verify", server.folder, status=1))
+            eir("verify", server.folder + "/dump.rdb")
+
     def test_what_does_not_fit_is_refused_and_never_evicted(self):
         source = self.start_server()
         source.call("DEBUG", "POPULATE", 200, "key", 100000)
@@ -230,6 +289,20 @@ class Interruptions(TestCase):
                     self.assertIn("taken during a restore", eir("verify", node.folder, status=1))
                 eir("restore", place(node), self.path)
                 self.assertEqual(content([node]), content([self.source]))
+
+    def test_a_node_with_save_points_saves_when_it_is_closed_and_when_it_is_opened(self):
+        node = self.start_server(save="3600 1")
+
+        def restart_when_saved():
+            wait_until(lambda: node.client().info()["rdb_changes_since_last_save"] == "0")
+            node.kill()
+            node.start()
+        node.call("LOADBACKUP", "CLOSE", 7, bitmap(range(16384)))
+        restart_when_saved()
+        self.assertTrue(is_closed(node))
+        eir("restore", place(node), self.path)
+        restart_when_saved()
+        self.assertEqual(content([node]), content([self.source]))
 
     def test_a_failover_in_the_middle_fails_the_run_and_the_next_one_succeeds(self):
         cluster = self.start_cluster(shards=3, replicas=1)
@@ -307,6 +380,13 @@ class Interruptions(TestCase):
         replica.call("CONFIG", "SET", "appendonly", "no")
         eir("restore", place(node), self.path, "--cluster-timeout", 20000)
         self.assertEqual(content([replica]), content([self.source]))
+
+    def test_a_replica_that_has_failed_is_reported(self):
+        cluster = self.start_cluster(shards=3, replicas=1)
+        primary = cluster.primaries()[0]
+        cluster.replicas_of(primary)[0].kill()
+        wait_until(lambda: b"slave,fail " in primary.call("CLUSTER", "NODES"), 30)
+        self.assertIn("1 replicas could not be reached", eir("restore", place(primary), self.path))
 
     def test_no_shard_is_opened_before_its_replica_has_the_keys(self):
         node = self.start_server(repl_diskless_sync_delay=0)

@@ -283,6 +283,7 @@ static void move_to_new_shard(struct deep *deep, struct episode *episode, struct
     if (!operator_heal(deep) || !operator_replicate(deep, replica, primary)) return;
     if (!operator_heal(deep) || !look_is_primary(deep, primary)) return;
     episode->primary = look_owner(deep, episode->slot);
+    if (episode->primary == primary) return; /* the planner has given it the slot meanwhile */
     play_move(deep, episode, move, primary);
 }
 

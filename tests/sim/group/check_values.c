@@ -282,7 +282,8 @@ void check_group_step(struct sim *sim, struct sim_node *node)
     if (view.group_number != seen->group_number) seen->accepted = (struct stamp){ 0 };
     bool is_new = view.group_number != seen->group_number || view.version != seen->version;
     if (is_new && view.store != NULL && view.metadata != NULL) check_committed(sim, node, &view);
-    if (view.rescue_ballot != 0 && view.metadata != NULL) check_rescue(sim, node, &view);
+    if (view.rescue_ballot != 0 && view.store != NULL && view.metadata != NULL)
+        check_rescue(sim, node, &view);
     if (view.store != NULL) look_for_off(sim, node, &view);
     if (seen->mode != MODE_CLASSIC && view.mode == MODE_CLASSIC) {
         seen->left_number = seen->group_number;

@@ -8,7 +8,7 @@ static struct metadata *two_witnesses(void)
     struct metadata_group group = { .number = 1, .phase = GROUP_ON };
     memset(group.founder.hex, 'a', NODE_ID_SIZE);
     struct metadata *metadata = metadata_create(&group);
-    for (char digit = 'a'; digit <= 'b'; digit++) {
+    for (int digit = 'a'; digit <= 'b'; digit++) {
         struct voter_identity identity = { .store_id = 1 };
         memset(identity.node.hex, digit, NODE_ID_SIZE);
         metadata_add_member(metadata, &identity)->is_witness = true;

@@ -164,12 +164,11 @@ END_TEST
 
 START_TEST(spares_become_a_minority_of_the_voters_at_once)
 {
-    static const unsigned voters_of[] = { [1] = 1, [2] = 3, [3] = 5, [4] = 5 };
     begin(6, 0x3e, 1);
     for (unsigned i = _i; i < 6; i++) members[i].is_spare = true;
     elect();
     while (take_step()) continue;
-    ck_assert_uint_eq(config.count, voters_of[_i]);
+    ck_assert_uint_eq(config.count, MIN(2 * _i - 1, 5));
     ck_assert_uint_lt(2 * __builtin_popcount(voters_now() >> _i), config.count);
 }
 END_TEST

@@ -29,6 +29,7 @@ START_TEST(bad_manifests_are_refused_despite_their_checksum)
         PART "part users u 18446744073709551615 0000000000000000\n",
         PART "slots 0-9 9-10\n",
         PART "slots 0-16384\n",
+        PART "importing 5-5 5-5\n",
         PART "database 1 5\ndatabase 1 5\n",
         PART "cut no \x1b[2J\n",
         "slots 0-9\n" PART,
