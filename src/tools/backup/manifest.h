@@ -6,7 +6,7 @@
  *
  *     eir-backup 1
  *     created-ms 1767225600000
- *     tool-version 0.3.0
+ *     tool-version VERSION
  *     cluster-id ID                       absent if the cluster has none
  *     cut yes                             or "cut no REASON"
  *     node ID                             each node of the cluster
