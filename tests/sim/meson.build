@@ -122,6 +122,12 @@ test('sim/history-2013', sim_program,
 # A restarted leader whose proposal needs a lost store, while a follower still trusts it.
 test('sim/history-26700453', sim_program,
   args: ['--consensus', '--seed', '26700453', '--histories', '1'], suite: 'sim')
+# DELSLOTS takes effect after the group was abandoned.
+test('sim/history-83611502', sim_program,
+  args: ['--consensus', '--seed', '83611502', '--histories', '1'], suite: 'sim')
+# A node stops while its disk fails.
+test('sim/history-21029908', sim_program,
+  args: ['--rescue', '--seed', '21029908', '--histories', '1'], suite: 'sim')
 
 # A thousand nodes. Sanitizers would make that too long for one test: there the cluster is smaller, and
 # the name of the test says so.

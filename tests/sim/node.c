@@ -300,7 +300,12 @@ static void node_do(struct sim *sim, struct sim_node *node, struct cluster_effec
     node_hash_effect(sim, node, effect);
     node_show(sim, node, "does", effect->type, effect->link, effect->message);
     /* A save behind one that failed is tried all the same: it may make good what that one lost. */
-    if (effect->type != CLUSTER_SAVE && effect->needs_save && node->drops_unsaved) return;
+    if (effect->type != CLUSTER_SAVE && effect->needs_save && node->drops_unsaved) {
+        /* A server that is not told exits when the time for its hand-over is up. */
+        if (effect->type == CLUSTER_HANDED_OVER)
+            sim_put(sim, EVENT_EXIT, node->index, sim->now_us + 1000 * MS, node->process);
+        return;
+    }
     if (node_saves_later(sim, effect)) {
         disk_save_conf_later(sim, node);
         return;

@@ -173,8 +173,16 @@ static void assign_free_slots(struct sim *sim)
     if (!sim->nodes[taker].status.serves) return;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot += SAMPLE_STRIDE) {
         if (sim_owner_of(sim, slot) != NOBODY) continue;
-        if (cluster_slot_owners(sim->nodes[taker].core)[slot] < 0)
+        const struct cluster *core = sim->nodes[taker].core;
+        int16_t owner = cluster_slot_owners(core)[slot];
+        if (owner < 0) {
             sim_order_slot(sim, taker, ORDER_ADD_SLOTS, slot);
+            continue;
+        }
+        /* In classic mode only the node that was told forgets a slot. */
+        const struct sim_node *node = sim_find_node(sim, cluster_peer_id(core, (size_t)owner));
+        if (node != NULL && node->state == NODE_RUNNING && node->group.mode == MODE_CLASSIC)
+            sim_order_slot(sim, node->index, ORDER_ADD_SLOTS, slot);
     }
 }
 
