@@ -26,6 +26,23 @@ static bool hears_leader(const struct cluster *cluster)
     return false;
 }
 
+/* If it were ready before the planner has placed it, a rolling restart would go on, and could stop
+ * the shard's only copy. */
+static bool is_missed_as_replica(const struct cluster *cluster)
+{
+    const struct peer *me = cluster->me;
+    if (!group_has_shape(cluster) || !peer_is_primary(me) || peer_is_owner(me)) return false;
+    const struct metadata *metadata = group_metadata(cluster);
+    const struct metadata_member *member = metadata_find_member(metadata, &me->id);
+    if (member == NULL || member->is_witness || member->is_draining) return false;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer_is_owner(peer) && peer->replica_count < metadata->shape.wanted.replicas)
+            return true;
+    }
+    return false;
+}
+
 static bool is_voter_gone(const struct cluster *cluster, const struct voter_identity *voter)
 {
     const struct metadata_member *member =
@@ -57,7 +74,7 @@ void cluster_group_view(const struct cluster *cluster, struct group_view *view)
     view->term = value->stamp.term;
     view->version = value->stamp.version;
     view->voter_count = value->config.count;
-    view->awaits_succession = names_has_predecessor(cluster);
+    view->awaits_succession = names_has_predecessor(cluster) || is_missed_as_replica(cluster);
     for (unsigned i = 0; i < value->config.count; i++) {
         const struct voter_identity *voter = &value->config.voters[i];
         view->voters[i].id = voter->node;

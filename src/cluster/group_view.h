@@ -19,7 +19,7 @@ struct group_view {
     bool is_member;         /* the metadata name this node and its store */
     bool has_quorum;        /* a leader works, as far as this node has heard */
     bool is_started;        /* this process is the started primary of its shard */
-    bool awaits_succession; /* a voter is gone, or the member that this node succeeds is there */
+    bool awaits_succession; /* a voter is gone, or this node has not yet taken a member's place */
     struct node_id leader;  /* none: unknown */
     uint64_t term, version; /* of the committed value; 0: this node has none */
     time_ms silence_ms;

@@ -128,6 +128,9 @@ test('sim/history-83611502', sim_program,
 # A node stops while its disk fails.
 test('sim/history-21029908', sim_program,
   args: ['--rescue', '--seed', '21029908', '--histories', '1'], suite: 'sim')
+# A node returns without its disk just after its former self was removed, and is a spare at first.
+test('sim/history-35791504', sim_program,
+  args: ['--names', '--seed', '35791504', '--histories', '1'], suite: 'sim')
 
 # A thousand nodes. Sanitizers would make that too long for one test: there the cluster is smaller, and
 # the name of the test says so.

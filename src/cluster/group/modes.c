@@ -48,8 +48,10 @@ static void renew_both_leases(struct cluster *cluster)
     lease_renew_by_promises(cluster);
     time_ms until_ms = tenure_lease_until_ms(cluster);
     bool has_said_yes = cluster->group->has_said_yes;
-    if (has_said_yes && !IS_PLANTED(cluster, PLANT_PREPARED_ONE_LEASE))
-        cluster->lease.until_ms = MIN(cluster->lease.until_ms, until_ms);
+    if (!has_said_yes || IS_PLANTED(cluster, PLANT_PREPARED_ONE_LEASE)) return;
+    cluster->lease.until_ms = MIN(cluster->lease.until_ms, until_ms);
+    /* One or two shards had no failover. Now they may, so reads need the lease too. */
+    if (cluster->lease.guarantee == GUARANTEE_NONE) cluster->lease.guarantee = GUARANTEE_LEASE;
 }
 
 static const char *is_switching(const struct cluster *cluster, bool is_automatic)

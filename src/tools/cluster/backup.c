@@ -204,11 +204,8 @@ static enum cut_result try_cut(struct backup *backup)
 
 static bool read_cut(struct backup *backup)
 {
-    for (size_t i = 0; i < backup->primary_count; i++) {
+    for (size_t i = 0; i < backup->primary_count; i++)
         backup->primaries[i]->self.slots = backup->manifest.parts[i].slots; /* for nodes.json */
-        console_print(backup->view->console, CONSOLE_TITLE, ">>> Node %s -> Saving RDB...\n",
-                      backup->primaries[i]->address);
-    }
     return backup_cut_read(backup->primaries, backup->primary_count, &backup->writer);
 }
 
@@ -220,6 +217,9 @@ static bool save_parts(struct backup *backup)
     read_cluster_id(backup->primaries[0], &backup->manifest);
     bool is_good = (!with_users || fetch_users(backup->view->servers[0], &users)) &&
                    backup_writer_begin(writer, &backup->manifest);
+    for (size_t i = 0; is_good && i < backup->primary_count; i++)
+        console_print(backup->view->console, CONSOLE_TITLE, ">>> Node %s -> Saving RDB...\n",
+                      backup->primaries[i]->address);
     if (is_good && backup->manifest.has_cut)
         is_good = read_cut(backup);
     else if (is_good)

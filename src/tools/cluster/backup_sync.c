@@ -127,8 +127,6 @@ static bool copy(struct cli_transfer *transfer, size_t index, struct backup_writ
 
 static bool read_one(struct server *server, size_t index, struct backup_writer *writer)
 {
-    console_print(server->console, CONSOLE_TITLE, ">>> Node %s -> Saving RDB...\n",
-                  server->address);
     /* Without "capa eof", the size is known in advance, and the server does not wait some seconds
      * for more replicas. One that rejects this option just sends commands after the snapshot. */
     struct bytes rdb_only[] = { BYTES("REPLCONF"), BYTES("rdb-only"), BYTES("1") };

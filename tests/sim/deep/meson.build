@@ -40,6 +40,8 @@ deep_runs = {
   'an heir that restarts': ['--only', 'heir-restarts', '--histories', '4'],
   'a promotion that is lost with a sole voter': ['--only', 'lost-promotion', '--seed', '5'],
   'a move in an abandoned group': ['--only', 'move-in-doubt', '--point', '5', '--histories', '3'],
+  'a primary that is cut off during the switch': consensus + ['--shape', '--backup', '--seed',
+    '1798281725023'],
   'cuts of backups': ['--backup', '--histories', '10'],
   'finds an expired hold': ['--backup', '--histories', '10', '--plant', 'expired-hold'],
   'finds a kept replication id': classic + ['--only', 'aof-restarts', '--histories', '5',
