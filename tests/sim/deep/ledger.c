@@ -105,7 +105,10 @@ void ledger_served(struct deep *deep, unsigned group, struct author author, time
     struct ledger *ledger = deep->ledger;
     struct author latest = ledger->writers[group].author;
     time_ms since_ms = ledger->writers[group].since_ms;
-    if (is_write && author.config_epoch > latest.config_epoch) {
+    /* A reply may leave after the slot has moved, and after its old owner has got a new epoch. */
+    bool is_newer = is_write && author.config_epoch > latest.config_epoch;
+    if (is_newer &&
+        (author.who != latest.who || look_owner(deep, ledger->slots[group]) == author.who)) {
         ledger->writers[group].author = author;
         ledger->writers[group].since_ms = deep->now_ms;
     }
