@@ -42,7 +42,8 @@ class WaitReasons(PagesCase):
         client = self.connect()
         client_id = client.call("CLIENT", "ID")
         client.send(*command)
-        self.assertEqual(wait_until(lambda: self.shown(client_id))[0], reason)
+        # Within the turn in which it arrives, a WAIT is shown with the reason end_of_turn.
+        wait_until(lambda: (self.shown(client_id) or [None])[0] == reason)
         self.assertEqual(self.totals(reason)[0], 1)
         self.assertEqual(self.metric("eir_waiting_clients", reason), 1)
         return client, client_id

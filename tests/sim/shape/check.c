@@ -141,7 +141,8 @@ static void check_planned_move(struct sim *sim, unsigned slot, const struct shap
     if (*last_us > world->began_us && rested_ms < SLOT_REST_MS * 100 / FASTEST_CLOCK_PERCENT)
         sim_fail(sim, "slots-rest", "slot %u moves for balance again after %lld ms", slot,
                  (long long)rested_ms);
-    *last_us = sim->now_us;
+    /* A move that ends while the cluster grows or shrinks counts as part of that. */
+    if (source->granted_goal == world->goal) *last_us = sim->now_us;
 }
 
 static void check_slots(struct sim *sim, const struct metadata *before,
