@@ -51,6 +51,10 @@ class Network(eirtest.TestCase):
             switch_network(True)
         cluster.wait_ok()
         self.assertEqual({node.name for node in cluster.primaries()}, owners)
+        # A lease is renewed by the next heartbeats, a moment after the state is ok.
+        for node in cluster.primaries():
+            key = eirtest.key_in_slot(min(eirtest.owned_slots(node.client())))
+            wait_until(lambda: node.call("SET", key, "after") == "OK")
         eirtest.fill_slots(cluster, "after", keys)
         for node in cluster.nodes:
             self.assertNotIn(" marked FAIL", node.log()[logs[node]:])
