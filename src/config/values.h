@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "config/types.h"
+#include "config/values_standalone.h"
 
 /* Texts are owned, terminated and never NULL: empty means not set. */
 struct config {
@@ -265,6 +266,8 @@ struct config {
     bool names_secret_required; /* a line of the start did; else bus_create decides */
     char *cluster_name;
     char *cluster_member_name;
+
+    struct config_standalone standalone;
 
     /* what Valkey does not show: help for tests */
     int64_t cluster_ping_interval_ms; /* 0: a second */

@@ -1,0 +1,17 @@
+/* The values of the options for clients that know no cluster: a part of `struct config`. */
+#ifndef EIR_CONFIG_VALUES_STANDALONE_H
+#define EIR_CONFIG_VALUES_STANDALONE_H
+
+#include "config/types.h"
+
+enum config_client_mode { CONFIG_CLIENTS_CLUSTER, CONFIG_CLIENTS_STANDALONE };
+
+struct config_standalone {
+    enum config_client_mode cluster_client_mode;
+    int64_t primary_port;
+    int64_t sentinel_port;
+    char *sentinel_name;
+    struct config_secret sentinel_password; /* empty: none */
+};
+
+#endif
