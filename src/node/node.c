@@ -268,6 +268,7 @@ connection_number node_accept(struct node *node, enum connection_kind kind,
                               const struct endpoint_names *names, struct node_clock clock)
 {
     node->clock = clock;
+    if (node->services.connections[kind] == NULL) return 0;
     struct link *link = node_link_create(node, kind);
     link->names = *names;
     node->services.connections[kind]->accepted(node, link);

@@ -66,8 +66,7 @@ void connection_end_secure(struct server *server, connection_number number)
 {
     const struct connection *connection = connection_find(server, number);
     if (connection == NULL) return;
-    if (connection->kind == CONNECTION_CLIENT && connection->is_up &&
-        connection->has_said_goodbye)
+    if (connection_is_of_client(connection) && connection->is_up && connection->has_said_goodbye)
         server_add_input(server, NODE_ENDED)->connection = number;
     else
         connection_end(server, number);
@@ -176,6 +175,11 @@ void connection_close_flushed(struct server *server, connection_number number)
     struct connection *connection = connection_find(server, number);
     if (connection == NULL) return;
     connection->closes_when_sent = true;
+    /* A client that is refused must not keep its socket by saying nothing. */
+    if (connection->is_unjudged && connection_is_of_client(connection)) {
+        connection->is_unjudged = false;
+        connection->is_up = true;
+    }
     connection_send(server, number);
 }
 
@@ -242,25 +246,39 @@ static void accept_tls(struct server *server, struct connection *connection,
     secure_begin(server, connection, names);
 }
 
+static enum connection_kind kind_of_listener(uint64_t tag)
+{
+    if (tag == TAG_PRIMARY_LISTENER) return CONNECTION_RELAYED;
+    if (tag == TAG_SENTINEL_LISTENER) return CONNECTION_SENTINEL;
+    return tag == TAG_BUS_LISTENER ? CONNECTION_BUS : CONNECTION_CLIENT;
+}
+
 void connection_accepted(struct server *server, const struct loop_event *event)
 {
-    bool is_bus = event->tag == TAG_BUS_LISTENER;
+    const struct config *config = node_config(server->node);
+    enum connection_kind kind = kind_of_listener(event->tag);
+    /* These two speak what the client ports speak. If that is both, the first byte tells. */
+    bool may_be_tls =
+        (kind == CONNECTION_RELAYED || kind == CONNECTION_SENTINEL) && config->tls_port != 0;
     struct endpoint_names *names = names_of(server, event);
-    names->is_tls = event->tag == TAG_TLS_LISTENER;
-    if (names->is_tls && server->encryption.keyring.setup == NULL) {
+    names->is_tls = event->tag == TAG_TLS_LISTENER || (may_be_tls && config->port == 0);
+    if ((names->is_tls || may_be_tls) && server->encryption.keyring.setup == NULL) {
         loop_close(server->loop, event->handle); /* the way back from a failed CONFIG SET failed */
         return;
     }
-    connection_number number = node_accept(
-        server->node, is_bus ? CONNECTION_BUS : CONNECTION_CLIENT, names, server->clock);
+    connection_number number = node_accept(server->node, kind, names, server->clock);
+    if (number == 0) {
+        loop_close(server->loop, event->handle);
+        return;
+    }
     loop_set_tag(server->loop, event->handle, number);
     struct connection *connection = connection_put(server, number, event->handle);
-    connection->kind = is_bus ? CONNECTION_BUS : CONNECTION_CLIENT;
-    connection->is_unjudged = is_bus;
-    connection->is_up = !is_bus;
+    connection->kind = (uint8_t)kind;
+    connection->is_unjudged = kind == CONNECTION_BUS || (may_be_tls && !names->is_tls);
+    connection->is_up = !connection->is_unjudged;
     if (names->is_tls) accept_tls(server, connection, names);
-    if (!is_bus && !names->is_tls) loop_allow_half_close(server->loop, event->handle);
-    int64_t keepalive_s = node_config(server->node)->tcp_keepalive_s;
+    if (connection->is_up) loop_allow_half_close(server->loop, event->handle);
+    int64_t keepalive_s = config->tcp_keepalive_s;
     if (keepalive_s > 0 && !names->is_unix)
         loop_set_keepalive(server->loop, event->handle, (int)keepalive_s);
 }
@@ -306,12 +324,26 @@ static void connection_made(struct server *server, struct connection *connection
     input->names = names;
 }
 
+/* No request begins with the first byte of a TLS handshake. */
+static void judge_client(struct server *server, struct connection *connection,
+                         const struct loop_event *event)
+{
+    if (event->bytes.data[0] == TLS_HANDSHAKE && server->encryption.keyring.setup != NULL)
+        accept_tls(server, connection, names_of(server, event));
+    else
+        loop_allow_half_close(server->loop, event->handle);
+}
+
 /* False: it is gone. */
 static bool judge(struct server *server, struct connection *connection,
                   const struct loop_event *event)
 {
     connection->is_unjudged = false;
     connection->is_up = true;
+    if (connection_is_of_client(connection)) {
+        judge_client(server, connection, event);
+        return true;
+    }
     enum bus_verdict verdict = bus_gate_judge(server, connection, event->bytes.data[0]);
     if (verdict == BUS_ENCRYPTED) accept_tls(server, connection, names_of(server, event));
     if (verdict == BUS_REFUSED) connection_end(server, connection->number);

@@ -15,12 +15,15 @@
 #define TAG_CLIENT_LISTENER UINT64_MAX
 #define TAG_BUS_LISTENER    (UINT64_MAX - 1)
 #define TAG_TLS_LISTENER    (UINT64_MAX - 3)
+#define TAG_PRIMARY_LISTENER  (UINT64_MAX - 4)
+#define TAG_SENTINEL_LISTENER (UINT64_MAX - 5)
+#define TAG_IS_LISTENER(tag) ((tag) >= TAG_SENTINEL_LISTENER)
 
 /* In questions to the resolver: the rest is the token of NODE_RESOLVE, no connection number. */
 #define TOKEN_OF_NODE (UINT64_C(1) << 63)
 
 #define EVENTS_A_TURN 256
-#define LISTENERS_MAX 68 /* 16 addresses each for clients, TLS, two bus ports; a unix socket */
+#define LISTENERS_MAX 100 /* 16 addresses for each of six ports; a unix socket */
 #define SLICES_A_SEND 64
 
 struct connection {
@@ -31,7 +34,7 @@ struct connection {
     bool closes_when_sent;
     uint8_t kind;            /* enum connection_kind */
     bool is_ours;            /* we made it */
-    bool is_unjudged;        /* of the bus, and its first byte has not come: see bus_gate.c */
+    bool is_unjudged;        /* its first byte, which tells whether it is TLS, has not come */
     bool has_said_goodbye;   /* the peer, by TLS */
     uint32_t peer;           /* ours of the bus: bus_gate_peer */
     struct secure *secure;   /* owned; NULL: it is plain */
@@ -39,7 +42,16 @@ struct connection {
     struct dialing *dialing; /* owned; NULL unless a name is being tried */
 };
 
-enum purpose { FOR_CLIENTS, FOR_TLS, FOR_UNIX, FOR_BUS, FOR_FORMER_BUS, FOR_PAGES };
+enum purpose {
+    FOR_CLIENTS,
+    FOR_TLS,
+    FOR_UNIX,
+    FOR_PRIMARY,
+    FOR_SENTINEL,
+    FOR_BUS,
+    FOR_FORMER_BUS,
+    FOR_PAGES
+};
 
 struct listener {
     loop_handle handle;
@@ -120,6 +132,12 @@ static inline struct connection *connection_find(struct server *server, connecti
     if (number == 0 || place >= server->connection_capacity) return NULL;
     struct connection *connection = &server->connections[place];
     return connection->number == number ? connection : NULL;
+}
+
+/* Accepted on a port that is open to applications. */
+static inline bool connection_is_of_client(const struct connection *connection)
+{
+    return !connection->is_ours && connection->kind != CONNECTION_BUS;
 }
 
 struct connection *connection_put(struct server *server, connection_number number,

@@ -37,6 +37,8 @@ static int64_t port_of(const struct config *config, enum purpose purpose)
 {
     if (purpose == FOR_BUS) return config->cluster_enabled ? config_bus_port(config) : 0;
     if (purpose == FOR_FORMER_BUS) return config_other_bus_port(config);
+    if (purpose == FOR_PRIMARY) return config->standalone.primary_port;
+    if (purpose == FOR_SENTINEL) return config->standalone.sentinel_port;
     return purpose == FOR_TLS ? config->tls_port : config->port;
 }
 
@@ -61,6 +63,8 @@ static enum err listeners_add(struct server *server, const struct socket_address
     static const uint64_t tags[] = { [FOR_CLIENTS] = TAG_CLIENT_LISTENER,
                                      [FOR_TLS] = TAG_TLS_LISTENER,
                                      [FOR_UNIX] = TAG_CLIENT_LISTENER,
+                                     [FOR_PRIMARY] = TAG_PRIMARY_LISTENER,
+                                     [FOR_SENTINEL] = TAG_SENTINEL_LISTENER,
                                      [FOR_BUS] = TAG_BUS_LISTENER,
                                      [FOR_FORMER_BUS] = TAG_BUS_LISTENER };
     const struct config *config = node_config(server->node);
@@ -127,7 +131,8 @@ static bool listeners_add_unix(struct server *server)
 static bool listeners_add_for(struct server *server, enum purpose purpose)
 {
     static const char *const names[] = {
-        [FOR_CLIENTS] = "tcp", [FOR_TLS] = "tls", [FOR_BUS] = "cluster"
+        [FOR_CLIENTS] = "tcp", [FOR_TLS] = "tls", [FOR_BUS] = "cluster",
+        [FOR_PRIMARY] = "primary-port", [FOR_SENTINEL] = "sentinel-port",
     };
     const struct config *config = node_config(server->node);
     if (purpose == FOR_UNIX) return config->unixsocket[0] == 0 || listeners_add_unix(server);
@@ -135,6 +140,13 @@ static bool listeners_add_for(struct server *server, enum purpose purpose)
     if (port > 65535) {
         log_warning(
             "Cluster bus port number out of range. Set cluster-port to a port below 65536.");
+        return false;
+    }
+    bool is_standalone = config->cluster_enabled &&
+                         config->standalone.cluster_client_mode == CONFIG_CLIENTS_STANDALONE;
+    if (port != 0 && (purpose == FOR_PRIMARY || purpose == FOR_SENTINEL) && !is_standalone) {
+        log_warning("Option %s needs cluster-enabled yes and cluster-client-mode standalone",
+                    names[purpose]);
         return false;
     }
     if (port == 0 || listeners_add_port(server, (uint16_t)port, purpose)) return true;

@@ -67,7 +67,7 @@ static void handshake_destroy(struct node_job *job)
 void secure_attach(struct server *server, struct connection *connection, struct tls_link *link)
 {
     ensure(connection->secure == NULL);
-    bool is_client = connection->kind == CONNECTION_CLIENT;
+    bool is_client = connection_is_of_client(connection) || connection->kind == CONNECTION_RELAY;
     struct handshake *handshake = memory_alloc(sizeof(*handshake));
     *handshake = (struct handshake){
         .job = { .queue = is_client ? QUEUE_CLIENT_HANDSHAKES : QUEUE_PEER_HANDSHAKES,
@@ -212,7 +212,7 @@ static void fail(struct server *server, const struct connection *connection, con
     }
     /* Connections between nodes are retried many times a second, so fewer of them are logged. */
     if (encryption->failure_count >=
-        (connection->kind == CONNECTION_CLIENT ? FAILURES_PER_SECOND : 1))
+        (connection_is_of_client(connection) ? FAILURES_PER_SECOND : 1))
         return;
     encryption->failure_count++;
     const struct endpoint_names *names = &connection->secure->handshake->names;
@@ -233,11 +233,11 @@ static void succeed(struct server *server, struct connection *connection)
     list_remove(&handshake->in_list);
     list_append(&server->encryption.finished, &handshake->in_list);
     connection->is_up = connection->handle != LOOP_HANDLE_NONE;
-    if (connection->is_up && connection->kind == CONNECTION_CLIENT)
+    if (connection->is_up && connection_is_of_client(connection))
         loop_allow_half_close(server->loop, connection->handle);
 
     enum config_tls_user field = node_config(server->node)->tls_auth_clients_user;
-    if (connection->kind == CONNECTION_CLIENT && field != CONFIG_TLS_USER_OFF)
+    if (connection_is_of_client(connection) && field != CONFIG_TLS_USER_OFF)
         tls_peer_names(secure->link, field == CONFIG_TLS_USER_CN ? TLS_COMMON_NAME : TLS_URI,
                        &handshake->users);
     bool is_connect = secure_delays_connected(connection);

@@ -147,8 +147,7 @@ static void server_add_event(struct server *server, const struct loop_event *eve
     case LOOP_SENT:
     case LOOP_ENDED:
     case LOOP_CLOSED:
-        if (event->tag == TAG_CLIENT_LISTENER || event->tag == TAG_BUS_LISTENER ||
-            event->tag == TAG_TLS_LISTENER)
+        if (TAG_IS_LISTENER(event->tag))
             listener_lost(server, event);
         else
             connection_event(server, event);

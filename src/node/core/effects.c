@@ -34,6 +34,7 @@ struct node_effect *node_add_effect(struct node *node, enum node_effect_type typ
     memset(effect, 0, offsetof(struct node_effect, host));
     effect->host[0] = 0;
     effect->port = 0;
+    effect->is_tls = false;
     effect->token = 0;
     effect->count = 0;
     effect->garbage = NULL;

@@ -13,6 +13,7 @@
 
 struct session;
 struct follower;
+struct relayed;
 
 /* One connection. */
 struct link {
@@ -23,6 +24,7 @@ struct link {
     bool wants_send;      /* it is listed in links.sends */
     bool is_held;         /* reading from it is suspended (NODE_HOLD) */
     uint8_t deferred_for; /* CLIENT: a bit for each condition that its replies wait for */
+    bool wants_primary;   /* CLIENT that came through a primary-port, of this node or another */
     time_ms created_wall_ms;
     bool is_up;      /* BUS, PRIMARY: a connection that we made is established */
     bool is_secured; /* NODE_SECURED has come */
@@ -57,6 +59,7 @@ struct link {
     bool takes_logins;          /* BUS: those include EIR_CAN_LOGIN */
     struct link_secret *secret; /* BUS: owned; NULL until authentication needs it */
     uint64_t repl_link;         /* PRIMARY: the replica core's number */
+    struct relayed *relayed;    /* RELAYED, which owns it, and RELAY */
     uint32_t next_free;         /* while free */
 };
 

@@ -23,10 +23,13 @@ typedef uint64_t connection_number;
 #define CONNECTION_PLACE_MASK ((1u << CONNECTION_PLACE_BITS) - 1)
 
 enum connection_kind {
-    CONNECTION_CLIENT,  /* accepted on a client port; replicas of ours are clients too */
-    CONNECTION_BUS,     /* accepted on the bus port, or made to a peer's */
-    CONNECTION_PRIMARY, /* made to our primary's client port */
-    CONNECTION_TARGET,  /* made to the client port of a server that keys move to */
+    CONNECTION_CLIENT,   /* accepted on a client port; replicas of ours are clients too */
+    CONNECTION_BUS,      /* accepted on the bus port, or made to a peer's */
+    CONNECTION_PRIMARY,  /* made to our primary's client port */
+    CONNECTION_TARGET,   /* made to the client port of a server that keys move to */
+    CONNECTION_RELAYED,  /* accepted on primary-port; becomes a CLIENT if this node serves it */
+    CONNECTION_RELAY,    /* made to the primary's client port, for one that is RELAYED */
+    CONNECTION_SENTINEL, /* accepted on sentinel-port */
     CONNECTION_KIND_COUNT
 };
 
@@ -104,6 +107,7 @@ struct node_effect {
     enum connection_kind kind;
     char host[256]; /* CONNECT: address or name; RESOLVE: name */
     uint16_t port;
+    bool is_tls; /* CONNECT, of CONNECTION_RELAY; the options decide for the other kinds */
     uint32_t token;
     int count;
     void *garbage;

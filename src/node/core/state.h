@@ -80,6 +80,7 @@ struct node {
     struct load_report *load_report;
     struct migrations *migrations;
     struct long_script *long_script;
+    struct relay *relay;
     struct secret *secret;
     struct snapshots *snapshots;
     struct syncs *syncs; /* full_sync.h */

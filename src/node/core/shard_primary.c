@@ -1,0 +1,59 @@
+/* The primary of a cluster of one shard, and this node's reasons to doubt it.
+ *
+ * A doubt changes nothing in the cluster, and safety does not rest on it: a primary that was
+ * replaced has no lease, and executes no write. It only keeps clients from being sent to a node
+ * where they would hang or get errors. */
+#include "node/core/shard_primary.h"
+
+#include "cluster/group_view.h"
+#include "node/core/state.h"
+
+/* In classic mode, a claim for some slots can arrive before that for the rest. */
+static ptrdiff_t find_owner(const struct cluster *cluster)
+{
+    ptrdiff_t owner = -1;
+    unsigned most = 0;
+    for (size_t i = 0; i < cluster_peer_count(cluster); i++) {
+        unsigned slot_count = cluster_peer_slot_count(cluster, i);
+        if (slot_count <= most) continue;
+        most = slot_count;
+        owner = (ptrdiff_t)i;
+    }
+    return owner;
+}
+
+static const char *doubt_myself(const struct node *node)
+{
+    struct cluster_status status;
+    cluster_status(node->cluster, &status);
+    if (!status.serves || !status.is_ok) return "the primary does not serve yet";
+    if (!lease_allows_writes(status.lease_until_ms, node->clock.now_ms))
+        return "the primary has no lease";
+    return NULL;
+}
+
+static const char *doubt_peer(const struct node *node, const struct cluster_peer_view *peer)
+{
+    if (peer->flags & (NODE_PFAIL | NODE_FAIL)) return "the primary does not answer";
+    /* What nodes.conf says may be long out of date. */
+    if (!peer->is_connected || !peer->has_answered) return "the primary is not connected";
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    /* The others may have replaced it without this node hearing of that. */
+    if (group.mode == MODE_CONSENSUS && !group.has_quorum) return "the cluster has no quorum";
+    return NULL;
+}
+
+void shard_primary_find(const struct node *node, struct shard_primary *primary)
+{
+    *primary = (struct shard_primary){ .index = -1, .doubt = "no primary is known" };
+    if (node->cluster == NULL) return;
+    primary->index = find_owner(node->cluster);
+    if (primary->index < 0) return;
+    cluster_peer_view(node->cluster, (size_t)primary->index, &primary->peer);
+    primary->is_myself = primary->index == 0;
+    if (!node->has_begun)
+        primary->doubt = "this node is loading its data";
+    else
+        primary->doubt = primary->is_myself ? doubt_myself(node) : doubt_peer(node, &primary->peer);
+}
