@@ -261,10 +261,33 @@ static void on_ping(struct cluster *cluster, const struct arrival *arrival)
     gossip_answer(cluster, arrival->link, arrival->sender, arrival->message);
 }
 
+/* This process has answered at a peer's address, so the two may have exchanged theirs, as
+ * containers do. Then nobody else may be left who knows where either is. A process tries its former
+ * address only once, since that may lead here too. */
+static bool try_former_address(struct cluster *cluster, const struct arrival *arrival)
+{
+    struct peer *expected = arrival->link->peer;
+    struct address *mine = &cluster->me->address;
+    bool is_myself = node_id_equal(&arrival->message->sender, &cluster->me->id) &&
+                     arrival->message->eir.is_present &&
+                     arrival->message->eir.incarnation == cluster->incarnation;
+    if (!is_myself || cluster->has_tried_former_address) return false;
+    if (cluster->options.announced.ip[0] != 0 || mine->ip[0] == 0) return false;
+    if (strcmp(mine->ip, expected->address.ip) == 0) return false;
+    cluster->has_tried_former_address = true;
+    struct address former = expected->address;
+    memcpy(former.ip, mine->ip, sizeof(former.ip));
+    memcpy(mine->ip, expected->address.ip, sizeof(mine->ip));
+    cluster_emit(cluster, EVENT_OWN_ADDRESS_CHANGED, .node = { .host = mine->ip });
+    address_adopt(cluster, expected, &former);
+    return true;
+}
+
 /* The outbound link leads to somebody else than the node it was made for. */
 static void on_mistaken_identity(struct cluster *cluster, const struct arrival *arrival)
 {
     struct peer *expected = arrival->link->peer;
+    if (try_former_address(cluster, arrival)) return;
     cluster_emit(cluster, EVENT_NODE_ADDRESS_LOST, .node = event_peer(expected),
                  .name = bytes_of(arrival->message->sender.hex, NODE_ID_SIZE));
     link_close(cluster, arrival->link);

@@ -76,6 +76,7 @@ static bool restore_peer(struct cluster *cluster, const struct conf_node *node)
     struct peer *peer = add_node(cluster, node);
     ensure(peer != cluster->me);
     peer->may_wait = true;
+    peer->is_restored = true;
     if (node->ping_sent_ms != 0) peer->ping_sent_ms = cluster->now_ms;
     peer->pong_received_ms = monotonic_ms(cluster, node->pong_received_ms);
     if (node->flags & NODE_FAIL) {

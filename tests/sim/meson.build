@@ -131,6 +131,17 @@ test('sim/history-21029908', sim_program,
 # A node returns without its disk just after its former self was removed, and is a spare at first.
 test('sim/history-35791504', sim_program,
   args: ['--names', '--seed', '35791504', '--histories', '1'], suite: 'sim')
+foreach history : [
+  ['--consensus', '36679049'], # a primary in a minority, which too few voters report
+  ['--consensus', '23725054'], # the better replica asks for votes before the other has its rank
+  ['--consensus', '17482896'], # the only two nodes exchange their addresses, twice
+  ['--consensus', '4073892'], # only the witness has kept the cluster id through a downgrade
+  ['--consensus', '89964461'], # two owners have one shard id when the nodes switch on
+  ['--names', '4810905'], # as 4073892, with a spare
+]
+  test('sim/history-' + history[1], sim_program,
+    args: [history[0], '--seed', history[1], '--histories', '1'], suite: 'sim')
+endforeach
 
 # A thousand nodes. Sanitizers would make that too long for one test: there the cluster is smaller, and
 # the name of the test says so.

@@ -51,8 +51,9 @@ enum group_flag {
     GROUP_HAS_LEADER = 1 << 9,       /* it is a voter, and trusts a leader */
     GROUP_KNOWS_INCAPABLE = 1 << 10, /* a Valkey or an older Eir node answers it */
     GROUP_IS_RESETTING = 1 << 11,    /* CLUSTER RESET waits until it votes no more */
-    GROUP_IS_UNSYNCED = 1 << 12, /* a replica whose data are of unknown age, or being replaced */
-    GROUP_IS_FRESH = 1 << 15,    /* a named node that is no member, and has no data to lose */
+    GROUP_IS_UNSYNCED = 1 << 12,    /* a replica whose data are of unknown age, or being replaced */
+    GROUP_IS_IN_MINORITY = 1 << 13, /* a primary with slots that hears no majority of voters */
+    GROUP_IS_FRESH = 1 << 15,       /* a named node that is no member, and has no data to lose */
 };
 
 struct group_status {

@@ -476,6 +476,8 @@ static void line_up(struct cluster *cluster)
     time_ms delay_ms = RANK_STEP_MS * rank + COLLISION_STEP_MS * shard_rank;
     bool is_slow = needs_classic_voters(cluster);
     if (is_slow) delay_ms = classic_delay_ms(cluster, rank, shard_rank);
+    else if (cluster->election.is_preceded && rank > 0)
+        delay_ms = MAX(delay_ms, ATTEMPT_MS + retry_rank_ms(cluster)); /* as yield_to does */
     if (IS_PLANTED(cluster, PLANT_ELECTION_LATE)) delay_ms += 2000;
     cluster->election.rank_shown = rank;
     if (why_not(cluster, cluster->election.kind) == NULL) {
@@ -758,9 +760,11 @@ void election_on_header(struct cluster *cluster, struct peer *sender,
     struct election *election = &cluster->election;
     ensure(sender != cluster->me);
     if (election->state == ELECTION_STANDING) on_equal_epoch(cluster, sender, message);
-    if (election->state != ELECTION_WAITING || election->kind != ELECTION_FAILURE) return;
-    if (!is_sibling(cluster, sender)) return;
+    if (election->kind != ELECTION_FAILURE || !is_sibling(cluster, sender)) return;
     bool is_asking = message->type == MESSAGE_AUTH_REQUEST && !IS_CLASSIC(cluster);
+    bool is_early = election->state == ELECTION_DRAINING || election->state == ELECTION_COLLECTING;
+    if (is_asking && is_early) election->is_preceded = true;
+    if (election->state != ELECTION_WAITING) return;
     if (is_asking && !needs_classic_voters(cluster)) yield_to(cluster, sender);
     if (election->attempts > 0) return;
 

@@ -38,6 +38,7 @@ struct election {
     unsigned attempts;  /* of this election so far, mine and those of better siblings */
     time_ms bound_ms;   /* the last start of it, or of a voter: promises may bind since then */
     unsigned rank_shown; /* the last rank that was traced */
+    bool is_preceded;   /* a sibling asked for votes before the ranks were known here */
     bool is_refused;    /* the reason why I do not stand was traced */
     const char *obstacle; /* static text: what last kept me from winning; NULL: nothing yet */
 };

@@ -166,6 +166,13 @@ bool handshake_finish(struct cluster *cluster, struct peer *placeholder,
 
 /* --- cluster ids --- */
 
+/* Neither the bare PONG of a refusal, nor a MEET that an operator has ordered. */
+static bool is_between_members(const struct cluster_message *message)
+{
+    if (message->type == MESSAGE_PONG) return message->message_flags & MESSAGE_HAS_EXTENSIONS;
+    return message->type != MESSAGE_MEET || (message->eir.flags & EIR_AGAIN);
+}
+
 bool identity_is_foreign(const struct cluster *cluster, struct peer *sender,
                          const struct cluster_message *message)
 {
@@ -180,6 +187,8 @@ bool identity_is_foreign(const struct cluster *cluster, struct peer *sender,
      * a Valkey server for a while. Gossip tells of no slots, so a stranger is not known so. */
     if (sender != NULL && peer_shard_primary(sender)->slot_count > 0) return false;
     if (theirs == 0) return !slot_set_is_empty(slot_map_set(message->slots));
+    /* A witness or a spare has no slots to be known by, and may be the last that has the id. */
+    if (sender != NULL && sender->is_restored && is_between_members(message)) return false;
     return peer_shard_primary(cluster->me)->slot_count > 0;
 }
 

@@ -219,10 +219,11 @@ static const char *why_not_prepare(const struct cluster *cluster, const struct m
     bool is_primary = shard != NULL && peer_is_primary(cluster->me);
     if (is_primary && !group_tenure_is_mine(cluster, &shard->primary))
         return "this node has restarted";
-    if (is_primary && peer_has_slots(cluster->me) &&
-        !node_id_equal(&shard->id, &cluster->me->shard_id))
-        return "it names another shard id";
-    return NULL;
+    if (!is_primary || !peer_has_slots(cluster->me)) return NULL;
+    /* Two owners can have one shard id in classic mode, and then one of them must get a new one. */
+    const struct metadata_shard *holder = metadata_find_shard(metadata, &cluster->me->shard_id);
+    bool is_given = holder != NULL && metadata_shard_has_slots(metadata, holder);
+    return is_given ? NULL : "it names another shard id";
 }
 
 /* True if this node has entered the group. */

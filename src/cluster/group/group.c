@@ -103,6 +103,7 @@ static void review_group(struct cluster *cluster)
     if (group->standing != STANDING_IN) return;
     names_review(cluster);
     succession_review(cluster);
+    minority_review(cluster);
     promotion_review(cluster);
     moves_review(cluster);
     requests_review(cluster);
@@ -327,7 +328,7 @@ void group_on_peer(struct cluster *cluster, struct peer *peer)
 
 void group_on_peer_restarted(struct cluster *cluster, struct peer *peer)
 {
-    peer->is_downgraded = peer->is_proved = false;
+    peer->is_downgraded = peer->is_proved = peer->says_minority = false;
     memory_free(peer->group.name);
     peer->group = (struct group_peer){ .silent_ms = peer->group.silent_ms,
                                        .is_succeeded = peer->group.is_succeeded,

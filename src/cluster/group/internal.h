@@ -14,6 +14,7 @@
  *   modes.c      the rows of struct mode
  *   promotion.c  failover and restart;  moves.c: slots;  stopping.c: SIGTERM;  joining.c
  *   loss.c       a shard whose primary will not return: recovery, and known loss
+ *   minority.c   a primary that hears no majority is marked FAIL
  *   tenure.c     leases;  fence.c: confirming that none runs any more
  *   requests.c   sending requests, and keeping those of others
  *   names.c      members' names, and who is gone
@@ -48,6 +49,9 @@ static inline struct metadata *draft_edit(struct draft *draft)
 }
 
 /* --- peers.c --- */
+
+bool group_hears_majority(const struct cluster *cluster); /* of the committed voters */
+
 static inline bool group_is_active(const struct group *group)
 {
     return group->standing == STANDING_PREPARED || group->standing == STANDING_IN;
@@ -242,6 +246,10 @@ void leading_review(struct cluster *cluster);
 void member_reports_on_commit(struct cluster *cluster);
 void member_reports_on_facts(struct cluster *cluster);
 void member_reports_review(struct cluster *cluster);
+
+/* --- minority.c --- */
+
+void minority_review(struct cluster *cluster);
 void member_reports_clear(struct cluster *cluster);
 /* For a draft that has no change yet. */
 void planning_review(struct cluster *cluster, struct draft *draft);

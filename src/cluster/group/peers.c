@@ -210,6 +210,12 @@ unsigned group_voters_heard(const struct cluster *cluster)
     return count_heard(cluster, group_config(cluster));
 }
 
+bool group_hears_majority(const struct cluster *cluster)
+{
+    const struct voter_config *config = group_config(cluster);
+    return config != NULL && count_heard(cluster, config) >= voter_config_majority(config);
+}
+
 const struct voter_config *group_electing_config(const struct cluster *cluster)
 {
     const struct consensus_value *accepted = cluster->group->accepted.value;

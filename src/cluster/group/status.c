@@ -10,7 +10,8 @@
     (GROUP_SAYS_YES | GROUP_SAYS_NO | GROUP_IS_WITNESS | GROUP_IS_SELF_FORMED |                    \
      GROUP_IS_STOPPING | GROUP_IS_APPLICANT | GROUP_IS_FRESH)
 /* A change of these is told to the voters. */
-#define FLAGS_FOR_VOTERS (GROUP_IS_READY | GROUP_KNOWS_INCAPABLE | GROUP_IS_RESETTING)
+#define FLAGS_FOR_VOTERS                                                                           \
+    (GROUP_IS_READY | GROUP_KNOWS_INCAPABLE | GROUP_IS_RESETTING | GROUP_IS_IN_MINORITY)
 
 /* --- digests: nodes that switch on must have the same view --- */
 
@@ -153,6 +154,9 @@ static uint16_t own_flags(const struct cluster *cluster)
     if (peer_is_replica(cluster->me)) flags |= GROUP_IS_REPLICA;
     if (is_fresh(cluster)) flags |= GROUP_IS_FRESH;
     if (has_leader(cluster)) flags |= GROUP_HAS_LEADER;
+    if (group->standing == STANDING_IN && peer_has_slots(cluster->me) &&
+        !group_hears_majority(cluster))
+        flags |= GROUP_IS_IN_MINORITY;
     return (uint16_t)flags;
 }
 
@@ -260,6 +264,7 @@ void status_take(struct cluster *cluster, struct peer *sender, const struct grou
                    its->status.answered != status->answered || its->status.digest != status->digest;
     take_name(cluster, sender, message);
     its->status = *status;
+    sender->says_minority = (status->flags & GROUP_IS_IN_MINORITY) != 0;
     its->status_number = message->group_number;
     its->status_ms = cluster->now_ms;
     if (!message->wants_reply) its->waiting_ms = 0;

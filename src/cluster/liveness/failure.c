@@ -270,7 +270,7 @@ static time_ms clearing_ms(const struct cluster *cluster, const struct peer *pee
 bool failure_is_answered(const struct peer *peer)
 {
     ensure(peer_is_failed(peer));
-    if (peer->is_member && peer->is_downgraded) return false;
+    if ((peer->is_member && peer->is_downgraded) || peer_is_in_minority(peer)) return false;
     bool is_prompt = peer->ping_sent_ms == 0 ||
                      (peer->heartbeat.link != NULL && peer->heartbeat.waiting_ms == 0);
     return peer->answered_ms > 0 && peer->answered_ms >= peer->failed_ms && is_prompt;

@@ -140,6 +140,7 @@ struct cluster {
     uint32_t suspect_next; /* which one a packet names first, when they are too many for one */
 
     bool is_duplicate_id;         /* another process with my id is the node: I am out */
+    bool has_tried_former_address; /* as that of a peer: receive.c */
     bool is_id_saved;     /* this node's id stands in nodes.conf */
     bool is_role_told;    /* the data side knows whom to follow after the start */
     bool save_is_wanted;  /* a SAVE that reveals nothing: at the end of the step */

@@ -139,6 +139,8 @@ struct peer {
     bool is_own_idea;   /* a placeholder of a seed, which no operator asked for */
     bool refuses_me;    /* it knows another process under my id: gossip/duplicate_id.c */
     bool may_wait;      /* nodes.conf names it, and it was not connected to yet: gossip/ping.c */
+    bool says_minority; /* its last status had GROUP_IS_IN_MINORITY */
+    bool is_restored;   /* nodes.conf named it at the start */
     bool is_removed;    /* forgotten in this step; freed at its end */
     bool is_member;     /* the metadata decide its role, and whether it is known at all */
     bool is_downgraded; /* a member without consensus mode, which stays on: it counts as failed */
@@ -211,6 +213,13 @@ static inline bool peer_speaks_consensus(const struct peer *peer)
 static inline bool peer_is_owner(const struct peer *peer)
 {
     return peer_is_primary(peer) && (peer->slot_count > 0 || (peer->eir_flags & EIR_IMPORTS));
+}
+
+/* By its own word. It has no lease then, and a replica may have to take over. */
+static inline bool peer_is_in_minority(const struct peer *peer)
+{
+    return peer->says_minority && peer->is_member && peer_has_slots(peer) &&
+           peer->replica_count > 0;
 }
 
 struct cluster;
