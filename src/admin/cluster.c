@@ -757,11 +757,57 @@ const struct command cluster_rows[] = {
 };
 /* clang-format on */
 
-/* ---- without a cluster -------------------------------------------------------------------- */
+/* ---- without a cluster, or in standalone client mode --------------------------------------- */
 
-static void run_disabled(struct call *call)
+#define ONE_SHARD "ERR cluster-client-mode standalone allows one shard: "
+
+/* The subcommands themselves refuse a slot that is named twice. */
+static bool names_all_slots(struct call *call, bool is_ranges)
 {
-    reply_error(call, "ERR This instance has cluster support disabled");
+    int64_t named = 0;
+    for (uint32_t at = 2; at + is_ranges < call->argc; at += 1 + is_ranges) {
+        int64_t first, last;
+        if (!number_parse(call_arg(call, at), &first)) return false;
+        if (!number_parse(call_arg(call, at + is_ranges), &last)) return false;
+        if (first < 0 || first > last || last >= SLOT_COUNT) return false;
+        named += last - first + 1;
+    }
+    return named == SLOT_COUNT;
+}
+
+/* NULL, or the error for a subcommand that could split the slots, or needs keys kept by slot. */
+static const char *refused_in_one_shard(struct call *call, void (*run)(struct call *call))
+{
+    int64_t shards;
+    bool is_ranges = run == run_addslotsrange || run == run_delslotsrange;
+    if (is_ranges || run == run_addslots || run == run_delslots)
+        return names_all_slots(call, is_ranges) ? NULL : ONE_SHARD "name all slots, 0 to 16383";
+    if (run == cluster_migrateslots || run == cluster_syncslots ||
+        (run == run_setslot && !call_arg_is(call, 3, "stable")))
+        return ONE_SHARD "slots cannot be moved";
+    if (run == cluster_run_scale && number_parse(call_arg(call, 3), &shards) && shards > 1)
+        return ONE_SHARD "only the number of replicas can be changed";
+    if (run == run_flushslot || run == run_countkeysinslot || run == run_getkeysinslot ||
+        run == run_slot_stats)
+        return "ERR With cluster-client-mode standalone, keys are not kept by slot";
+    return NULL;
+}
+
+/* No library detects a cluster by an administrator's subcommand. So CLUSTER FAILOVER and its like
+ * work from any program, also from one that cannot ask for the cluster's view. */
+static void run_hidden(struct call *call)
+{
+    const struct command *row = cluster_commands;
+    while (row->name != call->command->name) row++;
+    if (node_of(call)->cluster == NULL || !(row->flags & CMD_ADMIN || call_sees_cluster(call))) {
+        reply_error(call, "ERR This instance has cluster support disabled");
+        return;
+    }
+    const char *error = refused_in_one_shard(call, row->run);
+    if (error != NULL)
+        reply_error(call, error);
+    else
+        row->run(call);
 }
 
 struct command *cluster_rows_create_alone(void)
@@ -772,6 +818,6 @@ struct command *cluster_rows_create_alone(void)
     memcpy(subcommands, cluster_commands, sizeof(cluster_commands));
     rows[0].subcommands = subcommands;
     for (struct command *row = subcommands; row->name != NULL; row++)
-        if (row->run != run_keyslot) row->run = run_disabled;
+        if (row->run != run_keyslot) row->run = run_hidden;
     return rows;
 }

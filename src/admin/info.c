@@ -58,17 +58,23 @@ static unsigned sections_wanted(const struct bytes *words, size_t count)
     return wanted;
 }
 
-void info_print(struct node *node, const struct bytes *words, size_t count, struct buffer *into)
+static void print_sections(struct node *node, const struct bytes *words, size_t count,
+                           struct info_sink sink)
 {
     static const struct bytes by_default = { .data = "default", .size = 7 };
     unsigned wanted = count > 0 ? sections_wanted(words, count) : sections_wanted(&by_default, 1);
-    struct info_sink sink = { .info = into };
+    struct buffer *into = sink.info;
     for (size_t at = 0; at < COUNT_OF(sections); at++) {
         if ((wanted & 1u << at) == 0) continue;
         if (into->size > 0) buffer_append_text(into, "\r\n");
         buffer_printf(into, "# %s\r\n", sections[at].title);
         sections[at].print(node, &sink);
     }
+}
+
+void info_print(struct node *node, const struct bytes *words, size_t count, struct buffer *into)
+{
+    print_sections(node, words, count, (struct info_sink){ .info = into });
 }
 
 void info_measure(struct node *node, struct info_sink *sink)
@@ -79,7 +85,8 @@ void info_measure(struct node *node, struct info_sink *sink)
 static void run_info(struct call *call)
 {
     struct buffer text = { 0 };
-    info_print(node_of(call), call->argv + 1, call->argc - 1, &text);
+    struct info_sink sink = { .info = &text, .hides_cluster = !call_sees_cluster(call) };
+    print_sections(node_of(call), call->argv + 1, call->argc - 1, sink);
     reply_verbatim(call, buffer_bytes(&text));
     buffer_fini(&text);
 }

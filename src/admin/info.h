@@ -44,6 +44,7 @@ struct info_row {
 struct info_sink {
     struct buffer *info;      /* NULL: the page is filled */
     struct metric_page *page; /* NULL: INFO is printed */
+    bool hides_cluster;       /* from this reader: see call_sees_cluster */
 };
 
 /* A line for each row. */

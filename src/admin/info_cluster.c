@@ -46,7 +46,7 @@ static void print_lease(const struct node *node, bool has_metrics, struct info_s
 void info_cluster(struct node *node, struct info_sink *sink)
 {
     const struct info_row row = {
-        "cluster_enabled", INT(node->cluster != NULL),
+        "cluster_enabled", INT(node->cluster != NULL && !sink->hides_cluster),
         GAUGE("cluster_enabled", "Whether cluster mode is enabled"),
     };
     info_add(sink, &row, 1);

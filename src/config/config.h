@@ -204,4 +204,16 @@ const char *config_why_not_shared(const struct config_row *row);
 /* valkey.conf as it is in the tree: all options that are not hidden, each with its default. */
 void config_reference(struct buffer *into);
 
+/* cluster-client-mode standalone: to clients, this cluster node is a server without a cluster. */
+static inline bool config_hides_cluster(const struct config *config)
+{
+    return config->standalone.cluster_client_mode == CONFIG_CLIENTS_STANDALONE;
+}
+
+/* Keys are kept by slot, and clients are told of slots. */
+static inline bool config_has_slots(const struct config *config)
+{
+    return config->cluster_enabled && !config_hides_cluster(config);
+}
+
 #endif

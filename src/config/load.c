@@ -302,6 +302,21 @@ static bool opens_check(struct parser *parser)
     return true;
 }
 
+static bool is_named(const struct parser *parser, const char *name)
+{
+    return parser->named[config_row_index(config_row_find(bytes_text(name)))];
+}
+
+/* Standalone client mode allows one shard, and three nodes are the fewest that fail over. */
+static void shape_default(const struct parser *parser)
+{
+    struct config *config = parser->config;
+    if (!config_hides_cluster(config) || config->cluster_seeds.count == 0) return;
+    if (config->cluster_voter_only || is_named(parser, "cluster-shards")) return;
+    config->cluster_shards = 1;
+    if (!is_named(parser, "cluster-replicas-per-shard")) config->cluster_replicas_per_shard = 2;
+}
+
 static bool whole_check(struct config *config, struct config_error *error)
 {
     const char *reason = NULL;
@@ -309,6 +324,10 @@ static bool whole_check(struct config *config, struct config_error *error)
         reason = "replicaof directive not allowed in cluster mode";
     if (!config->cluster_enabled && config->cluster_shards > 0)
         reason = "cluster-shards needs cluster-enabled yes";
+    if (config_hides_cluster(config) && !config->cluster_enabled)
+        reason = "cluster-client-mode standalone needs cluster-enabled yes";
+    if (config_hides_cluster(config) && config->cluster_shards > 1)
+        reason = "cluster-client-mode standalone allows one shard: cluster-shards must be 1";
     if (config->aclfile[0] != '\0' && config->users.count > 0)
         reason = "Configuring Valkey with users defined in valkey.conf and at the same setting an "
                  "ACL file path is invalid. Move the user lines into the ACL file";
@@ -326,6 +345,7 @@ static bool whole_read(struct config *config, struct disk *disk, struct bytes te
     parser.file_size = file_size;
     parser.named = memory_alloc_zero(config_row_count() * sizeof(*parser.named));
     bool is_read = text_read(&parser, text) && users_check(config, error);
+    if (is_read) shape_default(&parser);
     is_read = is_read && opens_check(&parser) && whole_check(config, error);
     for (size_t i = 0; i < parser.open_count; i++) memory_free(parser.opens[i].text);
     memory_free(parser.opens);

@@ -22,11 +22,24 @@ static const struct config_word consensus_words[] = {
     { NULL, 0 },
 };
 
+static const struct config_word client_mode_words[] = {
+    { "cluster", CONFIG_CLIENTS_CLUSTER },
+    { "standalone", CONFIG_CLIENTS_STANDALONE },
+    { NULL, 0 },
+};
+
 static const struct config_row rows[] = {
     { .name = "cluster-enabled", .kind = &config_bool, CONFIG_FIELD(cluster_enabled),
       .preset = "no", .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_CLUSTER,
       .text = "Runs the server as a cluster node.",
       .more = "With no, it is a standalone primary or replica." },
+    { .name = "cluster-client-mode", .kind = &config_enum,
+      CONFIG_FIELD(standalone.cluster_client_mode), .preset = "cluster", .words = client_mode_words,
+      .flags = CONFIG_IMMUTABLE | CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
+      .text = "What clients see of a cluster node: a cluster, or a standalone server.",
+      .more = "With standalone the cluster has one shard, and any keys can be used together. The "
+              "option databases applies instead of cluster-databases. With cluster-seeds, the "
+              "shape defaults to one primary and two replicas. See docs/standalone.md." },
     { .name = "cluster-config-file", .kind = &config_text, CONFIG_FIELD(cluster_config_file),
       .preset = "nodes.conf", .check = config_check_nodes_file, .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_CLUSTER,

@@ -17,7 +17,8 @@ static const struct config_word policy_words[] = {
 static const struct config_row rows[] = {
     { .name = "databases", .kind = &config_int, CONFIG_FIELD(databases), .preset = "16", .min = 1,
       .max = INT32_MAX, .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_MEMORY,
-      .text = "Number of databases in standalone mode; cluster mode uses cluster-databases." },
+      .text = "Number of databases without a cluster, and with cluster-client-mode standalone; "
+              "other clusters use cluster-databases." },
     { .name = "maxmemory", .kind = &config_memory, CONFIG_FIELD(maxmemory_bytes), .preset = "0",
       .max = INT64_MAX, .area = CONFIG_AREA_MEMORY,
       .text = "Memory use at which keys are evicted or writes are rejected; 0 means no limit.",

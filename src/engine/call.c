@@ -209,6 +209,12 @@ bool call_is_in_cluster(const struct call *call)
     return call->engine->permit.is_cluster;
 }
 
+bool call_sees_cluster(const struct call *call)
+{
+    const struct permit *permit = &call->engine->permit;
+    return permit->is_cluster || (permit->hides_cluster && call->session->has_cluster_view);
+}
+
 void reply_error_format(struct call *call, const char *format, ...)
 {
     char small[256];

@@ -98,6 +98,9 @@ bool call_is_slot_here(const struct call *call, unsigned slot);
 /* Would a command with these flags run now, whatever its keys? False: answered why not. */
 bool call_is_allowed(struct call *call, uint32_t flags);
 bool call_is_in_cluster(const struct call *call);
+/* Whether CLUSTER, ASKING, HELLO and INFO admit to this caller that there is a cluster. In
+ * standalone client mode they do after CLIENT CAPA cluster-view; keys have no slots even then. */
+bool call_sees_cluster(const struct call *call);
 
 /* The object that engine_options.host named, checked by its magic: for rows of the node. */
 void *call_host(const struct call *call);

@@ -67,8 +67,22 @@ static const char *refused_by_state(const struct engine *engine, uint32_t flags,
     if (inner->has_written) return NULL; /* the permit may have changed between two slices */
     if (permit->misconf != NULL) return permit->misconf;
     if (permit->lacks_replicas) return "NOREPLICAS Not enough good replicas to write.";
-    if (!permit_has_lease(permit, engine->clock.now_ms)) return "CLUSTERDOWN The cluster is down";
-    return NULL;
+    if (permit_has_lease(permit, engine->clock.now_ms)) return NULL;
+    return permit->hides_cluster ? "READONLY " REFUSAL_NO_LEASE : "CLUSTERDOWN The cluster is down";
+}
+
+/* Standalone client mode. The script was admitted, but the permit may have changed between two
+ * slices. Returns true if the call was refused and answered. */
+static bool refuse_unserved(struct engine *engine, struct call *call, const struct inner *inner)
+{
+    uint32_t flags = call->entry->flags;
+    if (inner->has_written || !(flags & (CMD_READ | CMD_WRITE))) return false;
+    const char *why = refusal_why_unserved(&engine->permit, flags & CMD_WRITE);
+    if (why == NULL) return false;
+    struct refusal refusal;
+    refusal_set_unserved(&refusal, flags & CMD_WRITE, why);
+    reply_error(call, refusal.text);
+    return true;
 }
 
 /* An unknown subcommand gets the same error as outside a script. */
@@ -125,6 +139,8 @@ static bool refuse(struct engine *engine, struct call *call, struct inner *inner
         if (engine->running->flags & SESSION_RESTRICTED && !acl_permit(call)) return true;
         text = refused_by_state(engine, call->entry->flags, inner);
         if (text == NULL) text = refused_by_slot(engine, call, inner);
+        if (text == NULL && engine->permit.hides_cluster)
+            return refuse_unserved(engine, call, inner);
     }
     if (text != NULL) reply_error(call, text);
     return text != NULL;

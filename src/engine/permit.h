@@ -59,7 +59,8 @@ enum loading_source {
 /* All zero permits everything on a plain primary without a cluster. */
 struct permit {
     uint32_t generation; /* counted up by engine_permit_changed */
-    bool is_cluster;
+    bool is_cluster;    /* keys have slots, and clients are redirected by them */
+    bool hides_cluster; /* standalone client mode: no slots, but the cluster's state and lease */
     bool is_replica;
     bool is_replica_read_only; /* READONLY to writes of clients */
     bool is_stale;             /* replica without link and replica-serve-stale-data no */
@@ -81,7 +82,10 @@ struct permit {
      * redirect hear instead of its data; else empty. */
     char redirect[288];
 
-    /* Cluster only. */
+    /* With `hides_cluster`. NULL, or why this node serves no data; static. */
+    const char *lacks_slots;
+
+    /* With `is_cluster` or `hides_cluster`. */
     const char *not_admitting; /* NULL, or the whole error for every request of a client; static */
     const char *not_serving; /* NULL, or the whole error that refuses every command with keys:
                                 forming, or data of the lineage is missing */

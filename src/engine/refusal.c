@@ -223,6 +223,11 @@ void refusal_of_waiting(struct engine *engine, const struct session *session, ui
 {
     const struct permit *permit = &engine->permit;
     refusal->text[0] = '\0';
+    if (permit->hides_cluster) {
+        const char *why = refusal_why_unserved(permit, flags & CMD_WRITE);
+        if (why != NULL) refusal_set_unserved(refusal, flags & CMD_WRITE, why);
+        return;
+    }
     if (slot < 0) return;
     bool reads_replica = session->flags & SESSION_READONLY && !(flags & CMD_WRITE);
     if (permit->not_serving != NULL) {
@@ -318,6 +323,56 @@ static void decide_cluster(struct engine *engine, const struct call *call, uint3
     if (refusal->text[0] == '\0' && needs_lease) await_handover(call, refusal);
 }
 
+/* --- standalone client mode -------------------------------------------------------------- */
+
+const char *refusal_why_unserved(const struct permit *permit, bool is_write)
+{
+    if (permit->not_serving != NULL) return permit->not_serving + strlen("CLUSTERDOWN ");
+    if (permit->lacks_slots != NULL) return permit->lacks_slots;
+    /* A replica that has lost its primary goes by replica-serve-stale-data. */
+    if (!permit->is_cluster_down || permit->is_replica) return NULL;
+    return is_write || !permit->reads_while_down ? "This primary cannot reach a quorum" : NULL;
+}
+
+/* Clients of a standalone server know no CLUSTERDOWN. READONLY makes them look for the primary
+ * again, and MASTERDOWN is what they hear from a replica that cannot serve reads. */
+void refusal_set_unserved(struct refusal *refusal, bool is_write, const char *why)
+{
+    refuse_format(refusal, "%s %s", is_write ? "READONLY" : "MASTERDOWN", why);
+}
+
+/* No slot tells which commands use the data, so their flags do: DBSIZE and FLUSHALL are guarded
+ * like GET and SET. So is PUBLISH, whose message travels in the replication stream. */
+static void decide_standalone(const struct call *call, uint32_t flags, struct refusal *refusal)
+{
+    const struct permit *permit = &call->engine->permit;
+    if (flags & CMD_IS_EXEC) flags |= call->session->queue_flags_any & CMD_RUNS;
+    if (flags & CMD_ADMIN) flags &= ~(uint32_t)CMD_MAY_REPLICATE;
+    if (!(flags & (CMD_READ | CMD_WRITE | CMD_RUNS | CMD_MAY_REPLICATE))) return;
+    if (permit->is_loading && !permit->is_loading_beside) return; /* LOADING says more */
+
+    bool may_write = flags & CMD_WRITE || (flags & CMD_MAY_REPLICATE && !(flags & CMD_READ));
+    const char *why = refusal_why_unserved(permit, may_write);
+    if (why != NULL) {
+        refusal_set_unserved(refusal, may_write, why);
+        return;
+    }
+    if (permit->is_replica) return;
+    bool is_awaited = call->now_ms < wait_until_ms(call->engine, WAIT_LEASE);
+    /* A script that does not say whether it writes cannot wait once it has begun. */
+    bool wants_lease = may_write || permit->reads_need_lease ||
+                       (flags & CMD_MAY_REPLICATE && is_awaited);
+    if (wants_lease && !permit_has_lease(permit, call->now_ms)) {
+        if (is_awaited)
+            lack_lease(call, refusal);
+        else
+            refusal_set_unserved(refusal, may_write, REFUSAL_NO_LEASE);
+    }
+    if (refusal->text[0] == '\0') await_handover(call, refusal);
+}
+
+/* --- one slot ---------------------------------------------------------------------------- */
+
 static void decide_lone_slot(const struct call *call, unsigned slot, struct refusal *refusal)
 {
     struct slot_keys keys = { .slot = (int32_t)slot, .count = 1 };
@@ -364,6 +419,7 @@ uint32_t refusal_stops(const struct engine *engine)
     const struct permit *permit = &engine->permit;
     bool is_in_order = !permit->is_loading && !permit->is_stale && permit->not_serving == NULL &&
                        !permit->is_cluster_down && permit->not_admitting == NULL &&
+                       permit->lacks_slots == NULL &&
                        !restore_mark_is_closed(&permit->restore_mark);
     if (!is_in_order || coroutine_is_unfinished(&engine->runner.coroutine)) return STOPS_ALL;
     uint32_t stops = engine->waits.mask;
@@ -435,6 +491,17 @@ static bool is_sent_to_primary(const struct permit *permit, const struct session
     return flags & CMD_WRITE || (flags & CMD_READ && !(session->flags & SESSION_READONLY));
 }
 
+/* A member knows the address that its primary announces to clients of this kind. */
+static void redirect_to_primary(const struct permit *permit, const struct session *session,
+                                struct refusal *refusal)
+{
+    if (permit->hides_cluster && permit->verdicts[0] == SLOT_SHARD)
+        refuse_format(refusal, "REDIRECT %s",
+                      permit->endpoints[permit->routes[0].owner].texts[session->endpoint_kind]);
+    else
+        refuse(refusal, permit->redirect);
+}
+
 static uint32_t flags_of_queued_scripts(const struct call *call)
 {
     uint32_t flags = 0;
@@ -485,9 +552,13 @@ void refusal_find(struct engine *engine, const struct call *call, struct refusal
         }
     }
     if (is_sent_to_primary(&engine->permit, session, flags)) {
-        refuse(refusal, engine->permit.redirect);
+        redirect_to_primary(&engine->permit, session, refusal);
         refusal->is_redirect = true;
         return;
+    }
+    if (engine->permit.hides_cluster) {
+        decide_standalone(call, flags, refusal);
+        if (refusal->text[0] != '\0') return;
     }
     uint32_t stops = refusal_stops(engine);
     bool is_free = stops != STOPS_ALL && !(flags & stops);

@@ -5,6 +5,8 @@
 
 #include "engine/call.h"
 
+struct permit;
+
 struct refusal {
     enum wait_reason wait; /* if there is no error: present the request again later */
     time_ms until_ms;
@@ -31,5 +33,11 @@ uint32_t refusal_stops(const struct engine *engine);
  * here. */
 void refusal_of_waiting(struct engine *engine, const struct session *session, uint32_t flags,
                         int32_t slot, struct refusal *refusal);
+
+/* Standalone client mode. NULL, or why the cluster's state lets this node serve no such command. */
+const char *refusal_why_unserved(const struct permit *permit, bool is_write);
+/* The error for such a reason, or for this one. */
+void refusal_set_unserved(struct refusal *refusal, bool is_write, const char *why);
+#define REFUSAL_NO_LEASE "This primary has no lease, and may have been replaced"
 
 #endif

@@ -183,6 +183,7 @@ struct session {
     struct output_mark turn_mark; /* where its output stood when that turn began */
 
     const struct acl_user *user; /* borrowed; NULL: it is no client, and nothing is checked */
+    bool has_cluster_view;       /* CLIENT CAPA cluster-view: see call_sees_cluster */
     bool has_logged_in;          /* else it is authenticated only while the default user is open */
 
     /* What CLIENT LIST shows. Texts are owned and never NULL. */

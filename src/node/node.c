@@ -30,6 +30,7 @@
 #include "node/clients/limits.h"
 #include "node/clients/long_script_turn.h"
 #include "node/clients/renames.h"
+#include "node/clients/role_change.h"
 #include "node/core/commit.h"
 #include "node/core/data.h"
 #include "node/core/defrag.h"
@@ -114,6 +115,7 @@ static const struct service *const services[] = {
 
     /* Nothing depends on the order among these. */
     &clients_service,
+    &role_change_service,
     &limits_service,
     &client_memory_service,
     &nodes_conf_service,
@@ -149,7 +151,7 @@ static struct node *allocate_node(void)
 static void register_given(struct node *node, const struct node_rows *given)
 {
     const struct command *rows = given->rows;
-    if (given->create_alone != NULL && !node->config->cluster_enabled) {
+    if (given->create_alone != NULL && !config_has_slots(node->config)) {
         ensure(node->rows_alone == NULL);
         rows = node->rows_alone = given->create_alone();
     }

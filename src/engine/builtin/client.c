@@ -77,8 +77,10 @@ static void client_info(struct call *call)
 
 static void client_capa(struct call *call)
 {
-    for (uint32_t i = 2; i < call->argc; i++)
+    for (uint32_t i = 2; i < call->argc; i++) {
         if (call_arg_is(call, i, "redirect")) call->session->flags |= SESSION_CAPA_REDIRECT;
+        if (call_arg_is(call, i, "cluster-view")) call->session->has_cluster_view = true;
+    }
     reply_ok(call);
 }
 

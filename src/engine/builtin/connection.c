@@ -74,7 +74,7 @@ static void readwrite(struct call *call)
 
 static void asking(struct call *call)
 {
-    if (!call->engine->permit.is_cluster) {
+    if (!call_sees_cluster(call)) {
         reply_error(call, "ERR This instance has cluster support disabled");
         return;
     }
@@ -138,7 +138,7 @@ static void reply_greeting(struct call *call)
     reply_text(call, "id");
     reply_integer(call, (int64_t)call->session->id);
     reply_text(call, "mode");
-    reply_text(call, engine->permit.is_cluster ? "cluster" : "standalone");
+    reply_text(call, call_sees_cluster(call) ? "cluster" : "standalone");
     reply_text(call, "role");
     reply_text(call, engine->permit.is_replica ? "replica" : "master");
     reply_text(call, "modules");

@@ -158,7 +158,7 @@ void blocking_permit_changed(struct engine *engine)
     engine->waiting.was_replica = engine->permit.is_replica;
     if (!engine->permit.is_cluster) {
         if (is_demoted) engine_send_waiting_away(engine);
-        return;
+        if (!engine->permit.hides_cluster) return;
     }
     LIST_EACH(&engine->waiting.waiters, struct waiter, waiter, link)
     {

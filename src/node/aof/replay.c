@@ -246,9 +246,9 @@ static void run_step(struct aof_replay *replay, struct node *node, enum aof_step
     if (replay->refusal.size > 0) return;
     replay->refused_at = reader->step_at;
     if ((uint32_t)run->db >= databases) {
-        buffer_printf(&replay->refusal,
-                      "a write to database %d, but there are only %u. Raise '%s'.", run->db,
-                      databases, node->cluster != NULL ? "cluster-databases" : "databases");
+        buffer_printf(
+            &replay->refusal, "a write to database %d, but there are only %u. Raise '%s'.", run->db,
+            databases, config_has_slots(node->config) ? "cluster-databases" : "databases");
     } else if (step == AOF_READ_COMMAND) {
         run_one(replay, node, reader->record.argv, reader->record.argc);
     } else if (!engine_replay_run(node->engine, replay->session, run)) {

@@ -89,6 +89,7 @@ static size_t count_keys(const struct keyspace *keyspace, uint32_t db, const str
 {
     size_t count = 0;
     if (keyspace_count(keyspace, db) == 0) return 0;
+    if (!keyspace_is_clustered(keyspace)) return keyspace_count(keyspace, db);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (slot_set_has(slots, slot)) count += keyspace_slot_count(keyspace, db, slot);
     return count;

@@ -196,7 +196,7 @@ void backup_download_open(struct node *node, connection_number connection,
     options.is_packed = false; /* Valkey 9.1 could not load it */
     options.has_checksum = true;
     /* Keys that are being imported, or that wait to be dropped, are another primary's. */
-    options.slots = slots->bits;
+    if (keyspace_is_clustered(node->keyspace)) options.slots = slots->bits;
     options.imports = BYTES_EMPTY;
     snapshot_job_begin(node, &download->snapshot, &target, &download->spool.sink, &options);
 }

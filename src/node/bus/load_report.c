@@ -64,6 +64,7 @@ static bool differs(uint64_t now, uint64_t before, unsigned part)
 /* The keys of a slot that is being imported, or has moved away, count for its owner. */
 static uint64_t owned_key_count(const struct node *node, unsigned slot)
 {
+    if (!keyspace_is_clustered(node->keyspace)) return 0; /* standalone client mode moves none */
     return cluster_slot_owners(node->cluster)[slot] == 0 ? data_slot_key_count(node, slot) : 0;
 }
 

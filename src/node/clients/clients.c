@@ -100,7 +100,7 @@ static void clients_accept(struct node *node, struct link *link)
     if ((int64_t)node->clients.count + node->links.bus_count > node->config->maxclients &&
         !drop_oldest_ended(node)) {
         refuse_client(node, link,
-                      node->cluster != NULL
+                      config_has_slots(node->config)
                           ? "-ERR max number of clients + cluster connections reached\r\n"
                           : "-ERR max number of clients reached\r\n");
         return;

@@ -32,8 +32,8 @@ struct keyspace *data_create_keyspace(struct node *node)
     bool is_lfu = policy == CONFIG_POLICY_ALLKEYS_LFU || policy == CONFIG_POLICY_VOLATILE_LFU;
     struct keyspace_options options = {
         .database_count =
-            (uint32_t)(config->cluster_enabled ? config->cluster_databases : config->databases),
-        .is_clustered = config->cluster_enabled,
+            (uint32_t)(config_has_slots(config) ? config->cluster_databases : config->databases),
+        .is_clustered = config_has_slots(config),
         .hash_key = node->data->hash_key,
         .seed = prng_next(&node->prng),
         .clock = is_lfu ? KEYSPACE_CLOCK_LFU : KEYSPACE_CLOCK_LRU,
@@ -112,6 +112,9 @@ static void collect_key(void *context, const struct entry *entry)
  * does that in constant time, where a DEL for each key would stop the node. */
 static void drop_slot(struct node *node, unsigned slot, bool propagates, bool notifies)
 {
+    /* In standalone client mode the slots change their owner only all together. This node then
+     * becomes a replica, and replication decides what is left of its keys. */
+    if (!keyspace_is_clustered(node->keyspace)) return;
     struct access access = data_access(node, NULL);
     bool by_key = propagates && primary_knew_old_replica(node->primary);
     bool is_told = engine_tracks_keys(node->engine) || (notifies && engine_notifies(node->engine));

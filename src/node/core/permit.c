@@ -153,6 +153,16 @@ static void log_state_change(struct node *node, const struct cluster_status *sta
         node_emit(node, EVENT_CLUSTER_STATE_CHANGED, .name = is_down ? BYTES("fail") : BYTES("ok"));
 }
 
+/* Standalone client mode checks no key's slot, so a node must have all of them or serve nothing. */
+static const char *why_no_whole_shard(const struct permit *permit)
+{
+    uint8_t verdict = permit->verdicts[0];
+    if (memcmp(permit->verdicts, permit->verdicts + 1, SLOT_COUNT - 1) != 0)
+        return "Standalone client mode needs one shard that owns all slots";
+    if (verdict == SLOT_SERVED || permit->is_replica) return NULL;
+    return "This node is neither the primary nor a replica, and holds no data";
+}
+
 static void cluster_refresh(struct node *node, struct permit *permit)
 {
     endpoints_refresh(node, permit);
@@ -160,6 +170,7 @@ static void cluster_refresh(struct node *node, struct permit *permit)
     permit->shard_pubsub_while_down = node->config->cluster_allow_pubsubshard_when_down;
     slots_refresh(node, permit);
     services_slots_changed(node, permit);
+    if (permit->hides_cluster) permit->lacks_slots = why_no_whole_shard(permit);
     engine_slots_changed(node->engine);
 }
 
@@ -272,8 +283,10 @@ void permit_refresh(struct node *node)
     engine_permit_changed(node->engine);
 
     /* A cluster node starts in the state "fail": that is no change, and must not be logged. */
-    if (node->cluster != NULL && !permit->is_cluster) permit->is_cluster_down = true;
-    permit->is_cluster = node->cluster != NULL;
+    if (node->cluster != NULL && !permit->is_cluster && !permit->hides_cluster)
+        permit->is_cluster_down = true;
+    permit->hides_cluster = node->cluster != NULL && config_hides_cluster(config);
+    permit->is_cluster = node->cluster != NULL && !permit->hides_cluster;
     permit->is_replica = view.state != REPLICA_IDLE;
     permit->redirect[0] = '\0';
     if (permit->is_replica && !permit->is_cluster)
