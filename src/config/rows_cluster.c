@@ -91,6 +91,16 @@ static const struct config_row rows[] = {
               "without waiting for CLUSTER SERVE-EMPTY.",
       .more = "It applies in consensus mode. A recovery then also waits no longer than a minute "
               "for a node that may have newer data." },
+    { .name = "cluster-sync-copies", .kind = &config_int, CONFIG_FIELD(synchronous.copies),
+      .preset = "0", .max = 16, .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
+      .text = "Least number of nodes, the primary included, that must have a write before a "
+              "synchronous command is answered; 0 refuses synchronous commands.",
+      .more = "It needs consensus mode, and is the same on all nodes." },
+    { .name = "cluster-sync-default", .kind = &config_bool, CONFIG_FIELD(synchronous.is_default),
+      .preset = "no", .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
+      .text = "Makes the commands of all connections synchronous, unless they send CLIENT SYNC "
+              "OFF.",
+      .more = "It needs cluster-sync-copies, and is the same on all nodes." },
     { .name = "cluster-databases", .kind = &config_int, CONFIG_FIELD(cluster_databases),
       .preset = "1", .min = 1, .max = INT32_MAX, .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_CLUSTER,

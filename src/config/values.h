@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "config/types.h"
 #include "config/values_standalone.h"
+#include "config/values_synchronous.h"
 
 /* Texts are owned, terminated and never NULL: empty means not set. */
 struct config {
@@ -268,6 +269,7 @@ struct config {
     char *cluster_member_name;
 
     struct config_standalone standalone;
+    struct config_synchronous synchronous;
 
     /* what Valkey does not show: help for tests */
     int64_t cluster_ping_interval_ms; /* 0: a second */

@@ -1,0 +1,12 @@
+/* The values of the options for synchronous commands: a part of `struct config`. */
+#ifndef EIR_CONFIG_VALUES_SYNCHRONOUS_H
+#define EIR_CONFIG_VALUES_SYNCHRONOUS_H
+
+#include "config/types.h"
+
+struct config_synchronous {
+    int64_t copies; /* as configured; the number in force is in the cluster's metadata */
+    bool is_default;
+};
+
+#endif
