@@ -15,6 +15,7 @@
 #include "node/bus/bus.h"
 #include "node/core/data.h"
 #include "node/core/state.h"
+#include "node/share/share.h"
 #include "node/migrate/changes.h"
 #include "node/migrate/migrate.h"
 #include "node/repl/replication.h"
@@ -460,6 +461,10 @@ static const char *const help_lines[] = {
     "    Reset current node (default: soft).",
     "SERVE-EMPTY",
     "    Let a restarted primary serve the data it has, without waiting for its replicas.",
+    "SOURCE (<host> <port>|NO ONE)",
+    "    Replicate a server outside the cluster, read-only; or stop and accept writes.",
+    "CUTOVER [<milliseconds>]",
+    "    Stop the writes of that server, catch up with it, and accept writes in its place.",
     "SET-CONFIG-EPOCH <epoch>",
     "    Set config epoch of current node.",
     "SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)",
@@ -686,6 +691,15 @@ static const struct command cluster_commands[] = {
       .flags = ORDER_FLAGS, .group = GROUP_CLUSTER,
       .since = "9.1.0", .complexity = "O(1)",
       .summary = "Lets a restarted primary serve its data without waiting for its replicas." },
+    { .name = "source", .run = share_run_source, .arity = 4,
+      .flags = ORDER_FLAGS | CMD_NO_MULTI, .group = GROUP_CLUSTER,
+      .args = "args(host-port{host port:integer}|no-one{NO ONE})",
+      .since = "9.1.0", .complexity = "O(1)",
+      .summary = "Makes an empty cluster replicate a server outside it, or ends that." },
+    { .name = "cutover", .run = share_run_cutover, .arity = -2,
+      .flags = ORDER_FLAGS | CMD_NO_MULTI, .group = GROUP_CLUSTER,
+      .args = "[milliseconds:integer]", .since = "9.1.0", .complexity = "O(1)",
+      .summary = "Stops the writes of the cluster's source, and accepts writes in its place." },
     { .name = "abandon", .run = run_abandon, .arity = 2,
       .flags = ORDER_FLAGS | CMD_NO_SCRIPT, .group = GROUP_CLUSTER,
       .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",

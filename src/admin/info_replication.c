@@ -3,6 +3,7 @@
 #include "base/number.h"
 #include "node/core/state.h"
 #include "node/repl/failover.h"
+#include "node/repl/follow.h"
 #include "node/repl/lag.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
@@ -76,12 +77,14 @@ static void print_following(const struct node *node, const struct replica_view *
     const struct info_row itself = { NULL, INT(1), GAUGE("slave_info", "1 on a replica") };
     info_add(sink, &itself, 1);
     info_label(sink, NULL, 0);
+    /* The source's Sentinels may know any node of this cluster, as a former primary. */
+    const struct follow *follow = node->follow;
     const struct info_row rows[] = {
-        { "slave_priority", INT(config->replica_priority),
+        { "slave_priority", INT(follow->source.port != 0 ? 0 : config->replica_priority),
           GAUGE("slave_priority", "Priority for Sentinel; lower is preferred") },
-        { "slave_read_only", INT(config->replica_read_only) },
+        { "slave_read_only", INT(config->replica_read_only || follow->is_from_source) },
         { "replica_announced", INT(config->replica_announced) },
-        { "eir_sync_error", TEXT(view->error) },
+        { "eir_sync_error", TEXT(follow->keeps_own_data ? SOURCE_OWN_DATA : view->error) },
         { "eir_replica_diverged", INT(backlog_has_diverged(node->backlog)),
           GAUGE("eir_replica_diverged", "Whether a write from the primary failed here") },
     };
@@ -186,5 +189,10 @@ void info_replication(struct node *node, struct info_sink *sink)
     if (is_replica) print_following(node, &view, sink);
     print_replicas(node, sink);
     print_stream(node, sink);
+    const struct source *source = &node->follow->source;
+    char address[sizeof(source->host) + 8];
+    snprintf(address, sizeof(address), "%s:%u", source->host, source->port);
+    const struct info_row row = { "eir_source", TEXT(address) };
+    if (source->port != 0) info_add(sink, &row, 1);
 }
 /* clang-format on */

@@ -55,6 +55,16 @@ static void abort_exec(struct call *call, const char *text)
     multi_discard(call->engine, call->session);
 }
 
+/* Sentinel sends REPLICAOF in a transaction with CLIENT KILL, again and again, to a server that was
+ * once a replica of its primary (node/repl/source.h). Both must be refused together. */
+static bool is_stray_replicaof(const struct call *call)
+{
+    const struct permit *permit = &call->engine->permit;
+    if (!permit->hides_cluster || permit->follows_source) return false;
+    const char *name = call->command->name;
+    return strcmp(name, "replicaof") == 0 || strcmp(name, "slaveof") == 0;
+}
+
 /* What is wrong with the request whatever the state of the server; true when it was answered. */
 static bool refuse_request(struct call *call)
 {
@@ -89,7 +99,8 @@ static bool refuse_request(struct call *call)
             reply_wrong_arity(call);
         return true;
     }
-    if (session->flags & SESSION_MULTI && entry->flags & CMD_NO_MULTI) {
+    if (session->flags & SESSION_MULTI &&
+        (entry->flags & CMD_NO_MULTI || is_stray_replicaof(call))) {
         reply_error_format(call, "ERR Command '%s' not allowed inside a transaction", entry->name);
         return true;
     }

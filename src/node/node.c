@@ -45,6 +45,7 @@
 #include "node/load.h"
 #include "node/migrate/migrate.h"
 #include "node/repl/compat.h"
+#include "node/repl/cutover.h"
 #include "node/repl/failover.h"
 #include "node/repl/follow.h"
 #include "node/repl/full_sync.h"
@@ -98,6 +99,7 @@ static const struct service *const services[] = {
     /* Before replication: what the cluster core decides may change the node's role. */
     &load_report_service,
     &bus_service,
+    &cutover_service, /* its outcome is for share_service */
     &share_service, /* opens after the bus; writes libraries only before the clients */
     /* Sends the stream, which is complete now, and decides which full syncs start. */
     &replication_service,

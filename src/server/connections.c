@@ -119,7 +119,8 @@ static void connection_fail(struct server *server, connection_number number, enu
 static bool wants_tls(struct server *server, const struct connection *connection)
 {
     const struct config *config = node_config(server->node);
-    if (connection->kind == CONNECTION_PRIMARY) return config->tls_replication;
+    if (connection->kind == CONNECTION_PRIMARY || connection->kind == CONNECTION_SOURCE)
+        return config->tls_replication;
     if (connection->kind != CONNECTION_BUS) return config->tls_cluster;
     return config->tls_cluster || bus_gate_requires_tls(server, connection->peer);
 }

@@ -18,7 +18,10 @@
  *   INTRODUCTION | flags 1 | name size 1 | name | shards 4 | replicas 4 |
  *   FORMATION| phase 1 | name size 1 | name | shards 4 | replicas 4 | set 8 |
  *            | round 4 | refused n 4 | n x 8 | heard n 4 | n x (id 40, ip 46, ports 3 x 2) |
- *            | members n 4 | n x (id 40, locked 1, host 46) | */
+ *            | members n 4 | n x (id 40, locked 1, host 46) | 1, only if the sender brings data |
+ *
+ * Releases that would make such a sender a replica drop the longer message, and form no cluster
+ * with it. */
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "cluster/codec/cursor.h"
@@ -304,6 +307,7 @@ void formation_message_write(const struct formation_message *message, struct buf
         put_number(into, message->members[i].has_locked, 1);
         buffer_append(into, bytes_of(message->members[i].host, ADDRESS_IP_SIZE));
     }
+    if (message->brings_data) put_number(into, 1, 1);
 }
 
 static void read_heard(struct cursor *cursor, struct formation_message *message)
@@ -368,6 +372,8 @@ enum err formation_message_read(struct bytes payload, struct formation_message *
     read_heard(&cursor, message);
     read_members(&cursor, message);
     if (message->member_count > 0 && message->set == 0) cursor.failed = true;
+    message->brings_data = cursor.left.size > 0;
+    if (message->brings_data && (!take_bool(&cursor) || message->shards != 1)) cursor.failed = true;
 
     enum err err = cursor_end(&cursor);
     if (err) formation_message_fini(message);

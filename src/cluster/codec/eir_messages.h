@@ -209,6 +209,7 @@ struct formation_message {
     uint32_t round; /* the same nodes try again under another number after a refusal */
     uint64_t refused[FORMATION_REFUSED_MAX]; /* sets that the sender will never lock */
     uint32_t refused_count;
+    bool brings_data; /* the sender must be the primary */
     uint32_t heard_count;
     uint32_t member_count;            /* of `set`; 0 when only its number is said */
     struct formation_heard *heard;    /* owned when read */

@@ -21,6 +21,8 @@
 #define SHARED_ACCEPT_LOSS "cluster-accept-loss"
 #define SHARED_USERS       "users"
 #define SHARED_FUNCTIONS   "functions"
+/* Kept like an option that is always shared, but no file has it: see node/repl/source.h. */
+#define SHARED_SOURCE "cluster-source"
 
 struct metadata_shared {
     uint64_t revision; /* counts the changes */

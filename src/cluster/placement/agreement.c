@@ -29,7 +29,10 @@
  * that it is gone for ever. A reset gives the node another id: the lock of the old id stands.
  *
  * The host that a member names in its lock is durable with it and relayed with it, so everybody
- * who knows all locks finds the same plan. */
+ * who knows all locks finds the same plan.
+ *
+ * A member locks a set only when it hears every other member propose it. So it knows which of them
+ * bring data, and no set with two of those is ever formed. */
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
@@ -265,6 +268,7 @@ void agreement_hear(struct agreement *agreement, const struct node_id *sender,
     voice->heard_ms = now_ms;
     voice->phase = message->phase;
     voice->set = message->set;
+    voice->brings_data = message->brings_data;
     if (message->set != 0) hear_set(agreement, message);
     hear_refusals(agreement, sender, message);
 
@@ -354,23 +358,35 @@ static unsigned decide_formed(struct agreement *agreement)
     return 0;
 }
 
-/* The smallest ids of those who are free and of mine; NULL while there are too few. */
+uint32_t agreement_count_with_data(const struct agreement *agreement)
+{
+    uint32_t count = agreement->brings_data;
+    for (uint32_t i = 0; i < agreement->voice_count; i++) count += agreement->voices[i].brings_data;
+    return count;
+}
+
+/* The smallest ids of those who are free and of mine; NULL while there are too few. A place is kept
+ * for a node that brings data. */
 static struct agreement_set *gather(struct agreement *agreement)
 {
     uint32_t wanted = plan_size(&agreement->shape);
     if (agreement->voice_count + 1 < wanted) return NULL;
     struct formation_member *members = memory_alloc_zero(wanted * sizeof(*members));
     uint32_t count = 0;
+    uint32_t kept = agreement_count_with_data(agreement);
+    ensure(kept <= 1);
     bool has_self = false;
     for (uint32_t i = 0; i <= agreement->voice_count && count < wanted; i++) {
         const struct agreement_voice *voice = &agreement->voices[i];
         bool is_end = i == agreement->voice_count;
         if (!has_self && (is_end || node_id_compare(&agreement->self, &voice->id) < 0)) {
-            members[count++].id = agreement->self;
+            kept -= agreement->brings_data;
+            if (count + kept < wanted) members[count++].id = agreement->self;
             has_self = true;
         }
         if (is_end || count == wanted || voice->phase >= FORMATION_LOCKED) continue;
-        members[count++].id = voice->id;
+        kept -= voice->brings_data;
+        if (count + kept < wanted) members[count++].id = voice->id;
     }
     struct agreement_set *set = NULL;
     for (uint32_t round = 0; count == wanted && round < ROUNDS_MAX; round++) {
@@ -429,7 +445,8 @@ static unsigned decide_free(struct agreement *agreement, time_ms now_ms)
     unsigned news = decide_formed(agreement);
     if (news != 0) return news;
 
-    bool is_late = agreement->formed_elsewhere != 0 || agreement->is_held;
+    bool is_late = agreement->formed_elsewhere != 0 || agreement->is_held ||
+                   agreement_count_with_data(agreement) > 1;
     struct agreement_set *set = is_late ? NULL : choose(agreement, now_ms);
     if (set == NULL) {
         if (agreement->phase == FORMATION_LISTENS) return 0;
@@ -503,6 +520,7 @@ void agreement_say(const struct agreement *agreement, struct formation_message *
     *message = (struct formation_message){ .phase = agreement->phase, .set = agreement->set };
     memcpy(message->name, agreement->shape.name, sizeof(message->name));
     message->shards = agreement->shape.shards;
+    message->brings_data = agreement->brings_data && agreement->phase != FORMATION_FORMED;
     message->replicas_per_shard = agreement->shape.replicas_per_shard;
     memcpy(message->refused, agreement->refused, sizeof(message->refused));
     message->refused_count = agreement->refused_count;

@@ -13,6 +13,7 @@ struct agreement_voice {
     struct node_id id;
     time_ms heard_ms;
     uint8_t phase; /* enum formation_phase */
+    bool brings_data;
     uint64_t set;
 };
 
@@ -29,6 +30,7 @@ struct agreement {
     struct plan_shape shape;
     struct node_id self;
     char host[ADDRESS_IP_SIZE]; /* shown with the next lock */
+    bool brings_data;           /* the cluster is to begin with this node's data */
 
     /* Durable from FORMATION_LOCKED on, with the members of `set`; the refusals always. */
     uint8_t phase;
@@ -76,6 +78,8 @@ time_ms agreement_due_ms(const struct agreement *agreement);
 void agreement_say(const struct agreement *agreement, struct formation_message *message);
 /* The set with this number or NULL. */
 const struct agreement_set *agreement_find(const struct agreement *agreement, uint64_t number);
+/* Of this node and those that it hears. Nothing forms while more than one brings data. */
+uint32_t agreement_count_with_data(const struct agreement *agreement);
 /* Whether `formed_elsewhere` binds me: I hold no lock on another set. */
 bool agreement_may_join(const struct agreement *agreement);
 /* A node becomes a member of a cluster that others have formed, without a place in its plan. */

@@ -16,6 +16,9 @@
  * now and then (spare.c). While a seed or a known node may still turn out to be a member, no set is
  * proposed: the plan's epochs would compete with those of the real owners, and keys would go.
  *
+ * A cluster of one shard may begin with the data of one node (`brings_data` in the facts). That
+ * node becomes the primary. It never joins a cluster that has formed without it.
+ *
  * A witness sends no formation message, so it is in no set. It knows the forming nodes, which may
  * find each other through its gossip, and joins at the first answer of a member. */
 #include "cluster/state/rules.h"
@@ -259,11 +262,19 @@ static enum exclusion find_exclusion(const struct cluster *cluster)
     const struct peer *me = cluster->me;
     ensure(cluster->formation.has_agreement);
     if (cluster->formation.agreement.phase >= FORMATION_LOCKED) return EXCLUSION_NONE;
+    if (facts->brings_data) return EXCLUSION_DATA;
     if (facts->has_keys || (facts->has_data_files && !cluster->formation.has_run_before)) {
         return EXCLUSION_DATA;
     }
     bool is_empty = me->slot_count == 0 && peer_is_primary(me) && me->config_epoch == 0;
     return is_empty ? EXCLUSION_NONE : EXCLUSION_PAST;
+}
+
+static bool may_form_with_data(const struct cluster *cluster)
+{
+    const struct agreement *agreement = &cluster->formation.agreement;
+    return cluster->facts.brings_data && agreement->shape.shards == 1 &&
+           agreement->formed_elsewhere == 0;
 }
 
 static void leave(struct cluster *cluster)
@@ -296,7 +307,11 @@ static void show_host(struct cluster *cluster)
     const char *ip = cluster->options.announced.ip;
     if (ip[0] == 0) ip = cluster->me->address.ip;
     ensure(sizeof(agreement->host) == ADDRESS_IP_SIZE);
-    plan_name_host(agreement->host, ip, cluster->options.zone);
+    agreement->brings_data = may_form_with_data(cluster);
+    if (agreement->brings_data)
+        plan_name_host(agreement->host, PLAN_HOST_WITH_DATA, "");
+    else
+        plan_name_host(agreement->host, ip, cluster->options.zone);
 }
 
 static void emit_phase(struct cluster *cluster)
@@ -335,6 +350,8 @@ static void decide(struct cluster *cluster)
     struct agreement *agreement = &formation->agreement;
     ensure(formation->has_agreement);
     if (!formation_is_open(cluster) || formation->is_blocked) return;
+    /* It is not known yet whether this node has data, and may be a replica. */
+    if (agreement->shape.shards == 1 && !cluster->positions.has_facts) return;
     show_host(cluster);
     agreement->TEST_FIELD(trusts_proposals) = IS_PLANTED(cluster, PLANT_FORMATION_WITHOUT_LOCKS);
     agreement->is_held = may_cluster_exist(cluster);
@@ -344,6 +361,8 @@ static void decide(struct cluster *cluster)
     if (news & AGREEMENT_FORMED)
         carry_out(cluster);
     else if (agreement_may_join(agreement)) {
+        /* The next tick excludes a node with data. */
+        if (agreement->phase < FORMATION_LOCKED && cluster->facts.brings_data) return;
         adopt(cluster);
         return;
     }
@@ -515,7 +534,7 @@ static void on_open_tick(struct cluster *cluster)
     {
         if (peer != cluster->me && !peer_is_connected(peer)) agreement_lose(agreement, &peer->id);
     }
-    formation->exclusion = find_exclusion(cluster);
+    formation->exclusion = may_form_with_data(cluster) ? EXCLUSION_NONE : find_exclusion(cluster);
     if (formation->exclusion != EXCLUSION_NONE) {
         leave(cluster);
         return;

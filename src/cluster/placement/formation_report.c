@@ -199,6 +199,21 @@ static void print_awaited(const struct cluster *cluster, struct report *report)
         buffer_append_text(&report->text, ": if it is gone for good, run CLUSTER RESET here");
 }
 
+static void print_rival_data(const struct cluster *cluster, struct report *report)
+{
+    const struct agreement *agreement = &cluster->formation.agreement;
+    if (agreement_count_with_data(agreement) <= 1) return;
+    if (agreement->brings_data) buffer_append_text(&report->text, "; this node has data");
+    for (uint32_t i = 0, count = agreement->brings_data; i < agreement->voice_count; i++) {
+        const struct peer *peer = peers_find(cluster, &agreement->voices[i].id);
+        if (!agreement->voices[i].brings_data || peer == NULL || count++ >= 2) continue;
+        print_peer(report, peer);
+        buffer_append_text(&report->text, " has data");
+    }
+    buffer_append_text(&report->text, ": only one node may, so start the others empty");
+    report->needs_operator = true;
+}
+
 static void print_open(const struct cluster *cluster, struct report *report)
 {
     const struct formation *formation = &cluster->formation;
@@ -223,6 +238,7 @@ static void print_open(const struct cluster *cluster, struct report *report)
         return;
     }
     if (cluster->facts.is_loading) buffer_append_text(&report->text, "; this node is loading");
+    print_rival_data(cluster, report);
     print_awaited(cluster, report);
     if (agreement->phase < FORMATION_LOCKED) print_peers(cluster, report);
     if (cluster->now_ms < formation->owner_awaited_until_ms)
@@ -241,6 +257,9 @@ static void print_reason(const struct cluster *cluster, struct report *report)
         print_open(cluster, report);
     else if (formation->membership == MEMBERSHIP_REMOVED)
         text = "This node was reset and stays out of the cluster until CLUSTER MEET";
+    else if (formation->exclusion == EXCLUSION_DATA && cluster->facts.brings_data)
+        text = "This node has data, and the cluster has formed without it. Start this node with an "
+               "empty directory, or form the cluster again with all other nodes empty";
     else if (formation->exclusion == EXCLUSION_DATA)
         text = "This node has keys or data files, so it takes no part in forming a cluster and "
                "becomes no replica: start it with an empty directory. To bring a backup back, run "

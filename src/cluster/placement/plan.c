@@ -115,7 +115,9 @@ static int compare_hosts(const void *a, const void *b)
 {
     const struct host_entry *left = a;
     const struct host_entry *right = b;
-    int order = strcmp(left->member->host, right->member->host);
+    int order = (strcmp(right->member->host, PLAN_HOST_WITH_DATA) == 0) -
+                (strcmp(left->member->host, PLAN_HOST_WITH_DATA) == 0);
+    if (order == 0) order = strcmp(left->member->host, right->member->host);
     return order != 0 ? order : node_id_compare(&left->member->id, &right->member->id);
 }
 

@@ -36,4 +36,7 @@ void plan_make(const struct plan_shape *shape, const struct formation_member *me
 /* The slots of a shard: even ranges, as valkey-cli --cluster create gives them. */
 void plan_slots(uint32_t shards, uint32_t shard, unsigned *first, unsigned *last);
 
+/* The host of a member that brings data. It is dealt first, so that member is the primary. */
+#define PLAN_HOST_WITH_DATA "!data"
+
 #endif

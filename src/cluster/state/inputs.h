@@ -147,6 +147,7 @@ struct cluster_facts {
     bool is_drained;            /* replica: everything that the dead primary sent is applied */
     bool lost_lineage;          /* owner that started without the data of its recorded lineage */
     bool has_data_files;        /* start: not fresh */
+    bool brings_data;           /* start: a cluster that forms is to begin with this node's data */
     bool is_loading;            /* start: the facts about data are not valid yet */
     bool is_stopping;           /* SIGTERM was received */
     unsigned disk_alarms;       /* 0: the AOF is writable; else rises every 10 s */

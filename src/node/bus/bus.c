@@ -29,6 +29,7 @@
 #include "node/repl/feed.h"
 #include "node/repl/follow.h"
 #include "node/repl/replication.h"
+#include "node/repl/source.h"
 #include "repl/replica.h"
 #include <stdio.h>
 
@@ -133,7 +134,9 @@ static void bus_deliver(struct node *node, const struct cluster_message *message
 static void bus_lead(struct node *node)
 {
     long_script_undo(node, SCRIPT_ROLE_TEXT);
-    replica_promote(node->replica, node->clock.now_ms, node->repl_effects);
+    source_review(node);
+    if (!node->follow->is_from_source)
+        replica_promote(node->replica, node->clock.now_ms, node->repl_effects);
     permit_await_lease(node);
 }
 
@@ -265,6 +268,7 @@ static void bus_perform(struct node *node, struct cluster_effects *effects)
         if (effect->type == CLUSTER_EXPORT_SLOTS) bus_tell_facts(node);
     }
     cluster_effects_fini(effects);
+    source_review(node);
     permit_refresh_cluster(node);
 }
 
@@ -749,7 +753,9 @@ static void bus_destroy(struct node *node)
 
 static void bus_begin(struct node *node)
 {
-    if (node->cluster != NULL) bus_resume_role(node);
+    if (node->cluster == NULL) return;
+    bus_resume_role(node);
+    source_review(node);
 }
 
 /* A step of the cluster core may change the role, which leaves effects of replication. */

@@ -40,6 +40,8 @@ static void position_turn(struct node *node)
     const struct data_epoch *present = &backlog_lineage(node->backlog)->epoch;
     struct data_epoch wanted = *present;
     if (!cluster_data_epoch(node->cluster, &wanted)) return;
+    if (!node_is_replica(node))
+        wanted.restart_ms = MAX(wanted.restart_ms, node->follow->restart_ms_min);
     if (data_epoch_equal(&wanted, present) && !primary_owes_epoch(node->primary)) return;
     ptrdiff_t primary = cluster_peer_primary(node->cluster, 0);
     if (primary >= 0)

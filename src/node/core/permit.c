@@ -273,6 +273,13 @@ void permit_refresh_cheap(struct node *node)
         engine_count_slots_for(node->engine, primary_count_online(node->primary));
 }
 
+/* A cluster's primary that replicates (node/repl/source.h). */
+static bool follows_source(const struct node *node)
+{
+    return node->cluster != NULL && node_is_replica(node) &&
+           cluster_peer_primary(node->cluster, 0) < 0;
+}
+
 void permit_refresh(struct node *node)
 {
     const struct config *config = node->config;
@@ -292,7 +299,8 @@ void permit_refresh(struct node *node)
     if (permit->is_replica && !permit->is_cluster)
         snprintf(permit->redirect, sizeof(permit->redirect), "REDIRECT %s:%u", view.host,
                  (unsigned)view.port);
-    permit->is_replica_read_only = config->replica_read_only;
+    permit->is_replica_read_only = config->replica_read_only || follows_source(node);
+    permit->follows_source = follows_source(node);
     permit->is_stale =
         permit->is_replica && view.state != REPLICA_CONNECTED && !config->replica_serve_stale_data;
     if (node->cluster != NULL) {

@@ -26,6 +26,7 @@ enum connection_kind {
     CONNECTION_CLIENT,   /* accepted on a client port; replicas of ours are clients too */
     CONNECTION_BUS,      /* accepted on the bus port, or made to a peer's */
     CONNECTION_PRIMARY,  /* made to our primary's client port */
+    CONNECTION_SOURCE,   /* made to the server that the cluster replicates, for a cut-over */
     CONNECTION_TARGET,   /* made to the client port of a server that keys move to */
     CONNECTION_RELAYED,  /* accepted on primary-port; becomes a CLIENT if this node serves it */
     CONNECTION_RELAY,    /* made to the primary's client port, for one that is RELAYED */

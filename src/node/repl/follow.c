@@ -50,7 +50,7 @@ void follow_options(const struct node *node, struct replica_options *options)
         .announced_port = (uint16_t)(config->replica_announce_port
                                          ? config->replica_announce_port
                                          : config_port(config, config->tls_replication)),
-        .node_id = node->cluster != NULL ? node->node_id : "",
+        .node_id = node->cluster != NULL && !node->follow->is_from_source ? node->node_id : "",
         .database_count = (int)keyspace_database_count(node->keyspace),
         .timeout_ms = config->repl_timeout_s * 1000,
         .ack_period_ms = 1000,
@@ -108,6 +108,7 @@ void follow_node(struct node *node, const struct node_id *id, const struct addre
     if (!node_id_equal(id, &node->follow->primary_id))
         replica_leave_primary(node->replica, node->clock.now_ms, node->repl_effects);
     node->follow->primary_id = *id;
+    node->follow->is_from_source = node->follow->keeps_own_data = false;
     follow_start(node, address->ip, address_port(address, node->config->tls_replication));
 }
 
@@ -176,11 +177,43 @@ void follow_connected(struct node *node, struct link *link)
 
 uint64_t follow_unchecked_connection(const struct node *node)
 {
-    return node->follow->is_unchecked ? node->follow->primary_link : 0;
+    const struct follow *follow = node->follow;
+    return follow->is_unchecked && !follow->is_from_source ? follow->primary_link : 0;
+}
+
+bool follow_has_data(const struct node *node)
+{
+    size_t library_count;
+    (void)scripts_libraries(node->scripts, &library_count);
+    return node_has_keys(node) || library_count > 0;
+}
+
+bool follow_has_own_data(const struct node *node)
+{
+    const struct data_epoch *epoch = &backlog_lineage(node->backlog)->epoch;
+    return follow_has_data(node) && epoch->restart_ms != node->follow->source.mark_ms;
+}
+
+/* A primary that may not serve may have old metadata, or a replica with newer data. */
+static void begin_handshake_with_source(struct node *node)
+{
+    struct follow *follow = node->follow;
+    struct link *link = node_link_find(node, follow->primary_link);
+    if (!follow->is_unchecked || link == NULL) return;
+    struct cluster_status status;
+    cluster_status(node->cluster, &status);
+    if (!status.serves || !lease_allows_writes(status.lease_until_ms, node->clock.now_ms)) return;
+    bool has_own_data = follow_has_own_data(node);
+    if (has_own_data && !follow->keeps_own_data)
+        node_emit(node, EVENT_SOURCE_NOT_LOADED,
+                  .node = { .host = follow->source.host, .port = follow->source.port });
+    follow->keeps_own_data = has_own_data;
+    if (!has_own_data) begin_handshake(node, link);
 }
 
 static void begin_handshake_if_checked(struct node *node)
 {
+    if (node->follow->is_from_source) begin_handshake_with_source(node);
     uint64_t connection = follow_unchecked_connection(node);
     if (connection == 0 || !cluster_primary_is_checked(node->cluster, connection)) return;
     if (!login_prepare(node, &node->follow->login, &node->follow->primary_id, LOGIN_REPLICATES))
@@ -194,7 +227,7 @@ void follow_received(struct node *node, struct link *link, struct bytes bytes)
 {
     /* A server speaks first only to refuse, and the refusal is for the log. */
     if (node->follow->is_unchecked) {
-        if (bytes.data[0] != '-') {
+        if (bytes.data[0] != '-' || node->follow->is_from_source) {
             follow_cut(node, link);
             return;
         }
@@ -391,6 +424,13 @@ void follow_load_end(struct node *node)
     struct replica_event event = follow_event(node, REPLICA_LOADED);
     event.db = result->lineage.is_known ? (int)result->lineage.db : BACKLOG_DB_UNKNOWN;
     event.epoch = result->lineage.epoch;
+    if (node->follow->is_from_source) {
+        struct cluster_peer_view myself;
+        cluster_peer_view(node->cluster, 0, &myself);
+        event.epoch = (struct data_epoch){ .config_epoch = myself.config_epoch,
+                                           .restart_ms = node->follow->source.mark_ms };
+        memcpy(event.epoch.shard_id, myself.shard_id.hex, NODE_ID_SIZE);
+    }
     node_emit(node, EVENT_FULL_SYNC_LOADED, .count = (int64_t)result->keys_loaded);
     data_note_load(node, result);
     data_warn_of_skipped(node, result);

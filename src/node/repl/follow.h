@@ -5,7 +5,9 @@
 #include "cluster/codec/types.h"
 #include "node/auth/login.h"
 #include "node/core/shell.h"
+#include "node/repl/source_record.h"
 
+struct call;
 struct link;
 struct repl_effect;
 struct replica_options;
@@ -28,6 +30,13 @@ struct follow {
     time_ms log_error_ms;  /* stream_errors.c: earliest time of the next log line */
     bool has_panicked;
     bool has_own_id; /* it forked its replication id at startup, and has not been a replica since */
+
+    /* See source.h. */
+    struct source source;    /* the cluster's */
+    bool is_from_source;     /* this node is the primary, and replicates from that */
+    bool keeps_own_data;     /* ... or would, if it had no data from elsewhere */
+    uint64_t restart_ms_min; /* for the epoch of what it writes after it has left a source */
+    void (*change_source)(struct call *call); /* REPLICAOF while is_from_source; node/share/ */
 };
 
 void follow_options(const struct node *node, struct replica_options *options);
@@ -36,6 +45,10 @@ void follow_take_lineage(struct node *node, const struct snapshot_lineage *linea
 void follow_start(struct node *node, const char *host, uint16_t port);
 /* In a cluster, where the primary is identified by its node id as well as its address. */
 void follow_node(struct node *node, const struct node_id *id, const struct address *address);
+/* Whether the node has keys or function libraries. */
+bool follow_has_data(const struct node *node);
+/* Whether it has some that did not come from the cluster's source. */
+bool follow_has_own_data(const struct node *node);
 /* The connection that waits for the cluster core to confirm which node it reaches; 0: none. */
 uint64_t follow_unchecked_connection(const struct node *node);
 void follow_connected(struct node *node, struct link *link);

@@ -118,6 +118,10 @@ static void promote(struct node *node, struct call *call)
 static void run_replicaof(struct call *call)
 {
     struct node *node = node_of(call);
+    if (node->follow->is_from_source) {
+        node->follow->change_source(call);
+        return;
+    }
     if (node->cluster != NULL) {
         reply_error(call, "ERR REPLICAOF not allowed in cluster mode.");
         return;

@@ -4,6 +4,7 @@
  *   files.c      changes that no client asks for: founding, and files that most members agree on
  *   options.c    CONFIG SET, and the list itself
  *   users.c      ACL SETUSER, DELUSER and LOAD;  functions.c: the FUNCTION command
+ *   source_commands.c   CLUSTER SOURCE and CLUSTER CUTOVER
  *   queue.c      which commands concern the cluster, and those that wait
  */
 #ifndef EIR_NODE_SHARE_INTERNAL_H
@@ -31,8 +32,10 @@ struct share_command {
     void (*compute)(struct node *node, const struct share_command *command,
                     struct proposal *proposal);
     void (*committed)(struct node *node, const struct share_command *command); /* may be NULL */
-    const char *setting;       /* static; the one that it changes, or the first of them */
-    const struct bytes *words; /* in the queue: copies, in the command's block */
+    void (*finished)(struct node *node); /* whatever the outcome; may be NULL */
+    time_ms extra_ms;                    /* how much longer than others it may wait */
+    const char *setting;                 /* static; the one that it changes, or the first of them */
+    const struct bytes *words;           /* in the queue: copies, in the command's block */
     size_t word_count;
     enum library_action action; /* FUNCTION */
     struct shared_items users;  /* ACL LOAD; owned */
@@ -123,6 +126,9 @@ void shared_option_propose(struct node *node, struct proposal *proposal,
                            const struct config *config, const char *name);
 /* False if it has to wait for a CONFIG SET that is under way. */
 bool shared_options_apply(struct node *node, const struct shared_items *items);
+
+/* --- source_commands.c --- */
+void source_run_replicaof(struct call *call);
 
 /* --- files.c --- */
 void own_files_init(struct node *node);

@@ -82,6 +82,7 @@ bool shared_options_apply(struct node *node, const struct shared_items *items)
     bool is_protected = share_bus_is_protected(node->config);
     SHARED_EACH(items, SHARED_OPTION, item)
     {
+        if (bytes_equal(item->name, BYTES(SHARED_SOURCE))) continue;
         if (is_protected || bytes_equal(item->name, BYTES(SHARED_ACCEPT_LOSS)))
             set_here(node, item->name, item->value, share_is_in(items, SHARED_USERS));
     }

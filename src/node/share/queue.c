@@ -13,7 +13,8 @@
 
 bool share_is_always(const char *setting)
 {
-    return strcmp(setting, SHARED_LIST) == 0 || strcmp(setting, SHARED_ACCEPT_LOSS) == 0;
+    return strcmp(setting, SHARED_LIST) == 0 || strcmp(setting, SHARED_ACCEPT_LOSS) == 0 ||
+           strcmp(setting, SHARED_SOURCE) == 0;
 }
 
 /* requirepass is the password of the default user. */
@@ -133,7 +134,7 @@ bool share_take(struct call *call, struct share_command *model)
     struct share_command *command = copy_command(model);
     command->session_id = call->session->id;
     command->ticket = pending_order_ticket(node);
-    command->until_ms = node->clock.now_ms + ORDER_TIMEOUT_MS;
+    command->until_ms = node->clock.now_ms + ORDER_TIMEOUT_MS + model->extra_ms;
     list_append(&share->commands, &command->link);
     share->command_bytes += command->size;
     share->is_due = true;
@@ -153,5 +154,6 @@ void share_finish(struct node *node, struct share_command *command, const char *
     struct session *session = engine_session_find(node->engine, command->session_id);
     if (session != NULL) engine_answer_part(node->engine, session, command->ticket, line);
     share_of(node)->command_bytes -= command->size;
+    if (command->finished != NULL) command->finished(node);
     share_command_destroy(command);
 }

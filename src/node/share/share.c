@@ -8,6 +8,8 @@
 #include "node/bus/bus.h"
 #include "node/bus/pending_orders.h"
 #include "node/core/events.h"
+#include "node/repl/cutover.h"
+#include "node/repl/follow.h"
 #include "node/share/internal.h"
 #include <stdio.h>
 
@@ -226,6 +228,7 @@ static void share_turn(struct node *node)
     if (metadata != NULL) notice_change(node, metadata);
     if (metadata != NULL) follow(node, &metadata->shared.items);
     review_admission(node);
+    share->is_due |= cutover_take_news(node);
     if (!share->is_due && !is_answered(share)) return;
     share->is_due = false;
     if (is_answered(share)) take_answer(node);
@@ -263,6 +266,7 @@ static void share_configure(struct node *node, enum config_stage stage, uint32_t
 static void share_create(struct node *node)
 {
     list_init(&share_of(node)->commands);
+    node->follow->change_source = source_run_replicaof;
     scripts_divert_changes(node->scripts, shared_functions_take);
 }
 

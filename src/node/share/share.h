@@ -18,6 +18,10 @@ bool share_takes_setuser(struct call *call);
 bool share_takes_deluser(struct call *call);
 bool share_takes_acl_load(struct call *call);
 
+/* CLUSTER SOURCE and CLUSTER CUTOVER (node/repl/source.h). */
+void share_run_source(struct call *call);
+void share_run_cutover(struct call *call);
+
 /* After a local CONFIG SET: NULL, or why it must be undone. `*blamed` is the name of an option. */
 const char *share_check_config(const struct node *node, const struct config *before,
                                const char **blamed);

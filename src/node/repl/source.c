@@ -1,0 +1,72 @@
+/* Following the cluster's source, as the metadata and this node's role require. */
+#include "node/repl/source.h"
+
+#include "cluster/shared_view.h"
+#include "cluster/view.h"
+#include "node/core/events.h"
+#include "node/core/long_script.h"
+#include "node/core/state.h"
+#include "node/core/stream.h"
+#include "node/repl/follow.h"
+#include "repl/replica.h"
+
+/* Only a commit ends a source, and leaves an empty item. Metadata that are lost, or were begun
+ * anew, do not open a primary for writes. */
+static struct source find_source(const struct node *node)
+{
+    const struct metadata *metadata = cluster_shared_metadata(node->cluster);
+    const struct shared_item *item =
+        metadata == NULL
+            ? NULL
+            : shared_items_find(&metadata->shared.items, SHARED_OPTION, BYTES(SHARED_SOURCE));
+    struct source source = node->follow->source;
+    if (item != NULL)
+        (void)source_parse(item->value, &source);
+    else if (cluster_peer_count(node->cluster) == 1 &&
+             cluster_peer_slot_count(node->cluster, 0) == 0)
+        source = (struct source){ .port = 0 }; /* CLUSTER RESET */
+    return source;
+}
+
+static void follow_source(struct node *node)
+{
+    struct follow *follow = node->follow;
+    long_script_undo(node, SCRIPT_ROLE_TEXT);
+    if (!node_is_replica(node)) propagate_writes(node);
+    replica_leave_primary(node->replica, node->clock.now_ms, node->repl_effects);
+    follow->primary_id = (struct node_id){ { 0 } };
+    follow->is_from_source = true;
+    follow->keeps_own_data = false;
+    node_emit(node, EVENT_SOURCE_FOLLOWED,
+              .node = { .host = follow->source.host, .port = follow->source.port });
+    follow_start(node, follow->source.host, follow->source.port);
+}
+
+static void leave_source(struct node *node)
+{
+    node->follow->is_from_source = node->follow->keeps_own_data = false;
+    long_script_undo(node, SCRIPT_ROLE_TEXT);
+    node_emit(node, EVENT_SOURCE_LEFT, .offset = backlog_lineage(node->backlog)->offset);
+    replica_promote(node->replica, node->clock.now_ms, node->repl_effects);
+}
+
+void source_review(struct node *node)
+{
+    struct follow *follow = node->follow;
+    if (!config_hides_cluster(node->config)) return;
+    struct source source = find_source(node);
+    bool has_changed = !source_equal(&source, &follow->source);
+    /* What is written from now on must outrank the copies of the source, and lack its mark. */
+    if (has_changed && source.port == 0) follow->restart_ms_min = follow->source.mark_ms + 1;
+    follow->source = source;
+
+    if (!node->has_begun || cluster_peer_primary(node->cluster, 0) >= 0) return;
+    bool is_owner = cluster_peer_slot_count(node->cluster, 0) > 0;
+    if (source.port == 0 && follow->is_from_source)
+        leave_source(node);
+    else if (source.port != 0 && (follow->is_from_source ? has_changed : is_owner))
+        follow_source(node);
+    else
+        return;
+    node->permit_is_stale = true;
+}

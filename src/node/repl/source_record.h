@@ -1,0 +1,22 @@
+/* The record of a cluster's source, and its text in the metadata: "PORT MARK HOST". */
+#ifndef EIR_NODE_REPL_SOURCE_RECORD_H
+#define EIR_NODE_REPL_SOURCE_RECORD_H
+
+#include "base/buffer.h"
+
+struct source {
+    char host[256];
+    uint16_t port; /* 0: there is no source */
+    /* Data that came from the source have this as `restart_ms` of their epoch, and no others do. */
+    uint64_t mark_ms;
+};
+
+#define SOURCE_OWN_DATA "this node has data that did not come from the source"
+
+/* These return false, and leave no source, if the input is invalid or empty. */
+bool source_parse_address(struct bytes host, struct bytes port, struct source *source);
+bool source_parse(struct bytes text, struct source *source);
+void source_print(const struct source *source, struct buffer *into);
+bool source_equal(const struct source *a, const struct source *b);
+
+#endif

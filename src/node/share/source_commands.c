@@ -1,0 +1,188 @@
+/* The commands that change the cluster's source (node/repl/source.h). Each is a change of the
+ * shared settings, so it applies only to the source that it was computed from. */
+#include "base/number.h"
+#include "cluster/view.h"
+#include "node/repl/cutover.h"
+#include "node/repl/follow.h"
+#include "node/share/internal.h"
+#include "repl/replica.h"
+
+#define CUTOVER_MS     5000
+#define CUTOVER_MAX_MS 60000
+
+#define NO_CLIENT "ERR Only a client can change the source"
+#define NO_SOURCE "ERR The cluster has no source"
+
+static void put_source(struct proposal *proposal, const struct source *source)
+{
+    struct buffer text = { 0 };
+    source_print(source, &text);
+    shared_items_put(&proposal->change, SHARED_OPTION, BYTES(SHARED_SOURCE), buffer_bytes(&text));
+    buffer_fini(&text);
+}
+
+static bool is_no_one(const struct bytes *words)
+{
+    return bytes_is_word(words[0], "no") && bytes_is_word(words[1], "one");
+}
+
+/* NULL, or the error. Only the primary knows whether the shard has data. */
+static const char *why_not_here(const struct node *node)
+{
+    if (!config_hides_cluster(node->config))
+        return "ERR A source needs cluster-client-mode standalone";
+    if (cluster_shared_metadata(node->cluster) == NULL) return "ERR A source needs consensus mode";
+    struct cluster_status status;
+    cluster_status(node->cluster, &status);
+    if (!status.is_owner) return "ERR This node is not the cluster's primary";
+    return status.serves ? NULL : "TRYAGAIN This primary does not serve yet";
+}
+
+static const char *why_not_replaced(const struct node *node)
+{
+    if (node->follow->source.port != 0 ? follow_has_own_data(node) : follow_has_data(node))
+        return "ERR The cluster has keys or functions, which the source would replace. Delete them "
+               "first, by FLUSHALL and FUNCTION FLUSH";
+    if (cluster_shares(node->cluster, SHARED_FUNCTIONS))
+        return "ERR Shared functions would replace those of the source. Take them off "
+               "cluster-share until after the cut-over";
+    return restore_mark_is_closed(&engine_permit(node->engine)->restore_mark) ? RESTORING_TEXT
+                                                                              : NULL;
+}
+
+/* --- CLUSTER SOURCE, and REPLICAOF --- */
+
+static void compute_source(struct node *node, const struct share_command *command,
+                           struct proposal *proposal)
+{
+    struct source source;
+    const char *error = why_not_here(node);
+    if (source_parse_address(command->words[0], command->words[1], &source)) {
+        if (error == NULL) error = why_not_replaced(node);
+        /* Above the epoch of any data that the shard has had, whatever the clock says. */
+        uint64_t past_ms =
+            MAX(backlog_lineage(node->backlog)->epoch.restart_ms, node->follow->restart_ms_min);
+        source.mark_ms = node->follow->source.port != 0
+                             ? node->follow->source.mark_ms
+                             : MAX((uint64_t)node->clock.wall_ms, past_ms + 1);
+    }
+    if (error != NULL)
+        buffer_printf(&proposal->reply, "-%s", error);
+    else
+        put_source(proposal, &source);
+}
+
+/* A Sentinel that is late must not start again what has ended. */
+static void compute_replicaof(struct node *node, const struct share_command *command,
+                              struct proposal *proposal)
+{
+    if (node->follow->source.port == 0)
+        buffer_append_text(&proposal->reply, "-" NO_SOURCE);
+    else
+        compute_source(node, command, proposal);
+}
+
+static void change_source(struct call *call, struct share_command *model)
+{
+    struct node *node = node_of(call);
+    struct source source;
+    const char *error = why_not_here(node);
+    model->setting = SHARED_SOURCE;
+    model->words = call->argv + call->argc - 2;
+    model->word_count = 2;
+    if (!source_parse_address(model->words[0], model->words[1], &source) &&
+        !is_no_one(model->words))
+        error = "ERR Invalid host or port";
+    if (error != NULL) {
+        reply_error(call, error);
+        return;
+    }
+    /* A cut-over that the voters have already is theirs to decide. */
+    const struct share_command *ordered = share_of(node)->ordered;
+    if (!share_take(call, model))
+        reply_error(call, NO_CLIENT);
+    else if (ordered == NULL || ordered->finished != cutover_end)
+        cutover_cancel(node, "the source was changed meanwhile");
+}
+
+/* The command changes the node's role, which closes all other connections before their replies. */
+static void keep_connection(struct call *call)
+{
+    call->session->has_cluster_view = true;
+}
+
+void share_run_source(struct call *call)
+{
+    keep_connection(call);
+    change_source(call, &(struct share_command){ .compute = compute_source });
+}
+
+/* By this the source's Sentinels name its successor. They must not promote this node. */
+void source_run_replicaof(struct call *call)
+{
+    if (is_no_one(call->argv + 1))
+        reply_error(call, "ERR This node is a cluster's primary: run CLUSTER CUTOVER, or CLUSTER "
+                          "SOURCE NO ONE");
+    else
+        change_source(call, &(struct share_command){ .compute = compute_replicaof });
+}
+
+/* --- CLUSTER CUTOVER --- */
+
+/* The words are the record of the source for which it was started. */
+static void compute_cutover(struct node *node, const struct share_command *command,
+                            struct proposal *proposal)
+{
+    struct source source;
+    bool is_parsed = source_parse(command->words[0], &source);
+    ensure(is_parsed);
+    if (!node->follow->is_from_source || !source_equal(&source, &node->follow->source))
+        cutover_cancel(node, "this node does not replicate from that source any more");
+    if (cutover_state(node) == CUTOVER_FAILED)
+        buffer_printf(&proposal->reply, "-ERR The cut-over failed: %s", cutover_failure(node));
+    else if (cutover_state(node) == CUTOVER_READY)
+        put_source(proposal, &(struct source){ .port = 0 });
+    else
+        proposal->must_wait = true;
+}
+
+static const char *why_no_cutover(const struct node *node)
+{
+    const char *error = why_not_here(node);
+    if (error != NULL) return error;
+    if (!node->follow->is_from_source) return NO_SOURCE;
+    if (cutover_state(node) != CUTOVER_IDLE) return "ERR A cut-over is in progress";
+    struct replica_view view;
+    replica_look(node->replica, &view);
+    if (view.state != REPLICA_CONNECTED)
+        return "ERR The link to the source is not up: see INFO replication";
+    return NULL;
+}
+
+void share_run_cutover(struct call *call)
+{
+    struct node *node = node_of(call);
+    int64_t timeout_ms = CUTOVER_MS;
+    const char *error = why_no_cutover(node);
+    if (call->argc > 3 || (call->argc == 3 && !number_parse(call_arg(call, 2), &timeout_ms)) ||
+        timeout_ms < 1 || timeout_ms > CUTOVER_MAX_MS)
+        error = "ERR The only argument is a timeout of 1 to 60000 milliseconds";
+    if (error != NULL) {
+        reply_error(call, error);
+        return;
+    }
+    keep_connection(call);
+    struct buffer record = { 0 };
+    source_print(&node->follow->source, &record);
+    struct bytes word = buffer_bytes(&record);
+    size_t queued_bytes = share_of(node)->command_bytes;
+    struct share_command model = { .compute = compute_cutover,
+                                   .finished = cutover_end,
+                                   .extra_ms = 2 * timeout_ms,
+                                   .setting = SHARED_SOURCE,
+                                   .words = &word,
+                                   .word_count = 1 };
+    if (!share_take(call, &model)) reply_error(call, NO_CLIENT);
+    if (share_of(node)->command_bytes > queued_bytes) cutover_start(node, timeout_ms);
+    buffer_fini(&record);
+}
