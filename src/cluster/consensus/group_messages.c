@@ -39,6 +39,7 @@ static const unsigned fields_of[GROUP_MESSAGE_END] = {
     [GROUP_STEP] = FIELD_BODY,
     [GROUP_RESCUE_ASK] = FIELD_TOKEN | FIELD_STAMP,
     [GROUP_RESCUE_VOTE] = FIELD_NODE | FIELD_TOKEN,
+    [GROUP_RESCUE_REFUSAL] = FIELD_TOKEN,
 };
 
 static void put_status(struct buffer *into, const struct group_message *message)

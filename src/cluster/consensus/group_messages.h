@@ -24,6 +24,7 @@ enum group_message_type {
     GROUP_REPORT_ASK,      /* token: 1 if the load is wanted too */
     GROUP_REPORT,          /* body: a member's report (planner/messages.h) */
     GROUP_STEP,            /* body: a step of the planner, for the node that carries it out */
+    GROUP_RESCUE_REFUSAL,  /* token: the version of a commit that the candidate lacks */
     GROUP_MESSAGE_END
 };
 

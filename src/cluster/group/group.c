@@ -222,6 +222,7 @@ static void on_message_of_group(struct cluster *cluster, struct peer *sender,
         if (is_on) moves_on_message(cluster, sender, message);
         break;
     case GROUP_RESCUE_ASK:
+    case GROUP_RESCUE_REFUSAL:
     case GROUP_RESCUE_VOTE: rescue_on_message(cluster, sender, message); break;
     case GROUP_REPORT_ASK:
     case GROUP_REPORT:

@@ -119,7 +119,8 @@ static bool can_rescue(const struct cluster *cluster)
     const struct group *group = cluster->group;
     const struct known_value *base = &group->rescue.base;
     if (base->value == NULL || consensus_view(group->core).has_stopped) return false;
-    return base->value->stamp.version >= group->applied_version &&
+    uint64_t needed_version = MAX(group->applied_version, group->rescue.needed_version);
+    return base->value->stamp.version >= needed_version &&
            base->metadata->group.phase != GROUP_PREPARING &&
            metadata_find_member(base->metadata, &cluster->me->id) != NULL;
 }
@@ -218,7 +219,8 @@ static bool is_fit(const struct cluster *cluster, const struct peer *candidate, 
     return !is_rival || node_id_compare(&candidate->id, &cluster->me->id) < 0;
 }
 
-/* An unfit candidate gets no answer. It hears of a better one, or the group is abandoned. */
+/* An unfit candidate gets no vote. It hears of a better one, or the group is abandoned. It is told
+ * of a commit that it lacks, since this node may have lost that too, and never stand. */
 static void on_ask(struct cluster *cluster, struct peer *sender,
                    const struct group_message *message)
 {
@@ -230,6 +232,10 @@ static void on_ask(struct cluster *cluster, struct peer *sender,
         bool has_candidate = rescue->ballot != 0 || cluster->now_ms < rescue->patient_until_ms;
         if (!has_candidate && can_rescue(cluster) && metadata_find_member(base, &sender->id))
             stand(cluster, ballot);
+        if (message->stamp.version < cluster->group->applied_version)
+            group_send(cluster, sender,
+                       &(struct group_message){ .type = GROUP_RESCUE_REFUSAL,
+                                                .token = cluster->group->applied_version });
         return;
     }
     stop_standing(rescue);
@@ -245,10 +251,13 @@ void rescue_on_message(struct cluster *cluster, struct peer *sender,
                        const struct group_message *message)
 {
     if (cluster->group->standing != STANDING_IN || message->token >= STAMP_NUMBER_MAX) return;
+    struct rescue *rescue = &cluster->group->rescue;
     if (message->type == GROUP_RESCUE_ASK)
         on_ask(cluster, sender, message);
-    else
+    else if (message->type == GROUP_RESCUE_VOTE)
         on_vote(cluster, sender, message);
+    else if (rescue->ballot != 0)
+        rescue->needed_version = MAX(rescue->needed_version, message->token);
 }
 
 /* --- reviews --- */

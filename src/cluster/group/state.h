@@ -82,8 +82,9 @@ struct rescue {
     uint64_t ballot;          /* of this node; 0: it does not stand */
     bool *votes;              /* owned; for that ballot, by member of `base` */
     time_ms asked_ms;
-    time_ms unfit_ms;       /* since when all are heard, and no candidate is fit; 0: not so */
-    struct node_id awaited; /* as last logged */
+    uint64_t needed_version; /* a member has acted on this commit, and lost it with its store */
+    time_ms unfit_ms;        /* since when all are heard, and no candidate is fit; 0: not so */
+    struct node_id awaited;  /* as last logged */
 };
 
 struct group {

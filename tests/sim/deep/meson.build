@@ -52,6 +52,8 @@ deep_runs = {
     'no-minimum'],
   'finds a source that is not fenced': ['--only', 'forced-move', '--histories', '10', '--plant',
     'unstarted-source'],
+  # A sole voter whom nobody knew as such loses its store, so no rescue has its last commit.
+  'history 58113434': ['--seed', '58113434'],
 }
 # Each of these is found by the script of doubt.c that has its number.
 point = 0

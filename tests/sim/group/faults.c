@@ -121,7 +121,8 @@ void fault_downgrade(struct sim *sim, const struct fault *fault)
 {
     if (sim->nodes[fault->a].options.is_witness) return;
     /* Valkey takes no part in a formation. */
-    if (sim->options.by_formation && !sim_is_healthy(sim)) return;
+    bool is_down = sim->nodes[fault->a].core == NULL;
+    if (sim->options.by_formation && (is_down || !sim_is_healthy(sim))) return;
     if (fault->mask % 4 != 0) nobody_says(sim, CONSENSUS_YES);
     sim_restart_as(sim, fault->a, true);
 }

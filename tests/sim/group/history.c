@@ -165,6 +165,18 @@ static void close_open_slots(struct sim *sim, struct sim_node *node)
     }
 }
 
+/* In classic mode a node may have missed the claim of a primary that is gone since. */
+static bool has_owner_that_is_gone(struct sim *sim, unsigned slot)
+{
+    for (uint32_t i = 0; i < sim->member_count; i++) {
+        const struct cluster *core = sim->nodes[i].core;
+        int16_t owner = core != NULL ? cluster_slot_owners(core)[slot] : -1;
+        if (owner >= 0 && sim_find_node(sim, cluster_peer_id(core, (size_t)owner)) == NULL)
+            return true;
+    }
+    return false;
+}
+
 /* Only sample slots were given up by an order. */
 static void assign_free_slots(struct sim *sim)
 {
@@ -176,6 +188,8 @@ static void assign_free_slots(struct sim *sim)
         const struct cluster *core = sim->nodes[taker].core;
         int16_t owner = cluster_slot_owners(core)[slot];
         if (owner < 0) {
+            if (sim->nodes[taker].group.mode == MODE_CLASSIC && has_owner_that_is_gone(sim, slot))
+                continue;
             sim_order_slot(sim, taker, ORDER_ADD_SLOTS, slot);
             continue;
         }
