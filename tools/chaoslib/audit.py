@@ -3,10 +3,11 @@
 A later full sync would hide a replica that has diverged, and a loss should be charged to the fault
 that caused it, so the audit runs after every fault and not only at the end."""
 from collections.abc import Iterable
+from typing import Any
 
 from resp_client import ReplyError, key_in_slot, key_slot
 
-from .clients import Workload, values_of
+from .clients import Request, Workload, values_of
 from .history import UNKNOWN, Audit, Copies, Values, Write
 from .nodes import Node
 from .topology import NotYet, Shard, replica_offset
@@ -14,19 +15,6 @@ from .topology import NotYet, Shard, replica_offset
 SPREAD_KEYS = 200  # over all slots
 KEYS_PER_SLOT = 20  # in the slots that are moved
 BATCH = 200
-
-
-def read_lists(node: Node, keys: list[str]) -> list[Values]:
-    lists = []
-    with node.connect() as client:
-        client.call("READONLY")
-        for first in range(0, len(keys), BATCH):
-            for reply in client.pipeline([("LRANGE", key, 0, -1)
-                                          for key in keys[first:first + BATCH]]):
-                if isinstance(reply, ReplyError):
-                    raise reply
-                lists.append(values_of(reply))
-    return lists
 
 
 class Auditor:
@@ -54,13 +42,23 @@ class Auditor:
 
     def write_older(self, keys: Iterable[str]) -> None:
         for shard in self.cluster.healthy_shards():
-            with shard.primary.connect() as client:
-                for key in sorted(key for key in keys if shard.owns(key_slot(key))):
-                    # Only audits check these keys, so the reply is not recorded.
-                    value, now = next(self.workload.values), self.workload.now()
-                    self.history.writes.append(
-                        Write(key, value, shard.primary.index, now, now, UNKNOWN))
-                    client.call("RPUSH", key, value)
+            # Only audits check these keys, so the replies are not recorded.
+            now = self.workload.now()
+            writes = [Write(key, next(self.workload.values), shard.primary.index, now, now, UNKNOWN)
+                      for key in sorted(keys) if shard.owns(key_slot(key))]
+            self.history.writes.extend(writes)
+            self.call_all(shard.primary, [("RPUSH", write.key, write.value) for write in writes])
+
+    def call_all(self, node: Node, commands: list[Request]) -> list[Any]:
+        replies = [reply for first in range(0, len(commands), BATCH)
+                   for reply in self.workload.execute(node, commands[first:first + BATCH])]
+        for reply in replies:
+            if isinstance(reply, ReplyError):
+                raise reply
+        return replies
+
+    def read_lists(self, node: Node, keys: list[str]) -> list[Values]:
+        return list(map(values_of, self.call_all(node, [("LRANGE", key, 0, -1) for key in keys])))
 
     def record(self, keys: Iterable[str]) -> list[Shard]:
         shards = self.cluster.healthy_shards()
@@ -74,7 +72,7 @@ class Auditor:
         return shards
 
     def read_shard(self, shard: Shard, keys: list[str]) -> list[Copies]:
-        before = read_lists(shard.primary, keys)
+        before = self.read_lists(shard.primary, keys)
         offset = int(shard.primary.info("replication")["master_repl_offset"])
 
         def check_caught_up() -> None:
@@ -84,7 +82,7 @@ class Auditor:
                 if replica_offset(replica, shard.primary) < offset:
                     raise NotYet("%s does not catch up with %s" % (replica, shard.primary))
         self.cluster.retry(check_caught_up)
-        replicas = {replica.index: read_lists(replica, keys) for replica in shard.replicas}
-        after = read_lists(shard.primary, keys)
+        replicas = {replica.index: self.read_lists(replica, keys) for replica in shard.replicas}
+        after = self.read_lists(shard.primary, keys)
         return [Copies(key, before[at], {node: lists[at] for node, lists in replicas.items()},
                        after[at]) for at, key in enumerate(keys)]

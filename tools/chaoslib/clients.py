@@ -21,13 +21,14 @@ from .history import ACKNOWLEDGED, REFUSED, UNKNOWN, History, Read, Values, Writ
 from .nodes import PORT, Node
 from .topology import Cluster
 
-SLOTS_PER_SHARD = 2
 WRITES_PER_KEY = 60  # roughly; then a slot gets a new key, so that reads stay short
 TIMEOUT_SECONDS = 0.5
 WAIT_MS = 100
 REDIRECTS_MAX = 3
 REFUSALS = ("MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "MASTERDOWN", "READONLY",
-            "NOREPLICAS", "MISCONF", "OOM")
+            "NOREPLICAS", "MISCONF", "OOM", "EXECABORT")
+
+Request = tuple[object, ...]
 
 
 @functools.lru_cache(maxsize=65536)  # so the reads of a history share their numbers in memory
@@ -49,10 +50,11 @@ def replicas_in(view: bytes) -> set[bytes]:
 
 class Workload:
     """The state that the clients of one cluster share."""
+    slots_per_shard = 2
 
     def __init__(self, cluster: Cluster, history: History, rate: float, began: float) -> None:
         self.cluster, self.history, self.began = cluster, history, began
-        count = SLOTS_PER_SHARD * cluster.shards_max
+        count = self.slots_per_shard * cluster.shards_max
         self.slots = [(2 * index + 1) * SLOT_COUNT // (2 * count) for index in range(count)]
         self.pause_seconds = count * len(cluster.nodes) / rate
         self.key_seconds = 2 * WRITES_PER_KEY * count / rate
@@ -68,11 +70,19 @@ class Workload:
     def key(self, slot: int) -> str:
         return sys.intern("%s:%d" % (key_in_slot(slot, "list"), self.now() / self.key_seconds))
 
-    @contextlib.contextmanager
-    def running(self, seed: int) -> Iterator[None]:
+    def execute(self, node: Node, commands: list[Request]) -> list[Any]:
+        """For audits: the replies of a primary or a replica to commands that have one key each."""
+        with node.connect() as client:
+            return list(client.pipeline([("READONLY",), *commands])[1:])
+
+    def clients(self, seed: int) -> list["LaneClient"]:
         clients = [LaneClient(self, home, slot, seed)
                    for home in self.cluster.nodes for slot in self.slots]
-        clients += [PinnedWriter(self, home, seed) for home in self.cluster.nodes]
+        return clients + [PinnedWriter(self, home, seed) for home in self.cluster.nodes]
+
+    @contextlib.contextmanager
+    def running(self, seed: int) -> Iterator[None]:
+        clients = self.clients(seed)
         for client in clients:
             client.start()
         try:
@@ -85,7 +95,17 @@ class Workload:
             raise self.errors[0]
 
 
+def with_epoch(reply: Any, info: Any) -> tuple[Any, int]:
+    """A reply counts only with the epoch from the CLUSTER INFO that followed it."""
+    epoch = re.search(rb"cluster_my_epoch:(\d+)", info) if isinstance(info, bytes) else None
+    if epoch:
+        return reply, int(epoch[1])
+    return reply if isinstance(reply, ReplyError) else OSError("no epoch: %s" % info), 0
+
+
 class LaneClient(threading.Thread):
+    route = ""  # see Write
+
     def __init__(self, workload: Workload, home: Node, slot: int, seed: int) -> None:
         super().__init__(daemon=True)
         self.workload, self.home, self.slot = workload, home, slot
@@ -126,7 +146,7 @@ class LaneClient(threading.Thread):
         if self.owner is not self.home:
             self.owner = self.random.choice(self.workload.cluster.nodes)
 
-    def send(self, node: Node, requests: list[tuple[object, ...]]) -> list[Any] | OSError:
+    def send(self, node: Node, requests: list[Request]) -> list[Any] | OSError:
         try:
             if node not in self.connections:
                 self.connections[node] = Client(PORT, node.address, timeout=TIMEOUT_SECONDS)
@@ -138,22 +158,18 @@ class LaneClient(threading.Thread):
 
     def request(self, node: Node, is_asking: bool, *words: object) -> tuple[Any, int]:
         """The reply or an exception, and the node's epoch right after the command."""
-        asking: list[tuple[object, ...]] = [("ASKING",)] if is_asking else []
+        asking: list[Request] = [("ASKING",)] if is_asking else []
         replies = self.send(node, [*asking, words, ("CLUSTER", "INFO")])
         if isinstance(replies, OSError):
             return replies, 0
-        reply, info = replies[-2:]
-        epoch = re.search(rb"cluster_my_epoch:(\d+)", info) if isinstance(info, bytes) else None
-        if epoch:
-            return reply, int(epoch[1])
-        return reply if isinstance(reply, ReplyError) else OSError("no epoch: %s" % info), 0
+        return with_epoch(*replies[-2:])
 
     def write(self, node: Node, key: str, is_asking: bool) -> Exception | None:
         workload = self.workload
         value, start = next(workload.values), workload.now()
         reply, epoch = self.request(node, is_asking, "RPUSH", key, value)
         write = Write(key, value, node.index, start, workload.now(), ACKNOWLEDGED, epoch=epoch,
-                      is_asking=is_asking)
+                      is_asking=is_asking, route=self.route)
         if isinstance(reply, Exception):
             is_refused = isinstance(reply, ReplyError) and reply.code in REFUSALS
             workload.history.writes.append(

@@ -25,6 +25,7 @@ class Write(NamedTuple):
     epoch: int = 0  # the node's config epoch, asked between the command and `end`
     is_confirmed: bool = False  # WAIT counted every replica of the shard
     is_asking: bool = False  # sent after ASK, to a node that does not own the slot yet
+    route: str = ""  # how a stand-alone client reached the node: "relayed" or "sentinel"
 
 
 class Read(NamedTuple):
@@ -72,7 +73,7 @@ class Episode(NamedTuple):
 
 
 class Incident(NamedTuple):
-    kind: str  # "crashes" or "failed_recoveries"
+    kind: str  # a row of the checker's KINDS that has no function
     time: float
     text: str
 

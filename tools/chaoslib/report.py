@@ -44,6 +44,8 @@ def summarize(histories: list[History]) -> dict[str, Any]:
             "acknowledged_writes": sum(write.outcome == ACKNOWLEDGED for write in writes),
             "confirmed_writes": sum(write.is_confirmed for write in writes),
             "unanswered_writes": sum(write.outcome == UNKNOWN for write in writes),
+            **collections.Counter(write.route + "_writes" for write in writes
+                                  if write.route and write.outcome == ACKNOWLEDGED),
             "reads": sum(len(history.reads) for history in histories)},
         "anomalies": counts,
         "seconds_without_service": round(sum(sum(row) for row in outages.values()), 2),
