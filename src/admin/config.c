@@ -36,12 +36,6 @@ static void run_get(struct call *call)
     resp_end_map(call->writer, mark, reply.count);
 }
 
-static bool session_is_local(const struct session *session)
-{
-    return (session->flags & SESSION_UNIX) != 0 || strncmp(session->address, "127.", 4) == 0 ||
-           strncmp(session->address, "[::1]", 5) == 0;
-}
-
 static void log_unused(void *context, bool is_grave, const char *message)
 {
     if (is_grave)

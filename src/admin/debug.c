@@ -19,9 +19,7 @@ static bool debug_is_allowed(struct call *call)
     const struct script_coroutine *coroutine = engine_coroutine(call->engine);
     const struct session *caller =
         coroutine->state == COROUTINE_RUNNING ? coroutine->caller : call->session;
-    const char *address = caller->address;
-    bool is_local = (caller->flags & SESSION_UNIX) != 0 ||
-                    strncmp(address, "127.", 4) == 0 || strncmp(address, "[::1]", 5) == 0;
+    bool is_local = session_is_local(caller);
     if (who == CONFIG_WHO_EVERYBODY || (who == CONFIG_WHO_LOCAL && is_local)) return true;
     reply_error(call, "ERR DEBUG command not allowed. If the enable-debug-command option is set to "
                       "\"local\", you can run it from a local connection, otherwise you need to "

@@ -9,6 +9,7 @@
 #include "node/core/state.h"
 #include "node/load.h"
 #include "node/migrate/migrate.h"
+#include "node/relay/relay.h"
 #include "node/repl/follow.h"
 #include "node/restore/restore.h"
 #include "node/snapshot/snapshots.h"
@@ -43,6 +44,30 @@ static void print_pause(const struct node *node, struct info_sink *sink)
                                                            : "client_pause") },
         { "paused_actions", TEXT(!is_paused ? "none" : is_all ? "all" : "write") },
         { "paused_timeout_milliseconds", INT(is_paused ? until_ms - node->clock.now_ms : 0) },
+    };
+    info_add(sink, rows, COUNT_OF(rows));
+}
+
+static void print_relay(const struct node *node, struct info_sink *sink)
+{
+    if (!config_hides_cluster(node->config)) return;
+    struct relay_view relay = relay_look(node);
+    const struct traffic *traffic = &node->traffic;
+    const struct info_row rows[] = {
+        { "eir_relay_clients", INT(relay.relayed_count),
+          GAUGE("eir_relay_clients", "Clients that this node relays to the primary") },
+        { "eir_relay_waiting_clients", INT(relay.waiting_count),
+          GAUGE("eir_relay_waiting_clients", "Clients that wait for a primary") },
+        { "eir_relay_connections", INT(traffic->relay_connections),
+          COUNTER("eir_relay_connections_total", "Connections relayed to the primary") },
+        { "eir_relay_failures", INT(traffic->relay_failures),
+          COUNTER("eir_relay_failures_total", "Clients of primary-port that were turned away") },
+        { "eir_relay_refusals", INT(traffic->relay_refusals),
+          COUNTER("eir_relay_refusals_total", "Connections of other nodes' relays refused") },
+        { "eir_relay_request_bytes", INT(traffic->relay_to_primary),
+          COUNTER("eir_relay_request_bytes_total", "Bytes relayed to the primary") },
+        { "eir_relay_reply_bytes", INT(traffic->relay_to_clients),
+          COUNTER("eir_relay_reply_bytes_total", "Bytes relayed to clients") },
     };
     info_add(sink, rows, COUNT_OF(rows));
 }
@@ -86,6 +111,7 @@ void info_clients(struct node *node, struct info_sink *sink)
     info_add(sink, rows, COUNT_OF(rows));
     print_pause(node, sink);
     info_waits(node, sink);
+    print_relay(node, sink);
 }
 
 /* ---- Persistence -------------------------------------------------------------------------- */

@@ -26,6 +26,13 @@ void session_end_input(struct engine *engine, struct session *session)
         session_close(engine, session, SESSION_CLOSES_FLUSHED);
 }
 
+bool session_is_local(const struct session *session)
+{
+    if (session->has_remote_hop) return false;
+    return (session->flags & SESSION_UNIX) != 0 || strncmp(session->address, "127.", 4) == 0 ||
+           strncmp(session->address, "[::1]", 5) == 0;
+}
+
 bool session_has_requests(const struct session *session)
 {
     if (session->kind != SESSION_CLIENT || session->close != SESSION_STAYS) return false;

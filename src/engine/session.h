@@ -192,6 +192,8 @@ struct session {
     char *library_version;
     char address[64];
     char local_address[64];
+    bool is_relayed;     /* by another node: the addresses are those that it has seen */
+    bool has_remote_hop; /* that node is on another host */
     int fd;
     uint8_t fault;      /* enum session_fault */
     time_ms created_ms; /* monotonic */
@@ -260,6 +262,8 @@ static inline void session_tell_input(struct session *session)
     memory_waits_now(MEMORY_QUERIES, &session->input_told, session->input.capacity);
 }
 
+/* It comes from this host, and through no other. */
+bool session_is_local(const struct session *session);
 /* "(superuser)" where it has no user. */
 const char *session_user_name(const struct session *session);
 /* Bytes that the session takes, its buffers and whatever belongs to it included. */

@@ -44,6 +44,7 @@
 #include "node/core/switches.h"
 #include "node/load.h"
 #include "node/migrate/migrate.h"
+#include "node/relay/relay.h"
 #include "node/repl/compat.h"
 #include "node/repl/cutover.h"
 #include "node/repl/failover.h"
@@ -115,8 +116,11 @@ static const struct service *const services[] = {
     &backup_last_service,
     &snapshot_jobs_service, /* gives those that have just started their first slice */
 
+    &relay_service, /* before clients, to which it hands connections and their first bytes */
+
     /* Nothing depends on the order among these. */
     &clients_service,
+    &relay_hop_service,
     &role_change_service,
     &limits_service,
     &client_memory_service,
@@ -294,6 +298,7 @@ static void input_of_link(struct node *node, const struct node_input *input, str
         break;
     case NODE_SECURED:
         link->names.is_tls = link->is_secured = true;
+        link->names.has_certificate = input->names != NULL && input->names->has_certificate;
         if (handler->secured != NULL) handler->secured(node, link, input->bytes);
         break;
     case NODE_ENDED:
@@ -343,11 +348,13 @@ static void take_input(struct node *node, const struct node_input *input)
     repl_perform(node);
 }
 
+/* A link may change between these kinds during a turn, and its bytes must stay in order. */
 static bool input_is_of_client(const struct node *node, const struct node_input *input)
 {
     if (input->type != NODE_RECEIVED) return false;
     const struct link *link = node_link_find(node, input->connection);
-    return link != NULL && link->kind == CONNECTION_CLIENT;
+    if (link == NULL) return false;
+    return link->kind == CONNECTION_CLIENT || connection_kind_is_relay(link->kind);
 }
 
 static void run_cron_if_due(struct node *node)
@@ -458,6 +465,7 @@ void node_sent(struct node *node, connection_number connection, size_t count)
         link->session->sent_suspended += count;
     else
         output_consume(link->session != NULL ? &link->session->output : &link->output, count);
+    if (connection_kind_is_relay(link->kind)) return; /* the relay has its own counters */
     if (link->kind == CONNECTION_CLIENT && client_memory_limit(node) > 0)
         client_memory_measure(node, link);
     if (link->kind == CONNECTION_BUS)

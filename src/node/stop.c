@@ -26,6 +26,7 @@
 #include "node/core/permit.h"
 #include "node/core/state.h"
 #include "node/migrate/quiesce.h"
+#include "node/relay/relay.h"
 #include "node/repl/feed.h"
 #include "node/snapshot/snapshots.h"
 #include "repl/primary.h"
@@ -190,6 +191,7 @@ static bool stop_must_wait(struct node *node)
     struct stop *stop = &node->stop;
     time_ms now_ms = node->clock.now_ms;
     if (!stop->hand_over_done && now_ms < stop->hand_over_by_ms) return true;
+    if (relay_delays_stop(node) && now_ms < stop->hand_over_by_ms) return true;
     if (!wait_is_set(node->engine, WAIT_SHUTDOWN) || node_is_replica(node)) return false;
     struct catching_up replicas = look_at_replicas(node, false);
     if (replicas.in_sync < replicas.count && now_ms < stop->by_ms) {

@@ -192,6 +192,15 @@ void loop_allow_half_close(struct loop *loop, loop_handle handle)
     loop_place(loop, handle)->allows_half_close = true;
 }
 
+bool loop_end_output(struct loop *loop, loop_handle handle)
+{
+    struct place *place = loop_place(loop, handle);
+    if (place->kind != PLACE_STREAM) return false;
+    socket_end_output(place->fd);
+    place->has_ended_output = true;
+    return !place->is_half_closed;
+}
+
 void loop_close(struct loop *loop, loop_handle handle)
 {
     struct place *place = loop_place(loop, handle);

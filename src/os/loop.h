@@ -105,6 +105,9 @@ void loop_hold(struct loop *loop, loop_handle handle, bool is_held);
 /* The end of the peer's stream is told once, as LOOP_ENDED, and the connection stays open for
  * sending. LOOP_CLOSED follows only if it breaks. */
 void loop_allow_half_close(struct loop *loop, loop_handle handle);
+/* Tells the peer that no more will come; nothing may be on its way. Reading goes on. False: there
+ * is nothing left to read, and the connection only needs closing. */
+bool loop_end_output(struct loop *loop, loop_handle handle);
 /* At once, unsent bytes are lost; no event follows. */
 void loop_close(struct loop *loop, loop_handle handle);
 

@@ -88,6 +88,11 @@ static size_t place_stream(struct loop *loop, loop_handle handle, uint32_t ready
     if (ready & STREAM_ENDED) place->has_ended = true;
     if (ready & EPOLLPRI) place->has_urgent = true;
     if ((place->is_held || place->is_half_closed) && !place->is_receiving) {
+        /* Both sides have ended in order, and the peer's last bytes are still to be read. */
+        if (place->has_ended_output && !place->is_half_closed && !(ready & EPOLLERR)) {
+            if (place->is_ringed) place_unwatch(loop, handle); /* or it is told in every wait */
+            return count;
+        }
         /* Nobody reads it, so the end must be taken from epoll itself. */
         if (ready & (EPOLLHUP | EPOLLERR)) place_closed(loop, handle, ERR_IO, &events[count++]);
         return count;

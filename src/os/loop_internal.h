@@ -38,6 +38,7 @@ struct place {
     bool is_held;
     bool allows_half_close;
     bool has_failed_send;
+    bool has_ended_output;
     bool is_half_closed; /* LOOP_ENDED was handed out: it is not read any more */
     bool wants_write;
     bool is_pipe;

@@ -209,6 +209,11 @@ enum err socket_read_pipe(int fd, char *into, size_t capacity, size_t *got)
     return read_result(read(fd, into, capacity), got);
 }
 
+void socket_end_output(int fd)
+{
+    (void)shutdown(fd, SHUT_WR); /* if it is broken, reading will tell */
+}
+
 size_t socket_send(int fd, const struct iovec *slices, size_t count)
 {
     /* The usual reply is one piece, for which the kernel has less to copy and check. */

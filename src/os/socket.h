@@ -19,6 +19,8 @@ NODISCARD enum err socket_connect_result(int fd);
 void socket_names(int fd, struct socket_address *remote, struct socket_address *local);
 NODISCARD enum err socket_set_nonblocking(int fd);
 void socket_set_keepalive(int fd, int seconds);
+/* The peer reads an end of file behind what has been sent. */
+void socket_end_output(int fd);
 
 /* *got is 0 when nothing is there now; ERR_CLOSED at the end of the stream. */
 NODISCARD enum err socket_read(int fd, char *into, size_t capacity, size_t *got);

@@ -203,10 +203,16 @@ static void append_name(const ASN1_STRING *name, struct buffer *into)
     OPENSSL_free(text);
 }
 
+bool tls_has_peer_certificate(const struct tls_link *link)
+{
+    return openssl.SSL_get0_peer_certificate(link->ssl) != NULL &&
+           openssl.SSL_get_verify_result(link->ssl) == X509_V_OK;
+}
+
 void tls_peer_names(const struct tls_link *link, enum tls_name kind, struct buffer *into)
 {
+    if (!tls_has_peer_certificate(link)) return;
     const X509 *peer = openssl.SSL_get0_peer_certificate(link->ssl);
-    if (peer == NULL || openssl.SSL_get_verify_result(link->ssl) != X509_V_OK) return;
     if (kind == TLS_COMMON_NAME) {
         const X509_NAME *subject = openssl.X509_get_subject_name(peer);
         int at = openssl.X509_NAME_get_index_by_NID(subject, NID_commonName, -1);

@@ -89,6 +89,9 @@ struct buffer *tls_wire(struct tls_link *link);
 /* Prints OpenSSL's full error line, or only its reason if `is_short`. */
 void tls_fault(const struct tls_link *link, bool is_short, char *text, size_t capacity);
 
+/* The peer has shown one, and it is verified. */
+bool tls_has_peer_certificate(const struct tls_link *link);
+
 enum tls_name { TLS_COMMON_NAME, TLS_URI };
 /* Appends the names of that kind from the peer's verified certificate, each zero-terminated. */
 void tls_peer_names(const struct tls_link *link, enum tls_name kind, struct buffer *into);

@@ -73,6 +73,11 @@ void tls_fault(const struct tls_link *link, bool is_short, char *text, size_t ca
     ensure_unreachable();
 }
 
+bool tls_has_peer_certificate(const struct tls_link *link)
+{
+    ensure_unreachable();
+}
+
 void tls_peer_names(const struct tls_link *link, enum tls_name kind, struct buffer *into)
 {
     ensure_unreachable();

@@ -97,6 +97,18 @@ static bool send_plain(struct server *server, struct connection *connection)
     }
 }
 
+/* Where a change of role closes clients, they may be in the middle of a pipeline. */
+static void end_flushed(struct server *server, struct connection *connection)
+{
+    if (config_hides_cluster(node_config(server->node)) &&
+        (connection_is_of_client(connection) || connection->kind == CONNECTION_RELAY)) {
+        if (connection->secure != NULL) secure_shutdown(server, connection);
+        lingering_adopt(server, connection->handle);
+        connection->handle = LOOP_HANDLE_NONE;
+    }
+    connection_end(server, connection->number);
+}
+
 void connection_send(struct server *server, connection_number number)
 {
     struct connection *connection = connection_find(server, number);
@@ -105,7 +117,13 @@ void connection_send(struct server *server, connection_number number)
     if (connection->closes_when_sent) server->is_ending = true;
     bool is_gone = connection->secure != NULL ? secure_send(server, connection)
                                               : send_plain(server, connection);
-    if (is_gone && connection->closes_when_sent) connection_end(server, number);
+    if (!is_gone) return;
+    if (connection->closes_when_sent) {
+        end_flushed(server, connection);
+    } else if (connection->ends_when_sent) {
+        connection->ends_when_sent = false;
+        (void)loop_end_output(server->loop, connection->handle);
+    }
 }
 
 /* It never came up: the node hears it with the coming turn. */
@@ -116,11 +134,13 @@ static void connection_fail(struct server *server, connection_number number, enu
     input->cause = err == ERR_REFUSED ? CLOSE_REFUSED : CLOSE_UNREACHABLE;
 }
 
-static bool wants_tls(struct server *server, const struct connection *connection)
+static bool wants_tls(struct server *server, const struct connection *connection,
+                      const struct node_effect *effect)
 {
     const struct config *config = node_config(server->node);
     if (connection->kind == CONNECTION_PRIMARY || connection->kind == CONNECTION_SOURCE)
         return config->tls_replication;
+    if (connection->kind == CONNECTION_RELAY) return effect->is_tls;
     if (connection->kind != CONNECTION_BUS) return config->tls_cluster;
     return config->tls_cluster || bus_gate_requires_tls(server, connection->peer);
 }
@@ -137,7 +157,7 @@ void connection_open(struct server *server, const struct node_effect *effect)
 
     const struct tls_setup *setup = server->encryption.keyring.setup;
     enum err err = ERR_NONE;
-    if (!wants_tls(server, connection))
+    if (!wants_tls(server, connection, effect))
         connection->is_unjudged = effect->kind == CONNECTION_BUS;
     else if (setup != NULL)
         secure_attach(server, connection, tls_connect(setup, is_name ? effect->host : NULL));
@@ -181,6 +201,14 @@ void connection_close_flushed(struct server *server, connection_number number)
         connection->is_unjudged = false;
         connection->is_up = true;
     }
+    connection_send(server, number);
+}
+
+void connection_end_output(struct server *server, connection_number number)
+{
+    struct connection *connection = connection_find(server, number);
+    if (connection == NULL) return;
+    connection->ends_when_sent = true;
     connection_send(server, number);
 }
 
@@ -310,7 +338,11 @@ static void connection_lost(struct server *server, struct connection *connection
 static void connection_made(struct server *server, struct connection *connection,
                             const struct loop_event *event)
 {
-    loop_prefer(server->loop, event->handle); /* a link of the bus, or to our primary */
+    int64_t keepalive_s = node_config(server->node)->tcp_keepalive_s;
+    if (connection->kind != CONNECTION_RELAY)
+        loop_prefer(server->loop, event->handle); /* a link of the bus, or to our primary */
+    else if (keepalive_s > 0)
+        loop_set_keepalive(server->loop, event->handle, (int)keepalive_s);
     dialing_destroy(connection->dialing);
     connection->dialing = NULL;
     struct endpoint_names *names = names_of(server, event);

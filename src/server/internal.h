@@ -17,6 +17,7 @@
 #define TAG_TLS_LISTENER    (UINT64_MAX - 3)
 #define TAG_PRIMARY_LISTENER  (UINT64_MAX - 4)
 #define TAG_SENTINEL_LISTENER (UINT64_MAX - 5)
+#define TAG_LINGERING (UINT64_MAX - 6)
 #define TAG_IS_LISTENER(tag) ((tag) >= TAG_SENTINEL_LISTENER)
 
 /* In questions to the resolver: the rest is the token of NODE_RESOLVE, no connection number. */
@@ -32,6 +33,7 @@ struct connection {
     bool is_up;
     bool is_sending; /* LOOP_SENT is awaited */
     bool closes_when_sent;
+    bool ends_when_sent; /* NODE_END_OUTPUT is still to be done */
     uint8_t kind;            /* enum connection_kind */
     bool is_ours;            /* we made it */
     bool is_unjudged;        /* its first byte, which tells whether it is TLS, has not come */
@@ -77,6 +79,7 @@ struct server {
 
     struct listener listeners[LISTENERS_MAX];
     size_t listener_count;
+    struct buffer lingering; /* see lingering.c */
     struct pages *pages; /* owned; NULL: no http-port */
 
     enum host_manager manager;
@@ -153,11 +156,19 @@ void connection_end(struct server *server, connection_number number);
 /* TLS will decrypt nothing more of it. A client that has said goodbye still gets its replies. */
 void connection_end_secure(struct server *server, connection_number number);
 void connection_close_flushed(struct server *server, connection_number number);
+void connection_end_output(struct server *server, connection_number number);
 /* NODE_RESPOND: it goes to the thread that answers heartbeats. */
 void connection_to_responder(struct server *server, const struct node_effect *effect);
 /* Events of the loop become inputs of the coming turn. */
 void connection_accepted(struct server *server, const struct loop_event *event);
 void connection_event(struct server *server, const struct loop_event *event);
+
+/* ---- lingering.c ---- */
+
+/* Closes a socket whose output the kernel has, in such a way that the peer gets all of it. */
+void lingering_adopt(struct server *server, loop_handle handle);
+void lingering_event(struct server *server, const struct loop_event *event);
+void lingering_close_overdue(struct server *server);
 
 /* ---- encryption.c ---- */
 

@@ -142,8 +142,7 @@ static bool listeners_add_for(struct server *server, enum purpose purpose)
             "Cluster bus port number out of range. Set cluster-port to a port below 65536.");
         return false;
     }
-    bool is_standalone = config->cluster_enabled &&
-                         config->standalone.cluster_client_mode == CONFIG_CLIENTS_STANDALONE;
+    bool is_standalone = config_hides_cluster(config);
     if (port != 0 && (purpose == FOR_PRIMARY || purpose == FOR_SENTINEL) && !is_standalone) {
         log_warning("Option %s needs cluster-enabled yes and cluster-client-mode standalone",
                     names[purpose]);

@@ -240,6 +240,7 @@ static void succeed(struct server *server, struct connection *connection)
     if (connection_is_of_client(connection) && field != CONFIG_TLS_USER_OFF)
         tls_peer_names(secure->link, field == CONFIG_TLS_USER_CN ? TLS_COMMON_NAME : TLS_URI,
                        &handshake->users);
+    handshake->names.has_certificate = tls_has_peer_certificate(secure->link);
     bool is_connect = secure_delays_connected(connection);
     struct node_input *input = server_add_input(server, is_connect ? NODE_CONNECTED : NODE_SECURED);
     input->connection = connection->number;

@@ -63,6 +63,7 @@ static void server_perform(struct server *server, const struct node_effect *effe
     case NODE_CONNECT: connection_open(server, effect); break;
     case NODE_CLOSE: connection_close(server, effect->connection); break;
     case NODE_CLOSE_FLUSHED: connection_close_flushed(server, effect->connection); break;
+    case NODE_END_OUTPUT: connection_end_output(server, effect->connection); break;
     case NODE_HOLD:
     case NODE_UNHOLD: {
         bool is_held = effect->type == NODE_HOLD;
@@ -149,6 +150,8 @@ static void server_add_event(struct server *server, const struct loop_event *eve
     case LOOP_CLOSED:
         if (TAG_IS_LISTENER(event->tag))
             listener_lost(server, event);
+        else if (event->tag == TAG_LINGERING)
+            lingering_event(server, event);
         else
             connection_event(server, event);
         break;
@@ -213,6 +216,7 @@ static void server_turn(struct server *server)
         server_perform(server, &server->effects.items[i]);
     node_effects_clear(&server->effects);
     if (server->encryption.is_used) encryption_after_turn(server);
+    if (server->lingering.size > 0) lingering_close_overdue(server);
     if (server->pages != NULL) pages_turn(server->pages, server->node, server->clock.now_ms);
     node_turn_done(server->node);
 
@@ -410,6 +414,7 @@ static void server_close(struct server *server)
     listeners_close(server);
     loop_destroy(server->loop);
     os_disk_destroy(server->disk);
+    buffer_fini(&server->lingering);
     memory_free(server->connections);
     memory_free(server->inputs);
 }

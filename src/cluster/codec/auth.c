@@ -3,7 +3,8 @@
  *   0      4       8    10   12     14   16     17     20   60               92
  *   | RCmb | 92    | 1  | 0  | c571 | 0  | step | zero | id | nonce or proof |
  *
- * The steps of a round for the password have STEP_OF_PASSWORD added. */
+ * The steps of a round for the password have STEP_OF_PASSWORD added, those for primaryauth
+ * STEP_OF_PRIMARYAUTH. */
 #include "cluster/codec/auth.h"
 
 #include "base/ensure.h"
@@ -13,7 +14,7 @@
 #include <stdlib.h>
 
 enum step { STEP_ASK = 1, STEP_HELLO, STEP_PROOF, STEP_REFUSED };
-enum { STEP_OF_PASSWORD = 16, TICKET_WINDOW = 64 };
+enum { STEP_OF_PASSWORD = 16, STEP_OF_PRIMARYAUTH = 32, TICKET_WINDOW = 64 };
 enum { AT_STEP = 16, AT_ID = 20, AT_VALUE = 60, TICKET_DIGITS = 16 };
 enum purpose { BY_CALLER = 1, BY_CALLED, AS_KEY };
 
@@ -28,14 +29,18 @@ bool auth_is_message(struct bytes message)
 enum auth_kind auth_kind_of(struct bytes message)
 {
     ensure(auth_is_message(message));
-    return message.data[AT_STEP] & STEP_OF_PASSWORD ? AUTH_BY_PASSWORD : AUTH_BY_SECRET;
+    if (message.data[AT_STEP] & STEP_OF_PASSWORD) return AUTH_BY_PASSWORD;
+    return message.data[AT_STEP] & STEP_OF_PRIMARYAUTH ? AUTH_BY_PRIMARYAUTH : AUTH_BY_SECRET;
 }
+
+static const int step_of_kind[] = { [AUTH_BY_SECRET] = 0,
+                                    [AUTH_BY_PASSWORD] = STEP_OF_PASSWORD,
+                                    [AUTH_BY_PRIMARYAUTH] = STEP_OF_PRIMARYAUTH };
 
 static void say(const struct auth *auth, enum step step, const struct node_id *id,
                 const uint8_t *value, struct buffer *out)
 {
-    int added = auth->kind == AUTH_BY_PASSWORD ? STEP_OF_PASSWORD : 0;
-    char message[PROOF_SIZE] = { [AT_STEP] = (char)((int)step + added) };
+    char message[PROOF_SIZE] = { [AT_STEP] = (char)((int)step + step_of_kind[auth->kind]) };
     memcpy(message, header, sizeof(header));
     if (id != NULL) memcpy(message + AT_ID, id->hex, NODE_ID_SIZE);
     if (value != NULL) memcpy(message + AT_VALUE, value, SHA256_SIZE);
@@ -143,7 +148,7 @@ enum auth_result auth_receive(struct auth *auth, struct authenticator *authentic
 {
     ensure(auth_kind_of(message) == auth->kind);
     enum auth_result result = AUTH_CONTINUES;
-    switch (message.data[AT_STEP] & ~STEP_OF_PASSWORD) {
+    switch (message.data[AT_STEP] & ~step_of_kind[auth->kind]) {
     case STEP_ASK: auth->wants_another = auth->is_caller; break;
     case STEP_HELLO: result = on_hello(auth, authenticator, message.data, out); break;
     case STEP_PROOF: result = on_proof(auth, authenticator, message.data, out); break;
@@ -192,4 +197,13 @@ bool auth_take_ticket(struct auth *auth, struct bytes ticket)
     if (behind >= TICKET_WINDOW || auth->tickets_taken >> behind & 1) return false;
     auth->tickets_taken |= UINT64_C(1) << behind;
     return true;
+}
+
+/* A digest is longer than the digits of a ticket, so no signature is a ticket's. */
+void auth_sign(const struct auth *auth, struct bytes text, uint8_t signature[SHA256_SIZE])
+{
+    ensure(auth->is_proved);
+    uint8_t digest[SHA256_SIZE];
+    sha256(text, digest);
+    hmac_sha256(auth->key, bytes_of(digest, sizeof(digest)), signature);
 }

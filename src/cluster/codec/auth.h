@@ -11,7 +11,7 @@
  * and cannot be sent back. The caller proves first, so that whoever merely reaches the port gets
  * nothing to guess secrets against. What follows on the link is not protected; only TLS does that.
  *
- * A link can prove two things by separate rounds: cluster-secret, and requirepass.
+ * A link can prove three things by separate rounds: cluster-secret, requirepass and primaryauth.
  */
 #ifndef EIR_CLUSTER_CODEC_AUTH_H
 #define EIR_CLUSTER_CODEC_AUTH_H
@@ -35,7 +35,7 @@ struct authenticator {
     } nonces;
 };
 
-enum auth_kind { AUTH_BY_SECRET, AUTH_BY_PASSWORD };
+enum auth_kind { AUTH_BY_SECRET, AUTH_BY_PASSWORD, AUTH_BY_PRIMARYAUTH };
 enum auth_phase { AUTH_IDLE, AUTH_AWAITS_HELLO, AUTH_AWAITS_PROOF };
 
 struct auth_side {
@@ -61,7 +61,7 @@ struct auth {
 void auth_begin(struct auth *auth, struct authenticator *authenticator, struct buffer *out);
 /* Whether this complete bus message belongs to auth_receive. */
 bool auth_is_message(struct bytes message);
-/* Whether such a message is about the secret or the password. */
+/* Whether such a message is about the secret or one of the passwords. */
 enum auth_kind auth_kind_of(struct bytes message);
 enum auth_result { AUTH_CONTINUES, AUTH_ACCEPTED, AUTH_WRONG, AUTH_REFUSED };
 enum auth_result auth_receive(struct auth *auth, struct authenticator *authenticator,
@@ -71,5 +71,8 @@ enum auth_result auth_receive(struct auth *auth, struct authenticator *authentic
  * text and valid once. Connections race, so the last 64 tickets may arrive in any order. */
 void auth_make_ticket(struct auth *auth, char ticket[AUTH_TICKET_SIZE]);
 bool auth_take_ticket(struct auth *auth, struct bytes ticket);
+
+/* Both ends of an authenticated link get the same signature for a text, and nobody else does. */
+void auth_sign(const struct auth *auth, struct bytes text, uint8_t signature[SHA256_SIZE]);
 
 #endif

@@ -61,7 +61,7 @@ static bool log_in_member(struct engine *engine, struct session *session, struct
 {
     /* The rest of the transaction would run without a user to check permissions against. */
     if (session->flags & SESSION_EXECUTING) return false;
-    if (engine->is_member == NULL) return false;
+    if (engine->is_member == NULL || session->is_relayed) return false;
     enum member_proof proof = engine->is_member(engine->host, ticket);
     if (proof == MEMBER_NOT) return false;
     session->user = NULL;

@@ -33,8 +33,11 @@ static struct link_secret *secret_of(struct node *node, struct link *link)
     if (link->secret != NULL) return link->secret;
     link->secret = memory_alloc_zero(sizeof(*link->secret));
     link->secret->proof.is_caller = (link->bus_link & 1) != 0;
-    link->secret->password.is_caller = link->secret->proof.is_caller;
-    link->secret->password.kind = AUTH_BY_PASSWORD;
+    bool is_caller = link->secret->proof.is_caller;
+    link->secret->password.proof =
+        (struct auth){ .kind = AUTH_BY_PASSWORD, .is_caller = is_caller };
+    link->secret->primaryauth.proof =
+        (struct auth){ .kind = AUTH_BY_PRIMARYAUTH, .is_caller = is_caller };
     return link->secret;
 }
 
@@ -91,25 +94,31 @@ bool secret_check_link(struct node *node, struct link *link)
     return handle_failed_round(node, link, "it does not answer the challenge");
 }
 
-/* Authentication with an earlier password does not count for the current one. */
-static struct authenticator *password_for(struct node *node, struct link_secret *secret)
+static struct password_round *round_of(struct link_secret *secret, enum auth_kind kind)
 {
-    struct authenticator *authenticator = secret_password(node);
-    if (!digest_equal(secret->password_used, authenticator->secrets[0], SHA256_SIZE))
-        secret->password.is_proved = false;
-    memcpy(secret->password_used, authenticator->secrets[0], SHA256_SIZE);
+    ensure(kind != AUTH_BY_SECRET);
+    return kind == AUTH_BY_PASSWORD ? &secret->password : &secret->primaryauth;
+}
+
+/* Authentication with an earlier password does not count for the current one. */
+static struct authenticator *password_for(struct node *node, struct password_round *round)
+{
+    struct authenticator *authenticator = secret_password(node, round->proof.kind);
+    if (!digest_equal(round->used, authenticator->secrets[0], SHA256_SIZE))
+        round->proof.is_proved = false;
+    memcpy(round->used, authenticator->secrets[0], SHA256_SIZE);
     return authenticator;
 }
 
 /* A failed round leaves the link open: requirepass controls logins, not access to the bus. */
 static bool receive_for_password(struct node *node, struct link *link, struct bytes message)
 {
-    struct link_secret *secret = link->secret;
+    struct password_round *round = round_of(link->secret, auth_kind_of(message));
     /* This node proves the password when it needs a ticket, never because a peer asks. */
-    if (secret->password.is_caller && secret->password.phase == AUTH_IDLE) return true;
+    if (round->proof.is_caller && round->proof.phase == AUTH_IDLE) return true;
     if (secret_blocks(node, link)) return false;
     struct buffer out = { 0 };
-    (void)auth_receive(&secret->password, password_for(node, secret), message, &out);
+    (void)auth_receive(&round->proof, password_for(node, round), message, &out);
     send_buffer(node, link, &out);
     return true;
 }
@@ -125,7 +134,7 @@ bool secret_receive(struct node *node, struct link *link, struct bytes message)
         buffer_append(&secret->early, message);
         return secret_check_link(node, link);
     }
-    if (auth_kind_of(message) == AUTH_BY_PASSWORD) return receive_for_password(node, link, message);
+    if (auth_kind_of(message) != AUTH_BY_SECRET) return receive_for_password(node, link, message);
     link->speaks_eir = true;
     if (secret->version == 0) secret->version = node->secret->version; /* the peer began */
     struct buffer out = { 0 };
@@ -173,35 +182,36 @@ struct auth *secret_proved(struct node *node, struct link *link, enum auth_kind 
     struct link_secret *secret = link->secret;
     if (kind == AUTH_BY_SECRET)
         return node->secret->authenticator.count > 0 && is_proved(link) ? &secret->proof : NULL;
-    if (secret == NULL || !secret->password.is_proved) return NULL;
-    const struct authenticator *authenticator = secret_password(node);
-    bool is_current = digest_equal(secret->password_used, authenticator->secrets[0], SHA256_SIZE);
-    return is_current ? &secret->password : NULL;
+    if (secret == NULL || !round_of(secret, kind)->proof.is_proved) return NULL;
+    struct password_round *round = round_of(secret, kind);
+    const struct authenticator *authenticator = secret_password(node, kind);
+    bool is_current = digest_equal(round->used, authenticator->secrets[0], SHA256_SIZE);
+    return is_current ? &round->proof : NULL;
 }
 
 bool secret_is_proving(const struct node *node, const struct link *link)
 {
     const struct link_secret *secret = link->secret;
-    if (secret != NULL && secret->password.phase != AUTH_IDLE) return true;
+    if (secret != NULL && secret->password.proof.phase != AUTH_IDLE) return true;
     if (node->secret->authenticator.count == 0 || !link->takes_logins) return false;
     return secret == NULL || secret->version != node->secret->version || secret->due_ms != 0;
 }
 
-void secret_prove_password(struct node *node, struct link *link)
+void secret_prove_password(struct node *node, struct link *link, enum auth_kind kind)
 {
     ensure(link->takes_logins);
-    struct link_secret *secret = secret_of(node, link);
-    ensure(secret->password.is_caller);
+    struct password_round *round = round_of(secret_of(node, link), kind);
+    ensure(round->proof.is_caller);
     struct buffer out = { 0 };
-    auth_begin(&secret->password, password_for(node, secret), &out);
+    auth_begin(&round->proof, password_for(node, round), &out);
     send_buffer(node, link, &out);
 }
 
 void secret_offer_password(struct node *node, struct link *link)
 {
     if (node->config->requirepass.size == 0 || !link->takes_logins) return;
-    if (link->secret == NULL || link->secret->password.phase == AUTH_IDLE)
-        secret_prove_password(node, link);
+    if (link->secret == NULL || link->secret->password.proof.phase == AUTH_IDLE)
+        secret_prove_password(node, link, AUTH_BY_PASSWORD);
 }
 
 /* This is asked for every message, so a password that has changed since the round still counts. */
@@ -209,5 +219,6 @@ bool secret_admits(struct node *node, struct link *link)
 {
     if (link->names.is_tls) return true; /* the bus always demands a certificate */
     if (link->secret == NULL) return false;
-    return link->secret->password.is_proved || secret_proved(node, link, AUTH_BY_SECRET) != NULL;
+    return link->secret->password.proof.is_proved ||
+           secret_proved(node, link, AUTH_BY_SECRET) != NULL;
 }

@@ -17,6 +17,8 @@
  * ticket. A link that takes longer than this counts as down, and the login is tried without a
  * ticket. */
 #define LINK_TIMEOUT_MS 2000
+/* Between two rounds for a password that the peer does not share. */
+#define ROUND_PERIOD_MS 250
 
 /* This node's outbound link to the peer, once the peer has announced its capabilities. */
 static struct link *link_to(const struct node *node, const struct node_id *peer)
@@ -50,7 +52,7 @@ static bool try_link(struct node *node, struct login *login, struct link *link,
     if (make_ticket(login, secret_proved(node, link, AUTH_BY_PASSWORD), peer)) return true;
     if (login->has_asked) return true; /* the peer has a different password */
     login->has_asked = true;
-    secret_prove_password(node, link);
+    secret_prove_password(node, link, AUTH_BY_PASSWORD);
     return false;
 }
 
@@ -89,12 +91,74 @@ static bool has_issued(struct node *node, enum auth_kind kind, struct bytes tick
     return false;
 }
 
+/* False also if an ACL rule has taken requirepass from the default user. */
+static bool admits_requirepass(const struct node *node)
+{
+    struct bytes password = config_secret_bytes(&node->config->requirepass);
+    return acl_user_admits(engine_acl(node->engine)->default_user, password);
+}
+
 enum member_proof login_take_ticket(void *host, struct bytes ticket)
 {
     struct node *node = host;
     if (has_issued(node, AUTH_BY_SECRET, ticket)) return MEMBER_BY_SECRET;
     /* A ticket grants no access that AUTH with the password itself would not grant. */
-    struct bytes password = config_secret_bytes(&node->config->requirepass);
-    if (!acl_user_admits(engine_acl(node->engine)->default_user, password)) return MEMBER_NOT;
+    if (!admits_requirepass(node)) return MEMBER_NOT;
     return has_issued(node, AUTH_BY_PASSWORD, ticket) ? MEMBER_BY_PASSWORD : MEMBER_NOT;
+}
+
+/* ---- the relay ----------------------------------------------------------------------------- */
+
+static bool has_requirepass(const struct node *node)
+{
+    return node->config->requirepass.size > 0 && admits_requirepass(node);
+}
+
+const struct auth *login_find_key(struct node *node, const struct node_id *peer, time_ms *asked_ms)
+{
+    struct link *link = link_to(node, peer);
+    if (link == NULL || !link->takes_logins) return NULL;
+    enum auth_kind kind = has_requirepass(node) ? AUTH_BY_PASSWORD : AUTH_BY_PRIMARYAUTH;
+    const struct auth *proof = secret_proved(node, link, AUTH_BY_SECRET);
+    if (proof == NULL) proof = secret_proved(node, link, kind);
+    if (proof != NULL) return node_id_equal(&proof->peer, peer) ? proof : NULL;
+    if (secret_is_proving(node, link) || secret_blocks(node, link)) return NULL;
+    if (*asked_ms != 0 && node->clock.now_ms - *asked_ms < ROUND_PERIOD_MS) return NULL;
+    *asked_ms = node->clock.now_ms;
+    secret_prove_password(node, link, kind);
+    return NULL;
+}
+
+static bool is_of_member(const struct node *node, const struct link *link, const struct auth *proof)
+{
+    struct node_id id;
+    if (proof->is_caller || !cluster_link_peer(node->cluster, link->bus_link, &id)) return false;
+    size_t index = (size_t)cluster_peer_find(node->cluster, &id);
+    return node_id_equal(&id, &proof->peer) &&
+           !(cluster_peer_flags(node->cluster, index) & NODE_HANDSHAKE);
+}
+
+static enum login_proof judge_link(struct node *node, const struct link *link, enum auth_kind kind)
+{
+    if (kind == AUTH_BY_SECRET) return LOGIN_PROVED;
+    if (kind == AUTH_BY_PASSWORD) return has_requirepass(node) ? LOGIN_PROVED : LOGIN_UNPROVED;
+    if (node->config->primaryauth.size > 0) return LOGIN_PROVED;
+    /* A certificate does not stand in for these two: clients may have one of the same CA. */
+    if (has_requirepass(node) || node->secret->authenticator.count > 0) return LOGIN_UNPROVED;
+    return link->names.is_tls ? LOGIN_PROVED : LOGIN_ON_OPEN_BUS;
+}
+
+enum login_proof login_check_signature(struct node *node, enum auth_kind kind, struct bytes text,
+                                       const uint8_t signature[SHA256_SIZE])
+{
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        const struct auth *proof =
+            node_link_is_open_bus(link) ? secret_proved(node, link, kind) : NULL;
+        if (proof == NULL || !is_of_member(node, link, proof)) continue;
+        uint8_t right[SHA256_SIZE];
+        auth_sign(proof, text, right);
+        if (digest_equal(right, signature, sizeof(right))) return judge_link(node, link, kind);
+    }
+    return LOGIN_UNPROVED;
 }

@@ -1,4 +1,4 @@
-/* Logins at other nodes, for replication and for slot migration. */
+/* Logins at other nodes, for replication, slot migration and the relay. */
 #ifndef EIR_NODE_AUTH_LOGIN_H
 #define EIR_NODE_AUTH_LOGIN_H
 
@@ -32,5 +32,21 @@ struct credentials login_credentials(const struct node *node, const struct login
 
 /* On the receiving node: which secret a ticket proves. `host` is the node. */
 enum member_proof login_take_ticket(void *host, struct bytes ticket);
+
+/* The relay signs what it says of a client with the key of its bus link to the primary (auth_sign).
+ * Tickets would not do: a pool opens hundreds of connections at once, in any order. */
+
+/* That link's authentication: by the secret, else by requirepass, else by primaryauth. NULL while
+ * there is none; a round is started then, and `asked_ms` (0 at first) spaces the rounds. */
+const struct auth *login_find_key(struct node *node, const struct node_id *peer, time_ms *asked_ms);
+
+enum login_proof {
+    LOGIN_UNPROVED,
+    LOGIN_ON_OPEN_BUS, /* a member has signed, but anybody who reaches the bus can become one */
+    LOGIN_PROVED,      /* a member that has proved the secret, a password or a certificate */
+};
+/* On the receiving node: who has signed the text. */
+enum login_proof login_check_signature(struct node *node, enum auth_kind kind, struct bytes text,
+                                       const uint8_t signature[SHA256_SIZE]);
 
 #endif

@@ -76,10 +76,15 @@ const char *secret_configure(struct node *node)
     return NULL;
 }
 
-struct authenticator *secret_password(struct node *node)
+struct authenticator *secret_password(struct node *node, enum auth_kind kind)
 {
-    struct authenticator *authenticator = &node->secret->password;
-    struct bytes password = config_secret_bytes(&node->config->requirepass);
+    ensure(kind != AUTH_BY_SECRET);
+    const struct config *config = node->config;
+    bool is_requirepass = kind == AUTH_BY_PASSWORD;
+    struct authenticator *authenticator =
+        is_requirepass ? &node->secret->password : &node->secret->primaryauth;
+    struct bytes password =
+        config_secret_bytes(is_requirepass ? &config->requirepass : &config->primaryauth);
     /* Any peer can ask for a nonce, which is an HMAC of this seed under the password. A predictable
      * seed, such as the node's own, would let the peer guess the password offline. */
     if (authenticator->nonces.seed == 0)
@@ -87,11 +92,11 @@ struct authenticator *secret_password(struct node *node)
             node->options.entropy != NULL ? node->options.entropy() : node->options.seed;
     /* The prefix makes this differ from the password's plain digest, which ACL LIST shows. */
     struct buffer text = { 0 };
-    buffer_append_text(&text, "requirepass ");
+    buffer_append_text(&text, is_requirepass ? "requirepass " : "primaryauth ");
     buffer_append(&text, password);
     sha256(buffer_bytes(&text), authenticator->secrets[0]);
     buffer_fini(&text);
-    authenticator->count = password.size > 0;
+    authenticator->count = is_requirepass ? password.size > 0 : config_hides_cluster(config);
     authenticator->id = *cluster_peer_id(node->cluster, 0);
     return authenticator;
 }

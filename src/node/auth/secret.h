@@ -14,13 +14,20 @@
 
 struct secret {
     struct authenticator authenticator;
-    struct authenticator password; /* requirepass, as secret_password last saw it */
-    uint64_t version;              /* counts changes of the values */
-    bool is_reading;               /* a job is reading the file */
-    time_ms read_ms;               /* earliest time of the next read */
-    const char *trouble;           /* last logged error of the file; static */
-    uint64_t file_name;            /* checksum of the name of the values' file */
+    struct authenticator password;    /* requirepass, as secret_password last saw it */
+    struct authenticator primaryauth; /* likewise */
+    uint64_t version;                 /* counts changes of the values */
+    bool is_reading;                  /* a job is reading the file */
+    time_ms read_ms;                  /* earliest time of the next read */
+    const char *trouble;              /* last logged error of the file; static */
+    uint64_t file_name;               /* checksum of the name of the values' file */
     time_ms warned_ms;
+};
+
+/* The rounds for requirepass, or those for primaryauth. */
+struct password_round {
+    struct auth proof;
+    uint8_t used[SHA256_SIZE]; /* the password's digest in the last one */
 };
 
 /* The authentication state of a bus link, allocated when it is first needed. */
@@ -30,8 +37,7 @@ struct link_secret {
     time_ms due_ms;      /* a round must succeed by then; 0: none is awaited */
     struct buffer early; /* received messages that wait for authentication */
     struct buffer late;  /* messages to send that wait for it */
-    struct auth password;
-    uint8_t password_used[SHA256_SIZE]; /* by the last round for requirepass */
+    struct password_round password, primaryauth;
 };
 
 /* ---- secret.c ---- */
@@ -41,8 +47,10 @@ struct link_secret {
 const char *secret_configure(struct node *node);
 /* Reads cluster-secret-file again when that is due. */
 void secret_watch(struct node *node);
-/* The authenticator for the current requirepass; it holds no value if there is none. */
-struct authenticator *secret_password(struct node *node);
+/* The authenticator for the current requirepass or primaryauth. The first holds no value if there
+ * is none. The second holds even an empty one, but only in standalone client mode: the relay needs
+ * a key for the link also where members have no password. */
+struct authenticator *secret_password(struct node *node, enum auth_kind kind);
 
 /* ---- link_auth.c ---- */
 
@@ -66,12 +74,12 @@ size_t secret_count_unproved(const struct node *node);
 
 /* The link's authentication of this kind if it is valid for the current values, else NULL. */
 struct auth *secret_proved(struct node *node, struct link *link, enum auth_kind kind);
-/* Whether a round of either kind is running or due on an outbound link. Release 0.1 never answers
- * one, so only peers with EIR_CAN_LOGIN count. */
+/* Whether a round for the secret or requirepass is running or due on an outbound link. Release 0.1
+ * never answers one, so only peers with EIR_CAN_LOGIN count. */
 bool secret_is_proving(const struct node *node, const struct link *link);
-/* Starts a round for requirepass on an outbound link, whose peer must have EIR_CAN_LOGIN. */
-void secret_prove_password(struct node *node, struct link *link);
-/* The same, if there is a password and no such round is running. */
+/* Starts a round for a password on an outbound link, whose peer must have EIR_CAN_LOGIN. */
+void secret_prove_password(struct node *node, struct link *link, enum auth_kind kind);
+/* The same for requirepass, if there is one and no such round is running. */
 void secret_offer_password(struct node *node, struct link *link);
 /* Whether the other end has proved the secret, the password or a certificate. */
 bool secret_admits(struct node *node, struct link *link);

@@ -27,7 +27,7 @@ static void refuse_client(struct node *node, struct link *link, const char *text
     node->traffic.connections_rejected++;
 }
 
-static bool is_loopback(const char *ip)
+bool clients_is_loopback(const char *ip)
 {
     return strncmp(ip, "127.", 4) == 0 || strcmp(ip, "::1") == 0;
 }
@@ -69,7 +69,13 @@ static bool drop_oldest_ended(struct node *node)
     return true;
 }
 
-static void clients_accept(struct node *node, struct link *link)
+bool clients_exceed_limit(const struct node *node, unsigned more)
+{
+    int64_t links = (int64_t)node->links.bus_count + node->links.relay_count;
+    return node->clients.count + links + more > node->config->maxclients;
+}
+
+static void create_session(struct node *node, struct link *link)
 {
     char address[LINK_ADDRESS_SIZE];
     char local[LINK_ADDRESS_SIZE];
@@ -97,8 +103,12 @@ static void clients_accept(struct node *node, struct link *link)
     node->traffic.connections_received++;
     node->clients.count++;
     list_link_init(&link->ended_link);
-    if ((int64_t)node->clients.count + node->links.bus_count > node->config->maxclients &&
-        !drop_oldest_ended(node)) {
+}
+
+static void admit(struct node *node, struct link *link)
+{
+    const struct endpoint_names *names = &link->names;
+    if (clients_exceed_limit(node, 0) && !drop_oldest_ended(node)) {
         refuse_client(node, link,
                       config_has_slots(node->config)
                           ? "-ERR max number of clients + cluster connections reached\r\n"
@@ -107,15 +117,70 @@ static void clients_accept(struct node *node, struct link *link)
     }
     bool is_protected =
         node->config->protected_mode && engine_acl(node->engine)->default_user->takes_any_password;
-    if (!is_protected || names->is_unix || is_loopback(names->remote_ip)) return;
-    if (member_speaks_from(node, names->remote_ip))
+    bool is_local = names->is_unix || clients_is_loopback(names->remote_ip);
+    if (!is_protected || (is_local && !link->session->has_remote_hop)) return;
+    if (!link->wants_primary && member_speaks_from(node, names->remote_ip))
         link->session->flags |= SESSION_REPLICATES;
     else
         refuse_client(node, link, "-" SESSION_DENIED "\r\n");
 }
 
+static void clients_accept(struct node *node, struct link *link)
+{
+    create_session(node, link);
+    admit(node, link);
+}
+
+void clients_adopt(struct node *node, struct link *link, const struct primary_client *client)
+{
+    ensure(link->kind == CONNECTION_RELAYED && link->output.size == 0);
+    node_link_change_kind(node, link, CONNECTION_CLIENT);
+    output_fini(&link->output);
+    link->wants_primary = link->has_spoken = true;
+    create_session(node, link);
+    struct session *session = link->session;
+    session->is_relayed = client->is_relayed;
+    session->has_remote_hop = client->has_remote_hop;
+    output_append(&session->output, client->greeting);
+    if (client->greeting.size > 0) session_has_output(node->engine, session);
+    admit(node, link);
+    if (session->close == SESSION_STAYS) acl_store_on_certificate(node, session, client->users);
+}
+
+/* Takes the connection apart; the shell has closed it, or is told to. */
+static void client_forget(struct node *node, struct link *link)
+{
+    if (link->follower != NULL) feed_closed(node, link);
+    client_memory_forget(node, link);
+    if (list_link_is_in(&link->ended_link)) list_remove(&link->ended_link);
+    struct session *session = link->session;
+    link->session = NULL; /* first: a crash report walks the links */
+    session_destroy(node->engine, session);
+    node->clients.count--;
+}
+
+/* False: the connection is no client's. Its session has run nothing, and is destroyed, so the
+ * relayed client inherits nothing from it. */
+static bool take_first_bytes(struct node *node, struct link *link, struct bytes bytes)
+{
+    link->has_spoken = true;
+    if (!config_hides_cluster(node->config) || link->session->close != SESSION_STAYS) return true;
+    if (!bytes_starts_with(bytes, bytes_of(&(char){ CLIENTS_RELAY_BYTE }, 1))) {
+        acl_store_on_certificate(node, link->session, buffer_bytes(&link->input));
+        buffer_fini(&link->input);
+        return true;
+    }
+    client_forget(node, link);
+    if (node->traffic.connections_received > 0) node->traffic.connections_received--;
+    buffer_fini(&link->input);
+    node_link_change_kind(node, link, CONNECTION_RELAYED);
+    node->services.connections[CONNECTION_RELAYED]->received(node, link, bytes);
+    return false;
+}
+
 static void clients_received(struct node *node, struct link *link, struct bytes bytes)
 {
+    if (!link->has_spoken && !take_first_bytes(node, link, bytes)) return;
     if (link->session->flags & SESSION_IMPORTS) {
         slot_import_received(node, link, bytes);
         return;
@@ -135,18 +200,6 @@ static void clients_received(struct node *node, struct link *link, struct bytes 
         (struct engine_input){ .session = link->session, .bytes = bytes };
     node->traffic.net_in += bytes.size;
     node->traffic.reads++;
-}
-
-/* Takes the connection apart; the shell has closed it, or is told to. */
-static void client_forget(struct node *node, struct link *link)
-{
-    if (link->follower != NULL) feed_closed(node, link);
-    client_memory_forget(node, link);
-    if (list_link_is_in(&link->ended_link)) list_remove(&link->ended_link);
-    struct session *session = link->session;
-    link->session = NULL; /* first: a crash report walks the links */
-    session_destroy(node->engine, session);
-    node->clients.count--;
 }
 
 /* False: none of its requests is left to be executed. */
@@ -285,9 +338,14 @@ static void clients_create(struct node *node)
     maxmemory_warn(node, node->options.is_contained);
 }
 
+/* Where the certificate may be a relay's, the login waits for the first bytes: that of a member
+ * names no user, and each relayed connection would add an entry to ACL LOG. */
 static void clients_secured(struct node *node, struct link *link, struct bytes names)
 {
-    acl_store_on_certificate(node, link->session, names);
+    if (config_hides_cluster(node->config))
+        buffer_append(&link->input, names);
+    else
+        acl_store_on_certificate(node, link->session, names);
 }
 
 static const struct connection_handler client_connections = {

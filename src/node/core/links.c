@@ -52,7 +52,16 @@ struct link *node_link_create(struct node *node, enum connection_kind kind)
     link->number = (uint64_t)uses << CONNECTION_PLACE_BITS | place;
     output_init(&link->output);
     if (kind == CONNECTION_BUS) node->links.bus_count++;
+    node->links.relay_count += connection_kind_is_relay(kind);
     return link;
+}
+
+void node_link_change_kind(struct node *node, struct link *link, enum connection_kind kind)
+{
+    ensure(link->session == NULL && link->relayed == NULL);
+    node->links.relay_count -= connection_kind_is_relay(link->kind);
+    node->links.relay_count += connection_kind_is_relay(kind);
+    link->kind = kind;
 }
 
 struct link *node_link_find(const struct node *node, connection_number number)
@@ -70,6 +79,7 @@ void node_link_release(struct node *node, struct link *link)
     const struct connection_handler *handler = node->services.connections[link->kind];
     if (handler->released != NULL) handler->released(node, link);
     if (link->kind == CONNECTION_BUS && !link->is_for_heartbeats) node->links.bus_count--;
+    node->links.relay_count -= connection_kind_is_relay(link->kind);
     output_fini(&link->output);
     buffer_fini(&link->input);
     link->number = 0;

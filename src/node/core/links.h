@@ -50,12 +50,12 @@ struct link {
     uint64_t moved_bytes; /* its count of transferred bytes at the last check */
     time_ms stalled_since_ms;
 
-    struct output output;       /* BUS, PRIMARY */
-    struct buffer input;        /* BUS: an unfinished message */
+    struct output output;       /* of every kind that has no session */
+    struct buffer input;        /* BUS: an unfinished message. CLIENT: see clients_secured */
     bool is_for_heartbeats;     /* BUS: the peer serves it on its heartbeat responder thread */
     link_number bus_link;       /* BUS: the cluster core's number */
     bool speaks_eir;            /* BUS: a message has shown that the peer runs Eir */
-    bool has_spoken;            /* BUS: the peer has announced its capabilities */
+    bool has_spoken;            /* BUS: it has announced its capabilities. CLIENT: bytes came */
     bool takes_logins;          /* BUS: those include EIR_CAN_LOGIN */
     struct link_secret *secret; /* BUS: owned; NULL until authentication needs it */
     uint64_t repl_link;         /* PRIMARY: the replica core's number */
@@ -68,6 +68,7 @@ struct links {
     uint32_t count;
     uint32_t first_free;
     uint32_t bus_count;       /* of bus links, inbound and outbound */
+    uint32_t relay_count;     /* of kind RELAYED or RELAY */
     struct number_list sends; /* connections with something to send this turn */
 };
 
@@ -87,7 +88,12 @@ struct traffic {
     uint64_t connections_rejected;
     uint64_t clients_over_output;   /* closed for client-output-buffer-limit */
     uint64_t bus_links_over_output; /* closed for cluster-link-sendbuf-limit */
-    uint64_t clients_stalled;       /* closed, see clients/stalled.c */
+    uint64_t relay_connections;     /* that the primary has taken from this node */
+    uint64_t relay_failures;        /* clients of primary-port that got an error instead */
+    uint64_t relay_refusals;        /* of other nodes' relays, by this one */
+    uint64_t relay_to_primary;      /* bytes */
+    uint64_t relay_to_clients;
+    uint64_t clients_stalled; /* closed, see clients/stalled.c */
 };
 
 static inline bool node_link_is_open_bus(const struct link *link)
@@ -96,10 +102,17 @@ static inline bool node_link_is_open_bus(const struct link *link)
     return link->is_up || (link->bus_link & 1) == 0; /* accepted links have even numbers */
 }
 
+static inline bool connection_kind_is_relay(enum connection_kind kind)
+{
+    return kind == CONNECTION_RELAYED || kind == CONNECTION_RELAY;
+}
+
 void node_links_init(struct node *node);
 void node_links_fini(struct node *node);
 struct link *node_link_create(struct node *node, enum connection_kind kind);
 struct link *node_link_find(const struct node *node, connection_number number);
+/* Between CLIENT and RELAYED. The other kind's service has its inputs from now on. */
+void node_link_change_kind(struct node *node, struct link *link, enum connection_kind kind);
 /* Frees the place; sessions and followers of it must be gone. */
 void node_link_release(struct node *node, struct link *link);
 /* Issues NODE_CLOSE and releases the link, of any kind. The cores are not told. */

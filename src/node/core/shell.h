@@ -28,7 +28,7 @@ enum connection_kind {
     CONNECTION_PRIMARY,  /* made to our primary's client port */
     CONNECTION_SOURCE,   /* made to the server that the cluster replicates, for a cut-over */
     CONNECTION_TARGET,   /* made to the client port of a server that keys move to */
-    CONNECTION_RELAYED,  /* accepted on primary-port; becomes a CLIENT if this node serves it */
+    CONNECTION_RELAYED,  /* a client for the primary, not served here (yet): node/relay/ */
     CONNECTION_RELAY,    /* made to the primary's client port, for one that is RELAYED */
     CONNECTION_SENTINEL, /* accepted on sentinel-port */
     CONNECTION_KIND_COUNT
@@ -41,7 +41,8 @@ struct endpoint_names {
     uint16_t local_port;
     bool is_unix; /* remote_ip and local_ip hold nothing then */
     bool is_tls;
-    int fd; /* only printed (CLIENT LIST) */
+    bool has_certificate; /* the peer has shown a valid one; known from NODE_SECURED on */
+    int fd;               /* only printed (CLIENT LIST) */
 };
 
 struct node_clock {
@@ -83,6 +84,7 @@ enum node_effect_type {
     NODE_CONNECT,       /* connection, kind, host, port: answer NODE_CONNECTED or NODE_CLOSED */
     NODE_CLOSE,         /* at once; no NODE_CLOSED follows */
     NODE_CLOSE_FLUSHED, /* when its output is sent, or fails to be: NODE_CLOSED follows then */
+    NODE_END_OUTPUT,    /* when its output is sent, the peer is told that no more will come */
     NODE_HOLD,          /* do not read from it until NODE_UNHOLD */
     NODE_UNHOLD,
     NODE_PREFER,  /* read it before other clients: they depend on it */

@@ -145,6 +145,7 @@ static void perform(struct deep *deep, struct deep_node *shell, const struct nod
     }
     case NODE_HOLD: hold_connection(deep, shell, effect->connection, true); break;
     case NODE_UNHOLD: hold_connection(deep, shell, effect->connection, false); break;
+    case NODE_END_OUTPUT: ensure_unreachable(); /* no simulated node has primary-port */
     case NODE_RESPOND: seat_connection(deep, shell, effect); break;
     case NODE_PREFER: break; /* the simulated net knows no load */
     case NODE_RESOLVE: {

@@ -1,0 +1,122 @@
+/* The primary's side of a hop: checks who relays, and takes over what it says of its client.
+ *
+ * Such a connection is served here or refused, and never relayed further, so there are no loops. */
+#include "node/relay/internal.h"
+
+#include "base/log.h"
+#include "engine/acl/acl.h"
+#include "node/auth/login.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+static void refuse(struct node *node, struct relayed *relayed, const char *code, const char *why)
+{
+    node->traffic.relay_refusals++;
+    char address[LINK_ADDRESS_SIZE];
+    node_link_print_remote(relayed->client, address);
+    if (relay_may_warn(node)) log_warning("Refused a client relayed by %s: %s", address, why);
+    relayed_refuse(node, relayed, code, bytes_text(why));
+}
+
+/* No number of a connection recurs in a process, and no key of a bus link outlives one. So an
+ * introduction that was overheard is of no use on another connection. */
+static void print_challenge(const struct link *link, char text[RELAY_CHALLENGE_SIZE + 1])
+{
+    (void)snprintf(text, RELAY_CHALLENGE_SIZE + 1, "%016" PRIx64, link->number);
+}
+
+static void take_hello(struct node *node, struct relayed *relayed)
+{
+    struct link *link = relayed->client;
+    struct bytes input = buffer_bytes(&relayed->early);
+    if (!bytes_starts_with(RELAY_HELLO, input)) {
+        refuse(node, relayed, "ERR ", "Protocol error: invalid greeting of a relay");
+        return;
+    }
+    if (input.size < RELAY_HELLO.size) return;
+    char challenge[RELAY_CHALLENGE_SIZE + 1];
+    print_challenge(link, challenge);
+    output_append(&link->output, BYTES("+"));
+    output_append(&link->output, bytes_text(challenge));
+    output_append(&link->output, BYTES("\r\n"));
+    node_link_wants_send(node, link);
+    buffer_clear(&relayed->early);
+    relayed_move(node, relayed, RELAYED_CHALLENGED);
+}
+
+static bool is_proved(struct node *node, const struct link *link,
+                      const struct introduction *introduction)
+{
+    char challenge[RELAY_CHALLENGE_SIZE + 1];
+    print_challenge(link, challenge);
+    if (memcmp(challenge, introduction->challenge, RELAY_CHALLENGE_SIZE) != 0) return false;
+    enum login_proof proof = login_check_signature(
+        node, introduction->kind, introduction->signed_text, introduction->signature);
+    if (proof != LOGIN_ON_OPEN_BUS) return proof == LOGIN_PROVED;
+    /* The hop's own certificate will do. */
+    if (link->names.has_certificate) return true;
+    /* Without any proof, only where the claim gains nothing that every client does not have. */
+    return acl_user_is_open(engine_acl(node->engine)->default_user) &&
+           !introduction->names.has_certificate;
+}
+
+/* The relaying node's options may be laxer than this one's. */
+static const char *why_not_admitted(const struct config *config, const struct link *link,
+                                    const struct introduction *introduction)
+{
+    if (!introduction->names.is_tls) return config->port == 0 ? "The primary needs TLS" : NULL;
+    if (!link->names.is_tls) return "A client with TLS must be relayed with TLS";
+    bool needs_certificate = config->tls_auth_clients == CONFIG_TLS_AUTH_YES;
+    if (!needs_certificate || introduction->names.has_certificate) return NULL;
+    return "The primary needs a client certificate";
+}
+
+static void take_introduction(struct node *node, struct relayed *relayed)
+{
+    const struct config *config = node->config;
+    struct link *link = relayed->client;
+    struct introduction introduction;
+    enum relay_read result = introduction_read(buffer_bytes(&relayed->early), &introduction);
+    if (result == RELAY_READ_MORE) return;
+    if (result == RELAY_READ_MALFORMED) {
+        refuse(node, relayed, "ERR ", "Protocol error: invalid introduction of a relayed client");
+        return;
+    }
+    if (!is_proved(node, link, &introduction)) {
+        refuse(node, relayed, RELAY_AGAIN,
+               "the relay has not proved that it is a member: give all nodes the same "
+               "cluster-secret, requirepass or primaryauth");
+        return;
+    }
+    const char *why_not = why_not_admitted(config, link, &introduction);
+    if (why_not != NULL) {
+        refuse(node, relayed, "ERR ", why_not);
+        return;
+    }
+    if (config->tls_auth_clients != CONFIG_TLS_AUTH_NO &&
+        config->tls_auth_clients_user != CONFIG_TLS_USER_OFF &&
+        config->tls_auth_clients_user == introduction.user_field)
+        buffer_append(&relayed->users, introduction.users);
+    relayed->has_remote_hop = !link->names.is_unix && !clients_is_loopback(link->names.remote_ip);
+    introduction.names.fd = link->names.fd;
+    link->names = introduction.names;
+    buffer_fini(&relayed->early);
+    relayed->since_ms = node->clock.now_ms;
+    relayed_move(node, relayed, RELAYED_ADMITTED);
+}
+
+void arrival_received(struct node *node, struct link *link, struct bytes bytes)
+{
+    struct relayed *relayed = link->relayed;
+    if (relayed == NULL) relayed = relayed_create(node, link, RELAYED_ARRIVING);
+    if (relayed->state == RELAYED_ADMITTED ||
+        relayed->early.size + bytes.size > RELAY_INTRODUCTION_MAX) {
+        refuse(node, relayed, "ERR ", "Protocol error: unexpected bytes from a relay");
+        return;
+    }
+    buffer_append(&relayed->early, bytes);
+    if (relayed->state == RELAYED_ARRIVING)
+        take_hello(node, relayed);
+    else
+        take_introduction(node, relayed);
+}

@@ -1,0 +1,160 @@
+/* The hop: a relay's connection to the primary's client port, one for each client.
+ *
+ * No byte of the client is sent before the primary has accepted it. Until then a failure costs
+ * nothing, and the client waits for the next attempt. After that nothing is ever sent twice. */
+#include "node/relay/internal.h"
+
+#include "node/auth/login.h"
+#include "node/core/effects.h"
+#include "node/relay/relay.h"
+
+#define RETRY_MS        10
+#define RETRY_DOUBLINGS 5
+
+void hop_try_later(struct node *node, struct relayed *relayed, struct bytes why)
+{
+    bytes_to_text(bytes_of(why.data, MIN(why.size, sizeof(relayed->why) - 1)), relayed->why,
+                  sizeof(relayed->why));
+    relayed_drop_hop(node, relayed);
+    relayed_move(node, relayed, RELAYED_WAITING);
+    relayed->retry_ms = node->clock.now_ms + (RETRY_MS << MIN(relayed->attempts, RETRY_DOUBLINGS));
+    relayed->attempts++;
+}
+
+static void give_up(struct node *node, struct relayed *relayed, const char *code,
+                    struct bytes reason)
+{
+    node->traffic.relay_failures++;
+    relayed_refuse(node, relayed, code, reason);
+}
+
+void hop_open(struct node *node, struct relayed *relayed, const struct cluster_peer_view *primary)
+{
+    const struct config *config = node->config;
+    bool is_tls = relayed->client->names.is_tls || config->tls_replication || config->tls_cluster;
+    uint16_t port = is_tls ? primary->address.port_other : primary->address.port;
+    if (port == 0) {
+        give_up(node, relayed, "ERR ",
+                is_tls ? BYTES("The primary has no tls-port") : BYTES("The primary needs TLS"));
+    } else if (relayed->users.size > RELAY_USERS_MAX) {
+        give_up(node, relayed, "ERR ", BYTES("The certificate's names are too long to be relayed"));
+    } else if (clients_exceed_limit(node, 1)) {
+        node->traffic.connections_rejected++;
+        give_up(node, relayed, "ERR ", BYTES("max number of clients reached"));
+    } else {
+        relayed_move(node, relayed, RELAYED_CONNECTING);
+        relayed->primary = primary->id;
+        relayed->hop = node_link_create(node, CONNECTION_RELAY);
+        relayed->hop->relayed = relayed;
+        struct node_effect *effect = node_add_effect(node, NODE_CONNECT);
+        effect->connection = relayed->hop->number;
+        effect->kind = CONNECTION_RELAY;
+        effect->port = port;
+        effect->is_tls = is_tls;
+        bytes_to_text(bytes_text(primary->address.ip), effect->host, sizeof(effect->host));
+    }
+}
+
+static void hop_connected(struct node *node, struct link *hop)
+{
+    ensure(hop->names.is_tls || !hop->relayed->client->names.is_tls);
+    hop->is_up = true;
+    output_append(&hop->output, RELAY_HELLO);
+    node_link_wants_send(node, hop);
+}
+
+static void introduce(struct node *node, struct relayed *relayed, struct bytes challenge)
+{
+    const struct auth *key = login_find_key(node, &relayed->primary, &node->relay->asked_ms);
+    if (key == NULL) {
+        hop_try_later(node, relayed, BYTES("the cluster bus link to the primary was lost"));
+        return;
+    }
+    const struct link *client = relayed->client;
+    struct introduction introduction = {
+        .names = client->names,
+        .user_field = relayed->user_field,
+        .users = buffer_bytes(&relayed->users),
+    };
+    memcpy(introduction.challenge, challenge.data, RELAY_CHALLENGE_SIZE);
+    struct buffer bytes = { 0 };
+    introduction_write(&introduction, key, &bytes);
+    output_append(&relayed->hop->output, buffer_bytes(&bytes));
+    buffer_fini(&bytes);
+    node_link_wants_send(node, relayed->hop);
+    buffer_clear(&relayed->hop->input);
+    relayed_move(node, relayed, RELAYED_INTRODUCED);
+}
+
+/* `replies` have come behind the primary's answer. */
+static void begin_passing(struct node *node, struct relayed *relayed, struct bytes replies)
+{
+    struct link *hop = relayed->hop;
+    relayed_move(node, relayed, RELAYED_OPEN);
+    node->traffic.relay_connections++;
+    relayed_pass(node, relayed, relayed->client, replies);
+    relayed_pass(node, relayed, hop, buffer_bytes(&relayed->early));
+    buffer_fini(&hop->input);
+    buffer_fini(&relayed->early);
+    buffer_fini(&relayed->users);
+    if (relayed->has_ended) node_add_effect(node, NODE_END_OUTPUT)->connection = hop->number;
+}
+
+static void take_answer(struct node *node, struct relayed *relayed)
+{
+    struct bytes input = buffer_bytes(&relayed->hop->input);
+    struct relay_answer answer;
+    enum relay_read result = relay_answer_read(input, &answer);
+    if (result == RELAY_READ_MORE) return;
+    bool is_read = result == RELAY_READ_DONE;
+    if (is_read && answer.is_error) {
+        if (bytes_starts_with(answer.text, BYTES(RELAY_AGAIN)))
+            hop_try_later(node, relayed, bytes_from(answer.text, strlen(RELAY_AGAIN)));
+        else
+            give_up(node, relayed, "", answer.text);
+    } else if (is_read && relayed->state == RELAYED_CONNECTING &&
+               answer.text.size == RELAY_CHALLENGE_SIZE && answer.size == input.size) {
+        introduce(node, relayed, answer.text);
+    } else if (relayed->state == RELAYED_INTRODUCED && bytes_starts_with(input, RELAY_ACCEPTED)) {
+        begin_passing(node, relayed, bytes_from(input, RELAY_ACCEPTED.size));
+    } else {
+        hop_try_later(node, relayed, BYTES("the primary does not accept relayed clients"));
+    }
+}
+
+static void hop_received(struct node *node, struct link *hop, struct bytes bytes)
+{
+    struct relayed *relayed = hop->relayed;
+    if (relayed->state == RELAYED_OPEN || relayed->state == RELAYED_DRAINING) {
+        relayed->since_ms = node->clock.now_ms;
+        relayed_pass(node, relayed, relayed->client, bytes);
+        return;
+    }
+    ensure(relayed->state == RELAYED_CONNECTING || relayed->state == RELAYED_INTRODUCED);
+    buffer_append(&hop->input, bytes);
+    take_answer(node, relayed);
+}
+
+static void hop_closed(struct node *node, struct link *hop, enum close_cause cause)
+{
+    struct relayed *relayed = hop->relayed;
+    hop->is_gone = true;
+    if (relayed->state != RELAYED_CONNECTING && relayed->state != RELAYED_INTRODUCED)
+        relayed_lose(node, hop);
+    else
+        hop_try_later(node, relayed,
+                      hop->is_up ? BYTES("the primary has closed the relay's connection")
+                                 : BYTES("the relay cannot connect to the primary"));
+}
+
+static const struct connection_handler hop_connections = {
+    .kind = CONNECTION_RELAY,
+    .connected = hop_connected,
+    .received = hop_received,
+    .closed = hop_closed,
+};
+
+const struct service relay_hop_service = {
+    .name = "relay_hop",
+    .connections = &hop_connections,
+};

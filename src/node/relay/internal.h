@@ -1,0 +1,107 @@
+/* What the files of the relay share. Each calls only those below it:
+ *
+ *   relay.c       the service: who waits, who is served here, and what a new primary changes
+ *   arrival.c     on the primary: connections from other nodes' relays
+ *   hop.c         on the other nodes: connections to the primary
+ *   connection.c  one client's state, and the flow of its bytes
+ *   protocol.c    what is said before those bytes (pure) */
+#ifndef EIR_NODE_RELAY_INTERNAL_H
+#define EIR_NODE_RELAY_INTERNAL_H
+
+#include "node/core/shard_primary.h"
+#include "node/core/state.h"
+#include "node/relay/protocol.h"
+
+/* A frozen primary is replaced in a little over two seconds. */
+#define RELAY_WAIT_MS 5000
+
+enum relayed_state {
+    /* From primary-port: */
+    RELAYED_SILENT,     /* whether it speaks TLS, and with which certificate, is not known yet */
+    RELAYED_WAITING,    /* for a primary, or for the next attempt to reach it */
+    RELAYED_CONNECTING, /* the hop awaits its connection, then the challenge */
+    RELAYED_INTRODUCED, /* the hop awaits the primary's answer */
+    RELAYED_OPEN,       /* bytes pass both ways */
+    RELAYED_DRAINING,   /* only replies pass, until the primary closes */
+    /* From another node's relay: */
+    RELAYED_ARRIVING,   /* its hello is awaited */
+    RELAYED_CHALLENGED, /* its introduction is awaited */
+    RELAYED_ADMITTED,   /* it waits until this node serves */
+    /* Either: */
+    RELAYED_SERVED,  /* it is a client of this node now, whose first bytes the engine borrows */
+    RELAYED_CLOSING, /* what is left of its two connections closes when its output is sent */
+    RELAYED_STATE_COUNT
+};
+
+/* One client on its way to the primary. */
+struct relayed {
+    enum relayed_state state;
+    struct list_link in_state;
+    struct list_link in_held;
+    struct link *client;      /* borrowed; NULL: gone */
+    struct link *hop;         /* borrowed; NULL: none */
+    connection_number served; /* SERVED: the client's */
+    struct node_id primary;   /* where the hop leads */
+
+    struct buffer early;             /* what the client has sent before it had a primary */
+    struct buffer users;             /* that its certificate names, a zero behind each */
+    enum config_tls_user user_field; /* from which they are */
+    bool has_ended;                  /* the client sends no more */
+    bool has_remote_hop;             /* ADMITTED */
+
+    time_ms since_ms; /* it has waited; DRAINING and CLOSING: when it last made progress */
+    size_t unsent;    /* CLOSING: its output at that time */
+    time_ms retry_ms;
+    unsigned attempts;
+    char why[128]; /* the last attempt has failed; empty: none has */
+};
+
+struct relay {
+    struct list states[RELAYED_STATE_COUNT];
+    size_t counts[RELAYED_STATE_COUNT];
+    struct list held; /* with a side that is not read, because the other one is slow */
+
+    bool is_due;            /* the primary may have changed */
+    struct node_id primary; /* at the last look */
+    time_ms doubted_ms;     /* since when that one has been in doubt; 0: it is not */
+    time_ms asked_ms;       /* for login_find_key */
+    time_ms warned_ms;
+};
+
+/* ---- connection.c ---- */
+
+struct relayed *relayed_create(struct node *node, struct link *client, enum relayed_state state);
+void relayed_destroy(struct node *node, struct relayed *relayed);
+void relayed_move(struct node *node, struct relayed *relayed, enum relayed_state state);
+/* Queues bytes for one side, and stops reading the other while too many are queued. */
+void relayed_pass(struct node *node, struct relayed *relayed, struct link *to, struct bytes bytes);
+/* Keeps bytes of a client that has no primary yet, under the same bound. */
+void relayed_keep(struct node *node, struct relayed *relayed, struct bytes bytes);
+void relayed_read_again(struct node *node, struct link *link);
+/* Whether a side that is not read could be read again; the second function does that. */
+bool relayed_any_drained(const struct node *node);
+void relayed_resume_drained(struct node *node);
+void relayed_drop_hop(struct node *node, struct relayed *relayed);
+/* Closes both sides, each when its output is sent. It may destroy `relayed`. */
+void relayed_close(struct node *node, struct relayed *relayed);
+/* The same with an error for the client, such as "ERR " and a reason. */
+void relayed_refuse(struct node *node, struct relayed *relayed, const char *code,
+                    struct bytes reason);
+/* One side is gone. The other one gets what is queued for it, and is closed. */
+void relayed_lose(struct node *node, struct link *link);
+/* True at most once in ten seconds: a failure of the relay repeats for each client. */
+bool relay_may_warn(struct node *node);
+
+/* ---- hop.c ---- */
+
+/* Starts an attempt to reach the primary. If that fails, the client is WAITING again. */
+void hop_open(struct node *node, struct relayed *relayed, const struct cluster_peer_view *primary);
+/* Ends an attempt that the primary has not accepted yet. */
+void hop_try_later(struct node *node, struct relayed *relayed, struct bytes why);
+
+/* ---- arrival.c ---- */
+
+/* Bytes from another node's relay. With the first ones, link->relayed is NULL. */
+void arrival_received(struct node *node, struct link *link, struct bytes bytes);
+
+#endif

@@ -1,0 +1,54 @@
+/* What a relay and the primary say on the primary's client port, before the client's own bytes.
+ *
+ *      relay                          primary
+ *        -------- RELAY_HELLO -------->
+ *        <------- +challenge ----------     16 hex digits
+ *        -------- introduction ------->     who the client is; signed, with the challenge
+ *        <------- +OK -----------------     from here on it is the client's connection
+ *
+ * The primary may answer either with an error, and close. Nothing of this is a command, so no
+ * client can say it in the middle of a connection, and no ACL rule or script reaches it. */
+#ifndef EIR_NODE_RELAY_PROTOCOL_H
+#define EIR_NODE_RELAY_PROTOCOL_H
+
+#include "cluster/codec/auth.h"
+#include "node/core/shell.h"
+
+/* It is a line, so that a server without a relay answers it at once, with an error. */
+#define RELAY_HELLO                                                                                \
+    BYTES("\xfe"                                                                                   \
+          "EIR-RELAY-1\r\n")
+#define RELAY_ACCEPTED         BYTES("+OK\r\n")
+#define RELAY_CHALLENGE_SIZE   16
+#define RELAY_USERS_MAX        4096
+#define RELAY_INTRODUCTION_MAX (RELAY_USERS_MAX + 150)
+#define RELAY_ANSWER_MAX       512 /* with its line end; protected mode's error is the longest */
+/* An error that another attempt may not get. */
+#define RELAY_AGAIN "TRYAGAIN "
+
+struct introduction {
+    char challenge[RELAY_CHALLENGE_SIZE];
+    enum auth_kind kind;             /* of the key that signs it */
+    struct endpoint_names names;     /* the client's, at the relay; without `fd` */
+    enum config_tls_user user_field; /* of the certificate, from which `users` are */
+    struct bytes users;              /* a zero behind each; borrowed */
+    /* Set by introduction_read; both borrowed from its input. */
+    struct bytes signed_text;
+    const uint8_t *signature;
+};
+
+enum relay_read { RELAY_READ_MORE, RELAY_READ_DONE, RELAY_READ_MALFORMED };
+
+void introduction_write(const struct introduction *introduction, const struct auth *key,
+                        struct buffer *into);
+/* Bytes behind it are malformed: the relay waits for the answer. */
+enum relay_read introduction_read(struct bytes input, struct introduction *introduction);
+
+struct relay_answer {
+    bool is_error;
+    struct bytes text; /* printable ASCII; borrowed */
+    size_t size;       /* of the whole line */
+};
+enum relay_read relay_answer_read(struct bytes input, struct relay_answer *answer);
+
+#endif

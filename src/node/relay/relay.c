@@ -1,0 +1,361 @@
+/* The relay service: finds a primary for each connection of primary-port, and closes the
+ * connections of a primary that has been replaced.
+ *
+ * The relay does not know where a request ends, and need not. A former primary that runs closes its
+ * connections itself, between two requests and behind their replies. So the relay only stops
+ * passing requests to it, and waits for that. It closes at once if the former primary does not
+ * answer on the bus. */
+#include "node/relay/relay.h"
+
+#include "base/log.h"
+#include "node/auth/login.h"
+#include "node/core/effects.h"
+#include "node/relay/internal.h"
+
+/* Doubts end and retries fall due without an input. */
+#define POLL_MS 10
+/* For a hop to a trusted primary, which may run a long command: as long as the voters give that. */
+#define BUSY_WAIT_MS 30000
+/* A former primary that sends nothing for so long has nothing left to send, or is frozen. */
+#define DRAIN_MS 1000
+/* For the other end to take the last bytes. */
+#define CLOSING_MS 30000
+
+#define EACH_IN(state) LIST_EACH(&node->relay->states[state], struct relayed, relayed, in_state)
+
+/* ---- connections of primary-port ----------------------------------------------------------- */
+
+static void begin_waiting(struct node *node, struct relayed *relayed)
+{
+    relayed->since_ms = node->clock.now_ms;
+    relayed_move(node, relayed, RELAYED_WAITING);
+}
+
+static void relay_accepted(struct node *node, struct link *link)
+{
+    struct relayed *relayed = relayed_create(node, link, RELAYED_SILENT);
+    if (clients_exceed_limit(node, 0)) {
+        node->traffic.connections_rejected++;
+        node->traffic.relay_failures++;
+        relayed_refuse(node, relayed, "ERR ", BYTES("max number of clients reached"));
+    } else if (node->config->tls_port == 0) {
+        begin_waiting(node, relayed);
+    }
+}
+
+static void relay_secured(struct node *node, struct link *link, struct bytes names)
+{
+    struct relayed *relayed = link->relayed;
+    if (relayed->state != RELAYED_SILENT) return;
+    relayed->user_field = node->config->tls_auth_clients_user;
+    buffer_append(&relayed->users, names);
+    begin_waiting(node, relayed);
+}
+
+static void relay_received(struct node *node, struct link *link, struct bytes bytes)
+{
+    struct relayed *relayed = link->relayed;
+    if (relayed == NULL || relayed->state >= RELAYED_ARRIVING) {
+        arrival_received(node, link, bytes);
+    } else if (relayed->state == RELAYED_OPEN) {
+        relayed_pass(node, relayed, relayed->hop, bytes);
+    } else if (relayed->state != RELAYED_DRAINING) {
+        if (relayed->state == RELAYED_SILENT) begin_waiting(node, relayed);
+        relayed_keep(node, relayed, bytes);
+    }
+}
+
+/* `echo SET a 1 | nc ...` closes its side at once, and waits for the reply. */
+static void relay_ended(struct node *node, struct link *link)
+{
+    struct relayed *relayed = link->relayed;
+    if (relayed->has_ended) return;
+    relayed->has_ended = true;
+    if (relayed->state == RELAYED_OPEN)
+        node_add_effect(node, NODE_END_OUTPUT)->connection = relayed->hop->number;
+    else if (relayed->state == RELAYED_DRAINING || relayed->state == RELAYED_CLOSING)
+        return;
+    else if (relayed->state >= RELAYED_ARRIVING || relayed->early.size == 0)
+        relayed_close(node, relayed);
+}
+
+static void relay_closed(struct node *node, struct link *link, enum close_cause cause)
+{
+    relayed_lose(node, link);
+}
+
+/* ---- finding the primary ------------------------------------------------------------------- */
+
+static void serve_here(struct node *node, struct relayed *relayed)
+{
+    struct link *link = relayed->client;
+    bool is_relayed = relayed->state == RELAYED_ADMITTED;
+    relayed_move(node, relayed, RELAYED_SERVED);
+    relayed_read_again(node, link);
+    list_remove(&relayed->in_held);
+    relayed->served = link->number;
+    relayed->client = NULL;
+    link->relayed = NULL;
+    struct primary_client client = { .greeting = is_relayed ? RELAY_ACCEPTED : BYTES_EMPTY,
+                                     .users = buffer_bytes(&relayed->users),
+                                     .is_relayed = is_relayed,
+                                     .has_remote_hop = relayed->has_remote_hop };
+    clients_adopt(node, link, &client);
+    if (relayed->early.size > 0)
+        node->services.connections[link->kind]->received(node, link, buffer_bytes(&relayed->early));
+}
+
+/* The engine has taken their first bytes. */
+static void forget_served(struct node *node)
+{
+    EACH_IN(RELAYED_SERVED)
+    {
+        struct link *link = node_link_find(node, relayed->served);
+        if (link != NULL && relayed->has_ended)
+            node->services.connections[link->kind]->ended(node, link);
+        relayed_destroy(node, relayed);
+    }
+}
+
+static void give_up(struct node *node, struct relayed *relayed, const char *why)
+{
+    if (relayed->state != RELAYED_ADMITTED) node->traffic.relay_failures++;
+    if (relay_may_warn(node))
+        log_warning("A client of primary-port has waited for the primary in vain: %s", why);
+    relayed_refuse(node, relayed, "MASTERDOWN No primary is available: ", bytes_text(why));
+}
+
+static bool has_waited(const struct node *node, const struct relayed *relayed, time_ms duration_ms)
+{
+    return node->clock.now_ms - relayed->since_ms >= duration_ms;
+}
+
+static void place_waiting(struct node *node, const struct shard_primary *primary)
+{
+    if (node->relay->counts[RELAYED_WAITING] == 0) return;
+    const char *why_not = primary->doubt;
+    if (why_not == NULL && !primary->is_myself) {
+        if (node->is_stopping)
+            why_not = "this node is stopping";
+        else if (login_find_key(node, &primary->peer.id, &node->relay->asked_ms) == NULL)
+            why_not = "this node and the primary have not proved the same cluster-secret, "
+                      "requirepass or primaryauth";
+    }
+    EACH_IN(RELAYED_WAITING)
+    {
+        bool is_first = !node_id_equal(&relayed->primary, &primary->peer.id);
+        if (why_not == NULL && primary->is_myself)
+            serve_here(node, relayed);
+        else if (why_not == NULL && is_first)
+            hop_open(node, relayed, &primary->peer);
+        else if (has_waited(node, relayed, RELAY_WAIT_MS))
+            give_up(node, relayed, why_not != NULL ? why_not : relayed->why);
+        else if (why_not == NULL && node->clock.now_ms >= relayed->retry_ms)
+            hop_open(node, relayed, &primary->peer);
+    }
+}
+
+/* A relay may know of a promotion before the new primary serves. */
+static void place_admitted(struct node *node, const struct shard_primary *primary)
+{
+    const char *why_not = primary->is_myself ? primary->doubt : "the relay knows a former primary";
+    EACH_IN(RELAYED_ADMITTED)
+    {
+        if (why_not == NULL && relayed->client->output.size == 0)
+            serve_here(node, relayed);
+        else if (has_waited(node, relayed, RELAY_WAIT_MS))
+            give_up(node, relayed, why_not != NULL ? why_not : "the relay does not read");
+    }
+}
+
+static void check_attempts(struct node *node, const struct shard_primary *primary,
+                           enum relayed_state state)
+{
+    static const char why_slow[] = "the primary does not answer the relay";
+    EACH_IN(state)
+    {
+        bool is_busy = primary->doubt == NULL && relayed->hop->is_up;
+        if (!node_id_equal(&relayed->primary, &primary->peer.id))
+            hop_try_later(node, relayed, BYTES("the primary has changed"));
+        else if (has_waited(node, relayed, is_busy ? BUSY_WAIT_MS : RELAY_WAIT_MS))
+            give_up(node, relayed, primary->doubt != NULL ? primary->doubt : why_slow);
+    }
+}
+
+/* ---- a primary is replaced ----------------------------------------------------------------- */
+
+static void drain_open(struct node *node)
+{
+    EACH_IN(RELAYED_OPEN)
+    {
+        relayed_move(node, relayed, RELAYED_DRAINING);
+        relayed->since_ms = node->clock.now_ms;
+        node_add_effect(node, NODE_END_OUTPUT)->connection = relayed->hop->number;
+        /* Its requests are discarded from now on. It may not read before it has sent them. */
+        relayed_read_again(node, relayed->client);
+    }
+}
+
+/* Replies that are due are still sent. Requests that have not begun never run. */
+static void close_served(struct node *node)
+{
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        if (link->number != 0 && link->session != NULL && link->wants_primary)
+            session_close(node->engine, link->session, SESSION_CLOSES_FLUSHED);
+    }
+}
+
+static bool is_failing(const struct node *node, const struct node_id *id)
+{
+    ptrdiff_t index = cluster_peer_find(node->cluster, id);
+    return index < 0 || cluster_peer_flags(node->cluster, (size_t)index) & (NODE_PFAIL | NODE_FAIL);
+}
+
+static void check_draining(struct node *node)
+{
+    EACH_IN(RELAYED_DRAINING)
+    {
+        if (relayed->hop->is_held) relayed->since_ms = node->clock.now_ms;
+        if (has_waited(node, relayed, DRAIN_MS) || is_failing(node, &relayed->primary))
+            relayed_close(node, relayed);
+    }
+}
+
+/* A node that is cut off never hears of the successor. After a lasting doubt it lets its clients
+ * go too, so that they can try another node. */
+static void follow_primary(struct node *node, const struct shard_primary *primary)
+{
+    struct relay *relay = node->relay;
+    time_ms now_ms = node->clock.now_ms;
+    bool has_changed = !node_id_equal(&relay->primary, &primary->peer.id);
+    relay->primary = primary->peer.id;
+    if (primary->doubt == NULL || has_changed) relay->doubted_ms = 0;
+    if (primary->doubt != NULL && relay->doubted_ms == 0) relay->doubted_ms = now_ms;
+    bool is_lost = primary->doubt != NULL && now_ms - relay->doubted_ms >= RELAY_WAIT_MS;
+    if (is_lost) relay->doubted_ms = now_ms;
+    if (has_changed || is_lost) close_served(node);
+    if (has_changed || is_lost || node->is_stopping) drain_open(node);
+}
+
+/* ---- the service --------------------------------------------------------------------------- */
+
+static size_t count_waiting(const struct relay *relay)
+{
+    return relay->counts[RELAYED_WAITING] + relay->counts[RELAYED_CONNECTING] +
+           relay->counts[RELAYED_INTRODUCED] + relay->counts[RELAYED_ADMITTED];
+}
+
+static void relay_turn(struct node *node)
+{
+    struct relay *relay = node->relay;
+    bool is_due = relay->is_due || node->is_stopping;
+    if (!list_is_empty(&relay->held)) relayed_resume_drained(node);
+    if (!is_due && relay->counts[RELAYED_WAITING] + relay->counts[RELAYED_ADMITTED] == 0) return;
+    relay->is_due = false;
+    if (!config_hides_cluster(node->config)) return;
+    struct shard_primary primary;
+    shard_primary_find(node, &primary);
+    follow_primary(node, &primary);
+    check_draining(node);
+    check_attempts(node, &primary, RELAYED_CONNECTING);
+    check_attempts(node, &primary, RELAYED_INTRODUCED);
+    place_waiting(node, &primary);
+    place_admitted(node, &primary);
+}
+
+static void relay_note_change(struct node *node)
+{
+    node->relay->is_due = config_hides_cluster(node->config);
+}
+
+static void close_overdue(struct node *node, enum relayed_state state, time_ms timeout_ms)
+{
+    EACH_IN(state)
+    {
+        if (!has_waited(node, relayed, timeout_ms)) return; /* the others came later */
+        relayed_close(node, relayed);
+    }
+}
+
+static void check_closing(struct node *node)
+{
+    EACH_IN(RELAYED_CLOSING)
+    {
+        struct link *link = relayed->client != NULL ? relayed->client : relayed->hop;
+        if (link->output.size != relayed->unsent) relayed->since_ms = node->clock.now_ms;
+        relayed->unsent = link->output.size;
+        if (!has_waited(node, relayed, CLOSING_MS)) continue;
+        node_link_close(node, link);
+        relayed_destroy(node, relayed);
+    }
+}
+
+static void relay_cron(struct node *node)
+{
+    relay_note_change(node);
+    if (node->links.relay_count == 0) return;
+    if (node->config->timeout_s > 0)
+        close_overdue(node, RELAYED_SILENT, node->config->timeout_s * 1000);
+    close_overdue(node, RELAYED_ARRIVING, RELAY_WAIT_MS);
+    close_overdue(node, RELAYED_CHALLENGED, BUSY_WAIT_MS);
+    check_closing(node);
+}
+
+static time_ms relay_deadline(const struct node *node)
+{
+    const struct relay *relay = node->relay;
+    if (relay->is_due || (!list_is_empty(&relay->held) && relayed_any_drained(node)))
+        return node->clock.now_ms;
+    if (count_waiting(relay) + relay->counts[RELAYED_DRAINING] == 0) return TIME_NEVER;
+    return node->clock.now_ms + POLL_MS;
+}
+
+struct relay_view relay_look(const struct node *node)
+{
+    const struct relay *relay = node->relay;
+    return (struct relay_view){
+        .relayed_count = relay->counts[RELAYED_OPEN] + relay->counts[RELAYED_DRAINING],
+        .waiting_count = count_waiting(relay),
+    };
+}
+
+bool relay_delays_stop(const struct node *node)
+{
+    return relay_look(node).relayed_count + node->relay->counts[RELAYED_CLOSING] > 0;
+}
+
+static void relay_create(struct node *node)
+{
+    for (int state = 0; state < RELAYED_STATE_COUNT; state++)
+        list_init(&node->relay->states[state]);
+    list_init(&node->relay->held);
+}
+
+static void relay_destroy(struct node *node)
+{
+    for (int state = 0; state < RELAYED_STATE_COUNT; state++)
+        EACH_IN(state) relayed_destroy(node, relayed);
+}
+
+static const struct connection_handler relayed_connections = {
+    .kind = CONNECTION_RELAYED,
+    .accepted = relay_accepted,
+    .secured = relay_secured,
+    .received = relay_received,
+    .ended = relay_ended,
+    .closed = relay_closed,
+};
+
+const struct service relay_service = {
+    .name = "relay",
+    SERVICE_FIELD(relay),
+    .create = relay_create,
+    .destroy = relay_destroy,
+    .turn[PHASE_CRON] = relay_cron,
+    .turn[PHASE_CLIENTS] = relay_turn,
+    .turn[PHASE_AFTER_CLIENTS] = forget_served,
+    .deadline = relay_deadline,
+    .role_changed = relay_note_change,
+    .connections = &relayed_connections,
+};

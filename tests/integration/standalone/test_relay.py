@@ -1,0 +1,317 @@
+"""primary-port: what a client sees through a node that relays, and what it may not gain there."""
+import os
+import signal
+import socket
+import threading
+
+import eirtest
+import one_shard
+import voters
+from eirtest import wait_until
+from resp_client import Client, ReplyError, encode
+
+MIB = 1 << 20
+HELLO = b"\xfeEIR-RELAY-1\r\n"
+
+
+def door(node, **options):
+    return Client(node.options["primary-port"], **options)
+
+
+def field(node, name):
+    return int(node.client().info()[name])
+
+
+def client_info(client):
+    return dict(word.split("=", 1) for word in client.text("CLIENT", "INFO").split())
+
+
+class RelayCase(one_shard.TestCase):
+    def start(self, each=lambda index: {}, **options):
+        self.shard = self.start_shard(
+            each=lambda index: {"primary_port": eirtest.free_port(), **each(index)}, **options)
+        voters.wait_voters(self.shard, 3)
+        self.find_roles()
+
+    def find_roles(self):
+        self.primary = self.shard.primary()
+        self.replica, self.other = self.shard.replicas_of(self.primary)
+
+
+class Relaying(RelayCase):
+    def test_connections_are_relayed_whole(self):
+        self.start()
+        run_id = self.primary.client().info()["run_id"]
+        for node in self.shard.nodes:
+            self.assertEqual(door(node).info()["run_id"], run_id)
+        one, two = door(self.replica, protocol=3), door(self.other)
+        self.assertEqual(one.pipeline([("MULTI",), ("SET", "a", 1), ("INCR", "b"), ("EXEC",)])[-1],
+                         ["OK", 1])
+        two.send("BLPOP", "jobs", 0)
+        wait_until(lambda: field(self.primary, "blocked_clients") == 1)
+        one.call("RPUSH", "jobs", "x")
+        self.assertEqual(two.read(), [b"jobs", b"x"])
+        one.call("CLIENT", "TRACKING", "ON")
+        one.call("GET", "a")
+        two.call("SET", "a", 2)
+        self.assertEqual(one.read_push(), [b"invalidate", [b"a"]])
+        two.call("SUBSCRIBE", "news")
+        self.assertEqual(one.call("PUBLISH", "news", "hello"), 1)
+        self.assertEqual(two.read(), [b"message", b"news", b"hello"])
+        self.assertEqual(field(self.replica, "eir_relay_clients"), 1)
+        self.assertGreater(field(self.replica, "eir_relay_reply_bytes"), 0)
+
+        address = "%s:%d" % one.socket.getsockname()
+        info = client_info(one)
+        self.assertEqual((info["addr"], info["laddr"]), (address, "127.0.0.1:%d" % one.port))
+        self.assertEqual(self.primary.call("CLIENT", "KILL", "ADDR", address), 1)
+        self.assertEqual(one.read_until_closed(), b"")
+        two.close()
+        wait_until(lambda: field(self.primary, "pubsub_clients") == 0)
+        wait_until(lambda: field(self.replica, "eir_relay_clients") == 0)
+
+        # A pool: all connect before the first one is answered.
+        pool = [door(self.replica) for _ in range(300)]
+        for client in pool:
+            client.send("INCR", "pool")
+        self.assertEqual(sorted(client.read() for client in pool), list(range(1, 301)))
+        del pool, client
+
+        # The relaying node runs a script.
+        busy = self.replica.application()
+        self.replica.call("CONFIG", "SET", "script-read-timeout", 0)
+        busy.send("EVAL_RO", "while true do end", 0)
+        wait_until(lambda: field(self.replica, "eir_script_running") == 1)
+        self.assertEqual(door(self.replica).call("GET", "a"), b"2")
+        self.replica.call("SCRIPT", "KILL")
+
+        # Each relayed client takes two of the relaying node's connections, and one of the
+        # primary's.
+        wait_until(lambda: field(self.replica, "eir_relay_clients") == 0)
+        for node in self.replica, self.primary:
+            admin = node.client()
+            admin.call("CONFIG", "SET", "maxclients", 40)
+            pool = [door(self.replica) for _ in range(40)]
+            lines = [client.socket.sendall(b"PING\r\n") or client.socket.recv(100)
+                     for client in pool]
+            refused = [line for line in lines if line != b"+PONG\r\n"]
+            self.assertGreaterEqual(len(refused), 20 if node is self.replica else 1)
+            self.assertLess(len(refused), 40)
+            for line in refused:
+                self.assertTrue(line.startswith(b"-ERR max number of clients"), line)
+            admin.call("CONFIG", "SET", "maxclients", 1000)
+            del pool
+            wait_until(lambda: field(self.replica, "eir_relay_clients") == 0)
+
+    def check_flow(self, backend):
+        self.start(loop_backend=backend)
+        value = os.urandom(MIB)
+        self.primary.call("SET", "big", value)
+        before = field(self.replica, "used_memory")
+
+        def wait_stalled(name):
+            seen = []
+            wait_until(lambda: seen.append(field(self.replica, name)) or
+                       (seen[-1] > MIB and seen[-5:] == [seen[-1]] * 5))
+            self.assertLess(field(self.replica, "used_memory") - before, 12 * MIB)
+
+        # A client that has closed its side, and does not read.
+        reader = door(self.replica)
+        reader.send_bytes(encode("GET", "big") * 64)
+        reader.socket.shutdown(socket.SHUT_WR)
+        wait_stalled("eir_relay_reply_bytes")
+        self.assertEqual(door(self.replica).call("PING"), "PONG")
+        for _ in range(64):
+            self.assertTrue(reader.read() == value)
+        self.assertEqual(reader.read_until_closed(), b"")
+
+        # A primary that does not read.
+        writer = door(self.replica)
+        writer.send("BLPOP", "go", 0)
+        sender = threading.Thread(target=writer.send_bytes, args=(encode("EXISTS", value) * 64,))
+        sender.start()
+        wait_stalled("eir_relay_request_bytes")
+        self.primary.call("RPUSH", "go", 1)
+        self.assertEqual([writer.read() for _ in range(65)], [[b"go", b"1"]] + [0] * 64)
+        sender.join()
+
+        for node in self.replica, self.primary:
+            once = door(node)
+            once.send_bytes(b"SET half closed\r\nGET half\r\n")
+            once.socket.shutdown(socket.SHUT_WR)
+            self.assertEqual(once.read_until_closed(), b"+OK\r\n$6\r\nclosed\r\n")
+
+    def test_a_slow_side_slows_the_other_with_epoll(self):
+        self.check_flow("epoll")
+
+    def test_a_slow_side_slows_the_other_with_io_uring(self):
+        self.check_flow("io_uring")
+
+    def test_the_port_needs_standalone_client_mode(self):
+        server = self.new_server(cluster_enabled="yes", primary_port=eirtest.free_port())
+        self.refuse_to_start(server)
+        self.assertIn("primary-port needs cluster-enabled yes and cluster-client", server.log())
+
+
+class Pipeliner(threading.Thread):
+    """Sends INCR without waiting for replies, until the connection ends."""
+
+    def __init__(self, node, key):
+        super().__init__()
+        self.client, self.key = door(node), key
+        self.last, self.wrong = 0, []
+        self.room = threading.Semaphore(20)
+        self.is_over = False
+        self.start()
+
+    def send(self):
+        try:
+            while self.room.acquire() and not self.is_over:
+                self.client.send_bytes(encode("INCR", self.key) * 50)
+        except OSError:
+            pass
+
+    def run(self):
+        sender = threading.Thread(target=self.send)
+        sender.start()
+        try:
+            while True:
+                reply = self.client.read()
+                if reply != self.last + 1:
+                    self.wrong.append(reply)
+                    continue
+                self.last = reply
+                if reply % 50 == 0:
+                    self.room.release()
+        except OSError as error:
+            self.ending = error
+        self.is_over = True
+        self.room.release()
+        sender.join()
+
+
+class Failovers(RelayCase):
+    def expect_no_lost_reply(self, nodes, change):
+        writers = [Pipeliner(node, "count %s %d" % (node.name, id(change))) for node in nodes]
+        wait_until(lambda: all(writer.last > 500 for writer in writers))
+        change()
+        for writer in writers:
+            writer.join(60)
+            self.assertIsInstance(writer.ending, ConnectionError)
+            self.assertEqual(writer.wrong[:3], [])
+            self.assertEqual(writer.client.buffer[writer.client.at:], b"")
+            self.assertEqual(int(door(self.other).call("GET", writer.key)), writer.last)
+
+    def test_planned_changes_close_between_two_requests(self):
+        self.start()
+        watcher = door(self.primary)
+        watcher.call("CLIENT", "CAPA", "cluster-view")
+        self.expect_no_lost_reply(self.shard.nodes,
+                                  lambda: self.replica.call("CLUSTER", "FAILOVER"))
+        self.assertEqual(watcher.read_until_closed(), b"")
+        self.shard.wait_ok()
+        self.assertIs(self.shard.primary(), self.replica)
+        self.find_roles()
+        self.expect_no_lost_reply([self.replica], self.replica.stop)
+        self.replica.start()
+        self.shard.wait_ok()
+        self.expect_no_lost_reply(self.shard.nodes, self.primary.stop)
+
+    def test_clients_leave_a_frozen_primary_and_wait_for_the_next(self):
+        self.start()
+        eirtest.wait_replicated(self.primary, 2)
+        blocked = [door(node) for node in self.shard.nodes]
+        for client in blocked:
+            client.send("BLPOP", "jobs", 0)
+        wait_until(lambda: field(self.primary, "blocked_clients") == 3)
+        direct = blocked.pop(self.shard.nodes.index(self.primary))
+        self.primary.signal(signal.SIGSTOP)
+        self.addCleanup(self.primary.signal, signal.SIGCONT)
+        late = [door(node) for node in (self.replica, self.other)]
+        for client in late:
+            client.send("INCR", "late")
+        for client in blocked:
+            self.assertEqual(client.read_until_closed(), b"")
+        self.assertEqual(sorted(client.read() for client in late), [1, 2])
+        self.primary.signal(signal.SIGCONT)
+        self.assertNotIn(b"jobs", direct.read_until_closed())
+        self.assertEqual(door(self.primary).call("GET", "late"), b"2")
+
+        # Without a quorum, the wait ends with the reason.
+        self.shard.wait_ok()
+        self.find_roles()
+        self.primary.kill()
+        self.other.kill()
+        error = door(self.replica).ask("PING")
+        self.assertRegex(str(error), "^MASTERDOWN No primary is available: the ")
+        self.assertEqual(field(self.replica, "eir_relay_failures"), 1)
+
+
+def forge(node, kind):
+    """What a client gets that introduces itself as a relay does, without a member's key."""
+    client = Client(node.port)
+    client.send_bytes(HELLO)
+    challenge = client.read().encode()
+    address = b"10.1.2.3".ljust(46, b"\0")
+    client.send_bytes(challenge + bytes([kind, 0, 0, 0, 0, 1, 0, 1, 0, 0]) + address * 2
+                      + bytes(32))
+    return client.read_until_closed()
+
+
+class Logins(RelayCase):
+    def check_nothing_is_inherited(self, user, password):
+        client = door(self.replica)
+        for request in ("GET", "k"), ("PSYNC", "?", -1), ("REPLCONF", "capa", "eof"), ("HELLO", 3):
+            self.assertEqual(client.ask(*request).code, "NOAUTH", request)
+        self.assertEqual(client.ask("AUTH", user, "wrong").code, "WRONGPASS")
+        client.call("AUTH", user, password)
+        entry = client.call("ACL", "LOG", 1)[0]
+        self.assertIn(b"addr=%s:%d " % (b"127.0.0.1", client.socket.getsockname()[1]),
+                      entry[entry.index(b"client-info") + 1])
+        self.assertEqual(client.call("SET", "k", "v"), "OK")
+        self.assertEqual(client.call("RESET"), "RESET")
+        self.assertEqual(client.ask("GET", "k").code, "NOAUTH")
+
+        for kind in range(3):
+            self.assertIn(b"has not proved that it is a member", forge(self.primary, kind=kind))
+        self.assertEqual(field(self.primary, "eir_relay_refusals"), 3)
+        # Through primary-port the greeting is a request like any other.
+        for node in self.replica, self.primary:
+            client = door(node)
+            client.send_bytes(HELLO)
+            self.assertIsInstance(client.read(), ReplyError)
+        self.assertEqual(field(self.primary, "eir_relay_refusals"), 3)
+
+    def test_with_requirepass(self):
+        self.start(requirepass="sesame")
+        self.check_nothing_is_inherited("default", "sesame")
+        for node in self.primary, self.replica:
+            node.call("CONFIG", "SET", "requirepass", "changed")
+            node.options["requirepass"] = "changed"
+        self.assertEqual(door(self.replica, password="changed").call("GET", "k"), b"v")
+        self.assertRegex(str(door(self.other).ask("AUTH", "changed")), "^MASTERDOWN .*requirepass")
+
+    def start_with_users(self, **options):
+        self.start(**options)
+        for node in self.shard.nodes:
+            node.call("ACL", "SETUSER", "admin", "on", ">key", "~*", "&*", "+@all")
+        for node in self.shard.nodes:
+            client = node.client(user="admin", password="key")
+            client.call("ACL", "SETUSER", "default", "off")
+            node.client = lambda client=client: client
+
+    def test_with_the_cluster_secret(self):
+        self.start_with_users(cluster_secret="0123456789abcdef")
+        self.check_nothing_is_inherited("admin", "key")
+
+    def test_with_primaryauth(self):
+        self.start_with_users()
+        self.assertRegex(str(door(self.other).ask("PING")), "^MASTERDOWN .*has not proved")
+        for node in self.shard.nodes:
+            node.client().call("CONFIG", "SET", "primaryuser", "admin", "primaryauth", "key")
+        self.primary.client().call("CONFIG", "RESETSTAT")
+        self.check_nothing_is_inherited("admin", "key")
+
+
+if __name__ == "__main__":
+    eirtest.main()
