@@ -11,6 +11,7 @@
 #include "node/core/permit.h"
 #include "node/core/state.h"
 #include "node/share/share.h"
+#include "node/sentinel/sentinel.h"
 #include "node/snapshot/snapshots.h"
 #include "repl/primary.h"
 #include "script/scripts.h"
@@ -191,6 +192,7 @@ static void run_resetstat(struct call *call)
     keyspace_stats_reset(node->keyspace);
     primary_counts_reset(node->primary);
     turns_reset(node);
+    sentinel_reset_counters(node);
     scripts_reset_counters(node->scripts);
     node->traffic = (struct traffic){ 0 };
     node->client_memory->evicted = 0;

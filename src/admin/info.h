@@ -85,6 +85,7 @@ void info_aof(struct node *node, struct info_sink *sink); /* a part of it, in in
 void info_stats(struct node *node, struct info_sink *sink);
 void info_turns(struct node *node, struct info_sink *sink); /* a part of it, in info_turns.c */
 void info_long_script(struct node *node, struct info_sink *sink); /* another, in its own file */
+void info_sentinel(struct node *node, struct info_sink *sink);    /* likewise */
 void info_keyspace(struct node *node, struct info_sink *sink);
 
 /* info_commands.c: how its commands do */

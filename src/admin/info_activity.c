@@ -417,6 +417,7 @@ void info_stats(struct node *node, struct info_sink *sink)
     print_replies(node, sink);
     info_turns(node, sink);
     info_long_script(node, sink);
+    info_sentinel(node, sink);
     print_denied(node, sink);
 }
 

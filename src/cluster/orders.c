@@ -2,6 +2,7 @@
  * each refuses with the text of the running Valkey before it touches anything. */
 #include "cluster/orders.h"
 
+#include "cluster/failover_request.h"
 #include "cluster/group/group.h"
 #include "cluster/placement/rules.h"
 
@@ -416,7 +417,8 @@ static void order_failover(struct cluster *cluster, const struct cluster_order *
                            struct cluster_answer *answer)
 {
     ensure(order->failover <= FAILOVER_TAKEOVER);
-    manual_on_order(cluster, order, answer);
+    if (node_id_is_none(&order->id)) manual_on_order(cluster, order, answer);
+    else failover_request_send(cluster, order, answer);
 }
 
 static void order_serve_empty(struct cluster *cluster, const struct cluster_order *order,

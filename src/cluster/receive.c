@@ -1,6 +1,7 @@
 /* Receiving: a message is checked, its header applied, and handed to the rule that it is for. */
 #include "cluster/receive.h"
 
+#include "cluster/failover_request.h"
 #include "cluster/group/group.h"
 #include "cluster/placement/rules.h"
 
@@ -441,6 +442,7 @@ static void on_eir(struct cluster *cluster, struct arrival *arrival)
     case EIR_FORMATION: formation_on_eir(cluster, arrival->sender, message); break;
     case EIR_CASTS: vote_on_eir(cluster, arrival->sender, message); break;
     case EIR_HAND_OVER: manual_on_eir(cluster, arrival->sender, message); break;
+    case EIR_FAILOVER_REQUEST: failover_request_on_eir(cluster, message); break;
     case EIR_LINEAGE: lineage_on_eir(cluster, arrival->sender, message); break;
     case EIR_TOMBSTONE: tombstone_on_eir(cluster, arrival->sender, message); break;
     case EIR_DUPLICATE_ID: duplicate_id_on_eir(cluster, arrival->sender, message); break;

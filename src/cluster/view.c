@@ -30,6 +30,7 @@ static void view_texts(const struct peer *peer, struct cluster_peer_view *view)
     view->zone = texts->zone;
     view->client_port = texts->client_port;
     view->client_tls_port = texts->client_tls_port;
+    view->standalone = texts->standalone;
 }
 
 /* A replica that says 0 has no data if its primary has written. What it said before the first

@@ -29,6 +29,7 @@ struct cluster_peer_view {
     unsigned failure_reports;
     const char *hostname, *nodename, *client_ipv4, *client_ipv6, *zone;
     uint16_t client_port, client_tls_port;
+    struct standalone_info standalone;
 };
 
 size_t cluster_peer_count(const struct cluster *cluster);

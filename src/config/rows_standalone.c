@@ -1,6 +1,20 @@
 /* Options for clients that know no cluster: the ports that lead them to the primary. */
 #include "config/internal.h"
 
+#define SENTINEL_NAME_SIZE_MAX 128
+
+/* Events separate their words by spaces, and INFO its fields by commas. */
+static const char *check_sentinel_name(struct bytes text)
+{
+    if (text.size == 0 || text.size > SENTINEL_NAME_SIZE_MAX)
+        return "sentinel-name must have 1 to 128 characters";
+    for (size_t i = 0; i < text.size; i++)
+        if (text.data[i] <= ' ' || text.data[i] > '~' || text.data[i] == ',')
+            return "sentinel-name may only contain printable ASCII characters, and no spaces or "
+                   "commas";
+    return NULL;
+}
+
 /* clang-format off */
 static const struct config_row rows[] = {
     { .name = "primary-port", .kind = &config_int, CONFIG_FIELD(standalone.primary_port),
@@ -13,6 +27,16 @@ static const struct config_row rows[] = {
       .area = CONFIG_AREA_LISTEN | CONFIG_AREA_ANNOUNCE,
       .text = "TCP port on which this node answers as a Sentinel; 0 disables it.",
       .more = "Sentinel clients expect 26379." },
+    { .name = "sentinel-name", .kind = &config_text, CONFIG_FIELD(standalone.sentinel_name),
+      .preset = "mymaster", .check = check_sentinel_name, .flags = CONFIG_IMMUTABLE | CONFIG_OURS,
+      .area = CONFIG_AREA_ANNOUNCE,
+      .text = "Name by which Sentinel clients ask for the primary; the same on all nodes." },
+    { .name = "sentinel-password", .kind = &config_any_bytes,
+      CONFIG_FIELD(standalone.sentinel_password), .preset = "",
+      .flags = CONFIG_OURS | CONFIG_SECRET, .area = CONFIG_AREA_ANNOUNCE,
+      .text = "Password of the Sentinel port, which does not accept those of the client port.",
+      .more = "Without one, SENTINEL FAILOVER is refused, and protected-mode admits only clients "
+              "on the loopback interface." },
 };
 /* clang-format on */
 

@@ -56,6 +56,7 @@
 #include "node/repl/stream_errors.h"
 #include "node/restore/restore.h"
 #include "node/rows.h"
+#include "node/sentinel/sentinel.h"
 #include "node/share/share.h"
 #include "node/snapshot/snapshots.h"
 #include "node/stop.h"
@@ -131,6 +132,7 @@ static const struct service *const services[] = {
     &voters_service,
     &secret_service,
     &slot_stats_service,
+    &sentinel_service,
 };
 
 /* A node and the parts of its core are one block of memory. `struct node` only points to them, so

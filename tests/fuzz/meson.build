@@ -29,6 +29,7 @@ fuzz_harnesses = [
   ['replica', repl_dep],
   ['request', resp_dep],
   ['script_values', [commands_dep, script_dep]],
+  ['sentinel', node_dep],
   ['snapshot', persist_dep],
   ['struct', interpreter_dep],
   ['tool_input', tool_input_dep],

@@ -135,6 +135,24 @@ START_TEST(a_manual_failover_under_load_loses_nothing)
 }
 END_TEST
 
+/* SENTINEL FAILOVER: asked at the primary, or at the other replica. */
+START_TEST(a_failover_that_another_node_requests_loses_nothing)
+{
+    struct sim *sim = healthy_world((struct sim_options){
+        .primaries = 1, .replicas = 2, .has_consensus = true, .seed = (uint64_t)_i });
+    wait_for(sim, sim_has_consensus, 20000, PRIMARY(0));
+    struct cluster_order order = { .type = ORDER_FAILOVER, .id = sim_id(sim, REPLICA(0, 0)) };
+    ck_assert(sim_order(sim, _i % 2 ? PRIMARY(0) : REPLICA(0, 1), &order, NULL));
+    wait_for(sim, first_shard_has_a_new_primary, 5000, REPLICA(0, 0));
+    ck_assert(sim_is_primary(sim, REPLICA(0, 0)));
+    ck_assert_uint_ge(sim_offset(sim, REPLICA(0, 0)), sim_offset(sim, PRIMARY(0)));
+    wait_for(sim, sim_is_healthy, 10000, PRIMARY(0));
+    ck_assert(!sim_order(sim, REPLICA(0, 1), &order, NULL)); /* it is no replica any more */
+    sim_expect_no_violation(sim);
+    sim_destroy(sim);
+}
+END_TEST
+
 START_TEST(a_stopping_primary_hands_over_to_its_replica)
 {
     struct sim *sim =
@@ -159,6 +177,7 @@ int main(void)
                         1, 11);
     tcase_add_loop_test(tcase, a_primary_that_comes_back_follows_its_successor, 1, 6);
     tcase_add_loop_test(tcase, an_owner_that_restarts_empty_leaves_the_shard_to_its_replica, 1, 6);
+    tcase_add_loop_test(tcase, a_failover_that_another_node_requests_loses_nothing, 1, 11);
     tcase_add_loop_test(tcase, a_manual_failover_under_load_loses_nothing, 1, 11);
     tcase_add_loop_test(tcase, a_stopping_primary_hands_over_to_its_replica, 1, 6);
     return run_stories(tcase, "failover");

@@ -23,6 +23,7 @@ enum eir_type {
     EIR_BALLOT = 17,   /* slot transfer: a question to a voter, or to the other end */
     EIR_VERDICT = 18,  /* slot transfer: a voter's answer */
     EIR_INTRODUCTION = 21, /* in front of a PONG: cluster name, shape and state of the sender */
+    EIR_FAILOVER_REQUEST = 24, /* payload: the primary's id (40); see failover_request.c */
 };
 
 /* Capabilities in the Eir header. */

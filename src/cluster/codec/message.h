@@ -48,6 +48,14 @@ struct forgotten {
     uint64_t ttl_s;
 };
 
+/* What a node in standalone client mode says of itself, for the other nodes' Sentinel ports. */
+struct standalone_info {
+    bool is_present; /* the sender also understands EIR_FAILOVER_REQUEST */
+    bool is_hidden;  /* replica-announced no */
+    uint16_t sentinel_port;
+    struct node_id run_id; /* as in INFO */
+};
+
 /* Ping extensions; empty text or 0 means not sent. */
 struct extensions {
     uint32_t references; /* owners beyond the first; the packets of a node share them */
@@ -59,6 +67,7 @@ struct extensions {
     uint16_t client_tls_port;
     char zone[CLUSTER_TEXT_MAX];
     struct node_id shard_id;
+    struct standalone_info standalone;
     uint32_t forgotten_count;
     struct forgotten *forgotten; /* owned */
 };

@@ -72,12 +72,19 @@ enum extension_type {
     EXTENSION_CLIENT_PORT = 6,
     EXTENSION_CLIENT_TLS_PORT = 7,
     EXTENSION_ZONE = 8,
+    /* Ours: | Sentinel port 2 | flags 1 | zero 5 | run id 40 |. A later version may append. */
+    EXTENSION_STANDALONE = 0x4569,
 };
 
 #define EXTENSION_HEADER_SIZE    8
 #define EXTENSION_FORGOTTEN_SIZE 56
 #define EXTENSION_SHARD_ID_SIZE  48
 #define EXTENSION_PORT_SIZE      16
+
+#define EXTENSION_STANDALONE_SIZE 56
+#define STANDALONE_AT_FLAGS       2
+#define STANDALONE_AT_RUN_ID      8
+#define STANDALONE_IS_HIDDEN      1
 
 static uint16_t load16(const char *at)
 {
@@ -245,6 +252,15 @@ static bool decode_shard_id(struct bytes data, struct extensions *extensions)
            load_id(data.data, false, &extensions->shard_id);
 }
 
+static bool decode_standalone(struct bytes data, struct standalone_info *info)
+{
+    if (data.size < EXTENSION_STANDALONE_SIZE - EXTENSION_HEADER_SIZE) return false;
+    info->is_present = true;
+    info->sentinel_port = load16(data.data);
+    info->is_hidden = (data.data[STANDALONE_AT_FLAGS] & STANDALONE_IS_HIDDEN) != 0;
+    return load_id(data.data + STANDALONE_AT_RUN_ID, false, &info->run_id);
+}
+
 #define DECODE_TEXT(field) (load_text(data.data, data.size, (field), sizeof(field)), true)
 #define DECODE_NAME(field) (load_name(data.data, data.size, (field), sizeof(field)), true)
 
@@ -260,6 +276,7 @@ static bool decode_extension(uint16_t type, struct bytes data, struct extensions
     case EXTENSION_CLIENT_PORT: return decode_port(data, &extensions->client_port);
     case EXTENSION_CLIENT_TLS_PORT: return decode_port(data, &extensions->client_tls_port);
     case EXTENSION_ZONE: return DECODE_TEXT(extensions->zone);
+    case EXTENSION_STANDALONE: return decode_standalone(data, &extensions->standalone);
     default: return true; /* of a later version: skipped by its length */
     }
 }
@@ -611,6 +628,16 @@ static unsigned encode_shard_id(struct buffer *into, const struct extensions *ex
     return 1;
 }
 
+static unsigned encode_standalone(struct buffer *into, const struct standalone_info *info)
+{
+    if (!info->is_present) return 0;
+    char *at = append_extension(into, EXTENSION_STANDALONE, EXTENSION_STANDALONE_SIZE);
+    store16(at, info->sentinel_port);
+    at[STANDALONE_AT_FLAGS] = info->is_hidden ? STANDALONE_IS_HIDDEN : 0;
+    memcpy(at + STANDALONE_AT_RUN_ID, info->run_id.hex, NODE_ID_SIZE);
+    return 1;
+}
+
 /* In the order in which Valkey writes them; returns how many. */
 static unsigned encode_extensions(const struct extensions *extensions, struct buffer *into)
 {
@@ -624,6 +651,7 @@ static unsigned encode_extensions(const struct extensions *extensions, struct bu
     count += encode_text(into, EXTENSION_ZONE, extensions->zone);
     count += encode_forgotten(into, extensions);
     count += encode_shard_id(into, extensions);
+    count += encode_standalone(into, &extensions->standalone);
     return count;
 }
 

@@ -109,6 +109,7 @@ struct cluster_options {
     uint16_t client_port;
     uint16_t client_tls_port;
     char zone[CLUSTER_TEXT_MAX];
+    struct standalone_info standalone;
 
     char name[CLUSTER_TEXT_MAX]; /* formation (cluster-name) */
     unsigned shards;             /* 0: no formation by itself */

@@ -10,7 +10,7 @@ enum cluster_order_type {
     ORDER_MEET,
     ORDER_FORGET,
     ORDER_REPLICATE, /* id; none: REPLICATE NO ONE, a replica becomes an empty primary */
-    ORDER_FAILOVER,
+    ORDER_FAILOVER,  /* id: the replica that shall run a plain one; none: this node */
     ORDER_ADD_SLOTS,
     ORDER_DEL_SLOTS,
     ORDER_FLUSH_SLOTS,

@@ -98,6 +98,7 @@ struct peer_texts {
     char zone[CLUSTER_TEXT_MAX];
     uint16_t client_port;
     uint16_t client_tls_port;
+    struct standalone_info standalone; /* not kept in nodes.conf */
 };
 
 enum vote_right { VOTES_WITH_SLOTS, VOTES_BY_METADATA, VOTES_NEVER };

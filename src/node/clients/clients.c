@@ -72,6 +72,7 @@ static bool drop_oldest_ended(struct node *node)
 bool clients_exceed_limit(const struct node *node, unsigned more)
 {
     int64_t links = (int64_t)node->links.bus_count + node->links.relay_count;
+    links += node->links.sentinel_count;
     return node->clients.count + links + more > node->config->maxclients;
 }
 

@@ -53,6 +53,7 @@ struct link *node_link_create(struct node *node, enum connection_kind kind)
     output_init(&link->output);
     if (kind == CONNECTION_BUS) node->links.bus_count++;
     node->links.relay_count += connection_kind_is_relay(kind);
+    node->links.sentinel_count += kind == CONNECTION_SENTINEL;
     return link;
 }
 
@@ -60,7 +61,9 @@ void node_link_change_kind(struct node *node, struct link *link, enum connection
 {
     ensure(link->session == NULL && link->relayed == NULL);
     node->links.relay_count -= connection_kind_is_relay(link->kind);
+    node->links.sentinel_count -= link->kind == CONNECTION_SENTINEL;
     node->links.relay_count += connection_kind_is_relay(kind);
+    node->links.sentinel_count += kind == CONNECTION_SENTINEL;
     link->kind = kind;
 }
 
@@ -80,6 +83,7 @@ void node_link_release(struct node *node, struct link *link)
     if (handler->released != NULL) handler->released(node, link);
     if (link->kind == CONNECTION_BUS && !link->is_for_heartbeats) node->links.bus_count--;
     node->links.relay_count -= connection_kind_is_relay(link->kind);
+    node->links.sentinel_count -= link->kind == CONNECTION_SENTINEL;
     output_fini(&link->output);
     buffer_fini(&link->input);
     link->number = 0;

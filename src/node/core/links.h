@@ -69,6 +69,7 @@ struct links {
     uint32_t first_free;
     uint32_t bus_count;       /* of bus links, inbound and outbound */
     uint32_t relay_count;     /* of kind RELAYED or RELAY */
+    uint32_t sentinel_count;  /* of clients of sentinel-port */
     struct number_list sends; /* connections with something to send this turn */
 };
 

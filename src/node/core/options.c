@@ -169,6 +169,18 @@ static void options_announced(const struct config *config, struct cluster_option
     copy_text(options->zone, sizeof(options->zone), config->availability_zone);
 }
 
+static struct standalone_info standalone_of(const struct node *node)
+{
+    const struct config *config = node->config;
+    struct standalone_info info = { 0 };
+    if (config->standalone.cluster_client_mode != CONFIG_CLIENTS_STANDALONE) return info;
+    info.is_present = true;
+    info.is_hidden = !config->replica_announced;
+    info.sentinel_port = (uint16_t)config->standalone.sentinel_port;
+    memcpy(info.run_id.hex, node->run_id, NODE_ID_SIZE);
+    return info;
+}
+
 bool options_has_password(const struct node *node)
 {
     return !acl_user_is_open(engine_acl(node->engine)->default_user);
@@ -190,6 +202,7 @@ void options_cluster(const struct node *node, struct cluster_options *options,
     const struct config *config = node->config;
     *options = (struct cluster_options){
         .boot_id = node->options.boot_id,
+        .standalone = standalone_of(node),
         .TEST_FIELD(plant) = (enum cluster_plant)node->options.TEST_FIELD(cluster_plant),
         .syncs_every_write = config->appendonly && config->appendfsync == CONFIG_FSYNC_ALWAYS,
         .skips_random_ping = node->debug->skips_random_ping,

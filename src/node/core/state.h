@@ -82,6 +82,7 @@ struct node {
     struct long_script *long_script;
     struct relay *relay;
     struct secret *secret;
+    struct sentinel_port *sentinel; /* sentinel/sentinel.c */
     struct snapshots *snapshots;
     struct syncs *syncs; /* full_sync.h */
     struct events *events;

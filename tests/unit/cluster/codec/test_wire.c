@@ -134,6 +134,27 @@ START_TEST(a_ping_says_what_its_sender_announced)
 }
 END_TEST
 
+START_TEST(a_node_in_standalone_client_mode_announces_its_sentinel_port)
+{
+    struct cluster_message *sent = decode_vector("ping-with-hostname"), *read;
+    ck_assert(!sent->extensions->standalone.is_present);
+    sent->extensions->standalone = (struct standalone_info){
+        .is_present = true, .is_hidden = true, .sentinel_port = 26379, .run_id = id_of(ID_A)
+    };
+    struct buffer bytes = { 0 };
+    size_t used;
+    wire_encode(sent, &bytes);
+    ck_assert_mem_eq(bytes.data + bytes.size - 56,
+                     "\0\0\0\x38\x45\x69\0\0\x67\x0b\1\0\0\0\0\0" ID_A, 56);
+    ck_assert_int_eq(wire_decode(buffer_bytes(&bytes), &read, &used), WIRE_MESSAGE);
+    ck_assert_mem_eq(&read->extensions->standalone, &sent->extensions->standalone,
+                     sizeof(struct standalone_info));
+    message_destroy(read);
+    message_destroy(sent);
+    buffer_fini(&bytes);
+}
+END_TEST
+
 START_TEST(update_fail_and_publish_carry_their_subject)
 {
     struct cluster_message *message = decode_vector("update");
@@ -552,6 +573,7 @@ int main(void)
     TCase *tcase = tcase_create("wire");
     tcase_add_test(tcase, every_captured_packet_decodes_and_encodes_to_the_same_bytes);
     tcase_add_test(tcase, a_ping_says_what_its_sender_announced);
+    tcase_add_test(tcase, a_node_in_standalone_client_mode_announces_its_sentinel_port);
     tcase_add_test(tcase, update_fail_and_publish_carry_their_subject);
     tcase_add_test(tcase, our_own_header_travels_in_the_reserved_bytes);
     tcase_add_test(tcase, our_own_message_has_a_type_and_a_payload);

@@ -1,0 +1,102 @@
+/* A client of the Sentinel port: requests in, replies and messages out (pure).
+ *
+ * It is no session of the engine, and shares no command, user or channel with the client port. So
+ * it cannot reach data, and is answered while the node loads or runs a script. */
+#ifndef EIR_NODE_SENTINEL_CLIENT_H
+#define EIR_NODE_SENTINEL_CLIENT_H
+
+#include "base/digest.h"
+#include "node/sentinel/records.h"
+#include "resp/request.h"
+
+/* The limits of one client. Requests to a Sentinel have some dozen bytes, and records 700. */
+#define SENTINEL_INPUT_MAX         (64 * KIB)  /* that has not run */
+#define SENTINEL_OUTPUT_MAX        (256 * KIB) /* that it has not read, and one more reply */
+#define SENTINEL_SUBSCRIPTIONS_MAX 64          /* Valkey's Sentinel has about 45 channels */
+#define SENTINEL_TEXT_MAX          128         /* a channel, a pattern, or its name */
+
+/* Questions for the primary wait during the beginning of a doubt. That covers the failover after a
+ * crash, which clients would otherwise see as an error, followed by their own pause. A node that is
+ * cut off says so at once after this time, so that they ask the next one. */
+#define SENTINEL_DOUBT_WAIT_MS 500
+
+struct node_measures;
+
+/* Reset by CONFIG RESETSTAT. */
+struct sentinel_counters {
+    uint64_t connections;
+    uint64_t rejected; /* for the limit of connections, or by protected mode */
+    uint64_t dropped;  /* for the limit of input or output */
+    uint64_t commands;
+    uint64_t wrong_passwords;
+    uint64_t unanswered; /* questions for the primary during a doubt */
+    uint64_t failovers;  /* accepted requests */
+};
+
+/* What all clients share. Texts are borrowed, and the service renews them before each use. */
+struct sentinel {
+    struct monitor monitor;
+    const char *name;
+    struct bytes password; /* empty: none */
+    time_ms now_ms;
+    time_ms failover_until_ms;    /* a request of this node is under way; 0: none */
+    struct node_id failover_from; /* the primary at that request */
+    uint64_t last_client_id;
+    struct sentinel_counters counters;
+    /* Only printed, by INFO. */
+    unsigned client_count;
+    uint16_t port;
+    time_ms started_ms;
+    void (*measure)(struct node_measures *measures); /* may be NULL */
+};
+
+struct subscription;
+
+struct sentinel_client {
+    uint64_t id;
+    struct sentinel_reader reader;
+    struct resp_writer writer;
+    struct buffer input;
+    struct request_parser parser;
+    bool is_authenticated;
+    bool has_given_password;
+    uint8_t password_digest[SHA256_SIZE]; /* of that password */
+    char name[SENTINEL_TEXT_MAX + 1];
+    struct subscription *subscriptions; /* owned */
+    unsigned subscription_count;
+    bool has_subscribed_in_doubt;
+    struct node_id successor; /* with CLIENT_WANTS_FAILOVER */
+};
+
+/* Why sentinel_client_run has returned. */
+enum client_state {
+    CLIENT_IDLE,           /* every whole request is answered */
+    CLIENT_WAITS,          /* run it again when the doubt ends, or at sentinel_wait_ends_ms */
+    CLIENT_WANTS_FAILOVER, /* give the order, call sentinel_failover_reply, and run it again */
+    CLIENT_CLOSES,         /* when its output is sent */
+    CLIENT_IS_DROPPED,     /* close it at once */
+};
+
+/* `output` is borrowed for the client's life. */
+void sentinel_client_init(struct sentinel *sentinel, struct sentinel_client *client,
+                          const struct sentinel_reader *reader, struct output *output);
+void sentinel_client_fini(struct sentinel_client *client);
+/* Keeps the bytes for sentinel_client_run. False: they are too many, and it is to be closed. */
+bool sentinel_client_feed(struct sentinel *sentinel, struct sentinel_client *client,
+                          struct bytes bytes);
+enum client_state sentinel_client_run(struct sentinel *sentinel, struct sentinel_client *client);
+
+static inline time_ms sentinel_wait_ends_ms(const struct sentinel *sentinel)
+{
+    return sentinel->monitor.doubt_since_ms + SENTINEL_DOUBT_WAIT_MS;
+}
+
+/* commands.c. `error` is why the cluster has refused the order, or NULL. */
+void sentinel_failover_reply(struct sentinel *sentinel, struct sentinel_client *client,
+                             const char *error);
+
+/* subscriptions.c: writes the messages that it has subscribed to. False: it is to be closed. */
+bool sentinel_client_publish(struct sentinel *sentinel, struct sentinel_client *client,
+                             const struct sentinel_event *events, size_t count);
+
+#endif

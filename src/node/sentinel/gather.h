@@ -1,0 +1,12 @@
+/* Takes the Sentinel port's view from the cluster core. */
+#ifndef EIR_NODE_SENTINEL_GATHER_H
+#define EIR_NODE_SENTINEL_GATHER_H
+
+#include "node/sentinel/view.h"
+
+struct node;
+
+/* The node must have a cluster. The caller owns the result. */
+struct sentinel_view sentinel_gather(const struct node *node);
+
+#endif

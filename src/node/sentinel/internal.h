@@ -1,0 +1,77 @@
+/* The commands of the Sentinel port: their rows, and what the files that hold them share. */
+#ifndef EIR_NODE_SENTINEL_INTERNAL_H
+#define EIR_NODE_SENTINEL_INTERNAL_H
+
+#include "node/sentinel/client.h"
+
+#define SHOWN_MAX 128 /* of a client's word in an error */
+/* The two arguments of "%.*s" for such a word. */
+#define SHOWN(word) (int)MIN((word).size, SHOWN_MAX), (word).data
+
+struct sentinel_command;
+
+struct sentinel_call {
+    struct sentinel *sentinel;
+    struct sentinel_client *client;
+    struct resp_writer *writer;
+    const struct sentinel_command *command; /* that of the first word */
+    const struct bytes *argv;
+    uint32_t argc;
+    enum client_state state; /* CLIENT_IDLE, unless the command sets another */
+};
+
+enum sentinel_command_flag {
+    BEFORE_AUTH = 1,
+    WHILE_SUBSCRIBED = 2, /* in RESP2 */
+    NEEDS_PRIMARY = 4,    /* waits during the beginning of a doubt */
+};
+
+/* Arrays of rows end with one without a name. */
+struct sentinel_command {
+    const char *name;
+    void (*run)(struct sentinel_call *call); /* NULL: it needs a subcommand */
+    int arity;                               /* negative: at least so many words */
+    unsigned flags;
+    const struct sentinel_command *subcommands;
+};
+
+static inline struct record_context sentinel_context(const struct sentinel *sentinel,
+                                                     const struct sentinel_client *client)
+{
+    return (struct record_context){ &sentinel->monitor, sentinel->name, &client->reader,
+                                    sentinel->now_ms };
+}
+
+static inline bool client_is_over_output(const struct sentinel_client *client)
+{
+    return client->writer.output->size > SENTINEL_OUTPUT_MAX;
+}
+
+/* Whether it has given the password that is in force now. */
+static inline bool client_knows_password(const struct sentinel *sentinel,
+                                         const struct sentinel_client *client)
+{
+    if (sentinel->password.size == 0 || !client->has_given_password) return false;
+    uint8_t digest[SHA256_SIZE];
+    sha256(sentinel->password, digest);
+    return digest_equal(digest, client->password_digest, SHA256_SIZE);
+}
+
+/* commands.c */
+extern const struct sentinel_command sentinel_subcommands[];
+void sentinel_run_help(struct sentinel_call *call);
+void sentinel_refuse_change(struct sentinel_call *call);
+
+/* connection.c */
+extern const struct sentinel_command sentinel_commands[];
+
+/* info.c */
+void sentinel_run_info(struct sentinel_call *call);
+
+/* subscriptions.c: with `p` for patterns. */
+void sentinel_run_subscribe(struct sentinel_call *call);
+void sentinel_run_psubscribe(struct sentinel_call *call);
+void sentinel_run_unsubscribe(struct sentinel_call *call);
+void sentinel_run_punsubscribe(struct sentinel_call *call);
+
+#endif

@@ -1,0 +1,53 @@
+/* The monitor: turns a series of views into Sentinel's events (pure). */
+#ifndef EIR_NODE_SENTINEL_MONITOR_H
+#define EIR_NODE_SENTINEL_MONITOR_H
+
+#include "node/sentinel/view.h"
+
+/* All that is ever published on the Sentinel port. */
+enum sentinel_channel {
+    CHANNEL_SDOWN,
+    CHANNEL_SDOWN_ENDS,
+    CHANNEL_ODOWN,
+    CHANNEL_ODOWN_ENDS,
+    CHANNEL_NEW_EPOCH,
+    CHANNEL_TRY_FAILOVER,
+    CHANNEL_SWITCH,
+    CHANNEL_REPLICA,
+    CHANNEL_SENTINEL,
+    CHANNEL_REBOOT,
+    CHANNEL_COUNT
+};
+
+enum sentinel_role { ROLE_PRIMARY, ROLE_REPLICA, ROLE_SENTINEL };
+
+/* The nodes are borrowed until the next update. */
+struct sentinel_event {
+    enum sentinel_channel channel;
+    enum sentinel_role role;
+    const struct sentinel_node *subject; /* CHANNEL_SWITCH: the former primary */
+    const struct sentinel_node *primary;
+    bool is_repeat; /* nothing has changed: only for those who subscribed during a doubt */
+};
+
+/* All zero is valid. */
+struct monitor {
+    struct sentinel_view view;    /* the latest */
+    struct sentinel_view trusted; /* the latest without a doubt; empty before the first */
+    struct sentinel_view before;  /* the trusted one before that, to which events point */
+    bool is_in_doubt;
+    time_ms doubt_since_ms;
+    bool has_told_sdown, has_told_odown; /* of the primary */
+    struct sentinel_event *events;       /* owned; of the last update */
+    size_t event_count, event_capacity;
+};
+
+void monitor_fini(struct monitor *monitor);
+/* Adopts the view, and replaces the events by those that lead to it. */
+void monitor_update(struct monitor *monitor, struct sentinel_view view, time_ms now_ms);
+/* The primary that clients may be sent to, or NULL. */
+const struct sentinel_node *monitor_primary(const struct monitor *monitor);
+/* The last one that they were sent to, or NULL. */
+const struct sentinel_node *monitor_last_primary(const struct monitor *monitor);
+
+#endif

@@ -1,0 +1,28 @@
+/* Sentinel's records and messages, field by field as Valkey's Sentinel writes them (pure). */
+#ifndef EIR_NODE_SENTINEL_RECORDS_H
+#define EIR_NODE_SENTINEL_RECORDS_H
+
+#include "node/sentinel/monitor.h"
+#include "resp/reply.h"
+
+/* What is shown, and to whom. Everything is borrowed. */
+struct record_context {
+    const struct monitor *monitor;
+    const char *name; /* sentinel-name */
+    const struct sentinel_reader *reader;
+    time_ms now_ms;
+};
+
+/* Only while monitor_primary names one. */
+void records_write_primary(const struct record_context *context, struct resp_writer *writer);
+/* An array of the replicas, or of the other Sentinels. */
+void records_write_all(const struct record_context *context, enum sentinel_role role,
+                       struct resp_writer *writer);
+/* The line `master0` of INFO; nothing before a primary was named. */
+void records_print_summary(const struct record_context *context, struct buffer *into);
+
+const char *records_channel_name(enum sentinel_channel channel);
+void records_print_event(const struct record_context *context, const struct sentinel_event *event,
+                         struct buffer *into);
+
+#endif

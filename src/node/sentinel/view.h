@@ -1,0 +1,81 @@
+/* The cluster as the Sentinel port shows it: plain values, which gather.c takes from the node. */
+#ifndef EIR_NODE_SENTINEL_VIEW_H
+#define EIR_NODE_SENTINEL_VIEW_H
+
+#include "cluster/codec/message.h"
+
+/* One member. Each is a Sentinel if it has a Sentinel port; witnesses and spares are no more. */
+struct sentinel_node {
+    struct node_id id;
+    struct node_id run_id;           /* none: not heard yet */
+    char hosts[2][CLUSTER_TEXT_MAX]; /* for IPv4 and IPv6 clients; empty: this node, unknown yet */
+    uint16_t ports[2];               /* for plain and TLS clients */
+    uint16_t sentinel_port;          /* 0: none */
+    bool is_myself;
+    bool is_replica; /* or a former primary of the shard */
+    bool is_hidden;  /* replica-announced no */
+    bool is_down;
+    bool is_failed; /* the voters agree that it is down */
+    bool is_connected;
+    bool lacks_data;      /* a replica that clients should not read */
+    bool refuses_to_lead; /* cluster-replica-no-failover */
+    bool can_take_over;   /* now, if SENTINEL FAILOVER asks it to */
+    uint64_t offset;
+    time_ms ping_age_ms; /* of the PING that it has not answered; 0: none */
+    time_ms pong_age_ms;
+    /* Set by monitor_update: */
+    time_ms role_since_ms;
+    time_ms unusable_since_ms;
+};
+
+struct sentinel_view {
+    struct sentinel_node *nodes; /* owned; the first is this node */
+    size_t count;
+    ptrdiff_t primary; /* index; -1: no node has slots */
+    const char *doubt; /* why the primary is not to be named; NULL: it is. A constant text */
+    uint64_t epoch;    /* the primary's config epoch */
+    unsigned quorum;
+    bool can_elect; /* the voters could replace the primary */
+    bool is_failing_over;
+    time_ms down_after_ms;
+    time_ms failover_timeout_ms;
+};
+
+/* What the addresses for one client depend on. */
+struct sentinel_reader {
+    bool is_ip6;
+    bool is_tls;
+    char local_ip[ADDRESS_IP_SIZE]; /* at which it has reached this node */
+};
+
+static inline bool sentinel_lists_replica(const struct sentinel_node *node)
+{
+    return node->is_replica && !node->is_hidden;
+}
+
+static inline bool sentinel_lists_sentinel(const struct sentinel_node *node)
+{
+    return node->sentinel_port != 0 && !node->is_myself;
+}
+
+/* Clients skip a replica only for its flags, so one without data is shown as down. */
+static inline bool sentinel_replica_is_down(const struct sentinel_node *node)
+{
+    return node->is_down || node->lacks_data;
+}
+
+static inline const char *sentinel_host(const struct sentinel_node *node,
+                                        const struct sentinel_reader *reader)
+{
+    const char *host = node->hosts[reader->is_ip6];
+    return host[0] != 0 ? host : reader->local_ip;
+}
+
+static inline bool sentinel_share_address(const struct sentinel_node *a,
+                                          const struct sentinel_node *b)
+{
+    return strcmp(a->hosts[0], b->hosts[0]) == 0 && strcmp(a->hosts[1], b->hosts[1]) == 0 &&
+           a->ports[0] == b->ports[0] && a->ports[1] == b->ports[1];
+}
+
+#endif

@@ -1,0 +1,146 @@
+"""What the Sentinel port says while nodes fail, return, are replaced, or are cut off."""
+import os
+import subprocess
+import threading
+import unittest
+
+import eirtest
+import outages
+import sentinels
+from eirtest import Client, ReplyError, wait_until
+from sentinels import NAME, Subscriber, ask, connect, flags, named_port, port_of, wait_named
+
+needs_cables = unittest.skipUnless(outages.enter_own_network(), "no namespaces or nftables here")
+
+
+def count_until_refused(client, counts):
+    try:
+        while True:
+            counts.append(client.call("INCR", "count"))
+    except (OSError, ReplyError):
+        pass
+
+
+class Failover(sentinels.TestCase):
+    def expect_switch(self, subscriber, old, new):
+        self.assertEqual(subscriber.wait("+switch-master"),
+                         "%s 127.0.0.1 %d 127.0.0.1 %d" % (NAME, old.port, new.port))
+        self.assertEqual(subscriber.wait("+slave", "slave 127.0.0.1:%d" % old.port),
+                         "slave 127.0.0.1:%d 127.0.0.1 %d @ %s 127.0.0.1 %d"
+                         % (old.port, old.port, NAME, new.port))
+
+    def test_failover_at_any_node_loses_nothing_and_gives_all_four_signals(self):
+        shard = self.start_sentinels(sentinel_password="s")
+        for role in "primary", "successor", "other replica":
+            old = shard.primary()
+            new, other = shard.replicas_of(old)
+            for node in old, new, other:
+                node.call("CONFIG", "SET", "cluster-replica-no-failover",
+                          "yes" if node is other else "no")
+            for node in shard.nodes:
+                wait_until(lambda: {int(record["port"]): record["slave-priority"] for record in map(
+                    sentinels.record_of, ask(node, "REPLICAS", NAME))}
+                    == {new.port: "100", other.port: "0"}, what="the priorities are known")
+            subscribers = [Subscriber(connect(node)) for node in shard.nodes]
+            idle, counts = old.application(), []
+            writer = threading.Thread(target=count_until_refused, args=(old.application(), counts))
+            writer.start()
+            wait_until(lambda: len(counts) > 20)
+            asked = {"primary": old, "successor": new, "other replica": other}[role]
+            with connect(asked) as client:
+                self.assertEqual(client.pipeline([("SENTINEL", "FAILOVER", NAME)] * 2),
+                                 ["OK", ReplyError("INPROG Failover already in progress")])
+            for subscriber in subscribers:
+                self.expect_switch(subscriber, old, new)
+            self.assertEqual(idle.read_until_closed(), b"")
+            writer.join()
+            sentinels.wait_settled(shard)
+            self.assertEqual(old.application().ask("SET", "k", "v").code, "READONLY")
+            self.assertGreaterEqual(int(new.call("GET", "count")), counts[-1])
+            self.assertIn("SENTINEL FAILOVER from 127.0.0.1:", asked.log())
+
+    def test_a_witness_is_a_sentinel_and_a_replaced_node_has_one_record(self):
+        shard = self.new_sentinels(cluster_replicas_per_shard=1, cluster_shards=1,
+                                   each=lambda index: {"cluster_voter_only": "yes"} if index == 2
+                                   else {"cluster_member_name": "pod-%d" % index}).start()
+        sentinels.wait_settled(shard)
+        witness, old = shard.nodes[2], shard.primary()
+        new, = shard.replicas_of(old)
+        wait_until(lambda: ask(witness, "CKQUORUM", NAME) == "OK 3 usable Sentinels. Quorum and "
+                   "failover authorization can be reached")
+        old.call("SET", "k", "v")
+        eirtest.wait_replicated(old)
+        subscriber = Subscriber(connect(witness))
+        old.kill()
+        self.expect_switch(subscriber, old, new)
+        self.assertEqual(flags(witness, "REPLICAS"), [(old.port, "s_down,slave,disconnected")])
+        self.assertEqual(ask(witness, "CKQUORUM", NAME).code, "NOQUORUM")
+        for name in os.listdir(old.folder):
+            os.remove(os.path.join(old.folder, name))
+        old.start()
+        sentinels.wait_settled(shard)
+        subscriber.wait("+sentinel", "sentinel " + old.call("CLUSTER", "MYID").decode())
+
+    def test_a_spare_is_no_replica_and_a_restarted_node_names_nobody_until_it_is_sure(self):
+        shard = self.start_sentinels()
+        old = shard.primary()
+        spare = self.new_member(sentinel_port=eirtest.free_port(), **shard.options).start()
+        wait_named([spare], old)
+        wait_until(lambda: (port_of(spare), "sentinel") in flags(old, "SENTINELS"))
+        self.assertEqual([port for port, _ in flags(old, "REPLICAS")],
+                         sorted(node.port for node in shard.replicas_of(old)))
+        eirtest.wait_replicated(old, 2)
+        spare.kill()
+        old.kill()
+        new = shard.primary()
+        with outages.stopped(new), outages.stopped(*set(shard.running()) - {new}):
+            for node in old, spare:
+                node.start()
+                self.assertIsNone(named_port(node))
+                self.assertEqual(ask(node, "MASTERS"), [])
+                self.assertIn("cannot name the primary now", str(ask(node, "MASTER", NAME)))
+                self.assertEqual(len(ask(node, "SENTINELS", NAME)), 0 if node is old else 1)
+            subscriber = Subscriber(connect(old))
+        port = int(subscriber.wait("+switch-master").split()[-1])
+        self.assertNotEqual(port, old.port)
+
+    @needs_cables
+    def test_a_node_that_is_cut_off_or_wakes_up_names_no_primary(self):
+        shard = self.new_sentinels()
+        outages.wire(shard)
+        sentinels.wait_settled(shard.start())
+        old = shard.primary()
+        replica = shard.replicas_of(old)[0]
+        with outages.cut(replica):
+            wait_until(lambda: named_port(replica) is None, what="the replica doubts")
+            self.assertEqual(named_port(old), old.port)
+        for fault in outages.cut, outages.stopped:
+            sentinels.wait_settled(shard)
+            old = shard.primary()
+            others = shard.replicas_of(old)
+            wait_until(lambda: str(ask(old, "CKQUORUM", NAME)).startswith("OK 3")
+                       and outages.has_short_lease(old))
+            with connect(old) as client:
+                with fault(old):
+                    wait_until(lambda: named_port(others[0]) not in (None, old.port), 30)
+                    client.send("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME)
+                    if fault is outages.cut:
+                        self.assertIsNone(client.read())
+                if fault is outages.stopped:
+                    self.assertNotIn(b"%d" % old.port, client.read() or [])
+
+    @needs_cables
+    def test_protected_mode_needs_the_password_of_this_port(self):
+        subprocess.run("ip address add 10.30.0.1/32 dev lo".split(), check=True)
+        node = self.start_alone(bind=("127.0.0.1", "10.30.0.1"), protected_mode="yes",
+                                requirepass="data")
+        self.assertRegex(Client(port_of(node), "10.30.0.1").read_until_closed(),
+                         b"^-DENIED .* set sentinel-password")
+        for password, protected in ("s", "yes"), ("", "no"):
+            node.call("CONFIG", "SET", "sentinel-password", password, "protected-mode", protected)
+            with Client(port_of(node), "10.30.0.1", password=password or None) as client:
+                self.assertEqual(client.call("PING"), "PONG")
+
+
+if __name__ == "__main__":
+    eirtest.main()

@@ -1,0 +1,104 @@
+"""Shards whose nodes have a Sentinel port, and clients of such a port or of Valkey's Sentinel."""
+import socket
+
+import eirtest
+import one_shard
+from eirtest import Client, wait_until
+
+NAME = "mymaster"
+
+
+def port_of(node):
+    return node.options["sentinel-port"]
+
+
+def name_at(node):
+    return node.options.get("sentinel-name", NAME)
+
+
+def connect(node, **options):
+    options.setdefault("password", node.options.get("sentinel-password"))
+    return Client(port_of(node), **options)
+
+
+def ask(node, *words):
+    with connect(node) as client:
+        return client.ask("SENTINEL", *words)
+
+
+def record_of(reply):
+    """A record of RESP2 or RESP3 as a dict of texts, in its order."""
+    pairs = reply.items() if isinstance(reply, dict) else zip(reply[::2], reply[1::2])
+    return {name.decode(): value.decode() for name, value in pairs}
+
+
+def flags(node, kind):
+    """The sorted (port, flags) of REPLICAS or SENTINELS."""
+    return sorted((int(record["port"]), record["flags"])
+                  for record in map(record_of, ask(node, kind, name_at(node))))
+
+
+def named_port(node):
+    address = ask(node, "GET-MASTER-ADDR-BY-NAME", name_at(node))
+    return address and int(address[1])
+
+
+def wait_named(nodes, primary):
+    for node in nodes:
+        wait_until(lambda: named_port(node) == primary.port, 30,
+                   "%s names %s" % (node.name, primary.name))
+
+
+def wait_settled(shard):
+    """Every node names the primary, and shows the others as healthy."""
+    shard.wait_ok()
+    primary, nodes = shard.primary(), shard.running()
+    wait_named(nodes, primary)
+    replicas = sorted((node.port, "slave") for node in shard.replicas_of(primary))
+    for node in nodes:
+        others = sorted((port_of(other), "sentinel") for other in nodes if other is not node)
+        wait_until(lambda: (flags(node, "REPLICAS"), flags(node, "SENTINELS"))
+                   == (replicas, others), 30, "%s shows the others as healthy" % node.name)
+
+
+class Subscriber:
+    """Collects the (channel, message) of every event."""
+
+    def __init__(self, client):
+        self.client, self.events = client, []
+        client.call("PSUBSCRIBE", "*")
+        client.settimeout(0.1)
+
+    def read(self):
+        try:
+            while True:
+                kind, _, channel, message = self.client.read_any()
+                assert kind == b"pmessage"
+                self.events.append((channel.decode(), message.decode()))
+        except (TimeoutError, socket.timeout):
+            return self.events
+
+    def wait(self, channel, beginning="", seconds=30):
+        """The message of the first such event."""
+        def find():
+            return next((message for name, message in self.read()
+                         if name == channel and message.startswith(beginning)), None)
+        try:
+            return wait_until(find, seconds, "%s %s" % (channel, beginning))
+        except AssertionError as error:
+            raise AssertionError("%s among %s" % (error, self.events)) from None
+
+
+class TestCase(one_shard.TestCase):
+    def new_sentinels(self, each=lambda index: {}, **options):
+        return self.new_shard(
+            each=lambda index: {"sentinel_port": eirtest.free_port(), **each(index)}, **options)
+
+    def start_sentinels(self, **options):
+        shard = self.new_sentinels(**options).start()
+        wait_settled(shard)
+        return shard
+
+    def start_alone(self, **options):
+        """A shard that is one node."""
+        return self.start_sentinels(replicas=0, **options).nodes[0]
