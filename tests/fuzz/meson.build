@@ -31,6 +31,7 @@ fuzz_harnesses = [
   ['script_values', [commands_dep, script_dep]],
   ['sentinel', node_dep],
   ['snapshot', persist_dep],
+  ['source', node_dep],
   ['struct', interpreter_dep],
   ['tool_input', tool_input_dep],
 ]

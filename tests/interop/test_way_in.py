@@ -264,10 +264,12 @@ class Online(WayIn):
         primary.kill()
         self.expect_everywhere(shard, writer)
 
-    def test_over_tls_with_a_planned_failover_and_restarts_of_all_nodes(self):
-        old = self.encrypt(self.new_valkey()).start()
+    def test_over_tls_as_a_user_with_a_planned_failover_and_restarts_of_all_nodes(self):
+        user = ("mover", "on", ">word", "+psync", "+replconf", "+ping", "+info", "+client",
+                "+config|set")
+        old = self.encrypt(self.new_valkey(user=user)).start()
         self.fill(old)
-        shard = self.new_shard(appendonly="yes")
+        shard = self.new_shard(appendonly="yes", user=user, primaryuser="mover", primaryauth="word")
         for node in shard.nodes:
             self.encrypt(node)
         with Writer(old) as writer:

@@ -16,8 +16,8 @@
 #include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/repl/follow.h"
-#include "repl/replica.h"
-#include "resp/read.h"
+#include "node/repl/source_reply.h"
+#include "repl/backlog.h"
 #include "resp/reply.h"
 #include <stdio.h>
 
@@ -88,55 +88,34 @@ static void fail(struct node *node, const char *why)
 
 /* ---- the source's replies ------------------------------------------------------------------ */
 
-static struct bytes info_field(struct bytes info, struct bytes prefix)
-{
-    for (struct bytes line; info.size > 0 && bytes_next_part(&info, '\n', &line);)
-        if (bytes_starts_with(line, prefix)) return bytes_trim(bytes_from(line, prefix.size));
-    return BYTES_EMPTY;
-}
-
-static void take_info(struct node *node, struct bytes info)
+static void take_info(struct node *node, const struct source_reply *info)
 {
     struct cutover *cutover = cutover_of(node);
-    struct bytes id = info_field(info, BYTES("master_replid:"));
-    int64_t offset;
-    if (!bytes_equal(info_field(info, BYTES("role:")), BYTES("master"))) {
+    if (!info->is_primary) {
         fail(node, "the source is not a primary. Name its primary by CLUSTER SOURCE");
-    } else if (id.size != REPL_ID_SIZE ||
-               !number_parse(info_field(info, BYTES("master_repl_offset:")), &offset) ||
-               offset < 0) {
-        fail(node, "the source's INFO has no replication id and offset");
-    } else {
-        memcpy(cutover->id, id.data, REPL_ID_SIZE);
-        cutover->offset = offset;
+        return;
     }
+    ensure(info->text.size == REPL_ID_SIZE);
+    memcpy(cutover->id, info->text.data, REPL_ID_SIZE);
+    cutover->offset = info->offset;
 }
 
-/* Returns the size of the first reply, or 0 if it is incomplete or has ended the cut-over. */
-static size_t take_reply(struct node *node, struct bytes input)
+static void take_reply(struct node *node, const struct source_reply *reply)
 {
     struct cutover *cutover = cutover_of(node);
-    struct resp_head head;
-    enum resp_result result = resp_head_read(input, &head);
-    if (result == RESP_MORE) return 0;
-    bool is_ready = result == RESP_READY;
-    if (is_ready && head.type == RESP_SIMPLE && cutover->ok_count > 0) {
+    if (reply->type == SOURCE_REPLY_OK && cutover->ok_count > 0) {
         cutover->ok_count--;
-        return head.consumed;
-    }
-    if (is_ready && head.type == RESP_BULK && head.number >= 0 && cutover->ok_count == 0) {
-        if ((uint64_t)head.number + 2 > input.size - head.consumed) return 0;
-        take_info(node, bytes_of(input.data + head.consumed, (size_t)head.number));
-        return head.consumed + (size_t)head.number + 2;
-    }
-    char why[192] = "the source's reply was unexpected";
-    if (is_ready && head.type == RESP_ERROR) {
+    } else if (reply->type == SOURCE_REPLY_INFO && cutover->ok_count == 0) {
+        take_info(node, reply);
+    } else if (reply->type == SOURCE_REPLY_ERROR) {
+        char why[192];
         (void)snprintf(why, sizeof(why), "the source answered: %.*s",
-                       (int)MIN(head.text.size, (size_t)150), head.text.data);
+                       (int)MIN(reply->text.size, (size_t)150), reply->text.data);
         if (cutover->ok_count == 2) cutover->is_fenced = false; /* CONFIG SET was refused */
+        fail(node, why);
+    } else {
+        fail(node, "the source's reply was unexpected");
     }
-    fail(node, why);
-    return 0;
 }
 
 static void cutover_received(struct node *node, struct link *link, struct bytes bytes)
@@ -149,9 +128,10 @@ static void cutover_received(struct node *node, struct link *link, struct bytes 
     }
     buffer_append(&link->input, bytes);
     while (is_running(cutover) && link->input.size > 0) {
-        size_t size = take_reply(node, buffer_bytes(&link->input));
-        if (size == 0) return;
-        buffer_consume(&link->input, size);
+        struct source_reply reply = source_reply_read(buffer_bytes(&link->input));
+        if (reply.type == SOURCE_REPLY_MORE) return;
+        take_reply(node, &reply);
+        buffer_consume(&link->input, reply.size);
     }
 }
 

@@ -248,7 +248,7 @@ static void check_epoch(struct deep *deep, unsigned who)
 void commits_observe(struct deep *deep, unsigned who)
 {
     struct deep_node *shell = &deep->nodes[who];
-    if (shell->membership == FOREIGNER) return;
+    if (shell->membership == FOREIGNER || shell->node->cluster == NULL) return;
     struct group_view view;
     cluster_group_view(shell->node->cluster, &view);
     if (view.store != NULL) shell->voter = view.store->me;

@@ -11,6 +11,7 @@
 #include "restoring.h"
 #include "sharing.h"
 #include "trace.h"
+#include "way_in.h"
 #include <stdio.h>
 
 #define EPISODES_MAX 4
@@ -191,6 +192,10 @@ static void play(struct deep *deep, struct episode *episode, bool reshapes)
 
 void history_run(const struct history_plan *plan, struct history_result *result)
 {
+    if (plan->moves_in) {
+        way_in_run(plan, result);
+        return;
+    }
     struct prng prng;
     prng_init(&prng, ~plan->seed); /* the world draws from the seed itself */
     struct episode episodes[EPISODES_MAX];

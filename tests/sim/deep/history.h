@@ -18,6 +18,7 @@ struct history_plan {
     bool reads_when_down; /* from here on: see deep_options */
     bool has_names;
     bool restores;
+    bool moves_in; /* a history of way_in.c, to which only the seed and the trace apply */
     bool shares;
     bool snapshot_iterators_miss;
     bool keeps_id;

@@ -3,6 +3,7 @@
 
 #include "commits.h"
 #include "look.h"
+#include "node/core/state.h"
 #include "trace.h"
 #include <stdio.h>
 
@@ -148,7 +149,8 @@ static node_set loaded_nodes(const struct deep *deep)
 {
     node_set loaded = 0;
     for (unsigned who = 0; who < deep->node_count; who++)
-        if (deep->nodes[who].has_loaded) loaded |= NODE_BIT(who);
+        if (deep->nodes[who].has_loaded && deep->nodes[who].node->cluster != NULL)
+            loaded |= NODE_BIT(who);
     return loaded;
 }
 
@@ -212,6 +214,7 @@ void ledger_node_loaded(struct deep *deep, unsigned who)
 {
     struct ledger *ledger = deep->ledger;
     unsigned missing = 0;
+    if (deep->nodes[who].node->cluster == NULL) return;
     /* Files from before a change of shard are no copy of this one, whatever keys they have. */
     bool is_foreign = look_has_foreign_data(deep, who);
     search(deep, NODE_BIT(who));

@@ -22,7 +22,7 @@ static bool is_running_member(const struct deep *deep, unsigned who)
 
 void look_refresh(struct deep *deep, unsigned who)
 {
-    if (!deep_is_up(deep, who)) return;
+    if (!deep_is_up(deep, who) || cluster_of(deep, who) == NULL) return;
     struct cluster_peer_view myself;
     cluster_peer_view(cluster_of(deep, who), 0, &myself);
     deep->nodes[who].id = myself.id;

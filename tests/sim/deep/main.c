@@ -29,6 +29,7 @@ static const char usage[] =
     "  --names           in consensus mode nodes have names, and lose their disks in a roll\n"
     "  --shared          in consensus mode: change shared users, functions and options\n"
     "  --restore         backups are restored during the faults, in place of the clients\n"
+    "  --way-in          a standalone server's data move into one shard, with faults of its own\n"
     "  --repeat          run each history twice: the runs must be equal\n"
     "  --expect TEXT     succeed only if a violation with this text is found\n"
     "  --plant NAME      plant a bug of the table in main.c. Succeed only if its invariant\n"
@@ -187,6 +188,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.shares = true;
         else if (strcmp(words[i], "--restore") == 0)
             run->plan.restores = true;
+        else if (strcmp(words[i], "--way-in") == 0)
+            run->plan.moves_in = true;
         else if (strcmp(words[i], "--repeat") == 0)
             run->repeats = true;
         else if (i + 1 < count && parse_valued(run, words[i], words[i + 1]))
@@ -233,6 +236,8 @@ static void run_history(struct run *run, struct history_result *result)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --shared");
     if (run->plan.restores)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --restore");
+    if (run->plan.moves_in)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --way-in");
     if (run->plan.mode != HISTORY_ANY_MODE)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --mode %s",
                          mode_names[run->plan.mode]);

@@ -120,5 +120,5 @@ void trace_nodes(struct deep *deep)
 {
     if (deep->options.trace == TRACE_NOTHING) return;
     for (unsigned who = 0; who < deep->node_count; who++)
-        if (deep_is_up(deep, who)) trace_node(deep, who);
+        if (deep_is_up(deep, who) && deep->nodes[who].node->cluster != NULL) trace_node(deep, who);
 }

@@ -1,0 +1,26 @@
+/* The replies of a cluster's source during a cut-over, from bytes. */
+#ifndef EIR_NODE_REPL_SOURCE_REPLY_H
+#define EIR_NODE_REPL_SOURCE_REPLY_H
+
+#include "base/bytes.h"
+
+enum source_reply_type {
+    SOURCE_REPLY_MORE, /* it is not complete */
+    SOURCE_REPLY_OK,
+    SOURCE_REPLY_ERROR,
+    SOURCE_REPLY_INFO, /* of the section Replication */
+    SOURCE_REPLY_INVALID,
+};
+
+struct source_reply {
+    enum source_reply_type type;
+    size_t size;       /* in the input; 0 for MORE and INVALID */
+    struct bytes text; /* borrowed from the input: the error, or the replication id in INFO */
+    bool is_primary;   /* INFO */
+    int64_t offset;    /* INFO */
+};
+
+/* Reads the first reply. */
+struct source_reply source_reply_read(struct bytes input);
+
+#endif
