@@ -30,6 +30,16 @@ class Samples(eirtest.TestCase):
             self.assertEqual(server.call("MGET", *VALUES), list(VALUES.values()))
             self.assertEqual(server.call("FCALL", "one", 0), 1)
 
+    def test_the_keys_of_an_open_slot_are_restored_from_both_of_its_nodes(self):
+        directory = os.path.join(os.path.dirname(SAMPLES), "marks", "open-slot")
+        self.assertTrue(backups.lines(backups.read_directory(directory)[backups.MANIFEST],
+                                      "importing"))
+        server = self.start_server()
+        subprocess.run([eirtest.eir_cli(), "--cluster", "restore", place(server), directory],
+                       check=True, capture_output=True, timeout=120)
+        self.assertEqual(server.call("MGET", "{b}stays", "{b}moved", "{b}copied"),
+                         [b"old", b"old", b"new"])
+
 
 if __name__ == "__main__":
     eirtest.main()

@@ -2,6 +2,8 @@
 import glob
 import json
 import os
+import pathlib
+import re
 import shutil
 
 import eirtest
@@ -50,6 +52,40 @@ class Samples(eirtest.TestCase):
         server = self.new_server()
         self.copy_into(server, os.path.join(SAMPLES, "functions"))
         self.assertEqual(server.start().call("FCALL", "count", 1, "n"), 42)
+
+    def test_a_snapshot_from_the_middle_of_a_restore_stays_closed_until_its_run_opens_it(self):
+        server = self.new_server()
+        self.copy_into(server, os.path.join(SAMPLES, "marks", "restoring"))
+        server.start()
+        self.assertRegex(str(server.client().ask("GET", "k")), "^LOADING A backup")
+        server.call("LOADBACKUP", "OPEN", 7)
+        self.assertEqual(server.call("GET", "k"), b"restored")
+
+    def start_alone(self, sample, **options):
+        """One member of a sample, whose peers are at ports that this test holds."""
+        node = self.new_server(cluster_enabled="yes", **options)
+        self.copy_into(node, os.path.join(SAMPLES, "marks", sample))
+        path = pathlib.Path(node.folder, "nodes.conf")
+
+        def held(_):
+            port = self.new_server().port
+            return ":%d@%d" % (port, port + 10000)
+        path.write_text(re.sub(r":\d+@\d+", held, path.read_text("utf-8")), "utf-8")
+        return node.start(), path
+
+    def test_the_promise_of_a_rescue_is_kept(self):
+        node, path = self.start_alone("rescue")
+        path.unlink()
+        node.call("CLUSTER", "SAVECONFIG")
+        self.assertIn(" eir-rescue 2000000", path.read_text("utf-8"))
+
+    def test_the_source_is_read_from_the_metadata(self):
+        """It is a replica, so it does not connect there."""
+        node, _ = self.start_alone("source", cluster_client_mode="standalone")
+        eirtest.wait_until(lambda: "eir_source" in node.client().info("replication"))
+        info = node.client().info("replication")
+        self.assertRegex(info["eir_source"], r"^127\.0\.0\.1:\d+$")
+        self.assertEqual(info["slave_priority"], "0")
 
     def test_a_cluster_comes_back_on_other_ports_with_every_key(self):
         for folder, expected in self.each_release():
