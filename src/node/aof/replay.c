@@ -145,7 +145,11 @@ static enum err read_preamble(struct aof_replay *replay, struct node *node)
                     replay->part->name, rdb_load->reason,
                     aof_manifest_path(&replay->location).text);
     if (err || !rdb_load->is_done) return err;
-    aof_summary_set_time(&replay->summary, snapshot_reader_result(rdb_load->reader)->created_s);
+    const struct snapshot_result *base = snapshot_reader_result(rdb_load->reader);
+    aof_summary_set_time(&replay->summary, base->created_s);
+    /* A power loss can take the first epoch that the increment names. Data from a cluster's source
+     * would then lose their mark (node/repl/source.h). */
+    if (config_hides_cluster(node->config)) replay->summary.lineage.epoch = base->lineage.epoch;
     begin_commands(replay, node, rdb_load->offset);
     rdb_load_fini(rdb_load);
     return ERR_NONE;

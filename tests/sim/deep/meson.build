@@ -34,6 +34,7 @@ deep_runs = {
   'changes of the shape': ['--shape', '--histories', '10'],
   'shared settings': ['--shared', '--histories', '9'],
   'the way in': ['--way-in', '--histories', '20'],
+  'a source and a torn AOF': ['--way-in', '--seed', '766'],
   'restores': ['--restore', '--histories', '12'],
   'a founder that never shares': ['--shared', '--only', 'switch', '--seed', '31'],
   'lost voters and shards': ['--only', 'lost-voters,lost-shard', '--histories', '6'],
