@@ -308,6 +308,8 @@ KINDS = [
     Kind("two_writers", find_in_history=two_writers),
     Kind("shards_without_service", find_in_history=shards_without_service),
     Kind("diverged_replicas", diverged_replicas),
+    Kind("torn_transactions"),
+    Kind("replicas_at_primary_port"),
     Kind("crashes"),
     Kind("failed_recoveries"),
 ]

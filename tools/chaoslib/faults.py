@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from typing import ContextManager, NamedTuple
 
 from .network import Network, Rule, packets
-from .nodes import BUS_PORT, PORT, Node
+from .nodes import BUS_PORT, PORT, PRIMARY_PORT, SENTINEL_PORT, Node
 from .observer import Observer
 from .topology import Cluster, NotYet, Shard, fields_of, owner_of, view_of
 
@@ -126,7 +126,8 @@ def link_cut(scene: Scene, node: Node) -> ContextManager[None]:
 
 
 def one_way_cut(scene: Scene, node: Node) -> ContextManager[None]:
-    one, others, ports = [node.index], scene.others(node), (PORT, BUS_PORT)
+    one, others = [node.index], scene.others(node)
+    ports = PORT, BUS_PORT, PRIMARY_PORT, SENTINEL_PORT
     text, rule = scene.random.choice([
         ("packets from", packets(one, others)), ("packets to", packets(others, one)),
         ("connections from", packets(one, others, ports)),

@@ -15,6 +15,8 @@ from . import Failure
 from .network import Network, address_of
 
 PORT, BUS_PORT = 6379, 16379
+PRIMARY_PORT, SENTINEL_PORT = 6380, 26379  # in standalone client mode
+CLUSTER_VIEW = "CLIENT", "CAPA", "cluster-view"  # without which that mode hides the cluster
 REPLY_SECONDS = 5.0
 STOP_SECONDS = 60.0
 
@@ -123,7 +125,10 @@ class Node:
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def connect(self, seconds: float = REPLY_SECONDS) -> Any:
-        return Client(PORT, self.address, timeout=seconds)
+        client = Client(PORT, self.address, timeout=seconds)
+        if "--cluster-client-mode" in self.command:
+            client.call(*CLUSTER_VIEW)
+        return client
 
     def call(self, *words: object) -> Any:
         with self.connect() as client:

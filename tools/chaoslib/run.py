@@ -15,8 +15,9 @@ from .clients import Workload
 from .faults import FAULTS, Fault, Scene
 from .history import Episode, History, Incident
 from .network import Network, address_of
-from .nodes import PORT, Node, Workspace
+from .nodes import PORT, PRIMARY_PORT, SENTINEL_PORT, Node, Workspace
 from .observer import Observer
+from .standalone import StandaloneWorkload
 from .topology import Cluster, NoRecovery, Shard
 
 CALM_SECONDS = 1.0  # of writes before each fault
@@ -37,6 +38,7 @@ class Settings(NamedTuple):
     rate: float
     recovery_seconds: float
     outage_seconds: float | None  # None: by the silence timeout
+    is_standalone: bool = False  # the client mode
 
     @property
     def node_count(self) -> int:
@@ -53,6 +55,9 @@ def command_of(settings: Settings, index: int) -> list[str]:
                                        for seed in range(min(settings.node_count, 3))),
                   "--cluster-shards", str(settings.shards),
                   "--cluster-replicas-per-shard", str(settings.replicas)]
+    if settings.is_standalone:
+        words += ["--cluster-client-mode", "standalone", "--primary-port", str(PRIMARY_PORT),
+                  "--sentinel-port", str(SENTINEL_PORT)]
     for option in settings.options:
         name, _, value = option.partition("=")
         words += ["--" + name.lstrip("-"), *value.split(" ")]
@@ -171,7 +176,8 @@ class Run:
     def exercise(self, cluster: Cluster, plan: Plan) -> None:
         history = History()
         self.histories.append(history)
-        workload = Workload(cluster, history, self.settings.rate, self.began)
+        kind = StandaloneWorkload if self.settings.is_standalone else Workload
+        workload = kind(cluster, history, self.settings.rate, self.began)
         auditor, observer = Auditor(workload), Observer(workload)
         try:
             shards = auditor.audit()

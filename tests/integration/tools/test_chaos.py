@@ -85,6 +85,15 @@ class Chaos(unittest.TestCase):
         self.assertEqual([result["faults"][name]["runs"] for name in ("scale", "drain")], [1, 1])
         self.assertGreater(result["operations"]["confirmed_writes"], 0)
 
+    def test_clients_that_know_no_cluster_find_no_violation(self):
+        status, output, errors = self.finish(self.start(
+            "--standalone", "--seed", "1", "--rounds", "1", "--faults", "kill,isolate,failover",
+            "--rate", "150", "--outage", "60", "--json"))
+        self.assertEqual(status, 0, errors + output)
+        operations = json.loads(output)["operations"]
+        for name in "relayed_writes", "sentinel_writes", "confirmed_writes", "reads":
+            self.assertGreater(operations[name], 0)
+
     def test_data_that_vanish_fail_the_run_and_the_logs_are_kept(self):
         process = self.start("--shards", "2", "--replicas", "0", "--faults", "migrate", "--json",
                              "--rounds", "4", "--option", "cluster-node-timeout=15000")
@@ -116,6 +125,7 @@ class Chaos(unittest.TestCase):
     def test_what_cannot_run_is_refused_with_the_reason(self):
         for words, why in ((["--faults", "flood"], "unknown fault 'flood'"),
                            (["--shards", "0"], "must be a number from 1"),
+                           (["--standalone", "--shards", "2"], "has one shard"),
                            (["--server", "/none"], "cannot run /none"),
                            (["--option", "no-such-option=1"], "no-such-option"),
                            (["--replicas", "0", "--faults", "kill"], "kill needs replicas")):
