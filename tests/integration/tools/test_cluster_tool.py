@@ -56,6 +56,17 @@ class ClusterTool(eirtest.TestCase):
         self.assertFalse(os.path.exists(self.folder))
         self.assertIn("there is no cluster", self.tool("status", fails=True))
 
+    def test_a_cluster_for_clients_that_know_none(self):
+        port = eirtest.free_ports(203)
+        self.tool("up", "--standalone", "--port", str(port), "--server", eirtest.eir_server())
+        self.assertEqual(sorted(self.roles()), ["primary", "replica", "replica"])
+        primary = b"%d" % (port + self.roles().index("primary"))
+        for node in range(port, port + 3):
+            with eirtest.Client(node + 100) as client, eirtest.Client(node + 200) as sentinel:
+                self.assertEqual(client.call("MSET", "a", 1, "b", 2), "OK")
+                eirtest.wait_until(lambda: sentinel.call(
+                    "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster") == [b"127.0.0.1", primary])
+
     def test_a_process_that_is_not_ours_is_left_alone(self):
         self.tool("up", "--shards", "1", "--replicas", "0", "--port", str(self.port),
                   "--server", eirtest.eir_server())
