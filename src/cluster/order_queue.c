@@ -66,6 +66,7 @@ void order_queue_take(struct cluster *cluster, const struct cluster_order *order
     }
     struct queued_order *queued = memory_alloc_zero(sizeof(*queued));
     queued->pending.order = *order;
+    queued->pending.came_in_group = cluster->mode->kind == MODE_CONSENSUS;
     if (order->slots != NULL) queued->pending.slots = *order->slots;
     queued->pending.order.slots = &queued->pending.slots;
     *(queue->count++ == 0 ? &queue->first : &queue->last->next) = queued;

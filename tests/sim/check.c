@@ -104,6 +104,8 @@ static void check_fail(struct sim *sim, struct sim_node *from,
         struct sim_node *subject = &sim->nodes[i];
         if (!node_id_equal(&subject->id, &message->subject)) continue;
         if (subject->is_foreign != from->is_foreign) continue; /* they do not talk */
+        /* Where consensus mode is required, a primary that was downgraded counts as failed. */
+        if (subject->is_classic && from->group.mode == MODE_CONSENSUS) continue;
         time_us well_us = sim->now_us - subject->disturbed_us;
         bool was_well = subject->state == NODE_RUNNING &&
                         well_us > 5 * sim->options.node_timeout_ms * MS &&

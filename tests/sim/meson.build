@@ -137,6 +137,7 @@ foreach history : [
   ['--consensus', '17482896'], # the only two nodes exchange their addresses, twice
   ['--consensus', '4073892'], # only the witness has kept the cluster id through a downgrade
   ['--consensus', '89964461'], # two owners have one shard id when the nodes switch on
+  ['--consensus', '22482733'], # SETSLOT NODE waits for the owner when consensus mode ends
   ['--names', '4810905'], # as 4073892, with a spare
 ]
   test('sim/history-' + history[1], sim_program,

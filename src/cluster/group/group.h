@@ -68,6 +68,7 @@ struct group_order {
     time_ms quorum_ms;        /* when there was last a quorum since */
     time_ms asked_ms;         /* when the voters were asked for their versions; 0: not yet */
     time_ms passed_ms;        /* when it was last passed to the owner of its slots */
+    bool came_in_group;       /* it was given in consensus mode */
     bool has_acted;           /* something was requested for it */
     uint64_t old_epoch;       /* BUMPEPOCH: the config epoch that is to be raised */
     uint64_t old_version;     /* of the metadata, when a change of the shape was first requested */

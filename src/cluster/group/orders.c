@@ -350,6 +350,19 @@ static enum order_progress give_up_if_late(struct cluster *cluster, struct group
                   "yet. The command may still take effect");
 }
 
+/* The classic SETSLOT NODE does not ask the owner, which may still have keys and a lease. */
+static enum order_progress after_group(const struct cluster *cluster,
+                                       const struct group_order *pending,
+                                       struct cluster_answer *answer)
+{
+    const struct cluster_order *order = &pending->order;
+    if (!pending->came_in_group || order->type != ORDER_SET_SLOT || order->slot >= SLOT_COUNT)
+        return ORDER_IS_CLASSIC;
+    const struct peer *owner = slot_owner(cluster, order->slot);
+    if (owner != NULL && node_id_equal(&owner->id, &order->id)) return ORDER_IS_CLASSIC;
+    return REFUSE(answer, "TRYAGAIN Consensus mode has ended before the slot was moved");
+}
+
 enum order_progress group_order_step(struct cluster *cluster, struct group_order *pending,
                                      struct cluster_answer *answer)
 {
@@ -357,7 +370,7 @@ enum order_progress group_order_step(struct cluster *cluster, struct group_order
         pending->began_ms = pending->quorum_ms = cluster->now_ms;
         cluster->group->move.is_refused = false;
     }
-    if (!group_takes_order(cluster, &pending->order)) return ORDER_IS_CLASSIC;
+    if (!group_takes_order(cluster, &pending->order)) return after_group(cluster, pending, answer);
     if (pending->order.type == ORDER_RESET) return reset(cluster, pending);
     enum order_progress progress = advance(cluster, pending, answer);
     if (answer->is_error && !has_newest(cluster, pending)) {

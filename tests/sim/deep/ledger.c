@@ -183,7 +183,11 @@ void ledger_group_moved(struct deep *deep, unsigned group, struct author source,
             write->state = WRITE_CONFIRMED;
         if (write->state != WRITE_CONFIRMED && write->state != WRITE_OLD) continue;
         write->is_moved = true;
-        write->holders = write->found | presumed;
+        /* A node that is down may have it from the last time that its shard had the slot. */
+        node_set stale = write->former & ~loaded;
+        if (target != DEEP_NOBODY) stale &= ~NODE_BIT(target);
+        write->former |= write->holders;
+        write->holders = write->found | (presumed & ~stale);
     }
 }
 

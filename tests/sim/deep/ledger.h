@@ -32,6 +32,7 @@ struct write {
     size_t end;           /* the value's size after it, from the reply; 0: unknown */
     time_ms sent_ms, acknowledged_ms;
     node_set holders; /* nodes that had it, unless they restarted without it or lost the slot */
+    node_set former;  /* its holders before any move */
     node_set found;   /* scratch of a search */
 };
 
