@@ -33,7 +33,7 @@ static const struct config_row rows[] = {
       .text = "Name by which Sentinel clients ask for the primary; the same on all nodes." },
     { .name = "sentinel-password", .kind = &config_any_bytes,
       CONFIG_FIELD(standalone.sentinel_password), .preset = "",
-      .flags = CONFIG_OURS | CONFIG_SECRET, .area = CONFIG_AREA_ANNOUNCE,
+      .flags = CONFIG_OURS | CONFIG_SECRET, .area = CONFIG_AREA_SECURITY,
       .text = "Password of the Sentinel port, which does not accept those of the client port.",
       .more = "Without one, SENTINEL FAILOVER is refused, and protected-mode admits only clients "
               "on the loopback interface." },

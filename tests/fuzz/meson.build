@@ -29,7 +29,7 @@ fuzz_harnesses = [
   ['replica', repl_dep],
   ['request', resp_dep],
   ['script_values', [commands_dep, script_dep]],
-  ['sentinel', node_dep],
+  ['sentinel', node_dep, '5000'],
   ['snapshot', persist_dep],
   ['source', node_dep],
   ['struct', interpreter_dep],

@@ -19,7 +19,9 @@ void monitor_fini(struct monitor *monitor)
 
 static const struct sentinel_node *primary_of(const struct sentinel_view *view)
 {
-    return view->count == 0 || view->primary < 0 ? NULL : &view->nodes[view->primary];
+    if (view->count == 0 || view->primary < 0) return NULL;
+    ensure(view->nodes != NULL);
+    return &view->nodes[view->primary];
 }
 
 const struct sentinel_node *monitor_primary(const struct monitor *monitor)
@@ -54,13 +56,12 @@ static struct sentinel_event *tell(struct monitor *monitor, enum sentinel_channe
     return event;
 }
 
-/* `now` is that primary in the latest view, if it is still a member. */
 static void tell_primary_down(struct monitor *monitor, const struct sentinel_node *primary,
-                              const struct sentinel_node *now)
+                              bool is_agreed)
 {
     if (!monitor->has_told_sdown) tell(monitor, CHANNEL_SDOWN, ROLE_PRIMARY, primary);
     monitor->has_told_sdown = true;
-    if (now == NULL || !now->is_failed || monitor->has_told_odown) return;
+    if (!is_agreed || monitor->has_told_odown) return;
     tell(monitor, CHANNEL_ODOWN, ROLE_PRIMARY, primary);
     monitor->has_told_odown = true;
 }
@@ -72,7 +73,8 @@ static void tell_switch(struct monitor *monitor, const struct sentinel_node *for
     const struct sentinel_view *view = &monitor->trusted;
     const struct sentinel_node *primary = primary_of(view);
     const struct sentinel_node *now = find(view, &former->id);
-    if (now != NULL && now != primary && now->is_down) tell_primary_down(monitor, former, now);
+    /* The commit of a failover can arrive before the news of the failure. */
+    if (now != NULL && now != primary && now->is_down) tell_primary_down(monitor, former, true);
     if (view->epoch != monitor->before.epoch)
         tell(monitor, CHANNEL_NEW_EPOCH, ROLE_PRIMARY, primary);
     tell(monitor, CHANNEL_SWITCH, ROLE_PRIMARY, former);
@@ -129,6 +131,7 @@ static void trust(struct monitor *monitor, bool was_in_doubt)
 
     const struct sentinel_node *former = primary_of(&monitor->before);
     const struct sentinel_node *primary = primary_of(&monitor->trusted);
+    ensure(primary != NULL);
     bool has_switched = former != NULL && (!node_id_equal(&former->id, &primary->id) ||
                                            !sentinel_share_address(former, primary));
     if (has_switched) {
@@ -172,5 +175,7 @@ void monitor_update(struct monitor *monitor, struct sentinel_view view, time_ms 
     }
     if (!was_in_doubt) monitor->doubt_since_ms = now_ms;
     const struct sentinel_node *last = monitor_last_primary(monitor);
-    if (last != NULL) tell_primary_down(monitor, last, find(&view, &last->id));
+    if (last == NULL) return;
+    const struct sentinel_node *now = find(&view, &last->id);
+    tell_primary_down(monitor, last, now != NULL && now->is_failed);
 }

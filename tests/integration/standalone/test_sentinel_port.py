@@ -97,6 +97,15 @@ class Port(sentinels.TestCase, encrypted.EncryptedCase):
                   "cluster-announce-client-ipv4", "192.0.2.7")
         self.assertEqual(ask(node, "GET-MASTER-ADDR-BY-NAME", NAME), [b"192.0.2.7", b"7000"])
 
+    def test_a_node_that_speaks_only_tls_does_so_here_too(self):
+        shard = self.new_sentinels(replicas=0)
+        node = self.encrypt(shard.nodes[0])
+        shard.start()
+        with self.assertRaises((ConnectionError, eirtest.ProtocolError)):
+            named_port(node)
+        Client.tls_by_port[port_of(node)] = self.authority.context()
+        sentinels.wait_named([node], node)
+
     def test_it_answers_during_a_script_and_while_the_node_loads(self):
         node = self.start_alone()
         with long_scripts.begin(node, "EVAL", long_scripts.LOOP, 0):

@@ -258,6 +258,7 @@ static void change_everything(void)
         const struct config_row *row = config_row_at(i);
         if (row->flags & CONFIG_NEVER) continue;
         if (strcmp(row->name, "replicaof") == 0) continue; /* not beside cluster-enabled */
+        if (strcmp(row->name, "cluster-shards") == 0) continue; /* 1 in standalone client mode */
         if (strcmp(row->name, "notify-keyspace-events") == 0) continue; /* below */
         if (row->max != 0 && strcmp(row->name, "oom-score-adj-values") != 0)
             buffer_printf(&text, "%s %d\n", row->name, (int)MIN(row->max, MAX(row->min + 1, 77)));
