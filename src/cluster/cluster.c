@@ -323,3 +323,9 @@ void cluster_order(struct cluster *cluster, const struct cluster_order *order,
     order_queue_take(cluster, order, answer);
     step_end(cluster, saves_first && !answer->is_pending);
 }
+
+bool cluster_note_clean_stop(struct cluster *cluster)
+{
+    bool has_changed = lineage_note_clean_stop(cluster);
+    return group_note_clean_stop(cluster) || has_changed;
+}

@@ -484,6 +484,7 @@ static void (*const handlers[])(struct cluster *, const struct cluster_order *,
     [ORDER_SURVEY] = order_for_planner,
     [ORDER_SHARE] = order_share,
     [ORDER_NOTE_FILES] = order_share,
+    [ORDER_SET_IN_SYNC] = group_on_in_sync_order,
 };
 
 /* A reshard tells every node of every slot, one after the other. Only the two primaries that it

@@ -15,6 +15,7 @@
  *   eir-store       this node's store id, and the last group that it has answered
  *   eir-group       its present or last group
  *   eir-rescue      its vote for a rescue of that group
+ *   eir-durable     processes whose acknowledged writes the files hold (group/durability.c)
  *   eir-farewells   nodes that were forgotten for good, or asked back (gossip/tombstones.c) */
 #include "cluster/ours.h"
 #include "cluster/group/group.h"
@@ -70,6 +71,7 @@ static const struct field {
     { "eir-store", group_write_store, group_read_store },
     { "eir-group", group_write_record, group_read_record },
     { "eir-rescue", group_write_rescue, group_read_rescue },
+    { "eir-durable", group_write_durable, group_read_durable },
     { "eir-farewells", tombstone_write, tombstone_read },
 };
 

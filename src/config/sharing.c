@@ -56,8 +56,9 @@ static bool refuse_name(struct buffer *reason, struct bytes word, const char *wh
 
 static bool add_name(struct names *names, struct bytes word, struct buffer *reason)
 {
-    /* These two are shared whatever the list says. */
-    if (bytes_is_word(word, "cluster-share") || bytes_is_word(word, "cluster-accept-loss"))
+    /* These are shared whatever the list says. */
+    if (bytes_is_word(word, "cluster-share") || bytes_is_word(word, "cluster-accept-loss") ||
+        bytes_is_word(word, "cluster-sync-copies") || bytes_is_word(word, "cluster-sync-default"))
         return true;
     const char *name = bytes_is_word(word, "users") ? "users" : NULL;
     if (bytes_is_word(word, "functions")) name = "functions";

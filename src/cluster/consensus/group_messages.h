@@ -25,6 +25,7 @@ enum group_message_type {
     GROUP_REPORT,          /* body: a member's report (planner/messages.h) */
     GROUP_STEP,            /* body: a step of the planner, for the node that carries it out */
     GROUP_RESCUE_REFUSAL,  /* token: the version of a commit that the candidate lacks */
+    GROUP_COPY,            /* shard; body: the sender's position; token: group/recovery.c */
     GROUP_MESSAGE_END
 };
 

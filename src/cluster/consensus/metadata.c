@@ -95,6 +95,7 @@ struct metadata_shard *metadata_add_shard(struct metadata *metadata, const struc
     ensure(!member->is_witness && node_id_equal(&member->identity.node, &tenure->node));
     ensure(metadata->shard_count <= metadata->member_count);
     member->shard = (uint16_t)metadata->shard_count++;
+    member->in_sync_incarnation = 0;
     metadata->shards =
         memory_realloc(metadata->shards, metadata->shard_count * sizeof(*metadata->shards));
     metadata->shards[member->shard] =

@@ -35,6 +35,7 @@ struct metadata_member {
     bool is_draining;               /* CLUSTER DRAIN: it gives up its data and its vote */
     char name[MEMBER_NAME_MAX + 1]; /* cluster-member-name; empty: it has none */
     bool is_succeeded;              /* another member has its name now; it waits to be removed */
+    uint64_t in_sync_incarnation;   /* of its process in the shard's in-sync set; 0: none is */
 };
 
 /* One period in which one process is the primary of a shard. */
@@ -70,6 +71,8 @@ struct metadata_shard {
     /* Data below this lack keys that were moved here: no automatic failover goes to them. */
     struct shard_position minimum;
     enum shard_mark mark;
+    bool has_in_sync_set; /* in_sync_set.h: from when it is first filled until no copies are wanted
+                           */
 };
 
 struct metadata {

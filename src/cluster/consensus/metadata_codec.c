@@ -16,6 +16,7 @@
 #include "cluster/consensus/metadata.h"
 
 #include "base/memory.h"
+#include "cluster/consensus/in_sync_set.h"
 #include <stdlib.h>
 
 #define MEMBER_SIZE    (NODE_ID_SIZE + 8 + 2 + 1)
@@ -31,6 +32,7 @@ static const struct {
     [1] = { put_shape, take_shape },
     [2] = { put_names, take_names },
     [4] = { put_shared, take_shared },
+    [5] = { put_in_sync_sets, take_in_sync_sets },
 };
 
 /* --- writing --- */

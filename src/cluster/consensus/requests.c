@@ -54,14 +54,17 @@ void metadata_complete_fence(struct metadata *metadata, struct metadata_shard *s
         return;
     }
     shard->state = SHARD_SERVING;
+    struct node_id former = shard->primary.node;
     shard->primary = shard->successor;
     shard->successor = (struct tenure){ 0 };
+    in_sync_set_on_promotion(metadata, shard, &former);
     metadata_raise_epoch(metadata, shard, context);
 }
 
 static void leave_shard(const struct change *change)
 {
     if (change->shard == NULL) return;
+    change->member->in_sync_incarnation = 0;
     if (node_id_equal(&change->shard->successor.node, &change->request->node))
         change->shard->successor = (struct tenure){ 0 };
 }
@@ -73,11 +76,22 @@ static bool apply_cancel(const struct change *change)
     return change->shard != NULL;
 }
 
+static bool may_lead(const struct change *change)
+{
+    const struct metadata_request *request = change->request;
+    if (change->shard->has_in_sync_set && request->incarnation == 0) return false;
+    if (!in_sync_set_binds(change->metadata, change->shard)) return true;
+    if (request->promotion == PROMOTION_TAKEOVER) return true;
+    if (request->promotion == PROMOTION_RECOVERY) return change->member->in_sync_incarnation != 0;
+    return in_sync_set_has(change->metadata,
+                           &(struct process){ request->node, request->incarnation });
+}
+
 static bool apply_promote(const struct change *change)
 {
     const struct metadata_request *request = change->request;
     struct metadata_shard *shard = change->shard;
-    if (shard == NULL || !names_member(change)) return false;
+    if (shard == NULL || !names_member(change) || !may_lead(change)) return false;
     bool is_planned = request->promotion == PROMOTION_PLANNED;
     if (is_planned && shard->state != SHARD_SERVING) return false;
     if (request->promotion == PROMOTION_RESTART && !is_primary(change)) return false;
@@ -142,6 +156,7 @@ static bool apply_move_slots(const struct change *change)
     if (change->shard != NULL && change->shard->state == SHARD_FENCING) return false;
     if (change->target != NULL && change->target->state != SHARD_SERVING) return false;
     if (change->shard == change->target || slot_set_is_empty(&request->slots)) return false;
+    if (!in_sync_set_allows_move(change->metadata, change->shard, change->target)) return false;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (slot_set_has(&request->slots, slot) && owners[slot] != index_of(change, change->shard))
             return false;
@@ -160,13 +175,17 @@ static bool apply_join_shard(const struct change *change)
     if (!names_member(change) || change->shard == NULL || change->target == NULL) return false;
     uint16_t from = index_of(change, change->shard), to = index_of(change, change->target);
     if (!is_primary(change)) {
+        if (!in_sync_set_can_spare(metadata, &change->request->node)) return false;
         leave_shard(change);
         change->member->shard = to;
         return true;
     }
     if (metadata_shard_has_slots(metadata, change->shard)) return false;
-    for (size_t i = 0; i < metadata->member_count; i++)
-        if (metadata->members[i].shard == from) metadata->members[i].shard = to;
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        if (metadata->members[i].shard != from) continue;
+        metadata->members[i].shard = to;
+        metadata->members[i].in_sync_incarnation = 0;
+    }
     return true;
 }
 
@@ -176,6 +195,7 @@ static bool apply_new_shard(const struct change *change)
     if (!names_member(change) || change->shard == NULL || is_primary(change)) return false;
     if (node_id_is_none(&request->new_shard)) return false;
     if (metadata_find_shard(change->metadata, &request->new_shard) != NULL) return false;
+    if (!in_sync_set_can_spare(change->metadata, &request->node)) return false;
     leave_shard(change);
     struct tenure tenure = { request->node, request->incarnation, change->context->version };
     metadata_add_shard(change->metadata, &request->new_shard, change->member, &tenure);
@@ -250,10 +270,18 @@ bool reshape_holds(const struct metadata *metadata, const struct metadata_reques
     return true;
 }
 
+/* Requests of every shard were judged by the former number of copies. */
 static bool apply_share(const struct change *change)
 {
     const struct metadata_request *request = change->request;
-    return shared_apply(&change->metadata->shared, request->change, request->change_id);
+    struct metadata *metadata = change->metadata;
+    unsigned copies = metadata_sync_copies(metadata);
+    if (!shared_apply(&metadata->shared, request->change, request->change_id)) return false;
+    if (metadata_sync_copies(metadata) == copies) return true;
+    if (metadata_sync_copies(metadata) == 0) in_sync_sets_clear(metadata);
+    for (size_t i = 0; i < metadata->shard_count; i++)
+        metadata->shards[i].revision = change->context->version;
+    return true;
 }
 
 static bool apply_note_files(const struct change *change)
@@ -261,6 +289,24 @@ static bool apply_note_files(const struct change *change)
     const struct metadata_request *request = change->request;
     return shared_digest(request->change) != request->shared_base &&
            shared_apply_note(change->metadata, &request->node, request->change);
+}
+
+static bool apply_set_in_sync(const struct change *change)
+{
+    const struct processes *wanted = &change->request->in_sync;
+    if (change->shard == NULL) return false;
+    if (in_sync_set_obstacle(change->metadata, change->shard, wanted) != NULL) return false;
+    in_sync_set_write(change->metadata, change->shard, wanted);
+    return true;
+}
+
+static bool apply_leave_in_sync(const struct change *change)
+{
+    if (change->shard == NULL || !names_member(change) || is_primary(change)) return false;
+    if (change->shard->state != SHARD_SERVING) return false;
+    if (!in_sync_set_can_spare(change->metadata, &change->request->node)) return false;
+    change->member->in_sync_incarnation = 0;
+    return true;
 }
 
 static const struct {
@@ -278,6 +324,8 @@ static const struct {
     [REQUEST_RESHAPE] = { apply_reshape, true },
     [REQUEST_SHARE] = { apply_share, false },
     [REQUEST_NOTE_FILES] = { apply_note_files, false },
+    [REQUEST_SET_IN_SYNC] = { apply_set_in_sync, false },
+    [REQUEST_LEAVE_IN_SYNC] = { apply_leave_in_sync, false },
 };
 
 /* --- revisions --- */
@@ -349,6 +397,7 @@ enum request_verdict request_apply(struct metadata *metadata,
  *   | type 1 | group 8 | shard | target | members' revision 8 | node | incarnation 8 |
  *   | promotion 1 | position 16 | new shard | slots |
  *   | only in a REQUEST_RESHAPE: kind 1 | shards 2 | replicas 2 | pause 4 |
+ *   | only in a REQUEST_SET_IN_SYNC: n 4 | n x (node, incarnation 8) |
  *
  * A shard is an optional id and a revision. Requests about shared settings go on:
  *
@@ -393,6 +442,7 @@ void put_request(struct buffer *into, const struct metadata_request *request)
     put_optional_id(into, &request->new_shard);
     put_slots(into, &request->slots);
     if (has_change(request->type)) put_change(into, request);
+    if (request->type == REQUEST_SET_IN_SYNC) put_processes(into, &request->in_sync);
     if (request->type != REQUEST_RESHAPE) return;
     put_number(into, request->reshape.kind, 1);
     put_shape_size(into, request->reshape.size);
@@ -427,6 +477,7 @@ void take_request(struct cursor *cursor, struct metadata_request *request)
     take_slots(cursor, &request->slots);
     if (type == REQUEST_RESHAPE) take_reshape(cursor, &request->reshape);
     if (has_change(type)) take_change(cursor, request);
+    if (type == REQUEST_SET_IN_SYNC) take_processes(cursor, &request->in_sync);
     if (type < REQUEST_CANCEL || type >= REQUEST_TYPE_END || promotion >= PROMOTION_KIND_COUNT)
         cursor->failed = true;
     if (cursor->failed) return;

@@ -7,7 +7,7 @@
 #ifndef EIR_CLUSTER_CONSENSUS_REQUESTS_H
 #define EIR_CLUSTER_CONSENSUS_REQUESTS_H
 
-#include "cluster/consensus/metadata.h"
+#include "cluster/consensus/in_sync_set.h"
 
 /* The comments name the fields that each type uses. */
 enum metadata_request_type {
@@ -24,6 +24,8 @@ enum metadata_request_type {
     REQUEST_RESHAPE,       /* members_revision, which covers the shape too; reshape, node, slots */
     REQUEST_SHARE,         /* shared_base: their revision; change_id; change: encoded items */
     REQUEST_NOTE_FILES,    /* node; shared_base: the digest of its note; change: the new note */
+    REQUEST_SET_IN_SYNC,   /* shard, in_sync: by its primary */
+    REQUEST_LEAVE_IN_SYNC, /* shard, node: by a replica that stops */
     REQUEST_TYPE_END
 };
 
@@ -34,6 +36,9 @@ enum promotion_kind {
     PROMOTION_PLANNED,
     PROMOTION_FORCED,  /* by an operator, or by a primary that has lost data */
     PROMOTION_RESTART, /* of the last primary itself */
+    /* Only these two promote a process outside an in-sync set. It becomes the set alone. */
+    PROMOTION_RECOVERY, /* a node of the set has restarted, and lacks no acknowledged write */
+    PROMOTION_TAKEOVER, /* an operator accepts that such writes are lost */
     PROMOTION_KIND_COUNT
 };
 
@@ -56,6 +61,7 @@ struct metadata_request {
     struct reshape reshape;
     uint64_t shared_base, change_id;
     struct bytes change; /* borrowed */
+    struct processes in_sync;
 };
 
 /* What the leader adds. */

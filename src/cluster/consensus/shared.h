@@ -16,11 +16,13 @@
 #define SHARED_CHANGE_MAX (2 * SHARED_BYTES_MAX + 64 * KIB)
 #define SHARED_HISTORY    64
 
-/* Names of settings. The first two options are always shared; the list names the other settings. */
-#define SHARED_LIST        "cluster-share"
-#define SHARED_ACCEPT_LOSS "cluster-accept-loss"
-#define SHARED_USERS       "users"
-#define SHARED_FUNCTIONS   "functions"
+/* Names of settings. The first four options are always shared; the list names the others. */
+#define SHARED_LIST         "cluster-share"
+#define SHARED_ACCEPT_LOSS  "cluster-accept-loss"
+#define SHARED_SYNC_COPIES  "cluster-sync-copies"
+#define SHARED_SYNC_DEFAULT "cluster-sync-default"
+#define SHARED_USERS        "users"
+#define SHARED_FUNCTIONS    "functions"
 /* Kept like an option that is always shared, but no file has it: see node/repl/source.h. */
 #define SHARED_SOURCE "cluster-source"
 

@@ -93,7 +93,8 @@ static const char *why_not(const struct cluster *cluster, enum election_kind kin
     candidate.age_ms = MAX(cluster->now_ms - facts->link_active_ms, 0);
     /* A primary is silent for a node timeout before it fails: that is not the replica's fault. */
     if (candidate.age_ms > options->node_timeout_ms) candidate.age_ms -= options->node_timeout_ms;
-    if (options->replica_validity_factor > 0 && !cluster->terms.is_recovery) {
+    bool is_bound = peer_needs_in_sync(cluster->me);
+    if (options->replica_validity_factor > 0 && !cluster->terms.is_recovery && !is_bound) {
         candidate.age_max_ms = options->repl_ping_period_ms +
                                options->node_timeout_ms * options->replica_validity_factor;
     }
@@ -104,6 +105,12 @@ static const char *why_not(const struct cluster *cluster, enum election_kind kin
     bool is_failure = kind == ELECTION_FAILURE && primary != NULL;
     if (is_failure && !peer_is_owner(primary) && !first_slot_is_awaited(cluster))
         return "the primary owns no slots";
+    if (peer_is_outside_in_sync(cluster, cluster->me))
+        return "this replica is not in the in-sync set";
+    /* A process of the set has every synchronous write, however old its data are, or it has none to
+     * offer. Only CLUSTER FAILOVER TAKEOVER may lose such writes. */
+    if (is_bound && (!candidate.has_synced || facts->has_diverged))
+        return "this replica has lost data since it joined the in-sync set";
     /* Its data are better than none, but its primary gets a node timeout to come back. */
     bool is_long_gone = is_failure && cluster->now_ms >= options->node_timeout_ms +
                                           MAX(primary->data_received_ms, primary->created_ms);
@@ -119,8 +126,9 @@ static bool is_sibling(const struct cluster *cluster, const struct peer *peer)
 }
 
 /* It can be waited for: it lives and would tell. */
-static bool will_tell(const struct peer *peer)
+static bool will_tell(const struct cluster *cluster, const struct peer *peer)
 {
+    if (peer_is_outside_in_sync(cluster, peer)) return false;
     return peer->is_eir && (peer->eir_capabilities & EIR_CAN_ELECTION) &&
            peer_is_connected(peer) && peer_is_healthy(peer);
 }
@@ -139,6 +147,7 @@ static bool is_better(const struct cluster *cluster, const struct peer *sibling)
 static bool may_stand(const struct cluster *cluster, const struct peer *sibling)
 {
     if (sibling->flags & NODE_NOFAILOVER) return false;
+    if (peer_is_outside_in_sync(cluster, sibling)) return false;
     if (IS_CLASSIC(cluster) || !sibling->is_eir) return true; /* Valkey: nofailover only */
     if (!peer_is_connected(sibling) || !peer_is_healthy(sibling)) return false;
     const struct position_report *final = position_report_find(cluster, sibling);
@@ -423,7 +432,7 @@ const char *election_obstacle_to_request(const struct cluster *cluster, bool is_
     time_ms turn_ms = cluster->election.bound_ms;
     PEERS_EACH(cluster, peer)
     {
-        if (!is_sibling(cluster, peer) || !will_tell(peer)) continue;
+        if (!is_sibling(cluster, peer) || !will_tell(cluster, peer)) continue;
         const struct position_report *report = position_report_find(cluster, peer);
         if (report == NULL && cluster->terms.is_recovery)
             return "another replica has not said how far its data are";
@@ -497,7 +506,7 @@ static void line_up(struct cluster *cluster)
 static bool all_have_told(const struct cluster *cluster)
 {
     PEERS_EACH(cluster, peer) {
-        if (!is_sibling(cluster, peer) || !will_tell(peer)) continue;
+        if (!is_sibling(cluster, peer) || !will_tell(cluster, peer)) continue;
         if (position_report_find(cluster, peer) == NULL) return false;
     }
     ensure(cluster->election.state == ELECTION_COLLECTING);

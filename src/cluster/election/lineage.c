@@ -343,6 +343,11 @@ static bool settle_for_own_data(struct cluster *cluster, const struct heirs *hei
 static void look_for_heir(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
+    if (peer_needs_in_sync(cluster->me)) { /* group/recovery.c decides */
+        lineage->is_loss_known = false;
+        cluster_deadline_set(cluster, DEADLINE_LINEAGE, cluster->now_ms + LOOK_MS);
+        return;
+    }
     forget_void_request(cluster);
     struct heirs heirs = find_heirs(cluster);
     ensure(cluster->shown.is_data_lost);
@@ -502,6 +507,7 @@ static void on_request(struct cluster *cluster, struct peer *sender,
     if (eir_offset_read(message->payload, &request)) return;
     if (sender != cluster->me->primary || !node_id_equal(&request.primary, &sender->id)) return;
     if (!position_exists(cluster)) return;
+    if (peer_needs_in_sync(cluster->me)) return; /* it has asked by older metadata */
     /* A primary that knows positions has compared them. */
     if (!position_is_spoken_by(sender) && position_offset_shown(cluster) <= request.offset) return;
     if (election_is_standing(cluster)) return;
@@ -579,6 +585,11 @@ void lineage_on_peer_removed(struct cluster *cluster, struct peer *peer)
     }
 }
 
+void lineage_end_check(struct cluster *cluster, const char *why)
+{
+    if (cluster->shown.is_data_lost) serve_again(cluster, why);
+}
+
 void lineage_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer)
 {
     ensure(answer != NULL);
@@ -610,7 +621,7 @@ bool lineage_serves(const struct cluster *cluster, const char **why_not)
 
 /* --- nodes.conf --- */
 
-bool cluster_note_clean_stop(struct cluster *cluster)
+bool lineage_note_clean_stop(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
     ensure(cluster->magic == CLUSTER_MAGIC);

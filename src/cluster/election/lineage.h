@@ -66,6 +66,9 @@ void lineage_check_again(struct cluster *cluster);
 /* The same for slots that nodes.conf did not know of: its record is not that of an owner. */
 void lineage_on_slots_committed(struct cluster *cluster);
 void lineage_on_peer_removed(struct cluster *cluster, struct peer *peer);
+/* The in-sync set has decided that this node goes on with its data. */
+void lineage_end_check(struct cluster *cluster, const char *why);
+bool lineage_note_clean_stop(struct cluster *cluster); /* see cluster_note_clean_stop */
 /* ORDER_SERVE_EMPTY. */
 void lineage_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer);
 bool lineage_serves(const struct cluster *cluster, const char **why_not);

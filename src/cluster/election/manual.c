@@ -297,6 +297,7 @@ static struct peer *find_heir(const struct cluster *cluster)
         if (peer->primary != cluster->me || !peer->is_eir) continue;
         if (!peer_is_connected(peer) || !peer_is_healthy(peer)) continue;
         if ((peer->flags & NODE_NOFAILOVER) || !(peer->eir_flags & EIR_ELIGIBLE)) continue;
+        if (peer_is_outside_in_sync(cluster, peer)) continue;
         /* It is not attached, unless its last header is older than the very first write. */
         bool has_acknowledged = cluster->facts.successor_offset > 0;
         if (peer->offset == 0 && cluster->facts.offset > 0 && !has_acknowledged) continue;

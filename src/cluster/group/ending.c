@@ -140,12 +140,13 @@ static void review_without_quorum(struct cluster *cluster)
     struct outlook outlook = look_around(cluster, group->quorum_ms);
     if (outlook.has_hope || cluster->now_ms - group->quorum_ms < group_silence_ms(cluster)) return;
     bool has_value = group_config(cluster) != NULL;
-    bool may_switch_off = group_find_saying(cluster, GROUP_SAYS_YES) == NULL;
+    bool may_switch_off = !group_is_required(cluster);
     if (outlook.is_off)
         switch_leave(cluster, STANDING_OFF, "it has ended while this node was away");
     else if (has_value && may_switch_off && are_voters_lost(cluster, true))
         switch_leave(cluster, STANDING_ABANDONED, "most voters have returned in classic mode");
-    else if (is_beyond_rescue(cluster, &outlook) && outlook.are_all_heard)
+    else if (is_beyond_rescue(cluster, &outlook) && outlook.are_all_heard &&
+             in_sync_copies(cluster) == 0)
         switch_leave(cluster, STANDING_ABANDONED, "most voters have lost their metadata files");
 }
 
@@ -170,11 +171,11 @@ static void log_quorum(struct cluster *cluster, bool has_quorum)
                  .total = config->count, .node = missing);
 }
 
-/* With cluster-consensus yes the group goes on. A primary that obeys other rules must be replaced,
+/* A group that is required goes on. A primary that obeys other rules must be replaced,
  * although it answers. */
 static void fail_downgraded_primaries(struct cluster *cluster)
 {
-    bool is_required = group_find_saying(cluster, GROUP_SAYS_YES) != NULL;
+    bool is_required = group_is_required(cluster);
     PEERS_EACH(cluster, peer)
     {
         peer->is_downgraded = is_required && peer->is_member && peer_has_slots(peer) &&

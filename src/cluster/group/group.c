@@ -80,6 +80,7 @@ void group_destroy(struct cluster *cluster)
     PEERS_EACH(cluster, peer) group_on_peer_removed(peer);
     requests_clear(cluster);
     rescue_clear(cluster);
+    memory_free(cluster->group->recovery.reports);
     core_destroy(cluster);
     member_reports_clear(cluster);
     memory_free(cluster->group->planning);
@@ -104,7 +105,9 @@ static void review_group(struct cluster *cluster)
     names_review(cluster);
     succession_review(cluster);
     minority_review(cluster);
+    durability_review(cluster);
     promotion_review(cluster);
+    in_sync_review(cluster);
     moves_review(cluster);
     requests_review(cluster);
     fence_review(cluster);
@@ -231,6 +234,9 @@ static void on_message_of_group(struct cluster *cluster, struct peer *sender,
     case GROUP_STEP:
         if (is_on) steps_on_message(cluster, sender, message->body);
         break;
+    case GROUP_COPY:
+        if (is_on) recovery_on_message(cluster, sender, message);
+        break;
     case GROUP_MESSAGE_END: ensure_unreachable();
     }
 }
@@ -296,6 +302,7 @@ void group_on_facts(struct cluster *cluster, const struct cluster_facts *before)
     bool is_news = before->is_stopping != facts->is_stopping ||
                    status_is_unsynced(cluster, before) != status_is_unsynced(cluster, facts);
     if (is_news || is_requesting) group_review_soon(cluster);
+    durability_on_facts(cluster);
     member_reports_on_facts(cluster);
     /* The replies show a newer value, which this node now takes. */
     if (before->set_aside_count != facts->set_aside_count)

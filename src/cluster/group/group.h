@@ -37,15 +37,23 @@ bool status_is_unsynced(const struct cluster *cluster, const struct cluster_fact
 
 /* --- serving.c --- */
 bool group_serves(const struct cluster *cluster, const char **why_not);
+extern const char group_why_sync_loss[]; /* one of those reasons */
 /* Replaces the reason of the restart check where that waits for the voters. */
 void group_explain_restart(const struct cluster *cluster, const char **why_not);
 bool group_may_move_slots(const struct cluster *cluster);
 
-/* --- loss.c --- */
+/* --- loss.c and recovery.c --- */
 /* This replica's shard has no copy of its data left. */
 bool group_is_loss_known(const struct cluster *cluster);
-/* ORDER_SERVE_EMPTY. False, and not answered, unless that is so. */
+/* ORDER_SERVE_EMPTY. False, and not answered, unless that is so or it has an in-sync set. */
 bool group_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer);
+
+/* --- in_sync.c and durability.c --- */
+void group_on_in_sync_order(struct cluster *cluster, const struct cluster_order *order,
+                            struct cluster_answer *answer);
+bool group_note_clean_stop(struct cluster *cluster); /* see cluster_note_clean_stop */
+void group_write_durable(const struct cluster *cluster, struct buffer *into);
+NODISCARD bool group_read_durable(struct cluster *cluster, struct bytes text);
 
 /* --- moves.c --- */
 void group_on_keys_checked(struct cluster *cluster, const struct cluster_event *event);

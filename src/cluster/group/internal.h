@@ -13,7 +13,10 @@
  *   apply.c      the view (roles, slots, epochs) from the metadata
  *   modes.c      the rows of struct mode
  *   promotion.c  failover and restart;  moves.c: slots;  stopping.c: SIGTERM;  joining.c
+ *   recovery.c   the same as loss.c and a restart, for a shard with an in-sync set
+ *   durability.c whether the files hold what earlier processes have acknowledged
  *   loss.c       a shard whose primary will not return: recovery, and known loss
+ *   in_sync.c    changing and leaving the in-sync set
  *   minority.c   a primary that hears no majority is marked FAIL
  *   tenure.c     leases;  fence.c: confirming that none runs any more
  *   requests.c   sending requests, and keeping those of others
@@ -83,6 +86,8 @@ struct peer *group_find_voter(const struct cluster *cluster, const struct voter_
 bool group_peer_is_incapable(const struct cluster *cluster, const struct peer *peer);
 bool group_peer_says(const struct cluster *cluster, const struct peer *peer, enum group_flag flag);
 struct peer *group_find_saying(const struct cluster *cluster, enum group_flag flag);
+/* A member says cluster-consensus yes, or synchronous copies are wanted: it must stay on. */
+bool group_is_required(const struct cluster *cluster);
 unsigned group_voters_heard(const struct cluster *cluster);
 /* The voters that a new leader needs: those of a proposal that this voter has accepted, if any. */
 const struct voter_config *group_electing_config(const struct cluster *cluster);
@@ -192,7 +197,27 @@ void joining_review(struct cluster *cluster);
 bool loss_member_has_vanished(const struct cluster *cluster, const struct metadata_member *member);
 /* The cluster is a cache, and has waited long enough for this node. */
 bool loss_is_given_up(const struct cluster *cluster, const struct peer *peer);
+bool loss_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer);
 void loss_review(struct cluster *cluster); /* sets `terms.is_recovery` and `terms.accepts_loss` */
+
+/* --- in_sync.c, durability.c and recovery.c --- */
+struct process in_sync_own_process(const struct cluster *cluster);
+unsigned in_sync_copies(const struct cluster *cluster); /* as committed; 0 in classic mode */
+bool in_sync_is_changing(const struct cluster *cluster);
+bool in_sync_may_add(const struct cluster *cluster, const struct process *process);
+bool in_sync_can_be_left(const struct cluster *cluster); /* by this replica, which is in it */
+void in_sync_on_commit(struct cluster *cluster);
+void in_sync_review(struct cluster *cluster);
+/* This node has all that its process with this incarnation has acknowledged, if it has data. */
+bool durability_covers(const struct cluster *cluster, uint64_t incarnation);
+void durability_on_facts(struct cluster *cluster);
+void durability_forget(struct cluster *cluster);
+void durability_review(struct cluster *cluster);
+void recovery_on_message(struct cluster *cluster, const struct peer *sender,
+                         const struct group_message *message);
+void recovery_take_over(struct cluster *cluster); /* whatever this node lacks */
+void recovery_clear(struct cluster *cluster);
+void recovery_review(struct cluster *cluster); /* sets `recovery.is_wanted` */
 
 /* --- rescue.c --- */
 /* The group cannot commit any more. False: all are heard, and none has a value to go on from. */

@@ -14,17 +14,19 @@ bool joining_admits(struct cluster *cluster, const struct cluster_message *messa
     if (message->eir.is_present && (message->eir.capabilities & EIR_CAN_CONSENSUS)) return true;
     const struct cluster_options *options = &cluster->options;
     bool is_harmless = cluster->size >= 3 && !options->has_password && !options->has_secret;
-    bool is_required = group_find_saying(cluster, GROUP_SAYS_YES) != NULL;
+    bool is_required = group_is_required(cluster);
     if (!is_required && (is_ordered || is_harmless || options->requires_secret)) return true;
     /* It has answered a MEET that another member has accepted. */
     if (!is_required && message->type == MESSAGE_PONG) return true;
     if (group->refusal_logged_ms == 0 ||
         cluster->now_ms - group->refusal_logged_ms >= REFUSAL_LOG_MS) {
         group->refusal_logged_ms = cluster->now_ms;
+        const char *remedy =
+            "run CLUSTER MEET for it on a member, which switches consensus mode off";
+        if (is_required) remedy = "set cluster-consensus to auto on every member";
+        if (in_sync_copies(cluster) > 0) remedy = "set cluster-sync-copies to 0";
         cluster_emit(cluster, EVENT_JOIN_REFUSED, .node = { .id = message->sender.hex },
-                     .cause = is_required ? "set cluster-consensus to auto on every member"
-                                          : "run CLUSTER MEET for it on a member, which switches "
-                                            "consensus mode off");
+                     .cause = remedy);
     }
     return false;
 }
@@ -94,6 +96,7 @@ static void review_place(struct cluster *cluster)
     const struct metadata_shard *target = metadata_shard_of(group_metadata(cluster), &group->place);
     bool is_free = cluster->me->slot_count == 0 &&
                    (peer_is_replica(cluster->me) || !shard_is_importing(cluster));
+    is_free &= in_sync_set_can_spare(group_metadata(cluster), &cluster->me->id);
     if (target == NULL || target == mine || !is_free) {
         group->place_until_ms = 0;
         return;

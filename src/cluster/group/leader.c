@@ -51,6 +51,14 @@ static void ignore_revision(const struct metadata *metadata, struct shard_revisi
     if (shard != NULL) named->revision = shard->revision;
 }
 
+/* The bugs that promote an outsider are the candidate's and the leader's alike. */
+static void ignore_in_sync_set(struct metadata_request *request, const struct metadata *metadata)
+{
+    const struct metadata_shard *shard = metadata_find_shard(metadata, &request->shard.id);
+    if (request->type == REQUEST_PROMOTE && shard != NULL && shard->has_in_sync_set)
+        request->promotion = PROMOTION_TAKEOVER;
+}
+
 static void grant_requests(struct cluster *cluster, struct draft *draft)
 {
     struct group *group = cluster->group;
@@ -65,6 +73,9 @@ static void grant_requests(struct cluster *cluster, struct draft *draft)
             i++;
             continue;
         }
+        if (IS_PLANTED(cluster, PLANT_OUTSIDER_ELECTED) ||
+            IS_PLANTED(cluster, PLANT_MEMBER_BY_NODE_ID))
+            ignore_in_sync_set(request, draft->base);
         if (is_open &&
             request_apply(draft_edit(draft), request, &draft->context) == REQUEST_APPLIED)
             draft->has_changed = true;

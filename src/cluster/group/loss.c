@@ -152,8 +152,8 @@ void loss_review(struct cluster *cluster)
 {
     const struct metadata_shard *shard = group_my_shard(cluster);
     cluster->terms.accepts_loss = accepts_loss(cluster);
-    cluster->terms.is_recovery =
-        shard != NULL && peer_is_replica(cluster->me) && is_recovery(cluster, shard);
+    cluster->terms.is_recovery = shard != NULL && peer_is_replica(cluster->me) &&
+                                 !peer_needs_in_sync(cluster->me) && is_recovery(cluster, shard);
     /* Without a quorum a replica may not know the shard's primary, or all its nodes. */
     bool needs_primary = cluster->terms.is_recovery && group_has_quorum(cluster) &&
                          peer_is_failed(cluster->me->primary) &&
@@ -165,7 +165,7 @@ void loss_review(struct cluster *cluster)
         set_known(cluster, false);
 }
 
-bool group_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer)
+bool loss_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer)
 {
     if (!group_is_loss_known(cluster)) return false;
     take_over(cluster, "CLUSTER SERVE-EMPTY was run");
@@ -177,5 +177,6 @@ bool group_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer
 bool group_is_loss_known(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
+    if (group->recovery.is_loss_known) return true;
     return group->is_loss_known && group->standing == STANDING_IN && cluster->me->primary != NULL;
 }

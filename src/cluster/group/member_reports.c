@@ -333,6 +333,16 @@ bool member_reports_ask(struct cluster *cluster, bool wants_loads, time_ms since
     return is_any_missing;
 }
 
+bool member_reports_ask_anew(struct cluster *cluster, time_ms since_ms)
+{
+    struct planning *planning = cluster->group->planning;
+    for (size_t i = 0; i < planning->row_count; i++) {
+        struct report_row *row = &planning->rows[i];
+        if (row->state_ms < since_ms) row->state.revision = UINT64_MAX;
+    }
+    return member_reports_ask(cluster, false, since_ms);
+}
+
 /* --- the planner's input --- */
 
 static enum planner_health health_of(const struct cluster *cluster, const struct peer *peer)

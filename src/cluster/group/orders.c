@@ -18,6 +18,11 @@ static enum order_progress submit(struct cluster *cluster, struct group_order *p
 
 #define REFUSE(answer, ...) (order_refuse(answer, __VA_ARGS__), ORDER_IS_DONE)
 
+#define TOO_FEW_COPIES                                                                             \
+    "ERR The shard would have fewer in-sync copies than cluster-sync-copies. Add a replica "       \
+    "first, "                                                                                      \
+    "or lower that setting"
+
 /* What the primary of this shard may hold, it has to give up itself. A failed one is fenced. */
 static enum order_progress await_vacancy(struct cluster *cluster, struct group_order *pending,
                                          const struct metadata_shard *shard)
@@ -49,6 +54,9 @@ static enum order_progress forget(struct cluster *cluster, struct group_order *p
                                   "away or fail it over first");
         return await_vacancy(cluster, pending, shard);
     }
+    if (peer != NULL && !peer_is_failed(peer) && peer_is_in_sync(cluster, peer) &&
+        !group_peer_is_silent(cluster, peer) && !in_sync_set_can_spare(metadata, id))
+        return REFUSE(answer, TOO_FEW_COPIES);
     return submit(cluster, pending,
                   &(struct metadata_request){ .type = REQUEST_REMOVE_MEMBER,
                                               .shard = request_name(shard),
@@ -56,9 +64,12 @@ static enum order_progress forget(struct cluster *cluster, struct group_order *p
                                               .node = *id });
 }
 
-static enum order_progress detach(struct cluster *cluster, struct group_order *pending)
+static enum order_progress detach(struct cluster *cluster, struct group_order *pending,
+                                  struct cluster_answer *answer)
 {
     if (peer_is_primary(cluster->me)) return ORDER_IS_DONE;
+    if (!in_sync_set_can_spare(group_metadata(cluster), &cluster->me->id))
+        return REFUSE(answer, TOO_FEW_COPIES);
     if (!pending->has_acted) prng_hex(&cluster->prng, pending->new_shard.hex, NODE_ID_SIZE);
     return submit(cluster, pending,
                   &(struct metadata_request){ .type = REQUEST_NEW_SHARD,
@@ -72,7 +83,7 @@ static enum order_progress replicate(struct cluster *cluster, struct group_order
                                      struct cluster_answer *answer)
 {
     const struct cluster_order *order = &pending->order;
-    if (node_id_is_none(&order->id)) return detach(cluster, pending);
+    if (node_id_is_none(&order->id)) return detach(cluster, pending, answer);
     const struct metadata_shard *mine = group_my_shard(cluster);
     const struct metadata_shard *target = metadata_shard_of(group_metadata(cluster), &order->id);
     const struct peer *me = cluster->me, *primary = peers_find(cluster, &order->id);
@@ -87,6 +98,8 @@ static enum order_progress replicate(struct cluster *cluster, struct group_order
                       "ERR To set a master the node must be empty and without assigned slots.");
     if (target == mine) return ORDER_IS_DONE;
     if (target == NULL) return ORDER_WAITS; /* until it is admitted */
+    if (!in_sync_set_can_spare(group_metadata(cluster), &me->id))
+        return REFUSE(answer, TOO_FEW_COPIES);
     pending->has_acted = true;
     request_submit(cluster, PURPOSE_PLACE,
                    &(struct metadata_request){ .type = REQUEST_JOIN_SHARD,
@@ -96,7 +109,8 @@ static enum order_progress replicate(struct cluster *cluster, struct group_order
     return ORDER_WAITS;
 }
 
-static enum order_progress reset(struct cluster *cluster, struct group_order *pending)
+static enum order_progress reset(struct cluster *cluster, struct group_order *pending,
+                                 struct cluster_answer *answer)
 {
     /* Clients may have written while the order waited. */
     if (cluster->now_ms > pending->began_ms) pending->order.has_keys |= cluster->facts.has_keys;
@@ -105,18 +119,25 @@ static enum order_progress reset(struct cluster *cluster, struct group_order *pe
     if (is_in && !is_refused && stopping_holds_reset(cluster, pending->began_ms))
         return ORDER_WAITS;
     cluster->group->resetting_until_ms = 0;
-    return ORDER_IS_CLASSIC;
+    if (!peer_is_replica(cluster->me) || !peer_needs_in_sync(cluster->me)) return ORDER_IS_CLASSIC;
+    if (cluster->me->in_sync_incarnation == 0) return ORDER_IS_CLASSIC;
+    if (!in_sync_set_can_spare(group_metadata(cluster), &cluster->me->id))
+        return REFUSE(answer, TOO_FEW_COPIES);
+    return REFUSE(answer, "TRYAGAIN This replica cannot leave the in-sync set now, because its "
+                          "primary or a majority of the voters is not reachable");
 }
 
 static enum order_progress take_over(struct cluster *cluster, struct group_order *pending)
 {
     if (peer_is_primary(cluster->me)) return pending->has_acted ? ORDER_IS_DONE : ORDER_IS_CLASSIC;
     if (cluster->me->primary == NULL) return ORDER_IS_CLASSIC;
-    if (!pending->has_acted) {
-        pending->has_acted = true;
+    if (pending->has_acted) return ORDER_WAITS;
+    pending->has_acted = true;
+    if (peer_needs_in_sync(cluster->me))
+        recovery_take_over(cluster);
+    else
         election_start_manual(cluster, ELECTION_FORCED, TAKEOVER_ORDER,
                               cluster->now_ms + ORDER_TIMEOUT_MS);
-    }
     return ORDER_WAITS;
 }
 
@@ -171,6 +192,9 @@ static enum order_progress move_slots(struct cluster *cluster, struct group_orde
     struct peer *owner = peers_find(cluster, &source->primary.node);
     if (owner == NULL || peer_is_failed(owner) || source->state != SHARD_SERVING)
         return await_vacancy(cluster, pending, source);
+    if (!in_sync_set_allows_move(metadata, source, target))
+        return REFUSE(answer, "NOREPLICAS The target has fewer in-sync copies than "
+                              "cluster-sync-copies");
     pending->has_acted = true;
     if (owner == cluster->me) {
         moves_release(cluster, &request.slots, &target->primary.node, cluster->me);
@@ -280,9 +304,14 @@ bool group_refuses_order(const struct cluster *cluster, const struct cluster_ord
                          struct cluster_answer *answer)
 {
     bool is_import = order->type == ORDER_SET_SLOT && order->set_slot == SET_SLOT_IMPORTING;
+    bool opens_slot =
+        is_import || (order->type == ORDER_SET_SLOT && order->set_slot == SET_SLOT_MIGRATING);
     bool is_active = group_is_active(cluster->group);
     if (gives_data_to_witness(cluster, order))
         order_refuse(answer, "ERR A witness (cluster-voter-only) takes no slots and no replicas");
+    else if (opens_slot && !order->is_replicated && in_sync_copies(cluster) > 0)
+        order_refuse(answer, "ERR Keys cannot move one by one while cluster-sync-copies is set. "
+                             "Use CLUSTER MIGRATESLOTS");
     else if (is_import && !order->is_replicated && request_is_open(cluster, PURPOSE_PLACE))
         order_refuse(answer, "TRYAGAIN This node is about to become a replica");
     else if (is_active && order->type == ORDER_TAKE_SLOTS)
@@ -337,7 +366,9 @@ static enum order_progress give_up_if_late(struct cluster *cluster, struct group
     if (!is_in || group_has_quorum(cluster)) pending->quorum_ms = cluster->now_ms;
     if (is_in && cluster->now_ms > pending->began_ms) status_ask_voters(cluster, TICK_MS);
     if (cluster->now_ms - pending->quorum_ms >= NO_QUORUM_MS) {
-        if (pending->order.type == ORDER_FAILOVER && peer_is_replica(cluster->me)) {
+        if (pending->order.type == ORDER_FAILOVER && in_sync_copies(cluster) > 0) {
+            cluster->group->recovery.consent_until_ms = 0;
+        } else if (pending->order.type == ORDER_FAILOVER && peer_is_replica(cluster->me)) {
             group_abandon(cluster, "CLUSTER FAILOVER TAKEOVER was run without a quorum");
             return ORDER_IS_CLASSIC;
         }
@@ -371,7 +402,7 @@ enum order_progress group_order_step(struct cluster *cluster, struct group_order
         cluster->group->move.is_refused = false;
     }
     if (!group_takes_order(cluster, &pending->order)) return after_group(cluster, pending, answer);
-    if (pending->order.type == ORDER_RESET) return reset(cluster, pending);
+    if (pending->order.type == ORDER_RESET) return reset(cluster, pending, answer);
     enum order_progress progress = advance(cluster, pending, answer);
     if (answer->is_error && !has_newest(cluster, pending)) {
         order_confirm(answer, "OK");

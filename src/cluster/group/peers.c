@@ -253,3 +253,10 @@ struct peer *group_find_saying(const struct cluster *cluster, enum group_flag fl
     PEERS_EACH(cluster, peer) if (group_peer_says(cluster, peer, flag)) return peer;
     return NULL;
 }
+
+bool group_is_required(const struct cluster *cluster)
+{
+    const struct metadata *metadata = cluster->group->committed.metadata;
+    return (metadata != NULL && metadata_sync_copies(metadata) > 0) ||
+           group_find_saying(cluster, GROUP_SAYS_YES) != NULL;
+}

@@ -68,6 +68,8 @@ struct report_row *member_reports_row(struct cluster *cluster, const struct node
 /* Asks the members whose reports, or loads, are missing or older than `since_ms`. True: there is
  * one that should answer. */
 bool member_reports_ask(struct cluster *cluster, bool wants_loads, time_ms since_ms);
+/* The same for all whose state is older than `since_ms`, without loads. */
+bool member_reports_ask_anew(struct cluster *cluster, time_ms since_ms);
 time_ms member_reports_load_period_ms(const struct cluster *cluster);
 bool member_reports_is_busy(const struct cluster *cluster);
 bool member_reports_is_synced(const struct cluster *cluster);

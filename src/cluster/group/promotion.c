@@ -52,6 +52,7 @@ static void review_replica(struct cluster *cluster, const struct metadata_shard 
     bool is_wanted =
         election->state == ELECTION_REQUESTING && node_id_is_none(&shard->successor.node);
     if (is_wanted && election->kind == ELECTION_PAUSED) is_wanted = has_all_writes(cluster, shard);
+    is_wanted |= group->recovery.is_wanted;
     if (is_wanted) group->promotion_revision = shard->revision;
     /* A request cannot be taken back, and a full sync would discard the data that it was made for.
      * So the replica opens no new stream until it knows the outcome. */
@@ -61,6 +62,14 @@ static void review_replica(struct cluster *cluster, const struct metadata_shard 
     if (!is_wanted) {
         request_withdraw(cluster, PURPOSE_PROMOTION);
         if (is_in_doubt) request_cancel(cluster, shard);
+        return;
+    }
+    if (group->recovery.is_wanted) {
+        bool is_ordered =
+            group->recovery.kind == PROMOTION_TAKEOVER && group->recovery.since_ms == 0;
+        group->takeover = is_ordered ? TAKEOVER_ORDER : TAKEOVER_LOST_DATA;
+        group->is_recovering = group->recovery.kind == PROMOTION_RECOVERY;
+        request_promotion(cluster, shard, group->recovery.kind);
         return;
     }
     static const enum promotion_kind kinds[] = { [ELECTION_FAILURE] = PROMOTION_FAILURE,
@@ -102,12 +111,18 @@ static void review_primary(struct cluster *cluster, const struct metadata_shard 
     if (group_is_started(cluster)) return;
     group_review_at(cluster, cluster->now_ms + REPEAT_MS);
     status_ask_voters(cluster, TICK_MS);
+    const struct recovery *recovery = &cluster->group->recovery;
+    if (recovery->is_wanted)
+        lineage_end_check(cluster, "no node of the in-sync set has newer data");
     const char *why_not;
     bool is_wanted = cluster->positions.has_facts && lineage_serves(cluster, &why_not) &&
                      node_id_is_none(&shard->successor.node) && !cluster->facts.is_stopping;
+    if (peer_needs_in_sync(cluster->me)) is_wanted &= recovery->is_wanted;
+    if (is_wanted)
+        cluster->group->is_recovering = recovery->is_wanted && recovery->kind == PROMOTION_RECOVERY;
     /* Without a majority it would get no lease, and only keep a replica from being promoted. */
     if (is_wanted && group_voters_heard(cluster) >= voter_config_majority(group_config(cluster)))
-        request_promotion(cluster, shard, PROMOTION_RESTART);
+        request_promotion(cluster, shard, recovery->is_wanted ? recovery->kind : PROMOTION_RESTART);
     else
         request_withdraw(cluster, PURPOSE_PROMOTION);
 }
@@ -117,6 +132,7 @@ void promotion_review(struct cluster *cluster)
     const struct metadata_shard *shard = group_my_shard(cluster);
     bool was_recovery = cluster->terms.is_recovery;
     loss_review(cluster);
+    recovery_review(cluster);
     if (shard == NULL) cluster->terms.may_be_promoted = false;
     if (shard == NULL) return;
     if (peer_is_replica(cluster->me))

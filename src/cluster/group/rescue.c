@@ -125,6 +125,39 @@ static bool can_rescue(const struct cluster *cluster)
            metadata_find_member(base->metadata, &cluster->me->id) != NULL;
 }
 
+/* Every process of the shard remains, so none can have acted on a commit that is lost. */
+static bool is_shard_whole(const struct cluster *cluster, const struct metadata *metadata,
+                           const struct metadata_shard *shard)
+{
+    const struct peer *primary = peers_find(cluster, &shard->primary.node);
+    if (primary == NULL || shard->state != SHARD_SERVING) return false;
+    uint64_t incarnation = primary == cluster->me ? cluster->incarnation : primary->incarnation;
+    bool is_whole = incarnation == shard->primary.incarnation;
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        const struct metadata_member *member = &metadata->members[i];
+        if (member->shard != shard - metadata->shards) continue;
+        is_whole &= cluster->group->rescue.votes[i] ||
+                    node_id_equal(&member->identity.node, &cluster->me->id);
+    }
+    return is_whole;
+}
+
+/* Gone nodes may have changed an in-sync set, and acknowledged writes without the others. An empty
+ * set makes the shard wait for consent (recovery.c). */
+static void doubt_in_sync_sets(const struct cluster *cluster, struct metadata *metadata)
+{
+    if (metadata_sync_copies(metadata) == 0) return;
+    for (size_t i = 0; i < metadata->shard_count; i++) {
+        struct metadata_shard *shard = &metadata->shards[i];
+        if (!metadata_shard_has_slots(metadata, shard) || is_shard_whole(cluster, metadata, shard))
+            continue;
+        in_sync_set_write(metadata, shard, &(struct processes){ 0 });
+        if (shard->state == SHARD_SERVING) shard->state = SHARD_FENCING;
+        shard->successor = (struct tenure){ 0 };
+        shard->revision = cluster->group->rescue.ballot;
+    }
+}
+
 static void complete(struct cluster *cluster)
 {
     struct group *group = cluster->group;
@@ -139,6 +172,7 @@ static void complete(struct cluster *cluster)
     metadata->group.phase = GROUP_ON;
     metadata->leader = cluster->me->id;
     metadata_find_member(metadata, &cluster->me->id)->identity = group_identity(cluster);
+    doubt_in_sync_sets(cluster, metadata);
     struct buffer data = { 0 };
     metadata_write(metadata, &data);
     metadata_destroy(metadata);

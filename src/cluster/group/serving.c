@@ -1,6 +1,9 @@
 /* What consensus mode keeps a node from doing: serving, and moving slots. */
 #include "cluster/group/internal.h"
 
+const char group_why_sync_loss[] = "No node of this shard is known to have all synchronous writes. "
+                                   "To go on with this node's data, run CLUSTER SERVE-EMPTY here";
+
 bool group_serves(const struct cluster *cluster, const char **why_not)
 {
     const struct group *group = cluster->group;
@@ -13,6 +16,8 @@ bool group_serves(const struct cluster *cluster, const char **why_not)
         *why_not = "This node has seen two different metadata with one version";
     else if (group->awaited_until_ms != 0)
         *why_not = "The cluster has formed, and is electing its voters";
+    else if (group->recovery.is_loss_known && !cluster->terms.accepts_loss)
+        *why_not = group_why_sync_loss;
     else if (group_is_loss_known(cluster) && !cluster->terms.accepts_loss)
         *why_not = lineage_why_known_loss;
     else if (is_primary && group_metadata(cluster) == NULL)
@@ -34,6 +39,11 @@ void group_explain_restart(const struct cluster *cluster, const char **why_not)
                    "is gone for good and none has that file, run CLUSTER ABANDON";
     else if (group->is_quorum_loss_logged)
         *why_not = "This node has restarted and waits for a majority of the voters";
+    else if (group->recovery.is_loss_known)
+        (void)group_serves(cluster, why_not);
+    else if (peer_needs_in_sync(cluster->me))
+        *why_not = "This node has restarted and waits for the other nodes of the in-sync set. If "
+                   "one is gone for good, run CLUSTER FORGET for it";
 }
 
 bool group_may_move_slots(const struct cluster *cluster)

@@ -68,6 +68,11 @@ enum order_progress shape_order_step(struct cluster *cluster, struct group_order
     bool declares = order->type == ORDER_SCALE || order->type == ORDER_DRAIN;
     if (declares && MAX(request.reshape.size.shards, 1u) > count_assigned(metadata))
         return REFUSE(answer, "ERR The cluster has fewer assigned slots than shards");
+    unsigned copies = metadata_sync_copies(metadata);
+    if (order->type == ORDER_SCALE && order->replicas >= 0 &&
+        (unsigned)order->replicas + 1 < copies)
+        return REFUSE(answer, "ERR cluster-sync-copies is %u, so each shard needs %u replica%s",
+                      copies, copies - 1, copies == 2 ? "" : "s");
     if (!pending->has_acted) pending->old_version = group_version(cluster);
     if (pending->has_acted && reshape_holds(metadata, &request, pending->old_version)) {
         if (order->type == ORDER_SCALE)

@@ -1,6 +1,6 @@
 /* Orders that change the shared settings, or the note of this node's files. */
 #include "cluster/consensus/shared_files.h"
-#include "cluster/group/internal.h"
+#include "cluster/group/planning.h"
 
 /* The answer waits at most so long for members that are connected, but lack the commit. */
 #define MEMBERS_MS 1000
@@ -35,6 +35,35 @@ static enum order_progress submit(struct cluster *cluster, struct group_order *p
     return ORDER_WAITS;
 }
 
+static bool begins_copies(const struct metadata *metadata, struct bytes change)
+{
+    struct cursor cursor = { .left = change };
+    struct shared_items items = { 0 };
+    take_shared_items(&cursor, true, &items);
+    bool has_copies = shared_sync_copies(&items) > 0;
+    shared_items_fini(&items);
+    return has_copies && metadata_sync_copies(metadata) == 0;
+}
+
+/* Open slots are each primary's own matter, so all are asked. One that is missed here keeps its
+ * shard without an in-sync set until it is closed. True: the change may be requested. */
+static bool are_slots_closed(struct cluster *cluster, const struct group_order *pending,
+                             struct cluster_answer *answer)
+{
+    const struct metadata *metadata = group_metadata(cluster);
+    bool is_late = cluster->now_ms - pending->began_ms >= MEMBERS_MS;
+    if (member_reports_ask_anew(cluster, pending->began_ms) && !is_late) return false;
+    for (size_t i = 0; i < metadata->member_count && !answer->is_error; i++) {
+        const struct member_state *state = member_reports_find_state(cluster, i);
+        if (state != NULL && (state->flags & REPORT_HAS_OPEN_SLOT))
+            order_refuse(answer,
+                         "ERR cluster-sync-copies cannot be set while node " ID_FORMAT
+                         " has a slot that is migrating or importing",
+                         ID_TEXT(metadata->members[i].identity.node));
+    }
+    return !answer->is_error;
+}
+
 static enum order_progress change(struct cluster *cluster, struct group_order *pending,
                                   struct cluster_answer *answer)
 {
@@ -42,6 +71,10 @@ static enum order_progress change(struct cluster *cluster, struct group_order *p
     enum shared_outcome outcome =
         shared_outcome(&group_metadata(cluster)->shared, order->revision, order->change_id);
     if (order->group_number != cluster->group->number) outcome = SHARED_UNKNOWN;
+    if (outcome == SHARED_OPEN && !pending->has_acted &&
+        begins_copies(group_metadata(cluster), order->change) &&
+        !are_slots_closed(cluster, pending, answer))
+        return answer->is_error ? ORDER_IS_DONE : ORDER_WAITS;
     if (outcome == SHARED_OPEN)
         return submit(cluster, pending,
                       (struct metadata_request){ .type = REQUEST_SHARE,

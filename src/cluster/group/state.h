@@ -3,6 +3,7 @@
 #define EIR_CLUSTER_GROUP_STATE_H
 
 #include "base/event.h"
+#include "cluster/codec/eir_messages.h"
 #include "cluster/consensus/consensus.h"
 #include "cluster/consensus/group_messages.h"
 #include "cluster/state/status.h"
@@ -20,6 +21,7 @@ enum request_purpose {
     PURPOSE_MOVE,
     PURPOSE_PLACE,
     PURPOSE_ORDER,
+    PURPOSE_IN_SYNC,
     PURPOSE_COUNT
 };
 
@@ -87,6 +89,47 @@ struct rescue {
     struct node_id awaited;  /* as last logged */
 };
 
+struct in_sync_state {
+    struct processes committed; /* of this node's shard */
+    struct processes wanted;    /* in doubt, while the shard has this revision: */
+    uint64_t wanted_revision;
+};
+
+/* In nodes.conf: durability.c. */
+struct durable_record {
+    uint64_t first, last; /* incarnations; 0: there is no record */
+    struct shard_position floor;
+};
+
+struct durability {
+    struct durable_record record;
+    uint64_t first, last; /* of the earlier processes whose writes this one has loaded; 0: none */
+    bool is_checked, has_run_unsynced;
+};
+
+/* What a node of this shard holds, while the shard has no primary. */
+struct copy_report {
+    struct process process;
+    uint64_t revision;
+    time_ms heard_ms;
+    struct position position;
+    bool is_complete, may_stand;
+};
+
+struct recovery {
+    struct copy_report *reports; /* owned */
+    size_t report_count;
+    time_ms since_ms; /* the shard has had no primary since then; 0: it has one */
+    time_ms told_ms;
+    uint64_t told_revision;
+    struct node_id awaited; /* as last logged */
+    bool is_waiting;        /* for a node of the set, since no process of it can take over */
+    bool is_loss_known;
+    time_ms consent_until_ms; /* an operator's, that this node takes over with what it has */
+    bool is_wanted;           /* this node is to request its promotion, of this kind: */
+    enum promotion_kind kind;
+};
+
 struct group {
     /* In nodes.conf. */
     enum group_standing standing;
@@ -143,6 +186,9 @@ struct group {
     bool is_recovering;
     bool is_loss_known; /* this replica has found that its shard has no copy left */
     uint64_t recoveries;
+    struct in_sync_state in_sync;
+    struct durability durability;
+    struct recovery recovery;
     struct node_id place;        /* the primary that this node has asked to follow */
     enum event_kind place_cause; /* EVENT_FOLLOWS_* */
     time_ms place_until_ms;

@@ -15,6 +15,8 @@ static bool is_current(const struct cluster *cluster, const struct step_message 
     if (target == NULL || target->revision != step->target_revision) return false;
     bool is_within = step->action == STEP_REMOVE_REPLICA || step->action == STEP_FAILOVER;
     if (is_within != (target == mine) || cluster->facts.is_stopping) return false;
+    bool leaves = step->action == STEP_ADD_REPLICA || step->action == STEP_REMOVE_REPLICA;
+    if (leaves && !in_sync_set_can_spare(metadata, &cluster->me->id)) return false;
     /* The leader's pause may have begun earlier, and so have ended a moment before this one. */
     return member_reports_pause_left_s(cluster) <= 1 && !member_reports_is_busy(cluster);
 }

@@ -1,5 +1,5 @@
 /* A voter that shuts down: it may never return, so it first makes sure that the others can do
- * without it.
+ * without it. A replica first leaves the in-sync set, so that no barrier waits for it.
  *
  * Its status says that it stops. If the other running voters are a majority, nothing needs to
  * change but the leader. If they are not, the leader removes it while it can still vote for that
@@ -49,6 +49,8 @@ static bool is_needed(struct cluster *cluster)
         return false;
     if (!group_has_quorum(cluster) || !has_running_member(cluster)) return false;
     status_ask_voters(cluster, 2 * LOOK_MS);
+    if (in_sync_can_be_left(cluster) && cluster->now_ms - group->leaving_ms < LEAVING_MS / 2)
+        return true;
     if (!others_are_majority(cluster, group_config(cluster), group->leaving_ms)) return true;
     if (!consensus_view(group->core).is_leader) return false;
     const struct voter_config *config = group_config(cluster);
@@ -58,18 +60,19 @@ static bool is_needed(struct cluster *cluster)
     return true;
 }
 
-/* A reset destroys the store, so the node gives up its vote first, whoever else runs. */
+/* A reset destroys the store, so the node gives up its vote first, whoever else runs. A replica
+ * also leaves the in-sync set. */
 bool stopping_holds_reset(struct cluster *cluster, time_ms began_ms)
 {
     struct group *group = cluster->group;
     bool has_begun = group->resetting_until_ms == began_ms + LEAVING_MS;
-    if (!has_begun && !peer_is_voter(cluster->me)) return false;
+    if (!has_begun && !peer_is_voter(cluster->me) && !in_sync_can_be_left(cluster)) return false;
     if (cluster->now_ms >= began_ms + LEAVING_MS) return false;
     if (!group_has_quorum(cluster) || !has_running_member(cluster)) return false;
     if (!has_begun) group_review_soon(cluster);
     group->resetting_until_ms = began_ms + LEAVING_MS;
     status_ask_voters(cluster, 2 * LOOK_MS);
-    return peer_is_voter(cluster->me) ||
+    return peer_is_voter(cluster->me) || in_sync_can_be_left(cluster) ||
            !others_are_majority(cluster, group_config(cluster), began_ms);
 }
 

@@ -84,6 +84,7 @@ static void replace_store(struct cluster *cluster, struct draft *draft, const st
     bool is_reset =
         (peer->group.status.flags & (GROUP_IS_APPLICANT | GROUP_IS_REPLICA)) == GROUP_IS_APPLICANT;
     if (!is_reset || shard == NULL || node_id_equal(&shard->primary.node, &peer->id)) return;
+    member->in_sync_incarnation = 0; /* the reset has discarded its data */
     struct metadata_request request = { .type = REQUEST_NEW_SHARD,
                                         .group_number = metadata->group.number,
                                         .shard = request_name(shard),
@@ -173,9 +174,11 @@ static void decide_end(struct cluster *cluster, struct draft *draft)
     struct group *group = cluster->group;
     const char *cause;
     const struct peer *objector = find_objector(cluster, &cause);
-    bool is_required = objector != NULL && group_find_saying(cluster, GROUP_SAYS_YES) != NULL;
+    bool has_copies = metadata_sync_copies(draft_read(draft)) > 0;
+    bool is_required = objector != NULL && (has_copies || group_is_required(cluster));
     if (is_required && !group->is_kept_logged)
-        cluster_emit(cluster, EVENT_CONSENSUS_KEPT, .node = event_peer(objector), .cause = cause);
+        cluster_emit(cluster, has_copies ? EVENT_CONSENSUS_KEPT_FOR_COPIES : EVENT_CONSENSUS_KEPT,
+                     .node = event_peer(objector), .cause = cause);
     group->is_kept_logged = is_required;
     if (objector == NULL || is_required) return;
     cluster_emit(cluster, EVENT_CONSENSUS_ENDING, .node = event_peer(objector), .cause = cause);

@@ -74,6 +74,9 @@ static void forget_group(struct cluster *cluster)
     rescue_clear(cluster);
     group->rescue.promised = 0;
     group->is_loss_known = false;
+    recovery_clear(cluster);
+    durability_forget(cluster);
+    group->in_sync = (struct in_sync_state){ 0 };
     member_reports_clear(cluster);
     group->lease = (struct tenure_lease){ 0 };
     group->pause_revision = group->promotion_revision = 0;
@@ -86,6 +89,8 @@ static void forget_group(struct cluster *cluster)
     PEERS_EACH(cluster, peer)
     {
         peer->is_member = false;
+        peer->has_in_sync_set = false;
+        peer->in_sync_incarnation = 0;
         peer->lease.tenure_token = 0;
         peer->lease.granted_until_ms = peer->group.silent_ms = 0;
     }
@@ -249,8 +254,10 @@ static void emit_tenure(struct cluster *cluster, bool was_started, bool was_prim
     if (shard == NULL || !peer_is_owner(peer_shard_primary(cluster->me))) return;
     bool is_started = group_is_started(cluster);
     if (was_started && shard->state != SHARD_SERVING) cluster_emit(cluster, EVENT_TENURE_ENDED);
-    if (!was_started && is_started && was_primary && shard->primary.version > 1)
+    if (!was_started && is_started && was_primary && shard->primary.version > 1) {
+        cluster->group->recoveries += cluster->group->is_recovering;
         cluster_emit(cluster, EVENT_TENURE_RENEWED, .epoch = shard->config_epoch);
+    }
     if (peer_is_replica(cluster->me) && group_tenure_is_mine(cluster, &shard->successor) &&
         shard->successor.version == cluster->group->applied_version)
         cluster_emit(cluster, EVENT_FENCE_AWAITED, .node = event_peer(cluster->me->primary));
@@ -267,6 +274,7 @@ static void take_effect(struct cluster *cluster, bool was_started)
         cluster_save_later(cluster); /* a restart as prepared learns the outcome again */
     }
     if (group_metadata(cluster) != NULL) apply_metadata(cluster);
+    in_sync_on_commit(cluster);
     name_voters(cluster);
     if (group->config_committed_ms == cluster->now_ms) failure_tell_new_voters(cluster);
     if (group->committed.metadata->group.phase == GROUP_ON) emit_voters(cluster, is_first);
@@ -313,6 +321,8 @@ static void replace_stale_store(struct cluster *cluster)
     core_destroy(cluster);
     group->store_id = prng_next(&cluster->prng) | 1;
     core_create_empty(cluster);
+    durability_forget(cluster); /* the data files may be as old */
+    in_sync_on_commit(cluster);
     tenure_on_accepted(cluster);
     tenure_on_committed(cluster);
     switch_set_mode(cluster);

@@ -86,6 +86,7 @@ bool failure_is_hard(const struct peer *peer)
 
 bool failure_may_succeed(const struct cluster *cluster, const struct peer *replica)
 {
+    if (peer_is_outside_in_sync(cluster, replica)) return false;
     if (replica == cluster->me) return election_is_eligible(cluster);
     if (!peer_is_connected(replica) || !peer_is_healthy(replica)) return false;
     if (replica->flags & NODE_NOFAILOVER) return false;

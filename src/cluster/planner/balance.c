@@ -95,7 +95,7 @@ static bool move_from_largest(struct census *census, uint64_t mean, uint64_t thr
     {
         if (shard->slots == 0 || shard->is_taken) continue;
         if (source == NULL || shard->bytes > source->bytes) source = shard;
-        bool can_take = shard->copies >= MIN(census->size, 2u) && shard_room(shard) >= EXCESS_MIN;
+        bool can_take = shard->copies >= census->least && shard_room(shard) >= EXCESS_MIN;
         if (can_take && (target == NULL || shard->bytes < target->bytes)) target = shard;
     }
     if (source == NULL || source->bytes <= threshold) return false;

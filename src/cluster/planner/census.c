@@ -111,7 +111,11 @@ static void count_member(struct census *census, struct census_member *member)
     member->next = shard->members;
     shard->members = member;
     shard->kept += member->is_kept;
-    bool has_data = member_is_up(member) && (member_is_primary(member) || facts->is_synced);
+    /* Only a member of the in-sync set can replace another. A set that is full takes no more. */
+    bool is_outside = shard->entry->has_in_sync_set && member->entry->in_sync_incarnation == 0 &&
+                      in_sync_set_count(census->input->metadata, shard->entry) < IN_SYNC_MAX;
+    bool is_synced = facts->is_synced && !is_outside;
+    bool has_data = member_is_up(member) && (member_is_primary(member) || is_synced);
     if (member->is_kept && !has_data) shard->awaited = member;
     if (!member_is_up(member)) return;
     if (member_is_primary(member) && shard->entry->state == SHARD_SERVING) shard->primary = member;
@@ -163,13 +167,15 @@ static void find_spares(struct census *census)
 void census_init(struct census *census, const struct planner_input *input, struct plan *plan)
 {
     const struct metadata *metadata = input->metadata;
+    unsigned copies = metadata_sync_copies(metadata);
     *census = (struct census){ .input = input,
                                .shape = &metadata->shape,
                                .plan = plan,
                                .member_count = metadata->member_count,
                                .shard_count = metadata->shard_count,
-                               .size = plan->wanted.replicas + 1u,
+                               .size = MAX(plan->wanted.replicas + 1u, copies),
                                .work_left = WORK_MAX };
+    census->least = MAX(MIN(census->size, 2u), copies);
     census->members = memory_alloc_zero((census->member_count + 1) * sizeof(*census->members));
     census->shards = memory_alloc_zero((census->shard_count + 1) * sizeof(*census->shards));
     for (size_t i = 0; i < census->shard_count; i++) {

@@ -53,7 +53,8 @@ struct census {
     size_t member_count, shard_count;
     struct census_member **spares; /* owned */
     size_t spare_count;
-    unsigned size; /* wanted members of a shard */
+    unsigned size;  /* wanted members of a shard */
+    unsigned least; /* of those, so many it needs to lose its primary, and for synchronous writes */
     bool has_marks;
     bool is_any_busy;
     bool is_changing; /* something has begun, and will end by itself */

@@ -82,7 +82,7 @@ static void list_draining(struct census *census)
         bool is_empty = shard == NULL || (!shard_is_used(shard) && !shard->has_keys);
         /* One that is down cannot leave its shard, which may have replaced it all the same. */
         bool is_replaced = !is_empty && !member_is_up(member) && shard->primary != NULL &&
-                           shard->copies >= MIN(census->size, 2u);
+                           shard->copies >= census->least;
         bool can_go = (is_empty || is_replaced) && !member->facts->is_voter;
         if ((is_empty || is_replaced) && !can_go) census->is_changing = true;
         plan->draining[plan->draining_count++] =

@@ -6,7 +6,7 @@
 #define EIR_CLUSTER_PLANNER_PLANNER_H
 
 #include "base/test_hooks.h"
-#include "cluster/consensus/metadata.h"
+#include "cluster/consensus/in_sync_set.h"
 #include "cluster/planner/messages.h"
 #include "cluster/planner/plan.h"
 

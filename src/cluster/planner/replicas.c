@@ -125,8 +125,9 @@ static bool add_replica(struct census *census, struct census_shard *shard)
     }
     consider_replicas(census, &choice, shard, census->size);
     /* As replica migration does: no shard has two replicas while another has none. */
-    if (choice.member == NULL && !has_busy_spare && shard->kept <= 1 && shard->slots > 0)
-        consider_replicas(census, &choice, shard, 2);
+    if (choice.member == NULL && !has_busy_spare && shard->kept < MAX(census->least, 2u) &&
+        shard->slots > 0)
+        consider_replicas(census, &choice, shard, MAX(census->least, 2u));
     bool is_unknown = has_busy_spare || (choice.has_misfit && census->plan->needs_loads);
     if (choice.member == NULL && !is_unknown) {
         if (choice.has_misfit)
@@ -148,7 +149,7 @@ static bool add_replica(struct census *census, struct census_shard *shard)
 static bool lacks_replica(const struct census *census, const struct census_shard *shard)
 {
     if (!shard_is_used(shard) || !shard_is_free(shard)) return false;
-    return shard->kept < (shard_stays(shard) ? census->size : MIN(census->size, 2u));
+    return shard->kept < (shard_stays(shard) ? census->size : census->least);
 }
 
 static bool has_donor(const struct census *census, unsigned least)
@@ -161,8 +162,8 @@ static bool has_donor(const struct census *census, unsigned least)
 void replicas_add(struct census *census)
 {
     bool has_surplus = census->spare_count > 0 || has_donor(census, census->size);
-    if (!has_surplus && !has_donor(census, 2)) return;
-    unsigned ranks = has_surplus ? 5 : 1;
+    if (!has_surplus && !has_donor(census, MAX(census->least, 2u))) return;
+    unsigned ranks = has_surplus ? 5 : MIN(MAX(census->least, 2u) - 1, 3u);
     for (unsigned rank = 0; rank < ranks; rank++) {
         SHARDS_EACH(census, shard)
         {
@@ -222,7 +223,7 @@ static bool drain(struct census *census, struct census_shard *shard)
             draining = member;
     }
     if (draining == NULL) return false;
-    if (draining == shard->primary || shard->kept >= MIN(census->size, 2u))
+    if (draining == shard->primary || shard->kept >= census->least)
         remove_member(census, draining, REASON_DRAIN);
     else
         plan_wait(census, "draining node %.40s is the last replica of its shard", ID_OF(draining));

@@ -143,7 +143,7 @@ static bool is_given_up(const struct census *census, const struct census_shard *
     const struct census_member *primary = find_last_primary(shard);
     if (shard->slots > 0) return false;
     return !primary->is_kept || !member_is_primary(primary) ||
-           (shard->primary != NULL && shard->kept < MIN(census->size, 2u));
+           (shard->primary != NULL && shard->kept < census->least);
 }
 
 /* Slots move only while a shard has a mark. An emptied shard must lose its own, to free its nodes.

@@ -66,7 +66,8 @@ static bool can_take(const struct census *census, const struct census_shard *sha
                      const struct census_shard *source)
 {
     return shard_is_settled(shard) &&
-           (shard->copies >= MIN(census->size, 2u) || source->entry->mark == MARK_LEAVING);
+           in_sync_set_allows_move(census->input->metadata, source->entry, shard->entry) &&
+           (shard->copies >= census->least || source->entry->mark == MARK_LEAVING);
 }
 
 /* From the highest slot down, so that ranges stay whole. False: not one of them fits.

@@ -66,6 +66,16 @@ enum cluster_plant {
     PLANT_HEARING_THE_GONE, /* a node that has voted for a rescue takes a value from before it */
     /* Names. */
     PLANT_NAMED_FORMS_EARLY, /* a named node forms although a seed has not answered */
+    /* In-sync sets. */
+    PLANT_OUTSIDER_ELECTED,      /* a replica outside the set is promoted */
+    PLANT_MEMBER_BY_NODE_ID,     /* a restarted node counts as the process that is in the set */
+    PLANT_REMOVAL_BEFORE_COMMIT, /* barriers stop waiting for a process when that is requested */
+    PLANT_ADDITION_AFTER_COMMIT, /* they begin to wait for one only when it is committed */
+    PLANT_RECOVERY_BY_OFFSET,    /* a recovery compares offsets, whatever their epochs */
+    /* The same in node/, for the deep simulator. */
+    PLANT_ACK_BY_NODE_ID,        /* a barrier counts the acknowledgement of another process */
+    PLANT_READ_WITHOUT_BARRIER,  /* a synchronous read is answered at once */
+    PLANT_SYNC_FROM_LOWER_EPOCH, /* a replica syncs from a primary whose data are older */
 };
 
 /* Everything may change at run time through cluster_configure. */

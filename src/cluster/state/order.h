@@ -33,11 +33,14 @@ enum cluster_order_type {
     ORDER_SURVEY,      /* changes nothing: done when the members have reported, for cluster_plan */
     ORDER_SHARE,       /* change, change_id; it was computed from `revision` of `group_number` */
     ORDER_NOTE_FILES,  /* change: the note of this node (consensus/shared_files.h) */
+    ORDER_SET_IN_SYNC, /* in_sync: by the node itself, see in_sync_view.h */
     ORDER_TYPE_COUNT
 };
 
 enum failover_kind { FAILOVER_PLAIN, FAILOVER_FORCE, FAILOVER_TAKEOVER };
 enum set_slot_kind { SET_SLOT_MIGRATING, SET_SLOT_IMPORTING, SET_SLOT_STABLE, SET_SLOT_NODE };
+
+struct processes;
 
 struct cluster_order {
     enum cluster_order_type type;
@@ -63,6 +66,7 @@ struct cluster_order {
     struct bytes change; /* borrowed until the answer */
     uint64_t change_id;  /* random, and not 0 */
     uint64_t group_number, revision;
+    const struct processes *in_sync; /* borrowed for the call */
 };
 
 /* The answer to ORDER_SHARE, and no error, if another change came first. */

@@ -147,10 +147,12 @@ struct peer {
     bool is_downgraded; /* a member without consensus mode, which stays on: it counts as failed */
     bool is_witness;    /* it only votes, and takes no data */
     bool is_proved;     /* the process that runs now has spoken on a proved link */
+    bool has_in_sync_set; /* its shard has one, by the metadata */
     uint8_t vote_right; /* enum vote_right; voters.c */
     uint8_t eir_flags;
     uint16_t eir_capabilities;
     uint64_t incarnation; /* from its Eir header; 0: unknown */
+    uint64_t in_sync_incarnation; /* of its process in that set; 0: none is */
     uint64_t cluster_id;
 
     struct peer *primary; /* borrowed; NULL: is a primary, or its primary is unknown */

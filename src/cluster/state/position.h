@@ -51,6 +51,11 @@ bool position_exists(const struct cluster *cluster);
 bool position_is_attached(const struct cluster *cluster);
 /* The replication offset for this node's message headers. */
 uint64_t position_offset_shown(const struct cluster *cluster);
+/* These are there too. Its shard has slots and an in-sync set, so only the set may take over. */
+bool peer_needs_in_sync(const struct peer *peer);
+bool peer_is_in_sync(const struct cluster *cluster, const struct peer *peer); /* as this process */
+bool peer_is_outside_in_sync(const struct cluster *cluster,
+                             const struct peer *peer); /* so barred */
 
 /* It understands EIR_POSITION. */
 bool position_is_spoken_by(const struct peer *peer);

@@ -29,6 +29,25 @@ uint64_t position_offset_shown(const struct cluster *cluster)
     return is_shown ? cluster->facts.offset : 0;
 }
 
+bool peer_needs_in_sync(const struct peer *peer)
+{
+    const struct peer *primary = peer->primary != NULL ? peer->primary : peer;
+    return peer->has_in_sync_set && primary->slot_count > 0;
+}
+
+bool peer_is_in_sync(const struct cluster *cluster, const struct peer *peer)
+{
+    if (peer->in_sync_incarnation == 0) return false;
+    uint64_t incarnation = peer == cluster->me ? cluster->incarnation : peer->incarnation;
+    return peer->in_sync_incarnation == incarnation || IS_PLANTED(cluster, PLANT_MEMBER_BY_NODE_ID);
+}
+
+bool peer_is_outside_in_sync(const struct cluster *cluster, const struct peer *peer)
+{
+    return peer_needs_in_sync(peer) && !peer_is_in_sync(cluster, peer) &&
+           !IS_PLANTED(cluster, PLANT_OUTSIDER_ELECTED);
+}
+
 bool election_is_eligible(const struct cluster *cluster)
 {
     if (!peer_is_replica(cluster->me) || cluster->me->primary == NULL) return false;

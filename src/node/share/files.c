@@ -105,8 +105,9 @@ void own_files_review(struct node *node, const struct shared_items *items)
             compare(node, items, name, "a command changes it, or most members' files change alike");
     }
     buffer_fini(&names);
-    if (!files->is_compared && !share_is_founder(node))
-        compare(node, items, BYTES(SHARED_ACCEPT_LOSS), "CONFIG SET changes it");
+    for (size_t i = 0; i < SHARE_GUARANTEE_COUNT; i++)
+        if (!files->is_compared && !share_is_founder(node))
+            compare(node, items, bytes_text(share_guarantees[i]), "CONFIG SET changes it");
     files->is_compared = true;
     /* Digests of passwords are not for an open bus. */
     if (!share_bus_is_protected(node->config)) buffer_clear(&files->note);
@@ -132,6 +133,12 @@ static void check(struct node *node, struct proposal *proposal, struct bytes set
     shared_items_fini(&proposal->change);
 }
 
+static void propose_if_missing(struct node *node, struct proposal *proposal, const char *name)
+{
+    if (shared_items_find(proposal->base, SHARED_OPTION, bytes_text(name)) == NULL)
+        shared_option_propose(node, proposal, node->config, name);
+}
+
 static void propose_first_values(struct node *node, struct proposal *proposal)
 {
     const struct shared_items *base = proposal->base;
@@ -140,9 +147,10 @@ static void propose_first_values(struct node *node, struct proposal *proposal)
         shared_option_propose(node, proposal, node->config, SHARED_LIST);
         check(node, proposal, BYTES(SHARED_LIST));
     }
-    if (!shared_items_find(base, SHARED_OPTION, BYTES(SHARED_ACCEPT_LOSS)) &&
-        node->config->cluster_accept_loss)
-        shared_option_propose(node, proposal, node->config, SHARED_ACCEPT_LOSS);
+    const struct config *config = node->config;
+    if (config->cluster_accept_loss) propose_if_missing(node, proposal, SHARED_ACCEPT_LOSS);
+    if (config->synchronous.copies > 0) propose_if_missing(node, proposal, SHARED_SYNC_COPIES);
+    if (config->synchronous.is_default) propose_if_missing(node, proposal, SHARED_SYNC_DEFAULT);
 }
 
 static void propose_from_files(struct node *node, struct proposal *proposal,

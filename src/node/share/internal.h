@@ -87,6 +87,11 @@ enum share_route {
     ROUTE_BLOCKED, /* this node lists the setting, but its cluster is in classic mode */
 };
 enum share_route share_route(const struct node *node, const char *setting);
+/* The options that say what may be lost. They are always shared, on an open bus too. The founder's
+ * values are the first, and later only a command changes one. */
+#define SHARE_GUARANTEE_COUNT 3
+extern const char *const share_guarantees[SHARE_GUARANTEE_COUNT];
+bool share_is_guarantee(struct bytes setting);
 bool share_is_always(const char *setting);
 bool share_is_in(const struct shared_items *items, const char *setting);
 /* This node has a list, and its group has none yet. */

@@ -83,14 +83,17 @@ bool shared_options_apply(struct node *node, const struct shared_items *items)
     SHARED_EACH(items, SHARED_OPTION, item)
     {
         if (bytes_equal(item->name, BYTES(SHARED_SOURCE))) continue;
-        if (is_protected || bytes_equal(item->name, BYTES(SHARED_ACCEPT_LOSS)))
+        if (is_protected || share_is_guarantee(item->name))
             set_here(node, item->name, item->value, share_is_in(items, SHARED_USERS));
     }
-    /* The founder proposes its own value. */
-    struct bytes name = BYTES(SHARED_ACCEPT_LOSS);
-    const struct config_row *row = config_row_find(name);
-    if (row != NULL && !shared_items_find(items, SHARED_OPTION, name) && !share_is_founder(node))
-        set_here(node, name, bytes_text(row->preset), false);
+    /* The founder proposes its own values. Until they arrive, clients that expect synchronous
+     * commands must get an error and no asynchronous one, so that default stays. */
+    for (size_t i = 0; i < SHARE_GUARANTEE_COUNT && !share_is_founder(node); i++) {
+        struct bytes name = bytes_text(share_guarantees[i]);
+        if (shared_items_find(items, SHARED_OPTION, name) == NULL &&
+            !bytes_equal(name, BYTES(SHARED_SYNC_DEFAULT)))
+            set_here(node, name, bytes_text(config_row_find(name)->preset), false);
+    }
     return true;
 }
 

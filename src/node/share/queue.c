@@ -11,9 +11,20 @@
 
 /* --- routes --- */
 
+const char *const share_guarantees[SHARE_GUARANTEE_COUNT] = { SHARED_ACCEPT_LOSS,
+                                                              SHARED_SYNC_COPIES,
+                                                              SHARED_SYNC_DEFAULT };
+
+bool share_is_guarantee(struct bytes setting)
+{
+    for (size_t i = 0; i < SHARE_GUARANTEE_COUNT; i++)
+        if (bytes_equal(setting, bytes_text(share_guarantees[i]))) return true;
+    return false;
+}
+
 bool share_is_always(const char *setting)
 {
-    return strcmp(setting, SHARED_LIST) == 0 || strcmp(setting, SHARED_ACCEPT_LOSS) == 0 ||
+    return strcmp(setting, SHARED_LIST) == 0 || share_is_guarantee(bytes_text(setting)) ||
            strcmp(setting, SHARED_SOURCE) == 0;
 }
 
@@ -65,7 +76,7 @@ enum share_route share_route(const struct node *node, const char *setting)
         return share_is_in(&metadata->shared.items, setting) ? ROUTE_SHARED : ROUTE_LOCAL;
     if (!is_listed(bytes_text(node->config->cluster_share), setting)) return ROUTE_LOCAL;
     if (metadata != NULL || cluster_awaits_metadata(node->cluster)) return ROUTE_SHARED;
-    if (strcmp(setting, SHARED_ACCEPT_LOSS) == 0) return ROUTE_LOCAL;
+    if (share_is_guarantee(bytes_text(setting))) return ROUTE_LOCAL;
     bool is_alone =
         cluster_peer_count(node->cluster) == 1 && !cluster_may_find_metadata(node->cluster);
     return is_alone ? ROUTE_LOCAL : ROUTE_BLOCKED;

@@ -1,0 +1,30 @@
+/* A small set of processes, as a plain value: an in-sync set, or a wish for one. */
+#ifndef EIR_CLUSTER_CONSENSUS_PROCESSES_H
+#define EIR_CLUSTER_CONSENSUS_PROCESSES_H
+
+#include "cluster/codec/types.h"
+
+/* The most processes in an in-sync set, and so the highest cluster-sync-copies. */
+#define IN_SYNC_MAX 16
+
+/* One run of a node. */
+struct process {
+    struct node_id node;
+    uint64_t incarnation; /* not 0 */
+};
+
+/* In no order. All zero is the empty set. */
+struct processes {
+    unsigned count;
+    struct process items[2 * IN_SYNC_MAX]; /* room for the union of two in-sync sets */
+};
+
+/* NULL if no process of that node is in the set. */
+const struct process *processes_find_node(const struct processes *set, const struct node_id *node);
+bool processes_have(const struct processes *set, const struct process *process);
+bool processes_equal(const struct processes *a, const struct processes *b);
+/* Does nothing if the process is in the set. There must be room. */
+void processes_add(struct processes *set, const struct process *process);
+void processes_remove_node(struct processes *set, const struct node_id *node);
+
+#endif

@@ -1,0 +1,45 @@
+/* The in-sync set of this node's shard, for the node that runs synchronous commands: read-only.
+ *
+ * The core keeps the set. The node sees the acknowledgements, so it decides when the set changes,
+ * and gives ORDER_SET_IN_SYNC with the whole set that it wants:
+ *
+ * - To add a replica, the node first includes it in all barriers, pending ones too, and waits until
+ *   it has acknowledged the offset of that moment. From the order on it is in `awaited`.
+ * - A process that is to be removed stays in `awaited` until the commit.
+ *
+ * The order is answered at once. OK means that the change is requested, not that it is made: when
+ * `is_changing` is false again, the node looks at `committed` and decides anew. */
+#ifndef EIR_CLUSTER_IN_SYNC_VIEW_H
+#define EIR_CLUSTER_IN_SYNC_VIEW_H
+
+#include "cluster/consensus/processes.h"
+
+struct cluster;
+
+/* It changes only in a step that has the effect CLUSTER_CHANGED. */
+struct in_sync_view {
+    /* cluster-sync-copies as committed; it counts the primary. 0: off, or not in consensus mode. */
+    unsigned copies;
+    /* `copies` is not 0, and this process is the started primary. Its lease is another matter. */
+    bool is_primary;
+    uint64_t tenure;  /* then: a barrier must complete under the number that it began with */
+    bool is_changing; /* a change is in doubt, and another order would be refused */
+    /* No barrier completes while this has fewer than `copies` processes. */
+    struct processes committed;
+    /* Who must acknowledge a barrier: those, and the processes whose addition is in doubt. Both
+     * sets hold the primary too, unless they are empty. */
+    struct processes awaited;
+};
+
+void cluster_in_sync_view(const struct cluster *cluster, struct in_sync_view *view);
+/* This process. A replica names it in the replication handshake. CLUSTER RESET changes it. */
+struct process cluster_process(const struct cluster *cluster);
+/* False if an order that adds this process would be refused: it is no member of the shard, has
+ * restarted, or is about to leave. This may change in any step. */
+bool cluster_may_add_in_sync(const struct cluster *cluster, const struct process *process);
+/* The size of the committed set of the shard that this node id is in; 0 if there is none. */
+unsigned cluster_in_sync_count(const struct cluster *cluster, const struct node_id *node);
+/* For /ready: this node has a copy to keep, and is not in the set although there is room. */
+bool cluster_awaits_in_sync(const struct cluster *cluster);
+
+#endif
