@@ -128,14 +128,24 @@ void blocking_serve(struct engine *engine)
     engine->plain.is_known = false;
 }
 
+/* In standalone client mode an application loses its connection and gets no error, as under
+ * Sentinel. Every library connects again then, while an error to BRPOP ends a Celery worker. */
+static void refuse_or_close(struct engine *engine, struct session *session, const char *error)
+{
+    bool is_application = engine->permit.hides_cluster && !session->has_cluster_view;
+    if (is_application) session->blocked.is_muted = true;
+    session_refuse_blocked(engine, session, error);
+    if (is_application) session_close(engine, session, SESSION_CLOSES_FLUSHED);
+}
+
 /* Whatever it waits in, it waited for a primary. */
 static void send_away(struct engine *engine, struct session *session)
 {
     enum block_reason reason = session->blocked.reason;
     if (reason != BLOCK_KEYS && reason != BLOCK_WAIT) return;
-    session_refuse_blocked(engine, session,
-                           "UNBLOCKED force unblock from blocking operation, instance state "
-                           "changed (master -> replica?)");
+    refuse_or_close(engine, session,
+                    "UNBLOCKED force unblock from blocking operation, instance state "
+                    "changed (master -> replica?)");
     session_close(engine, session, SESSION_CLOSES_FLUSHED);
 }
 
@@ -164,6 +174,6 @@ void blocking_permit_changed(struct engine *engine)
     {
         struct refusal refusal;
         refusal_of_waiting(engine, waiter->session, waiter->entry->flags, waiter->slot, &refusal);
-        if (refusal.text[0] != '\0') session_refuse_blocked(engine, waiter->session, refusal.text);
+        if (refusal.text[0] != '\0') refuse_or_close(engine, waiter->session, refusal.text);
     }
 }

@@ -71,6 +71,19 @@ class ClientMode(one_shard.TestCase):
         self.assertEqual([above.read()[2] for _ in range(2)], [b"first", b"second"])
         self.assertEqual([below.read()[2] for _ in range(3)], [b"local", b"first", b"second"])
 
+    def test_a_primary_without_a_quorum_closes_blocked_applications_without_an_error(self):
+        shard = self.start_shard(cluster_node_timeout=2000)
+        primary = shard.primary()
+        voters.wait_voters(shard, 3)
+        application, tool = primary.application(), primary.client()
+        for client in application, tool:
+            client.send("BRPOP", "jobs", 0)
+        wait_until(lambda: primary.client().info("clients")["blocked_clients"] == "2")
+        for node in shard.replicas_of(primary):
+            node.kill()
+        self.assertEqual(application.read_until_closed(), b"")
+        self.assertEqual(tool.read().code, "READONLY")
+
     def test_a_failover_closes_the_connections_of_applications(self):
         shard = self.start_shard()
         old = shard.primary()
@@ -86,7 +99,7 @@ class ClientMode(one_shard.TestCase):
             applications += [idle, blocked, subscribed]
         self.assertEqual(new.application().call("CLUSTER", "FAILOVER"), "OK")
         for client in applications:
-            self.assertRegex(client.read_until_closed(), b"^(-UNBLOCKED .*\r\n)?$")
+            self.assertEqual(client.read_until_closed(), b"")
         for client in tools:
             self.assertEqual(client.call("PING"), "PONG")
         shard.wait_ok()
