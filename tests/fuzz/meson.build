@@ -26,6 +26,7 @@ fuzz_harnesses = [
   ['planner', cluster_dep, '5000'],
   ['proof', cluster_dep],
   ['read', resp_dep],
+  ['relay', [admin_dep, test_lib_dep], '5000'],
   ['replica', repl_dep],
   ['request', resp_dep],
   ['script_values', [commands_dep, script_dep]],

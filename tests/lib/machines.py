@@ -5,6 +5,7 @@ import eirtest
 from eirtest import wait_until
 
 SETUP = "ip link set lo up && echo ready && exec sleep 100000"
+OUTSIDE = "10.77.0.254"
 
 
 def may_make_networks():
@@ -36,6 +37,26 @@ class Machine:
         self.holder.kill()
         self.holder.wait()
         self.holder.stdout.close()
+
+
+def connect_machines(case, count):
+    """`count` machines, and one that belongs to none of them."""
+    outside = Machine(OUTSIDE)
+    case.addCleanup(outside.end)
+    outside.run("ip", "link", "add", "br0", "type", "bridge")
+    outside.run("ip", "address", "add", OUTSIDE + "/24", "dev", "br0")
+    outside.run("ip", "link", "set", "br0", "up")
+    machines = []
+    for index in range(count):
+        machine = Machine("10.77.0.%d" % (index + 1))
+        case.addCleanup(machine.end)
+        outside.run("ip", "link", "add", "to%d" % index, "type", "veth", "peer", "name",
+                    "eth0", "netns", machine.holder.pid)
+        outside.run("ip", "link", "set", "to%d" % index, "master", "br0", "up")
+        machine.run("ip", "address", "add", machine.address + "/24", "dev", "eth0")
+        machine.run("ip", "link", "set", "eth0", "up")
+        machines.append(machine)
+    return outside, machines
 
 
 class Node(eirtest.Server):

@@ -240,10 +240,10 @@ static void follow_primary(struct node *node, const struct shard_primary *primar
 
 /* ---- the service --------------------------------------------------------------------------- */
 
-static size_t count_waiting(const struct relay *relay)
+/* The other states end by an input, or by a timeout that the cron notices. */
+static bool has_unplaced(const struct relay *relay)
 {
-    return relay->counts[RELAYED_WAITING] + relay->counts[RELAYED_CONNECTING] +
-           relay->counts[RELAYED_INTRODUCED] + relay->counts[RELAYED_ADMITTED];
+    return relay->counts[RELAYED_WAITING] + relay->counts[RELAYED_ADMITTED] > 0;
 }
 
 static void relay_turn(struct node *node)
@@ -251,7 +251,7 @@ static void relay_turn(struct node *node)
     struct relay *relay = node->relay;
     bool is_due = relay->is_due || node->is_stopping;
     if (!list_is_empty(&relay->held)) relayed_resume_drained(node);
-    if (!is_due && relay->counts[RELAYED_WAITING] + relay->counts[RELAYED_ADMITTED] == 0) return;
+    if (!is_due && !has_unplaced(relay)) return;
     relay->is_due = false;
     if (!config_hides_cluster(node->config)) return;
     struct shard_primary primary;
@@ -307,8 +307,7 @@ static time_ms relay_deadline(const struct node *node)
     const struct relay *relay = node->relay;
     if (relay->is_due || (!list_is_empty(&relay->held) && relayed_any_drained(node)))
         return node->clock.now_ms;
-    if (count_waiting(relay) + relay->counts[RELAYED_DRAINING] == 0) return TIME_NEVER;
-    return node->clock.now_ms + POLL_MS;
+    return has_unplaced(relay) ? node->clock.now_ms + POLL_MS : TIME_NEVER;
 }
 
 struct relay_view relay_look(const struct node *node)
@@ -316,7 +315,8 @@ struct relay_view relay_look(const struct node *node)
     const struct relay *relay = node->relay;
     return (struct relay_view){
         .relayed_count = relay->counts[RELAYED_OPEN] + relay->counts[RELAYED_DRAINING],
-        .waiting_count = count_waiting(relay),
+        .waiting_count = relay->counts[RELAYED_WAITING] + relay->counts[RELAYED_CONNECTING] +
+                         relay->counts[RELAYED_INTRODUCED] + relay->counts[RELAYED_ADMITTED],
     };
 }
 

@@ -6,34 +6,13 @@ import unittest
 
 import eirtest
 from eirtest import wait_until
-from machines import Machine, Node, may_make_networks
-
-OUTSIDE = "10.77.0.254"
+from machines import Node, connect_machines, may_make_networks
 
 
 @unittest.skipUnless(may_make_networks(), "skipped: no networks can be made here")
 class Machines(eirtest.TestCase):
-    def connect(self, count):
-        """`count` machines, and one that belongs to none of them."""
-        outside = Machine(OUTSIDE)
-        self.addCleanup(outside.end)
-        outside.run("ip", "link", "add", "br0", "type", "bridge")
-        outside.run("ip", "address", "add", OUTSIDE + "/24", "dev", "br0")
-        outside.run("ip", "link", "set", "br0", "up")
-        machines = []
-        for index in range(count):
-            machine = Machine("10.77.0.%d" % (index + 1))
-            self.addCleanup(machine.end)
-            outside.run("ip", "link", "add", "to%d" % index, "type", "veth", "peer", "name",
-                        "eth0", "netns", machine.holder.pid)
-            outside.run("ip", "link", "set", "to%d" % index, "master", "br0", "up")
-            machine.run("ip", "address", "add", machine.address + "/24", "dev", "eth0")
-            machine.run("ip", "link", "set", "eth0", "up")
-            machines.append(machine)
-        return outside, machines
-
     def test_a_cluster_over_machines_replicates_and_keeps_strangers_out(self):
-        outside, machines = self.connect(6)
+        outside, machines = connect_machines(self, 6)
         seeds = tuple("%s:6379" % machine.address for machine in machines[:2])
         nodes = []
         for machine in machines:

@@ -2,12 +2,16 @@
 import os
 import signal
 import socket
+import tempfile
 import threading
+import unittest
 
 import eirtest
 import one_shard
 import voters
+from certificates import Authority, context_of
 from eirtest import wait_until
+from machines import Node, connect_machines, may_make_networks
 from resp_client import Client, ReplyError, encode
 
 MIB = 1 << 20
@@ -32,6 +36,7 @@ class RelayCase(one_shard.TestCase):
             each=lambda index: {"primary_port": eirtest.free_port(), **each(index)}, **options)
         voters.wait_voters(self.shard, 3)
         self.find_roles()
+        eirtest.wait_replicated(self.primary, 2)
 
     def find_roles(self):
         self.primary = self.shard.primary()
@@ -84,6 +89,15 @@ class Relaying(RelayCase):
         wait_until(lambda: field(self.replica, "eir_script_running") == 1)
         self.assertEqual(door(self.replica).call("GET", "a"), b"2")
         self.replica.call("SCRIPT", "KILL")
+
+        # It receives a full sync.
+        self.primary.call("DEBUG", "POPULATE", 2000)
+        self.primary.call("CONFIG", "SET", "rdb-key-save-delay", 100000)
+        self.primary.client().pipeline([("DEBUG", "CHANGE-REPL-ID")] * 2
+                                       + [("CLIENT", "KILL", "TYPE", "replica")])
+        wait_until(lambda: field(self.replica, "master_sync_in_progress"))
+        self.assertEqual(door(self.replica).call("GET", "key:7"), b"value:7")
+        self.primary.call("CONFIG", "SET", "rdb-key-save-delay", 0)
 
         # Each relayed client takes two of the relaying node's connections, and one of the
         # primary's.
@@ -219,7 +233,6 @@ class Failovers(RelayCase):
 
     def test_clients_leave_a_frozen_primary_and_wait_for_the_next(self):
         self.start()
-        eirtest.wait_replicated(self.primary, 2)
         blocked = [door(node) for node in self.shard.nodes]
         for client in blocked:
             client.send("BLPOP", "jobs", 0)
@@ -311,6 +324,114 @@ class Logins(RelayCase):
             node.client().call("CONFIG", "SET", "primaryuser", "admin", "primaryauth", "key")
         self.primary.client().call("CONFIG", "RESETSTAT")
         self.check_nothing_is_inherited("admin", "key")
+
+
+class Encryption(RelayCase):
+    def setUp(self):
+        super().setUp()
+        folder = tempfile.TemporaryDirectory(prefix="eirtest-")
+        self.addCleanup(folder.cleanup)
+        self.addCleanup(Client.tls_by_port.clear)
+        self.authority = Authority(os.path.join(folder.name, "ca"))
+        self.alice = context_of(self.authority.ca, self.authority.issue("alice"))
+        self.nameless = context_of(self.authority.ca, None)
+
+    def test_both_kinds_of_client_on_one_port(self):
+        self.start(each=lambda index: {"tls_port": eirtest.free_port()}, requirepass="sesame",
+                   tls_auth_clients="optional", tls_auth_clients_user="CN",
+                   **self.authority.options())
+        self.primary.call("ACL", "SETUSER", "alice", "on", "~*", "+@all")
+        for node in self.replica, self.primary:
+            self.assertEqual(door(node, password="sesame").call("PING"), "PONG")
+            self.assertEqual(door(node, tls=self.alice).call("ACL", "WHOAMI"), b"alice")
+            self.assertEqual(door(node, tls=self.nameless).ask("PING").code, "NOAUTH")
+        # The member's own certificate names no user, and is not tried.
+        self.assertEqual(self.primary.call("ACL", "LOG"), [])
+        self.primary.call("ACL", "SETUSER", "node", "on", "~*", "+@all")
+        self.assertEqual(door(self.replica, tls=self.nameless).ask("PING").code, "NOAUTH")
+        direct = Client(self.primary.options["tls-port"], tls=self.alice)
+        self.assertEqual(direct.call("ACL", "WHOAMI"), b"alice")
+
+        # What arrives encrypted leaves encrypted, or not at all.
+        port = self.primary.options["tls-port"]
+        held = door(self.replica, tls=self.alice)
+        value = os.urandom(8 * MIB)
+        self.assertTrue(held.pipeline([("SET", "k", value), ("GET", "k")]) == ["OK", value])
+        with open("/proc/net/tcp", encoding="ascii") as table:
+            ends = [row for row in map(str.split, table)
+                    if row[2].endswith(":%04X" % port) and row[3] == "01"]
+        self.assertGreaterEqual(len(ends), 2)  # `direct`, and the hop of `held`
+
+        # The primary's options hold, however lax those of the relaying node are.
+        self.primary.call("CONFIG", "SET", "tls-auth-clients", "yes")
+        self.assertEqual(str(door(self.replica, tls=self.nameless).ask("PING")),
+                         "ERR The primary needs a client certificate")
+        self.primary.call("CONFIG", "SET", "tls-auth-clients-user", "off")
+        self.assertEqual(door(self.replica, tls=self.alice).ask("PING").code, "NOAUTH")
+        self.primary.call("CONFIG", "SET", "tls-port", 0)
+        wait_until(lambda: str(door(self.replica, tls=self.alice).ask("PING"))
+                   == "ERR The primary has no tls-port")
+
+    def test_only_tls_and_no_password(self):
+        self.shard = self.new_shard(each=lambda index: {"primary_port": eirtest.free_port()},
+                                    tls_replication="yes", tls_cluster="yes",
+                                    tls_auth_clients_user="CN", **self.authority.options())
+        for node in self.shard.nodes:
+            node.options.update({"port": 0, "tls-port": node.port})
+            Client.tls_by_port[node.port] = self.authority.context()
+            Client.tls_by_port[node.options["primary-port"]] = self.alice
+        self.shard.start()
+        voters.wait_voters(self.shard, 3)
+        self.find_roles()
+        self.primary.call("ACL", "SETUSER", "alice", "on", "~*", "+@all")
+        self.assertEqual(door(self.replica).call("ACL", "WHOAMI"), b"alice")
+        with socket.create_connection(("127.0.0.1", self.replica.options["primary-port"])) as plain:
+            plain.sendall(b"PING\r\n")
+            self.assertNotIn(b"PONG", plain.recv(100))
+        once = door(self.replica)
+        once.call("PING")
+        once.send("ECHO", "last words")
+        socket.socket.shutdown(once.socket, socket.SHUT_WR)  # that of TLS would end reading too
+        self.assertEqual(once.read_until_closed(), b"$10\r\nlast words\r\n")
+        blocked = door(self.other)
+        blocked.send("BLPOP", "jobs", 0)
+        wait_until(lambda: field(self.primary, "blocked_clients") == 1)
+        self.replica.call("CLUSTER", "FAILOVER")
+        self.assertRegex(blocked.read_until_closed(), b"^(-UNBLOCKED .*\r\n)?$")
+        self.assertEqual(door(self.other).call("SET", "k", "v"), "OK")
+
+
+@unittest.skipUnless(may_make_networks(), "skipped: no networks can be made here")
+class Hosts(eirtest.TestCase):
+    def test_a_relayed_client_is_local_only_if_both_hops_are(self):
+        outside, machines = connect_machines(self, 2)
+        nodes = [Node(machine, cluster_enabled="yes", cluster_client_mode="standalone",
+                      cluster_seeds=tuple("%s:6379" % seed.address for seed in machines),
+                      cluster_replicas_per_shard=1, primary_port=6380,
+                      enable_debug_command="local", enable_protected_configs="local")
+                 for machine in machines]
+        for node in nodes:
+            self.addCleanup(node.cleanup)
+            node.start(wait=False)
+        wait_until(lambda: any("link_status:up" in node.ask("INFO") for node in nodes), 40)
+        primary, replica = sorted(nodes, key=lambda node: "role:slave" in node.ask("INFO"))
+        here, there = primary.machine, replica.machine
+
+        self.assertEqual(here.cli("127.0.0.1", 6380, "PING"), "PONG\n")
+        # In the last two the client is on a member's host, which lets it replicate at `port`.
+        ways = [(outside, here.address), (outside, there.address), (there, "127.0.0.1"),
+                (there, here.address), (here, there.address)]
+        for machine, host in ways:
+            self.assertRegex(machine.cli(host, 6380, "PING"), "DENIED|closed", host)
+        self.assertEqual(there.cli(here.address, 6379, "PING"), "PONG\n")
+
+        primary.ask("CONFIG", "SET", "protected-mode", "no")
+        self.assertIn(" addr=%s:" % outside.address,
+                      outside.cli(there.address, 6380, "CLIENT", "INFO"))
+        self.assertEqual(here.cli("127.0.0.1", 6380, "DEBUG", "SLEEP", 0), "OK\n")
+        for machine, host in ways:
+            self.assertIn("not allowed", machine.cli(host, 6380, "DEBUG", "SLEEP", 0))
+            self.assertIn("protected", machine.cli(host, 6380, "CONFIG", "SET", "dbfilename", "x"))
 
 
 if __name__ == "__main__":
