@@ -247,7 +247,8 @@ static void run_cat(struct call *call)
     }
     int category = command_category_find(call_arg(call, 2));
     if (category < 0) {
-        reply_error_format(call, "ERR Unknown category '%.*s'", SHOWN(call->argv[2]));
+        reply_error_format(call, "ERR Unknown category '%.*s'", (int)MIN(call->argv[2].size, 128),
+                           call->argv[2].data);
         return;
     }
     const struct command_table *table = acl_terms_of(call->engine).table;

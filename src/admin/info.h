@@ -45,6 +45,7 @@ struct info_sink {
     struct buffer *info;      /* NULL: the page is filled */
     struct metric_page *page; /* NULL: INFO is printed */
     bool hides_cluster;       /* from this reader: see call_sees_cluster */
+    bool hides_primary;       /* see call_sees_primary */
 };
 
 /* A line for each row. */

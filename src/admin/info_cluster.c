@@ -51,6 +51,8 @@ void info_cluster(struct node *node, struct info_sink *sink)
     };
     info_add(sink, &row, 1);
     if (node->cluster == NULL) return;
+    const struct info_row mode = { "eir_client_mode", TEXT("standalone") };
+    if (config_hides_cluster(node->config)) info_add(sink, &mode, 1);
     print_link_kinds(node, sink);
     print_lease(node, false, sink);
 }

@@ -184,8 +184,11 @@ void info_replication(struct node *node, struct info_sink *sink)
     struct replica_view view;
     replica_look(node->replica, &view);
     bool is_replica = view.state != REPLICA_IDLE;
-    const struct info_row role = { "role", TEXT(is_replica ? "slave" : "master") };
-    info_add(sink, &role, 1);
+    const struct info_row rows[] = {
+        { "role", TEXT(is_replica || sink->hides_primary ? "slave" : "master") },
+        { "master_link_status", TEXT("down") },
+    };
+    info_add(sink, rows, !is_replica && sink->hides_primary ? 2 : 1);
     if (is_replica) print_following(node, &view, sink);
     print_replicas(node, sink);
     print_stream(node, sink);

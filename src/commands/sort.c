@@ -16,7 +16,8 @@ static bool pattern_is_allowed(struct sort *sort, struct bytes pattern, const ch
 {
     struct call *call = sort->call;
     struct key key = call_key(call, 1);
-    if (!keyspace_is_clustered(call->keyspace)) return true;
+    /* A primary or an AOF in standalone client mode has run it with any pattern. */
+    if (!keyspace_is_clustered(call->keyspace) || session_is_stream(call->session)) return true;
     if (pattern_slot(call, pattern) == (int32_t)key.slot) return true;
     reply_error_format(call,
                        "ERR %s option of SORT denied in Cluster mode when keys formed by the "

@@ -101,6 +101,10 @@ bool call_is_in_cluster(const struct call *call);
 /* Whether CLUSTER, ASKING, HELLO and INFO admit to this caller that there is a cluster. In
  * standalone client mode they do after CLIENT CAPA cluster-view; keys have no slots even then. */
 bool call_sees_cluster(const struct call *call);
+/* Whether INFO, ROLE and HELLO call this node a primary. Load balancers and libraries send writes
+ * to any node that says so. So in standalone client mode one that cannot accept them, such as a
+ * witness, shows itself as a replica that has no primary. */
+bool call_sees_primary(const struct call *call);
 
 /* The object that engine_options.host named, checked by its magic: for rows of the node. */
 void *call_host(const struct call *call);

@@ -341,6 +341,24 @@ void refusal_set_unserved(struct refusal *refusal, bool is_write, const char *wh
     refuse_format(refusal, "%s %s", is_write ? "READONLY" : "MASTERDOWN", why);
 }
 
+bool call_sees_primary(const struct call *call)
+{
+    const struct permit *permit = &call->engine->permit;
+    if (permit->is_replica) return false;
+    if (!permit->hides_cluster || call->session->has_cluster_view) return true;
+    return refusal_why_unserved(permit, true) == NULL &&
+           (permit_has_lease(permit, call->now_ms) ||
+            call->now_ms < wait_until_ms(call->engine, WAIT_LEASE));
+}
+
+/* Tools ask a node without a place for DBSIZE, and give it functions, before they add it. */
+static bool prepares_node(const struct call *call, uint32_t flags)
+{
+    const struct permit *permit = &call->engine->permit;
+    return call->session->has_cluster_view && permit->lacks_slots != NULL && !permit->needs_lease &&
+           call->entry->key_shape == KEYS_ABSENT && !(flags & (CMD_RUNS | CMD_IS_EXEC));
+}
+
 /* No slot tells which commands use the data, so their flags do: DBSIZE and FLUSHALL are guarded
  * like GET and SET. So is PUBLISH, whose message travels in the replication stream. */
 static void decide_standalone(const struct call *call, uint32_t flags, struct refusal *refusal)
@@ -350,6 +368,7 @@ static void decide_standalone(const struct call *call, uint32_t flags, struct re
     if (flags & CMD_ADMIN) flags &= ~(uint32_t)CMD_MAY_REPLICATE;
     if (!(flags & (CMD_READ | CMD_WRITE | CMD_RUNS | CMD_MAY_REPLICATE))) return;
     if (permit->is_loading && !permit->is_loading_beside) return; /* LOADING says more */
+    if (prepares_node(call, flags)) return;
 
     bool may_write = flags & CMD_WRITE || (flags & CMD_MAY_REPLICATE && !(flags & CMD_READ));
     const char *why = refusal_why_unserved(permit, may_write);

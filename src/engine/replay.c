@@ -13,6 +13,13 @@ static bool belongs_in_aof(const struct command_entry *entry)
     return strcmp(entry->name, "script|load") == 0 || strcmp(entry->name, "cluster|syncslots") == 0;
 }
 
+/* Skipping these would bring deleted keys back, or leave keys in the wrong database. */
+static bool is_of_other_mode(const struct engine *engine, const struct command_entry *entry)
+{
+    if (keyspace_is_clustered(engine->keyspace)) return strcmp(entry->name, "swapdb") == 0;
+    return engine->permit.hides_cluster && strcmp(entry->name, "cluster|flushslot") == 0;
+}
+
 enum replay_result engine_replay(struct engine *engine, struct session *session,
                                  const struct bytes *argv, uint32_t argc)
 {
@@ -20,6 +27,7 @@ enum replay_result engine_replay(struct engine *engine, struct session *session,
     const struct command_entry *entry = engine_find_streamed(engine, argv, argc);
     if (entry == NULL) return REPLAY_UNKNOWN_COMMAND;
     if (!command_takes(entry->command, argc)) return REPLAY_WRONG_ARITY;
+    if (is_of_other_mode(engine, entry)) return REPLAY_OTHER_MODE;
     if (belongs_in_aof(entry) || restore_mark_is_record(argv, argc))
         engine_execute(engine, session, argv, argc);
     return REPLAY_DONE;
@@ -47,7 +55,8 @@ bool engine_replay_run(struct engine *engine, struct session *session,
         if (i > 0 && run->argc[i] == run->argc[i - 1] && is_same_name(argv[0], before[0])) continue;
         const struct command_entry *entry = engine_find_streamed(engine, argv, run->argc[i]);
         if (entry == NULL || entry->parent != NULL || !belongs_in_aof(entry)) return false;
-        if (!command_takes(entry->command, run->argc[i])) return false;
+        if (!command_takes(entry->command, run->argc[i]) || is_of_other_mode(engine, entry))
+            return false;
     }
     size_t done = engine_execute_run(engine, session, run);
     ensure(done == run->end[run->count - 1]);

@@ -5,7 +5,7 @@
 
 #include "engine/engine.h"
 
-enum replay_result { REPLAY_DONE, REPLAY_UNKNOWN_COMMAND, REPLAY_WRONG_ARITY };
+enum replay_result { REPLAY_DONE, REPLAY_UNKNOWN_COMMAND, REPLAY_WRONG_ARITY, REPLAY_OTHER_MODE };
 
 /* `session` must be of kind SESSION_LOADING. */
 enum replay_result engine_replay(struct engine *engine, struct session *session,

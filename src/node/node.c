@@ -16,6 +16,7 @@
 #include "node/backup/download.h"
 #include "node/backup/last.h"
 #include "node/bus/bus.h"
+#include "node/bus/failover_order.h"
 #include "node/bus/load_report.h"
 #include "node/bus/metadata_file.h"
 #include "node/bus/nodes_conf.h"
@@ -90,6 +91,7 @@ static const struct service *const services[] = {
                              it may start */
     &compat_service,      /* begins before the bus and replication connect to a primary */
     &failover_service,
+    &failover_order_service,
     &stop_service,
     /* Hands the garbage of clients and of the services above to the background. */
     &data_service,

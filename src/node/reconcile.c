@@ -49,7 +49,10 @@ void reconcile_slots(struct node *node)
         slot_set_add(view.owner < 0 ? &free : &foreign, slot);
         *(view.owner < 0 ? &free_count : &foreign_count) += 1;
     }
-    if (bus_group_number(node) != 0) {
+    /* In standalone client mode any key counts for every slot, and no key is deleted by slot. */
+    if (!keyspace_is_clustered(node->keyspace)) {
+        if (free_count < SLOT_COUNT) return;
+    } else if (bus_group_number(node) != 0) {
         for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
             if (slot_set_has(&foreign, slot)) services_slot_lost(node, slot);
     } else if (foreign_count > 0) {

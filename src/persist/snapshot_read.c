@@ -290,8 +290,9 @@ static enum rdb_token step_select(struct snapshot_reader *reader, struct rdb_cur
     if (reader->options.visit != NULL) return RDB_OK; /* how many there are is the node's choice */
     if (db >= count)
         return reader_refuse(reader, cursor, ERR_INVALID,
-                             "database %" PRIu64 ", but only %" PRIu32 " are configured", db,
-                             count);
+                             "database %" PRIu64 ", but only %" PRIu32 
+                             " are configured; raise 'databases' or 'cluster-databases'",
+                             db, count);
     reader->db = (uint32_t)db;
     return RDB_OK;
 }

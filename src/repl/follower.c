@@ -196,5 +196,6 @@ void follower_look(const struct follower *follower, time_ms now_ms, struct follo
         .lag_ms = follower->acked_ms < 0 ? -1 : now_ms - follower->acked_ms,
         .node_id = follower->node_id,
         .knows_functions = follower->capabilities & CAPABILITY_FUNCTIONS,
+        .standalone_databases = follower->standalone_databases,
     };
 }

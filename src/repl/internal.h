@@ -37,6 +37,9 @@ enum follower_capability {
     CAPABILITY_NO_LIBRARIES = 1 << 6, /* it has none, and may have skipped some */
 };
 
+/* Followed by the number of databases: the replica has cluster-client-mode standalone. */
+#define CAPABILITY_STANDALONE "eir-standalone-"
+
 struct snapshot_job {
     uint64_t number; /* 0: none */
     bool is_started;
@@ -58,6 +61,7 @@ struct follower {
     char ip[FOLLOWER_IP_MAX + 1];
     uint16_t port;
     uint32_t capabilities;
+    uint32_t standalone_databases; /* see CAPABILITY_STANDALONE; 0: not said */
     bool refuses_libraries; /* see follower_offer_libraries */
     bool misses_libraries;
     uint32_t version; /* 9.1.2 is 0x090102; 0: not told */

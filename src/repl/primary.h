@@ -154,6 +154,7 @@ struct follower_view {
     size_t pending;      /* bytes held for it beyond its output */
     const char *node_id; /* 40 characters, terminated; empty when not told */
     bool knows_functions; /* it said so; Valkey knows them without a word */
+    uint32_t standalone_databases; /* in standalone client mode it has so many; else 0 */
 };
 void follower_look(const struct follower *follower, time_ms now_ms, struct follower_view *view);
 bool follower_is_replica(const struct follower *follower); /* WAITING and above */

@@ -111,6 +111,10 @@ static bool conf_capability(struct replconf *conf)
     for (size_t i = 0; i < COUNT_OF(known); i++) {
         if (bytes_is_word(conf->value, known[i].name)) conf->follower->capabilities |= known[i].bit;
     }
+    uint64_t count;
+    if (bytes_starts_with(conf->value, BYTES(CAPABILITY_STANDALONE)) &&
+        number_parse_unsigned(bytes_from(conf->value, strlen(CAPABILITY_STANDALONE)), &count))
+        conf->follower->standalone_databases = (uint32_t)MIN(count, UINT32_MAX);
     return true;
 }
 

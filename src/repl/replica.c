@@ -325,7 +325,11 @@ static void say_auth(struct replica *replica, struct repl_effects *effects)
 
 static void say_capabilities(struct replica *replica, struct repl_effects *effects)
 {
+    char standalone[sizeof(CAPABILITY_STANDALONE) + NUMBER_TEXT_MAX];
+    (void)snprintf(standalone, sizeof(standalone), CAPABILITY_STANDALONE "%d",
+                   replica->options.database_count);
     const char *names[] = { "eof", "psync2",
+                            replica->options.hides_cluster ? standalone : NULL,
                             replica->options.is_link_safe ? "skip-rdb-checksum" : NULL,
                             replica->options.wants_packed ? "lz4" : NULL,
                             replica->options.node_id[0] != '\0' ? "eir-functions" : NULL,

@@ -35,6 +35,7 @@ struct replica_options {
     uint16_t announced_port;  /* replica-announce-port, or the port that clients reach */
     const char *node_id;      /* 40 characters in cluster mode, else empty */
     int database_count;       /* 0: any number */
+    bool hides_cluster;       /* standalone client mode: say that, and `database_count` */
     time_ms timeout_ms;       /* repl-timeout */
     time_ms ack_period_ms;    /* 1000 */
     bool is_link_safe;        /* TLS: checksums of the snapshot may be skipped */

@@ -10,6 +10,17 @@ import contents
 import eirtest
 
 
+def note_differences(found, note):
+    """`found` has (what, wanted, found) for each copy."""
+    for label, expected, state in found:
+        for place in sorted(set(expected) | set(state)):
+            one, other = expected.get(place), state.get(place)
+            if other is None and 0 <= one[2] <= time.time() * 1000:
+                continue  # it has expired since the original was read
+            if one is None or other is None or not contents.is_copy(one, other):
+                note(label, place, one, other)
+
+
 class Copies:
     def __init__(self, ours, theirs, options):
         """Two servers that run; replicas of ours are started now, and see the whole stream. All
@@ -73,13 +84,7 @@ class Copies:
         for _, server in self.replicas:
             server.kill()
         found += self.restarts(state_of, ours)
-        for label, expected, state in found:
-            for place in sorted(set(expected) | set(state)):
-                one, other = expected.get(place), state.get(place)
-                if other is None and 0 <= one[2] <= time.time() * 1000:
-                    continue  # it has expired since the original was read
-                if one is None or other is None or not contents.is_copy(one, other):
-                    note(label, place, one, other)
+        note_differences(found, note)
         return len(found)
 
     def cleanup(self):

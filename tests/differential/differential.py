@@ -3,7 +3,7 @@
 
     tests/differential/differential.py [--seed 1] [--commands 20000] [--protocol 2|3]
                                        [--settings default|tiny|huge|cluster] [--keep-going]
-                                       [--ours PORT --theirs PORT]
+                                       [--ours PORT --theirs PORT] [--member primary|relay]
 
 EIR_SERVER names our server (default: the newest build), EIR_PEER the folder with valkey-server. A
 stream is cut into rounds; after each the keys of all databases are compared: type, encoding,
@@ -11,6 +11,9 @@ expiry, DUMP, contents. In the end so are their copies: a replica of ours and on
 what servers of both kinds load from the snapshots and logs of both. A difference shows with the
 requests that touched the same keys before; a difference that is meant stands in MEANT with its
 reason, and is counted. Exit 1 when others are left.
+
+With --member, Valkey stands alone and ours is a shard in standalone client mode. It is asked at its
+primary, or at the primary-port of a replica. The copies are then the shard's replicas.
 """
 import argparse
 import os
@@ -24,6 +27,7 @@ sys.path.insert(0, HERE)
 import eirtest  # noqa: E402
 import contents  # noqa: E402
 import copies  # noqa: E402
+import one_shard  # noqa: E402
 import replies  # noqa: E402
 import streams  # noqa: E402
 from resp_client import Client, ReplyError  # noqa: E402
@@ -90,11 +94,14 @@ class Side:
 
 
 class Comparison:
-    def __init__(self, ours, theirs, seed, protocol, is_clustered=False):
+    def __init__(self, ours, theirs, seed, protocol, is_clustered=False, is_member=False):
         self.ours, self.theirs = Side(ours, protocol), Side(theirs, protocol)
         self.databases, self.protocol = 1 if is_clustered else 3, protocol
         docs = streams.read_docs(self.theirs.client)
         names = [set(self.names(side.client)) for side in (self.ours, self.theirs)]
+        if is_member:  # the orders of a cluster's operator are obeyed
+            admin = {name.decode() for name in self.theirs.client.call("ACL", "CAT", "admin")}
+            names[0] -= {name for name in admin if name.startswith("cluster|")}
         self.generator = streams.Generator(seed, docs, names[0] & names[1], is_clustered)
         self.history, self.queue = [], None
         self.differences, self.meant, self.compared = [], {}, 0
@@ -120,7 +127,9 @@ class Comparison:
                     re.search(our_text, repr(ours)):
                 self.excuse(why)
                 return
-        if name in ("sort", "sort_ro") and b"BY" in words and \
+        # To ALPHA, members that begin with a zero byte are equal; GET shows their order.
+        has_ties = b"BY" in words or (b"ALPHA" in words and b"GET" in words)
+        if name in ("sort", "sort_ro") and has_ties and \
                 replies.flat(theirs) == replies.flat(ours):
             self.excuse(TABLE_ORDER)
             return
@@ -245,6 +254,52 @@ def start_pair(options):
     return ours.start(), theirs.start()
 
 
+class Members:
+    """Three nodes in standalone client mode: `port` is where the primary is asked."""
+
+    def __init__(self, way, options):
+        def each(_):
+            return {"primary_port": eirtest.free_port()} if way == "relay" else {}
+        # A stalled machine must not look like a failure.
+        self.shard = one_shard.Shard(each=each, cluster_silence_timeout=0,
+                                     cluster_node_timeout=600000, **options).start()
+        self.primary = self.shard.primary()
+        self.replicas = self.shard.replicas_of(self.primary)
+        self.port = self.replicas[0].options.get("primary-port", self.primary.port)
+
+    def client(self):
+        return Client(self.port)
+
+    def call(self, *words):
+        return self.primary.call(*words)
+
+    def compare(self, state_of, note):
+        eirtest.wait_replicated(self.primary, len(self.replicas), 60.0)
+        wanted = state_of(self.primary.port)
+        copies.note_differences([("a replica", wanted, state_of(node.port))
+                                 for node in self.replicas], note)
+        return len(self.replicas)
+
+    def log(self):
+        return self.primary.log()
+
+    def cleanup(self):
+        self.shard.cleanup()
+
+
+def add_member_argument(parser):
+    parser.add_argument("--member", choices=("primary", "relay"),
+                        help="ours is a shard in standalone client mode, asked in this way")
+
+
+def start_pair_of(arguments, options):
+    """As start_pair, but with Members for ours if the arguments ask for that."""
+    if not arguments.member:
+        return start_pair(options)
+    theirs = eirtest.Server(eirtest.peer("valkey-server"), **options)
+    return Members(arguments.member, options), theirs.start()
+
+
 def serve_all_slots(servers):
     """Each is a cluster of one node."""
     for server in servers:
@@ -262,6 +317,7 @@ def main():
     parser.add_argument("--theirs", type=int)
     parser.add_argument("--settings", choices=sorted(streams.SETTINGS), default="default")
     parser.add_argument("--keep-going", action="store_true", help="don't stop at a difference")
+    add_member_argument(parser)
     arguments = parser.parse_args()
     servers, elsewhere = [], None
     is_clustered = arguments.settings == "cluster"
@@ -271,21 +327,23 @@ def main():
             return eirtest.SKIPPED
         # So often a second Valkey looks whose wait is over.
         options = dict(streams.SETTINGS[arguments.settings], hz=100)
-        servers = start_pair(options if is_clustered else dict(options, appendonly="yes"))
+        servers = start_pair_of(arguments,
+                                options if is_clustered else dict(options, appendonly="yes"))
         arguments.ours, arguments.theirs = servers[0].port, servers[1].port
         if is_clustered:
             serve_all_slots(servers)
-        else:
+        elif not arguments.member:
             elsewhere = copies.Copies(*servers, options)
     try:
         comparison = Comparison(arguments.ours, arguments.theirs, arguments.seed,
-                                arguments.protocol, is_clustered)
+                                arguments.protocol, is_clustered, bool(arguments.member))
         print("seed %d" % arguments.seed)
         comparison.run(arguments.commands, arguments.keep_going,
                        lambda done: print("\r%d" % done, end="", file=sys.stderr, flush=True))
         print(file=sys.stderr)
-        if elsewhere is not None:
-            print("%d copies of the data compared" % comparison.compare_copies(elsewhere))
+        copied = servers[0] if servers and arguments.member else elsewhere
+        if copied is not None:
+            print("%d copies of the data compared" % comparison.compare_copies(copied))
         report(comparison)
         return 1 if comparison.differences else 0
     except ConnectionError as error:

@@ -7,5 +7,11 @@ foreach protocol : ['2', '3']
     args: [files('scripts.py'), '--seed', protocol, '--scripts', '2000', '--protocol', protocol],
     suite: 'interop', env: process_env, depends: process_programs, timeout: 600)
 endforeach
+foreach way, protocol : {'primary': '2', 'relay': '3'}
+  test('differential/member ' + way, python,
+    args: [files('differential.py'), '--seed', '2', '--commands', '10000', '--protocol', protocol,
+      '--member', way],
+    suite: 'interop', env: process_env, depends: process_programs, timeout: 600)
+endforeach
 test('differential/acl', python, args: [files('acl.py')],
   suite: 'interop', env: process_env, depends: process_programs, timeout: 600)

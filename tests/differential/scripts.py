@@ -121,7 +121,7 @@ class Listener:
 
 def compare(servers: Any, arguments: argparse.Namespace) -> int:
     comparison = differential.Comparison(servers[0].port, servers[1].port, arguments.seed,
-                                         arguments.protocol)
+                                         arguments.protocol, is_member=bool(arguments.member))
     for server in servers:  # keys end when a script meets them, at the same place in both streams
         server.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
     listeners = [Listener(server) for server in servers]
@@ -153,11 +153,12 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--scripts", type=int, default=3000)
     parser.add_argument("--protocol", type=int, choices=(2, 3), default=2)
+    differential.add_member_argument(parser)
     arguments = parser.parse_args()
     if not eirtest.peer("valkey-server"):
         print("skipped: EIR_PEER is not set")
         return eirtest.SKIPPED
-    servers = differential.start_pair({})
+    servers = differential.start_pair_of(arguments, {})
     try:
         return compare(servers, arguments)
     finally:

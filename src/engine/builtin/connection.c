@@ -140,7 +140,7 @@ static void reply_greeting(struct call *call)
     reply_text(call, "mode");
     reply_text(call, call_sees_cluster(call) ? "cluster" : "standalone");
     reply_text(call, "role");
-    reply_text(call, engine->permit.is_replica ? "replica" : "master");
+    reply_text(call, call_sees_primary(call) ? "master" : "replica");
     reply_text(call, "modules");
     reply_modules(call);
     if (!has_zone) return;

@@ -234,8 +234,9 @@ static void run_one(struct aof_replay *replay, struct node *node, const struct b
     enum replay_result result = engine_replay(node->engine, replay->session, argv, argc);
     if (result == REPLAY_DONE) return;
     struct buffer *refusal = &replay->refusal;
-    buffer_append_text(refusal, result == REPLAY_WRONG_ARITY ? "wrong number of arguments for "
-                                                             : "unknown command ");
+    buffer_append_text(refusal, result == REPLAY_WRONG_ARITY  ? "wrong number of arguments for "
+                                : result == REPLAY_OTHER_MODE ? "this mode cannot run "
+                                                              : "unknown command ");
     size_t quote_at = refusal->size;
     buffer_append_quoted(refusal, bytes_of(argv[0].data, MIN(argv[0].size, NAME_SHOWN_MAX)));
     refusal->data[quote_at] = refusal->data[refusal->size - 1] = '\'';

@@ -152,6 +152,7 @@ static void bus_flush(struct node *node)
 /* Slots that moved key by key have none left, and the core's own save is soon enough. */
 static void bus_drop_later(struct node *node, const struct slot_set *slots)
 {
+    if (!keyspace_is_clustered(node->keyspace)) return; /* see data_drop_slot */
     size_t key_count = 0;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(slots, slot)) continue;
@@ -691,6 +692,20 @@ static enum err bus_take_secret(struct node *node, bool is_new, char *why)
     return trouble != NULL ? ERR_INVALID : ERR_NONE;
 }
 
+/* A primary of one of several shards would serve nothing, and keep its replica from taking over. */
+static enum err bus_check_client_mode(const struct node *node, char *why)
+{
+    if (!config_hides_cluster(node->config)) return ERR_NONE;
+    struct cluster_status status;
+    cluster_status(node->cluster, &status);
+    if (status.size <= 1) return ERR_NONE;
+    snprintf(why, 256,
+             "cluster-client-mode standalone allows one shard, but this node's cluster has %u. "
+             "Start it without that option, and run CLUSTER SCALE SHARDS 1 first",
+             status.size);
+    return ERR_INVALID;
+}
+
 static enum err bus_create(struct node *node, char *why)
 {
     node->bus->next_inbound = 2;
@@ -721,6 +736,7 @@ static enum err bus_create(struct node *node, char *why)
     nodes_conf_note_port(node, buffer_bytes(&text));
     memory_free(seeds);
     buffer_fini(&text);
+    if (!err) err = bus_check_client_mode(node, why);
     if (!err) err = bus_take_secret(node, is_new, why);
     if (err) return err;
 

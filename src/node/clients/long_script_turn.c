@@ -155,7 +155,10 @@ static void end_if_not_permitted(struct node *node, const struct script_coroutin
     if (lost != NULL && slot >= 0 && slot_set_has(lost, (unsigned)slot))
         coroutine_cancel(node->engine, "TRYAGAIN Script ended: its slot has another owner now.");
     else if (has_lapsed && coroutine->write_count == 0)
-        coroutine_cancel(node->engine, "CLUSTERDOWN Script ended: this node has lost its lease.");
+        coroutine_cancel(node->engine,
+                         config_hides_cluster(node->config)
+                             ? "READONLY Script ended: this node has lost its lease."
+                             : "CLUSTERDOWN Script ended: this node has lost its lease.");
 }
 
 /* The failover or the shutdown was cancelled, or an operator has made this node a primary. */

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "cluster/view.h"
+#include "engine/table.h"
 #include "node/core/state.h"
 
 struct role {
@@ -19,6 +20,10 @@ static bool is_application(const struct node *node, const struct session *sessio
 {
     if (session->kind != SESSION_CLIENT || session->has_cluster_view) return false;
     if (session->flags & SESSION_REPLICATES) return false;
+    /* The operator who has ordered this change may still be waiting for the reply. */
+    const struct command_entry *last = session->last_command;
+    if (last != NULL && last->flags & CMD_ADMIN && last->command->group == GROUP_CLUSTER)
+        return false;
     const struct link *link = node_link_find(node, session->connection);
     return link != NULL && link->follower == NULL;
 }

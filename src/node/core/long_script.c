@@ -40,6 +40,8 @@ const char *long_script_forced_text(const struct node *node)
 void long_script_undo(struct node *node, const char *error)
 {
     if (!long_script_is_suspended(node)) return;
+    if (config_hides_cluster(node->config) && strcmp(error, SCRIPT_ROLE_TEXT) == 0)
+        error = "READONLY Script ended: this node is changing its role.";
     if (node->long_script->hands_over) error = long_script_forced_text(node);
     char description[SCRIPT_DESCRIPTION_SIZE];
     long_script_describe(node, description);

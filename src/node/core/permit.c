@@ -247,6 +247,7 @@ const char *permit_why_not_serving(const struct node *node)
     struct cluster_status status;
     cluster_status(node->cluster, &status);
     if (!status.serves) return status.why_not;
+    if (status.is_owner && permit->lacks_slots != NULL) return permit->lacks_slots;
     if (!node->lease.is_refusing || permit_has_lease(permit, node->clock.now_ms)) return NULL;
     return "This primary has no lease: too few voters have renewed it";
 }

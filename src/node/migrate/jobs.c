@@ -81,6 +81,8 @@ const char *slot_jobs_why_unsettled(const struct node *node)
 
 const char *slot_jobs_refusal(const struct node *node)
 {
+    if (config_hides_cluster(node->config))
+        return "ERR cluster-client-mode standalone allows one shard: slots cannot be moved";
     if (restore_mark_is_closed(&engine_permit(node->engine)->restore_mark)) return RESTORING_TEXT;
     return slot_jobs_why_unsettled(node);
 }

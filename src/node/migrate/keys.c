@@ -140,7 +140,7 @@ static enum err pack_key(struct call *call, const struct key_migration_plan *pla
     char number[NUMBER_TEXT_MAX];
     struct bytes name = entry_key(entry);
     struct bytes argv[] = {
-        node_of(call)->cluster != NULL ? BYTES("RESTORE-ASKING") : BYTES("RESTORE"),
+        keyspace_is_clustered(call->keyspace) ? BYTES("RESTORE-ASKING") : BYTES("RESTORE"),
         name,
         bytes_of(number, number_print(left_ms, number)),
         buffer_bytes(&payload),

@@ -10,6 +10,9 @@
 
 void slot_replica_hide(struct node *node, const struct slot_job *job, bool is_hidden)
 {
+    /* Standalone client mode: a snapshot of this node's time in the other mode may name an import.
+     */
+    if (!keyspace_is_clustered(node->keyspace)) return;
     SLOT_RANGES_EACH(&job->ranges, slot) keyspace_hide_slot(node->keyspace, slot, is_hidden);
 }
 

@@ -10,6 +10,7 @@
 #include "node/repl/failover.h"
 
 #include "base/log.h"
+#include "cluster/view.h"
 #include "node/core/commit.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
@@ -33,6 +34,8 @@ struct failover_request {
 
 const char *failover_state_text(const struct node *node)
 {
+    if (config_hides_cluster(node->config) && wait_is_set(node->engine, WAIT_FAILOVER))
+        return "failover-in-progress";
     switch (node->failover->state) {
     case FAILOVER_NONE: break;
     case FAILOVER_BEGINNING:
@@ -254,16 +257,83 @@ void failover_begin_any(struct node *node, time_ms timeout_ms)
     begin(node, &(struct failover_request){ .timeout_ms = timeout_ms });
 }
 
+/* ---- standalone client mode: the cluster's own planned failover --------------------------- */
+
+struct member_search {
+    const struct node *node;
+    const struct failover_request *request;
+    struct node_id id; /* none: nobody yet */
+    int64_t offset;
+};
+
+static void look_at_member(void *context, const struct follower_view *view)
+{
+    struct member_search *search = context;
+    const struct failover_request *request = search->request;
+    struct node_id id;
+    if (view->state != FOLLOWER_ONLINE || !node_id_parse(bytes_text(view->node_id), &id)) return;
+    if (request->has_target &&
+        (strcmp(view->ip, request->host) != 0 || view->port != request->port))
+        return;
+    ptrdiff_t index = cluster_peer_find(search->node->cluster, &id);
+    if (index <= 0 || cluster_peer_primary(search->node->cluster, (size_t)index) != 0) return;
+    struct cluster_peer_view peer;
+    cluster_peer_view(search->node->cluster, (size_t)index, &peer);
+    if (!peer.may_succeed || !peer.standalone.is_present) return;
+    if (!node_id_is_none(&search->id) && view->offset <= search->offset) return;
+    search->id = id;
+    search->offset = view->offset;
+}
+
+/* The reason why not, or NULL. */
+static const char *begin_in_cluster(struct node *node, const struct failover_request *request)
+{
+    bool runs = wait_is_set(node->engine, WAIT_FAILOVER);
+    if (request->is_abort && !runs) return "ERR No failover in progress.";
+    if (request->is_abort)
+        return "ERR FAILOVER cannot be aborted in a cluster: it ends by itself, see "
+               "cluster-manual-failover-timeout.";
+    if (runs) return "ERR FAILOVER already in progress.";
+    const char *error = fault(node, request);
+    if (error != NULL) return error;
+    if (request->is_forced)
+        return "ERR FAILOVER FORCE not allowed in a cluster. Send CLUSTER FAILOVER FORCE to the "
+               "replica instead.";
+    if (request->timeout_ms > 0 &&
+        request->timeout_ms < node->config->cluster_manual_failover_timeout_ms)
+        return "ERR FAILOVER timeout must not be less than cluster-manual-failover-timeout.";
+    struct member_search search = { .node = node, .request = request };
+    primary_each(node->primary, node->clock.now_ms, look_at_member, &search);
+    if (node_id_is_none(&search.id))
+        return "ERR FAILOVER requires a replica that is a member and may take over.";
+    node->failover->member = search.id;
+    node_emit(node, EVENT_FAILOVER_REQUESTED, .name = bytes_of(search.id.hex, NODE_ID_SIZE));
+    return NULL;
+}
+
+static void run_in_cluster(struct call *call, const struct failover_request *request)
+{
+    const char *error = begin_in_cluster(node_of(call), request);
+    if (error != NULL)
+        reply_error(call, error);
+    else
+        reply_ok(call);
+}
+
 void failover_run(struct call *call)
 {
     struct node *node = node_of(call);
     struct failover_request request;
-    if (node->cluster != NULL) {
+    if (config_has_slots(node->config)) {
         reply_error(call, "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command "
                           "instead.");
         return;
     }
     if (!parse(call, &request)) return;
+    if (node->cluster != NULL) {
+        run_in_cluster(call, &request);
+        return;
+    }
     if (request.is_abort && node->failover->state == FAILOVER_NONE) {
         reply_error(call, "ERR No failover in progress.");
         return;

@@ -3,6 +3,7 @@
 #define EIR_NODE_REPL_FAILOVER_H
 
 #include "base/units.h"
+#include "cluster/codec/types.h"
 
 struct call;
 struct node;
@@ -22,6 +23,8 @@ struct failover {
     int64_t offset; /* that the replica must have */
     time_ms until_ms;
     char refusal[128]; /* ASKING: why the replica refused; empty: it has not */
+    /* Standalone client mode uses only this: the replica that the cluster is yet to ask. */
+    struct node_id member;
 };
 
 void failover_run(struct call *call);

@@ -52,6 +52,7 @@ void follow_options(const struct node *node, struct replica_options *options)
                                          : config_port(config, config->tls_replication)),
         .node_id = node->cluster != NULL && !node->follow->is_from_source ? node->node_id : "",
         .database_count = (int)keyspace_database_count(node->keyspace),
+        .hides_cluster = config_hides_cluster(config),
         .timeout_ms = config->repl_timeout_s * 1000,
         .ack_period_ms = 1000,
         .wants_packed = config->repl_compression != CONFIG_COMPRESSION_NO,

@@ -5,6 +5,7 @@
 #include "node/core/events.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
+#include "node/repl/client_mode.h"
 #include "node/repl/compat.h"
 #include "node/repl/failover.h"
 #include "node/repl/feed.h"
@@ -59,6 +60,11 @@ static void run_psync(struct call *call)
     if (!feed_may_serve(node, follower)) {
         reply_error(call,
                     "NOMASTERLINK Can't SYNC: this node is not the primary of your shard");
+        return;
+    }
+    const char *error = client_mode_check_replica(node, follower);
+    if (error != NULL) {
+        reply_error(call, error);
         return;
     }
     compat_offer_libraries(node, follower);
@@ -180,12 +186,13 @@ static void run_role(struct call *call)
     struct replica_view view;
     replica_look(node->replica, &view);
     const struct lineage *lineage = backlog_lineage(node->backlog);
-    if (view.state != REPLICA_IDLE) {
+    bool follows = view.state != REPLICA_IDLE;
+    if (follows || !call_sees_primary(call)) {
         reply_array(call, 5);
         reply_text(call, "slave");
         reply_text(call, view.host);
-        reply_integer(call, view.port);
-        reply_text(call, replica_state_text(view.state));
+        reply_integer(call, follows ? view.port : 0);
+        reply_text(call, replica_state_text(follows ? view.state : REPLICA_WAITING));
         reply_integer(call, view.state == REPLICA_CONNECTED ? lineage->offset : -1);
         return;
     }

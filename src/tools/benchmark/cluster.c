@@ -47,6 +47,11 @@ bool cluster_map_read(struct cluster_map *map, struct benchmark_link *link,
 {
     *map = (struct cluster_map){ 0 };
     struct resp_value *slots = benchmark_link_ask(link, "CLUSTER", "SLOTS", NULL);
+    if (slots != NULL && slots->type == RESP_ERROR) { /* as in standalone client mode */
+        resp_value_destroy(slots);
+        resp_value_destroy(benchmark_link_ask(link, "CLIENT", "CAPA", "cluster-view", NULL));
+        slots = benchmark_link_ask(link, "CLUSTER", "SLOTS", NULL);
+    }
     const char *why = NULL;
     if (slots == NULL)
         why = "the connection was closed";

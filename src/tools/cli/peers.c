@@ -11,6 +11,10 @@ void cli_peers_learn(struct cli_link *link)
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") };
     struct resp_value *value;
     if (link->channel.fd < 0 || cli_link_ask(link, COUNT_OF(argv), argv, &value)) return;
+    if (cli_link_asks_for_view(link, value)) {
+        resp_value_destroy(value);
+        if (cli_link_ask(link, COUNT_OF(argv), argv, &value)) return;
+    }
     struct members members;
     if (value->type != RESP_ERROR && members_read(&members, value->text)) {
         members_fini(&link->peers);
@@ -58,6 +62,18 @@ bool cli_peers_switch(struct cli_link *link)
     }
     memory_free(own_host);
     return is_there;
+}
+
+const struct member *cli_peers_find_primary(struct cli_link *link)
+{
+    members_fini(&link->peers);
+    link->peers = (struct members){ 0 };
+    cli_peers_learn(link);
+    for (size_t i = 0; link->has_asked_for_view && i < link->peers.count; ++i) {
+        const struct member *peer = &link->peers.items[i];
+        if (peer->slots.count == SLOT_COUNT && !peer->is_myself && !peer->is_failed) return peer;
+    }
+    return NULL;
 }
 
 bool cli_peers_is_routed(struct cli_link *link, size_t argc, const struct bytes *argv)

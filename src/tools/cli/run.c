@@ -130,6 +130,24 @@ static enum err redirect(struct cli_link *link, const struct resp_value *error)
     return ERR_NONE;
 }
 
+/* In standalone client mode no error names the primary. Only commands with keys go there, as in any
+ * cluster: FLUSHALL was meant for this node. True: the link has left this node. */
+static bool moves_to_primary(struct cli_link *link, size_t argc, const struct bytes *argv,
+                             const struct resp_value *value)
+{
+    if (!link->options->follows_redirects || link->is_in_transaction || link->is_watching ||
+        cli_listen_is_subscribed(link))
+        return false;
+    if (!resp_value_is_error(value, "READONLY") && !resp_value_is_error(value, "MASTERDOWN"))
+        return false;
+    const struct member *primary = cli_peers_find_primary(link);
+    if (primary == NULL || !cli_peers_is_routed(link, argc, argv)) return false;
+    if (is_session(link) && !cli_options_wants_json(link->options))
+        printf("-> Redirected to the primary at %s:%u\n", primary->host, primary->port);
+    cli_link_move(link, primary->host, primary->port);
+    return true;
+}
+
 /* The reply to one request; pushes before it are printed. */
 static enum err read_reply(struct cli_link *link, struct resp_value **value)
 {
@@ -152,8 +170,13 @@ static enum err ask(struct cli_link *link, size_t argc, const struct bytes *argv
     for (int redirects = 0;; ++redirects) {
         enum err err = cli_link_send(link, argc, argv);
         if (!err) err = take(link, value);
-        if (err || !is_redirect(link, *value) || redirects == REDIRECTS_MAX) return err;
-        err = redirect(link, *value);
+        if (err || redirects == REDIRECTS_MAX) return err;
+        if (is_redirect(link, *value))
+            err = redirect(link, *value);
+        else if (moves_to_primary(link, argc, argv, *value))
+            err = cli_link_open(link);
+        else if (!bytes_is_word(argv[0], "cluster") || !cli_link_asks_for_view(link, *value))
+            return ERR_NONE;
         resp_value_destroy(*value);
         if (err) return err;
     }

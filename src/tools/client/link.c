@@ -60,6 +60,7 @@ void cli_link_close(struct cli_link *link)
     cli_queue_clear(&link->queue);
     memset(link->subscribed, 0, sizeof(link->subscribed));
     link->is_debugging = false;
+    link->has_asked_for_view = false;
 }
 
 void cli_link_fini(struct cli_link *link)
@@ -288,4 +289,17 @@ enum err cli_link_ask_patiently(struct cli_link *link, size_t argc, const struct
         if (!err && is_watched) fprintf(stderr, "\r\x1b[K");
     }
     return err;
+}
+
+bool cli_link_asks_for_view(struct cli_link *link, const struct resp_value *reply)
+{
+    if (link->has_asked_for_view || link->is_in_transaction || reply->type != RESP_ERROR ||
+        !bytes_equal(reply->text, BYTES("ERR This instance has cluster support disabled")))
+        return false;
+    link->has_asked_for_view = true;
+    struct bytes argv[] = { BYTES("CLIENT"), BYTES("CAPA"), BYTES("cluster-view") };
+    struct resp_value *value = NULL;
+    bool is_taken = !cli_link_ask(link, COUNT_OF(argv), argv, &value) && value->type != RESP_ERROR;
+    resp_value_destroy(value);
+    return is_taken;
 }

@@ -32,6 +32,7 @@ struct cli_link {
     bool is_at_prompt;      /* a person can press Ctrl-C and go on */
     uint64_t subscribed[3]; /* see listen.h */
     bool is_debugging;      /* a script stands still on the other side, see debug.h */
+    bool has_asked_for_view; /* on this connection */
     bool has_answered;      /* this server, at least once */
     bool is_quiet;          /* says nothing about connections that fail: somebody tries again */
     char reason[100];       /* see cli_link_reason */
@@ -67,8 +68,11 @@ NODISCARD enum err cli_link_read_reply(struct cli_link *link, struct resp_value 
 /* One request and its reply. */
 NODISCARD enum err cli_link_ask(struct cli_link *link, size_t argc, const struct bytes *argv,
                                 struct resp_value **value);
-/* The same for work that goes on as long as somebody looks: a server that answered before and is
- * gone is waited for, with a line that says so. */
+/* True if the reply denies that there is a cluster, and the server has then been asked for the
+ * cluster's view: in standalone client mode, the request gets its answer when it is sent again. */
+bool cli_link_asks_for_view(struct cli_link *link, const struct resp_value *reply);
+/* cli_link_ask for work that goes on as long as somebody looks: a server that answered before and
+ * is gone is waited for, with a line that says so. */
 NODISCARD enum err cli_link_ask_patiently(struct cli_link *link, size_t argc,
                                           const struct bytes *argv, struct resp_value **value);
 

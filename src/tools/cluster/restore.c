@@ -67,7 +67,9 @@ static bool has_databases(struct restore *restore)
         console_print(restore->console, CONSOLE_BAD,
                       "[ERR] The backup has database %s, which node %s lacks. Raise '%s'.\n",
                       number, server->address,
-                      restore->targets.is_cluster ? "cluster-databases" : "databases");
+                      restore->targets.is_cluster && !restore->targets.hides_cluster
+                          ? "cluster-databases"
+                          : "databases");
         return false;
     }
     return true;

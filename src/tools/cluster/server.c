@@ -119,6 +119,10 @@ struct resp_value *server_try_long(struct server *server, size_t argc, const str
     resp_write_command(&request, argc, argv);
     server_extend_timeout(server, work_ms);
     struct resp_value *value = exchange(server, buffer_bytes(&request));
+    if (value != NULL && cli_link_asks_for_view(&server->link, value)) {
+        resp_value_destroy(value);
+        value = exchange(server, buffer_bytes(&request));
+    }
     buffer_fini(&request);
     return value;
 }

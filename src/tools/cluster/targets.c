@@ -33,9 +33,11 @@ static bool read_state(struct server *server, struct target_state *state)
     if (reply == NULL) return false;
     struct bytes info = reply->text;
     struct bytes mark = info_field(info, "eir_restore_mark");
+    bool hides_cluster = info_field(info, "eir_client_mode").size > 0;
     *state = (struct target_state){
         .can_restore = mark.size > 0,
-        .is_cluster = info_number(info, "cluster_enabled") == 1,
+        .is_cluster = info_number(info, "cluster_enabled") == 1 || hides_cluster,
+        .hides_cluster = hides_cluster,
         .is_primary = bytes_equal(info_field(info, "role"), BYTES("master")),
         .has_keys = info.size > 0 && strstr(info.data, ":keys=") != NULL,
         .mark = mark.size > 0 ? restore_mark_parse(mark) : (struct restore_mark){ 0 },
@@ -123,6 +125,7 @@ bool restore_targets_load(struct targets *targets, struct cluster_run *run)
     }
     snprintf(targets->name, sizeof(targets->name), "%s", entry->address);
     targets->is_cluster = state.is_cluster;
+    targets->hides_cluster = state.hides_cluster;
     if (!targets->is_cluster) {
         view->servers = memory_alloc(sizeof(struct server *));
         view->servers[view->count++] = entry;

@@ -10,7 +10,7 @@
 /* What a node's INFO says. */
 struct target_state {
     bool can_restore; /* it is of a release that has LOADBACKUP */
-    bool is_cluster, is_primary, has_keys;
+    bool is_cluster, hides_cluster, is_primary, has_keys;
     struct restore_mark mark;
     char waits_for[16];
     uint64_t memory_max, memory_at_start, replica_count;
@@ -31,6 +31,7 @@ struct targets {
     struct target *items;    /* owned */
     size_t count;
     bool is_cluster;
+    bool hides_cluster;          /* cluster-client-mode standalone */
     char name[ADDRESS_TEXT_MAX]; /* for --cluster-flush: the cluster's id, or the given address */
     int64_t run_id;
 };

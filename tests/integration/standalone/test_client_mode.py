@@ -1,6 +1,7 @@
 """cluster-client-mode standalone: what clients see of three nodes, also when roles change."""
 import eirtest
 import one_shard
+import outages
 import voters
 from eirtest import wait_until
 
@@ -110,6 +111,80 @@ class ClientMode(one_shard.TestCase):
         shard.wait_ok()
         self.assertEqual(shard.primary().application().pipeline([["SELECT", 9], ["GET", "kept"]]),
                          ["OK", b"1"])
+
+    def test_failover_at_the_primary_is_a_planned_failover_of_the_cluster(self):
+        shard = self.start_shard()
+        voters.wait_voters(shard, 3)
+        old = shard.primary()
+        other, target = shard.replicas_of(old)
+        client = old.application()
+        to = ["TO", "127.0.0.1", target.port]
+        for words, error in ((["ABORT"], "No failover in progress"),
+                             (["TO", "127.0.0.1", old.port], "is not a replica"),
+                             (["TIMEOUT", 10], "cluster-manual-failover-timeout"),
+                             (to + ["FORCE", "TIMEOUT", 9000], "CLUSTER FAILOVER FORCE")):
+            self.assertIn(error, str(client.ask("FAILOVER", *words)))
+        self.assertIn("is a replica", str(other.application().ask("FAILOVER")))
+        client.call("SET", "kept", 1)
+        wait_until(lambda: client.ask("FAILOVER", *to, "TIMEOUT", 9000) == "OK")
+        self.assertEqual(client.read_until_closed(), b"")
+        shard.wait_ok()
+        self.assertIs(shard.primary(), target)
+        wait_until(lambda: target.call("FAILOVER") == "OK")
+        wait_until(lambda: not voters.is_primary(target), what="any replica takes over")
+        shard.wait_ok()
+        self.assertEqual(shard.primary().call("GET", "kept"), b"1")
+
+    def test_a_primary_without_its_voters_serves_no_data(self):
+        shard = self.start_shard(cluster_silence_timeout=1000, cluster_node_timeout=30000)
+        primary = shard.primary()
+        outages.wait_whole(shard)
+        client = primary.application()
+        client.call("SET", "a", 1)
+        writes = [["SET", "a", 2], ["FLUSHALL"], ["SWAPDB", 0, 1], ["PUBLISH", "news", "lost"],
+                  ["FUNCTION", "FLUSH"], ["EVAL", "return redis.call('FLUSHALL')", 0],
+                  ["EVAL", "return redis.call('GET', 'a')", 0], ["BLPOP", "list", 0]]
+        reads = [["GET", "a"], ["MGET", "a", "b"], ["DBSIZE"], ["KEYS", "*"], ["SCAN", 0],
+                 ["RANDOMKEY"], ["EVAL_RO", "return redis.call('GET', 'a')", 0]]
+        queued = primary.application()
+        queued.pipeline([["MULTI"], ["FLUSHALL"]])
+        with voters.stopped(*shard.replicas_of(primary)):
+            wait_until(lambda: client.ask("DEL", "b") != 0, what="the lease ends")
+            for code, requests in ("READONLY", writes), ("MASTERDOWN", reads):
+                for request in requests:
+                    self.assertRegex(str(client.ask(*request)), "^%s This primary" % code, request)
+            self.assertRegex(str(queued.ask("EXEC")), "^EXECABORT .* READONLY ")
+            self.assertEqual(client.call("PING"), "PONG")
+            self.check_shows_no_primary(client)
+        shard.wait_ok()
+        self.assertEqual(shard.primary().application().call("GET", "a"), b"1")
+
+    def check_shows_no_primary(self, client):
+        self.assertEqual(client.call("ROLE"), [b"slave", b"", 0, b"connect", -1])
+        info = client.info("replication")
+        self.assertEqual((info["role"], info["master_link_status"]), ("slave", "down"))
+        self.assertEqual(client.call("HELLO", 3)[b"role"], b"replica")
+
+    def test_a_node_without_data_does_not_pass_for_an_empty_primary(self):
+        shard = self.new_shard(replicas=1)
+        witness = self.new_member(cluster_seeds=shard.options["cluster_seeds"],
+                                  cluster_voter_only="yes").start()
+        early = shard.nodes[0].start()
+        self.check_serves_nothing(early)
+        early.stop()
+        shard.nodes.append(witness)
+        for node in shard.nodes[:2]:
+            node.start()
+        shard.wait_ok()
+        voters.wait_voters(shard, 3)
+        self.check_serves_nothing(witness)
+
+    def check_serves_nothing(self, node):
+        client = node.application()
+        self.assertEqual(client.ask("SET", "a", 1).code, "READONLY")
+        for request in ["GET", "a"], ["DBSIZE"]:
+            self.assertEqual(client.ask(*request).code, "MASTERDOWN")
+        self.check_shows_no_primary(client)
 
 
 if __name__ == "__main__":

@@ -132,6 +132,10 @@ static void send_request(struct deep *deep, struct client *client, struct wire *
     client->replies_due = client->is_asking;
     client->ask_count = 0;
     if (client->is_asking) buffer_append_text(&text, "ASKING\r\n");
+    if (deep->options.hides_cluster && writes == 0) { /* or a replica would serve older data */
+        buffer_append_text(&text, "CLIENT CAPA redirect\r\n");
+        client->replies_due++;
+    }
     print_command(deep, client, &text);
     client->waits = writes > 0 && habits[client->number] == WRITES_AND_WAITS;
     if (client->waits) {

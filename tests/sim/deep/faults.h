@@ -28,10 +28,11 @@ enum fault_need {
     NEEDS_TO_BE_ALONE = 16,  /* no other episode */
     NEEDS_TWO_SHARDS = 32,
     NEEDS_CONSENSUS = 64,
-    NEEDS_LONG_LEASE = 128,   /* and so many voters that two may be cut off */
-    NEEDS_NAMES = 512,        /* without --names it is drawn only if nothing else may be */
-    NEEDS_ITS_KEYS = 1 << 14, /* it checks keys of its own, which a restore would flush */
-    NEEDS_FIXED_ROLES = 1024, /* it follows a script, which the planner's steps would upset */
+    NEEDS_LONG_LEASE = 128,     /* and so many voters that two may be cut off */
+    NEEDS_NAMES = 512,          /* without --names it is drawn only if nothing else may be */
+    NEEDS_ITS_KEYS = 1 << 14,   /* it checks keys of its own, which a restore would flush */
+    NEEDS_SLOT_MOVES = 1 << 20, /* even with one shard, so not in standalone client mode */
+    NEEDS_FIXED_ROLES = 1024,   /* it follows a script, which the planner's steps would upset */
 };
 
 struct fault {

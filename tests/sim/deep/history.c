@@ -47,6 +47,7 @@ static const struct shape *draw_shape(const struct history_plan *plan, uint64_t 
     if (is_classic && *kinds != 0) return NULL;
     for (;;) {
         const struct shape *shape = &shapes[prng_below(&prng, COUNT_OF(shapes))];
+        if (plan->hides_cluster && shape->shards != 1) continue;
         unsigned lacks = shape->shards == 1 ? NEEDS_TWO_SHARDS : 0;
         if (shape->shards == 1 || shape->shards == 2) lacks |= NEEDS_LONG_LEASE;
         if (shape->replicas == 1) lacks |= NEEDS_TWO_REPLICAS;
@@ -89,6 +90,7 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         .reads_when_down = plan->reads_when_down,
         .snapshot_iterators_miss = plan->snapshot_iterators_miss,
         .shares = plan->shares,
+        .hides_cluster = plan->hides_cluster,
         .restores = plan->restores,
         .keeps_id = plan->keeps_id,
         .counts_expired_hold = plan->counts_expired_hold,

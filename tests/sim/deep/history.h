@@ -17,6 +17,7 @@ struct history_plan {
     bool takes_backups;   /* a tool takes cuts meanwhile */
     bool reads_when_down; /* from here on: see deep_options */
     bool has_names;
+    bool hides_cluster;
     bool restores;
     bool moves_in; /* a history of way_in.c, to which only the seed and the trace apply */
     bool shares;

@@ -30,6 +30,7 @@ static const char usage[] =
     "  --shared          in consensus mode: change shared users, functions and options\n"
     "  --restore         backups are restored during the faults, in place of the clients\n"
     "  --way-in          a standalone server's data move into one shard, with faults of its own\n"
+    "  --standalone      one shard in consensus mode, with cluster-client-mode standalone\n"
     "  --repeat          run each history twice: the runs must be equal\n"
     "  --expect TEXT     succeed only if a violation with this text is found\n"
     "  --plant NAME      plant a bug of the table in main.c. Succeed only if its invariant\n"
@@ -167,6 +168,17 @@ static bool parse_valued(struct run *run, const char *name, const char *value)
     return is_number;
 }
 
+/* False: none is left. */
+static bool keep_kinds_of_one_shard(struct history_plan *plan)
+{
+    uint64_t kinds = 0;
+    for (size_t i = 0; faults[i].name != NULL; i++)
+        if (!(faults[i].needs & (NEEDS_TWO_SHARDS | NEEDS_LONG_LEASE | NEEDS_SLOT_MOVES)))
+            kinds |= (uint64_t)1 << i;
+    plan->kinds &= kinds;
+    return plan->kinds != 0;
+}
+
 static bool parse(int count, char **words, struct run *run)
 {
     for (int i = 1; i < count; i++) {
@@ -190,6 +202,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.restores = true;
         else if (strcmp(words[i], "--way-in") == 0)
             run->plan.moves_in = true;
+        else if (strcmp(words[i], "--standalone") == 0)
+            run->plan.hides_cluster = true;
         else if (strcmp(words[i], "--repeat") == 0)
             run->repeats = true;
         else if (i + 1 < count && parse_valued(run, words[i], words[i + 1]))
@@ -199,7 +213,9 @@ static bool parse(int count, char **words, struct run *run)
     }
     if (run->plan.reshapes && run->plan.mode == HISTORY_CLASSIC) return false;
     if (run->plan.reshapes) run->plan.mode = HISTORY_CONSENSUS;
-    if (run->plan.shares) run->plan.mode = HISTORY_CONSENSUS;
+    if (run->plan.shares || run->plan.hides_cluster) run->plan.mode = HISTORY_CONSENSUS;
+    if (run->plan.hides_cluster && (run->plan.reshapes || !keep_kinds_of_one_shard(&run->plan)))
+        return false;
     for (size_t i = 0; run->plan.restores && faults[i].name != NULL; i++)
         if (faults[i].needs & NEEDS_ITS_KEYS) run->plan.kinds &= ~((uint64_t)1 << i);
     bool has_any = false, needs_points = run->stride > 0 || run->plan.point != POINT_ANY;
@@ -234,6 +250,8 @@ static void run_history(struct run *run, struct history_result *result)
                  run->selection, run->plan.reads_when_down ? " --reads-when-down" : "");
     if (run->plan.shares)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --shared");
+    if (run->plan.hides_cluster)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --standalone");
     if (run->plan.restores)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --restore");
     if (run->plan.moves_in)

@@ -110,6 +110,7 @@ static node_set start_strangers(struct deep *deep, unsigned seed, unsigned shard
                                 enum membership membership)
 {
     char config[200];
+    if (deep->options.hides_cluster) shards = 1;
     snprintf(config, sizeof(config),
              "cluster-shards %u\ncluster-replicas-per-shard 0\n"
              "cluster-seeds node%u:7000 node%u:7000\n%s",

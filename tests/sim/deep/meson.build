@@ -35,6 +35,7 @@ deep_runs = {
   'shared settings': ['--shared', '--histories', '9'],
   'the way in': ['--way-in', '--histories', '20'],
   'a source and a torn AOF': ['--way-in', '--seed', '766'],
+  'standalone client mode': ['--standalone', '--backup', '--histories', '12'],
   'restores': ['--restore', '--histories', '12'],
   'a founder that never shares': ['--shared', '--only', 'switch', '--seed', '31'],
   'lost voters and shards': ['--only', 'lost-voters,lost-shard', '--histories', '6'],
