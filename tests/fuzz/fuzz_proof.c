@@ -10,17 +10,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    for (int variant = 0; variant < 4; variant++) {
+    for (int variant = 0; variant < 6; variant++) {
         struct authenticator authenticator = { .count = 2, .secrets = { "one", "two" } };
-        struct auth proof = { .is_caller = variant & 1,
-                              .kind = variant & 2 ? AUTH_BY_PASSWORD : AUTH_BY_SECRET };
+        struct auth proof = { .is_caller = variant & 1, .kind = (enum auth_kind)(variant / 2) };
         struct buffer output = { 0 };
         auth_begin(&proof, &authenticator, &output);
         for (size_t at = 0; at + BODY_SIZE <= size; at += BODY_SIZE) {
             char message[PROOF_SIZE];
             memcpy(message, output.data + output.size - PROOF_SIZE, PROOF_SIZE);
             if (data[at] & 8) memcpy(message + HEADER_SIZE, data + at, BODY_SIZE);
-            message[HEADER_SIZE] = (char)((data[at] & 7) | (variant & 2 ? 16 : 0));
+            message[HEADER_SIZE] = (char)((data[at] & 7) | variant / 2 * 16);
             ensure(auth_receive(&proof, &authenticator, bytes_of(message, PROOF_SIZE), &output) !=
                    AUTH_ACCEPTED);
             ensure(!proof.is_proved);

@@ -206,8 +206,12 @@ class Pipeliner(threading.Thread):
 
 class Failovers(RelayCase):
     def expect_no_lost_reply(self, nodes, change):
-        writers = [Pipeliner(node, "count %s %d" % (node.name, id(change))) for node in nodes]
-        wait_until(lambda: all(writer.last > 500 for writer in writers))
+        door(self.other).call("DEL", *(node.name for node in nodes))
+        writers = [Pipeliner(node, node.name) for node in nodes]
+        wait_until(lambda: all(writer.last > 500 or writer.wrong or writer.is_over
+                               for writer in writers))
+        self.assertEqual([(writer.wrong[:3], writer.is_over) for writer in writers],
+                         [([], False)] * len(nodes))
         change()
         for writer in writers:
             writer.join(60)
@@ -239,7 +243,6 @@ class Failovers(RelayCase):
         wait_until(lambda: field(self.primary, "blocked_clients") == 3)
         direct = blocked.pop(self.shard.nodes.index(self.primary))
         self.primary.signal(signal.SIGSTOP)
-        self.addCleanup(self.primary.signal, signal.SIGCONT)
         late = [door(node) for node in (self.replica, self.other)]
         for client in late:
             client.send("INCR", "late")
@@ -250,11 +253,14 @@ class Failovers(RelayCase):
         self.assertNotIn(b"jobs", direct.read_until_closed())
         self.assertEqual(door(self.primary).call("GET", "late"), b"2")
 
-        # Without a quorum, the wait ends with the reason.
+        # A node that is cut off lets its clients go, and ends the wait with the reason.
         self.shard.wait_ok()
         self.find_roles()
-        self.primary.kill()
-        self.other.kill()
+        held = door(self.replica)
+        held.call("PING")
+        for node in self.primary, self.other:
+            node.signal(signal.SIGSTOP)
+        self.assertEqual(held.read_until_closed(), b"")
         error = door(self.replica).ask("PING")
         self.assertRegex(str(error), "^MASTERDOWN No primary is available: the ")
         self.assertEqual(field(self.replica, "eir_relay_failures"), 1)
@@ -397,7 +403,7 @@ class Encryption(RelayCase):
         blocked.send("BLPOP", "jobs", 0)
         wait_until(lambda: field(self.primary, "blocked_clients") == 1)
         self.replica.call("CLUSTER", "FAILOVER")
-        self.assertRegex(blocked.read_until_closed(), b"^(-UNBLOCKED .*\r\n)?$")
+        self.assertEqual(blocked.read_until_closed(), b"")
         self.assertEqual(door(self.other).call("SET", "k", "v"), "OK")
 
 
