@@ -1,8 +1,11 @@
 /* Consensus mode as users see it: the reply of CLUSTER CONSENSUS, and fields of CLUSTER INFO. */
 #include "admin/cluster_replies.h"
 #include "admin/info.h"
+#include "cluster/in_sync_view.h"
 #include "cluster/view.h"
+#include "node/bus/in_sync.h"
 #include "node/bus/voters.h"
+#include "node/core/commit.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
 #include <stdio.h>
@@ -102,6 +105,8 @@ void info_consensus(const struct node *node, struct info_sink *sink)
     cluster_group_view(node->cluster, &group);
     struct survival survival;
     voters_judge_survival(node, &survival);
+    struct in_sync_view in_sync;
+    cluster_in_sync_view(node->cluster, &in_sync);
     char leader[NODE_ID_SIZE + 1] = "";
     if (!node_id_is_none(&group.leader)) memcpy(leader, group.leader.hex, NODE_ID_SIZE);
     /* clang-format off */
@@ -121,6 +126,14 @@ void info_consensus(const struct node *node, struct info_sink *sink)
           GAUGE("eir_voters_reachable", "Voters that this node reaches") },
         { "eir_losses_survived", INT(survival.losses),
           GAUGE("eir_losses_survived", "Nodes that may fail at once without an outage") },
+        { "eir_sync_copies", INT(in_sync.copies),
+          GAUGE("eir_sync_copies", "In-sync copies that synchronous commands need") },
+        { "eir_in_sync_copies", INT(in_sync_present_copies(node)),
+          GAUGE("eir_in_sync_copies", "In-sync copies of this shard, the primary included") },
+        { "eir_sync_replies_waiting", INT(commit_unconfirmed_count(node)),
+          GAUGE("eir_sync_replies_waiting", "Replies that wait for the in-sync copies") },
+        { "eir_sync_replies_unconfirmed", INT(node->traffic.replies_unconfirmed),
+          COUNTER("eir_sync_replies_unconfirmed_total", "Replies replaced by UNCONFIRMED") },
         { "eir_recoveries", INT(group.recoveries),
           COUNTER("eir_recoveries_total", "Promotions of this node by recovery") },
     };

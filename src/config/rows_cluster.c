@@ -95,7 +95,7 @@ static const struct config_row rows[] = {
       .preset = "0", .max = 16, .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
       .text = "Least number of nodes, the primary included, that must have a write before a "
               "synchronous command is answered; 0 refuses synchronous commands.",
-      .more = "It needs consensus mode, and is the same on all nodes." },
+      .more = "It needs consensus mode, and is the same on all nodes. See docs/synchronous.md." },
     { .name = "cluster-sync-default", .kind = &config_bool, CONFIG_FIELD(synchronous.is_default),
       .preset = "no", .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
       .text = "Makes the commands of all connections synchronous, unless they send CLIENT SYNC "

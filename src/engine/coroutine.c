@@ -218,7 +218,7 @@ static void finish_long(struct engine *engine)
     else if (runner->coroutine.write_count > 0)
         session_mark_write(engine, caller); /* it is this turn that acknowledges them */
     /* This uses the turn's clock: by the script's, the wait for the AOF might have timed out. */
-    if (caller->uncommitted_write != 0) uncommitted_note_reply(engine, caller, runner->reply_from);
+    if (session_reply_may_wait(caller)) uncommitted_note_reply(engine, caller, runner->reply_from);
     caller->is_suspended = false;
     caller->active_ms = engine->clock.now_ms;
     if (caller->sent_suspended > 0) output_consume(&caller->output, caller->sent_suspended);

@@ -3,6 +3,7 @@
 #include "base/number.h"
 #include "engine/internal.h"
 #include "engine/multi.h"
+#include "engine/wait/synchronous.h"
 #include "engine/wait/uncommitted.h"
 #include "keyspace/snapshot_iterator.h"
 
@@ -195,6 +196,8 @@ static void queue_call(struct call *call)
 void session_mark_write(struct engine *engine, struct session *session)
 {
     if (session->write_turn == engine->turn) return;
+    /* A barrier proves more than a lease, and its failure costs the client no connection. */
+    if (session->needs_barrier) return;
     session->write_turn = engine->turn;
     session->turn_mark = output_mark(&session->output);
 }
@@ -330,6 +333,10 @@ static enum executed check_call(struct engine *engine, struct call *call, struct
         refusal->until_ms = engine->clock.now_ms;
         return wait_for_it(engine, session, refusal);
     }
+    if (session->flags & SESSION_SYNC && refusal->text[0] == '\0') {
+        synchronous_admit(call, refusal);
+        if (refusal->wait != WAIT_NONE) return wait_for_it(engine, session, refusal);
+    }
     return EXECUTED;
 }
 
@@ -390,7 +397,7 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
 
     if (session->flags & SESSION_ASKING) end_asking(session, &call);
     if (session->flags & SESSION_CACHING) end_caching(session, item->entry);
-    if (session->uncommitted_write != 0 && outer == NULL &&
+    if (session_reply_may_wait(session) && outer == NULL &&
         !session->is_suspended) /* else coroutine.c */
         uncommitted_note_reply(engine, session, reply_from);
     finish_output(engine, session, outer);

@@ -54,9 +54,19 @@ enum loading_source {
     LOADING_FULL_SYNC, /* into a second keyspace, while the old data are served */
 };
 
+/* Whether synchronous commands may run here. */
+enum sync_verdict {
+    SYNC_NO_CONSENSUS,
+    SYNC_OFF, /* cluster-sync-copies is 0 */
+    SYNC_REPLICA,
+    SYNC_NO_SLOTS,     /* a primary without data: its replies need no barrier */
+    SYNC_LACKS_COPIES, /* too few of the in-sync set are connected */
+    SYNC_SERVED,
+};
+
 #define RESTORING_TEXT "LOADING A backup is being restored"
 
-/* All zero permits everything on a plain primary without a cluster. */
+/* All zero permits everything but synchronous commands on a plain primary without a cluster. */
 struct permit {
     uint32_t generation; /* counted up by engine_permit_changed */
     bool is_cluster;    /* keys have slots, and clients are redirected by them */
@@ -66,6 +76,8 @@ struct permit {
     bool follows_source;       /* it is the replica of a server outside its cluster */
     bool is_stale;             /* replica without link and replica-serve-stale-data no */
     bool lacks_replicas;       /* NOREPLICAS: fewer good replicas than min-replicas-to-write */
+    uint8_t sync;              /* enum sync_verdict */
+    bool is_sync_default;      /* written by engine_set_synchronous_default */
 
     /* Written by engine_set_loading and engine_set_misconf. */
     bool is_loading;        /* LOADING */

@@ -17,7 +17,7 @@
  * where there is somebody to be redirected to, and rights are asked for apart. */
 #define SESSION_HARMLESS                                                                           \
     (SESSION_UNIX | SESSION_TLS | SESSION_NO_EVICT | SESSION_READONLY | SESSION_CAPA_REDIRECT |    \
-     SESSION_KNOWS_MULTI | SESSION_RESTRICTED)
+     SESSION_KNOWS_MULTI | SESSION_RESTRICTED | SESSION_SYNC_CHOSEN)
 
 static inline bool session_is_plain(const struct session *session, uint32_t harmless)
 {

@@ -168,6 +168,12 @@ static bool is_shard_pubsub(const struct call *call)
     return true;
 }
 
+/* A replica may lag, so it answers no synchronous read. */
+static bool accepts_stale_reads(const struct session *session)
+{
+    return (session->flags & (SESSION_READONLY | SESSION_SYNC)) == SESSION_READONLY;
+}
+
 /* Migrating away: keys that are gone already are asked for at the new owner. */
 static void decide_migrating(struct engine *engine, const struct call *call,
                              const struct slot_keys *keys, struct refusal *refusal)
@@ -189,7 +195,7 @@ static void decide_slot(struct engine *engine, const struct call *call, uint32_t
     const struct permit *permit = &engine->permit;
     const struct session *session = call->session;
     bool is_asking = session->flags & SESSION_ASKING || flags & CMD_ASKING;
-    bool reads_replica = (session->flags & SESSION_READONLY && !(flags & CMD_WRITE)) ||
+    bool reads_replica = (accepts_stale_reads(session) && !(flags & CMD_WRITE)) ||
                          is_shard_pubsub(call); /* its messages reach the whole shard */
 
     switch ((enum slot_verdict)permit->verdicts[keys->slot]) {
@@ -229,7 +235,7 @@ void refusal_of_waiting(struct engine *engine, const struct session *session, ui
         return;
     }
     if (slot < 0) return;
-    bool reads_replica = session->flags & SESSION_READONLY && !(flags & CMD_WRITE);
+    bool reads_replica = accepts_stale_reads(session) && !(flags & CMD_WRITE);
     if (permit->not_serving != NULL) {
         refuse(refusal, permit->not_serving);
         return;
@@ -507,7 +513,7 @@ static bool is_sent_to_primary(const struct permit *permit, const struct session
                                uint32_t flags)
 {
     if (permit->redirect[0] == '\0' || !(session->flags & SESSION_CAPA_REDIRECT)) return false;
-    return flags & CMD_WRITE || (flags & CMD_READ && !(session->flags & SESSION_READONLY));
+    return flags & CMD_WRITE || (flags & CMD_READ && !accepts_stale_reads(session));
 }
 
 /* A member knows the address that its primary announces to clients of this kind. */

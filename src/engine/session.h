@@ -41,10 +41,12 @@ enum session_kind {
 enum session_flag {
     SESSION_MULTI = 1 << 0,      /* commands are queued */
     SESSION_DIRTY_EXEC = 1 << 1, /* a queued command was refused: EXECABORT */
+    SESSION_SYNC = 1 << 2,       /* its commands are synchronous: wait/synchronous.h */
     SESSION_READONLY = 1 << 3,
     SESSION_ASKING = 1 << 4, /* for the next command only */
     SESSION_REPLY_OFF = 1 << 5,
     SESSION_REPLY_SKIP = 1 << 6, /* the next command's reply is dropped */
+    SESSION_SYNC_CHOSEN = 1 << 7, /* CLIENT SYNC has overridden cluster-sync-default */
     SESSION_NO_EVICT = 1 << 8,
     SESSION_NO_TOUCH = 1 << 9,
     SESSION_MONITOR = 1 << 10,
@@ -151,6 +153,7 @@ struct session {
     struct resp_writer writer;     /* into output; its protocol is the connection's */
     struct uncommitted_replies *uncommitted; /* owned; NULL: none, see wait/uncommitted.h */
     uint64_t uncommitted_write;         /* the last write that the running request tells of */
+    bool needs_barrier;                 /* that request is synchronous */
     /* Its script is between two slices, and holds marks in the output: nothing is sent, and what
      * was on its way is taken out afterwards. */
     bool is_suspended;

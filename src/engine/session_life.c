@@ -4,6 +4,7 @@
 #include "engine/internal.h"
 #include "engine/multi.h"
 #include "engine/wait/deferred.h"
+#include "engine/wait/synchronous.h"
 
 static void copy_address(const char *address, char *into, size_t capacity)
 {
@@ -50,6 +51,7 @@ struct session *session_create(struct engine *engine, const struct session_optio
     session->library_name = memory_copy_text("");
     session->library_version = memory_copy_text("");
     acl_session_begin(engine, session);
+    synchronous_session_begin(engine, session);
 
     buffer_init(&session->input);
     request_parser_init(&session->parser);
@@ -84,6 +86,7 @@ void session_reset_state(struct engine *engine, struct session *session)
     session->name = memory_copy_text("");
     memory_free(name); /* last: a crash report may read it */
     acl_session_begin(engine, session);
+    synchronous_session_begin(engine, session);
 }
 
 /* Its script still stands on it, and destroys it in the end. */

@@ -17,6 +17,7 @@
 #include "node/backup/last.h"
 #include "node/bus/bus.h"
 #include "node/bus/failover_order.h"
+#include "node/bus/in_sync.h"
 #include "node/bus/load_report.h"
 #include "node/bus/metadata_file.h"
 #include "node/bus/nodes_conf.h"
@@ -102,6 +103,7 @@ static const struct service *const services[] = {
 
     /* Before replication: what the cluster core decides may change the node's role. */
     &load_report_service,
+    &in_sync_service,
     &bus_service,
     &cutover_service, /* its outcome is for share_service */
     &share_service, /* opens after the bus; writes libraries only before the clients */

@@ -20,6 +20,7 @@
  * A primary without a lease, or with a failing disk, stays ready. An orchestrator withdraws the
  * address of an unready node, and this one still has to answer its peers and its readers. */
 #include "cluster/group_view.h"
+#include "cluster/in_sync_view.h"
 #include "cluster/view.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
@@ -127,6 +128,18 @@ static const char *why_not_replicating(struct node *node, const struct replica_v
     return why_not_synced(node, replica);
 }
 
+/* The next node to stop may be a copy that this one must replace. But the first set needs
+ * cluster-sync-copies nodes at once, and the others may start only when this one is ready. */
+static const char *why_not_in_sync(const struct node *node, const struct replica_view *replica)
+{
+    if (replica->state != REPLICA_CONNECTED || !cluster_awaits_in_sync(node->cluster)) return NULL;
+    struct in_sync_view view;
+    cluster_in_sync_view(node->cluster, &view);
+    bool is_early = node->clock.now_ms - discovery_began_ms(node) < DISCOVERY_MS;
+    if (view.committed.count == 0 && !is_early) return NULL;
+    return "the replica is not in the in-sync set yet";
+}
+
 static const char *why_not_in_group(const struct group_view *group)
 {
     if (group->mode != MODE_CONSENSUS) return NULL;
@@ -169,7 +182,8 @@ static const char *why_not_in_cluster(struct node *node, const struct replica_vi
     if (is_healthy && (node->healthy_ms != 0 || are_all_connected(node, true))) {
         node->healthy_ms = node->clock.now_ms;
         if (status.looks_for_place) return "the node has no role in the cluster yet";
-        return why_not_replicating(node, replica);
+        why_not = why_not_replicating(node, replica);
+        return why_not != NULL ? why_not : why_not_in_sync(node, replica);
     }
     await_answers(node);
     if (waits_for_others(node, &status)) return NULL;

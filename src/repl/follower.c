@@ -43,7 +43,7 @@ struct follower *primary_follower_create(struct primary *primary, uint64_t link,
     follower->output = output;
     list_link_init(&follower->in_followers);
     (void)bytes_to_text(bytes_text(ip), follower->ip, sizeof(follower->ip));
-    follower->durable_offset = -1;
+    follower->durable_offset = follower->safe_offset = -1;
     follower->acked_ms = -1;
     follower->soft_since_ms = -1;
     return follower;
@@ -192,6 +192,8 @@ void follower_look(const struct follower *follower, time_ms now_ms, struct follo
         .port = follower->port,
         .offset = follower->acked_offset,
         .durable_offset = follower->durable_offset,
+        .safe_offset = follower->safe_offset,
+        .incarnation = follower->incarnation,
         .has_aof = follower->has_aof,
         .lag_ms = follower->acked_ms < 0 ? -1 : now_ms - follower->acked_ms,
         .node_id = follower->node_id,

@@ -19,6 +19,11 @@ void repl_effect_link(struct repl_effects *effects, enum repl_effect_type type, 
 #define repl_emit(effects, ...) repl_emit_event((effects), &(struct event){ .kind = __VA_ARGS__ })
 void repl_emit_event(struct repl_effects *effects, const struct event *event);
 
+/* ---- Eir's own words in REPLCONF, at places where other primaries ignore unknown ones ---- */
+
+#define CAPABILITY_PROCESS "eir-process:" /* and the replica's incarnation, in decimal */
+#define ACK_FSYNC          "EIR-FSYNC"    /* the last pair of an ACK: only its FACK is safe */
+
 /* ---- the feeding half ---- */
 
 #define FOLLOWER_MAGIC    0x466f6c6c
@@ -69,6 +74,7 @@ struct follower {
     bool is_filtered; /* rdb-filter-only was given: only what it names */
     bool wants_functions;
     char node_id[NODE_ID_TEXT_SIZE + 1];
+    uint64_t incarnation; /* 0: not told */
 
     /* where it stands */
     bool is_plain_sync;  /* came by SYNC: told nothing, acknowledges nothing */
@@ -78,6 +84,7 @@ struct follower {
     struct backlog_cursor cursor;
     int64_t acked_offset;
     int64_t durable_offset; /* FACK; -1: not told */
+    int64_t safe_offset;    /* see struct follower_view */
     bool has_aof;
     time_ms acked_ms;       /* when it last acknowledged, or came online; -1: never */
     time_ms since_ms;       /* waits since */

@@ -244,14 +244,18 @@ static void dismiss(struct primary *primary, struct follower *follower, const ch
     follower_drop(primary, follower, false, effects);
 }
 
+static void say_getack(struct primary *primary)
+{
+    struct bytes words[] = { BYTES("REPLCONF"), BYTES("GETACK"), BYTES("*") };
+    say_to_all(primary, COUNT_OF(words), words);
+}
+
 static void flush(struct primary *primary, struct repl_effects *effects)
 {
     const struct primary_facts *facts = &primary->facts;
     if (primary->wants_acks && !facts->is_replica && !facts->is_paused &&
-        primary->follower_count > 0) {
-        struct bytes words[] = { BYTES("REPLCONF"), BYTES("GETACK"), BYTES("*") };
-        say_to_all(primary, COUNT_OF(words), words);
-    }
+        primary->follower_count > 0)
+        say_getack(primary);
     primary->wants_acks = false;
     LIST_EACH(&primary->followers, struct follower, follower, in_followers)
     {
@@ -410,6 +414,20 @@ bool primary_owes_epoch(const struct primary *primary)
 void primary_ask_acks(struct primary *primary)
 {
     primary->wants_acks = true;
+}
+
+/* GETACK is answered with the offset before it. After a turn without writes a replica may have
+ * acknowledged that offset long ago, which proves nothing about now. The PING makes it new. */
+int64_t primary_write_barrier(struct primary *primary)
+{
+    const struct lineage *lineage = backlog_lineage(primary->backlog);
+    if (primary->follower_count == 0) return lineage->offset;
+    struct bytes ping = BYTES("ping");
+    say_to_all(primary, 1, &ping);
+    int64_t offset = lineage->offset;
+    say_getack(primary);
+    primary->wants_acks = false;
+    return offset;
 }
 
 unsigned primary_count_acked(const struct primary *primary, int64_t offset)

@@ -122,6 +122,9 @@ void primary_write_epoch(struct primary *primary, const struct data_epoch *epoch
 bool primary_owes_epoch(const struct primary *primary);
 /* Puts REPLCONF GETACK * into the stream with the next PRIMARY_FLUSH (WAIT, WAITAOF, hand-over). */
 void primary_ask_acks(struct primary *primary);
+/* Appends a barrier now, unless there is no replica; the stream must not be paused. A replica that
+ * acknowledges the offset which is returned has done so after this call. */
+int64_t primary_write_barrier(struct primary *primary);
 /* Online replicas that hold everything up to this offset; in memory, or in their append log. */
 unsigned primary_count_acked(const struct primary *primary, int64_t offset);
 unsigned primary_count_durable(const struct primary *primary, int64_t offset);
@@ -149,6 +152,9 @@ struct follower_view {
     uint16_t port;
     int64_t offset; /* acknowledged */
     int64_t durable_offset;
+    /* What counts for a barrier: the durable offset under `appendfsync always`, else `offset`. */
+    int64_t safe_offset;
+    uint64_t incarnation; /* of its process; 0: not told */
     bool has_aof;        /* its last ACK said what it has synced */
     time_ms lag_ms;      /* since the last ACK; -1 before the first */
     size_t pending;      /* bytes held for it beyond its output */

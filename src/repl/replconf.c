@@ -115,6 +115,11 @@ static bool conf_capability(struct replconf *conf)
     if (bytes_starts_with(conf->value, BYTES(CAPABILITY_STANDALONE)) &&
         number_parse_unsigned(bytes_from(conf->value, strlen(CAPABILITY_STANDALONE)), &count))
         conf->follower->standalone_databases = (uint32_t)MIN(count, UINT32_MAX);
+    struct bytes prefix = BYTES(CAPABILITY_PROCESS);
+    uint64_t incarnation;
+    if (bytes_starts_with(conf->value, prefix) &&
+        number_parse_unsigned(bytes_from(conf->value, prefix.size), &incarnation))
+        conf->follower->incarnation = incarnation;
     return true;
 }
 
@@ -213,7 +218,7 @@ static bool replconf_option(struct replconf *conf, struct bytes name)
     return answer_error_quoting(conf->follower, "ERR Unrecognized REPLCONF option: ", name);
 }
 
-/* REPLCONF ACK offset [FACK offset]: no answer, ever. */
+/* REPLCONF ACK offset [FACK offset] [EIR-FSYNC always]: no answer, ever. */
 static void replconf_ack(struct primary *primary, struct follower *follower, size_t argc,
                          const struct bytes *argv, time_ms now_ms, struct repl_effects *effects)
 {
@@ -231,6 +236,9 @@ static void replconf_ack(struct primary *primary, struct follower *follower, siz
         is_news = is_news || durable > follower->durable_offset;
         follower->durable_offset = MAX(durable, follower->durable_offset);
     }
+    bool syncs_always = bytes_equal_nocase(argv[argc - 2], BYTES(ACK_FSYNC));
+    follower->safe_offset =
+        MAX(follower->safe_offset, syncs_always ? follower->durable_offset : acked);
     if (follower->state == FOLLOWER_ONLINE && follower->is_stream_held) {
         follower->is_stream_held = false;
         follower_hand_out(primary, follower, effects);

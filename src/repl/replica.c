@@ -328,8 +328,12 @@ static void say_capabilities(struct replica *replica, struct repl_effects *effec
     char standalone[sizeof(CAPABILITY_STANDALONE) + NUMBER_TEXT_MAX];
     (void)snprintf(standalone, sizeof(standalone), CAPABILITY_STANDALONE "%d",
                    replica->options.database_count);
+    char process[sizeof(CAPABILITY_PROCESS) + NUMBER_TEXT_MAX];
+    (void)snprintf(process, sizeof(process), CAPABILITY_PROCESS "%" PRIu64,
+                   replica->options.incarnation);
     const char *names[] = { "eof", "psync2",
                             replica->options.hides_cluster ? standalone : NULL,
+                            replica->options.incarnation != 0 ? process : NULL,
                             replica->options.is_link_safe ? "skip-rdb-checksum" : NULL,
                             replica->options.wants_packed ? "lz4" : NULL,
                             replica->options.node_id[0] != '\0' ? "eir-functions" : NULL,
@@ -382,15 +386,22 @@ static void say_ack(struct replica *replica, struct repl_effects *effects)
 {
     char offset[NUMBER_TEXT_MAX];
     char durable[NUMBER_TEXT_MAX];
-    struct bytes words[] = { BYTES("REPLCONF"), BYTES("ACK"), BYTES(""), BYTES("FACK"), BYTES("") };
-    bool has_log = replica->durable_offset >= 0;
+    struct bytes words[7] = { BYTES("REPLCONF"), BYTES("ACK") };
+    size_t count = 3;
     const struct lineage *lineage = backlog_lineage(replica->backlog);
     int64_t good = lineage->offset;
     if (backlog_has_diverged(replica->backlog)) good = MAX(lineage->former_end - 1, 0);
     words[2] = bytes_of(offset, number_print(good, offset));
-    if (has_log)
-        words[4] = bytes_of(durable, number_print(MIN(replica->durable_offset, good), durable));
-    say(replica, has_log ? 5 : 3, words, effects);
+    if (replica->durable_offset >= 0) {
+        size_t size = number_print(MIN(replica->durable_offset, good), durable);
+        words[count++] = BYTES("FACK");
+        words[count++] = bytes_of(durable, size);
+    }
+    if (replica->options.syncs_always) {
+        words[count++] = BYTES(ACK_FSYNC);
+        words[count++] = BYTES("always");
+    }
+    say(replica, count, words, effects);
 }
 
 /* ---- the stream ---- */

@@ -34,6 +34,8 @@ struct replica_options {
     const char *announced_ip; /* replica-announce-ip; empty: not said */
     uint16_t announced_port;  /* replica-announce-port, or the port that clients reach */
     const char *node_id;      /* 40 characters in cluster mode, else empty */
+    uint64_t incarnation;     /* of this process in the cluster; 0: not said */
+    bool syncs_always;        /* only what is in its append log counts for a barrier */
     int database_count;       /* 0: any number */
     bool hides_cluster;       /* standalone client mode: say that, and `database_count` */
     time_ms timeout_ms;       /* repl-timeout */

@@ -84,6 +84,7 @@ if edit_dep.found()
       'cluster/check.c',
       'cluster/console.c',
       'cluster/contact.c',
+      'cluster/copies.c',
       'cluster/create.c',
       'cluster/fix.c',
       'cluster/import.c',

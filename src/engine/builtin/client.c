@@ -107,6 +107,14 @@ static void client_no_touch(struct call *call)
     switch_flag(call, SESSION_NO_TOUCH);
 }
 
+/* It succeeds where synchronous commands cannot run, and these are refused one by one. A client
+ * that overlooked an error here would go on without the guarantee. */
+static void client_sync(struct call *call)
+{
+    switch_flag(call, SESSION_SYNC);
+    if (!call->is_failed) call->session->flags |= SESSION_SYNC_CHOSEN;
+}
+
 static void client_import_source(struct call *call)
 {
     bool is_off = call_arg_is(call, 2, "off");
@@ -477,6 +485,11 @@ static const struct command client_subcommands[] = {
       .group = GROUP_CONNECTION, .args = "connection-name", .since = "2.6.9", .complexity = "O(1)",
       .summary = "Sets the connection name.",
       .tips = "request_policy:all_nodes response_policy:all_succeeded" },
+    { .name = "sync", .run = client_sync, .arity = 3,
+      .flags = CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE | CMD_NO_MULTI | CMD_ALLOW_BUSY,
+      .acl = ACL_CONNECTION, .group = GROUP_CONNECTION, .args = "enabled(ON|OFF)",
+      .since = "9.1.0", .complexity = "O(1)",
+      .summary = "Controls whether the commands of the connection are synchronous." },
     { .name = "tracking", .run = client_tracking, .arity = -3,
       .flags = CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE, .acl = ACL_CONNECTION,
       .group = GROUP_CONNECTION,

@@ -71,6 +71,10 @@ static bool is_no_touch(const struct session *session)
 {
     return session->flags & SESSION_NO_TOUCH;
 }
+static bool is_synchronous(const struct session *session)
+{
+    return session->flags & SESSION_SYNC;
+}
 static bool is_tracking(const struct session *session)
 {
     return session->flags & SESSION_TRACKING;
@@ -109,6 +113,7 @@ static const struct flag_letter flag_letters[] = {
     { 'r', is_readonly },    { 'e', is_no_evict },
     { 'T', is_no_touch },    { 'I', is_import_source },
     { 'i', imports },        { 'E', exports },
+    { 'y', is_synchronous },
 };
 
 static void print_flags(const struct session *session, struct buffer *into)

@@ -2,6 +2,7 @@
 #include "base/ensure.h"
 #include "engine/internal.h"
 #include "engine/wait/blocking.h"
+#include "engine/wait/uncommitted.h"
 
 static void count_waited(struct engine *engine, struct session *session)
 {
@@ -13,7 +14,12 @@ static void count_waited(struct engine *engine, struct session *session)
 static void timed_out(struct engine *engine, struct session *session)
 {
     count_waited(engine, session);
-    if (!session->blocked.is_muted) resp_null_array(&session->writer);
+    if (session->blocked.is_muted) return;
+    uint64_t from = session_output_end(session);
+    resp_null_array(&session->writer);
+    /* The null says that the keys had no element, which an unconfirmed write may have taken. */
+    session->needs_barrier = session->flags & SESSION_SYNC;
+    if (session->needs_barrier) uncommitted_note_reply(engine, session, from);
 }
 
 /* A call that waited in vain is a call like others to the logs, though it took no time to speak

@@ -4,12 +4,15 @@
 
 #include "engine/internal.h"
 #include "engine/multi.h"
+#include "engine/wait/uncommitted.h"
 
 bool call_defer_reply(struct call *call)
 {
     struct session *session = call->session;
     if (session->kind != SESSION_CLIENT || session->deferred != NULL) return false;
     if (session->flags & SESSION_EXECUTING && call->argv != session->queue_last->argv) return false;
+    /* Half a reply could not be replaced by an error. */
+    if (session->flags & SESSION_EXECUTING && session->needs_barrier) return false;
     session_block(call->engine, session, BLOCK_HOST, TIME_NEVER, NULL);
     session->blocked.is_muted = call->writer != &session->writer;
     return true;
@@ -38,7 +41,10 @@ void engine_answer_blocked(struct engine *engine, struct session *session, const
     ensure(session->blocked.reason == BLOCK_HOST);
     session_unblock(engine, session);
     if (line[0] == '-') session->last_command->statistics.failed++;
-    if (session->blocked.is_muted) return;
-    deferred_write_line(engine, session, line);
-    session_has_output(engine, session);
+    uint64_t from = session_output_end(session);
+    if (!session->blocked.is_muted) {
+        deferred_write_line(engine, session, line);
+        session_has_output(engine, session);
+    }
+    if (session->needs_barrier) uncommitted_note_reply(engine, session, from);
 }

@@ -7,7 +7,7 @@
 
 /* Leaves the reply to engine_answer_blocked. Returns false if another command must run right after
  * the call: in a script, or in a transaction unless the call is its last command and the only one
- * that waits. */
+ * that waits, and the transaction is not synchronous. */
 bool call_defer_reply(struct call *call);
 /* Deletes migrated keys as DEL would, on behalf of the session (or NULL). `argv` is that DEL
  * command. Returns false, having done nothing, while writes are paused. */

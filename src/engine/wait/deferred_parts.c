@@ -140,7 +140,7 @@ void engine_answer_part(struct engine *engine, struct session *session, uint64_t
 
     uint64_t from = session_output_end(session);
     write_whole(engine, session);
-    if (session->uncommitted_write != 0) uncommitted_note_reply(engine, session, from);
     session_unblock(engine, session);
+    if (session_reply_may_wait(session)) uncommitted_note_reply(engine, session, from);
     session_has_output(engine, session);
 }

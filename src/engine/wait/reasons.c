@@ -65,6 +65,14 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
     [WAIT_SNAPSHOT] = {
         .name = "snapshot", .decided_by = "snapshot_must_wait",
         .summary = "A snapshot is encoding the large collection that the command changes." },
+    /* The deadline is a grace period, in which replicas attach to a new primary or reconnect. */
+    [WAIT_COPIES] = {
+        .name = "copies", .decided_by = "synchronous_admit", .timeout = TIMEOUT_FAILS,
+        .error = "NOREPLICAS Fewer in-sync copies than cluster-sync-copies are connected",
+        .summary = "A synchronous command expects in-sync replicas to connect." },
+    [WAIT_BARRIER] = {
+        .name = "barrier", .decided_by = "synchronous_admit",
+        .summary = "The connection has too many synchronous replies that are not confirmed yet." },
     [WAIT_KEYS] = {
         .name = "keys", .decided_by = "call_block_on_keys",
         .summary = "A command such as BLPOP or XREAD is blocked on keys." },

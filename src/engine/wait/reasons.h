@@ -26,6 +26,8 @@ enum wait_reason {
     WAIT_CLIENT_PAUSE,
     WAIT_BACKUP_CUT,
     WAIT_SNAPSHOT,
+    WAIT_COPIES,
+    WAIT_BARRIER,
     /* The command has run, and blocks its client. */
     WAIT_KEYS,
     WAIT_ACKS,

@@ -24,6 +24,11 @@ struct uncommitted {
     uint64_t committed;
     struct number_map by_hash;
     struct list keys; /* owned; ordered by write number */
+
+    uint64_t closed_barrier; /* the open one has the next number */
+    uint64_t passed_barrier;
+    bool wants_barrier;
+    bool has_throttled;
 };
 
 struct uncommitted *uncommitted_create(void)
@@ -170,6 +175,7 @@ void uncommitted_note_evicted(struct engine *engine, struct bytes key)
 /* The items before `first` are committed. */
 struct uncommitted_replies {
     size_t first, count, capacity;
+    uint64_t last_write, last_barrier; /* the highest of the items */
     struct uncommitted_reply items[];
 };
 
@@ -182,6 +188,10 @@ static struct uncommitted_reply *reply_add(struct session *session)
         session->uncommitted = memory_alloc(sizeof(*old) + capacity * sizeof(old->items[0]));
         *session->uncommitted =
             (struct uncommitted_replies){ .count = count, .capacity = capacity };
+        if (old != NULL) {
+            session->uncommitted->last_write = old->last_write;
+            session->uncommitted->last_barrier = old->last_barrier;
+        }
         for (size_t i = 0; i < count; i++)
             session->uncommitted->items[i] = old->items[old->first + i];
         memory_free(old);
@@ -196,10 +206,33 @@ static bool reply_join(struct session *session, const struct uncommitted_reply *
     if (replies == NULL || replies->first == replies->count) return false;
     struct uncommitted_reply *last = &replies->items[replies->count - 1];
     if (last->turn != reply->turn || last->to != reply->from) return false;
+    if (last->barrier != reply->barrier) return false;
     last->to = reply->to;
     last->write = MAX(last->write, reply->write);
     last->count++;
     return true;
+}
+
+bool reply_depends_on(const struct engine *engine, const struct uncommitted_reply *reply,
+                      enum dependency dependency)
+{
+    if (dependency == DEPENDS_ON_WRITE) return reply->write > engine->uncommitted->committed;
+    return reply->barrier > engine->uncommitted->passed_barrier;
+}
+
+static bool is_uncommitted(const struct engine *engine, const struct uncommitted_reply *reply)
+{
+    return reply_depends_on(engine, reply, DEPENDS_ON_WRITE) ||
+           reply_depends_on(engine, reply, DEPENDS_ON_BARRIER);
+}
+
+/* A request whose reply the node supplies later needs its barrier then. */
+static uint64_t take_barrier(struct engine *engine, struct session *session, bool has_reply)
+{
+    if (session->blocked.reason != BLOCK_HOST) session->needs_barrier = false;
+    if (!has_reply) return 0;
+    engine->uncommitted->wants_barrier = true;
+    return engine->uncommitted->closed_barrier + 1;
 }
 
 void uncommitted_note_reply(struct engine *engine, struct session *session, uint64_t from)
@@ -212,8 +245,12 @@ void uncommitted_note_reply(struct engine *engine, struct session *session, uint
                                        .count = 1 };
     session->uncommitted_write = 0;
     engine->uncommitted->last_whole = MAX(engine->uncommitted->last_whole, reply.write);
-    if (reply.write <= engine->uncommitted->committed || reply.to <= reply.from) return;
+    if (session->needs_barrier) reply.barrier = take_barrier(engine, session, reply.to > from);
+    if (!is_uncommitted(engine, &reply) || reply.to <= reply.from) return;
     if (!reply_join(session, &reply)) *reply_add(session) = reply;
+    struct uncommitted_replies *replies = session->uncommitted;
+    replies->last_write = MAX(replies->last_write, reply.write);
+    replies->last_barrier = MAX(replies->last_barrier, reply.barrier);
 }
 
 const struct uncommitted_reply *session_first_uncommitted(const struct engine *engine,
@@ -222,11 +259,21 @@ const struct uncommitted_reply *session_first_uncommitted(const struct engine *e
     struct uncommitted_replies *replies = session->uncommitted;
     if (replies == NULL) return NULL;
     for (; replies->first < replies->count; replies->first++)
-        if (replies->items[replies->first].write > engine->uncommitted->committed)
+        if (is_uncommitted(engine, &replies->items[replies->first]))
             return &replies->items[replies->first];
     memory_free(replies);
     session->uncommitted = NULL;
     return NULL;
+}
+
+bool session_depends_on(const struct engine *engine, const struct session *session,
+                        enum dependency dependency)
+{
+    const struct uncommitted_replies *replies = session->uncommitted;
+    if (replies == NULL) return false;
+    struct uncommitted_reply all = { .write = replies->last_write,
+                                     .barrier = replies->last_barrier };
+    return reply_depends_on(engine, &all, dependency);
 }
 
 time_ms session_uncommitted_since_ms(const struct engine *engine, const struct session *session)
@@ -234,26 +281,100 @@ time_ms session_uncommitted_since_ms(const struct engine *engine, const struct s
     const struct uncommitted_replies *replies = session->uncommitted;
     if (replies == NULL) return TIME_NEVER;
     for (size_t i = replies->first; i < replies->count; i++)
-        if (replies->items[i].write > engine->uncommitted->committed)
-            return replies->items[i].since_ms;
+        if (is_uncommitted(engine, &replies->items[i])) return replies->items[i].since_ms;
     return TIME_NEVER;
 }
 
-void session_fail_uncommitted(struct engine *engine, struct session *session, const char *error)
+/* The replies that remain have moved, because those before them now have another size. */
+static void shift_replies(struct uncommitted_replies *replies, uint64_t old_end, uint64_t new_end)
 {
+    replies->last_write = replies->last_barrier = 0;
+    for (size_t i = replies->first; i < replies->count; i++) {
+        struct uncommitted_reply *reply = &replies->items[i];
+        reply->from = new_end - (old_end - reply->from);
+        reply->to = new_end - (old_end - reply->to);
+        replies->last_write = MAX(replies->last_write, reply->write);
+        replies->last_barrier = MAX(replies->last_barrier, reply->barrier);
+    }
+}
+
+void session_fail_uncommitted(struct engine *engine, struct session *session,
+                              enum dependency dependency, const char *error)
+{
+    uint64_t old_end = session_output_end(session);
     struct buffer old = { 0 };
     output_copy(&session->output, &old);
     output_consume(&session->output, old.size);
     size_t at = 0;
-    for (const struct uncommitted_reply *reply;
-         (reply = session_first_uncommitted(engine, session)) != NULL;
-         session->uncommitted->first++) {
+    const struct uncommitted_reply *reply;
+    while ((reply = session_first_uncommitted(engine, session)) != NULL &&
+           reply_depends_on(engine, reply, dependency)) {
         ensure(reply->from >= session->bytes_out + at);
         size_t from = reply->from - session->bytes_out;
         output_append(&session->output, bytes_of(old.data + at, from - at));
         for (uint32_t i = 0; i < reply->count; i++) resp_error(&session->writer, error);
         at = reply->to - session->bytes_out;
+        session->uncommitted->first++;
     }
     output_append(&session->output, bytes_from(buffer_bytes(&old), at));
     buffer_fini(&old);
+    if (reply != NULL) shift_replies(session->uncommitted, old_end, session_output_end(session));
+}
+
+/* ---- barriers ----------------------------------------------------------------------------- */
+
+bool engine_wants_barrier(const struct engine *engine)
+{
+    return engine->uncommitted->wants_barrier;
+}
+
+uint64_t engine_close_barrier(struct engine *engine)
+{
+    engine->uncommitted->wants_barrier = false;
+    return ++engine->uncommitted->closed_barrier;
+}
+
+void engine_pass_barriers(struct engine *engine, uint64_t barrier)
+{
+    struct uncommitted *uncommitted = engine->uncommitted;
+    ensure(barrier > uncommitted->passed_barrier);
+    ensure(barrier <= uncommitted->closed_barrier);
+    uncommitted->passed_barrier = barrier;
+    if (uncommitted->has_throttled) waits_wake(engine);
+    uncommitted->has_throttled = false;
+}
+
+void engine_lose_barriers(struct engine *engine)
+{
+    engine->uncommitted->wants_barrier = false;
+    LIST_EACH(&engine->sessions, struct session, session, link)
+    {
+        if (!session_depends_on(engine, session, DEPENDS_ON_BARRIER)) continue;
+        struct uncommitted_replies *replies = session->uncommitted;
+        replies->last_barrier = BARRIER_LOST;
+        for (size_t i = replies->first; i < replies->count; i++)
+            if (reply_depends_on(engine, &replies->items[i], DEPENDS_ON_BARRIER))
+                replies->items[i].barrier = BARRIER_LOST;
+    }
+}
+
+uint64_t session_count_unconfirmed(const struct engine *engine, const struct session *session)
+{
+    const struct uncommitted_replies *replies = session->uncommitted;
+    if (replies == NULL) return 0;
+    uint64_t count = 0;
+    for (size_t i = replies->first; i < replies->count; i++)
+        if (reply_depends_on(engine, &replies->items[i], DEPENDS_ON_BARRIER))
+            count += replies->items[i].count;
+    return count;
+}
+
+bool uncommitted_throttles(struct engine *engine, struct session *session, size_t size_max)
+{
+    if (!session_depends_on(engine, session, DEPENDS_ON_BARRIER)) return false;
+    const struct uncommitted_reply *first = session_first_uncommitted(engine, session);
+    ensure(first != NULL);
+    if (session_output_end(session) - first->from < size_max) return false;
+    engine->uncommitted->has_throttled = true;
+    return true;
 }

@@ -6,7 +6,11 @@
  * reply's position; deferring the reply is the node's job.
  *
  * With UNCOMMITTED_WRITES no keys are tracked, reads are not deferred, and requests stay on the
- * fast path. */
+ * fast path.
+ *
+ * The reply to a synchronous request depends on a barrier, too. Barriers are numbered: such replies
+ * take the number of the open one, until the node closes it and appends it to the replication
+ * stream. The node also reports the number up to which barriers have passed. */
 #ifndef EIR_ENGINE_WAIT_UNCOMMITTED_H
 #define EIR_ENGINE_WAIT_UNCOMMITTED_H
 
@@ -16,10 +20,17 @@ struct call;
 
 enum uncommitted_tracking { UNCOMMITTED_NOTHING, UNCOMMITTED_WRITES, UNCOMMITTED_READS_AND_WRITES };
 
+/* In place of a barrier that can no longer pass. */
+#define BARRIER_LOST UINT64_MAX
+
+/* What a reply may wait for. */
+enum dependency { DEPENDS_ON_WRITE, DEPENDS_ON_BARRIER };
+
 /* One reply, or `count` consecutive replies of one turn. */
 struct uncommitted_reply {
     uint64_t from, to; /* offsets in the session's total output */
     uint64_t write;    /* the last write that it depends on */
+    uint64_t barrier;  /* 0: none */
     time_ms since_ms;
     uint64_t turn;
     uint32_t count;
@@ -38,14 +49,30 @@ uint64_t engine_last_write(const struct engine *engine, bool of_whole_requests);
 void engine_commit_writes(struct engine *engine, uint64_t write);
 uint64_t engine_committed_write(const struct engine *engine);
 
+/* Whether a reply depends on the open barrier. */
+bool engine_wants_barrier(const struct engine *engine);
+/* Returns the number of the open barrier, and opens the next. */
+uint64_t engine_close_barrier(struct engine *engine);
+void engine_pass_barriers(struct engine *engine, uint64_t barrier);
+/* No barrier so far will pass, the open one included: their replies get BARRIER_LOST. */
+void engine_lose_barriers(struct engine *engine);
+
+bool reply_depends_on(const struct engine *engine, const struct uncommitted_reply *reply,
+                      enum dependency dependency);
+/* Whether any reply of the session still does. */
+bool session_depends_on(const struct engine *engine, const struct session *session,
+                        enum dependency dependency);
+/* The number of the session's replies that wait for a barrier. */
+uint64_t session_count_unconfirmed(const struct engine *engine, const struct session *session);
 /* The session's first reply that is still uncommitted, or NULL. */
 const struct uncommitted_reply *session_first_uncommitted(const struct engine *engine,
                                                           struct session *session);
 /* When that reply was written; TIME_NEVER: there is none. */
 time_ms session_uncommitted_since_ms(const struct engine *engine, const struct session *session);
-/* Replaces each uncommitted reply with this error. All output before the first must have been
- * sent. */
-void session_fail_uncommitted(struct engine *engine, struct session *session, const char *error);
+/* Replaces each uncommitted reply with this error, up to the first that has only the other
+ * dependency. All output before them must have been sent. */
+void session_fail_uncommitted(struct engine *engine, struct session *session,
+                              enum dependency dependency, const char *error);
 
 /* ---- for the engine ---- */
 
@@ -56,7 +83,16 @@ void uncommitted_note_call(struct engine *engine, const struct call *call, struc
 void uncommitted_note_evicted(struct engine *engine, struct bytes key);
 /* Called after every write command. */
 void uncommitted_note_write(struct engine *engine, const struct call *call, struct session *caller);
-/* Called when a request that set `uncommitted_write` has finished; its reply began at `from`. */
+/* True if the session has so many bytes behind a reply that waits for a barrier. Waiting requests
+ * are then woken when the next barrier passes. */
+bool uncommitted_throttles(struct engine *engine, struct session *session, size_t size_max);
+
+static inline bool session_reply_may_wait(const struct session *session)
+{
+    return session->uncommitted_write != 0 || session->needs_barrier;
+}
+
+/* Called when such a request has finished; its reply began at `from`. */
 void uncommitted_note_reply(struct engine *engine, struct session *session, uint64_t from);
 
 #endif

@@ -149,6 +149,9 @@ void aof_before_clients(struct node *node)
 {
     struct aof *aof = node->aof;
     bool is_suspended = node->config->no_appendfsync_on_rewrite && snapshots_use_disk(node);
+    /* Barriers wait for this node's syncs, and must not wait for a whole rewrite. */
+    if (is_suspended && engine_permit(node->engine)->sync > SYNC_OFF)
+        is_suspended = !commit_syncs_always(node);
     aof->policy = is_suspended ? CONFIG_FSYNC_NO : node->config->appendfsync;
     aof_check_health(node);
     commit_on_aof_policy(node, aof->policy, must_replies_wait(node));

@@ -7,6 +7,11 @@
  * The offsets of each replica are stored once, in the primary core (repl/primary.h), and counted
  * here on demand. A copy would go stale whenever a replica disconnects.
  *
+ * A turn that has run synchronous commands, reads too, appends one barrier to the stream. It passes
+ * when the in-sync set is large enough, and every process that is in it or about to be has
+ * acknowledged it. Any successor is among these, and stops acknowledging before it starts. So the
+ * successor has all that the replies tell of, and had not started when the commands ran.
+ *
  * A deferred reply stays in the output of its session, with everything behind it, and counts
  * against the output limits. Each turn checks the conditions of every link that has one. While
  * there is none, a turn tests one count. */
@@ -14,9 +19,11 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "cluster/in_sync_view.h"
 #include "cluster/view.h"
 #include "engine/wait/deferred.h"
 #include "engine/wait/uncommitted.h"
+#include "node/core/barriers.h"
 #include "node/core/state.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
@@ -25,6 +32,11 @@
 #define UNCOMMITTED_TEXT                                                                           \
     "IOERR The command was executed, but the write may not be on disk: the append only file "      \
     "could not be synced in time"
+
+/* Clients know no such code, so none of them sends the command again by itself. */
+#define UNCONFIRMED_TEXT                                                                           \
+    "UNCONFIRMED The command was executed, but the in-sync copies have not confirmed it: it may "  \
+    "or may not take effect"
 
 /* In place of the offset of a write that a full sync may have discarded. No mark reaches it. */
 #define OFFSET_DISCARDED INT64_MAX
@@ -42,6 +54,12 @@ struct commit {
     bool is_sync_requested;
     bool are_slots_lost;
     bool is_flush_unsaved;
+
+    uint64_t tenure; /* of the pending barriers; 0: none can pass */
+    bool is_barrier_requested;
+    uint64_t barrier_turn; /* in which the last one was appended */
+    struct barriers barriers;
+    struct processes joining;
 
     struct list waits;           /* sessions blocked in WAIT or WAITAOF, oldest first */
     struct list confirmations;   /* sessions given to commit_confirm, oldest first */
@@ -63,6 +81,7 @@ void commit_destroy(struct node *node)
     ensure(list_is_empty(&node->commit->waits));
     ensure(list_is_empty(&node->commit->confirmations));
     number_list_fini(&node->commit->deferred);
+    barriers_fini(&node->commit->barriers);
     memory_free(node->commit);
     node->commit = NULL;
 }
@@ -135,6 +154,7 @@ void commit_request_copies(struct node *node)
 {
     if (primary_count_online(node->primary) > 0) commit_request_acks(node);
     if (has_syncing_aof(node->commit)) commit_request_sync(node);
+    commit_request_barrier(node); /* so that a member which does not answer is removed */
 }
 
 /* ---- does a write survive a failover? ----------------------------------------------------- */
@@ -203,6 +223,142 @@ enum commit_remote commit_judge_remote(const struct node *node, ptrdiff_t primar
     if (acked_count >= asked_count) return REMOTE_CONFIRMED;
     if (acked_count >= commit_remote_replica_count(node, primary)) return REMOTE_SUFFICIENT;
     return REMOTE_SHORT;
+}
+
+/* ---- the in-sync set: barriers ------------------------------------------------------------ */
+
+bool commit_syncs_always(const struct node *node)
+{
+    return node->config->appendonly && node->config->appendfsync == CONFIG_FSYNC_ALWAYS;
+}
+
+bool commit_replica_process(const struct follower_view *replica, struct process *process)
+{
+    process->incarnation = replica->incarnation;
+    return replica->incarnation != 0 && node_id_parse(bytes_text(replica->node_id), &process->node);
+}
+
+struct process_search {
+    const struct process *process;
+    int64_t offset;
+};
+
+/* A node that has restarted may acknowledge, but it is not the one that can be elected. */
+static void match_process(void *context, const struct follower_view *view)
+{
+    struct process_search *search = context;
+    if (view->state != FOLLOWER_ONLINE || view->incarnation != search->process->incarnation) return;
+    if (memcmp(view->node_id, search->process->node.hex, NODE_ID_SIZE) != 0) return;
+    search->offset = MAX(search->offset, view->safe_offset);
+}
+
+/* The highest offset that all of these replicas have acknowledged; -1: none. */
+static int64_t offset_of_all(const struct node *node, const struct processes *processes)
+{
+    int64_t offset = INT64_MAX;
+    for (unsigned i = 0; i < processes->count; i++) {
+        struct process_search search = { &processes->items[i], -1 };
+        if (memcmp(node->node_id, search.process->node.hex, NODE_ID_SIZE) == 0) continue;
+        primary_each(node->primary, node->clock.now_ms, match_process, &search);
+        offset = MIN(offset, search.offset);
+    }
+    return offset;
+}
+
+/* The offset up to which barriers pass; -1: none does. */
+static int64_t in_sync_offset(const struct node *node, const struct in_sync_view *view)
+{
+    const struct commit *commit = node->commit;
+    if (!view->is_primary || view->tenure != commit->tenure) return -1;
+    if (view->committed.count < view->copies) return -1;
+    int64_t offset = offset_of_all(node, &view->awaited);
+    int64_t joining_offset = offset_of_all(node, &commit->joining);
+    offset = MIN(offset, joining_offset);
+    if (!commit_syncs_always(node)) return offset;
+    if (commit->aof_state != AOF_ON) return -1;
+    bool is_whole = is_synced(commit, commit->synced_offset);
+    return MIN(offset, is_whole ? commit->synced_offset : MAX(commit->synced_offset - 1, -1));
+}
+
+bool commit_is_in_sync(const struct node *node, int64_t offset)
+{
+    if (node->cluster == NULL) return true;
+    struct in_sync_view view;
+    cluster_in_sync_view(node->cluster, &view);
+    return view.copies == 0 || offset <= in_sync_offset(node, &view);
+}
+
+time_ms commit_barrier_delay_ms(const struct node *node, int64_t offset)
+{
+    return barriers_delay_ms(&node->commit->barriers, offset, node->clock.now_ms);
+}
+
+void commit_on_tenure(struct node *node, uint64_t tenure)
+{
+    struct commit *commit = node->commit;
+    if (commit->tenure == tenure) return;
+    commit->tenure = tenure;
+    commit->joining.count = 0;
+    commit->is_barrier_requested = false;
+    barriers_fini(&commit->barriers);
+    engine_lose_barriers(node->engine);
+}
+
+void commit_on_joining(struct node *node, const struct processes *joining)
+{
+    node->commit->joining = *joining;
+}
+
+void commit_request_barrier(struct node *node)
+{
+    if (node->commit->tenure != 0) node->commit->is_barrier_requested = true;
+}
+
+/* A paused stream must keep its final offset. The barrier then stays open. */
+static bool is_barrier_due(const struct node *node)
+{
+    bool is_wanted = node->commit->is_barrier_requested || engine_wants_barrier(node->engine);
+    return is_wanted && !engine_stream_is_paused(node->engine);
+}
+
+static void append_barrier(struct node *node)
+{
+    struct commit *commit = node->commit;
+    barriers_mark_sent(&commit->barriers, node->clock.now_ms);
+    if (!is_barrier_due(node) || node_is_replica(node)) return;
+    commit->is_barrier_requested = false;
+    commit->barrier_turn = node->turn;
+    barriers_add(&commit->barriers, engine_close_barrier(node->engine),
+                 primary_write_barrier(node->primary));
+}
+
+static void pass_barriers(struct node *node)
+{
+    /* What was wanted after commit_turn must not wait for the next input. */
+    if (is_barrier_due(node)) node->next_cron_ms = node->clock.now_ms;
+    if (node->commit->barriers.count == 0) return;
+    struct in_sync_view view;
+    cluster_in_sync_view(node->cluster, &view);
+    uint64_t passed = barriers_take_until(&node->commit->barriers, in_sync_offset(node, &view));
+    if (passed != 0) engine_pass_barriers(node->engine, passed);
+}
+
+bool commit_has_new_barrier(const struct node *node)
+{
+    const struct commit *commit = node->commit;
+    if (commit->tenure == 0) return false;
+    return commit->barrier_turn == node->turn || engine_wants_barrier(node->engine);
+}
+
+uint64_t commit_unconfirmed_count(const struct node *node)
+{
+    const struct number_list *deferred = &node->commit->deferred;
+    uint64_t count = 0;
+    for (size_t i = 0; i < deferred->count; i++) {
+        const struct link *link = node_link_find(node, deferred->items[i]);
+        if (link != NULL) count += session_count_unconfirmed(node->engine, link->session);
+    }
+    return count;
 }
 
 /* ---- blocked commands --------------------------------------------------------------------- */
@@ -310,6 +466,7 @@ void commit_turn(struct node *node)
         if (session->blocked.wanted_local) session->write_turn = node->turn;
         engine_answer_blocked(node->engine, session, "+OK");
     }
+    if (node->commit->tenure != 0) append_barrier(node);
 }
 
 /* ---- reports ------------------------------------------------------------------------------ */
@@ -419,7 +576,13 @@ void commit_on_flush_saved(struct node *node)
 
 /* Each is a bit of link->deferred_for. A new one needs a name here, a row in `conditions`, and a
  * commit_defer_for_* function that calls `defer`. */
-enum condition { CONDITION_LEASE, CONDITION_AOF, CONDITION_SNAPSHOT, CONDITION_COUNT };
+enum condition {
+    CONDITION_LEASE,
+    CONDITION_AOF,
+    CONDITION_BARRIER,
+    CONDITION_SNAPSHOT,
+    CONDITION_COUNT
+};
 
 enum verdict { VERDICT_WAIT, VERDICT_RELEASE, VERDICT_CLOSE };
 
@@ -444,22 +607,52 @@ static bool is_overdue(const struct node *node, const struct uncommitted_reply *
     return node->clock.now_ms - reply->since_ms >= AOF_TIMEOUT_MS;
 }
 
+/* The link's first uncommitted reply, if it has this dependency and can be replaced now. The output
+ * can be rewritten only while neither a send nor a suspended script refers to it. */
+static const struct uncommitted_reply *find_replaceable(struct node *node, struct link *link,
+                                                        enum dependency dependency)
+{
+    struct session *session = link->session;
+    const struct uncommitted_reply *reply = session_first_uncommitted(node->engine, session);
+    if (reply == NULL || !reply_depends_on(node->engine, reply, dependency)) return NULL;
+    return reply->from == session->bytes_out && !session->is_suspended ? reply : NULL;
+}
+
+static enum verdict judge_dependency(struct node *node, struct link *link,
+                                     enum dependency dependency)
+{
+    bool waits = session_depends_on(node->engine, link->session, dependency);
+    return waits ? VERDICT_WAIT : VERDICT_RELEASE;
+}
+
 /* Under `appendfsync always` a reply that depends on a write is sent when that write is synced.
  * Under the other policies the reply to a write is sent when the kernel has the record. A reply
  * that is overdue is replaced by an error. */
 static enum verdict judge_aof(struct node *node, struct link *link)
 {
-    struct session *session = link->session;
-    const struct uncommitted_reply *reply = session_first_uncommitted(node->engine, session);
-    if (reply == NULL) return VERDICT_RELEASE;
-    /* The output can be rewritten only while neither a send nor a suspended script refers to it. */
-    bool is_at_rest = reply->from == session->bytes_out && !session->is_suspended;
-    if (!is_at_rest || !is_overdue(node, reply)) return VERDICT_WAIT;
-    session_fail_uncommitted(node->engine, session, UNCOMMITTED_TEXT);
-    return VERDICT_RELEASE;
+    const struct uncommitted_reply *reply = find_replaceable(node, link, DEPENDS_ON_WRITE);
+    if (reply != NULL && is_overdue(node, reply))
+        session_fail_uncommitted(node->engine, link->session, DEPENDS_ON_WRITE, UNCOMMITTED_TEXT);
+    return judge_dependency(node, link, DEPENDS_ON_WRITE);
 }
 
-static size_t sendable_before_aof(const struct node *node, const struct link *link)
+/* A primary that is deposed answers with the error too, and at once. If it closed the connection,
+ * many clients would send their commands again. */
+static enum verdict judge_barrier(struct node *node, struct link *link)
+{
+    struct session *session = link->session;
+    const struct uncommitted_reply *reply = find_replaceable(node, link, DEPENDS_ON_BARRIER);
+    bool is_late = reply != NULL && node->clock.now_ms - reply->since_ms >= BARRIER_TIMEOUT_MS;
+    if (is_late || (reply != NULL && reply->barrier == BARRIER_LOST)) {
+        uint64_t count = session_count_unconfirmed(node->engine, session);
+        session_fail_uncommitted(node->engine, session, DEPENDS_ON_BARRIER, UNCONFIRMED_TEXT);
+        node->traffic.replies_unconfirmed +=
+            count - session_count_unconfirmed(node->engine, session);
+    }
+    return judge_dependency(node, link, DEPENDS_ON_BARRIER);
+}
+
+static size_t sendable_before_uncommitted(const struct node *node, const struct link *link)
 {
     const struct uncommitted_reply *reply = session_first_uncommitted(node->engine, link->session);
     if (reply == NULL) return link->session->output.size;
@@ -480,6 +673,7 @@ static const struct {
 } conditions[CONDITION_COUNT] = {
     [CONDITION_LEASE] = { judge_lease, true },
     [CONDITION_AOF] = { judge_aof, false },
+    [CONDITION_BARRIER] = { judge_barrier, false },
     [CONDITION_SNAPSHOT] = { judge_snapshot, true },
 };
 
@@ -497,10 +691,17 @@ static void defer(struct node *node, struct link *link, enum condition condition
     link->deferred_for |= 1u << condition;
 }
 
-void commit_defer_for_aof(struct node *node, struct link *link)
+void commit_defer_uncommitted(struct node *node, struct link *link)
 {
-    if (session_first_uncommitted(node->engine, link->session) != NULL)
+    struct session *session = link->session;
+    if (session_first_uncommitted(node->engine, session) == NULL) return;
+    if (session_depends_on(node->engine, session, DEPENDS_ON_WRITE))
         defer(node, link, CONDITION_AOF);
+    if (!session_depends_on(node->engine, session, DEPENDS_ON_BARRIER)) return;
+    defer(node, link, CONDITION_BARRIER);
+    /* A blocking command can time out when the tenure in which it began is over. */
+    if (node->commit->tenure == 0 && engine_wants_barrier(node->engine))
+        engine_lose_barriers(node->engine);
 }
 
 void commit_defer_for_snapshot(struct node *node)
@@ -562,7 +763,7 @@ size_t commit_sendable(const struct node *node, const struct link *link)
 {
     for (unsigned i = 0; i < CONDITION_COUNT; i++)
         if (is_deferred(link, i) && conditions[i].defers_all_output) return 0;
-    return sendable_before_aof(node, link);
+    return sendable_before_uncommitted(node, link);
 }
 
 static enum verdict judge_link(struct node *node, struct link *link)
@@ -582,6 +783,7 @@ void commit_release_replies(struct node *node,
                             void (*close_client)(struct node *node, struct link *link))
 {
     struct number_list *deferred = &node->commit->deferred;
+    if (node->commit->tenure != 0) pass_barriers(node);
     if (deferred->count == 0) return;
     size_t kept = 0;
     for (size_t i = 0; i < deferred->count; i++) {

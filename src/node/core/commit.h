@@ -1,13 +1,15 @@
 /* Commit tracking: the one place that decides whether a write is safe, and that waits until it is.
  *
  * A write can reach three marks: synced to this node's AOF, acknowledged by n replicas, and synced
- * by n replicas. The AOF, replication, the snapshots and the bus report to this module by the
- * commit_on_* functions. It calls none of them.
+ * by n replicas. For synchronous commands there is a fourth: acknowledged by the whole in-sync set.
+ * The AOF, replication, the snapshots and the bus report to this module by the commit_on_*
+ * functions. It calls none of them.
  *
  *     waiter                           waits for                           released by
  *     WAIT, WAITAOF                    the goal in its arguments           a report
  *     CLUSTER SETSLOT, MIGRATE         all online replicas                 commit_turn
  *     a reply in a client's output     lease, AOF, snapshot of FLUSHALL    commit_release_replies
+ *     a synchronous reply              the barrier of its turn             commit_release_replies
  *     ASK barrier, import, FAILOVER,   a goal, or certain replicas         their own turn, in which
  *     shutdown                                                             they ask this module */
 #ifndef EIR_NODE_CORE_COMMIT_H
@@ -21,10 +23,15 @@ struct follower_view;
 struct link;
 struct node;
 struct node_id;
+struct process;
+struct processes;
 struct session;
 
 /* How long a reply waits for the AOF. A disk that makes no progress for so long has failed. */
 #define AOF_TIMEOUT_MS 10000
+
+/* How long a synchronous reply waits for its barrier. */
+#define BARRIER_TIMEOUT_MS 10000
 
 #define WAITAOF_WITHOUT_AOF_TEXT                                                                   \
     "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled."
@@ -79,7 +86,8 @@ void commit_request_acks(struct node *node);
 /* Asks the AOF to sync at once, under any appendfsync policy. */
 void commit_request_sync(struct node *node);
 bool commit_is_sync_requested(const struct node *node);
-/* Requests all that commit_is_synced_by_policy and commit_find_lagging_successor depend on. */
+/* Requests all that commit_is_synced_by_policy, commit_find_lagging_successor and commit_is_in_sync
+ * depend on. */
 void commit_request_copies(struct node *node);
 
 /* ---- the marks ---- */
@@ -116,6 +124,27 @@ enum commit_remote {
 enum commit_remote commit_judge_remote(const struct node *node, ptrdiff_t primary,
                                        unsigned asked_count, int64_t acked_count);
 
+/* ---- the in-sync set: barriers ---- */
+
+/* This node's tenure as a primary that may run synchronous commands; 0: none. When it changes, no
+ * earlier barrier passes any more. */
+void commit_on_tenure(struct node *node, uint64_t tenure);
+/* Replicas that all barriers wait for, pending ones too, before their addition is requested. */
+void commit_on_joining(struct node *node, const struct processes *joining);
+/* Appends a barrier in this turn or the next, even if no reply needs one. */
+void commit_request_barrier(struct node *node);
+/* The configuration promises that what this node acknowledges is synced. */
+bool commit_syncs_always(const struct node *node);
+/* False if the replica has not named its process. */
+bool commit_replica_process(const struct follower_view *replica, struct process *process);
+/* For how long a copy that has acknowledged this offset has delayed a barrier; 0: it does not. */
+time_ms commit_barrier_delay_ms(const struct node *node, int64_t offset);
+/* True if the in-sync set is large enough and has the offset, or if cluster-sync-copies is 0. */
+bool commit_is_in_sync(const struct node *node, int64_t offset);
+/* Whether this turn has a barrier. Its replies count as deferred only when the turn ends. */
+bool commit_has_new_barrier(const struct node *node);
+uint64_t commit_unconfirmed_count(const struct node *node); /* of replies that wait for one */
+
 /* ---- blocked commands; each kind is answered in the order of arrival ---- */
 
 /* WAIT and WAITAOF: answers now if the goal is reached or the caller cannot block, else later. */
@@ -127,13 +156,15 @@ void commit_confirm(struct node *node, struct session *session, time_ms timeout_
                     bool needs_lease);
 /* Whether such a reply that needs the lease is still due. A planned failover waits for it. */
 bool commit_is_confirming(const struct node *node);
-/* In each turn, when the writes of clients are in the stream: answers those of commit_confirm. */
+/* In each turn, when the writes of clients are in the stream: answers those of commit_confirm, and
+ * appends the turn's barrier. */
 void commit_turn(struct node *node);
 
 /* ---- deferred replies: written to a client's output, and not to be sent yet ---- */
 
-/* Defers the link's replies that depend on a write which the AOF does not have yet, if any. */
-void commit_defer_for_aof(struct node *node, struct link *link);
+/* Defers the link's replies that depend on a barrier, or on a write which the AOF does not have
+ * yet, if any. */
+void commit_defer_uncommitted(struct node *node, struct link *link);
 /* Until commit_on_flush_saved, defers the replies of all clients that ran a command in this
  * turn. */
 void commit_defer_for_snapshot(struct node *node);

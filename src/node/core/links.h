@@ -94,7 +94,8 @@ struct traffic {
     uint64_t relay_refusals;        /* of other nodes' relays, by this one */
     uint64_t relay_to_primary;      /* bytes */
     uint64_t relay_to_clients;
-    uint64_t clients_stalled; /* closed, see clients/stalled.c */
+    uint64_t clients_stalled;     /* closed, see clients/stalled.c */
+    uint64_t replies_unconfirmed; /* replaced by UNCONFIRMED, see commit.c */
 };
 
 static inline bool node_link_is_open_bus(const struct link *link)

@@ -75,6 +75,7 @@ struct node {
     struct downloads *downloads; /* backup/download.c */
     struct failover *failover;
     struct follow *follow;
+    struct in_sync *in_sync;
     struct limits *limits;
     struct load *load;
     struct load_report *load_report;

@@ -126,7 +126,13 @@ static bool copies_are_ready(struct node *node, struct slot_job *job)
                         "Replica %.40s of the target has not acknowledged the imported keys, and "
                         "could be elected without them. Try again when it is in sync",
                         late->hex);
-    return late == NULL;
+    if (late != NULL) return false;
+    if (commit_is_in_sync(node, import->offset)) return true;
+    if (node->clock.now_ms - job->changed_ms >= replicas_awaited_ms(node, job))
+        slot_job_decide(job, END_REFUSED,
+                        "Fewer in-sync copies of the target than cluster-sync-copies have "
+                        "acknowledged the imported keys");
+    return false;
 }
 
 /* ---- messages from the source ---- */

@@ -23,8 +23,9 @@ static time_ms waited_ms(const struct node *node)
 bool quiesce_has_unfinished_writes(const struct node *node)
 {
     if (node_is_replica(node)) return false;
-    return !list_is_empty(&node->migrations->keys.running) || commit_is_confirming(node) ||
-           (commit_deferred_count(node) > 0 && waited_ms(node) < REPLIES_AWAITED_MS);
+    if (!list_is_empty(&node->migrations->keys.running) || commit_is_confirming(node)) return true;
+    bool has_replies = commit_deferred_count(node) > 0 || commit_has_new_barrier(node);
+    return has_replies && waited_ms(node) < REPLIES_AWAITED_MS;
 }
 
 /* The other half of shutdown-timeout is for the replicas. */

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "cluster/in_sync_view.h"
 #include "cluster/view.h"
 #include "node/aof/aof.h"
 #include "node/core/commit.h"
@@ -51,6 +52,8 @@ void follow_options(const struct node *node, struct replica_options *options)
                                          ? config->replica_announce_port
                                          : config_port(config, config->tls_replication)),
         .node_id = node->cluster != NULL && !node->follow->is_from_source ? node->node_id : "",
+        .incarnation = node->cluster != NULL ? cluster_process(node->cluster).incarnation : 0,
+        .syncs_always = node->cluster != NULL && commit_syncs_always(node),
         .database_count = (int)keyspace_database_count(node->keyspace),
         .hides_cluster = config_hides_cluster(config),
         .timeout_ms = config->repl_timeout_s * 1000,

@@ -336,6 +336,7 @@ const char *restore_waits_for(const struct node *node)
     primary_each(node->primary, node->clock.now_ms, find_lag, &search);
     if (node->cluster != NULL && commit_find_lagging_successor(node, restore->offset) != NULL)
         search.is_found = true;
+    if (!node_is_replica(node) && !commit_is_in_sync(node, restore->offset)) return "replica";
     return search.is_found ? "replica" : "none";
 }
 

@@ -15,7 +15,7 @@
 
 bool join_is_empty(struct server *server)
 {
-    int64_t keys = server_count(server, "DBSIZE", NULL);
+    int64_t keys = server_database_size(server);
     if (keys < 0) return false;
     if (keys == 0 && server->known_count == 1 && server->self.slots.count == 0) return true;
     console_print(

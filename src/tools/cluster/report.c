@@ -1,5 +1,6 @@
 /* The read-only subcommands: info and check. */
 #include "tools/cluster/check.h"
+#include "tools/cluster/copies.h"
 #include "tools/cluster/json.h"
 #include "tools/cluster/replicas.h"
 #include "tools/cluster/run.h"
@@ -37,7 +38,7 @@ static bool report(struct view *view, struct json *json)
         struct server *server = view->servers[i];
         int64_t keys = 0;
         if (!server->self.is_replica) {
-            keys = server_count(server, "DBSIZE", NULL);
+            keys = server_database_size(server);
             if (keys < 0) {
                 json_close(json, ']');
                 return false;
@@ -113,6 +114,7 @@ int subcommand_check(struct cluster_run *run)
     bool is_good = report(view, &json);
     report_survival(view, &json); /* not at the end: scripts read the verdict from the last line */
     shape_report(view->servers[0], &json);
+    if (!check_copies(view, &json)) is_good = false;
     is_good = cluster_is_healthy(view, true, &findings) && is_good;
     if (!(run->options->searches_owners ? check_owners : check_orphaned_keys)(view, &findings))
         is_good = false;

@@ -176,6 +176,19 @@ int64_t server_count(struct server *server, ...)
     return count;
 }
 
+int64_t server_database_size(struct server *server)
+{
+    struct bytes request = BYTES("DBSIZE");
+    struct resp_value *value = server_try(server, 1, &request);
+    if (value == NULL) return -1;
+    int64_t size = value->type == RESP_INTEGER ? value->integer : -1;
+    resp_value_destroy(value);
+    if (size >= 0) return size;
+    struct bytes argv[] = { BYTES("CLIENT"), BYTES("SYNC"), BYTES("OFF") };
+    resp_value_destroy(server_try(server, COUNT_OF(argv), argv));
+    return server_count(server, "DBSIZE", NULL);
+}
+
 const char *field_text(const struct resp_value *map, const char *field)
 {
     const struct resp_value *value = resp_value_find(map, field);
@@ -352,7 +365,7 @@ bool server_count_keys_by_slot(struct server *server, const struct slot_set *slo
     struct buffer request = { 0 };
     bool is_good = true;
     for (int64_t database = 0; is_good && database < databases; ++database) {
-        int64_t keys = server_count(server, "DBSIZE", NULL);
+        int64_t keys = server_database_size(server);
         is_good = keys == 0 || (keys > 0 && count_keys_in_database(server, slots, counts));
         buffer_clear(&request);
         size_t count = write_select_next(&request, is_good ? database : -1, databases);

@@ -66,6 +66,9 @@ struct endpoint server_public_address(const struct server *server);
 bool server_set_slot(struct server *server, size_t slot, const char *state, const char *id);
 /* The number of databases in which a slot can have keys. */
 int64_t server_database_count(struct server *server);
+/* DBSIZE, also where synchronous commands are the default and cannot run. On failure, prints an
+ * error and returns -1. */
+int64_t server_database_size(struct server *server);
 /* Can it own slots: is it a primary, and no witness (cluster-voter-only)? A witness appears as a
  * primary without slots, so such a node is asked. */
 bool server_can_own_slots(struct server *server);

@@ -668,6 +668,50 @@ START_TEST(acknowledgements_are_counted_for_wait)
 }
 END_TEST
 
+static struct follower_view view_of(const struct player *player)
+{
+    struct follower_view view;
+    follower_look(player->follower, now_ms, &view);
+    return view;
+}
+
+START_TEST(a_barrier_has_an_offset_that_no_replica_has_had)
+{
+    struct player *player = join_online();
+    int64_t before = backlog_lineage(backlog)->offset;
+    primary_ask_acks(primary);
+    int64_t offset = primary_write_barrier(primary);
+    flush();
+    expect(player, "*1\r\n$4\r\nping\r\n" GETACK);
+    ck_assert_int_gt(offset, before);
+    ck_assert_int_eq(offset + (int64_t)strlen(GETACK), backlog_lineage(backlog)->offset);
+}
+END_TEST
+
+START_TEST(of_a_replica_that_always_syncs_only_what_is_synced_is_safe)
+{
+    struct player *player = join_online();
+    replconf(player, "REPLCONF ACK 10 FACK 5");
+    ck_assert_int_eq(view_of(player).safe_offset, 10);
+    replconf(player, "REPLCONF ACK 20 EIR-FSYNC always");
+    ck_assert_int_eq(view_of(player).safe_offset, 10);
+    replconf(player, "REPLCONF ACK 30 FACK 25 EIR-FSYNC always");
+    ck_assert_int_eq(view_of(player).safe_offset, 25);
+    ck_assert_int_eq(view_of(player).offset, 30);
+}
+END_TEST
+
+START_TEST(a_replica_names_its_process_in_a_capability)
+{
+    struct player *player = join();
+    replconf(player, "REPLCONF capa eir-process: capa eir-process:-1 capa eir-process:1x");
+    ck_assert_uint_eq(view_of(player).incarnation, 0);
+    replconf(player, "REPLCONF capa eir-process:18446744073709551615");
+    ck_assert_uint_eq(view_of(player).incarnation, UINT64_MAX);
+    expect(player, "+OK\r\n+OK\r\n");
+}
+END_TEST
+
 START_TEST(min_replicas_counts_those_heard_lately)
 {
     options.replicas_min = 1;
@@ -781,6 +825,9 @@ int main(void)
     tcase_add_test(tcase, pings_flow_on_a_primary_that_is_not_paused);
     tcase_add_test(tcase, a_new_ping_period_counts_from_the_last_ping);
     tcase_add_test(tcase, acknowledgements_are_counted_for_wait);
+    tcase_add_test(tcase, a_barrier_has_an_offset_that_no_replica_has_had);
+    tcase_add_test(tcase, of_a_replica_that_always_syncs_only_what_is_synced_is_safe);
+    tcase_add_test(tcase, a_replica_names_its_process_in_a_capability);
     tcase_add_test(tcase, min_replicas_counts_those_heard_lately);
     tcase_add_test(tcase, a_silent_replica_is_dropped_and_a_loading_one_is_not);
     tcase_add_test(tcase, a_replica_that_reads_nothing_is_dropped_at_the_limit);

@@ -1,0 +1,117 @@
+/* Admission of synchronous requests. One that could not be confirmed is refused before it runs, so
+ * that its client knows the outcome. */
+#include "engine/wait/synchronous.h"
+
+#include "engine/internal.h"
+#include "engine/multi.h"
+#include "engine/wait/uncommitted.h"
+
+#define USES_DATA (CMD_READ | CMD_WRITE | CMD_RUNS)
+
+/* A waiting request is woken when a barrier passes. Withheld replies may also end as errors. */
+#define RECHECK_MS 100
+
+void synchronous_session_begin(const struct engine *engine, struct session *session)
+{
+    session->flags &= ~(uint32_t)SESSION_SYNC;
+    if (engine->permit.is_sync_default && session->kind == SESSION_CLIENT)
+        session->flags |= SESSION_SYNC;
+}
+
+void engine_set_synchronous_default(struct engine *engine, bool is_default)
+{
+    if (engine->permit.is_sync_default == is_default) return;
+    engine->permit.is_sync_default = is_default;
+    LIST_EACH(&engine->sessions, struct session, session, link)
+    {
+        if (!(session->flags & SESSION_SYNC_CHOSEN)) synchronous_session_begin(engine, session);
+    }
+}
+
+/* An EXEC tells whether watched keys have changed, even if nothing is queued. */
+static bool uses_data(const struct call *call)
+{
+    const struct session *session = call->session;
+    uint32_t flags = call->entry->flags;
+    if (!(session->flags & SESSION_MULTI)) return flags & USES_DATA;
+    if (!(flags & CMD_IS_EXEC) || session->flags & SESSION_DIRTY_EXEC) return false;
+    return session->queue_flags_any & USES_DATA || session->watch_count > 0;
+}
+
+/* Scripts, commands without keys, and SORT with its patterns can read keys of any slot. */
+static bool may_read_any_slot(const struct command_entry *entry)
+{
+    if (entry->flags & CMD_RUNS || strcmp(entry->command->name, "sort_ro") == 0) return true;
+    return entry->flags & USES_DATA && entry->key_shape == KEYS_ABSENT;
+}
+
+static bool request_may_read_any_slot(const struct call *call)
+{
+    if (!(call->entry->flags & CMD_IS_EXEC)) return may_read_any_slot(call->entry);
+    for (const struct queued_command *queued = call->session->queue_first; queued != NULL;
+         queued = queued->next)
+        if (may_read_any_slot(queued->entry)) return true;
+    return call->session->watch_count > 0;
+}
+
+/* From the final mark of a slot move on, the target may be writing before this node hears of it. A
+ * barrier would not show that: the replicas here still acknowledge. */
+static enum wait_reason find_slot_wait(const struct call *call, int32_t slot)
+{
+    const struct engine *engine = call->engine;
+    if (wait_is_set(engine, WAIT_SLOT_UNDECIDED) && request_may_read_any_slot(call))
+        return WAIT_SLOT_UNDECIDED;
+    if (!wait_is_set(engine, WAIT_SLOT_HANDOVER)) return WAIT_NONE;
+    bool is_locked = slot >= 0 && engine->migration_locks.slots[slot] == SLOT_LOCKED;
+    return is_locked || request_may_read_any_slot(call) ? WAIT_SLOT_HANDOVER : WAIT_NONE;
+}
+
+/* Reads wait like writes while a barrier cannot be appended to the stream, and before that, so that
+ * the withheld replies can leave. */
+static bool must_wait(const struct call *call, struct refusal *refusal)
+{
+    static const enum wait_reason reasons[] = { WAIT_QUIESCE, WAIT_SHUTDOWN, WAIT_FAILOVER };
+    refusal->wait = find_slot_wait(call, refusal->slot);
+    refusal->until_ms = TIME_NEVER;
+    for (size_t i = 0; i < COUNT_OF(reasons) && refusal->wait == WAIT_NONE; i++) {
+        refusal->until_ms = wait_until_ms(call->engine, reasons[i]);
+        if (call->now_ms < refusal->until_ms) refusal->wait = reasons[i];
+    }
+    return refusal->wait != WAIT_NONE;
+}
+
+static const char *why_refused(const struct permit *permit)
+{
+    if (permit->sync == SYNC_NO_CONSENSUS)
+        return "NOREPLICAS Synchronous commands need a cluster in consensus mode";
+    if (permit->sync == SYNC_OFF)
+        return "NOREPLICAS Synchronous commands need cluster-sync-copies, which is 0";
+    if (permit->is_replica) return "READONLY Synchronous commands run only on the primary";
+    return permit->sync == SYNC_SERVED ? NULL : wait_row(WAIT_COPIES)->error;
+}
+
+void synchronous_admit(const struct call *call, struct refusal *refusal)
+{
+    struct engine *engine = call->engine;
+    const struct permit *permit = &engine->permit;
+    if (!uses_data(call) || must_wait(call, refusal)) return;
+    /* Clients send FLUSHALL or FUNCTION LOAD to every primary, also to one that has no data. */
+    if (permit->sync == SYNC_NO_SLOTS && refusal->slot < 0) return;
+
+    /* If a client that is served from a blocking command waited, so would all behind it. */
+    bool may_wait = engine->waiting.served == NULL;
+    time_ms copies_until_ms = wait_until_ms(engine, WAIT_COPIES);
+    const char *error = why_refused(permit);
+    if (permit->sync == SYNC_LACKS_COPIES && may_wait && call->now_ms < copies_until_ms) {
+        refusal->wait = WAIT_COPIES;
+        refusal->until_ms = copies_until_ms;
+    } else if (error != NULL) {
+        bytes_to_text(bytes_text(error), refusal->text, sizeof(refusal->text));
+        refusal->slot = -1; /* no redirect: EXEC says that it is aborted */
+    } else if (may_wait && uncommitted_throttles(engine, call->session, SYNCHRONOUS_WITHHELD_MAX)) {
+        refusal->wait = WAIT_BARRIER;
+        refusal->until_ms = call->now_ms + RECHECK_MS;
+    } else {
+        call->session->needs_barrier = true;
+    }
+}

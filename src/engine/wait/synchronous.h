@@ -1,0 +1,27 @@
+/* Synchronous commands: which requests are synchronous, and whether one may run now.
+ *
+ * A request is synchronous if its session is, and if it reads or writes data. Its reply then
+ * depends on a barrier (uncommitted.h), whatever it says: an error or a null also tells of data. */
+#ifndef EIR_ENGINE_WAIT_SYNCHRONOUS_H
+#define EIR_ENGINE_WAIT_SYNCHRONOUS_H
+
+#include "engine/session.h"
+
+struct call;
+struct refusal;
+
+/* While a session has so many bytes of withheld replies, its next synchronous request waits. */
+#define SYNCHRONOUS_WITHHELD_MAX (4 * MIB)
+
+/* cluster-sync-default: also changes the open sessions that have not sent CLIENT SYNC. */
+void engine_set_synchronous_default(struct engine *engine, bool is_default);
+
+/* ---- for the engine ---- */
+
+/* For a session that is new or reset. */
+void synchronous_session_begin(const struct engine *engine, struct session *session);
+/* The last check of a request of a synchronous session, when nothing else stands against it. It
+ * leaves an error or a wait in `refusal`, or lets the request run. */
+void synchronous_admit(const struct call *call, struct refusal *refusal);
+
+#endif

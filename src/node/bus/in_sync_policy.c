@@ -1,0 +1,149 @@
+/* The policy for the in-sync set. With S as the heartbeat timeout:
+ *
+ *     a replica answers a barrier within S/8      it joins: all barriers wait for it
+ *     it has the offset at which it joined        its addition is requested
+ *     its link closes, or it delays one by S/4    it is removed, if enough copies remain
+ *     it delays one by S                          it counts as absent, even if it must stay
+ *
+ * The gap between S/8 and S/4 keeps a replica of middling speed from going in and out. */
+#include "node/bus/in_sync_policy.h"
+
+#include "base/ensure.h"
+
+static bool is_same(const struct process *a, const struct process *b)
+{
+    return a->incarnation == b->incarnation && node_id_equal(&a->node, &b->node);
+}
+
+/* A replica that has reconnected may have two links for a while. The old one gets no further. */
+static const struct copy_facts *find_replica(const struct in_sync_facts *facts,
+                                             const struct process *process)
+{
+    const struct copy_facts *found = NULL;
+    for (unsigned i = 0; i < facts->replica_count; i++) {
+        const struct copy_facts *replica = &facts->replicas[i];
+        if (!is_same(&replica->process, process)) continue;
+        if (found == NULL || replica->offset > found->offset) found = replica;
+    }
+    return found;
+}
+
+/* The primary, and the members that are connected and delay no barrier by so long. */
+static void find_responsive(const struct in_sync_facts *facts, time_ms delay_ms,
+                            struct processes *responsive)
+{
+    responsive->count = 0;
+    processes_add(responsive, &facts->myself);
+    for (unsigned i = 0; i < facts->committed.count; i++) {
+        const struct copy_facts *replica = find_replica(facts, &facts->committed.items[i]);
+        if (replica != NULL && replica->delay_ms < delay_ms)
+            processes_add(responsive, &replica->process);
+    }
+}
+
+static time_ms slow_ms(const struct in_sync_facts *facts)
+{
+    return MAX(facts->silence_ms / 4, 1);
+}
+
+unsigned in_sync_count_present(const struct in_sync_facts *facts)
+{
+    if (facts->committed.count == 0) return 0;
+    struct processes present;
+    find_responsive(facts, MAX(facts->silence_ms, 1), &present);
+    return present.count;
+}
+
+/* ---- candidates ---- */
+
+/* The offset is beyond every barrier that has passed, and the next barrier is beyond it. */
+static void ask(struct candidate *candidate, bool joins, const struct in_sync_facts *facts,
+                struct in_sync_decision *decision)
+{
+    candidate->is_joining = joins;
+    candidate->offset = facts->offset + 1;
+    candidate->asked_ms = facts->now_ms;
+    decision->needs_barrier = true;
+}
+
+/* While the set is short of copies no barrier passes, so a slow replica delays nobody. Returns
+ * false if the replica is no candidate any more. */
+static bool advance(struct candidate *candidate, const struct in_sync_facts *facts, bool is_short,
+                    struct in_sync_decision *decision)
+{
+    const struct copy_facts *replica = find_replica(facts, &candidate->process);
+    if (replica == NULL || !replica->may_be_added) return false;
+    if (processes_have(&facts->committed, &candidate->process)) return false;
+    if (candidate->is_joining) {
+        if (!is_short && replica->delay_ms >= slow_ms(facts))
+            ask(candidate, false, facts, decision);
+    } else if (is_short || replica->offset >= candidate->offset) {
+        bool is_quick = facts->now_ms - candidate->asked_ms <= facts->silence_ms / 8;
+        ask(candidate, is_short || is_quick, facts, decision);
+    }
+    return true;
+}
+
+static bool is_candidate(const struct in_sync_policy *policy, const struct node_id *node)
+{
+    for (unsigned i = 0; i < policy->count; i++)
+        if (node_id_equal(&policy->candidates[i].process.node, node)) return true;
+    return false;
+}
+
+static void review_candidates(struct in_sync_policy *policy, const struct in_sync_facts *facts,
+                              unsigned healthy_count, struct in_sync_decision *decision)
+{
+    bool is_short = healthy_count < facts->copies;
+    unsigned kept = 0;
+    for (unsigned i = 0; i < policy->count; i++)
+        if (advance(&policy->candidates[i], facts, is_short, decision))
+            policy->candidates[kept++] = policy->candidates[i];
+    policy->count = kept;
+
+    for (unsigned i = 0; i < facts->replica_count; i++) {
+        const struct copy_facts *replica = &facts->replicas[i];
+        if (healthy_count + policy->count >= IN_SYNC_MAX) return;
+        if (!replica->may_be_added || processes_have(&facts->committed, &replica->process) ||
+            is_candidate(policy, &replica->process.node))
+            continue;
+        struct candidate *candidate = &policy->candidates[policy->count++];
+        candidate->process = replica->process;
+        ask(candidate, is_short, facts, decision);
+    }
+}
+
+/* Adds the joining replicas that have acknowledged their offset. */
+static void add_caught_up(const struct in_sync_policy *policy, const struct in_sync_facts *facts,
+                          struct processes *set)
+{
+    for (unsigned i = 0; i < policy->count; i++) {
+        const struct candidate *candidate = &policy->candidates[i];
+        const struct copy_facts *replica = find_replica(facts, &candidate->process);
+        ensure(replica != NULL);
+        if (!candidate->is_joining || replica->offset < candidate->offset) continue;
+        processes_remove_node(set, &candidate->process.node); /* its earlier process */
+        if (set->count < IN_SYNC_MAX) processes_add(set, &candidate->process);
+    }
+}
+
+void in_sync_decide(struct in_sync_policy *policy, const struct in_sync_facts *facts,
+                    struct in_sync_decision *decision)
+{
+    ensure(facts->copies > 0);
+    struct processes *wanted = &decision->wanted;
+    decision->needs_barrier = false;
+    find_responsive(facts, slow_ms(facts), wanted);
+    review_candidates(policy, facts, wanted->count, decision);
+    decision->joining.count = 0;
+    for (unsigned i = 0; i < policy->count; i++)
+        if (policy->candidates[i].is_joining)
+            processes_add(&decision->joining, &policy->candidates[i].process);
+
+    add_caught_up(policy, facts, wanted);
+    if (wanted->count >= facts->copies) return;
+    /* No removal would let a barrier pass. Additions go on, because a supervisor may start the
+     * missing nodes only when these are members. The first set needs all its copies at once. */
+    *wanted = facts->committed;
+    if (wanted->count > 0) add_caught_up(policy, facts, wanted);
+}

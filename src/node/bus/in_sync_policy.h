@@ -1,0 +1,53 @@
+/* When a primary adds replicas to its in-sync set and removes them: a pure decision. */
+#ifndef EIR_NODE_BUS_IN_SYNC_POLICY_H
+#define EIR_NODE_BUS_IN_SYNC_POLICY_H
+
+#include "base/units.h"
+#include "cluster/consensus/processes.h"
+
+/* A replica that is online and has named its process. */
+struct copy_facts {
+    struct process process;
+    int64_t offset;    /* acknowledged, as barriers count it */
+    time_ms delay_ms;  /* for how long it has left a barrier unacknowledged */
+    bool may_be_added; /* the cluster core would accept that */
+};
+
+struct in_sync_facts {
+    time_ms now_ms;
+    time_ms silence_ms; /* the heartbeat timeout */
+    unsigned copies;    /* cluster-sync-copies; not 0 */
+    int64_t offset;     /* the end of the replication stream */
+    struct process myself;
+    struct processes committed;
+    unsigned replica_count;
+    struct copy_facts replicas[2 * IN_SYNC_MAX];
+};
+
+/* A replica on its way into the set. */
+struct candidate {
+    struct process process;
+    bool is_joining; /* barriers wait for it; else its lag is being measured */
+    int64_t offset;  /* what it has been asked to acknowledge */
+    time_ms asked_ms;
+};
+
+/* What the policy remembers. It is all zero at the start of a tenure. */
+struct in_sync_policy {
+    unsigned count;
+    struct candidate candidates[IN_SYNC_MAX];
+};
+
+struct in_sync_decision {
+    /* Barriers must wait for these from now on, and before `wanted` is requested. */
+    struct processes joining;
+    struct processes wanted; /* equal to the committed set if there is nothing to request */
+    bool needs_barrier;      /* candidates answer it */
+};
+
+void in_sync_decide(struct in_sync_policy *policy, const struct in_sync_facts *facts,
+                    struct in_sync_decision *decision);
+/* The members that synchronous commands can count on, the primary included. */
+unsigned in_sync_count_present(const struct in_sync_facts *facts);
+
+#endif

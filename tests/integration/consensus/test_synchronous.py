@@ -1,0 +1,233 @@
+"""Synchronous commands: a reply leaves when the in-sync set has confirmed it, or is an error."""
+import contextlib
+import select
+
+import cluster_cli
+import eirtest
+import one_shard
+import slot_moves
+import voters
+from eirtest import wait_until
+from resp_client import ReplyError, encode
+from slow_disk import SlowDisk
+
+# With this heartbeat timeout a replica that delays a barrier stays connected for a whole test.
+PATIENT = {"cluster_silence_timeout": 60000, "node_timeout_ms": 120000}
+
+
+def field(node, name):
+    return int(voters.info(node)[name])
+
+
+def wait_copies(primary, count):
+    wait_until(lambda: field(primary, "eir_in_sync_copies") == count, 30, "%d copies" % count)
+
+
+def wait_withheld(primary, count):
+    wait_until(lambda: field(primary, "eir_sync_replies_waiting") == count,
+               what="%d replies are withheld" % count)
+
+
+def synchronous(node):
+    client = node.client()
+    client.call("CLIENT", "SYNC", "ON")
+    return client
+
+
+def has_reply(client):
+    return bool(select.select([client.socket], [], [], 0)[0])
+
+
+def code_of(reply):
+    return reply.code if isinstance(reply, ReplyError) else reply
+
+
+@contextlib.contextmanager
+def not_applying(replica):
+    """The replica stays connected and votes, but acknowledges nothing new."""
+    replica.call("CLIENT", "PAUSE", 600000, "WRITE")
+    try:
+        yield
+    finally:
+        replica.call("CLIENT", "UNPAUSE")
+
+
+class Case(voters.VotersCase):
+    def start_shard(self, copies, **options):
+        """The primary and the two replicas of a shard whose in-sync set is full."""
+        self.cluster = self.new_cluster(1, 3, cluster_sync_copies=copies, **options).start()
+        primary = self.cluster.primary_of(0)
+        wait_copies(primary, 3)
+        return [primary] + [node for node in self.cluster.nodes if node is not primary]
+
+
+class Replies(Case):
+    def test_every_reply_that_tells_of_data_waits_for_every_member(self):
+        primary, _, replica = self.start_shard(3, **PATIENT)
+        other = primary.client()
+        other.call("SET", "text", "old")
+        long_script = "for i = 1, 3e6 do end return redis.call('INCR', KEYS[1])"
+        cases = [(["SET", "key", 1], "OK"), (["GET", "text"], b"old"), (["GET", "none"], None),
+                 (["LPOP", "text"], "WRONGTYPE"), (["KEYS", "tex*"], [b"text"]),
+                 (["EVAL", "return 7", 0], 7), (["EVAL", long_script, 1, "count"], 1),
+                 (["BLPOP", "empty", 0.01], None), (["BLPOP", "queue", 0], [b"queue", b"job"]),
+                 (["FUNCTION", "FLUSH"], "OK")]
+        clients = [synchronous(primary) for _ in cases]
+        in_multi, watcher, pipeline = (synchronous(primary) for _ in range(3))
+        in_multi.pipeline([["MULTI"], ["INCR", "{m}a"], ["INCR", "{m}b"]])
+        watcher.pipeline([["WATCH", "watched"], ["MULTI"]])
+        with not_applying(replica):
+            for client, (request, _) in zip(clients, cases):
+                client.send(*request)
+            wait_withheld(primary, len(cases) - 1)
+            other.call("RPUSH", "queue", "job")
+            other.call("SET", "watched", "changed")
+            in_multi.send("EXEC")
+            watcher.send("EXEC")
+            pipeline.send_bytes(encode("PING") + encode("INCR", "piped") * 100 + encode("PING"))
+            self.assertEqual(pipeline.read(), "PONG")
+            wait_withheld(primary, len(cases) + 102)
+            self.assertEqual(other.call("GET", "piped"), b"100")
+            self.assertEqual(list(filter(has_reply, clients + [in_multi, watcher, pipeline])), [])
+        self.assertEqual([code_of(client.read()) for client in clients],
+                         [reply for _, reply in cases])
+        self.assertEqual((in_multi.read(), watcher.read()), ([1, 1], None))
+        self.assertEqual([pipeline.read() for _ in range(101)], [*range(1, 101), "PONG"])
+
+        # A read needs a new acknowledgement, although the replica has every write.
+        eirtest.wait_replicated(primary, 2)
+        other.call("SET", "large", "x" * 2**20)
+        self.assertEqual(pipeline.call("STRLEN", "large"), 2**20)
+        with not_applying(replica):
+            pipeline.send_bytes(encode("GET", "large") * 20)
+            wait_until(lambda: "eir-wait=barrier" in other.text("CLIENT", "LIST"))
+            self.assertEqual(field(primary, "eir_sync_replies_waiting"), 4)
+        self.assertEqual({len(pipeline.read()) for _ in range(20)}, {2**20})
+
+        reader = synchronous(replica)
+        reader.call("READONLY")
+        self.assertEqual(code_of(reader.ask("GET", "text")), "MOVED")
+        self.assertEqual(code_of(reader.ask("DBSIZE")), "READONLY")
+        reader.call("CLIENT", "SYNC", "OFF")
+        self.assertEqual(reader.call("GET", "text"), b"old")
+
+    def test_a_member_that_must_stay_causes_unconfirmed_and_then_noreplicas(self):
+        primary, _, replica = self.start_shard(3)
+        client, late = synchronous(primary), synchronous(primary)
+        with not_applying(replica):
+            client.send_bytes(encode("INCR", "n") * 2 + encode("PING") + encode("GET", "n"))
+            wait_until(lambda: "refuses synchronous commands" in primary.log())
+            self.assertEqual(code_of(late.ask("INCR", "n")), "NOREPLICAS")
+            aborted = late.pipeline([["MULTI"], ["INCR", "n"], ["EXEC"]])[-1]
+            self.assertRegex(str(aborted), "^EXECABORT.*NOREPLICAS")
+            self.assertEqual(primary.call("GET", "n"), b"2")
+            run = cluster_cli.Tool(eirtest.eir_cli(), "check", "127.0.0.1:%d" % primary.port).end()
+            self.assertRegex(run.out, r"\[ERR\] The shard .* has 2 in-sync copies and needs 3")
+            self.assertEqual(run.status, 1)
+            self.assertEqual([code_of(client.read()) for _ in range(4)],
+                             ["UNCONFIRMED", "UNCONFIRMED", "PONG", "UNCONFIRMED"])
+        self.assertEqual(field(primary, "eir_sync_replies_unconfirmed"), 3)
+        wait_copies(primary, 3)
+        self.assertEqual(client.call("INCR", "n"), 3)
+
+    def test_a_deposed_primary_confirms_nothing(self):
+        primary, _, replica = self.start_shard(3)
+        client = synchronous(primary)
+        with not_applying(replica):
+            client.send("INCR", "n")
+            wait_withheld(primary, 1)
+            with voters.stopped(primary):
+                wait_until(lambda: any(voters.is_primary(node) for node in self.cluster.nodes
+                                       if node is not primary), 40, "a replica takes over")
+        self.assertEqual(code_of(client.read()), "UNCONFIRMED")
+        wait_until(lambda: code_of(client.ask("GET", "n")) == "MOVED")
+
+    def test_with_appendfsync_always_every_member_has_synced(self):
+        with SlowDisk() as disk:
+            cluster = self.new_cluster(1, 3, cluster_sync_copies=3, appendonly="yes",
+                                       appendfsync="always", **PATIENT)
+            slow = cluster.nodes[0]
+            slow.environment = disk.environment
+            cluster.start()
+            for is_primary in False, True:
+                wait_copies(cluster.primary_of(0), 3)
+                if voters.is_primary(slow) != is_primary:
+                    voters.promote(cluster, slow if is_primary else cluster.nodes[1])
+                primary = cluster.primary_of(0)
+                wait_copies(primary, 3)
+                client = synchronous(primary)
+                client.call("SET", "key", "before")
+                synced = disk.synced_size()
+                disk.take(0.3)
+                client.call("SET", "key", "after")
+                self.assertGreater(disk.synced_size(), synced)
+                disk.take(0)
+
+
+class Members(Case):
+    def test_replicas_leave_and_return_and_failovers_lose_nothing(self):
+        primary, first, second = self.start_shard(2, cluster_sync_default="yes")
+        client = primary.client()
+        with not_applying(first):
+            self.assertEqual(client.call("INCR", "n"), 1)
+            self.assertEqual(field(primary, "eir_in_sync_copies"), 2)
+        wait_copies(primary, 3)
+        second.kill()
+        self.assertEqual(client.call("INCR", "n"), 2)
+        second.start()
+        wait_copies(primary, 3)
+        with eirtest.Writer(self.cluster) as writer:  # it gives up at NOREPLICAS and UNCONFIRMED
+            writer.wait_progress(50)
+            voters.promote(self.cluster, first)
+            writer.wait_progress(50)
+            wait_copies(first, 3)
+            first.kill()
+            writer.wait_progress(50)
+        self.assertEqual((writer.failure, writer.lost(self.cluster)), (None, {}))
+
+    def test_slots_move_only_to_enough_copies(self):
+        cluster = self.new_cluster(2, 2, cluster_sync_copies=2, cluster_sync_default="yes").start()
+        source, target = cluster.primary_of(0), cluster.primary_of(16383)
+        for primary in source, target:
+            wait_copies(primary, 2)
+        replica = cluster.replicas_of(target)[0]
+        replica.call("CONFIG", "SET", "cluster-replica-no-failover", "yes")
+        with eirtest.Writer(cluster) as writer:
+            writer.wait_progress(300)
+            slot_moves.move(source, target, 1000, 5000)
+            writer.wait_progress(300)
+        self.assertEqual((writer.failure, writer.lost(cluster)), (None, {}))
+        with not_applying(replica):
+            slot_moves.begin(source, target, 0, 999)
+            wait_copies(target, 1)
+            self.assertIs(cluster.primary_of(0), source)
+        self.assertEqual(slot_moves.wait_state(source, *slot_moves.ENDS)["state"], "success")
+
+
+class Refusals(Case, one_shard.TestCase):
+    def test_nothing_runs_without_consensus_mode_or_with_no_copies(self):
+        server = self.start_server(cluster_sync_default="yes")
+        self.assertRegex(str(server.client().ask("SET", "a", 1)), "^NOREPLICAS.*consensus mode")
+        primary = self.form(1, 3).primary_of(0)
+        client = synchronous(primary)
+        self.assertRegex(str(client.ask("SET", "a", 1)), "^NOREPLICAS.*cluster-sync-copies")
+        self.assertIsNone(primary.call("GET", "a"))
+        primary.call("CONFIG", "SET", "cluster-sync-copies", 2)
+        wait_copies(primary, 3)
+        self.assertEqual(client.call("SET", "a", 1), "OK")
+
+    def test_standalone_client_mode(self):
+        shard = self.new_shard(cluster_sync_copies=3, cluster_sync_default="yes").start()
+        primary = shard.primary()
+        replica = shard.replicas_of(primary)[0]
+        wait_copies(primary, 3)
+        client = primary.application()
+        with not_applying(replica):
+            client.send("MSET", "a", 1, "b", 2)
+            wait_withheld(primary, 1)
+        self.assertEqual(client.read(), "OK")
+        self.assertEqual(code_of(replica.application().ask("GET", "a")), "READONLY")
+
+
+if __name__ == "__main__":
+    eirtest.main()

@@ -1,0 +1,150 @@
+/* Synchronous sessions in the engine. The test takes the node's place: it writes the permit, and
+ * closes and passes barriers. */
+#include "commands/commands.h"
+#include "engine/wait/migration_locks.h"
+#include "engine/wait/synchronous.h"
+#include "engine/wait/uncommitted.h"
+#include "engine/wait/waits.h"
+#include "unit/engine/runner.h"
+
+static struct world *world;
+static struct permit *permit;
+
+static void set_up(void)
+{
+    world = world_create_with(true);
+    commands_register(world->engine);
+    permit = engine_permit(world->engine);
+    memset(permit->verdicts, SLOT_SERVED, sizeof(permit->verdicts));
+    permit->sync = SYNC_SERVED;
+    ck_assert_str_eq(world_ask(world, "CLIENT SYNC ON"), "+OK\r\n");
+}
+
+static void tear_down(void)
+{
+    world_destroy(world);
+}
+
+static void send_text(const char *text)
+{
+    world_feed(world, world->me, bytes_text(text));
+}
+
+static uint64_t unconfirmed(void)
+{
+    return session_count_unconfirmed(world->engine, world->me);
+}
+
+static bool shows_flag(struct session *session)
+{
+    return strstr(world_ask_as(world, session, "CLIENT INFO"), " flags=y ") != NULL;
+}
+
+START_TEST(a_choice_overrides_the_default_until_reset)
+{
+    struct session *other = world_session(world);
+    ck_assert(shows_flag(world->me) && !shows_flag(other));
+    world_ask(world, "CLIENT SYNC OFF");
+    ck_assert_str_eq(world_ask_as(world, other, "CLIENT SYNC maybe"), "-ERR syntax error\r\n");
+    engine_set_synchronous_default(world->engine, true);
+    ck_assert(!shows_flag(world->me) && shows_flag(other) && shows_flag(world_session(world)));
+    world_ask(world, "RESET");
+    ck_assert(shows_flag(world->me));
+    engine_set_synchronous_default(world->engine, false);
+    ck_assert(!shows_flag(world->me));
+    world_ask(world, "MULTI");
+    ck_assert_ptr_nonnull(strstr(world_ask(world, "CLIENT SYNC ON"), "not allowed inside"));
+}
+END_TEST
+
+START_TEST(the_replies_of_a_turn_share_a_barrier_and_barriers_overlap)
+{
+    send_text("PING\r\nMULTI\r\nSET a 1\r\nDISCARD\r\n");
+    ck_assert(!engine_wants_barrier(world->engine));
+    send_text("SET a 1\r\nGET a\r\n");
+    uint64_t first = engine_close_barrier(world->engine);
+    send_text("GET b\r\n");
+    uint64_t second = engine_close_barrier(world->engine);
+    ck_assert_uint_eq(unconfirmed(), 3);
+    engine_pass_barriers(world->engine, first);
+    ck_assert_uint_eq(unconfirmed(), 1);
+    engine_pass_barriers(world->engine, second);
+    ck_assert_ptr_null(session_first_uncommitted(world->engine, world->me));
+}
+END_TEST
+
+START_TEST(a_barrier_of_a_later_tenure_confirms_no_lost_reply)
+{
+    send_text("GET a\r\n");
+    engine_close_barrier(world->engine);
+    send_text("GET a\r\n");
+    engine_lose_barriers(world->engine);
+    send_text("GET a\r\n");
+    engine_pass_barriers(world->engine, engine_close_barrier(world->engine));
+    ck_assert_uint_eq(unconfirmed(), 2);
+}
+END_TEST
+
+START_TEST(an_error_replaces_no_reply_that_waits_only_for_the_aof)
+{
+    engine_track_uncommitted(world->engine, UNCOMMITTED_WRITES);
+    send_text("INCR a\r\nINCR a\r\nCLIENT SYNC OFF\r\nINCR a\r\n");
+    session_fail_uncommitted(world->engine, world->me, DEPENDS_ON_BARRIER, "LATE x");
+    const struct uncommitted_reply *rest = session_first_uncommitted(world->engine, world->me);
+    ck_assert_uint_eq(rest->from, strlen("-LATE x\r\n-LATE x\r\n+OK\r\n"));
+    ck_assert_uint_eq(rest->to, session_output_end(world->me));
+    ck_assert(!session_depends_on(world->engine, world->me, DEPENDS_ON_BARRIER));
+    ck_assert_str_eq(world_heard(world, world->me), "-LATE x\r\n-LATE x\r\n+OK\r\n:3\r\n");
+}
+END_TEST
+
+START_TEST(without_copies_a_command_waits_briefly_and_is_refused)
+{
+    permit->sync = SYNC_LACKS_COPIES;
+    wait_set(world->engine, WAIT_COPIES, world->clock.now_ms + 1000);
+    ck_assert_str_eq(world_ask(world, "INCR a"), "");
+    world->clock.now_ms += 1000;
+    engine_turn(world->engine, world->clock, NULL, 0);
+    ck_assert_ptr_nonnull(strstr(world_heard(world, world->me), "-NOREPLICAS "));
+    ck_assert_uint_eq(unconfirmed(), 0);
+    ck_assert_str_eq(world_ask_as(world, world_session(world), "INCR a"), ":1\r\n");
+}
+END_TEST
+
+static bool waits(const char *request, bool is_synchronous)
+{
+    struct session *session = world_session(world);
+    world_ask_as(world, session, is_synchronous ? "CLIENT SYNC ON" : "CLIENT SYNC OFF");
+    bool has_reply = world_ask_as(world, session, request)[0] != '\0';
+    session_destroy(world->engine, session);
+    return !has_reply;
+}
+
+START_TEST(reads_wait_while_their_slot_or_the_shard_is_handed_over)
+{
+    migration_lock_slot(world->engine, key_slot(BYTES("a")), SLOT_LOCKED);
+    ck_assert(waits("GET a", true) && waits("KEYS *", true) && waits("SORT_RO b", true));
+    ck_assert(!waits("GET b", true) && !waits("GET a", false) && !waits("PING", true));
+    migration_lock_slot(world->engine, key_slot(BYTES("a")), SLOT_UNLOCKED);
+    static const enum wait_reason reasons[] = { WAIT_QUIESCE, WAIT_SHUTDOWN, WAIT_FAILOVER };
+    for (size_t i = 0; i < COUNT_OF(reasons); i++) {
+        ck_assert(!waits("GET a", true));
+        wait_set(world->engine, reasons[i], TIME_NEVER);
+        ck_assert(waits("GET a", true) && !waits("GET a", false));
+        wait_lift(world->engine, reasons[i]);
+    }
+}
+END_TEST
+
+int main(void)
+{
+    const TTest *const tests[] = {
+        a_choice_overrides_the_default_until_reset,
+        the_replies_of_a_turn_share_a_barrier_and_barriers_overlap,
+        a_barrier_of_a_later_tenure_confirms_no_lost_reply,
+        an_error_replaces_no_reply_that_waits_only_for_the_aof,
+        without_copies_a_command_waits_briefly_and_is_refused,
+        reads_wait_while_their_slot_or_the_shard_is_handed_over,
+    };
+    return run_tests("synchronous", tests, COUNT_OF(tests), set_up, tear_down);
+}
