@@ -14,6 +14,8 @@ test('tree/docs_checker', python, args: [files('test_check_docs.py')], suite: 't
 test('tree/summary', python, args: [files('test_summary.py')], suite: 'tree', env: tree_env)
 test('tree/lint', python, args: [files('test_lint.py')], suite: 'tree', env: tree_env)
 test('tree/chaos_checker', python, args: [files('test_chaos_checker.py')], suite: 'tree', env: tree_env)
+test('tree/chaos_linearizability', python, args: [files('test_chaos_linearizability.py')],
+  suite: 'tree', env: tree_env)
 test('tree/old_files', python, args: [files('../../tools/lint'), 'list'], suite: 'tree', env: tree_env)
 
 # Linters read the same files whatever is built; a build under sanitizers, which CI has beside the

@@ -10,6 +10,7 @@
     network   their namespaces, and cuts between them
     history   what was recorded: plain data
     checker   finds anomalies in a history; pure
+    linearizability  the same for the operations of synchronous clients on one key
     report    prints the result
 """
 import os

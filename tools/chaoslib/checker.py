@@ -11,6 +11,8 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from .history import ACKNOWLEDGED, REFUSED, Copies, History, Read, Sample, Values, Write, tag_of
+from .linearizability import (DIRTY_READS, NONLINEARIZABLE_WRITES, STALE_READS, check_list,
+                              check_register)
 
 OUTAGE_MIN_SECONDS = 0.25  # anything shorter may be a busy machine
 
@@ -259,19 +261,31 @@ def find_outages(history: History) -> list[Outage]:
     return merged
 
 
-def has_majority(sample: Sample, node: int) -> bool:
-    """Whether the node and a majority of the voters all live and reach each other."""
+def has_majority(sample: Sample, *group: int) -> bool:
+    """Whether the nodes of the group and a majority of the voters all live and reach each other."""
     for voters in itertools.combinations(sample.voters, len(sample.voters) // 2 + 1):
-        nodes = sorted({node, *voters})
+        nodes = sorted({*group, *voters})
         if set(nodes).issubset(sample.up) and not any(
                 pair in sample.cut for pair in itertools.combinations(nodes, 2)):
             return True
     return False
 
 
-def has_to_serve(sample: Sample, tag: str) -> bool:
-    return tag in sample.fit and all(any(has_majority(sample, node) for node in nodes)
-                                     for nodes in sample.fit[tag])
+def is_cut_off(sample: Sample, node: int) -> bool:
+    return node not in sample.up or all(
+        (min(node, other), max(node, other)) in sample.cut for other in sample.up if other != node)
+
+
+def can_serve(sample: Sample, nodes: tuple[int, ...], copies: int) -> bool:
+    able = {node for group in itertools.combinations(nodes, max(copies, 1))
+            if has_majority(sample, *group) for node in group}
+    # A primary that the voters still hear is not replaced, even if it reaches too few replicas.
+    return bool(able) and (copies <= 1 or all(node in able or is_cut_off(sample, node)
+                                              for node in nodes))
+
+
+def has_to_serve(sample: Sample, tag: str, copies: int) -> bool:
+    return tag in sample.fit and all(can_serve(sample, nodes, copies) for nodes in sample.fit[tag])
 
 
 def shards_without_service(history: History) -> Found:
@@ -282,7 +296,7 @@ def shards_without_service(history: History) -> Found:
                 continue
             samples = [one for one in history.samples if outage.start <= one.time <= outage.end]
             for (is_due, _, _), run in itertools.groupby(
-                    samples, lambda one: (has_to_serve(one, tag), one.up, one.cut)):
+                    samples, lambda one: (has_to_serve(one, tag, history.copies), one.up, one.cut)):
                 times = [one.time for one in run]
                 if is_due and times[-1] - times[0] > history.outage_max:
                     yield times[0], ("%s accepted no write for %.1f s, although a majority of the "
@@ -290,9 +304,20 @@ def shards_without_service(history: History) -> Found:
                                      % (tag, times[-1] - times[0]))
 
 
+def nonlinearizable(history: History) -> Iterator[Anomaly]:
+    """Audits are left out: their reads are asynchronous."""
+    lists = History(writes=history.writes, reads=history.reads)
+    registers = History(writes=history.register_writes, reads=history.register_reads)
+    for check, part in (check_list, lists), (check_register, registers):
+        for key in keys_of(part):
+            for violation in check(list(key.writes.values()), key.reads):
+                yield Anomaly(violation.kind, violation.operation.start, violation.text())
+
+
 class Kind(NamedTuple):
     name: str
-    find: Callable[[Key], Found] | None = None  # with neither, the run records it as an incident
+    # With neither function it is an incident that the run records, or `nonlinearizable` finds it.
+    find: Callable[[Key], Found] | None = None
     find_in_history: Callable[[History], Found] | None = None
     is_violation: bool = True
 
@@ -304,7 +329,9 @@ KINDS = [
     Kind("duplicated_writes", duplicated_writes),
     Kind("reordered_writes", reordered_writes),
     Kind("unexpected_values", unexpected_values),
-    Kind("stale_reads", stale_reads),
+    Kind(STALE_READS, stale_reads),
+    Kind(DIRTY_READS),
+    Kind(NONLINEARIZABLE_WRITES),
     Kind("two_writers", find_in_history=two_writers),
     Kind("shards_without_service", find_in_history=shards_without_service),
     Kind("diverged_replicas", diverged_replicas),
@@ -316,10 +343,13 @@ KINDS = [
 
 
 def find_anomalies(history: History) -> list[Anomaly]:
+    # Linearizability has a stricter rule for stale reads, and none is to be counted twice.
+    kinds = [kind for kind in KINDS if not (history.copies and kind.name == STALE_READS)]
     found = [Anomaly(kind.name, time, "%s %s" % (key.name, text))
-             for key in keys_of(history) for kind in KINDS if kind.find
+             for key in keys_of(history) for kind in kinds if kind.find
              for time, text in kind.find(key)]
     found += [Anomaly(kind.name, time, text) for kind in KINDS if kind.find_in_history
               for time, text in kind.find_in_history(history)]
+    found += nonlinearizable(history) if history.copies else []
     found += [Anomaly(*incident) for incident in history.incidents]
     return sorted(found, key=lambda anomaly: anomaly.time)

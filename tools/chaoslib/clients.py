@@ -3,7 +3,10 @@
 Clients use a few slots. Every host has a client for each of them, so any partition has clients
 on both sides, and a client that waits for one shard does not keep another shard idle. Every
 node also has a pinned writer, which obeys no redirection: it shows when a primary that was replaced
-goes on writing."""
+goes on writing.
+
+Where the history has to be linearizable, half of the operations are SET and GET on one register in
+each slot, and a write counts as acknowledged only with its confirmation."""
 import contextlib
 import functools
 import itertools
@@ -12,23 +15,29 @@ import re
 import sys
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from resp_client import SLOT_COUNT, Client, ReplyError, key_in_slot
 
 from .history import ACKNOWLEDGED, REFUSED, UNKNOWN, History, Read, Values, Write
-from .nodes import PORT, Node
+from .nodes import NOT_NOW, PORT, Node
 from .topology import Cluster
 
 WRITES_PER_KEY = 60  # roughly; then a slot gets a new key, so that reads stay short
 TIMEOUT_SECONDS = 0.5
+PATIENT_SECONDS = 15.0  # a server withholds a synchronous reply for up to 10 s
 WAIT_MS = 100
+REQUIRED_WAIT_MS = 400  # where a write that WAIT does not confirm has an unknown outcome
 REDIRECTS_MAX = 3
 REFUSALS = ("MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "MASTERDOWN", "READONLY",
             "NOREPLICAS", "MISCONF", "OOM", "EXECABORT")
 
+# How writes are confirmed where the history has to be linearizable.
+BY_SYNC, BY_WAIT, BY_NOTHING = "sync", "wait", "none"
+
 Request = tuple[object, ...]
+Operation = Callable[[Node, str, bool], Exception | None]
 
 
 @functools.lru_cache(maxsize=65536)  # so the reads of a history share their numbers in memory
@@ -52,8 +61,10 @@ class Workload:
     """The state that the clients of one cluster share."""
     slots_per_shard = 2
 
-    def __init__(self, cluster: Cluster, history: History, rate: float, began: float) -> None:
+    def __init__(self, cluster: Cluster, history: History, rate: float, began: float,
+                 confirmation: str | None) -> None:
         self.cluster, self.history, self.began = cluster, history, began
+        self.confirmation = confirmation  # None: the history need not be linearizable
         count = self.slots_per_shard * cluster.shards_max
         self.slots = [(2 * index + 1) * SLOT_COUNT // (2 * count) for index in range(count)]
         self.pause_seconds = count * len(cluster.nodes) / rate
@@ -69,6 +80,9 @@ class Workload:
 
     def key(self, slot: int) -> str:
         return sys.intern("%s:%d" % (key_in_slot(slot, "list"), self.now() / self.key_seconds))
+
+    def register(self, slot: int) -> str:
+        return sys.intern(key_in_slot(slot, "register"))
 
     def execute(self, node: Node, commands: list[Request]) -> list[Any]:
         """For audits: the replies of a primary or a replica to commands that have one key each."""
@@ -105,6 +119,7 @@ def with_epoch(reply: Any, info: Any) -> tuple[Any, int]:
 
 class LaneClient(threading.Thread):
     route = ""  # see Write
+    timeout_seconds = TIMEOUT_SECONDS
 
     def __init__(self, workload: Workload, home: Node, slot: int, seed: int) -> None:
         super().__init__(daemon=True)
@@ -125,9 +140,13 @@ class LaneClient(threading.Thread):
         for connection in self.connections.values():
             connection.close()
 
+    def choose(self, slot: int) -> tuple[Operation, str]:
+        if self.workload.confirmation and self.random.random() < 0.5:
+            return self.random.choice((self.set, self.get)), self.workload.register(slot)
+        return self.random.choice((self.write, self.read)), self.workload.key(slot)
+
     def operate(self) -> None:
-        key = self.workload.key(self.slot)
-        operation = self.random.choice((self.write, self.read))
+        operation, key = self.choose(self.slot)
         node, is_asking = self.owner, False
         for _ in range(REDIRECTS_MAX):
             error = operation(node, key, is_asking)
@@ -146,10 +165,20 @@ class LaneClient(threading.Thread):
         if self.owner is not self.home:
             self.owner = self.random.choice(self.workload.cluster.nodes)
 
+    def open(self, port: int, address: str) -> Any:
+        client = Client(port, address, timeout=self.timeout_seconds)
+        if self.workload.confirmation == BY_SYNC:
+            try:
+                client.call("CLIENT", "SYNC", "ON")
+            except NOT_NOW as error:
+                client.close()
+                raise OSError("CLIENT SYNC failed: %s" % error) from error
+        return client
+
     def send(self, node: Node, requests: list[Request]) -> list[Any] | OSError:
         try:
             if node not in self.connections:
-                self.connections[node] = Client(PORT, node.address, timeout=TIMEOUT_SECONDS)
+                self.connections[node] = self.open(PORT, node.address)
             return list(self.connections[node].pipeline(requests))
         except OSError as error:
             if node in self.connections:
@@ -165,28 +194,44 @@ class LaneClient(threading.Thread):
         return with_epoch(*replies[-2:])
 
     def write(self, node: Node, key: str, is_asking: bool) -> Exception | None:
+        return self.send_write("RPUSH", self.workload.history.writes, node, key, is_asking)
+
+    def set(self, node: Node, key: str, is_asking: bool) -> Exception | None:
+        return self.send_write("SET", self.workload.history.register_writes, node, key, is_asking)
+
+    def send_write(self, command: str, writes: list[Write], node: Node, key: str,
+                   is_asking: bool) -> Exception | None:
         workload = self.workload
         value, start = next(workload.values), workload.now()
-        reply, epoch = self.request(node, is_asking, "RPUSH", key, value)
+        reply, epoch = self.request(node, is_asking, command, key, value)
+        if workload.confirmation == BY_WAIT and not isinstance(reply, Exception):
+            needed = workload.history.copies - 1
+            if self.wait(node, needed, REQUIRED_WAIT_MS) < needed:
+                reply = TimeoutError("WAIT counted too few replicas")
         write = Write(key, value, node.index, start, workload.now(), ACKNOWLEDGED, epoch=epoch,
                       is_asking=is_asking, route=self.route)
         if isinstance(reply, Exception):
-            is_refused = isinstance(reply, ReplyError) and reply.code in REFUSALS
-            workload.history.writes.append(
-                write._replace(outcome=REFUSED if is_refused else UNKNOWN))
+            code = reply.code if isinstance(reply, ReplyError) else ""
+            writes.append(write._replace(outcome=REFUSED if code in REFUSALS else UNKNOWN,
+                                         error=code))
             return reply
-        is_confirmed = self.random.random() < 0.5 and self.confirm(node)
-        workload.history.writes.append(write._replace(position=reply, is_confirmed=is_confirmed))
+        is_confirmed = bool(workload.confirmation) or (
+            self.random.random() < 0.5 and self.confirm(node))
+        writes.append(write._replace(position=reply if command == "RPUSH" else 0,
+                                     is_confirmed=is_confirmed))
         return None
+
+    def wait(self, node: Node, needed: int, timeout_ms: int) -> int:
+        """The replicas that WAIT counted; -1 without such a reply."""
+        replies = self.send(node, [("WAIT", needed, timeout_ms)])
+        return replies[0] if isinstance(replies, list) and isinstance(replies[0], int) else -1
 
     def confirm(self, node: Node) -> bool:
         cluster = self.workload.cluster
         if cluster.is_declared:
             return self.confirm_by_all(node)
         needed = cluster.replicas_max
-        replies = self.send(node, [("WAIT", needed, WAIT_MS)])
-        return (isinstance(replies, list) and isinstance(replies[0], int)
-                and replies[0] >= max(needed, cluster.replicas_max))
+        return self.wait(node, needed, WAIT_MS) >= max(needed, cluster.replicas_max)
 
     def confirm_by_all(self, node: Node) -> bool:
         """The planner adds a replica before it removes one, so their number has to be asked for."""
@@ -208,17 +253,33 @@ class LaneClient(threading.Thread):
             Read(key, values_of(reply), node.index, start, self.workload.now(), epoch, is_asking))
         return None
 
+    def get(self, node: Node, key: str, is_asking: bool) -> Exception | None:
+        start = self.workload.now()
+        reply, epoch = self.request(node, is_asking, "GET", key)
+        if isinstance(reply, Exception):
+            return reply
+        values = () if reply is None else (value_of(reply),)
+        self.workload.history.register_reads.append(
+            Read(key, values, node.index, start, self.workload.now(), epoch, is_asking))
+        return None
+
 
 class PinnedWriter(LaneClient):
-    """Writes to the node on its own host, whatever that answers."""
+    """Writes to the node on its own host, whatever that answers. Where the history has to be
+    linearizable it also reads, and waits for replies that other clients give up on."""
 
     def __init__(self, workload: Workload, home: Node, seed: int) -> None:
         super().__init__(workload, home, -1, seed)
         self.pause_seconds = workload.pinned_pause_seconds
+        if workload.confirmation:
+            self.timeout_seconds = PATIENT_SECONDS
 
     def operate(self) -> None:
         slot = self.workload.pinned.get(self.home)
-        if slot is not None:
+        if slot is not None and self.workload.confirmation:
+            operation, key = self.choose(slot)
+            operation(self.home, key, False)
+        elif slot is not None:
             self.write(self.home, self.workload.key(slot), is_asking=False)
 
     def confirm(self, node: Node) -> bool:

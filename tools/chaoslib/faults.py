@@ -231,9 +231,13 @@ def kill_primaries(scene: Scene) -> None:
 
 def cascade(scene: Scene) -> None:
     """Nodes fail one after another, so that the leader replaces voters in between, or is just
-    doing so: it waits for 2.5 silence timeouts. One node of each shard keeps its data."""
+    doing so: it waits for 2.5 silence timeouts. One node of each shard keeps its data. An
+    in-sync set may shrink to any `sync_copies` nodes meanwhile, so fewer than that lose theirs."""
     nodes = scene.cluster.nodes
     keepers = [scene.random.choice(shard.nodes) for shard in scene.shards]
+    if copies := scene.cluster.sync_copies:
+        keepers = [node for shard in scene.shards
+                   for node in scene.random.sample(shard.nodes, len(shard.nodes) - copies + 1)]
     with contextlib.ExitStack() as stack:
         for node in scene.random.sample(nodes, min(len(nodes) - 1, CASCADE_NODES_MAX)):
             kinds: list[Disturbance] = [paused, isolated]
@@ -411,6 +415,7 @@ class Fault(NamedTuple):
     nodes_min: int = 2
     needs_consensus: bool = False
     needs_spares: bool = False
+    moves_single_keys: bool = False
 
 
 FAULTS = [
@@ -445,7 +450,7 @@ FAULTS = [
     Fault("migrate-fault", "the same, while source or target fails or fails over",
           migrate_disturbed, shards_min=2, replicas_min=1, command="cluster|migrateslots"),
     Fault("reshard", "SETSLOT and MIGRATE, with or without a planned failover halfway", reshard,
-          shards_min=2, command="migrate"),
+          shards_min=2, command="migrate", moves_single_keys=True),
     Fault("scale", "CLUSTER SCALE up or down, while a node fails or is cut off", scale,
           replicas_min=1, needs_spares=True),
     Fault("drain", "the same with CLUSTER DRAIN; the node is killed when it can go", drain,

@@ -2,7 +2,8 @@
 
 Every key is a list, and every write appends a value that is never sent again. A read therefore
 shows which writes a node has, and in which order. `start` is taken before a request is sent and
-`end` after its reply has arrived, so a slow client only widens the interval."""
+`end` after its reply has arrived, so a slow client only widens the interval. A history that has to
+be linearizable also has registers: strings, whose reads show one value or none."""
 import dataclasses
 import json
 from typing import NamedTuple, TextIO
@@ -11,7 +12,7 @@ Values = tuple[int, ...]
 
 ACKNOWLEDGED = "acknowledged"
 REFUSED = "refused"  # by an error that says that the command was not executed
-UNKNOWN = "unknown"  # no reply: it may be executed at any later time, or never
+UNKNOWN = "unknown"  # no reply, or no confirmation: it may be executed at any later time, or never
 
 
 class Write(NamedTuple):
@@ -23,9 +24,10 @@ class Write(NamedTuple):
     outcome: str = ACKNOWLEDGED
     position: int = 0  # the length of the list that the reply gave
     epoch: int = 0  # the node's config epoch, asked between the command and `end`
-    is_confirmed: bool = False  # WAIT counted every replica of the shard
+    is_confirmed: bool = False  # WAIT counted every replica, or the history has to be linearizable
     is_asking: bool = False  # sent after ASK, to a node that does not own the slot yet
     route: str = ""  # how a stand-alone client reached the node: "relayed" or "sentinel"
+    error: str = ""  # the first word of an error reply
 
 
 class Read(NamedTuple):
@@ -82,8 +84,11 @@ class Incident(NamedTuple):
 class History:
     """The history of one cluster. Threads only append to these lists."""
     outage_max: float = float("inf")  # for which a shard that has to serve may accept no write
+    copies: int = 0  # that confirm a write; if any, the history has to be linearizable
     writes: list[Write] = dataclasses.field(default_factory=list)
     reads: list[Read] = dataclasses.field(default_factory=list)
+    register_writes: list[Write] = dataclasses.field(default_factory=list)
+    register_reads: list[Read] = dataclasses.field(default_factory=list)
     audits: list[Audit] = dataclasses.field(default_factory=list)
     samples: list[Sample] = dataclasses.field(default_factory=list)
     episodes: list[Episode] = dataclasses.field(default_factory=list)
@@ -91,7 +96,8 @@ class History:
 
     def dump(self, file: TextIO) -> None:
         """One JSON object a line."""
-        for name in "writes", "reads", "audits", "samples", "episodes", "incidents":
+        for name in ("writes", "reads", "register_writes", "register_reads", "audits", "samples",
+                     "episodes", "incidents"):
             for record in getattr(self, name):
                 row = {"type": type(record).__name__.lower(), **record._asdict()}
                 file.write(json.dumps(row) + "\n")

@@ -26,6 +26,17 @@ def findings_of(history: History) -> list[dict[str, Any]]:
     return list(findings.values())
 
 
+def synchronous_counts(histories: list[History]) -> dict[str, int]:
+    if not any(history.copies for history in histories):
+        return {}
+    registers = [write for history in histories for write in history.register_writes]
+    errors = collections.Counter(write.error for history in histories
+                                 for write in history.writes + history.register_writes)
+    return {"register_writes": sum(write.outcome == ACKNOWLEDGED for write in registers),
+            "register_reads": sum(len(history.register_reads) for history in histories),
+            "noreplicas_errors": errors["NOREPLICAS"], "unconfirmed_errors": errors["UNCONFIRMED"]}
+
+
 def summarize(histories: list[History]) -> dict[str, Any]:
     findings = [finding for history in histories for finding in findings_of(history)]
     counts = {kind.name: sum(row["count"] for row in findings if row["kind"] == kind.name)
@@ -46,7 +57,8 @@ def summarize(histories: list[History]) -> dict[str, Any]:
             "unanswered_writes": sum(write.outcome == UNKNOWN for write in writes),
             **collections.Counter(write.route + "_writes" for write in writes
                                   if write.route and write.outcome == ACKNOWLEDGED),
-            "reads": sum(len(history.reads) for history in histories)},
+            "reads": sum(len(history.reads) for history in histories),
+            **synchronous_counts(histories)},
         "anomalies": counts,
         "seconds_without_service": round(sum(sum(row) for row in outages.values()), 2),
         "faults": {name: {"runs": runs[name],

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from . import Failure
 from .audit import Auditor
-from .clients import Workload
+from .clients import BY_SYNC, Workload
 from .faults import FAULTS, Fault, Scene
 from .history import Episode, History, Incident
 from .network import Network, address_of
@@ -39,6 +39,12 @@ class Settings(NamedTuple):
     recovery_seconds: float
     outage_seconds: float | None  # None: by the silence timeout
     is_standalone: bool = False  # the client mode
+    copies: int = 0  # if any, the history has to be linearizable
+    confirmation: str | None = None  # of its writes
+
+    @property
+    def sync_copies(self) -> int:
+        return self.copies if self.confirmation == BY_SYNC else 0
 
     @property
     def node_count(self) -> int:
@@ -58,13 +64,17 @@ def command_of(settings: Settings, index: int) -> list[str]:
     if settings.is_standalone:
         words += ["--cluster-client-mode", "standalone", "--primary-port", str(PRIMARY_PORT),
                   "--sentinel-port", str(SENTINEL_PORT)]
+    if settings.sync_copies:
+        words += ["--cluster-sync-copies", str(settings.sync_copies)]
     for option in settings.options:
         name, _, value = option.partition("=")
         words += ["--" + name.lstrip("-"), *value.split(" ")]
     return words
 
 
-def why_unfit(fault: Fault, cluster: Cluster) -> str | None:
+def why_unfit(fault: Fault, cluster: Cluster, settings: Settings) -> str | None:
+    if fault.moves_single_keys and settings.copies:
+        return "does not go with --sync-copies"
     if cluster.shard_count < fault.shards_min:
         return "needs %d shards" % fault.shards_min
     if cluster.replica_count < fault.replicas_min:
@@ -140,6 +150,7 @@ class Run:
         settings = self.settings
         cluster = Cluster(self.nodes, settings.shards, settings.replicas, settings.recovery_seconds)
         cluster.needs_consensus = "cluster-consensus=yes" in settings.options
+        cluster.sync_copies = settings.sync_copies
         self.tell("forming a cluster of %dx%d nodes" % (settings.shards, settings.replicas + 1))
         try:
             for node in self.nodes:
@@ -164,7 +175,7 @@ class Run:
     def choose_faults(self, cluster: Cluster) -> list[Fault]:
         chosen = []
         for fault in self.settings.faults or FAULTS:
-            why = why_unfit(fault, cluster)
+            why = why_unfit(fault, cluster, self.settings)
             if why is None:
                 chosen.append(fault)
             elif self.settings.faults:
@@ -174,10 +185,11 @@ class Run:
         return chosen
 
     def exercise(self, cluster: Cluster, plan: Plan) -> None:
-        history = History()
+        history = History(copies=self.settings.copies)
         self.histories.append(history)
         kind = StandaloneWorkload if self.settings.is_standalone else Workload
-        workload = kind(cluster, history, self.settings.rate, self.began)
+        workload = kind(cluster, history, self.settings.rate, self.began,
+                        self.settings.confirmation)
         auditor, observer = Auditor(workload), Observer(workload)
         try:
             shards = auditor.audit()

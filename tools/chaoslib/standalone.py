@@ -80,7 +80,7 @@ class RoutedClient(LaneClient):
 
     def connect(self, entry: Node) -> None:
         address = self.address_by(entry)
-        connection = Client(*address, timeout=TIMEOUT_SECONDS)
+        connection = self.open(*address)
         bound = connection.call("CONFIG", "GET", "bind")
         with Client(*address, timeout=TIMEOUT_SECONDS) as second:
             second.call(*CLUSTER_VIEW)
@@ -102,7 +102,8 @@ class RoutedClient(LaneClient):
                 workload.history.writes.append(
                     Write(key, next(workload.values), entry.index, start, workload.now(), REFUSED))
                 return
-        error = self.random.choice((self.write, self.read))(self.owner, key, False)
+        operation, key = self.choose(self.slot)
+        error = operation(self.owner, key, False)
         if error and self.connections:
             self.connections.pop(self.owner).close()
 

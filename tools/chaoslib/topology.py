@@ -103,6 +103,13 @@ def replica_offset(replica: Node, primary: Node) -> int:
     return int(info["slave_repl_offset"])
 
 
+def check_in_sync(shard: Shard) -> None:
+    with shard.primary.connect() as client:
+        copies = int(client.cluster_info()["eir_in_sync_copies"])
+    if copies != len(shard.nodes):
+        raise NotYet("the shard of %s has %d in-sync copies" % (shard.primary, copies))
+
+
 class Cluster:
     def __init__(self, nodes: list[Node], shard_count: int, replica_count: int,
                  recovery_seconds: float) -> None:
@@ -115,6 +122,7 @@ class Cluster:
         self.replicas_max = self.replica_count
         self.restarts_crashed = False
         self.needs_consensus = False  # once it was asked for or seen, no fault may end it
+        self.sync_copies = 0  # the nodes' cluster-sync-copies
 
     def retry(self, attempt: Callable[[], Result]) -> Result:
         deadline = time.monotonic() + self.recovery_seconds
@@ -171,6 +179,8 @@ class Cluster:
         if counts != [self.replica_count] * self.shard_count:
             raise NotYet("the shards have %s replicas" % counts)
         self.check_voters()
+        for shard in shards if self.sync_copies else []:
+            check_in_sync(shard)
         if self.is_declared:
             plan = self.plan()
             if plan[b"state"] != b"ok":

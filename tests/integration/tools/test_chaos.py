@@ -94,6 +94,31 @@ class Chaos(unittest.TestCase):
         for name in "relayed_writes", "sentinel_writes", "confirmed_writes", "reads":
             self.assertGreater(operations[name], 0)
 
+    def test_synchronous_clients_are_linearizable(self):
+        shapes = (["--shards", "1", "--faults", "kill,isolate,failover"],
+                  ["--shards", "2", "--faults", "migrate,migrate-fault"])
+        runs = [self.start(*shape, "--replicas", "2", "--sync-copies", "2", "--seed", "1",
+                           "--rounds", "1", "--rate", "100", "--outage", "60", "--json")
+                for shape in shapes]
+        for process in runs:
+            status, output, errors = self.finish(process)
+            self.assertEqual(status, 0, errors + output)
+            operations = json.loads(output)["operations"]
+            self.assertEqual(operations["confirmed_writes"], operations["acknowledged_writes"])
+            for name in "acknowledged_writes", "reads", "register_writes", "register_reads":
+                self.assertGreater(operations[name], 0)
+
+    def test_asynchronous_clients_are_not_linearizable(self):
+        """A primary that is cut off acknowledges writes until its lease ends."""
+        # This seed cuts off the primary twice, each time for long enough to be replaced.
+        status, output, errors = self.finish(self.start(
+            "--shards", "1", "--replicas", "2", "--sync-copies", "2", "--confirm", "none",
+            "--seed", "39", "--rounds", "2", "--faults", "isolate", "--outage", "60", "--json"))
+        self.assertEqual(status, 1, errors + output)
+        anomalies = json.loads(output)["anomalies"]
+        for name in "confirmed_writes_lost", "nonlinearizable_writes", "dirty_reads":
+            self.assertGreater(anomalies[name], 0, output)
+
     def test_data_that_vanish_fail_the_run_and_the_logs_are_kept(self):
         process = self.start("--shards", "2", "--replicas", "0", "--faults", "migrate", "--json",
                              "--rounds", "4", "--option", "cluster-node-timeout=15000")
@@ -126,6 +151,9 @@ class Chaos(unittest.TestCase):
         for words, why in ((["--faults", "flood"], "unknown fault 'flood'"),
                            (["--shards", "0"], "must be a number from 1"),
                            (["--standalone", "--shards", "2"], "has one shard"),
+                           (["--sync-copies", "3"], "needs --replicas 2"),
+                           (["--confirm", "wait"], "needs --sync-copies"),
+                           (["--sync-copies", "2", "--form", "commands"], "consensus mode"),
                            (["--server", "/none"], "cannot run /none"),
                            (["--option", "no-such-option=1"], "no-such-option"),
                            (["--replicas", "0", "--faults", "kill"], "kill needs replicas")):

@@ -1,0 +1,169 @@
+"""Decides whether the operations on one key are linearizable. Pure, like the checker.
+
+In general that takes a search of exponential cost. Here no value is written twice, so a read names
+the writes that it saw, and one pass over the operations in the order of time decides it. Both
+checks are exact. A write with an unknown outcome may take effect at any time after its start, or
+never; a refused one never does."""
+import collections
+import heapq
+import itertools
+import math
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+from .history import ACKNOWLEDGED, REFUSED, UNKNOWN, Read, Values, Write
+
+STALE_READS = "stale_reads"
+DIRTY_READS = "dirty_reads"
+NONLINEARIZABLE_WRITES = "nonlinearizable_writes"
+
+Operation = Read | Write
+
+
+class Violation(NamedTuple):
+    kind: str
+    operation: Operation
+    why: str
+
+    def text(self) -> str:
+        return "%s: %s %s" % (self.operation.key, describe(self.operation), self.why)
+
+
+def describe(operation: Operation) -> str:
+    if isinstance(operation, Write):
+        what = "the write of %d" % operation.value
+    elif len(operation.values) > 1:
+        what = "the read of %d values up to %d" % (len(operation.values), operation.values[-1])
+    else:
+        what = "the read of %s" % (operation.values[0] if operation.values else "nothing")
+    return "%s (node %d, %.3f to %.3f s)" % (what, operation.node, operation.start, operation.end)
+
+
+def end_of(operation: Operation) -> float:
+    is_open = isinstance(operation, Write) and operation.outcome == UNKNOWN
+    return math.inf if is_open else operation.end
+
+
+def in_time(operations: list[Operation]) -> Iterator[tuple[bool, int]]:
+    """Each start and end, as whether it is an end, and the operation's index. At equal times the
+    starts come first: such operations are concurrent."""
+    events = [(one.start, False, index) for index, one in enumerate(operations)]
+    events += [(end_of(one), True, index) for index, one in enumerate(operations)]
+    return ((is_end, index) for _, is_end, index in sorted(events))
+
+
+def why_dirty(read: Read, writes: dict[int, Write]) -> str | None:
+    for value in read.values:
+        if value not in writes or writes[value].outcome == REFUSED:
+            return "shows %d, which was refused or never sent" % value
+        if read.end < writes[value].start:
+            return "shows %d before it was sent" % value
+    return "shows a value twice" if len(set(read.values)) < len(read.values) else None
+
+
+def sort_out_dirty(reads: Iterable[Read],
+                   writes: dict[int, Write]) -> tuple[list[Read], list[Violation]]:
+    judged = [(read, why_dirty(read, writes)) for read in reads]
+    return ([read for read, why in judged if not why],
+            [Violation(DIRTY_READS, read, why) for read, why in judged if why])
+
+
+# --- Registers: SET and GET ---
+
+
+def check_register(writes: list[Write], reads: list[Read]) -> Iterator[Violation]:
+    """A write and the reads of its value stand together in any linearization. So one value precedes
+    another if any operation on it ended before any on the other started, and the history is
+    linearizable unless two values precede each other (Gibbons and Korach's zones)."""
+    reads, dirty = sort_out_dirty(reads, {write.value: write for write in writes})
+    yield from dirty
+    operations: list[Operation] = [*(one for one in writes if one.outcome != REFUSED), *reads]
+    first_end: dict[Values, float] = {(): -math.inf}  # the key is absent at first
+    last_started: dict[Values, Operation] = {}
+    # Of the values with an operation that has ended, the two on which one started last: a read
+    # needs the last that is not its own.
+    latest: dict[Values, Operation] = {}
+    for is_end, index in in_time(operations):
+        operation = operations[index]
+        value = (operation.value,) if isinstance(operation, Write) else operation.values
+        if is_end:
+            first_end.setdefault(value, end_of(operation))
+        else:
+            last_started[value] = operation
+        if value not in first_end:
+            continue
+        newer = [one for other, one in latest.items()
+                 if other != value and first_end[value] < one.start]
+        if newer and not is_end:
+            yield Violation(STALE_READS, operation, "is older than " + describe(newer[0]))
+        latest[value] = last_started[value]
+        latest = dict(heapq.nlargest(2, latest.items(), key=lambda item: item[1].start))
+
+
+# --- Lists: RPUSH, which answers with the length, and LRANGE of all ---
+
+
+def positions_shown(operation: Operation) -> Iterable[tuple[int, int]]:
+    if isinstance(operation, Write):
+        return [(operation.position, operation.value)]
+    return enumerate(operation.values, 1)
+
+
+def fill_gaps(position_of: dict[int, int], writes: list[Write]) -> float:
+    """Gives the positions that no reply showed to writes with an unknown outcome. The earliest fit
+    best. Returns the first position for which there is none."""
+    taken = set(position_of.values())
+    unseen = collections.deque(sorted(
+        (one for one in writes if one.outcome == UNKNOWN and one.value not in position_of),
+        key=lambda write: write.start))
+    for position in itertools.filterfalse(taken.__contains__, range(1, max(taken, default=0))):
+        if not unseen:
+            return position
+        position_of[unseen.popleft().value] = position
+    return math.inf
+
+
+def rank_of(operation: Operation, position_of: dict[int, int]) -> int:
+    """Its place in the only possible order: a read of n values follows the nth write."""
+    if isinstance(operation, Read):
+        return 2 * len(operation.values) + 1
+    return 2 * position_of.get(operation.value, operation.position)
+
+
+def out_of_order(operations: list[Operation], position_of: dict[int, int]) -> Iterator[Violation]:
+    furthest: Operation | None = None  # of those that have ended
+    for is_end, index in in_time(operations):
+        operation = operations[index]
+        is_behind = furthest and rank_of(operation, position_of) < rank_of(furthest, position_of)
+        if is_end and not is_behind:
+            furthest = operation
+        elif furthest and is_behind and not is_end:
+            kind = STALE_READS if isinstance(operation, Read) else NONLINEARIZABLE_WRITES
+            yield Violation(kind, operation, "took effect before " + describe(furthest))
+
+
+def check_list(writes: list[Write], reads: list[Read]) -> Iterator[Violation]:
+    """All replies must show parts of one list, and its order must agree with that of time. Where
+    two replies disagree the later one is believed, so the blame falls on what was lost."""
+    reads, dirty = sort_out_dirty(reads, {write.value: write for write in writes})
+    yield from dirty
+    answered: list[Operation] = [*(one for one in writes if one.outcome == ACKNOWLEDGED), *reads]
+    value_at: dict[int, int] = {}
+    position_of: dict[int, int] = {}
+    for operation in sorted(answered, key=lambda one: -one.start):
+        for position, value in positions_shown(operation):
+            if value_at.get(position, value) != value or (
+                    position_of.setdefault(value, position) != position):
+                kind = DIRTY_READS if isinstance(operation, Read) else NONLINEARIZABLE_WRITES
+                yield Violation(kind, operation, "has %d at position %d, and a later reply has not"
+                                % (value, position))
+                break
+            value_at[position] = value
+    gap = fill_gaps(position_of, writes)
+    beyond = [one for one in writes if one.outcome == ACKNOWLEDGED and not 0 < one.position < gap]
+    if beyond:
+        yield Violation(NONLINEARIZABLE_WRITES, beyond[0],
+                        "has position %d, which the other writes do not explain"
+                        % beyond[0].position)
+    applied = [one for one in writes if one.outcome == UNKNOWN and one.value in position_of]
+    yield from out_of_order([*answered, *applied], position_of)
