@@ -92,6 +92,8 @@ static const struct option_row rows[] = {
       "Keys per call in the fcall test (default 1)" },
     { "--help", OPTION_FLAG, PLACE(shows_help), NULL, 0, 0, "Print this help" },
     { "--version", OPTION_FLAG, PLACE(shows_version), NULL, 0, 0, "Print the version" },
+    { "--sync", OPTION_FLAG, PLACE(is_synchronous), NULL, 0, 0,
+      "Send CLIENT SYNC ON before the tests; needs Eir with cluster-sync-copies" },
     { "--compare", OPTION_TEXT, PLACE(other), "<path>", 0, 0,
       "Start this server and Eir, and measure them alternately; -c, -d and -P may be lists" },
     { "--server", OPTION_TEXT, PLACE(server), "<path>", 0, 0,
@@ -276,6 +278,9 @@ static bool check(const struct benchmark_options *options)
         options->clients.count > 1 || options->sizes.count > 1 || options->pipelines.count > 1;
     if (has_lists && !is_comparison)
         return refuse("Lists of numbers need %s%s", "--compare", "");
+    if (is_comparison && options->is_synchronous)
+        return refuse("Option %s needs a cluster, and %s starts single servers", "--sync",
+                      "--compare");
     if (is_comparison && options->argc > 0)
         return refuse("%s runs only the tests of -t, not a custom command: %s", "--compare",
                       options->argv[0]);

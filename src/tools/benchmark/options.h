@@ -27,6 +27,7 @@ struct benchmark_options {
     bool is_cluster;
     const char *replica_mode; /* --rfr: no, yes, all */
     bool is_tracking;
+    bool is_synchronous;
     /* What. */
     struct number_list clients;
     struct number_list sizes;

@@ -53,6 +53,8 @@ static void write_greeting(struct targets *targets)
     if (options->is_tracking)
         add_greeting(targets, 3,
                      (struct bytes[]){ BYTES("CLIENT"), BYTES("TRACKING"), BYTES("ON") });
+    if (options->is_synchronous)
+        add_greeting(targets, 3, (struct bytes[]){ BYTES("CLIENT"), BYTES("SYNC"), BYTES("ON") });
     if (strcmp(options->replica_mode, "no") != 0)
         add_greeting(targets, 1, (struct bytes[]){ BYTES("READONLY") });
 }

@@ -171,6 +171,7 @@ class Plain(eirtest.TestCase):
                             (["-n", "5", "--duration", "5"], "mutually exclusive"),
                             (["-c", "1,2"], "Lists of numbers need --compare"),
                             (["--rfr", "yes"], "needs --cluster"),
+                            (["--sync", "--compare", "other"], "--sync needs a cluster"),
                             (["--fuzz"], "does not support '--fuzz' yet"),
                             (["--scenario", "nosuch"], 'Unknown scenario "nosuch"')):
             with self.subTest(words=words):
@@ -206,6 +207,13 @@ class InCluster(eirtest.TestCase):
                                    "foo", "bar")
         self.assertEqual(status, 1)
         self.assertRegex(err, r"Error from server 127\.0\.0\.1:\d+: MOVED 12182 ")
+
+    def test_sync_makes_every_connection_synchronous(self):
+        node = self.start_cluster(shards=1, replicas=2, cluster_sync_copies=2).primary_of(0)
+        eirtest.wait_until(lambda: node.client().cluster_info()["eir_in_sync_copies"] == "3")
+        status, _, err = benchmark("-p", node.port, "--sync", "-q", "-t", "set", "-c", 5, "-n", 100)
+        self.assertEqual(status, 0, err)
+        self.assertEqual((calls(node, "client|sync") >= 5, calls(node, "set")), (True, 100))
 
 
 class Comparison(eirtest.TestCase):
