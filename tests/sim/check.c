@@ -209,6 +209,7 @@ void check_promoted(struct sim *sim, struct sim_node *node, uint32_t old_primary
         const struct sim_node *sibling = &sim->nodes[i];
         if (sibling == node || sibling->data.follows != old_primary) continue;
         if (!was_calm(sim, sibling) || !sibling->data.has_synced) continue;
+        if (sibling->core != NULL && cluster_awaits_in_sync(sibling->core)) continue;
         if (memcmp(&sibling->data.replid, &node->data.replid, sizeof(struct replid)) != 0) continue;
         if (sibling->data.offset > node->data.offset)
             sim_fail(sim, "best-replica-wins",

@@ -267,6 +267,7 @@ static void data_flow(struct sim *sim, struct sim_node *node, struct sim_node *s
         data->received = source->data.offset;
         data->received_keys = source->data.keys;
     }
+    barriers_acknowledge(sim, node);
     data->active_ms = node_local_ms(sim, node);
     data->heard_us = sim->now_us;
 }
@@ -359,6 +360,7 @@ void data_tick(struct sim *sim, struct sim_node *node)
             data_tick_replica(sim, node);
         else
             data_tick_primary(sim, node);
+        barriers_tick(sim, node);
         /* What its replicas acknowledge is among a primary's facts. */
         node->facts_due |= !is_replica && !sim->options.keeps_no_disk;
         if (node->facts_due) node_pump(sim, node);

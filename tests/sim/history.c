@@ -325,6 +325,7 @@ static const struct fault_row {
     [FAULT_REPLICATE]   = { "replicate",   fault_replicate,     NULL,                     0, 0, 0 },
     [FAULT_ABANDON]     = { "abandon",     fault_abandon,       NULL,                     0, 0, 0 },
     [FAULT_VOTERS_LOST] = { "voters-lost", fault_crash_voters,  fault_replace_voters,     0, 0, 0 },
+    [FAULT_SET_COPIES]  = { "set-copies",  fault_set_copies,    NULL,                     0, 0, 0 },
     [FAULT_SCALE]         = { "scale",         fault_scale,         NULL,              0, 0, 0 },
     [FAULT_RAISE_OPTIONS] = { "raise-options", fault_raise_options, NULL,              0, 0, 0 },
     [FAULT_DRAIN]         = { "drain",         fault_drain,         fault_undrain,     0, 0, 0 },
@@ -521,6 +522,7 @@ void history_draw(struct history *history, uint64_t seed, const struct sim_optio
         if (given->reshapes) shape_history_draw_options(&history->options, seed);
         group_history_draw(history, seed);
         if (given->reshapes) shape_history_draw_orders(history);
+        group_history_draw_copies(history);
         return;
     }
     history->options.seed = prng_next(&prng);
@@ -693,6 +695,7 @@ void history_run(const struct history *history, struct verdict *verdict)
         sim_run_until(sim, has_formed, 20000);
     if (history->awaits_start && !sim_run_until(sim, sim_has_consensus, 30000))
         sim_fail(sim, "switches-on", "consensus is not on after 30 s: %s", sim->complaint);
+    if (history->awaits_start) group_history_set_copies(sim);
     if (history->roll != ROLL_NONE) sim_roll(sim, history->roll);
     schedule(sim, &run);
     sim_run(sim, history->active_ms);
@@ -710,6 +713,8 @@ void history_run(const struct history *history, struct verdict *verdict)
                                  .digest = sim->digest,
                                  .events = sim->event_count,
                                  .commits = sim->group.commits,
+                                 .barriers = sim->sync.barrier_count,
+                                 .recoveries = sim->sync.recovery_count,
                                  .has_shape = sim->shape.is_judged,
                                  .planned_steps = sim->shape.steps,
                                  .planned_slots = sim->shape.slots_moved,
@@ -754,6 +759,9 @@ void history_print(const struct history *history)
     if (options->has_consensus)
         printf("  consensus%s, %u witnesses, roll %u\n", history->awaits_start ? " is on" : "",
                options->witnesses, history->roll);
+    if (options->sync_copies > 0)
+        printf("  %u synchronous copies, nodes %llx sync every write\n", options->sync_copies,
+               (unsigned long long)options->always_sync);
     for (unsigned i = 0; i < history->fault_count; i++) {
         const struct fault *fault = &history->faults[i];
         if (fault->is_off) continue;

@@ -58,6 +58,7 @@ enum fault_kind {
     FAULT_REPLICATE,
     FAULT_ABANDON,
     FAULT_VOTERS_LOST, /* most voters return without their stores; named ones without any file */
+    FAULT_SET_COPIES,  /* cluster-sync-copies becomes `number`; only in worlds that have it */
     /* Only in histories with a shape. */
     FAULT_SCALE,
     FAULT_RAISE_OPTIONS, /* at all nodes but b */
@@ -115,6 +116,7 @@ struct verdict {
     uint64_t events;
     time_ms virtual_ms;
     uint64_t commits;
+    uint64_t barriers, recoveries;
     bool has_shape; /* it was held to one at its end */
     uint64_t planned_steps, planned_slots; /* the latter have moved */
     unsigned replaced_by_evidence; /* dead primaries whose replacement was timed */

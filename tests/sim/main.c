@@ -10,6 +10,7 @@
  *   --rescue         with consensus, and most voters are lost once or more in each history
  *   --shape          with consensus, spares and zones, and orders that change the shape
  *   --names          by formation; nodes have names, and often return without their disks
+ *   --sync           with consensus and cluster-sync-copies, as three in sixteen of its seeds are
  *   --only NAME      faults of this kind alone
  *   --plant NAME     plants a bug. Succeeds only if a history violates the invariant that the table
  *                    below names for it, and passes without the bug
@@ -59,6 +60,11 @@ static const struct {
     [PLANT_PINS_IGNORED] = { "pins-ignored", "pinned-slots-stay" },
     [PLANT_PAUSE_IGNORED] = { "pause-ignored", "rests-while-paused" },
     [PLANT_SYNC_NOT_AWAITED] = { "sync-not-awaited", "keeps-a-replica" },
+    /* With --sync. group/test_sync.c has the others. */
+    [PLANT_OUTSIDER_ELECTED] = { "outsider-elected", "only-members-promoted" },
+    [PLANT_MEMBER_BY_NODE_ID] = { "member-by-node-id", "in-sync-has-writes" },
+    [PLANT_REMOVAL_BEFORE_COMMIT] = { "removal-before-commit", "in-sync-has-writes" },
+    [PLANT_ADDITION_AFTER_COMMIT] = { "addition-after-commit", "in-sync-has-writes" },
 };
 
 /* What is running when an ensure() of the core ends the program. */
@@ -144,6 +150,8 @@ static bool parse(struct arguments *arguments, int argc, char **argv)
             arguments->given.has_consensus = arguments->given.loses_voters = true;
         else if (strcmp(argv[i], "--shape") == 0)
             arguments->given.reshapes = arguments->given.has_consensus = true;
+        else if (strcmp(argv[i], "--sync") == 0)
+            arguments->given.draws_copies = arguments->given.has_consensus = true;
         else if (strcmp(argv[i], "--by-conf") == 0)
             arguments->given.never_by_formation = true;
         else if (i + 1 == argc || !set_option(arguments, argv[i], argv[i + 1]))
@@ -196,7 +204,7 @@ int main(int argc, char **argv)
     bool is_planted = arguments.given.plant != PLANT_NONE, is_caught = false;
     ensure_on_failure(tell_seed);
     uint64_t failures = 0, events = 0, ran = 0, by_evidence = 0, by_silence = 0, digest = 0;
-    uint64_t commits = 0, steps = 0, slots = 0, shapes = 0;
+    uint64_t commits = 0, steps = 0, slots = 0, shapes = 0, barriers = 0, recoveries = 0;
     time_ms virtual_ms = 0;
     for (uint64_t i = 0; i < arguments.histories; i++) {
         struct history history;
@@ -207,6 +215,8 @@ int main(int argc, char **argv)
         history_run(&history, &verdict);
         events += verdict.events;
         commits += verdict.commits;
+        barriers += verdict.barriers;
+        recoveries += verdict.recoveries;
         shapes += verdict.has_shape;
         steps += verdict.planned_steps;
         slots += verdict.planned_slots;
@@ -230,8 +240,9 @@ int main(int argc, char **argv)
     clock_gettime(CLOCK_MONOTONIC, &end);
     double seconds =
         (double)(end.tv_sec - start.tv_sec) + (double)(end.tv_nsec - start.tv_nsec) / 1e9;
-    printf("digest %016llx, %llu commits\n", (unsigned long long)digest,
-           (unsigned long long)commits);
+    printf("digest %016llx, %llu commits, %llu barriers, %llu recoveries\n",
+           (unsigned long long)digest, (unsigned long long)commits, (unsigned long long)barriers,
+           (unsigned long long)recoveries);
     printf("planner: %llu steps, %llu slots moved, %llu histories held to their shape\n",
            (unsigned long long)steps, (unsigned long long)slots, (unsigned long long)shapes);
     printf("%llu histories, %llu failed, %lld virtual seconds, %llu events in %.1f s\n",

@@ -4,6 +4,8 @@ sim_world = static_library('sim_world',
     'check.c',
     'check_failover.c',
     'data.c',
+    'group/barriers.c',
+    'group/check_copies.c',
     'group/check_rest.c',
     'group/check_service.c',
     'group/check_values.c',
@@ -39,7 +41,7 @@ foreach name : ['failover', 'formation', 'members', 'owners', 'silence', 'world'
     suite: 'sim', env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
 endforeach
 
-foreach name : ['failover', 'names', 'planner', 'plants', 'rescue', 'switch']
+foreach name : ['failover', 'names', 'planner', 'plants', 'rescue', 'switch', 'sync']
   test('sim/group-' + name,
     executable('sim_group' + name, 'group/test_' + name + '.c',
       include_directories: [src_inc, tests_inc], link_with: sim_world,
@@ -102,6 +104,8 @@ test('sim/histories-rescue', sim_program, args: ['--rescue', '--histories', '30'
 test('sim/histories-rescue-names', sim_program, args: ['--rescue', '--names', '--histories', '30'],
   suite: 'sim', timeout: 600)
 test('sim/histories-names', sim_program, args: ['--names', '--histories', '40'],
+  suite: 'sim', timeout: 600)
+test('sim/histories-sync', sim_program, args: ['--sync', '--histories', '40'],
   suite: 'sim', timeout: 600)
 test('sim/histories-shape', sim_program, args: ['--shape', '--histories', '30'],
   suite: 'sim', timeout: 600)

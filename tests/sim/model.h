@@ -190,6 +190,8 @@ struct sim_node {
     struct group_node group;
     struct shape_node shape;
     struct sim_data data;
+    struct sync_node sync;
+    struct sim_data synced_data; /* what a crash leaves, unless every write is synced */
     struct cluster_facts facts; /* as last told */
     bool facts_told;
     struct number_map links; /* struct sim_link by the core's number */
@@ -284,6 +286,7 @@ struct sim {
     struct checker checker;
     struct group_world group;
     struct shape_world shape;
+    struct sync_world sync;
     uint64_t bus_bytes;
     void (*on_story)(struct sim *sim, uint64_t number, void *context);
     void *story_context;

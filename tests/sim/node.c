@@ -120,6 +120,7 @@ void node_die(struct sim *sim, struct sim_node *node, bool is_silent)
     check_died(sim, node, is_silent);
     disk_process_died(sim, node);
     exports_process_died(node);
+    barriers_process_died(sim, node);
     node->state = NODE_DOWN;
     node->is_powered = !is_silent;
     node->down_us = sim->now_us;

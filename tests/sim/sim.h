@@ -8,6 +8,7 @@
 
 #include "cluster/cluster.h"
 #include "cluster/group_view.h"
+#include "cluster/in_sync_view.h"
 #include "cluster/view.h"
 
 struct sim;
@@ -32,6 +33,10 @@ struct sim_options {
     bool has_names;       /* every node has a cluster-member-name, and all members are seeds */
     bool serves_partly;   /* cluster-require-full-coverage no */
     bool counts_bytes;    /* of the bus */
+    /* cluster-sync-copies, which a history sets soon, and a story by sim_set_copies. 0: never. */
+    unsigned sync_copies;
+    bool draws_copies;    /* histories: above 0, whatever the seed would draw */
+    uint64_t always_sync; /* a bit for each node that has appendfsync always */
     unsigned zones;       /* node i is in zone i % zones; 0: none */
     unsigned nodes_per_host; /* with one IP address; the first host has one less */
     uint64_t seed;
@@ -105,6 +110,9 @@ bool sim_order_slot(struct sim *sim, sim_who who, enum cluster_order_type type, 
 bool sim_order_range(struct sim *sim, sim_who who, enum cluster_order_type type, unsigned first,
                      unsigned last);
 bool sim_scale(struct sim *sim, sim_who who, unsigned shards, int replicas); /* -1: as before */
+/* False if the node takes no such order now. */
+bool sim_share_option(struct sim *sim, sim_who who, const char *name, const char *value);
+bool sim_set_copies(struct sim *sim, sim_who who, unsigned copies);
 bool sim_pause_plan(struct sim *sim, sim_who who, uint32_t seconds);
 /* cluster-shards and cluster-replicas-per-shard */
 void sim_set_shape_options(struct sim *sim, sim_who who, unsigned shards, unsigned replicas);
@@ -137,6 +145,9 @@ bool sim_is_classic(struct sim *sim);    /* the same in classic mode */
 bool sim_is_in_shape(struct sim *sim);
 bool sim_is_even(struct sim *sim); /* its slots; with cluster-rebalance its memory */
 unsigned sim_leader(struct sim *sim);    /* as it sees itself; UINT32_MAX when there is none */
+unsigned sim_copies(const struct sim *sim); /* cluster-sync-copies, as last committed */
+/* In each shard that has enough nodes, all are in the in-sync set, and barriers complete. */
+bool sim_serves_synchronously(struct sim *sim);
 bool sim_may_write(struct sim *sim, sim_who who);
 uint64_t sim_bus_bytes(const struct sim *sim);
 const char *sim_complaint(const struct sim *sim); /* why one of these was false when last asked */

@@ -43,6 +43,7 @@ void sim_restart(struct sim *sim, sim_who who, enum sim_restart how)
     struct sim_node *node = sim_node(sim, who);
     if (node->state != NODE_DOWN) node_die(sim, node, false);
     bool keeps_data = how == RESTART_WITH_DATA;
+    if (!keeps_data) node->sync.copy.incarnation = 0;
     bool lease_holds = sim->checker.lease_holds;
     if (how == RESTART_WIPED || how == RESTART_ROLLED_BACK) check_forgiven(sim, node);
     /* Named nodes are meant to lose their disks. */
@@ -180,10 +181,16 @@ bool sim_order(struct sim *sim, sim_who who, struct cluster_order *order, char *
     struct cluster_answer answer = { .is_error = true };
     sim_disturb(sim, node);
     bool is_takeover = order->type == ORDER_FAILOVER && order->failover == FAILOVER_TAKEOVER;
-    if (order->type == ORDER_ABANDON || is_takeover) check_abandon_ordered(sim);
+    struct in_sync_view sync = { 0 };
+    if (node->core != NULL) cluster_in_sync_view(node->core, &sync);
+    if (order->type == ORDER_ABANDON || (is_takeover && sync.copies == 0))
+        check_abandon_ordered(sim);
+    uint64_t incarnation = node->core != NULL ? cluster_process(node->core).incarnation : 0;
     node->shape.was_placed_by_order |= order->type == ORDER_REPLICATE;
     bool is_done = node_order(sim, node, order, &answer);
     if (order->type == ORDER_RESET && is_done) check_store_lost(sim, node);
+    if (is_done && (is_takeover || order->type == ORDER_SERVE_EMPTY))
+        node->sync.copy.consent = incarnation;
     if (text != NULL) memcpy(text, answer.text, sizeof(answer.text));
     return is_done;
 }

@@ -115,6 +115,7 @@ static void options_of_node(struct sim *sim, struct sim_node *node)
         .require_full_coverage = !options->serves_partly,
         .is_witness = is_witness(sim, node->index),
         .rebalances = options->rebalances,
+        .syncs_every_write = options->always_sync >> node->index % 64 & 1,
         .is_classic = node->is_classic,
         .plant = options->plant,
         .consensus = setting_of(options),
@@ -273,6 +274,7 @@ void sim_destroy(struct sim *sim)
         buffer_fini(&node->group.file);
         buffer_fini(&node->group.file_older);
         buffer_fini(&node->group.conf_next);
+        buffer_fini(&node->group.change);
         buffer_fini(&node->trace);
     }
     net_fini(sim);
@@ -328,7 +330,9 @@ static void sim_dispatch(struct sim *sim, struct sim_event *event)
         if (event->number == node->process) node_thaw(sim, node);
         break;
     case EVENT_EXIT:
-        if (event->number == node->process) node_die(sim, node, false);
+        if (event->number != node->process) break;
+        barriers_process_exits(sim, node);
+        node_die(sim, node, false);
         break;
     case EVENT_STORY:
         if (sim->on_story != NULL) sim->on_story(sim, event->number, sim->story_context);

@@ -213,9 +213,9 @@ static void log_absent(struct cluster *cluster, const struct peer *absent)
 
 static void accept_loss(struct cluster *cluster, const char *cause)
 {
-    if (cluster->now_ms >= cluster->group->recovery.consent_until_ms)
-        cluster_emit(cluster, EVENT_LOSS_ACCEPTED, .cause = cause,
-                     .slots = event_slot_set(peer_slots(cluster, peer_shard_primary(cluster->me))));
+    if (cluster->now_ms < cluster->group->recovery.consent_until_ms) return;
+    cluster_emit(cluster, EVENT_LOSS_ACCEPTED, .cause = cause,
+                 .slots = event_slot_set(peer_slots(cluster, peer_shard_primary(cluster->me))));
     recovery_take_over(cluster);
 }
 

@@ -5,6 +5,7 @@
  *
  *   - a majority of the voters, of the last committed value and of every later proposal
  *   - the process that is the slot's primary, or a replica of it that was in sync in this run
+ *     and is in the shard's in-sync set, if there is one
  *
  * Other nodes may be down, stand still, have failing disks, or be cut off in any way. After a death
  * in a world that was calm, the bounds of classic mode hold (check_failover.c), also when the
@@ -96,6 +97,8 @@ static bool could_be_served(const struct sim *sim, const struct group_record *re
         if (metadata->members[i].shard != shard) continue;
         const struct sim_node *node = group_node_of(sim, &metadata->members[i].identity);
         if (node == NULL || !is_well(node) || !is_fit(sim, node, sample)) continue;
+        if (metadata->shards[shard].has_in_sync_set && !copies_has_process(metadata, node))
+            continue;
         if (has_quorum(sim, record, node)) return true;
     }
     return false;

@@ -177,6 +177,7 @@ static void note_last_value(struct sim *sim, struct group_record *record, struct
     if (record->metadata != NULL && !is_rescue)
         check_shape_commit(sim, record->metadata, metadata, value->stamp.version);
     if (is_rescue) check_shape_rescued(sim);
+    check_copies_commit(sim, record->metadata, metadata, is_rescue);
     if (record->metadata != NULL) metadata_destroy(record->metadata);
     record->metadata = metadata;
     record->group = metadata->group;

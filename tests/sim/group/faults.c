@@ -205,3 +205,8 @@ void fault_abandon(struct sim *sim, const struct fault *fault)
 {
     sim_order(sim, fault->a, &(struct cluster_order){ .type = ORDER_ABANDON }, NULL);
 }
+
+void fault_set_copies(struct sim *sim, const struct fault *fault)
+{
+    if (sim->options.sync_copies > 0) sim_set_copies(sim, fault->a, fault->number);
+}

@@ -23,9 +23,12 @@ void fault_delete_slot(struct sim *sim, const struct fault *fault);
 void fault_add_slot(struct sim *sim, const struct fault *fault);
 void fault_replicate(struct sim *sim, const struct fault *fault);
 void fault_abandon(struct sim *sim, const struct fault *fault);
+void fault_set_copies(struct sim *sim, const struct fault *fault);
 
 /* history.c */
 void group_history_draw(struct history *history, uint64_t seed);
+void group_history_draw_copies(struct history *history); /* last: for some seeds */
+void group_history_set_copies(struct sim *sim);          /* before the first fault */
 struct fault *group_history_draw_fault(struct history *history, struct prng *prng,
                                        enum fault_kind kind, time_ms at_ms);
 /* When everything is healed: what an operator has to do, where the nodes may wait for one. */

@@ -3,6 +3,7 @@
  *   history.c faults.c rolling.c   what happens to a world in consensus mode
  *   check_values.c                 one history of committed values; orders are answered
  *   check_writers.c                one writer for each slot; no write is lost
+ *   barriers.c check_copies.c      synchronous commands, and their in-sync sets
  *   check_service.c                how long a slot may be without a writer
  *   check_rest.c                   what holds when everything is healed
  *   disk.c                         saves in the background; lost files; downgrades
@@ -48,6 +49,21 @@ void check_writer(struct sim *sim, struct sim_node *node);
 bool group_write(struct sim *sim, struct sim_node *node, unsigned sample);
 void check_moved_slots(struct sim *sim, const struct metadata *before,
                        const struct metadata *after);
+
+/* barriers.c: they do nothing in a world without cluster-sync-copies. */
+void barriers_tick(struct sim *sim, struct sim_node *node);
+void barriers_acknowledge(const struct sim *sim, struct sim_node *replica);
+bool barriers_have_passed(const struct sim *sim, const struct sim_node *node, uint64_t offset);
+void barriers_process_exits(struct sim *sim, struct sim_node *node); /* by itself */
+void barriers_process_died(struct sim *sim, struct sim_node *node);  /* while it has its core */
+
+/* check_copies.c */
+bool copies_has_process(const struct metadata *metadata, const struct sim_node *node);
+void check_barrier(struct sim *sim, struct sim_node *node); /* it has completed */
+void check_copies_commit(struct sim *sim, const struct metadata *before,
+                         const struct metadata *after, bool is_rescue);
+void check_copy_died(struct sim_node *node);
+void check_consent_needed(struct sim *sim, const struct sim_node *node); /* it says so */
 
 /* check_service.c */
 void check_changed(struct sim *sim);                            /* a fault begins or ends */

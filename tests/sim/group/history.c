@@ -2,6 +2,7 @@
 #include "sim/group/faults.h"
 
 #include "cluster/consensus/requests.h"
+#include "cluster/group/group.h"
 #include "sim/world.h"
 
 #include <stdio.h>
@@ -148,6 +149,41 @@ void group_history_draw(struct history *history, uint64_t seed)
     if (options->loses_voters) draw_lost_voters(history, &prng);
 }
 
+/* Three seeds in sixteen have copies. A planted bug gets them only if it asks for them. */
+void group_history_draw_copies(struct history *history)
+{
+    struct sim_options *options = &history->options;
+    uint64_t rest = history->seed % 16;
+    bool is_drawn = options->plant == PLANT_NONE && (rest == 6 || rest == 11 || rest == 15);
+    if (!is_drawn && !options->draws_copies) return;
+    struct prng prng;
+    prng_init(&prng, history->seed * 5 + 3);
+    unsigned size = options->replicas + 1;
+    options->sync_copies =
+        prng_chance(&prng, 2, 3) ? MIN(size, 2u) : 1 + (unsigned)prng_below(&prng, size);
+    const uint64_t masks[] = { 0, UINT64_MAX, UINT64_MAX, prng_next(&prng) };
+    options->always_sync = masks[prng_below(&prng, COUNT_OF(masks))];
+    if (history->roll != ROLL_NONE) {
+        history->roll = ROLL_RESTART;
+        return;
+    }
+    bool changes = prng_chance(&prng, 1, 3);
+    for (int i = 0; i < 4 && history->fault_count + 2 <= HISTORY_FAULTS_MAX; i++) {
+        struct fault *fault =
+            draw_fault(history, &prng, FAULT_SET_COPIES, draw_moment(history, &prng));
+        fault->number = changes ? (unsigned)prng_below(&prng, size + 1) : options->sync_copies;
+        if (options->only_fault == 0 && prng_chance(&prng, 1, 4))
+            draw_fault(history, &prng, FAULT_CRASH_MANY, draw_moment(history, &prng));
+    }
+}
+
+void group_history_set_copies(struct sim *sim)
+{
+    if (sim->options.sync_copies == 0 || sim->violation != NULL) return;
+    sim_set_copies(sim, 0, sim->options.sync_copies);
+    sim_run(sim, 1500);
+}
+
 /* --- the operator --- */
 
 static void close_open_slots(struct sim *sim, struct sim_node *node)
@@ -261,26 +297,59 @@ static bool is_succession_impossible(const struct sim *sim)
     return false;
 }
 
+/* An order to abandon the group may have been too late for some nodes, or have reached none. */
+static bool has_copies(const struct sim *sim)
+{
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        struct in_sync_view view = { 0 };
+        if (sim->nodes[i].core != NULL) cluster_in_sync_view(sim->nodes[i].core, &view);
+        if (view.copies > 0) return true;
+    }
+    return false;
+}
+
+static bool is_required(const struct sim *sim)
+{
+    return count_saying(sim, CONSENSUS_YES) > 0 || has_copies(sim);
+}
+
+/* With copies, no node abandons a group by itself. */
+static bool awaits_downgraded_voters(const struct sim *sim)
+{
+    return sim->group.valkey_us != 0 && sim->now_us - sim->group.changed_us > 8000 * MS &&
+           has_copies(sim);
+}
+
+static void consent_to_loss(struct sim *sim, struct sim_node *node)
+{
+    if (node->status.why_not != group_why_sync_loss || node->status.serves) return;
+    check_consent_needed(sim, node);
+    if (node->group.orders_pending > 0) return;
+    if (sim_order(sim, node->index, &(struct cluster_order){ .type = ORDER_SERVE_EMPTY }, NULL))
+        node->data.was_emptied = false;
+}
+
 void group_history_operate(struct sim *sim)
 {
     sim->members_may_change |= is_succession_impossible(sim);
     /* While a member insists on consensus, a downgraded one cannot take part. */
     for (uint32_t i = 0; i < sim->member_count; i++)
-        if (sim->nodes[i].is_classic && count_saying(sim, CONSENSUS_YES) > 0)
-            sim_restart_as(sim, i, false);
+        if (sim->nodes[i].is_classic && is_required(sim)) sim_restart_as(sim, i, false);
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct sim_node *node = &sim->nodes[i];
         if (node->state != NODE_RUNNING) continue;
         node_refresh(sim, node);
         introduce(sim, node);
         close_open_slots(sim, node);
+        consent_to_loss(sim, node);
         if (node->status.needs_operator && node->group.orders_pending == 0 &&
             node->group.mode == MODE_CONSENSUS && has_lost_all(sim, node)) {
             sim_order(sim, i, &(struct cluster_order){ .type = ORDER_SERVE_EMPTY }, NULL);
             node->data.was_emptied = false;
         }
         /* Voters that have come back as other nodes are never heard again. */
-        bool is_stuck = sim->members_may_change && node->group.mode != MODE_CLASSIC &&
+        bool is_stuck = (sim->members_may_change || awaits_downgraded_voters(sim)) &&
+                        node->group.mode != MODE_CLASSIC &&
                         group_is_without_majority(sim, node->group.group_number);
         if (is_stuck) sim_order(sim, i, &(struct cluster_order){ .type = ORDER_ABANDON }, NULL);
     }
@@ -296,7 +365,7 @@ static sim_condition final_condition(const struct sim *sim)
     unsigned yes = count_saying(sim, CONSENSUS_YES), no = count_saying(sim, CONSENSUS_NO);
     for (uint32_t i = 0; i < sim->member_count; i++)
         if (sim->nodes[i].is_classic) return sim_is_at_rest;
-    if (no > 0) return yes == 0 ? sim_is_classic : sim_is_at_rest;
+    if (no > 0) return !is_required(sim) ? sim_is_classic : sim_is_at_rest;
     bool is_self_formed = sim->options.by_formation && sim->group.valkey_us == 0;
     bool is_wanted = yes > 0 || is_self_formed || sim->options.witnesses > 0;
     return is_wanted ? sim_has_consensus : sim_is_at_rest;
@@ -330,7 +399,8 @@ static bool is_final(struct sim *sim)
     for (uint32_t i = 0; i < sim->node_count; i++)
         if (sim->nodes[i].state == NODE_DOWN) sim_restart(sim, i, RESTART_WITH_DATA);
     group_history_operate(sim);
-    return final_condition(sim)(sim) && !has_gone_member(sim);
+    return final_condition(sim)(sim) && !has_gone_member(sim) &&
+           (sim->members_may_change || sim_serves_synchronously(sim));
 }
 
 void group_history_judge(const struct history *history, struct sim *sim)

@@ -4,6 +4,7 @@
 #define EIR_TESTS_SIM_GROUP_MODEL_H
 
 #include "base/list.h"
+#include "cluster/consensus/in_sync_set.h"
 #include "cluster/group_view.h"
 #include "sim/sim.h"
 
@@ -29,6 +30,7 @@ struct group_node {
     unsigned orders_pending;      /* in this process */
     time_us order_turn_us;        /* when the oldest of them had its turn */
     struct cluster_answer answer; /* to the last order that has one */
+    struct buffer change;         /* of the last ORDER_SHARE, which borrows it */
 
     bool may_have_begun; /* to take writes, in its last steps */
 
@@ -38,6 +40,45 @@ struct group_node {
     struct stamp accepted;
     uint64_t left_number; /* of the last group from which it returned to classic mode */
     uint64_t store_id;    /* the last one that it has shown */
+};
+
+/* A replica's last acknowledgement. It may arrive after its process has died. */
+struct sim_ack {
+    struct process process;
+    char history[40];
+    uint64_t offset;
+    time_us at_us;
+};
+
+struct sim_barrier {
+    uint64_t offset;  /* 0: there is none */
+    uint64_t samples; /* a bit for each slot that its reply shows, with these keys */
+    struct sim_keys keys;
+    uint32_t shown_before[SAMPLE_SLOTS];
+};
+
+/* What the checkers know of a node's data, through its restarts. */
+struct sim_copy {
+    uint64_t incarnation; /* its disk holds all that this process has acknowledged; 0: none */
+    uint64_t consent;     /* the process that an operator has last told to take over anyway */
+};
+
+struct sync_node {
+    struct sim_ack ack;
+    struct sim_copy copy;
+    uint64_t tenure; /* of the barrier, and of those that join */
+    struct sim_barrier barrier;
+    struct processes joining;
+    uint64_t joining_offset;
+    time_us served_us, synced_us; /* the last barrier that completed; the last fsync */
+    bool has_stopped_cleanly;
+};
+
+struct sync_world {
+    uint64_t group_number;          /* the newest, which the writes below are of */
+    uint32_t shown[SAMPLE_SLOTS];   /* the last write that a synchronous reply has shown */
+    uint32_t excused[SAMPLE_SLOTS]; /* writes up to this one may be lost */
+    uint64_t change_count, barrier_count, recovery_count;
 };
 
 /* A group, as far as any node has shown it. */

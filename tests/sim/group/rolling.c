@@ -14,6 +14,7 @@ static bool is_ready(struct sim *sim, struct sim_node *node)
     struct group_view view;
     cluster_group_view(node->core, &view);
     if (view.mode == MODE_CONSENSUS && !view.is_member) return false;
+    if (cluster_awaits_in_sync(node->core)) return false;
     bool has_place = view.is_member && !view.awaits_succession && !node->status.looks_for_place;
     if (sim->options.has_names && !has_place) return false;
     return is_replica || !node->status.is_owner || data_may_write(sim, node);

@@ -4,6 +4,7 @@
 #include "sim/world.h"
 
 #define SILENCE_US        (10000 * MS) /* repl-timeout of the model */
+#define BARRIER_US        (1000 * MS)
 #define BYTES_PER_US      200
 #define IMPORT_WRITE_SIZE 1000 /* in the target's stream */
 
@@ -159,7 +160,7 @@ static void tick_export(struct sim *sim, struct sim_node *node)
 
 /* --- the target --- */
 
-static void claim(struct sim *sim, struct sim_node *node)
+static void take_keys(struct sim_node *node)
 {
     struct sim_import *import = &node->shape.import;
     struct sim_data *data = &node->data;
@@ -173,13 +174,24 @@ static void claim(struct sim *sim, struct sim_node *node)
     data->offset += IMPORT_WRITE_SIZE;
     data->received = data->offset;
     data->has_keys = true;
+    import->offset = data->offset;
+    import->state = IMPORT_WAITING;
+    node->facts_due = true;
+}
+
+static void claim(struct sim *sim, struct sim_node *node)
+{
+    struct sim_import *import = &node->shape.import;
+    struct in_sync_view view;
+    cluster_in_sync_view(node->core, &view);
+    if (view.copies > 0 && !barriers_have_passed(sim, node, import->offset)) return;
     import->state = IMPORT_CLAIMING;
     give_order(sim, node,
                (struct cluster_order){ .type = ORDER_CLAIM_SLOTS,
                                        .id = import->source_id,
                                        .slots = &import->slots,
                                        .epoch = import->epoch,
-                                       .offset = data->offset });
+                                       .offset = import->offset });
 }
 
 /* False: the import has ended. */
@@ -187,7 +199,12 @@ static bool advance_import(struct sim *sim, struct sim_node *node)
 {
     struct sim_import *import = &node->shape.import;
     const struct sim_node *source = &sim->nodes[import->source];
-    if (import->state == IMPORT_CLAIMING) {
+    if (import->state == IMPORT_WAITING && sim->now_us - import->heard_us < BARRIER_US &&
+        is_primary_in_group(node, import->group_number)) {
+        if (is_confirmed_primary(sim, node)) claim(sim, node);
+        return true;
+    }
+    if (import->state >= IMPORT_WAITING) {
         if (is_in_transfer(node)) return true;
         if (node->data.follows_ip == NOBODY && count_owned(node, &import->slots) == 0) {
             data_drop_keys(node, &import->slots);
@@ -199,6 +216,8 @@ static bool advance_import(struct sim *sim, struct sim_node *node)
     /* A grant that was sent arrives, whatever has become of its sender. */
     if (import->state == IMPORT_GRANTED && net_reaches(sim, source->index, node->index)) {
         if (!is_confirmed_primary(sim, node) || count_owned(node, &import->slots) > 0) return false;
+        take_keys(node);
+        import->heard_us = sim->now_us;
         claim(sim, node);
         return true;
     }

@@ -116,7 +116,9 @@ static bool remove_obstacle(struct sim *sim, const struct metadata *metadata, un
         usable += !member->is_draining;
     }
     unsigned size = shape->wanted.replicas + 1u;
-    if (!slot_set_is_empty(&shape->pinned))
+    if (metadata_sync_copies(metadata) > MIN(size, usable))
+        sim_set_copies(sim, leader, MIN(size, usable));
+    else if (!slot_set_is_empty(&shape->pinned))
         sim_order_range(sim, leader, ORDER_UNPIN, 0, SLOT_COUNT - 1);
     else if (draining != NULL && usable < MAX(size, 2u))
         sim_order(sim, leader,

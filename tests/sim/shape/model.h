@@ -27,6 +27,7 @@ enum import_state {
     IMPORT_NONE,
     IMPORT_COPYING,
     IMPORT_GRANTED,  /* the source's grant is on its way */
+    IMPORT_WAITING,  /* for a barrier behind the keys */
     IMPORT_CLAIMING, /* the core holds the slots */
 };
 
@@ -41,6 +42,7 @@ struct sim_import {
     time_us heard_us;     /* from the source */
     uint64_t epoch;       /* of the source, at its grant */
     struct sim_keys keys; /* the same */
+    uint64_t offset;      /* where they end in the target's stream */
 };
 
 struct shape_node {
