@@ -133,7 +133,7 @@ static enum order_progress take_over(struct cluster *cluster, struct group_order
     if (cluster->me->primary == NULL) return ORDER_IS_CLASSIC;
     if (pending->has_acted) return ORDER_WAITS;
     pending->has_acted = true;
-    if (peer_needs_in_sync(cluster->me))
+    if (group_my_shard(cluster) != NULL && peer_needs_in_sync(cluster->me))
         recovery_take_over(cluster);
     else
         election_start_manual(cluster, ELECTION_FORCED, TAKEOVER_ORDER,

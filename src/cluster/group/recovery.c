@@ -261,19 +261,23 @@ void recovery_clear(struct cluster *cluster)
     struct recovery *recovery = &cluster->group->recovery;
     set_loss_known(cluster, false);
     memory_free(recovery->reports);
-    *recovery = (struct recovery){ .consent_until_ms = recovery->consent_until_ms };
+    *recovery = (struct recovery){ .consent_until_ms = recovery->consent_until_ms,
+                                   .consent_tenure = recovery->consent_tenure };
 }
 
 void recovery_take_over(struct cluster *cluster)
 {
-    cluster->group->recovery.consent_until_ms = cluster->now_ms + ORDER_TIMEOUT_MS;
+    struct recovery *recovery = &cluster->group->recovery;
+    recovery->consent_until_ms = cluster->now_ms + ORDER_TIMEOUT_MS;
+    recovery->consent_tenure = group_my_shard(cluster)->primary.version;
     group_review_soon(cluster);
 }
 
 /* As without a set, a restarted primary may also be told not to wait for a node that is away. */
 bool group_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer)
 {
-    if (!peer_needs_in_sync(cluster->me)) return loss_on_serve_empty(cluster, answer);
+    if (group_my_shard(cluster) == NULL || !peer_needs_in_sync(cluster->me))
+        return loss_on_serve_empty(cluster, answer);
     const struct recovery *recovery = &cluster->group->recovery;
     bool is_primary = peer_is_primary(cluster->me);
     if (is_primary && group_is_started(cluster)) {
@@ -293,7 +297,9 @@ void recovery_review(struct cluster *cluster)
     struct recovery *recovery = &cluster->group->recovery;
     const struct metadata_shard *shard = group_my_shard(cluster);
     bool is_bound = shard != NULL && peer_needs_in_sync(cluster->me);
-    if (!is_bound || group_is_started(cluster)) recovery->consent_until_ms = 0;
+    /* Tools give their consent at every node. It does not cover what the first winner writes. */
+    if (!is_bound || shard->primary.version != recovery->consent_tenure)
+        recovery->consent_until_ms = 0;
     recovery->is_wanted = recovery->is_waiting = false;
     if (is_bound && lacks_primary(cluster, shard) && cluster->positions.has_facts) {
         if (recovery->since_ms == 0) recovery->since_ms = cluster->now_ms;
@@ -304,6 +310,7 @@ void recovery_review(struct cluster *cluster)
     } else if (recovery->since_ms != 0 || recovery->report_count > 0) {
         recovery_clear(cluster);
     }
-    if (cluster->now_ms < recovery->consent_until_ms && node_id_is_none(&shard->successor.node))
+    if (is_bound && cluster->now_ms < recovery->consent_until_ms &&
+        node_id_is_none(&shard->successor.node))
         want(cluster, PROMOTION_TAKEOVER);
 }

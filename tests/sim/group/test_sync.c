@@ -219,6 +219,36 @@ START_TEST(a_power_cut_that_may_have_taken_writes_waits_for_consent)
 }
 END_TEST
 
+START_TEST(consent_at_every_node_promotes_only_one)
+{
+    struct sim *sim = one_shard(2, 0, 0);
+    cut_power(sim);
+    start_all(sim);
+    sim_run(sim, 10000);
+    for (unsigned i = 0; i < 3; i++)
+        ck_assert(sim_order(sim, i, &(struct cluster_order){ .type = ORDER_SERVE_EMPTY }, NULL));
+    expect_within(sim, writer_of(sim, 0) != NOBODY, 3000);
+    unsigned winner = writer_of(sim, 0);
+    expect_throughout(sim, writer_of(sim, 0) == winner, 12000);
+    heal_and_finish(sim, has_all_copies);
+}
+END_TEST
+
+/* Its last process has synced every write, but the one in the set has not. */
+START_TEST(a_later_process_does_not_vouch_for_an_earlier_one)
+{
+    struct sim *sim = one_shard(2, 0, 0);
+    for (int cuts = 0; cuts < 2; cuts++) {
+        cut_power(sim);
+        for (unsigned i = 0; i < 3; i++) sim_node(sim, i)->options.syncs_every_write = true;
+        start_all(sim);
+        expect_throughout(sim, writer_of(sim, 0) == NOBODY, 8000);
+        ck_assert(asks_for_consent(sim, 0));
+    }
+    sim_destroy(sim);
+}
+END_TEST
+
 START_TEST(a_recovery_waits_for_every_node_of_the_set_until_it_is_forgotten)
 {
     struct sim *sim = one_shard(2, 2, ALL_NODES);
@@ -488,6 +518,8 @@ int main(void)
     tcase_add_loop_test(tcase, a_power_cut_of_all_heals_by_itself_if_every_write_is_synced, 0, 2);
     tcase_add_test(tcase, a_clean_stop_of_all_heals_by_itself);
     tcase_add_loop_test(tcase, a_power_cut_that_may_have_taken_writes_waits_for_consent, 0, 4);
+    tcase_add_test(tcase, consent_at_every_node_promotes_only_one);
+    tcase_add_test(tcase, a_later_process_does_not_vouch_for_an_earlier_one);
     tcase_add_test(tcase, a_recovery_waits_for_every_node_of_the_set_until_it_is_forgotten);
     tcase_add_test(tcase, an_outsider_is_not_elected_when_the_set_runs_empty);
     tcase_add_test(tcase, a_recovery_needs_no_member_that_may_stand);

@@ -343,6 +343,123 @@ START_TEST(any_requests_in_any_order_keep_the_metadata_valid_and_apply_at_most_o
 }
 END_TEST
 
+/* --- in-sync sets --- */
+
+static void set_copies(const char *copies)
+{
+    struct shared_items items = { 0 };
+    struct buffer change = { 0 };
+    shared_items_put(&items, SHARED_OPTION, BYTES(SHARED_SYNC_COPIES), bytes_text(copies));
+    put_shared_items(&change, &items);
+    struct metadata_request request = { .type = REQUEST_SHARE,
+                                        .group_number = 1,
+                                        .shared_base = metadata->shared.revision,
+                                        .change_id = 1,
+                                        .change = buffer_bytes(&change) };
+    struct request_context context = { .version = ++version };
+    ck_assert_int_eq(request_apply(metadata, &request, &context), REQUEST_APPLIED);
+    ck_assert(shard_of('a')->revision == version && shard_of('b')->revision == version);
+    shared_items_fini(&items);
+    buffer_fini(&change);
+}
+
+/* Each node with the incarnation 1. */
+static enum request_verdict set_in_sync(char shard, const char *nodes)
+{
+    struct metadata_request request = request_of(REQUEST_SET_IN_SYNC, shard, 0, nodes[0]);
+    for (; *nodes != 0; nodes++)
+        request.in_sync.items[request.in_sync.count++] = (struct process){ id_of(*nodes), 1 };
+    return apply(request);
+}
+
+static void expect_in_sync(char shard, const char *nodes)
+{
+    struct processes set;
+    in_sync_set_read(metadata, shard_of(shard), &set);
+    ck_assert_uint_eq(set.count, strlen(nodes));
+    for (unsigned i = 0; i < set.count; i++) ck_assert_int_eq(set.items[i].node.hex[0], nodes[i]);
+}
+
+START_TEST(a_set_is_filled_at_once_and_shrinks_only_while_enough_remain)
+{
+    ck_assert_int_eq(set_in_sync('a', "12"), REQUEST_IMPOSSIBLE);
+    set_copies("2");
+    const char *const impossible[] = { "1", "2", "11", "14", "15", "19" };
+    for (size_t i = 0; i < COUNT_OF(impossible); i++)
+        ck_assert_int_eq(set_in_sync('a', impossible[i]), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(set_in_sync('a', "12"), REQUEST_APPLIED);
+    ck_assert_int_eq(set_in_sync('a', "1"), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(APPLY(LEAVE_IN_SYNC, 'a', 0, '2'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(APPLY(JOIN_SHARD, 'a', 'b', '2'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(APPLY(NEW_SHARD, 'a', 0, '2'), REQUEST_IMPOSSIBLE);
+    set_copies("1");
+    ck_assert_int_eq(APPLY(JOIN_SHARD, 'a', 'b', '2'), REQUEST_APPLIED);
+    expect_in_sync('a', "1");
+    expect_in_sync('b', "");
+    set_copies("0");
+    ck_assert(!shard_of('a')->has_in_sync_set);
+}
+END_TEST
+
+START_TEST(a_promotion_keeps_the_set_and_drops_the_old_primary_if_enough_remain)
+{
+    set_copies(_i == 0 ? "1" : "2");
+    ck_assert_int_eq(set_in_sync('a', "12"), REQUEST_APPLIED);
+    struct metadata_request request = request_of(REQUEST_PROMOTE, 'a', 0, '2');
+    request.incarnation = 1;
+    ck_assert_int_eq(apply(request), REQUEST_APPLIED);
+    ck_assert_int_eq(set_in_sync('a', "12"), REQUEST_IMPOSSIBLE);
+    complete_fence('a');
+    expect_in_sync('a', _i == 0 ? "2" : "12");
+}
+END_TEST
+
+START_TEST(another_process_of_a_member_is_promoted_only_by_a_recovery_and_is_the_set_alone)
+{
+    set_copies("2");
+    ck_assert_int_eq(set_in_sync('a', "12"), REQUEST_APPLIED);
+    ck_assert_int_eq(PROMOTE(FAILURE, 'a', '2'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(PROMOTE(PLANNED, 'a', '2'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(PROMOTE(FORCED, 'a', '2'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(PROMOTE(RESTART, 'a', '1'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(PROMOTE(RECOVERY, 'a', '2'), REQUEST_APPLIED);
+    expect_in_sync('a', "12");
+    complete_fence('a');
+    expect_in_sync('a', "2");
+    ck_assert_int_eq(PROMOTE(RECOVERY, 'a', '1'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(PROMOTE(TAKEOVER, 'a', '1'), REQUEST_APPLIED);
+}
+END_TEST
+
+START_TEST(slots_leave_a_set_only_for_enough_copies)
+{
+    set_copies("2");
+    ck_assert_int_eq(set_in_sync('a', "12"), REQUEST_APPLIED);
+    ck_assert_int_eq(APPLY(MOVE_SLOTS, 'a', 'b', '1'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(set_in_sync('b', "34"), REQUEST_APPLIED);
+    ck_assert_int_eq(APPLY(MOVE_SLOTS, 'a', 'b', '1'), REQUEST_APPLIED);
+}
+END_TEST
+
+START_TEST(a_damaged_section_of_sets_is_refused)
+{
+    set_copies("2");
+    ck_assert_int_eq(set_in_sync('a', "12"), REQUEST_APPLIED);
+    struct buffer bytes = { 0 };
+    metadata_write(metadata, &bytes);
+    /* From the end: an incarnation of 0; a member twice, of a shard without a set, a witness, and
+     * none at all; a shard that does not exist. Each is the low byte of its number. */
+    static const struct {
+        size_t back;
+        char value;
+    } damages[] = { { 1, 0 }, { 9, 0 }, { 9, 2 }, { 9, 4 }, { 9, 5 }, { 25, 2 } };
+    bytes.data[bytes.size - damages[_i].back] = damages[_i].value;
+    struct metadata *read;
+    ck_assert_int_eq(metadata_read(buffer_bytes(&bytes), &read), ERR_MALFORMED);
+    buffer_fini(&bytes);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("requests");
@@ -367,5 +484,12 @@ int main(void)
     tcase_add_test(tests, a_shard_loses_its_slots_with_its_last_member_after_the_fence);
     tcase_add_loop_test(
         tests, any_requests_in_any_order_keep_the_metadata_valid_and_apply_at_most_once, 0, 10);
+    tcase_add_test(tests, a_set_is_filled_at_once_and_shrinks_only_while_enough_remain);
+    tcase_add_loop_test(tests, a_promotion_keeps_the_set_and_drops_the_old_primary_if_enough_remain,
+                        0, 2);
+    tcase_add_test(tests,
+                   another_process_of_a_member_is_promoted_only_by_a_recovery_and_is_the_set_alone);
+    tcase_add_test(tests, slots_leave_a_set_only_for_enough_copies);
+    tcase_add_loop_test(tests, a_damaged_section_of_sets_is_refused, 0, 6);
     return suite_run("requests", tests);
 }
