@@ -1,14 +1,16 @@
 """Synchronous commands: a reply leaves when the in-sync set has confirmed it, or is an error."""
 import contextlib
 import select
+import tempfile
 
 import cluster_cli
 import eirtest
 import one_shard
+import pages
 import slot_moves
 import voters
 from eirtest import wait_until
-from resp_client import ReplyError, encode
+from resp_client import Client, ReplyError, encode
 from slow_disk import SlowDisk
 
 # With this heartbeat timeout a replica that delays a barrier stays connected for a whole test.
@@ -203,6 +205,32 @@ class Members(Case):
             self.assertIs(cluster.primary_of(0), source)
         self.assertEqual(slot_moves.wait_state(source, *slot_moves.ENDS)["state"], "success")
 
+    def test_a_replica_outside_the_set_is_not_ready(self):
+        cluster = self.new_cluster(1, 3, cluster_sync_copies=2)
+        for node in cluster.nodes:
+            node.options["http-port"] = eirtest.free_port()
+        primary = cluster.start().primary_of(0)
+        wait_copies(primary, 3)
+        replica = cluster.replicas_of(primary)[0]
+        port = replica.options["http-port"]
+        with not_applying(replica):
+            synchronous(primary).call("SET", "a", 1)
+            wait_until(lambda: pages.ask(port, "/ready")[0] == 503)
+            self.assertIn("in-sync set", pages.ask(port, "/ready")[1])
+        wait_until(lambda: pages.ask(port, "/ready")[0] == 200)
+        self.assertIn("eir_in_sync_copies 3", pages.ask(port, "/metrics")[1].splitlines())
+
+    def test_a_backup_is_restored_to_every_member(self):
+        nodes = self.start_shard(2, cluster_sync_default="yes")
+        nodes[0].call("SET", "a", "saved")
+        with tempfile.TemporaryDirectory() as folder:
+            cluster_cli.eir("backup", cluster_cli.place(nodes[0]), folder)
+            nodes[0].call("FLUSHALL")
+            cluster_cli.eir("restore", cluster_cli.place(nodes[0]), folder)
+        for node in nodes:
+            self.assertIn("db0", node.client().info("keyspace"))
+        self.assertEqual(nodes[0].call("GET", "a"), b"saved")
+
 
 class Refusals(Case, one_shard.TestCase):
     def test_nothing_runs_without_consensus_mode_or_with_no_copies(self):
@@ -216,16 +244,18 @@ class Refusals(Case, one_shard.TestCase):
         wait_copies(primary, 3)
         self.assertEqual(client.call("SET", "a", 1), "OK")
 
-    def test_standalone_client_mode(self):
-        shard = self.new_shard(cluster_sync_copies=3, cluster_sync_default="yes").start()
+    def test_standalone_client_mode_and_its_relay(self):
+        shard = self.new_shard(cluster_sync_copies=3, cluster_sync_default="yes",
+                               each=lambda _: {"primary_port": eirtest.free_port()}).start()
         primary = shard.primary()
         replica = shard.replicas_of(primary)[0]
         wait_copies(primary, 3)
-        client = primary.application()
+        clients = primary.application(), Client(replica.options["primary-port"])
         with not_applying(replica):
-            client.send("MSET", "a", 1, "b", 2)
-            wait_withheld(primary, 1)
-        self.assertEqual(client.read(), "OK")
+            for client in clients:
+                client.send("MSET", "a", 1, "b", 2)
+            wait_withheld(primary, 2)
+        self.assertEqual([client.read() for client in clients], ["OK", "OK"])
         self.assertEqual(code_of(replica.application().ask("GET", "a")), "READONLY")
 
 
