@@ -66,7 +66,7 @@ static void print_file(struct node *node, struct info_sink *sink)
         { "eir_aof_writers_wait", INT(wait_is_set(node->engine, WAIT_AOF_BACKLOG)),
           GAUGE("eir_aof_writers_wait", "Whether writes are waiting for the AOF") },
         { "eir_aof_held_clients", INT(commit_deferred_count(node)),
-          GAUGE("eir_aof_held_clients", "Clients whose replies wait for the AOF") },
+          GAUGE("eir_aof_held_clients", "Clients whose replies are deferred") },
         { "eir_aof_synced_offset", INT(commit_synced_offset(node)),
           GAUGE("eir_aof_synced_offset", "Replication offset synced to disk; -1: none") },
         { "eir_aof_syncs", INT(aof->status.syncs), COUNTER("eir_aof_syncs_total", "AOF syncs") },
