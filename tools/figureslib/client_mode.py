@@ -82,8 +82,8 @@ def figure_instructions(_: argparse.Namespace) -> dict[str, Any]:
         return {"skipped": "valgrind is not installed"}
     figures = {}
     for pipeline in 1, 16:
-        alone, primary, member = (_per_get(total, pipeline)
-                                  for total in (_alone, _without_cluster, _in_shard))
+        alone, primary = _per_get(_alone, pipeline), _per_get(_without_cluster, pipeline)
+        member = _per_get(_in_shard, pipeline)
         figures["GET, pipeline %d" % pipeline] = {
             "no cluster": round(alone, 1), "no cluster, two replicas": round(primary, 1),
             "standalone client mode": round(member, 1), "ratio": round(member / alone, 3),
