@@ -99,13 +99,16 @@ class Forwarder:
                 self._move(key.fileobj, events)
         return orders
 
+    def connect(self):
+        return socket.create_connection(("127.0.0.1", self.target), timeout=5)
+
     def _accept(self):
         try:
             near, _ = self.listener.accept()
         except OSError:
             return
         try:
-            far = socket.create_connection(("127.0.0.1", self.target), timeout=5)
+            far = self.connect()
         except OSError:
             self._end(near, resets=True)
             return

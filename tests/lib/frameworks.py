@@ -1,0 +1,107 @@
+"""Job queues of frameworks and client libraries that know no cluster, each in a process of its own.
+
+A driver in queues/ is called with ROUTE SETTINGS DATABASE PORT...: the route is `sentinel` or
+`address`, the settings are the library's `defaults` or the `timeouts` of docs/standalone.md. It
+sends ten numbered jobs a second, and prints "sent N" for each that the server has acknowledged and
+"done N" for each that its worker has run. Odd jobs run at once; even ones stay in the server until
+a line of input releases them. A driver never reconnects by itself: that is left to the library.
+
+EIR_FRAMEWORKS is the directory that find_frameworks of tools/prepare prints. EIR_CLIENT_PYTHON may
+name another Python with Celery and redis-py, to try other versions of them."""
+import contextlib
+import glob
+import os
+import subprocess
+import threading
+
+from forwarder import Forwarder
+from node_libraries import modules
+
+DRIVERS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "queues")
+PACKAGES = ("bullmq@6.9.0", "ioredis@5.11.1", "redis@5.12.5")
+UNPACKED = os.environ.get("EIR_FRAMEWORKS", "")
+PYTHON = os.environ.get("EIR_CLIENT_PYTHON", UNPACKED + "/bin/python3.13")
+OF_NODE = ("bullmq", "ioredis", "node-redis")
+COMMANDS = {"celery": [PYTHON, "with_celery.py"], "redis-py": [PYTHON, "with_redis_py.py"],
+            "sidekiq": [UNPACKED + "/bin/ruby3.3", "with_sidekiq.rb"],
+            **{name: ["node", "with_node.js", name] for name in OF_NODE}}
+
+
+def why_missing(name):
+    """None if the driver can run."""
+    if name in OF_NODE:
+        return None if modules(PACKAGES) else "npm, or its registry, is missing"
+    return None if UNPACKED else "EIR_FRAMEWORKS is not set"
+
+
+def environment_of(name):
+    if name in OF_NODE:
+        return {"NODE_PATH": os.path.join(modules(PACKAGES), "node_modules")}
+    if name != "sidekiq":  # unpacked packages have no bytecode, and Celery compiles for seconds
+        return {"PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": UNPACKED + "/bytecode"}
+
+    def paths(*patterns):
+        return ":".join(path for pattern in patterns
+                        for path in glob.glob(UNPACKED + "/root/usr/" + pattern))
+    return {"RUBYLIB": paths("lib/ruby/vendor_ruby", "lib/ruby/3.3.0", "lib/*/ruby/3.3.0"),
+            "GEM_PATH": paths("share/rubygems-integration/*", "lib/ruby/gems/3.3.0")}
+
+
+class RoundRobin(Forwarder):
+    """A load balancer without health checks: a frozen node gets its turn. It only passes over a
+    node that refuses the connection. Celery needs several in a row, and would never get them."""
+
+    def __init__(self, ports):
+        self.ports, self.turn = ports, 0
+        super().__init__(None)
+
+    def connect(self):
+        for _ in self.ports:
+            self.turn += 1
+            self.target = self.ports[self.turn % len(self.ports)]
+            with contextlib.suppress(ConnectionRefusedError):
+                return super().connect()
+        raise ConnectionRefusedError
+
+
+class Driver:
+    """It ends by itself when its input does."""
+
+    def __init__(self, name, route, settings, database, ports):
+        self.library, self.settings = name, settings
+        self.name = "%s by %s, with %s" % (name, route, settings)
+        self.sent, self.done, self.lines = [], set(), []
+        self.process = subprocess.Popen(
+            [*COMMANDS[name], route, settings, str(database), *map(str, ports)], cwd=DRIVERS,
+            env={**os.environ, **environment_of(name)}, stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
+        self.reader = threading.Thread(target=self.read, daemon=True)
+        self.reader.start()
+
+    def read(self):
+        for line in self.process.stdout:
+            word, _, number = line.strip().partition(" ")
+            if word in ("sent", "done") and number.isdigit():
+                (self.sent.append if word == "sent" else self.done.add)(int(number))
+            else:
+                self.lines.append(line)
+
+    def works_since(self, count):
+        """Whether it has sent jobs of both kinds after the first `count`, and has run one."""
+        jobs = self.sent[count:]
+        return not self.done.isdisjoint(jobs) and any(number % 2 == 0 for number in jobs)
+
+    def release(self):
+        print(file=self.process.stdin, flush=True)
+
+    def report(self):
+        return "---- %s: status %s, last sent %s, last done %s\n%s" % (
+            self.name, self.process.poll(), self.sent[-1:], sorted(self.done)[-1:],
+            "".join(self.lines[-15:]))
+
+    def cleanup(self):
+        self.process.kill()
+        self.process.wait()
+        self.reader.join()
+        self.process.stdin.close()
+        self.process.stdout.close()
