@@ -223,7 +223,8 @@ void cluster_status(const struct cluster *cluster, struct cluster_status *status
     status->needs_operator = cluster->is_duplicate_id ||
                              (!status->serves && (cluster->formation.report.needs_operator ||
                                                   status->why_not == lineage_why_known_loss ||
-                                                  status->why_not == group_why_sync_loss));
+                                                  status->why_not == group_why_sync_loss ||
+                                                  status->why_not == group_why_sync_loss_behind));
     status->looks_for_place = formation_looks_for_place(cluster);
     PEERS_EACH(cluster, peer)
     {

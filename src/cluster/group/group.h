@@ -37,7 +37,7 @@ bool status_is_unsynced(const struct cluster *cluster, const struct cluster_fact
 
 /* --- serving.c --- */
 bool group_serves(const struct cluster *cluster, const char **why_not);
-extern const char group_why_sync_loss[]; /* one of those reasons */
+extern const char group_why_sync_loss[], group_why_sync_loss_behind[]; /* two of those reasons */
 /* Replaces the reason of the restart check where that waits for the voters. */
 void group_explain_restart(const struct cluster *cluster, const char **why_not);
 bool group_may_move_slots(const struct cluster *cluster);

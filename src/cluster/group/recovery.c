@@ -242,6 +242,9 @@ static bool decide(struct cluster *cluster, const struct metadata_shard *shard,
             want(cluster, PROMOTION_RECOVERY);
         return false;
     }
+    bool is_behind = copies.any != NULL && compare(cluster, copies.any, mine) > 0;
+    if (cluster->group->recovery.is_behind != is_behind) cluster_changed(cluster);
+    cluster->group->recovery.is_behind = is_behind;
     if (cluster->terms.accepts_loss && copies.any == mine && !copies.awaits_any)
         accept_loss(cluster, "cluster-accept-loss is yes");
     return group_has_quorum(cluster);

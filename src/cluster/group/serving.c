@@ -3,6 +3,9 @@
 
 const char group_why_sync_loss[] = "No node of this shard is known to have all synchronous writes. "
                                    "To go on with this node's data, run CLUSTER SERVE-EMPTY here";
+const char group_why_sync_loss_behind[] =
+    "No node of this shard is known to have all synchronous writes. Another node has newer data: "
+    "to go on with those, run CLUSTER SERVE-EMPTY there";
 
 bool group_serves(const struct cluster *cluster, const char **why_not)
 {
@@ -17,7 +20,7 @@ bool group_serves(const struct cluster *cluster, const char **why_not)
     else if (group->awaited_until_ms != 0)
         *why_not = "The cluster has formed, and is electing its voters";
     else if (group->recovery.is_loss_known && !cluster->terms.accepts_loss)
-        *why_not = group_why_sync_loss;
+        *why_not = group->recovery.is_behind ? group_why_sync_loss_behind : group_why_sync_loss;
     else if (group_is_loss_known(cluster) && !cluster->terms.accepts_loss)
         *why_not = lineage_why_known_loss;
     else if (is_primary && group_metadata(cluster) == NULL)

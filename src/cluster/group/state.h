@@ -125,6 +125,7 @@ struct recovery {
     struct node_id awaited; /* as last logged */
     bool is_waiting;        /* for a node of the set, since no process of it can take over */
     bool is_loss_known;
+    bool is_behind;           /* then: another node has more of what is left */
     time_ms consent_until_ms; /* an operator's, that this node takes over with what it has */
     uint64_t consent_tenure;  /* the version of the tenure that it is to replace */
     bool is_wanted;           /* this node is to request its promotion, of this kind: */

@@ -87,7 +87,9 @@ void role_follow(struct cluster *cluster, struct peer *primary, enum event_kind 
     cluster->primary_check.link = 0;
     cluster->primary_check.has_passed = false;
 
-    cluster_save_first(cluster); /* a demotion is durable before data is dropped */
+    /* A demotion is durable before data is dropped. So is the new primary before its writes are
+     * acknowledged: after a restart this node must not sync from the former one. */
+    if (!IS_PLANTED(cluster, PLANT_SYNC_FROM_LOWER_EPOCH)) cluster_save_first(cluster);
     struct cluster_effect *effect = effects_add(cluster, CLUSTER_FOLLOW);
     effect->node = primary->id;
     effect->address = primary->address;

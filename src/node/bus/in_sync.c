@@ -72,6 +72,8 @@ static unsigned count_copies(const struct node *node, const struct in_sync_view 
     if (!view->is_primary) return view->committed.count;
     struct in_sync_facts facts;
     collect_facts(node, view, &facts);
+    if (TEST_HOOK(node->options.cluster_plant == PLANT_ACK_BY_NODE_ID))
+        return facts.replica_count + 1;
     return in_sync_count_present(&facts);
 }
 

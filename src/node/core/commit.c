@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "cluster/in_sync_view.h"
+#include "cluster/state/inputs.h"
 #include "cluster/view.h"
 #include "engine/wait/deferred.h"
 #include "engine/wait/uncommitted.h"
@@ -238,7 +239,10 @@ bool commit_replica_process(const struct follower_view *replica, struct process 
     return replica->incarnation != 0 && node_id_parse(bytes_text(replica->node_id), &process->node);
 }
 
+#define HAS_PLANT(node, plant) TEST_HOOK((node)->options.cluster_plant == (plant))
+
 struct process_search {
+    const struct node *node;
     const struct process *process;
     int64_t offset;
 };
@@ -247,7 +251,9 @@ struct process_search {
 static void match_process(void *context, const struct follower_view *view)
 {
     struct process_search *search = context;
-    if (view->state != FOLLOWER_ONLINE || view->incarnation != search->process->incarnation) return;
+    bool is_same_run = view->incarnation == search->process->incarnation ||
+                       HAS_PLANT(search->node, PLANT_ACK_BY_NODE_ID);
+    if (view->state != FOLLOWER_ONLINE || !is_same_run) return;
     if (memcmp(view->node_id, search->process->node.hex, NODE_ID_SIZE) != 0) return;
     search->offset = MAX(search->offset, view->safe_offset);
 }
@@ -257,7 +263,7 @@ static int64_t offset_of_all(const struct node *node, const struct processes *pr
 {
     int64_t offset = INT64_MAX;
     for (unsigned i = 0; i < processes->count; i++) {
-        struct process_search search = { &processes->items[i], -1 };
+        struct process_search search = { node, &processes->items[i], -1 };
         if (memcmp(node->node_id, search.process->node.hex, NODE_ID_SIZE) == 0) continue;
         primary_each(node->primary, node->clock.now_ms, match_process, &search);
         offset = MIN(offset, search.offset);
@@ -698,6 +704,7 @@ void commit_defer_uncommitted(struct node *node, struct link *link)
     if (session_depends_on(node->engine, session, DEPENDS_ON_WRITE))
         defer(node, link, CONDITION_AOF);
     if (!session_depends_on(node->engine, session, DEPENDS_ON_BARRIER)) return;
+    if (HAS_PLANT(node, PLANT_READ_WITHOUT_BARRIER) && session->flags & SESSION_READONLY) return;
     defer(node, link, CONDITION_BARRIER);
     /* A blocking command can time out when the tenure in which it began is over. */
     if (node->commit->tenure == 0 && engine_wants_barrier(node->engine))

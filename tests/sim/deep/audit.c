@@ -179,6 +179,7 @@ static void close_period(struct ledger *ledger)
     ledger->failed = ledger->ended = 0;
     ledger->forced_group = GROUP_COUNT;
     ledger->moves_by_keys = ledger->is_rolling = false;
+    ledger->has_void_leases = ledger->has_lost_voters = false;
     buffer_clear(&ledger->reads);
     buffer_clear(&ledger->read_values);
 }

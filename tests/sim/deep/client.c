@@ -1,7 +1,7 @@
 /* The simulated clients (client.h). Each has one request in flight, and keeps its connections. */
 #include "client.h"
 
-#include "ledger.h"
+#include "linear.h"
 #include "look.h"
 #include "resp/read.h"
 #include "trace.h"
@@ -89,6 +89,23 @@ void clients_hurry(struct deep *deep, time_ms duration_ms)
     deep->clients->hurry_until_ms = deep->now_ms + duration_ms;
 }
 
+bool clients_are_paused(const struct deep *deep)
+{
+    return deep->clients->is_paused;
+}
+
+unsigned clients_draw_group(struct deep *deep)
+{
+    bool is_any = prng_chance(&deep->prng, 1, 3);
+    return is_any ? (unsigned)prng_below(&deep->prng, GROUP_COUNT) : deep->clients->focus;
+}
+
+time_ms clients_draw_pause(struct deep *deep)
+{
+    time_ms think_ms = deep->now_ms < deep->clients->hurry_until_ms ? 3 : THINK_MS_MAX;
+    return prng_between(&deep->prng, 1, think_ms);
+}
+
 /* ---- requests ---- */
 
 static unsigned write_count(const struct client *client)
@@ -165,9 +182,9 @@ static void choose_request(struct deep *deep, struct client *client)
         client->ask_target = DEEP_NOBODY;
         return;
     }
-    unsigned group = deep->clients->focus;
-    if (prng_chance(prng, 1, 3)) group = (unsigned)prng_below(prng, GROUP_COUNT);
-    client->key = group * KEYS_A_GROUP + (unsigned)prng_below(prng, KEYS_A_GROUP);
+    unsigned group = clients_draw_group(deep);
+    unsigned key_count = deep->options.has_sync_clients ? SHARED_KEYS : KEYS_A_GROUP;
+    client->key = group * KEYS_A_GROUP + (unsigned)prng_below(prng, key_count);
     client->type = types[habits[client->number] == READS ? 0 : prng_below(prng, COUNT_OF(types))];
     if (prng_chance(prng, 1, 50)) try_another_node(deep, client);
     client->target = client->routes[group];
@@ -186,8 +203,7 @@ static void give_up(struct deep *deep, struct client *client, struct wire *wire)
 void client_turn(struct deep *deep, unsigned who)
 {
     struct client *client = &deep->clients->all[who];
-    time_ms think_ms = deep->now_ms < deep->clients->hurry_until_ms ? 3 : THINK_MS_MAX;
-    deep_schedule(deep, prng_between(&deep->prng, 1, think_ms), DEEP_CLIENT_TURN)->who = who;
+    deep_schedule(deep, clients_draw_pause(deep), DEEP_CLIENT_TURN)->who = who;
     bool is_new = client->phase == IDLE;
     if (is_new && deep->clients->is_paused) return;
     if (is_new) choose_request(deep, client);

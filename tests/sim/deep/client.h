@@ -16,6 +16,10 @@ void clients_focus(struct deep *deep, unsigned group);
 /* Sends requests almost back to back for a while, so that some hit a window of a few
  * milliseconds. */
 void clients_hurry(struct deep *deep, time_ms duration_ms);
+bool clients_are_paused(const struct deep *deep);
+/* The group of a client's next request, and the time until its next turn. */
+unsigned clients_draw_group(struct deep *deep);
+time_ms clients_draw_pause(struct deep *deep);
 
 void client_received(struct deep *deep, unsigned who, const struct deep_event *event);
 void client_turn(struct deep *deep, unsigned who);

@@ -1,8 +1,10 @@
 /* The observer of commits (commits.h). */
 #include "commits.h"
 
+#include "cluster/consensus/in_sync_set.h"
 #include "cluster/group_view.h"
 #include "cluster/view.h"
+#include "copies.h"
 #include "ledger.h"
 #include "node/core/state.h"
 #include "trace.h"
@@ -111,6 +113,7 @@ void commits_note_lost_store(struct deep *deep, unsigned who)
 {
     const struct voter_identity *voter = &deep->nodes[who].voter;
     buffer_append(&deep->commits->lost, bytes_of(voter, sizeof(*voter)));
+    if (commits_are_on(deep) && is_majority_lost(deep)) deep->ledger->has_lost_voters = true;
 }
 
 void commits_note_abandonment(struct deep *deep)
@@ -146,6 +149,10 @@ static void trace_commit(struct deep *deep, const struct metadata *metadata)
         buffer_printf(&text, "; %.8s epoch %llu revision %llu state %d", shard->primary.node.hex,
                       (unsigned long long)shard->config_epoch, (unsigned long long)shard->revision,
                       (int)shard->state);
+        struct processes set;
+        in_sync_set_read(metadata, shard, &set);
+        for (unsigned j = 0; j < set.count; j++)
+            buffer_printf(&text, "%s %.8s", j == 0 ? " set" : "", set.items[j].node.hex);
     }
     trace_note(deep, "COMMIT %llu.%llu, phase %d, term %llu, voters%.*s",
                (unsigned long long)metadata->group.number, (unsigned long long)value->stamp.version,
@@ -177,6 +184,7 @@ static void advance(struct deep *deep, struct commit commit, const struct metada
                 (struct author){ .who = before.primary, .config_epoch = before.first_epoch },
                 now.primary, now.members);
     }
+    copies_take_commit(deep, metadata);
 }
 
 static bool is_newest(const struct commits *commits, const struct commit *commit)

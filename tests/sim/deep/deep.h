@@ -48,6 +48,10 @@ struct deep_options {
     bool hides_cluster;   /* cluster-client-mode standalone */
     bool restores;        /* backups are restored, and the clients stay paused */
     bool reads_when_down; /* cluster-allow-reads-when-down: reads may be stale */
+    bool has_sync_clients;   /* and the checker of their replies */
+    unsigned sync_copies;    /* cluster-sync-copies */
+    bool syncs_always;       /* appendfsync always */
+    bool stays_asynchronous; /* a planted bug: those clients do not send CLIENT SYNC */
     bool snapshot_iterators_miss; /* a planted bug: the snapshots of migrations miss changes */
     bool keeps_id;            /* a planted bug: a restarted primary continues its replication id */
     bool counts_expired_hold; /* a planted bug: a hold that has expired counts for a cut */
@@ -86,15 +90,22 @@ void deep_start_later(struct deep *deep, unsigned who, time_ms in_ms);
 void deep_stop(struct deep *deep, unsigned who, time_ms duration_ms); /* SIGSTOP, SIGCONT */
 /* One iteration takes this long. */
 void deep_slow(struct deep *deep, unsigned who, time_ms duration_ms);
+/* From now on their clocks run at so many percent of the true speed; 0: they stand still. */
+void deep_set_clocks(struct deep *deep, node_set nodes, unsigned percent);
 struct memory_disk *deep_disk(struct deep *deep, unsigned who);
+void deep_wipe_disk(struct deep *deep, unsigned who); /* of a node that is down */
 
 /* The traffic that a cut from one node to another blocks. Clients always reach every node. */
 enum deep_cut {
-    CUT_BUS = 1,   /* bytes in this direction on the cluster bus */
-    CUT_DATA = 2,  /* bytes in this direction on the client port: replication, migration */
-    CUT_DIALS = 4, /* bus links that the first node opens or has opened, in both directions */
+    CUT_BUS = 1,     /* bytes in this direction on the cluster bus */
+    CUT_DATA = 2,    /* bytes in this direction on the client port: replication, migration */
+    CUT_DIALS = 4,   /* bus links that the first node opens or has opened, in both directions */
+    CUT_REJECTS = 8, /* with one of these: a connect fails as if nobody listened */
 };
 void deep_cut(struct deep *deep, node_set from, node_set to, unsigned what);
+/* Cuts these nodes from all others, whose connections to them are reset and refused. They
+ * themselves notice nothing. */
+void deep_reject(struct deep *deep, node_set nodes, unsigned what);
 /* Ends the cuts of what these nodes send. */
 void deep_mend(struct deep *deep, node_set from);
 void deep_heal(struct deep *deep);

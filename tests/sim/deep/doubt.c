@@ -5,7 +5,7 @@
 #include "client.h"
 #include "cluster/view.h"
 #include "commits.h"
-#include "ledger.h"
+#include "linear.h"
 #include "look.h"
 #include "node/core/state.h"
 #include "operator.h"
@@ -78,6 +78,8 @@ void fault_move_in_doubt(struct deep *deep, struct episode *episode)
     size_t drawn = prng_below(&deep->prng, COUNT_OF(scripts));
     struct doubt doubt = { &scripts[episode->point < COUNT_OF(scripts) ? episode->point : drawn],
                            episode->slot, episode->primary, fault_draw_target(deep, episode) };
+    /* That would end the synchronous class. */
+    if (doubt.script->target == ABANDONS && deep->options.sync_copies > 0) return;
     /* A failover of the source would settle the request. */
     node_set replicas = look_replicas(deep, doubt.source);
     allow_failover(deep, replicas, false);
@@ -88,11 +90,7 @@ void fault_move_in_doubt(struct deep *deep, struct episode *episode)
     deep->watch = NULL;
     clients_hurry(deep, doubt.script->target_ms + 1000);
     deep_run(deep, doubt.script->target_ms);
-    if (doubt.script->target == ABANDONS) {
-        commits_note_abandonment(deep);
-        for (unsigned who = 0; who < deep->node_count; who++)
-            operator_ask(deep, who, "CLUSTER ABANDON");
-    }
+    if (doubt.script->target == ABANDONS) operator_abandon(deep);
     deep_mend(deep, NODE_BIT(doubt.target));
     deep_run(deep, 1000);
     allow_failover(deep, replicas, true);
@@ -130,6 +128,7 @@ void fault_forced_move(struct deep *deep, struct episode *episode)
         operator_replicate(deep, replica, target);
     }
     deep->ledger->forced_group = episode->group;
+    linear_excuse(deep, episode->group, "an operator moves it without its keys");
     clients_hurry(deep, 1500);
     operator_call(deep, target, "CLUSTER SETSLOT %u NODE %.40s", episode->slot,
                   ID_OF(deep, target));

@@ -2,9 +2,11 @@
 #include "faults.h"
 
 #include "commits.h"
+#include "copies.h"
 #include "ledger.h"
 #include "look.h"
 #include "operator.h"
+#include "sync_client.h"
 
 /* Allowed on top of the timeouts: a few saves of nodes.conf, which may take two seconds each. */
 #define ELECTION_MS 10000
@@ -13,9 +15,17 @@ void fault_expect_service(struct deep *deep, unsigned slot, node_set away)
 {
     if (deep->wants_consensus && !commits_survive(deep, away)) return;
     time_ms limit_ms = 2 * deep->options.node_timeout_ms + ELECTION_MS;
-    if (!deep_await(deep, look_is_served, slot, limit_ms))
+    unsigned group = slot / (SLOT_COUNT / GROUP_COUNT), copies = deep->options.sync_copies;
+    bool is_served = deep_await(deep, look_is_served, slot, limit_ms);
+    /* Only a member of the in-sync set takes over. */
+    unsigned left =
+        copies > 0 ? (unsigned)__builtin_popcount(copies_living(deep, group) & ~away) : 1;
+    if (!is_served && left > 0)
         deep_violate(deep, "no service: slot %u takes no write for %lld ms, though a replica could",
                      slot, (long long)limit_ms);
+    if (copies > 0 && left >= copies && !sync_clients_await_write(deep, group, SYNC_SERVICE_MS))
+        deep_violate(deep, "no service: slot %u takes no synchronous write, with %u copies", slot,
+                     left);
 }
 
 /* The primary keeps its lease, or is replaced. */
@@ -142,12 +152,12 @@ const struct fault faults[] = {
     { "move-slots",      fault_move_slots,      .weight = 5, .has_points = true,
       .needs = NEEDS_TWO_SHARDS | NEEDS_FIXED_ROLES },
     { "move-keys",       fault_move_keys,       .weight = 4, .has_points = true,
-      .needs = NEEDS_TWO_SHARDS | NEEDS_FIXED_ROLES },
+      .needs = NEEDS_TWO_SHARDS | NEEDS_FIXED_ROLES | NEEDS_NO_SYNC },
     { "crossing-moves",  fault_crossing_moves,  .weight = 2, .needs = NEEDS_TWO_SHARDS },
     { "first-slot",      fault_first_slot,      .weight = 2, .has_points = true,
       .needs = NEEDS_SLOT_MOVES },
     { "first-keys",      fault_first_keys,      .weight = 2, .has_points = true,
-      .needs = NEEDS_SLOT_MOVES },
+      .needs = NEEDS_SLOT_MOVES | NEEDS_NO_SYNC },
     { "scale-in",        fault_scale_in,        .weight = 2, .has_points = true,
       .needs = NEEDS_FOUR_SHARDS | NEEDS_TWO_SHARDS | NEEDS_FIXED_ROLES },
     { "aof-restarts",    fault_aof_restarts,    .weight = 1,
@@ -157,7 +167,7 @@ const struct fault faults[] = {
     { "rolling-restart", fault_rolling_restart, .weight = 2 },
     { "leader",          fault_leader,          .weight = 5, .needs = NEEDS_CONSENSUS },
     { "lost-store",      fault_lost_store,      .weight = 3, .needs = NEEDS_CONSENSUS },
-    { "switch",          fault_switch,          .weight = 4 },
+    { "switch",          fault_switch,          .weight = 4, .needs = NEEDS_NO_SYNC },
     { "move-in-doubt",   fault_move_in_doubt,   .weight = 3, .has_points = true,
       .needs = NEEDS_OF_MOVES | NEEDS_AOF },
     { "unreplicated",    fault_move_unreplicated, .weight = 1, .needs = NEEDS_OF_MOVES },
@@ -171,6 +181,17 @@ const struct fault faults[] = {
       .needs = NEEDS_CONSENSUS | NEEDS_NAMES },
     { "lost-shard",      fault_lost_shard,      .weight = 1,
       .needs = NEEDS_CONSENSUS | NEEDS_NAMES | NEEDS_TWO_SHARDS },
+    { "stopped-clock",   fault_stopped_clock,   .weight = 8, .needs = NEEDS_SYNC },
+    { "false-evidence",  fault_false_evidence,  .weight = 8, .needs = NEEDS_SYNC },
+    { "blackout",        fault_blackout,        .weight = 6, .needs = NEEDS_SYNC | NEEDS_AOF },
+    { "outsider",        fault_outsider,        .weight = 1,
+      .needs = NEEDS_SYNC | NEEDS_TWO_REPLICAS },
+    { "set-in-doubt",    fault_set_in_doubt,    .weight = 2,
+      .needs = NEEDS_SYNC | NEEDS_TWO_REPLICAS },
+    { "stale-replica",   fault_stale_replica,   .weight = 2,
+      .needs = NEEDS_SYNC | NEEDS_TWO_REPLICAS | NEEDS_AOF },
+    { "restored-successor", fault_restored_successor, .weight = 1,
+      .needs = NEEDS_SYNC | NEEDS_TWO_REPLICAS },
     { .name = NULL },
 };
 /* clang-format on */

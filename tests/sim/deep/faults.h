@@ -33,6 +33,8 @@ enum fault_need {
     NEEDS_ITS_KEYS = 1 << 14,   /* it checks keys of its own, which a restore would flush */
     NEEDS_SLOT_MOVES = 1 << 20, /* even with one shard, so not in standalone client mode */
     NEEDS_FIXED_ROLES = 1024,   /* it follows a script, which the planner's steps would upset */
+    NEEDS_SYNC = 1 << 15,     /* synchronous clients */
+    NEEDS_NO_SYNC = 1 << 16,  /* cluster-sync-copies forbids what it does */
 };
 
 struct fault {
@@ -88,6 +90,14 @@ void fault_lost_shard(struct deep *deep, struct episode *episode);
 void fault_switch(struct deep *deep, struct episode *episode);
 /* Ends the process, and removes or damages its metadata file. */
 void fault_lose_store(struct deep *deep, unsigned who);
+/* fences.c */
+void fault_stopped_clock(struct deep *deep, struct episode *episode);
+void fault_false_evidence(struct deep *deep, struct episode *episode);
+void fault_blackout(struct deep *deep, struct episode *episode);
+void fault_outsider(struct deep *deep, struct episode *episode);
+void fault_set_in_doubt(struct deep *deep, struct episode *episode);
+void fault_stale_replica(struct deep *deep, struct episode *episode);
+void fault_restored_successor(struct deep *deep, struct episode *episode);
 /* storm.c */
 void fault_storm(struct deep *deep, struct episode *episode);
 /* restarts.c */

@@ -81,7 +81,7 @@ void fault_successor_restarts(struct deep *deep, struct episode *episode)
 static void lose_data_files(struct deep *deep, unsigned who)
 {
     struct memory_disk *disk = deep_disk(deep, who), *old = memory_disk_snapshot(disk);
-    memory_disk_wipe(disk);
+    deep_wipe_disk(deep, who);
     memory_disk_put(disk, "nodes.conf", memory_disk_content(old, "nodes.conf"));
     memory_disk_put(disk, METADATA_FILE, memory_disk_content(old, METADATA_FILE));
     memory_disk_destroy(old);
@@ -160,7 +160,7 @@ static void lose_disks(struct deep *deep, node_set nodes, bool are_all_wiped)
     for (unsigned who = 0; who < deep->node_count; who++) {
         if (!(nodes & NODE_BIT(who))) continue;
         fault_lose_store(deep, who);
-        if (are_all_wiped || prng_chance(&deep->prng, 3, 4)) memory_disk_wipe(deep_disk(deep, who));
+        if (are_all_wiped || prng_chance(&deep->prng, 3, 4)) deep_wipe_disk(deep, who);
         deep_start_later(deep, who, harm_draw_duration(deep) / 4);
     }
 }

@@ -5,11 +5,14 @@
 #include "backup.h"
 #include "client.h"
 #include "commits.h"
+#include "copies.h"
+#include "linear.h"
 #include "look.h"
 #include "operator.h"
 #include "reshape.h"
 #include "restoring.h"
 #include "sharing.h"
+#include "sync_client.h"
 #include "trace.h"
 #include "way_in.h"
 #include <stdio.h>
@@ -34,6 +37,12 @@ static uint64_t kinds_without(uint64_t kinds, unsigned needs)
     return kinds & rest;
 }
 
+/* With synchronous clients most shards have a copy to spare. */
+static const struct shape sync_shapes[COUNT_OF(shapes)] = {
+    { 1, 1, false }, { 1, 2, false }, { 1, 2, false }, { 1, 1, true },
+    { 2, 1, false }, { 2, 2, false }, { 3, 1, false }, { 3, 2, false },
+};
+
 /* NULL: classic mode. Narrows the kinds to those that fit. */
 static const struct shape *draw_shape(const struct history_plan *plan, uint64_t *kinds)
 {
@@ -46,7 +55,8 @@ static const struct shape *draw_shape(const struct history_plan *plan, uint64_t 
     *kinds = kinds_without(allowed, NEEDS_CONSENSUS);
     if (is_classic && *kinds != 0) return NULL;
     for (;;) {
-        const struct shape *shape = &shapes[prng_below(&prng, COUNT_OF(shapes))];
+        const struct shape *table = plan->has_sync_clients ? sync_shapes : shapes;
+        const struct shape *shape = &table[prng_below(&prng, COUNT_OF(shapes))];
         if (plan->hides_cluster && shape->shards != 1) continue;
         unsigned lacks = shape->shards == 1 ? NEEDS_TWO_SHARDS : 0;
         if (shape->shards == 1 || shape->shards == 2) lacks |= NEEDS_LONG_LEASE;
@@ -80,6 +90,19 @@ static size_t draw_episodes(struct prng *prng, const struct history_plan *plan, 
         return 1;
     }
     return count;
+}
+
+static void draw_sync_options(struct prng *prng, const struct history_plan *plan,
+                              struct deep_options *options)
+{
+    options->has_sync_clients = true;
+    options->stays_asynchronous = plan->stays_asynchronous;
+    options->syncs_always = options->has_aof && prng_chance(prng, 5, 6);
+    options->sync_copies = 2;
+    /* The planner is asked for shards of two nodes, too. */
+    if (prng_chance(prng, 1, 3) && !plan->reshapes)
+        options->sync_copies = (unsigned)prng_between(prng, 1, options->replicas + 1);
+    if (plan->stays_asynchronous) options->sync_copies = 0;
 }
 
 static struct deep_options draw_options(struct prng *prng, const struct history_plan *plan,
@@ -121,6 +144,7 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         options.node_timeout_ms = 6000;
         options.silence_timeout_ms = 1000;
     }
+    if (plan->has_sync_clients) draw_sync_options(prng, plan, &options);
     return options;
 }
 
@@ -140,7 +164,7 @@ static void write_first_keys(struct deep *deep)
 static bool is_quiet(struct deep *deep)
 {
     for (unsigned who = 0; who < deep->node_count; who++) deep_start(deep, who);
-    return clients_are_idle(deep) && look_is_at_rest(deep);
+    return clients_are_idle(deep) && sync_clients_are_idle(deep) && look_is_at_rest(deep);
 }
 
 static void heal_and_audit(struct deep *deep)
@@ -155,11 +179,21 @@ static void heal_and_audit(struct deep *deep)
     clients_pause(deep, true);
     if (deep_run_until(deep, is_quiet, REST_MS)) {
         trace_note(deep, "audit");
+        if (deep->options.has_sync_clients) linear_audit(deep);
         ledger_audit(deep);
         backup_tool_audit(deep);
     } else if (operator_heal(deep)) {
         deep_violate(deep, "no recovery: replicas do not catch up, or keys of moved slots stay");
     }
+}
+
+/* Health includes full in-sync sets; this shows that a client can use one. */
+static void expect_sync_service(struct deep *deep, const struct episode *episode)
+{
+    if (deep_violation(deep) != NULL || clients_are_paused(deep) || !operator_heal(deep)) return;
+    if (copies_are_enough(deep, look_owner(deep, episode->slot)) &&
+        !sync_clients_await_write(deep, episode->group, SYNC_SERVICE_MS))
+        deep_violate(deep, "no recovery: slot %u takes no synchronous write", episode->slot);
 }
 
 static void play(struct deep *deep, struct episode *episode, bool reshapes)
@@ -189,6 +223,7 @@ static void play(struct deep *deep, struct episode *episode, bool reshapes)
                episode->primary);
     episode->fault->play(deep, episode);
     if (reshapes && deep_violation(deep) == NULL && operator_heal(deep)) reshape_finish(deep);
+    if (deep->options.has_sync_clients) expect_sync_service(deep, episode);
     heal_and_audit(deep);
 }
 
@@ -214,6 +249,9 @@ void history_run(const struct history_plan *plan, struct history_result *result)
                (long long)options.silence_timeout_ms, options.has_seeds ? ", seeds" : "",
                options.saves ? ", snapshots" : "", options.has_aof ? ", AOF" : "",
                options.has_consensus ? ", consensus" : "", options.has_witness ? ", witness" : "");
+    if (options.has_sync_clients)
+        trace_note(deep, "%u synchronous copies%s", options.sync_copies,
+                   options.syncs_always ? ", appendfsync always" : "");
     operator_create_cluster(deep);
     if (operator_heal(deep) && !options.restores) write_first_keys(deep);
     heal_and_audit(deep);

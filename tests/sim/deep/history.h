@@ -18,6 +18,8 @@ struct history_plan {
     bool reads_when_down; /* from here on: see deep_options */
     bool has_names;
     bool hides_cluster;
+    bool has_sync_clients;
+    bool stays_asynchronous;
     bool restores;
     bool moves_in; /* a history of way_in.c, to which only the seed and the trace apply */
     bool shares;

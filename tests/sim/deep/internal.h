@@ -95,11 +95,16 @@ struct deep_node {
     uint32_t incarnation;
     char ip[46];
     time_ms wall_offset_ms;
+    struct {
+        time_ms since_ms, shown_ms; /* the true time of its last change, and its own time then */
+        unsigned percent;
+    } clock;
     time_ms stopped_since_ms; /* SIGSTOP; 0: runs */
     time_ms slow_ms;          /* its next turn with a client's input takes so long */
     bool is_busy;             /* it stands still because of that: no gap for its shell to see */
     unsigned reboots;
     bool has_no_power;        /* its host does not even refuse */
+    bool delays_metadata;     /* no save of nodes.conf or of the metadata file finishes */
     bool wants_exit;
     struct node_effects effects;
     struct list queues[QUEUE_COUNT]; /* owned: jobs that have not run */
@@ -121,6 +126,9 @@ struct deep {
     struct ledger *ledger;         /* owned */
     struct commits *commits;       /* owned */
     struct sharing *sharing;       /* owned; NULL unless the options have `shares` */
+    struct sync_clients *sync_clients; /* owned, like the next two; NULL without has_sync_clients */
+    struct linear *linear;
+    struct copies *copies;
     struct backup_tool *backup_tool; /* owned; NULL: none */
     struct restoring *restoring;   /* owned; NULL unless the options have `restores` */
     bool wants_consensus;          /* the mode that the operator has configured */

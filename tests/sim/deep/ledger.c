@@ -2,6 +2,7 @@
 #include "ledger.h"
 
 #include "commits.h"
+#include "linear.h"
 #include "look.h"
 #include "node/core/state.h"
 #include "trace.h"
@@ -60,6 +61,7 @@ unsigned ledger_token(const struct ledger *ledger, unsigned key, struct bytes va
 unsigned ledger_sent(struct deep *deep, unsigned key, bool has_partner)
 {
     struct write write = { .key = key, .has_partner = has_partner, .sent_ms = deep->now_ms };
+    if (deep->linear != NULL) write.floor = linear_shown(deep, key).size;
     buffer_append(&deep->ledger->writes, bytes_of(&write, sizeof(write)));
     return ledger_write_count(deep->ledger) - 1;
 }

@@ -30,6 +30,8 @@ struct write {
     bool is_moved;        /* a commit has given its slot to another shard since the last audit */
     struct author author; /* the node that acknowledged it */
     size_t end;           /* the value's size after it, from the reply; 0: unknown */
+    size_t floor;         /* the size that synchronous replies had shown when it was sent */
+    bool is_shown;        /* by a synchronous reply */
     time_ms sent_ms, acknowledged_ms;
     node_set holders; /* nodes that had it, unless they restarted without it or lost the slot */
     node_set former;  /* its holders before any move */
@@ -45,9 +47,12 @@ struct read {
 
 struct ledger_counts {
     uint64_t acknowledged, confirmed, reads;
-    uint64_t cut_attempts, cuts; /* of backups; the latter were valid, and checked */
-    uint64_t lost_unconfirmed;   /* lost with a primary that failed */
-    uint64_t lost_in_restarts;   /* every holder restarted without them */
+    uint64_t cut_attempts, cuts;             /* of backups; the latter were valid, and checked */
+    uint64_t lost_unconfirmed;               /* lost with a primary that failed */
+    uint64_t lost_in_restarts;               /* every holder restarted without them */
+    uint64_t sync_replies;                   /* that were checked */
+    uint64_t sync_refused, sync_unconfirmed; /* NOREPLICAS, UNCONFIRMED */
+    uint64_t sync_excuses; /* of a group in one episode: the promise did not cover it */
 };
 
 struct ledger {
@@ -65,6 +70,8 @@ struct ledger {
     /* Until the next audit: */
     bool moves_by_keys;    /* single keys move, which no commit protects */
     unsigned forced_group; /* an operator has moved it without its keys; GROUP_COUNT: none */
+    bool has_void_leases;  /* clocks or evidence are false, so two primaries may serve */
+    bool has_lost_voters;  /* most of them, and maybe the newest in-sync sets with them */
     bool is_rolling;       /* nodes restart one by one, which excuses no loss */
     struct ledger_counts counts;
 };

@@ -5,10 +5,13 @@
 #include "cluster/plan_view.h"
 #include "cluster/view.h"
 #include "commits.h"
+#include "copies.h"
 #include "keyspace/keyspace.h"
+#include "ledger.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
 #include "repl/replica.h"
+#include "types/quicklist.h"
 
 static const struct cluster *cluster_of(const struct deep *deep, unsigned who)
 {
@@ -35,6 +38,7 @@ struct author look_author(struct deep *deep, unsigned who)
     cluster_status(cluster_of(deep, who), &status);
     /* In consensus mode there is one writer in any shape, whatever the node says of itself. */
     bool is_guaranteed = status.guarantee == GUARANTEE_LEASE || commits_are_on(deep);
+    if (deep->ledger->has_void_leases) is_guaranteed = false;
     return (struct author){ .who = who,
                             .config_epoch = status.config_epoch,
                             .has_lease_guarantee = is_guaranteed };
@@ -137,7 +141,8 @@ static bool takes_writes(struct deep *deep, unsigned who)
     struct cluster_status status;
     cluster_status(cluster_of(deep, who), &status);
     return node_shell_runs(&deep->nodes[who]) && status.is_ok && status.serves &&
-           lease_allows_writes(status.lease_until_ms, deep->now_ms);
+           lease_allows_writes(status.lease_until_ms,
+                               node_shell_clock(deep, &deep->nodes[who]).now_ms);
 }
 
 bool look_is_served(struct deep *deep, unsigned slot)
@@ -271,11 +276,21 @@ static const char *why_not_planned(struct deep *deep, unsigned who)
     return has_work ? "does not come to the end of its plan" : NULL;
 }
 
+static const char *why_not_in_sync(struct deep *deep, unsigned who)
+{
+    for (unsigned group = 0; deep->options.sync_copies > 0 && group < GROUP_COUNT; group++)
+        if (commits_shard(deep, group) & ~copies_living(deep, group) & NODE_BIT(who) &&
+            copies_are_enough(deep, who))
+            return "is not in the in-sync set";
+    return NULL;
+}
+
 const char *look_why_unhealthy(struct deep *deep, unsigned *who)
 {
     /* Each check may assume that the earlier ones passed for all nodes. */
     static const char *(*const checks[])(struct deep *, unsigned) = {
-        why_not_running, why_not_in_mode, why_not_serving, why_not_agreeing, why_not_planned,
+        why_not_running,  why_not_in_mode, why_not_serving,
+        why_not_agreeing, why_not_planned, why_not_in_sync,
     };
     for (size_t i = 0; i < COUNT_OF(checks); i++)
         for (*who = 0; *who < deep->node_count; ++*who) {
@@ -307,11 +322,22 @@ bool look_is_at_rest(struct deep *deep)
     return true;
 }
 
-struct bytes look_value(struct deep *deep, unsigned who, const char *key)
+static const struct entry *peek(struct deep *deep, unsigned who, const char *key)
 {
     struct keyspace *keyspace = deep->nodes[who].node->keyspace;
     struct key found = keyspace_key(keyspace, 0, bytes_text(key));
-    const struct entry *entry = keyspace_peek(keyspace, &(struct access){ 0 }, &found);
+    return keyspace_peek(keyspace, &(struct access){ 0 }, &found);
+}
+
+size_t look_list_length(struct deep *deep, unsigned who, const char *key)
+{
+    const struct entry *entry = peek(deep, who, key);
+    return entry == NULL ? 0 : quicklist_count(entry_value(entry));
+}
+
+struct bytes look_value(struct deep *deep, unsigned who, const char *key)
+{
+    const struct entry *entry = peek(deep, who, key);
     if (entry == NULL) return BYTES_EMPTY;
     ensure(!entry_is_integer(entry)); /* or its text would lie in the scratch */
     struct scratch scratch;

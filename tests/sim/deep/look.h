@@ -41,5 +41,7 @@ bool look_is_at_rest(struct deep *deep);
 
 /* A string of database 0; empty when absent. Borrowed until the node runs again. */
 struct bytes look_value(struct deep *deep, unsigned who, const char *key);
+/* The length of a list of database 0; 0 when absent. */
+size_t look_list_length(struct deep *deep, unsigned who, const char *key);
 
 #endif

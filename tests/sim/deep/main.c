@@ -31,6 +31,7 @@ static const char usage[] =
     "  --restore         backups are restored during the faults, in place of the clients\n"
     "  --way-in          a standalone server's data move into one shard, with faults of its own\n"
     "  --standalone      one shard in consensus mode, with cluster-client-mode standalone\n"
+    "  --sync            in consensus mode, with synchronous clients: they must be linearizable\n"
     "  --repeat          run each history twice: the runs must be equal\n"
     "  --expect TEXT     succeed only if a violation with this text is found\n"
     "  --plant NAME      plant a bug of the table in main.c. Succeed only if its invariant\n"
@@ -58,6 +59,15 @@ static const struct plant {
     { "no-minimum", NULL, "moved key lost", .cluster_plant = PLANT_NO_MINIMUM },
     { "unstarted-source", NULL, "two writers", .cluster_plant = PLANT_UNSTARTED_SOURCE },
     { "restarted-serves", NULL, "moved key lost", .cluster_plant = PLANT_RESTARTED_SERVES },
+    { "asynchronous", NULL, "not linearizable",
+      .switch_offset = offsetof(struct history_plan, stays_asynchronous) },
+    { "outsider-elected", NULL, "not in sync", .cluster_plant = PLANT_OUTSIDER_ELECTED },
+    { "member-by-node-id", NULL, "not in sync", .cluster_plant = PLANT_MEMBER_BY_NODE_ID },
+    { "ack-by-node-id", NULL, "not in sync", .cluster_plant = PLANT_ACK_BY_NODE_ID },
+    { "removal-before-commit", NULL, "not in sync", .cluster_plant = PLANT_REMOVAL_BEFORE_COMMIT },
+    { "addition-after-commit", NULL, "not in sync", .cluster_plant = PLANT_ADDITION_AFTER_COMMIT },
+    { "read-without-barrier", NULL, "not in sync", .cluster_plant = PLANT_READ_WITHOUT_BARRIER },
+    { "sync-from-lower-epoch", NULL, "not in sync", .cluster_plant = PLANT_SYNC_FROM_LOWER_EPOCH },
 };
 
 struct run {
@@ -179,6 +189,30 @@ static bool keep_kinds_of_one_shard(struct history_plan *plan)
     return plan->kinds != 0;
 }
 
+/* Derives the mode and the kinds from the options. False if they contradict each other. */
+static bool settle_plan(struct run *run)
+{
+    if (run->plan.reshapes && run->plan.mode == HISTORY_CLASSIC) return false;
+    if (run->plan.has_sync_clients && (run->plan.mode == HISTORY_CLASSIC || run->plan.restores))
+        return false;
+    if (run->plan.has_sync_clients) run->plan.mode = HISTORY_CONSENSUS;
+    if (run->plan.reshapes) run->plan.mode = HISTORY_CONSENSUS;
+    if (run->plan.shares || run->plan.hides_cluster) run->plan.mode = HISTORY_CONSENSUS;
+    if (run->plan.hides_cluster && (run->plan.reshapes || !keep_kinds_of_one_shard(&run->plan)))
+        return false;
+    unsigned lacks = run->plan.has_sync_clients ? NEEDS_NO_SYNC : NEEDS_SYNC;
+    if (run->plan.restores) lacks |= NEEDS_ITS_KEYS;
+    for (size_t i = 0; faults[i].name != NULL; i++)
+        if (faults[i].needs & lacks) run->plan.kinds &= ~((uint64_t)1 << i);
+    bool has_any = false, needs_points = run->stride > 0 || run->plan.point != POINT_ANY;
+    for (size_t i = 0; faults[i].name != NULL; i++) {
+        if (!(run->plan.kinds >> i & 1)) continue;
+        if (needs_points && (has_any || !faults[i].has_points)) return false;
+        has_any = true;
+    }
+    return has_any;
+}
+
 static bool parse(int count, char **words, struct run *run)
 {
     for (int i = 1; i < count; i++) {
@@ -204,6 +238,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.moves_in = true;
         else if (strcmp(words[i], "--standalone") == 0)
             run->plan.hides_cluster = true;
+        else if (strcmp(words[i], "--sync") == 0)
+            run->plan.has_sync_clients = true;
         else if (strcmp(words[i], "--repeat") == 0)
             run->repeats = true;
         else if (i + 1 < count && parse_valued(run, words[i], words[i + 1]))
@@ -211,20 +247,7 @@ static bool parse(int count, char **words, struct run *run)
         else
             return false;
     }
-    if (run->plan.reshapes && run->plan.mode == HISTORY_CLASSIC) return false;
-    if (run->plan.reshapes) run->plan.mode = HISTORY_CONSENSUS;
-    if (run->plan.shares || run->plan.hides_cluster) run->plan.mode = HISTORY_CONSENSUS;
-    if (run->plan.hides_cluster && (run->plan.reshapes || !keep_kinds_of_one_shard(&run->plan)))
-        return false;
-    for (size_t i = 0; run->plan.restores && faults[i].name != NULL; i++)
-        if (faults[i].needs & NEEDS_ITS_KEYS) run->plan.kinds &= ~((uint64_t)1 << i);
-    bool has_any = false, needs_points = run->stride > 0 || run->plan.point != POINT_ANY;
-    for (size_t i = 0; faults[i].name != NULL; i++) {
-        if (!(run->plan.kinds >> i & 1)) continue;
-        if (needs_points && (has_any || !faults[i].has_points)) return false;
-        has_any = true;
-    }
-    return has_any;
+    return settle_plan(run);
 }
 
 /* ---- running ---- */
@@ -252,6 +275,8 @@ static void run_history(struct run *run, struct history_result *result)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --shared");
     if (run->plan.hides_cluster)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --standalone");
+    if (run->plan.has_sync_clients)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --sync");
     if (run->plan.restores)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --restore");
     if (run->plan.moves_in)
@@ -286,6 +311,10 @@ static void run_history(struct run *run, struct history_result *result)
     run->counts.reads += result->counts.reads;
     run->counts.lost_unconfirmed += result->counts.lost_unconfirmed;
     run->counts.lost_in_restarts += result->counts.lost_in_restarts;
+    run->counts.sync_replies += result->counts.sync_replies;
+    run->counts.sync_refused += result->counts.sync_refused;
+    run->counts.sync_unconfirmed += result->counts.sync_unconfirmed;
+    run->counts.sync_excuses += result->counts.sync_excuses;
     if (result->why[0] == 0) return;
     run->failed++;
     if (is_expected(run, result)) run->has_found_expected = true;
@@ -320,6 +349,14 @@ static void print_totals(const struct run *run)
            (unsigned long long)run->counts.acknowledged, (unsigned long long)run->counts.confirmed,
            (unsigned long long)run->counts.lost_unconfirmed,
            (unsigned long long)run->counts.lost_in_restarts);
+    if (run->plan.has_sync_clients)
+        printf("%llu synchronous replies checked, %llu NOREPLICAS, %llu UNCONFIRMED; "
+               "%.1f %% of the slots' episodes were outside the promise\n",
+               (unsigned long long)run->counts.sync_replies,
+               (unsigned long long)run->counts.sync_refused,
+               (unsigned long long)run->counts.sync_unconfirmed,
+               100.0 * (double)run->counts.sync_excuses / GROUP_COUNT /
+                   (double)MAX(run->episodes, 1));
     if (run->plan.takes_backups)
         printf("%llu valid cuts in %llu attempts\n", (unsigned long long)run->counts.cuts,
                (unsigned long long)run->counts.cut_attempts);

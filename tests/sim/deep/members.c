@@ -63,13 +63,15 @@ void fault_wipe(struct deep *deep, struct episode *episode)
     }
     harm_apply(deep, HARM_KILL, who);
     commits_note_lost_store(deep, who);
-    memory_disk_wipe(deep_disk(deep, who));
+    deep_wipe_disk(deep, who);
     deep_run(deep, harm_draw_duration(deep) / 4);
     deep_start(deep, who);
     /* Without names, only an operator can replace a sole voter. */
-    if (!has_successor && commits_are_on(deep) && !commits_survive(deep, 0))
+    if (!has_successor && commits_are_on(deep) && !commits_survive(deep, 0)) {
+        if (deep->options.sync_copies > 0) operator_abandon(deep); /* or it is refused */
         operator_call(deep, harm_draw_node(deep, shard & ~NODE_BIT(who)),
                       "CLUSTER FAILOVER TAKEOVER");
+    }
     fault_expect_service(deep, episode->slot, 0);
     deep_run(deep, 1000);
     if (has_successor) {

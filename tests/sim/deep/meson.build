@@ -1,10 +1,10 @@
 # The deep simulation: whole nodes. `deep --help` lists its options and the kinds of fault.
 deep_program = executable('deep',
-  files('audit.c', 'backup.c',
-    'client.c', 'commits.c', 'doubt.c', 'faults.c', 'group.c', 'harm.c',
-    'history.c', 'ledger.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c',
-    'reshape.c', 'restarts.c', 'restoring.c', 'sharing.c', 'storm.c', 'syncs.c', 'trace.c',
-    'trap.c', 'way_in.c', 'wire.c', 'world.c'),
+  files('audit.c', 'backup.c', 'client.c', 'commits.c', 'copies.c', 'doubt.c', 'faults.c',
+    'fences.c', 'group.c', 'harm.c', 'history.c', 'ledger.c', 'linear.c', 'look.c', 'main.c',
+    'members.c', 'moves.c', 'node.c', 'operator.c', 'reshape.c', 'restarts.c', 'restoring.c',
+    'sharing.c', 'storm.c', 'sync_client.c', 'syncs.c', 'trace.c', 'trap.c', 'way_in.c', 'wire.c',
+    'world.c'),
   include_directories: [src_inc, tests_inc],
   dependencies: [hooks_deps['node'], hooks_deps['cluster'], hooks_deps['keyspace'],
     admin_dep, os_dep, test_lib_dep, base_dep])
@@ -57,7 +57,21 @@ deep_runs = {
     'unstarted-source'],
   # A sole voter whom nobody knew as such loses its store, so no rescue has its last commit.
   'history 58113434': ['--seed', '58113434'],
+  'synchronous histories': ['--sync', '--histories', '10'],
+  'synchronous histories without leases': ['--sync', '--only', 'stopped-clock,false-evidence',
+    '--histories', '4'],
+  'synchronous histories through power cuts': ['--sync', '--only', 'blackout', '--histories', '4'],
+  'synchronous histories in standalone client mode': ['--sync', '--standalone', '--histories', '4'],
+  'synchronous histories while the shape changes': ['--sync', '--shape', '--histories', '3'],
 }
+# The plant, the kind of fault that finds it, and the first seed to try.
+foreach plant : [['asynchronous', 'cut', '1'], ['outsider-elected', 'outsider', '1'],
+    ['member-by-node-id', 'outsider', '1'], ['ack-by-node-id', 'restored-successor', '1'],
+    ['removal-before-commit', 'set-in-doubt', '1'], ['addition-after-commit', 'set-in-doubt', '1'],
+    ['read-without-barrier', 'stopped-clock', '1'], ['sync-from-lower-epoch', 'stale-replica', '14']]
+  deep_runs += {'finds ' + plant[0]: ['--sync', '--plant', plant[0], '--only', plant[1], '--seed',
+    plant[2], '--histories', '30']}
+endforeach
 # Each of these is found by the script of doubt.c that has its number.
 point = 0
 foreach plant : ['source-resumes', 'target-discards', 'source-revision', 'target-revision',

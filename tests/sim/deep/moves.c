@@ -6,6 +6,7 @@
 #include "client.h"
 #include "cluster/view.h"
 #include "commits.h"
+#include "copies.h"
 #include "keyspace/keyspace.h"
 #include "ledger.h"
 #include "look.h"
@@ -209,6 +210,8 @@ static void play_move(struct deep *deep, struct episode *episode, struct move mo
 static unsigned draw_target(struct deep *deep, unsigned source, bool takes_all)
 {
     node_set others = look_owners(deep) & ~NODE_BIT(source);
+    for (unsigned who = 0; who < deep->node_count && deep->options.sync_copies > 0; who++)
+        if (!copies_are_enough(deep, who)) others &= ~NODE_BIT(who);
     bool is_last = takes_all || cluster_peer_slot_count(deep->nodes[source].node->cluster, 0) == 1;
     bool needs_owners = is_last && !deep->options.has_consensus;
     return needs_owners && __builtin_popcount(others) < 3 ? DEEP_NOBODY
@@ -279,9 +282,15 @@ static void move_to_new_shard(struct deep *deep, struct episode *episode, struct
     operator_introduce(deep, primary);
     unsigned replica = operator_start_node(deep);
     operator_introduce(deep, replica);
+    for (unsigned count = 2; count < deep->options.sync_copies; count++) {
+        unsigned further = operator_start_node(deep);
+        operator_introduce(deep, further);
+        if (operator_heal(deep)) operator_replicate(deep, further, primary);
+    }
     /* With seeds, either may have found a shard that lacks a replica. */
     if (!operator_heal(deep) || !operator_replicate(deep, replica, primary)) return;
     if (!operator_heal(deep) || !look_is_primary(deep, primary)) return;
+    if (!copies_are_enough(deep, primary)) return;
     episode->primary = look_owner(deep, episode->slot);
     if (episode->primary == primary) return; /* the planner has given it the slot meanwhile */
     play_move(deep, episode, move, primary);

@@ -5,6 +5,7 @@
 #include "base/slabs.h"
 #include "commits.h"
 #include "config/config.h"
+#include "copies.h"
 #include "ledger.h"
 #include "lib/jobs.h"
 #include "look.h"
@@ -21,8 +22,20 @@ bool node_shell_runs(const struct deep_node *shell)
 
 struct node_clock node_shell_clock(const struct deep *deep, const struct deep_node *shell)
 {
-    return (struct node_clock){ .now_ms = deep->now_ms,
-                                .wall_ms = deep->now_ms + shell->wall_offset_ms };
+    time_ms passed_ms = (deep->now_ms - shell->clock.since_ms) * shell->clock.percent / 100;
+    time_ms now_ms = shell->clock.shown_ms + passed_ms;
+    return (struct node_clock){ .now_ms = now_ms, .wall_ms = now_ms + shell->wall_offset_ms };
+}
+
+/* The true time of its next turn without input. */
+static time_ms due_time(const struct deep_node *shell)
+{
+    if (node_is_busy(shell->node)) return 0;
+    time_ms deadline_ms = node_deadline(shell->node), percent = shell->clock.percent;
+    if (deadline_ms <= shell->clock.shown_ms) return MIN(deadline_ms, shell->clock.since_ms);
+    if (percent == 0 || deadline_ms > TIME_NEVER / 1000) return TIME_NEVER;
+    time_ms left_ms = deadline_ms - shell->clock.shown_ms;
+    return shell->clock.since_ms + (left_ms * 100 + percent - 1) / percent;
 }
 
 unsigned node_by_ip(const struct deep *deep, const char *ip)
@@ -107,7 +120,8 @@ static void job_later(struct deep *deep, struct deep_node *shell, struct node_jo
 static void job_now(struct deep *deep, struct deep_node *shell, const struct deep_event *event)
 {
     struct node_input input;
-    if (memory_disk_is_stalled(shell->disk))
+    bool is_metadata = event->number == QUEUE_CONF || event->number == QUEUE_METADATA;
+    if (memory_disk_is_stalled(shell->disk) || (is_metadata && shell->delays_metadata))
         schedule_at_node(deep, shell, 50, DEEP_JOB)->number = event->number;
     else if (jobs_run_next(&shell->queues[event->number], &input))
         node_shell_turn(deep, shell, &input, 1);
@@ -183,6 +197,7 @@ void node_shell_turn(struct deep *deep, struct deep_node *shell, const struct no
     bool is_slow = shell->slow_ms > 0 && count > 0 && is_of_client(deep, shell, &inputs[0]);
     if (is_slow) clock.now_ms += shell->slow_ms;
     node_before_send(shell->node, clock, &shell->effects);
+    copies_observe(deep, shell->number);
     commits_observe(deep, shell->number);
     for (size_t i = 0; i < shell->effects.count; i++)
         perform(deep, shell, &shell->effects.items[i]);
@@ -190,7 +205,7 @@ void node_shell_turn(struct deep *deep, struct deep_node *shell, const struct no
         send_output(deep, shell, inputs[0].connection);
     node_effects_clear(&shell->effects);
     deep->running = DEEP_NOBODY;
-    shell->due_ms = node_is_busy(shell->node) ? 0 : node_deadline(shell->node);
+    shell->due_ms = due_time(shell);
     if (!shell->has_loaded && shell->node->has_begun) {
         shell->has_loaded = true;
         ledger_node_loaded(deep, shell->number);
@@ -296,6 +311,9 @@ static struct config *node_shell_config(const struct deep *deep, const struct de
         buffer_printf(&text, "cluster-consensus %s\n", deep->wants_consensus ? "yes" : "no");
     if (options->has_aof)
         buffer_append_text(&text, "appendonly yes\nauto-aof-rewrite-min-size 16kb\n");
+    if (options->syncs_always) buffer_append_text(&text, "appendfsync always\n");
+    if (options->sync_copies > 0 && shell->membership != FOREIGNER)
+        buffer_printf(&text, "cluster-sync-copies %u\n", options->sync_copies);
     struct config *config = config_create();
     struct config_error error;
     config_error_init(&error);
@@ -365,6 +383,7 @@ unsigned deep_add_node(struct deep *deep, const char *config)
     shell->number = who;
     shell->disk = memory_disk_create();
     shell->wall_offset_ms = 1700000000000 + prng_between(&deep->prng, -2000, 2000);
+    shell->clock.percent = 100;
     node_effects_init(&shell->effects);
     snprintf(shell->ip, sizeof(shell->ip), "10.0.0.%u", 100 + who);
     snprintf(shell->config, sizeof(shell->config), "%s", config);
@@ -394,6 +413,7 @@ static void end_process(struct deep *deep, unsigned who)
     ledger_note_holders(deep);
     deep->ledger->ended |= NODE_BIT(who);
     node_shell_destroy(deep, who);
+    copies_note_end(deep);
 }
 
 static void kill_process(struct deep *deep, unsigned who, uint64_t lost_from)
@@ -454,6 +474,26 @@ void deep_stop(struct deep *deep, unsigned who, time_ms duration_ms)
 void deep_slow(struct deep *deep, unsigned who, time_ms duration_ms)
 {
     deep->nodes[who].slow_ms = duration_ms;
+}
+
+void deep_set_clocks(struct deep *deep, node_set nodes, unsigned percent)
+{
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        struct deep_node *shell = &deep->nodes[who];
+        if (!(nodes & NODE_BIT(who)) || shell->clock.percent == percent) continue;
+        trace_note(deep, "the clock of n%u runs at %u %%", who, percent);
+        shell->clock.shown_ms = node_shell_clock(deep, shell).now_ms;
+        shell->clock.since_ms = deep->now_ms;
+        shell->clock.percent = percent;
+        shell->due_ms = 0;
+    }
+}
+
+void deep_wipe_disk(struct deep *deep, unsigned who)
+{
+    ensure(!deep_is_up(deep, who));
+    memory_disk_wipe(deep->nodes[who].disk);
+    copies_note_lost_disk(deep, who);
 }
 
 struct memory_disk *deep_disk(struct deep *deep, unsigned who)

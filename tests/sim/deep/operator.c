@@ -5,16 +5,19 @@
 #include "cluster/election/lineage.h"
 #include "cluster/state/order.h"
 #include "cluster/view.h"
+#include "commits.h"
+#include "linear.h"
 #include "look.h"
 #include "node/core/state.h"
 #include "trace.h"
 #include <stdarg.h>
 #include <stdio.h>
 
-#define CALL_MS 6000
-#define TRIES   5 /* of a command that may meet an election of the leader */
-#define JOIN_MS 30000
-#define HEAL_MS 90000 /* above repl-timeout, which ends the links to a host without power */
+#define CALL_MS   6000
+#define TRIES     5 /* of a command that may meet an election of the leader */
+#define JOIN_MS   30000
+#define RESCUE_MS 20000
+#define HEAL_MS   90000 /* above repl-timeout, which ends the links to a host without power */
 
 static void converse(struct deep *deep, unsigned who, const char *command, time_ms timeout_ms,
                      struct buffer *reply)
@@ -178,7 +181,26 @@ void operator_create_cluster(struct deep *deep)
             deep_violate(deep, "no join: n%u does not become a replica", who);
 }
 
-/* A node may take a while to shut down, so the start is retried. */
+/* Where the nodes say, when all of the shard ask for it. A shard that asks although the
+ * promise holds gets no answer, and fails to recover. */
+static void accept_sync_loss(struct deep *deep, unsigned group)
+{
+    unsigned best = DEEP_NOBODY;
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        if (!(commits_shard(deep, group) & NODE_BIT(who))) continue;
+        if (!deep->nodes[who].has_loaded) return;
+        struct cluster_status status;
+        cluster_status(deep->nodes[who].node->cluster, &status);
+        if (status.serves || strstr(status.why_not, "SERVE-EMPTY") == NULL) return;
+        if (strstr(status.why_not, "SERVE-EMPTY here") != NULL) best = who;
+    }
+    if (best == DEEP_NOBODY) return;
+    for (unsigned other = 0; other < GROUP_COUNT && deep->ledger->has_lost_voters; other++)
+        if (commits_shard(deep, other) & NODE_BIT(best))
+            linear_excuse(deep, other, "an operator accepts a loss after a rescue");
+    if (linear_is_excused(deep, group)) operator_ask(deep, best, "CLUSTER SERVE-EMPTY");
+}
+
 /* As the node asks. The audit shows whether all copies were indeed lost. */
 static void accept_known_loss(struct deep *deep, unsigned who)
 {
@@ -189,8 +211,12 @@ static void accept_known_loss(struct deep *deep, unsigned who)
         operator_ask(deep, who, "CLUSTER SERVE-EMPTY");
 }
 
+/* A node may take a while to shut down, so the start is retried. */
 static bool is_healthy_once_started(struct deep *deep)
 {
+    for (unsigned group = 0; group < GROUP_COUNT && deep->options.sync_copies > 0; group++)
+        if (group == 0 || commits_shard(deep, group) != commits_shard(deep, group - 1))
+            accept_sync_loss(deep, group);
     for (unsigned who = 0; who < deep->node_count; who++) {
         deep_start(deep, who);
         accept_known_loss(deep, who);
@@ -198,11 +224,29 @@ static bool is_healthy_once_started(struct deep *deep)
     return look_is_healthy(deep);
 }
 
+void operator_abandon(struct deep *deep)
+{
+    commits_note_abandonment(deep);
+    for (unsigned group = 0; group < GROUP_COUNT; group++)
+        linear_excuse(deep, group, "an operator abandons the group");
+    for (unsigned who = 0; who < deep->node_count; who++)
+        operator_ask(deep, who, "CLUSTER ABANDON");
+}
+
+/* With synchronous copies no group ends by itself, not even if a rescue is impossible. */
+static void abandon_unless_rescued(struct deep *deep)
+{
+    if (deep->options.sync_copies == 0 || !deep->ledger->has_lost_voters) return;
+    deep_run_until(deep, is_healthy_once_started, RESCUE_MS);
+    if (commits_are_on(deep) && !commits_survive(deep, 0)) operator_abandon(deep);
+}
+
 bool operator_heal(struct deep *deep)
 {
     trace_note(deep, "healing");
     deep->lag_ms = 0;
     deep_heal(deep);
+    abandon_unless_rescued(deep);
     if (deep_run_until(deep, is_healthy_once_started, HEAL_MS)) return true;
     unsigned who;
     const char *why = look_why_unhealthy(deep, &who);

@@ -32,6 +32,8 @@ void operator_introduce(struct deep *deep, unsigned who);
 bool operator_replicate(struct deep *deep, unsigned who, unsigned primary);
 /* All members forget this id. */
 void operator_forget(struct deep *deep, struct node_id id);
+/* CLUSTER ABANDON at all nodes. */
+void operator_abandon(struct deep *deep);
 /* Removes every cut, starts every node, and waits until the cluster is healthy. On a timeout,
  * reports a violation and returns false. */
 bool operator_heal(struct deep *deep);

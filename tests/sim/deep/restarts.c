@@ -46,7 +46,7 @@ void fault_rolling_restart(struct deep *deep, struct episode *episode)
         if (!deep_await(deep, has_exited, who, HEAL_MS))
             deep_violate(deep, "no shutdown: n%u does not exit", who);
         if (wipes) commits_note_lost_store(deep, who);
-        if (wipes) memory_disk_wipe(deep_disk(deep, who));
+        if (wipes) deep_wipe_disk(deep, who);
         deep_run(deep, harm_draw_duration(deep) / 4);
         deep_start(deep, who);
         if (!deep_await(deep, is_ready, who, HEAL_MS))

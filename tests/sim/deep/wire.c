@@ -7,6 +7,7 @@
 #include "backup.h"
 #include "client.h"
 #include "look.h"
+#include "sync_client.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -130,9 +131,10 @@ struct wire *wire_open(struct deep *deep, unsigned who, connection_number connec
     const struct deep_node *shell = &deep->nodes[target];
     wire->ends[1].incarnation = shell->incarnation;
     bool is_cut = wire_is_cut(deep, wire, 0) || wire_is_cut(deep, wire, 1);
-    if (is_cut || shell->has_no_power)
+    bool is_rejected = is_cut && deep->cut[who][target] & CUT_REJECTS;
+    if ((is_cut || shell->has_no_power) && !is_rejected)
         wire_fail(deep, wire, CLOSE_UNREACHABLE, CONNECT_TIMEOUT_MS);
-    else if (shell->node == NULL)
+    else if (shell->node == NULL || is_rejected)
         wire_fail(deep, wire, CLOSE_REFUSED, 0);
     else
         schedule_at_end(deep, wire, 0, DEEP_OPENED);
@@ -214,7 +216,8 @@ static void serve_seat(struct deep *deep, struct wire *wire, int side, struct by
 {
     struct buffer input = { 0 }, output = { 0 };
     buffer_append(&input, bytes);
-    if (!heartbeat_link_serve(wire->ends[side].grant, &input, deep->now_ms, &output))
+    time_ms now_ms = node_shell_clock(deep, &deep->nodes[wire->ends[side].who]).now_ms;
+    if (!heartbeat_link_serve(wire->ends[side].grant, &input, now_ms, &output))
         wire_close(deep, wire, side, CLOSE_BY_PEER);
     else if (output.size > 0)
         wire_send(deep, wire, side, buffer_bytes(&output));
@@ -330,6 +333,9 @@ void wire_event(struct deep *deep, struct deep_event *event)
     } else if (end->who == DEEP_CLIENT(DEEP_BACKUP_TOOL)) {
         backup_tool_received(deep, event);
         return;
+    } else if (end->who >= DEEP_CLIENT(FIRST_SYNC_CLIENT)) {
+        sync_client_received(deep, end->who - DEEP_NODES_MAX, event);
+        return;
     } else if (!end_is_node(end)) {
         client_received(deep, end->who - DEEP_NODES_MAX, event);
         return;
@@ -347,6 +353,24 @@ void deep_cut(struct deep *deep, node_set from, node_set to, unsigned what)
         for (unsigned other = 0; other < DEEP_NODES_MAX; other++)
             if (one != other && from & NODE_BIT(one) && to & NODE_BIT(other))
                 deep->cut[one][other] |= (uint8_t)what;
+}
+
+void deep_reject(struct deep *deep, node_set nodes, unsigned what)
+{
+    deep_cut(deep, nodes, ~nodes, what);
+    deep_cut(deep, ~nodes, nodes, what | CUT_REJECTS);
+    uint64_t last = deep->next_wire;
+    for (uint64_t number = 1; number < last; number++)
+        for (int side = 0; side < 2; side++) {
+            struct wire *wire = wire_find(deep, number);
+            if (wire == NULL || !wire->is_established || !wire->ends[side].is_open) continue;
+            if (!wire_is_cut(deep, wire, side) || !(nodes & NODE_BIT(wire->ends[1 - side].who)))
+                continue;
+            if (!node_shell_runs(&deep->nodes[wire->ends[side].who])) continue;
+            /* The other end hears of it when the cut is over. */
+            schedule_at_end(deep, wire, 1 - side, DEEP_CLOSED)->cause = CLOSE_RESET;
+            hear_end(deep, wire, side, CLOSE_RESET);
+        }
 }
 
 void deep_heal(struct deep *deep)

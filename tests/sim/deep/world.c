@@ -6,9 +6,12 @@
 #include "base/hash.h"
 #include "client.h"
 #include "commits.h"
+#include "copies.h"
 #include "ledger.h"
+#include "linear.h"
 #include "restoring.h"
 #include "sharing.h"
+#include "sync_client.h"
 #include "trace.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -59,6 +62,11 @@ struct deep *deep_create(const struct deep_options *options)
     deep->wants_consensus = options->has_consensus;
     commits_create(deep);
     clients_create(deep);
+    if (options->has_sync_clients) {
+        sync_clients_create(deep);
+        linear_create(deep);
+        copies_create(deep);
+    }
     if (options->shares) sharing_create(deep);
     if (options->restores) restoring_create(deep);
     return deep;
@@ -73,6 +81,9 @@ void deep_destroy(struct deep *deep)
         memory_disk_destroy(deep->nodes[who].disk);
     }
     clients_destroy(deep);
+    sync_clients_destroy(deep);
+    linear_destroy(deep);
+    copies_destroy(deep);
     backup_tool_destroy(deep);
     sharing_destroy(deep);
     restoring_destroy(deep);
@@ -100,7 +111,9 @@ static void do_event(struct deep *deep, struct deep_event *event)
     case DEEP_BYTES:
     case DEEP_OPENED:
     case DEEP_CLOSED: wire_event(deep, event); break;
-    case DEEP_CLIENT_TURN: client_turn(deep, event->who); break;
+    case DEEP_CLIENT_TURN:
+        (event->who < FIRST_SYNC_CLIENT ? client_turn : sync_client_turn)(deep, event->who);
+        break;
     case DEEP_RESTORING_TURN: restoring_turn(deep); break;
     case DEEP_SHARING_TURN: sharing_turn(deep, event->who); break;
     case DEEP_BACKUP_TURN: backup_tool_turn(deep); break;

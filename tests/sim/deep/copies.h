@@ -1,0 +1,28 @@
+/* The in-sync sets, as an observer of all nodes sees them: whether each living member holds what
+ * synchronous replies have shown, and when the promise ends because no member is left. All of this
+ * does nothing in a history without synchronous clients. */
+#ifndef EIR_TESTS_DEEP_COPIES_H
+#define EIR_TESTS_DEEP_COPIES_H
+
+#include "cluster/consensus/metadata.h"
+#include "internal.h"
+
+void copies_create(struct deep *deep);
+void copies_destroy(struct deep *deep); /* also if there are none */
+
+/* Called after each iteration of a node, before its commits are looked at. */
+void copies_observe(struct deep *deep, unsigned who);
+void copies_take_commit(struct deep *deep, const struct metadata *metadata);
+/* Called after a process has ended. */
+void copies_note_end(struct deep *deep);
+/* Called after a node that is down has lost its data files. */
+void copies_note_lost_disk(struct deep *deep, unsigned who);
+/* A violation unless every living member has the last bytes that replies have shown. */
+void copies_check(struct deep *deep, unsigned group);
+
+/* The nodes whose present process is in the set of the shard that owns this group. */
+node_set copies_living(const struct deep *deep, unsigned group);
+/* Whether this primary's shard has enough nodes to run synchronous commands. */
+bool copies_are_enough(struct deep *deep, unsigned primary);
+
+#endif

@@ -1,0 +1,65 @@
+/* The checker of linearizability, for the replies that synchronous clients get.
+ *
+ * A value only grows, by tokens that are unique (ledger.h), so each reply names the version of its
+ * key at which the command took effect. No search for an order is needed. A history is linearizable
+ * if all replies fit one value, and no command takes effect before a version that some reply had
+ * shown when it was sent. Asynchronous writes, and those without a reply, may take effect at any
+ * time after they were sent, or never.
+ *
+ * Each group also has a queue. Its elements are the tokens of the group's LOG_KEY, in their order,
+ * so its state is two numbers: the size of that log, and how much of it was popped. */
+#ifndef EIR_TESTS_DEEP_LINEAR_H
+#define EIR_TESTS_DEEP_LINEAR_H
+
+#include "ledger.h"
+
+/* The keys of a group: both classes use the first two, the synchronous class alone the others. */
+#define SHARED_KEYS  2
+#define OWN_KEY      2
+#define LOG_KEY      3
+#define QUEUE_FORMAT "%s:queue" /* of the name of the log */
+
+/* What replies had shown when a command was sent, in bytes. */
+struct linear_floor {
+    size_t sizes[KEYS_A_GROUP];
+    size_t popped;
+};
+
+/* A reply, and the command that it answers. */
+struct linear_reply {
+    unsigned key;
+    unsigned who; /* the node that sent it */
+    time_ms sent_ms;
+    struct linear_floor floor;
+};
+
+void linear_create(struct deep *deep);
+void linear_destroy(struct deep *deep); /* also if there is none */
+struct linear_floor linear_floor(const struct deep *deep, unsigned group);
+/* The longest value that replies have shown. Bytes that no reply has named yet are zero. */
+struct bytes linear_shown(const struct deep *deep, unsigned key);
+/* Whether a copy has all of it, judged by its last bytes up to this many. */
+bool linear_is_held(const struct deep *deep, unsigned key, struct bytes copy, size_t compared_max);
+
+void linear_read(struct deep *deep, const struct linear_reply *reply, struct bytes value);
+/* Values of the two shared keys that one command has read. */
+void linear_read_pair(struct deep *deep, const struct linear_reply *reply, struct bytes first,
+                      struct bytes second);
+/* The write with this number has made the value so long. */
+void linear_wrote(struct deep *deep, const struct linear_reply *reply, unsigned number, size_t end);
+
+void linear_pop_sent(struct deep *deep, unsigned group);
+void linear_pop_refused(struct deep *deep, unsigned group);
+/* The element is the token of this write, which ends at that byte of the log. */
+void linear_popped(struct deep *deep, const struct linear_reply *reply, unsigned number,
+                   size_t end);
+void linear_found_empty(struct deep *deep, const struct linear_reply *reply);
+
+/* The promise does not cover what has happened to this group. Until the next audit it is not
+ * checked, and then its history begins anew. */
+void linear_excuse(struct deep *deep, unsigned group, const char *why);
+bool linear_is_excused(const struct deep *deep, unsigned group);
+/* With the cluster at rest: a last read of every key and queue. */
+void linear_audit(struct deep *deep);
+
+#endif

@@ -1,0 +1,26 @@
+/* The synchronous clients of the deep simulator. They send pipelines of reads, writes,
+ * transactions, scripts and pops, and give every reply to the checker (linear.h). They keep the
+ * pace and the focus of the other clients (client.h), and never send a write twice. */
+#ifndef EIR_TESTS_DEEP_SYNC_CLIENT_H
+#define EIR_TESTS_DEEP_SYNC_CLIENT_H
+
+#include "backup.h"
+
+#define SYNC_CLIENTS 5
+/* The number of the first among all clients. */
+#define FIRST_SYNC_CLIENT (DEEP_BACKUP_TOOL + 1)
+/* In this time some client finds the node that serves a group, among all that do not answer. */
+#define SYNC_SERVICE_MS 30000
+
+void sync_clients_create(struct deep *deep);
+void sync_clients_destroy(struct deep *deep); /* also if there are none */
+bool sync_clients_are_idle(const struct deep *deep);
+/* The first two clients send all requests to this node and the others none, until DEEP_NOBODY. */
+void sync_clients_pin(struct deep *deep, unsigned who);
+/* Runs until a write to the group that is sent from now on is acknowledged; false on a timeout. */
+bool sync_clients_await_write(struct deep *deep, unsigned group, time_ms duration_ms);
+
+void sync_client_received(struct deep *deep, unsigned who, const struct deep_event *event);
+void sync_client_turn(struct deep *deep, unsigned who);
+
+#endif
