@@ -147,9 +147,9 @@ static enum err read_preamble(struct aof_replay *replay, struct node *node)
     if (err || !rdb_load->is_done) return err;
     const struct snapshot_result *base = snapshot_reader_result(rdb_load->reader);
     aof_summary_set_time(&replay->summary, base->created_s);
-    /* A power loss can take the first epoch that the increment names. Data from a cluster's source
-     * would then lose their mark (node/repl/source.h). */
-    if (config_hides_cluster(node->config)) replay->summary.lineage.epoch = base->lineage.epoch;
+    /* A power loss can take the first epoch that the increment names. The data would then rank
+     * below any others, and those from a cluster's source lose their mark (node/repl/source.h). */
+    replay->summary.lineage.epoch = base->lineage.epoch;
     begin_commands(replay, node, rdb_load->offset);
     rdb_load_fini(rdb_load);
     return ERR_NONE;
