@@ -110,6 +110,7 @@ static const struct copy_report *find_report(const struct cluster *cluster, cons
 struct copies {
     const struct copy_report *process;  /* the best process of the set that may stand */
     const struct copy_report *node;     /* the best of any node of the set that may stand */
+    const struct copy_report *newest;   /* the same, also among those that may not */
     const struct copy_report *any;      /* the best of all that may stand */
     const struct copy_report *complete; /* the complete copy with the lowest position */
     const struct peer *absent;          /* a node of the set that has not reported */
@@ -145,9 +146,11 @@ static void add_report(const struct cluster *cluster, struct copies *copies,
     if (report->is_complete &&
         (copies->complete == NULL || compare(cluster, report, copies->complete) < 0))
         copies->complete = report;
+    bool is_of_set = peer->in_sync_incarnation != 0 && !report->position.has_diverged;
+    if (is_of_set) keep_best(cluster, &copies->newest, report);
     if (!report->may_stand) return;
     keep_best(cluster, &copies->any, report);
-    if (peer->in_sync_incarnation == 0 || report->position.has_diverged) return;
+    if (!is_of_set) return;
     keep_best(cluster, &copies->node, report);
     bool is_living = report->is_complete || IS_PLANTED(cluster, PLANT_MEMBER_BY_NODE_ID);
     if (is_living && peer_is_in_sync(cluster, peer)) keep_best(cluster, &copies->process, report);
@@ -219,6 +222,16 @@ static void accept_loss(struct cluster *cluster, const char *cause)
     recovery_take_over(cluster);
 }
 
+/* After a power cut the nodes find the voters at different times. One that has more, which are
+ * writes of the asynchronous class, gets a heartbeat timeout to do so. */
+static bool awaits_newer(struct cluster *cluster, const struct copies *copies)
+{
+    struct recovery *recovery = &cluster->group->recovery;
+    if (compare(cluster, copies->newest, copies->node) <= 0) return false;
+    if (recovery->yielding_ms == 0) recovery->yielding_ms = cluster->now_ms;
+    return cluster->now_ms - recovery->yielding_ms < group_silence_ms(cluster);
+}
+
 /* True if the loss is known. */
 static bool decide(struct cluster *cluster, const struct metadata_shard *shard,
                    const struct copy_report *mine)
@@ -238,7 +251,8 @@ static bool decide(struct cluster *cluster, const struct metadata_shard *shard,
         return false;
     }
     if (copies.complete != NULL) {
-        if (copies.node == mine && compare(cluster, mine, copies.complete) >= 0)
+        if (copies.node == mine && compare(cluster, mine, copies.complete) >= 0 &&
+            !awaits_newer(cluster, &copies))
             want(cluster, PROMOTION_RECOVERY);
         return false;
     }

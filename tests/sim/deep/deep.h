@@ -40,14 +40,14 @@ struct deep_options {
     time_ms silence_timeout_ms;
     bool has_consensus;
     bool has_witness;
-    bool has_seeds;       /* the cluster forms by itself; otherwise the operator builds it */
-    bool has_names;       /* every node has a cluster-member-name */
-    bool saves;           /* nodes have a save point, and save at shutdown */
-    bool has_aof;         /* appendonly yes, with a rewrite every few seconds */
-    bool shares;          /* cluster-share, and administrators who change the shared settings */
-    bool hides_cluster;   /* cluster-client-mode standalone */
-    bool restores;        /* backups are restored, and the clients stay paused */
-    bool reads_when_down; /* cluster-allow-reads-when-down: reads may be stale */
+    bool has_seeds;          /* the cluster forms by itself; otherwise the operator builds it */
+    bool has_names;          /* every node has a cluster-member-name */
+    bool saves;              /* nodes have a save point, and save at shutdown */
+    bool has_aof;            /* appendonly yes, with a rewrite every few seconds */
+    bool shares;             /* cluster-share, and administrators who change the shared settings */
+    bool hides_cluster;      /* cluster-client-mode standalone */
+    bool restores;           /* backups are restored, and the clients stay paused */
+    bool reads_when_down;    /* cluster-allow-reads-when-down: reads may be stale */
     bool has_sync_clients;   /* and the checker of their replies */
     unsigned sync_copies;    /* cluster-sync-copies */
     bool syncs_always;       /* appendfsync always */

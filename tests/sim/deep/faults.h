@@ -33,8 +33,8 @@ enum fault_need {
     NEEDS_ITS_KEYS = 1 << 14,   /* it checks keys of its own, which a restore would flush */
     NEEDS_SLOT_MOVES = 1 << 20, /* even with one shard, so not in standalone client mode */
     NEEDS_FIXED_ROLES = 1024,   /* it follows a script, which the planner's steps would upset */
-    NEEDS_SYNC = 1 << 15,     /* synchronous clients */
-    NEEDS_NO_SYNC = 1 << 16,  /* cluster-sync-copies forbids what it does */
+    NEEDS_SYNC = 1 << 15,       /* synchronous clients */
+    NEEDS_NO_SYNC = 1 << 16,    /* cluster-sync-copies forbids what it does */
 };
 
 struct fault {

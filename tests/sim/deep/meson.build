@@ -64,6 +64,7 @@ deep_runs = {
   'synchronous histories in standalone client mode': ['--sync', '--standalone', '--histories', '4'],
   'synchronous histories while the shape changes': ['--sync', '--shape', '--histories', '3'],
   'an epoch in a torn AOF': ['--sync', '--seed', '193'],
+  'a newer copy that has no quorum yet': ['--sync', '--seed', '203'],
 }
 # The plant, the kind of fault that finds it, and the first seed to try.
 foreach plant : [['asynchronous', 'cut', '1'], ['outsider-elected', 'outsider', '1'],
