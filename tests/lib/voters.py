@@ -110,6 +110,12 @@ def stopped(*nodes):
         yield
 
 
+def kill_all(cluster):
+    with stopped(*cluster.nodes):  # so that none outlives another
+        for node in cluster.nodes:
+            node.kill()
+
+
 class VotersCase(eirtest.TestCase):
     def new_cluster(self, shards, size, **options):
         """`shards` shards of `size` nodes that will form from seeds; default timeouts."""

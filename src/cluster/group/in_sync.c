@@ -41,7 +41,8 @@ void in_sync_on_commit(struct cluster *cluster)
     state->committed.count = 0;
     if (shard != NULL) in_sync_set_read(metadata, shard, &state->committed);
     if (processes_equal(&before, &state->committed) || !cluster->me->has_in_sync_set) return;
-    if (!peer_has_slots(peer_shard_primary(cluster->me))) return;
+    /* A primary's node logs each member that enters or leaves. */
+    if (cluster->me->primary == NULL || !peer_has_slots(cluster->me->primary)) return;
     cluster_emit(cluster, EVENT_IN_SYNC_CHANGED, .count = state->committed.count,
                  .total = in_sync_copies(cluster),
                  .cause = peer_is_in_sync(cluster, cluster->me) ? "is one of them"

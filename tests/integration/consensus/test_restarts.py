@@ -25,17 +25,11 @@ def remove(node):
     os.remove(voters.metadata_path(node))
 
 
-def kill_all(cluster):
-    with voters.stopped(*cluster.nodes):  # so that none outlives another
-        for node in cluster.nodes:
-            node.kill()
-
-
 class Restarts(voters.VotersCase):
     def test_all_nodes_crash_and_then_all_stop(self):
         cluster = self.form(2, 2, **DURABLE)
         ids = list(map(voters.id_of, cluster.nodes))
-        for end in kill_all, lambda cluster: [node.stop() for node in cluster.nodes]:
+        for end in voters.kill_all, lambda cluster: [node.stop() for node in cluster.nodes]:
             version = int(voters.info(cluster.nodes[0])["eir_metadata_version"])
             end(cluster)
             cluster.start()
@@ -137,7 +131,7 @@ class MetadataFile(voters.VotersCase):
     def test_a_primary_without_it_does_not_fall_back_to_classic_mode(self):
         cluster = self.form(1, 3, **DURABLE)
         old = cluster.primary_of(0)
-        kill_all(cluster)
+        voters.kill_all(cluster)
         remove(old)
         old.start()
         wait_until(lambda: int(old.client().info()["uptime_in_seconds"]) > 3)  # the restart check
@@ -148,7 +142,7 @@ class MetadataFile(voters.VotersCase):
 
     def test_nodes_that_have_all_lost_it_begin_again_with_their_data(self):
         cluster = self.form(1, 3, **DURABLE)
-        kill_all(cluster)
+        voters.kill_all(cluster)
         for node, spoil in zip(cluster.nodes, (damage, cut_short, remove)):
             spoil(node)
         cluster.start()

@@ -313,11 +313,10 @@ static bool is_required(const struct sim *sim)
     return count_saying(sim, CONSENSUS_YES) > 0 || has_copies(sim);
 }
 
-/* With copies, no node abandons a group by itself. */
-static bool awaits_downgraded_voters(const struct sim *sim)
+/* With copies, no node abandons a group by itself, not even one that cannot be rescued. */
+static bool awaits_abandon(const struct sim *sim)
 {
-    return sim->group.valkey_us != 0 && sim->now_us - sim->group.changed_us > 8000 * MS &&
-           has_copies(sim);
+    return sim->now_us - sim->group.changed_us > 8000 * MS && has_copies(sim);
 }
 
 static void consent_to_loss(struct sim *sim, struct sim_node *node)
@@ -348,7 +347,7 @@ void group_history_operate(struct sim *sim)
             node->data.was_emptied = false;
         }
         /* Voters that have come back as other nodes are never heard again. */
-        bool is_stuck = (sim->members_may_change || awaits_downgraded_voters(sim)) &&
+        bool is_stuck = (sim->members_may_change || awaits_abandon(sim)) &&
                         node->group.mode != MODE_CLASSIC &&
                         group_is_without_majority(sim, node->group.group_number);
         if (is_stuck) sim_order(sim, i, &(struct cluster_order){ .type = ORDER_ABANDON }, NULL);
