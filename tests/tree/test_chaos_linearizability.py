@@ -8,7 +8,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools"))
 
-from chaoslib.checker import has_to_serve  # noqa: E402
+from chaoslib.checker import find_outages, has_to_serve  # noqa: E402
 from chaoslib.history import (ACKNOWLEDGED, REFUSED, UNKNOWN, History, Read, Sample,  # noqa: E402
                               Write)
 from chaoslib.linearizability import check_list, check_register  # noqa: E402
@@ -163,6 +163,11 @@ class Runs(unittest.TestCase):
             self.assertTrue(summarize([History(**fields)])["passed"])
             result = summarize([History(copies=2, **fields)])
             self.assertEqual((result["passed"], result["anomalies"]["stale_reads"]), (False, 1))
+
+    def test_a_write_to_the_register_of_a_slot_ends_its_outage(self):
+        history = History(writes=[write(1, 0, 1, outcome=REFUSED), write(2, 8, 9, 1)],
+                          register_writes=[write(3, 1, 2)._replace(key="register{1}")])
+        self.assertEqual(find_outages(history), [(0, 2), (8, 9)])
 
     def test_a_shard_has_to_serve_only_with_enough_copies(self):
         def is_due(up, cut):

@@ -96,7 +96,7 @@ def keys_of(history: History) -> list[Key]:
 
 def writes_by_tag(history: History) -> dict[str, list[Write]]:
     by_tag = collections.defaultdict(list)
-    for write in history.writes:
+    for write in history.writes + history.register_writes:
         if tag := tag_of(write.key):
             by_tag[tag].append(write)
     return by_tag

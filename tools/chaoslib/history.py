@@ -105,4 +105,5 @@ class History:
 
 def tag_of(key: str) -> str | None:
     """The hash tag of a key that clients write to; None for a key that only audits write."""
-    return key[key.index("{"):key.index("}") + 1] if key.startswith("list{") else None
+    is_used = key.startswith(("list{", "register{"))
+    return key[key.index("{"):key.index("}") + 1] if is_used else None

@@ -75,7 +75,7 @@ def command_of(settings: Settings, index: int) -> list[str]:
 def why_unfit(fault: Fault, cluster: Cluster, settings: Settings) -> str | None:
     if fault.moves_single_keys and settings.copies:
         return "does not go with --sync-copies"
-    if cluster.shard_count < fault.shards_min:
+    if cluster.shards_max < fault.shards_min:
         return "needs %d shards" % fault.shards_min
     if cluster.replica_count < fault.replicas_min:
         return "needs replicas"
@@ -224,7 +224,7 @@ class Run:
             self.tell("#%d %s: %s" % (number, fault.name, text))
         try:
             timeouts = cluster.retry(lambda: timeouts_of(self.nodes[0]))
-            if len(shards) < fault.shards_min:  # after scaling down
+            if len(shards) < fault.shards_min:  # there are spares for that
                 tell("first scale to %d shards" % fault.shards_min)
                 cluster.shard_count = fault.shards_min
                 observer.expect_any_move()
