@@ -118,6 +118,8 @@ void check_moved_slots(struct sim *sim, const struct metadata *before, const str
         const struct writer_record *writer = &sim->group.writers[sample];
         const struct sim_node *node = &sim->nodes[writer->node];
         if (!writer->is_set || node->process != writer->process) continue;
+        /* Its death may have taken its last second, and so brought keys back. */
+        if (node->state == NODE_DOWN && sim->options.sync_copies > 0) continue;
         if (now->state != SHARD_SERVING || !node_id_equal(&now->primary.node, &node->id)) continue;
         bool is_exported = sim->shape.exported >> sample & 1 &&
                            sim->shape.exported_writes[sample] == node->data.keys.writes[sample];
