@@ -11,6 +11,7 @@
 #include "operator.h"
 #include "sync_client.h"
 #include "trace.h"
+#include "trap.h"
 
 static void void_leases(struct deep *deep)
 {
@@ -57,6 +58,18 @@ static void run_split(struct deep *deep, unsigned primary, time_ms duration_ms)
     sync_clients_pin(deep, DEEP_NOBODY);
 }
 
+/* Then the other primary that serves is the target of a slot move, not a successor. */
+static void maybe_begin_move(struct deep *deep, const struct episode *episode)
+{
+    if (prng_chance(&deep->prng, 2, 3)) return;
+    struct trap trap = { .slot = episode->slot, .victim = DEEP_NOBODY };
+    trap.steps_left = (unsigned)prng_below(&deep->prng, 40);
+    fault_begin_move(deep, episode, fault_draw_target(deep, episode));
+    trap_set(deep, &trap);
+    for (int ms = 0; ms < 500 && !trap_is_gone(deep); ms++) deep_run(deep, 1);
+    trap_remove(deep);
+}
+
 /* A primary is cut off while its clock stands still or creeps, or while the others' clocks race. */
 void fault_stopped_clock(struct deep *deep, struct episode *episode)
 {
@@ -64,6 +77,7 @@ void fault_stopped_clock(struct deep *deep, struct episode *episode)
     node_set side = draw_side(deep, episode->primary);
     unsigned percent = percents[prng_below(&deep->prng, COUNT_OF(percents))];
     void_leases(deep);
+    maybe_begin_move(deep, episode);
     if (percent == 100)
         deep_set_clocks(deep, ~side, 400);
     else
@@ -81,6 +95,7 @@ void fault_false_evidence(struct deep *deep, struct episode *episode)
     if (prng_chance(&deep->prng, 1, 3)) deep_set_clocks(deep, side, 10);
     clients_hurry(deep, 400);
     deep_run(deep, 50);
+    maybe_begin_move(deep, episode);
     deep_reject(deep, side, draw_traffic(deep));
     run_split(deep, episode->primary, harm_draw_duration(deep));
     deep_set_clocks(deep, ALL_NODES, 100);
@@ -193,6 +208,7 @@ static void replace_unawares(struct deep *deep, const struct episode *episode, u
 /* A node that is down returns, and reaches only the former primary. */
 static void return_to_former(struct deep *deep, const struct episode *episode, unsigned who)
 {
+    ensure(who != DEEP_NOBODY);
     node_set side = NODE_BIT(episode->primary) | NODE_BIT(who);
     wires_drop_held(deep, who);
     memset(deep->cut, 0, sizeof(deep->cut));

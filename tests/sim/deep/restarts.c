@@ -92,6 +92,7 @@ static bool settle(struct deep *deep)
 {
     for (unsigned who = 0; who < deep->node_count; who++) deep_start(deep, who);
     deep_run(deep, SETTLE_MS);
+    if (deep->options.sync_copies > 0) operator_heal(deep); /* a loss may need consent */
     if (!deep_run_until(deep, look_is_healthy, HEAL_MS))
         deep_violate(deep, "not healthy after a restart");
     if (deep_violation(deep) != NULL) return false;
