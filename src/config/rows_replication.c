@@ -48,7 +48,9 @@ static const struct config_row rows[] = {
     { .name = "replica-priority", .alias = "slave-priority", .kind = &config_int,
       CONFIG_FIELD(replica_priority), .preset = "100", .max = INT32_MAX,
       .area = CONFIG_AREA_REPLICATION,
-      .text = "Priority for promotion by Sentinel, which prefers lower values; 0 means never." },
+      .text = "Priority for promotion by Sentinel, which prefers lower values; 0 means never.",
+      .more = "With cluster-client-mode standalone, 0 is the same as cluster-replica-no-failover, "
+              "and among other values the replica with the most data wins." },
     { .name = "replica-announced", .kind = &config_bool, CONFIG_FIELD(replica_announced),
       .preset = "yes", .area = CONFIG_AREA_REPLICATION,
       .text = "Lets Sentinel report this replica to clients." },

@@ -333,6 +333,9 @@ class Online(WayIn):
         self.assertRegex(ask(shard.replicas_of(primary)[0], *source), "not the cluster's primary")
         for host, port in ("a b", 1), ("", 1), ("h" * 300, 1), ("h", 0), ("h", 65536):
             self.assertRegex(ask(primary, "CLUSTER", "SOURCE", host, port), "Invalid host or port")
+        for node in shard.nodes:
+            self.assertRegex(ask(primary, "CLUSTER", "SOURCE", "localhost", node.port),
+                             "a node of this cluster")
         for write, undo in ((("SET", "k", 1), ("FLUSHALL",)),
                             (("FUNCTION", "LOAD", LIBRARY), ("FUNCTION", "FLUSH"))):
             primary.call(*write)

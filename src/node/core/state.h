@@ -84,6 +84,7 @@ struct node {
     struct relay *relay;
     struct secret *secret;
     struct sentinel_port *sentinel; /* sentinel/sentinel.c */
+    struct share *share;
     struct snapshots *snapshots;
     struct syncs *syncs; /* full_sync.h */
     struct events *events;

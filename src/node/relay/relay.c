@@ -18,6 +18,8 @@
 #define BUSY_WAIT_MS 30000
 /* A former primary that sends nothing for so long has nothing left to send, or is frozen. */
 #define DRAIN_MS 1000
+/* Between a client's requests and the end of its output, if it still wants the replies. */
+#define HALF_CLOSE_MS 100
 /* For the other end to take the last bytes. */
 #define CLOSING_MS 30000
 
@@ -65,7 +67,13 @@ static void relay_received(struct node *node, struct link *link, struct bytes by
     }
 }
 
-/* `echo SET a 1 | nc ...` closes its side at once, and waits for the reply. */
+static bool has_waited(const struct node *node, const struct relayed *relayed, time_ms duration_ms)
+{
+    return node->clock.now_ms - relayed->since_ms >= duration_ms;
+}
+
+/* `echo SET a 1 | nc ...` closes its side at once, and waits for the reply. A client that closes
+ * later has given up, and may repeat its requests elsewhere: they must not run after those. */
 static void relay_ended(struct node *node, struct link *link)
 {
     struct relayed *relayed = link->relayed;
@@ -75,7 +83,8 @@ static void relay_ended(struct node *node, struct link *link)
         node_add_effect(node, NODE_END_OUTPUT)->connection = relayed->hop->number;
     else if (relayed->state == RELAYED_DRAINING || relayed->state == RELAYED_CLOSING)
         return;
-    else if (relayed->state >= RELAYED_ARRIVING || relayed->early.size == 0)
+    else if (relayed->state >= RELAYED_ARRIVING || relayed->early.size == 0 ||
+             has_waited(node, relayed, HALF_CLOSE_MS))
         relayed_close(node, relayed);
 }
 
@@ -123,11 +132,6 @@ static void give_up(struct node *node, struct relayed *relayed, const char *why)
     if (relay_may_warn(node))
         log_warning("A client of primary-port has waited for the primary in vain: %s", why);
     relayed_refuse(node, relayed, "MASTERDOWN No primary is available: ", bytes_text(why));
-}
-
-static bool has_waited(const struct node *node, const struct relayed *relayed, time_ms duration_ms)
-{
-    return node->clock.now_ms - relayed->since_ms >= duration_ms;
 }
 
 static void place_waiting(struct node *node, const struct shard_primary *primary)

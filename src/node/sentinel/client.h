@@ -39,8 +39,8 @@ struct sentinel {
     const char *name;
     struct bytes password; /* empty: none */
     time_ms now_ms;
-    time_ms failover_until_ms;    /* a request of this node is under way; 0: none */
-    struct node_id failover_from; /* the primary at that request */
+    time_ms failover_until_ms; /* a request of this node is under way; 0: none */
+    uint64_t failover_epoch;   /* the primary's config epoch at that request */
     uint64_t last_client_id;
     struct sentinel_counters counters;
     /* Only printed, by INFO. */

@@ -108,10 +108,9 @@ static void run_ckquorum(struct sentinel_call *call)
 
 static bool failover_runs(const struct sentinel *sentinel)
 {
-    const struct sentinel_node *primary = monitor_last_primary(&sentinel->monitor);
     if (sentinel->monitor.view.is_failing_over) return true;
-    return sentinel->now_ms < sentinel->failover_until_ms && primary != NULL &&
-           node_id_equal(&primary->id, &sentinel->failover_from);
+    return sentinel->now_ms < sentinel->failover_until_ms &&
+           sentinel->monitor.view.epoch == sentinel->failover_epoch;
 }
 
 /* Any replica catches up before it takes over; with the most advanced one the pause is shortest. */
@@ -153,14 +152,13 @@ static void run_failover(struct sentinel_call *call)
 void sentinel_failover_reply(struct sentinel *sentinel, struct sentinel_client *client,
                              const char *error)
 {
-    const struct sentinel_node *primary = monitor_primary(&sentinel->monitor);
-    ensure(primary != NULL);
+    ensure(monitor_primary(&sentinel->monitor) != NULL);
     if (error != NULL) {
         resp_error(&client->writer, error);
         return;
     }
     sentinel->failover_until_ms = sentinel->now_ms + sentinel->monitor.view.failover_timeout_ms;
-    sentinel->failover_from = primary->id;
+    sentinel->failover_epoch = sentinel->monitor.view.epoch;
     sentinel->counters.failovers++;
     resp_ok(&client->writer);
 }

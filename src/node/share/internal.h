@@ -77,7 +77,7 @@ struct share {
 
 static inline struct share *share_of(const struct node *node)
 {
-    return service_state(node, &share_service);
+    return node->share;
 }
 
 /* --- queue.c --- */

@@ -298,7 +298,7 @@ static void share_destroy(struct node *node)
 
 const struct service share_service = {
     .name = "share",
-    .size = sizeof(struct share),
+    SERVICE_FIELD(share),
     .create = share_create,
     .open = share_open,
     .destroy = share_destroy,

@@ -50,6 +50,22 @@ static const char *why_not_replaced(const struct node *node)
                                                                               : NULL;
 }
 
+/* Replication would go in a circle. A name or an address that no member announces is not noticed.
+ */
+static bool is_member(const struct node *node, const struct source *source)
+{
+    const char *host = strcmp(source->host, "localhost") == 0 ? "127.0.0.1" : source->host;
+    for (size_t i = 0; i < cluster_peer_count(node->cluster); i++) {
+        struct cluster_peer_view peer;
+        cluster_peer_view(node->cluster, i, &peer);
+        if (strcmp(host, peer.address.ip) != 0 && strcmp(host, peer.hostname) != 0) continue;
+        if (source->port == peer.address.port || source->port == peer.address.port_other ||
+            source->port == node->config->standalone.primary_port)
+            return true;
+    }
+    return false;
+}
+
 /* --- CLUSTER SOURCE, and REPLICAOF --- */
 
 static void compute_source(struct node *node, const struct share_command *command,
@@ -58,6 +74,7 @@ static void compute_source(struct node *node, const struct share_command *comman
     struct source source;
     const char *error = why_not_here(node);
     if (source_parse_address(command->words[0], command->words[1], &source)) {
+        if (error == NULL && is_member(node, &source)) error = "ERR That is a node of this cluster";
         if (error == NULL) error = why_not_replaced(node);
         /* Above the epoch of any data that the shard has had, whatever the clock says. */
         uint64_t past_ms =

@@ -4,6 +4,7 @@ import signal
 import socket
 import tempfile
 import threading
+import time
 import unittest
 
 import eirtest
@@ -234,6 +235,23 @@ class Failovers(RelayCase):
         self.replica.start()
         self.shard.wait_ok()
         self.expect_no_lost_reply(self.shard.nodes, self.primary.stop)
+
+    def test_the_requests_of_a_client_that_gives_up_waiting_do_not_run(self):
+        self.start()
+        for node in self.primary, self.other:
+            node.signal(signal.SIGSTOP)
+        wait_until(lambda: "cluster_state:fail" in self.replica.call("CLUSTER", "INFO").decode())
+        client = door(self.replica)
+        client.send("SET", "abandoned", 1)
+        wait_until(lambda: field(self.replica, "eir_relay_waiting_clients") == 1)
+        time.sleep(0.2)  # longer than a half-close takes
+        client.close()
+        wait_until(lambda: field(self.replica, "eir_relay_waiting_clients") == 0)
+        self.assertEqual(field(self.replica, "eir_relay_failures"), 0)
+        for node in self.primary, self.other:
+            node.signal(signal.SIGCONT)
+        self.shard.wait_ok()
+        self.assertIsNone(self.shard.primary().call("GET", "abandoned"))
 
     def test_clients_leave_a_frozen_primary_and_wait_for_the_next(self):
         self.start()

@@ -42,8 +42,7 @@ class Failover(sentinels.TestCase):
             old = shard.primary()
             new, other = shard.replicas_of(old)
             for node in old, new, other:
-                node.call("CONFIG", "SET", "cluster-replica-no-failover",
-                          "yes" if node is other else "no")
+                node.call("CONFIG", "SET", "replica-priority", 0 if node is other else 100)
             for node in shard.nodes:
                 wait_until(lambda: {int(record["port"]): record["slave-priority"] for record in map(
                     sentinels.record_of, ask(node, "REPLICAS", NAME))}
