@@ -34,6 +34,7 @@ enum fault_need {
     NEEDS_SLOT_MOVES = 1 << 20, /* even with one shard, so not in standalone client mode */
     NEEDS_FIXED_ROLES = 1024,   /* it follows a script, which the planner's steps would upset */
     NEEDS_SYNC = 1 << 15,       /* synchronous clients */
+    NEEDS_NO_BACKUP = 1 << 17,  /* it breaks leases, on which a cut relies */
     NEEDS_NO_SYNC = 1 << 16,    /* cluster-sync-copies forbids what it does */
 };
 

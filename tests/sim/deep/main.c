@@ -201,6 +201,7 @@ static bool settle_plan(struct run *run)
     if (run->plan.hides_cluster && (run->plan.reshapes || !keep_kinds_of_one_shard(&run->plan)))
         return false;
     unsigned lacks = run->plan.has_sync_clients ? NEEDS_NO_SYNC : NEEDS_SYNC;
+    if (run->plan.takes_backups) lacks |= NEEDS_NO_BACKUP;
     if (run->plan.restores) lacks |= NEEDS_ITS_KEYS;
     for (size_t i = 0; faults[i].name != NULL; i++)
         if (faults[i].needs & lacks) run->plan.kinds &= ~((uint64_t)1 << i);
