@@ -190,6 +190,11 @@ void socket_set_keepalive(int fd, int seconds)
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
 }
 
+void socket_limit_unsent(int fd, int size)
+{
+    setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &size, sizeof(size));
+}
+
 static enum err read_result(ssize_t got, size_t *count)
 {
     *count = got > 0 ? (size_t)got : 0;

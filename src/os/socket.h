@@ -19,6 +19,8 @@ NODISCARD enum err socket_connect_result(int fd);
 void socket_names(int fd, struct socket_address *remote, struct socket_address *local);
 NODISCARD enum err socket_set_nonblocking(int fd);
 void socket_set_keepalive(int fd, int seconds);
+/* The socket takes no more while so many bytes have not left it. */
+void socket_limit_unsent(int fd, int size);
 /* The peer reads an end of file behind what has been sent. */
 void socket_end_output(int fd);
 

@@ -7,6 +7,10 @@
 #include "os/socket.h"
 #include "server/heartbeat_responder.h"
 
+/* The relay tells a slow client from a stalled one by what the socket takes. Without a limit, a
+ * full socket takes nothing until the client has read a third of its buffer, which is megabytes. */
+#define RELAYED_UNSENT_MAX (32 * KIB)
+
 /* What NODE_RESPOND has brought, while a send is still on its way: the session tickets of TLS. */
 struct handoff {
     struct lease_grant *grant; /* owned */
@@ -307,6 +311,7 @@ void connection_accepted(struct server *server, const struct loop_event *event)
     connection->is_up = !connection->is_unjudged;
     if (names->is_tls) accept_tls(server, connection, names);
     if (connection->is_up) loop_allow_half_close(server->loop, event->handle);
+    if (kind == CONNECTION_RELAYED) socket_limit_unsent(names->fd, RELAYED_UNSENT_MAX);
     int64_t keepalive_s = config->tcp_keepalive_s;
     if (keepalive_s > 0 && !names->is_unix)
         loop_set_keepalive(server->loop, event->handle, (int)keepalive_s);

@@ -1,4 +1,4 @@
-/* Fuzzes the relay: its two parsers, and then two whole nodes that are wired together in memory.
+/* Fuzzes the relay: its parsers, and then two whole nodes that are wired together in memory.
  *
  * For the nodes the input is a script. It opens connections to primary-port and to the client port,
  * sends bytes, ends and breaks connections, damages what passes on a hop, and lets time pass. It
@@ -35,6 +35,12 @@ static void check_parsers(struct bytes input)
         ensure(bytes_index_of(answer.text, '\r') < 0 && bytes_index_of(answer.text, '\n') < 0);
         ensure(relay_answer_read(bytes_of(input.data, answer.size - 1), &answer) ==
                RELAY_READ_MORE);
+    }
+    connection_number number = 0;
+    if (relay_question_read(input, &number) == RELAY_READ_DONE) {
+        char challenge[RELAY_CHALLENGE_SIZE + 1];
+        relay_challenge_print(number, challenge);
+        ensure(bytes_equal(bytes_from(input, RELAY_QUESTION.size), bytes_text(challenge)));
     }
     struct introduction first, second;
     result = introduction_read(input, &first);

@@ -6,8 +6,6 @@
 #include "base/log.h"
 #include "engine/acl/acl.h"
 #include "node/auth/login.h"
-#include <inttypes.h>
-#include <stdio.h>
 
 static void refuse(struct node *node, struct relayed *relayed, const char *code, const char *why)
 {
@@ -20,11 +18,6 @@ static void refuse(struct node *node, struct relayed *relayed, const char *code,
 
 /* No number of a connection recurs in a process, and no key of a bus link outlives one. So an
  * introduction that was overheard is of no use on another connection. */
-static void print_challenge(const struct link *link, char text[RELAY_CHALLENGE_SIZE + 1])
-{
-    (void)snprintf(text, RELAY_CHALLENGE_SIZE + 1, "%016" PRIx64, link->number);
-}
-
 static void take_hello(struct node *node, struct relayed *relayed)
 {
     struct link *link = relayed->client;
@@ -35,7 +28,7 @@ static void take_hello(struct node *node, struct relayed *relayed)
     }
     if (input.size < RELAY_HELLO.size) return;
     char challenge[RELAY_CHALLENGE_SIZE + 1];
-    print_challenge(link, challenge);
+    relay_challenge_print(link->number, challenge);
     output_append(&link->output, BYTES("+"));
     output_append(&link->output, bytes_text(challenge));
     output_append(&link->output, BYTES("\r\n"));
@@ -48,7 +41,7 @@ static bool is_proved(struct node *node, const struct link *link,
                       const struct introduction *introduction)
 {
     char challenge[RELAY_CHALLENGE_SIZE + 1];
-    print_challenge(link, challenge);
+    relay_challenge_print(link->number, challenge);
     if (memcmp(challenge, introduction->challenge, RELAY_CHALLENGE_SIZE) != 0) return false;
     enum login_proof proof = login_check_signature(
         node, introduction->kind, introduction->signed_text, introduction->signature);
@@ -105,6 +98,21 @@ static void take_introduction(struct node *node, struct relayed *relayed)
     relayed_move(node, relayed, RELAYED_ADMITTED);
 }
 
+static void take_question(struct node *node, struct relayed *relayed)
+{
+    connection_number number = 0;
+    enum relay_read result = relay_question_read(buffer_bytes(&relayed->early), &number);
+    if (result == RELAY_READ_MORE) return;
+    if (result == RELAY_READ_MALFORMED) {
+        refuse(node, relayed, "ERR ", "Protocol error: invalid question of a relay");
+        return;
+    }
+    const struct link *hop = node_link_find(node, number);
+    bool is_open = hop != NULL && hop->session != NULL && hop->session->is_relayed;
+    output_append(&relayed->client->output, is_open ? RELAY_OPEN : RELAY_CLOSED);
+    relayed_close(node, relayed);
+}
+
 void arrival_received(struct node *node, struct link *link, struct bytes bytes)
 {
     struct relayed *relayed = link->relayed;
@@ -117,6 +125,8 @@ void arrival_received(struct node *node, struct link *link, struct bytes bytes)
     buffer_append(&relayed->early, bytes);
     if (relayed->state == RELAYED_ARRIVING)
         take_hello(node, relayed);
+    else if (bytes_starts_with(buffer_bytes(&relayed->early), RELAY_QUESTION))
+        take_question(node, relayed);
     else
         take_introduction(node, relayed);
 }

@@ -88,6 +88,7 @@ void relayed_pass(struct node *node, struct relayed *relayed, struct link *to, s
 {
     bool is_request = to == relayed->hop;
     *(is_request ? &node->traffic.relay_to_primary : &node->traffic.relay_to_clients) += bytes.size;
+    if (!is_request) relayed->progress_ms = node->clock.now_ms;
     output_append(&to->output, bytes);
     node_link_wants_send(node, to);
     if (to->output.size >= QUEUED_FULL)
@@ -123,7 +124,10 @@ void relayed_resume_drained(struct node *node)
     {
         struct link *client = relayed->client, *hop = relayed->hop;
         if (is_drained(relayed, client, hop)) relayed_read_again(node, client);
-        if (is_drained(relayed, hop, client)) relayed_read_again(node, hop);
+        if (is_drained(relayed, hop, client)) {
+            relayed_read_again(node, hop);
+            relayed_drop_probe(node, relayed);
+        }
         if (!client->is_held && (hop == NULL || !hop->is_held)) list_remove(&relayed->in_held);
     }
 }
@@ -136,9 +140,26 @@ void relayed_drop_hop(struct node *node, struct relayed *relayed)
     relayed->hop = NULL;
 }
 
+void relayed_drop_probe(struct node *node, struct relayed *relayed)
+{
+    if (relayed->probe == NULL) return;
+    node_link_close(node, relayed->probe);
+    relayed->probe = NULL;
+    node->relay->probe_count--;
+}
+
+void relayed_abort(struct node *node, struct relayed *relayed)
+{
+    relayed_drop_probe(node, relayed);
+    relayed_drop_hop(node, relayed);
+    if (relayed->client != NULL) node_link_close(node, relayed->client);
+    relayed_destroy(node, relayed);
+}
+
 void relayed_close(struct node *node, struct relayed *relayed)
 {
     ensure(relayed->state != RELAYED_SERVED);
+    relayed_drop_probe(node, relayed);
     /* Requests of a client that has gone are executed, as on the client port. */
     bool has_requests = relayed->state == RELAYED_OPEN || relayed->state == RELAYED_CLOSING;
     if (!has_requests || relayed->client != NULL) relayed_drop_hop(node, relayed);
@@ -148,7 +169,7 @@ void relayed_close(struct node *node, struct relayed *relayed)
         return;
     }
     relayed_move(node, relayed, RELAYED_CLOSING);
-    relayed->since_ms = node->clock.now_ms;
+    relayed->progress_ms = node->clock.now_ms;
     list_remove(&relayed->in_held);
     buffer_fini(&relayed->early);
     relayed_read_again(node, rest); /* and discard it: the peer may not read before it has sent */

@@ -28,12 +28,30 @@ static void give_up(struct node *node, struct relayed *relayed, const char *code
     relayed_refuse(node, relayed, code, reason);
 }
 
+static uint16_t port_of(const struct cluster_peer_view *primary, bool is_tls)
+{
+    return is_tls ? primary->address.port_other : primary->address.port;
+}
+
+static struct link *connect_to(struct node *node, struct relayed *relayed,
+                               const struct cluster_peer_view *primary, bool is_tls)
+{
+    struct link *link = node_link_create(node, CONNECTION_RELAY);
+    link->relayed = relayed;
+    struct node_effect *effect = node_add_effect(node, NODE_CONNECT);
+    effect->connection = link->number;
+    effect->kind = CONNECTION_RELAY;
+    effect->port = port_of(primary, is_tls);
+    effect->is_tls = is_tls;
+    bytes_to_text(bytes_text(primary->address.ip), effect->host, sizeof(effect->host));
+    return link;
+}
+
 void hop_open(struct node *node, struct relayed *relayed, const struct cluster_peer_view *primary)
 {
     const struct config *config = node->config;
     bool is_tls = relayed->client->names.is_tls || config->tls_replication || config->tls_cluster;
-    uint16_t port = is_tls ? primary->address.port_other : primary->address.port;
-    if (port == 0) {
+    if (port_of(primary, is_tls) == 0) {
         give_up(node, relayed, "ERR ",
                 is_tls ? BYTES("The primary has no tls-port") : BYTES("The primary needs TLS"));
     } else if (relayed->users.size > RELAY_USERS_MAX) {
@@ -44,15 +62,15 @@ void hop_open(struct node *node, struct relayed *relayed, const struct cluster_p
     } else {
         relayed_move(node, relayed, RELAYED_CONNECTING);
         relayed->primary = primary->id;
-        relayed->hop = node_link_create(node, CONNECTION_RELAY);
-        relayed->hop->relayed = relayed;
-        struct node_effect *effect = node_add_effect(node, NODE_CONNECT);
-        effect->connection = relayed->hop->number;
-        effect->kind = CONNECTION_RELAY;
-        effect->port = port;
-        effect->is_tls = is_tls;
-        bytes_to_text(bytes_text(primary->address.ip), effect->host, sizeof(effect->host));
+        relayed->hop = connect_to(node, relayed, primary, is_tls);
     }
+}
+
+void hop_probe(struct node *node, struct relayed *relayed, const struct cluster_peer_view *primary)
+{
+    ensure(relayed->probe == NULL && relayed->hop->is_held);
+    relayed->probe = connect_to(node, relayed, primary, relayed->hop->names.is_tls);
+    node->relay->probe_count++;
 }
 
 static void hop_connected(struct node *node, struct link *hop)
@@ -77,6 +95,7 @@ static void introduce(struct node *node, struct relayed *relayed, struct bytes c
         .users = buffer_bytes(&relayed->users),
     };
     memcpy(introduction.challenge, challenge.data, RELAY_CHALLENGE_SIZE);
+    memcpy(relayed->challenge, challenge.data, RELAY_CHALLENGE_SIZE);
     struct buffer bytes = { 0 };
     introduction_write(&introduction, key, &bytes);
     output_append(&relayed->hop->output, buffer_bytes(&bytes));
@@ -122,9 +141,35 @@ static void take_answer(struct node *node, struct relayed *relayed)
     }
 }
 
+/* Only RELAY_CLOSED decides anything. After any other answer the question is repeated later. */
+static void probe_received(struct node *node, struct relayed *relayed, struct bytes bytes)
+{
+    struct link *probe = relayed->probe;
+    buffer_append(&probe->input, bytes);
+    struct bytes input = buffer_bytes(&probe->input);
+    struct relay_answer answer;
+    enum relay_read result = relay_answer_read(input, &answer);
+    if (result == RELAY_READ_MORE) return;
+    if (bytes_equal(input, RELAY_CLOSED) && relayed->client->output.size == relayed->unsent) {
+        relayed_abort(node, relayed);
+    } else if (result == RELAY_READ_DONE && !answer.is_error &&
+               answer.text.size == RELAY_CHALLENGE_SIZE) {
+        buffer_clear(&probe->input);
+        output_append(&probe->output, RELAY_QUESTION);
+        output_append(&probe->output, bytes_of(relayed->challenge, RELAY_CHALLENGE_SIZE));
+        node_link_wants_send(node, probe);
+    } else {
+        relayed_drop_probe(node, relayed);
+    }
+}
+
 static void hop_received(struct node *node, struct link *hop, struct bytes bytes)
 {
     struct relayed *relayed = hop->relayed;
+    if (hop == relayed->probe) {
+        probe_received(node, relayed, bytes);
+        return;
+    }
     if (relayed->state == RELAYED_OPEN || relayed->state == RELAYED_DRAINING) {
         relayed->since_ms = node->clock.now_ms;
         relayed_pass(node, relayed, relayed->client, bytes);
@@ -139,7 +184,9 @@ static void hop_closed(struct node *node, struct link *hop, enum close_cause cau
 {
     struct relayed *relayed = hop->relayed;
     hop->is_gone = true;
-    if (relayed->state != RELAYED_CONNECTING && relayed->state != RELAYED_INTRODUCED)
+    if (hop == relayed->probe)
+        relayed_drop_probe(node, relayed);
+    else if (relayed->state != RELAYED_CONNECTING && relayed->state != RELAYED_INTRODUCED)
         relayed_lose(node, hop);
     else
         hop_try_later(node, relayed,

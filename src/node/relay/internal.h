@@ -1,6 +1,7 @@
 /* What the files of the relay share. Each calls only those below it:
  *
  *   relay.c       the service: who waits, who is served here, and what a new primary changes
+ *   stalled.c     peers that do not take what is queued for them
  *   arrival.c     on the primary: connections from other nodes' relays
  *   hop.c         on the other nodes: connections to the primary
  *   connection.c  one client's state, and the flow of its bytes
@@ -38,10 +39,12 @@ struct relayed {
     enum relayed_state state;
     struct list_link in_state;
     struct list_link in_held;
-    struct link *client;      /* borrowed; NULL: gone */
-    struct link *hop;         /* borrowed; NULL: none */
-    connection_number served; /* SERVED: the client's */
-    struct node_id primary;   /* where the hop leads */
+    struct link *client;                  /* borrowed; NULL: gone */
+    struct link *hop;                     /* borrowed; NULL: none */
+    struct link *probe;                   /* borrowed; NULL: none. Only while it is in `held` */
+    connection_number served;             /* SERVED: the client's */
+    struct node_id primary;               /* where the hop leads */
+    char challenge[RELAY_CHALLENGE_SIZE]; /* the hop's name there */
 
     struct buffer early;             /* what the client has sent before it had a primary */
     struct buffer users;             /* that its certificate names, a zero behind each */
@@ -49,8 +52,10 @@ struct relayed {
     bool has_ended;                  /* the client sends no more */
     bool has_remote_hop;             /* ADMITTED */
 
-    time_ms since_ms; /* it has waited; DRAINING and CLOSING: when it last made progress */
-    size_t unsent;    /* CLOSING: its output at that time */
+    time_ms since_ms;    /* it has waited; DRAINING: when the primary last sent or could not */
+    time_ms progress_ms; /* when the queue for the client last changed; without one, the hop's */
+    size_t unsent;       /* the size of that queue at the last look */
+    time_ms probed_ms;
     time_ms retry_ms;
     unsigned attempts;
     char why[128]; /* the last attempt has failed; empty: none has */
@@ -60,6 +65,7 @@ struct relay {
     struct list states[RELAYED_STATE_COUNT];
     size_t counts[RELAYED_STATE_COUNT];
     struct list held; /* with a side that is not read, because the other one is slow */
+    size_t probe_count;
 
     bool is_due;            /* the primary may have changed */
     struct node_id primary; /* at the last look */
@@ -82,6 +88,9 @@ void relayed_read_again(struct node *node, struct link *link);
 bool relayed_any_drained(const struct node *node);
 void relayed_resume_drained(struct node *node);
 void relayed_drop_hop(struct node *node, struct relayed *relayed);
+void relayed_drop_probe(struct node *node, struct relayed *relayed);
+/* Closes both sides at once, and destroys `relayed`. */
+void relayed_abort(struct node *node, struct relayed *relayed);
 /* Closes both sides, each when its output is sent. It may destroy `relayed`. */
 void relayed_close(struct node *node, struct relayed *relayed);
 /* The same with an error for the client, such as "ERR " and a reason. */
@@ -98,10 +107,16 @@ bool relay_may_warn(struct node *node);
 void hop_open(struct node *node, struct relayed *relayed, const struct cluster_peer_view *primary);
 /* Ends an attempt that the primary has not accepted yet. */
 void hop_try_later(struct node *node, struct relayed *relayed, struct bytes why);
+/* Asks the primary whether it still serves the hop, and aborts `relayed` if it does not. */
+void hop_probe(struct node *node, struct relayed *relayed, const struct cluster_peer_view *primary);
 
 /* ---- arrival.c ---- */
 
 /* Bytes from another node's relay. With the first ones, link->relayed is NULL. */
 void arrival_received(struct node *node, struct link *link, struct bytes bytes);
+
+/* ---- stalled.c ---- */
+
+void relay_check_stalled(struct node *node);
 
 #endif

@@ -8,6 +8,8 @@
 #include "node/relay/protocol.h"
 
 #include "base/ensure.h"
+#include <inttypes.h>
+#include <stdio.h>
 
 enum {
     AT_KIND = 16,
@@ -98,6 +100,26 @@ enum relay_read introduction_read(struct bytes input, struct introduction *intro
     bool has_addresses = read_ip(data + AT_REMOTE_IP, introduction->names.remote_ip) &&
                          read_ip(data + AT_LOCAL_IP, introduction->names.local_ip);
     return has_addresses ? RELAY_READ_DONE : RELAY_READ_MALFORMED;
+}
+
+void relay_challenge_print(connection_number number, char text[RELAY_CHALLENGE_SIZE + 1])
+{
+    (void)snprintf(text, RELAY_CHALLENGE_SIZE + 1, "%016" PRIx64, number);
+}
+
+enum relay_read relay_question_read(struct bytes input, connection_number *number)
+{
+    if (input.size < RELAY_QUESTION.size + RELAY_CHALLENGE_SIZE) return RELAY_READ_MORE;
+    struct bytes digits = bytes_from(input, RELAY_QUESTION.size);
+    if (!bytes_starts_with(input, RELAY_QUESTION) || digits.size != RELAY_CHALLENGE_SIZE)
+        return RELAY_READ_MALFORMED;
+    *number = 0;
+    for (size_t i = 0; i < digits.size; i++) {
+        ptrdiff_t digit = bytes_index_of(BYTES("0123456789abcdef"), digits.data[i]);
+        if (digit < 0) return RELAY_READ_MALFORMED;
+        *number = *number << 4 | (uint64_t)digit;
+    }
+    return RELAY_READ_DONE;
 }
 
 enum relay_read relay_answer_read(struct bytes input, struct relay_answer *answer)

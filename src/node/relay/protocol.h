@@ -7,7 +7,16 @@
  *        <------- +OK -----------------     from here on it is the client's connection
  *
  * The primary may answer either with an error, and close. Nothing of this is a command, so no
- * client can say it in the middle of a connection, and no ACL rule or script reaches it. */
+ * client can say it in the middle of a connection, and no ACL rule or script reaches it.
+ *
+ * A *probe* is a connection on which a relay asks whether the primary still serves a hop:
+ *
+ *        -------- RELAY_HELLO -------->
+ *        <------- +challenge ----------
+ *        -------- ?the hop's challenge >
+ *        <------- +OPEN or +CLOSED ----     and the primary closes
+ *
+ * It needs no signature: it changes nothing at the primary, and tells nothing of the client. */
 #ifndef EIR_NODE_RELAY_PROTOCOL_H
 #define EIR_NODE_RELAY_PROTOCOL_H
 
@@ -24,7 +33,10 @@
 #define RELAY_INTRODUCTION_MAX (RELAY_USERS_MAX + 150)
 #define RELAY_ANSWER_MAX       512 /* with its line end; protected mode's error is the longest */
 /* An error that another attempt may not get. */
-#define RELAY_AGAIN "TRYAGAIN "
+#define RELAY_AGAIN    "TRYAGAIN "
+#define RELAY_QUESTION BYTES("?") /* no introduction begins so */
+#define RELAY_OPEN     BYTES("+OPEN\r\n")
+#define RELAY_CLOSED   BYTES("+CLOSED\r\n")
 
 struct introduction {
     char challenge[RELAY_CHALLENGE_SIZE];
@@ -43,6 +55,10 @@ void introduction_write(const struct introduction *introduction, const struct au
                         struct buffer *into);
 /* Bytes behind it are malformed: the relay waits for the answer. */
 enum relay_read introduction_read(struct bytes input, struct introduction *introduction);
+
+/* The number of the primary's connection that a challenge stands for. */
+void relay_challenge_print(connection_number number, char text[RELAY_CHALLENGE_SIZE + 1]);
+enum relay_read relay_question_read(struct bytes input, connection_number *number);
 
 struct relay_answer {
     bool is_error;

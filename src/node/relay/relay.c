@@ -20,8 +20,6 @@
 #define DRAIN_MS 1000
 /* Between a client's requests and the end of its output, if it still wants the replies. */
 #define HALF_CLOSE_MS 100
-/* For the other end to take the last bytes. */
-#define CLOSING_MS 30000
 
 #define EACH_IN(state) LIST_EACH(&node->relay->states[state], struct relayed, relayed, in_state)
 
@@ -282,19 +280,6 @@ static void close_overdue(struct node *node, enum relayed_state state, time_ms t
     }
 }
 
-static void check_closing(struct node *node)
-{
-    EACH_IN(RELAYED_CLOSING)
-    {
-        struct link *link = relayed->client != NULL ? relayed->client : relayed->hop;
-        if (link->output.size != relayed->unsent) relayed->since_ms = node->clock.now_ms;
-        relayed->unsent = link->output.size;
-        if (!has_waited(node, relayed, CLOSING_MS)) continue;
-        node_link_close(node, link);
-        relayed_destroy(node, relayed);
-    }
-}
-
 static void relay_cron(struct node *node)
 {
     relay_note_change(node);
@@ -303,7 +288,7 @@ static void relay_cron(struct node *node)
         close_overdue(node, RELAYED_SILENT, node->config->timeout_s * 1000);
     close_overdue(node, RELAYED_ARRIVING, RELAY_WAIT_MS);
     close_overdue(node, RELAYED_CHALLENGED, BUSY_WAIT_MS);
-    check_closing(node);
+    relay_check_stalled(node);
 }
 
 static time_ms relay_deadline(const struct node *node)

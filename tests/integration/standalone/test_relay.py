@@ -168,6 +168,79 @@ class Relaying(RelayCase):
         self.assertIn("primary-port needs cluster-enabled yes and cluster-client", server.log())
 
 
+class SlowReader(threading.Thread):
+    """Requests 8 MiB and QUIT, and reads 16 KiB a second until it is told to hurry."""
+
+    def __init__(self, client):
+        super().__init__(daemon=True)
+        self.client, self.size, self.hurries = client, 0, threading.Event()
+        client.send_bytes(encode("GET", "big") * 8 + encode("QUIT"))
+        self.start()
+
+    def run(self):
+        while data := self.client.socket.recv(4096):
+            self.size += len(data)
+            self.hurries.wait(0.25)
+
+    def finish(self):
+        """Whether it has got everything."""
+        self.hurries.set()
+        self.join(60)
+        return self.size == 8 * (len("$%d\r\n\r\n" % MIB) + MIB) + len("+OK\r\n")
+
+
+def is_established(client):
+    """At the server's end, which a client cannot see without reading."""
+    ends = [":%04X" % client.port, ":%04X" % client.socket.getsockname()[1]]
+    with open("/proc/net/tcp", encoding="ascii") as table:
+        return any([row[1][-5:], row[2][-5:]] == ends and row[3] == "01"
+                   for row in map(str.split, table))
+
+
+class Stalls(RelayCase):
+    def stall(self, requests, **options):
+        client = door(self.replica, **options)
+        client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+        client.send_bytes(requests)
+        return client
+
+    def start_with_value(self, **options):
+        self.start(requirepass="sesame", **options)
+        self.primary.call("SET", "big", bytes(MIB))
+
+    def test_only_a_client_that_reads_nothing_is_closed_and_only_after_its_primary(self):
+        """All cases share one wait, since the relay's patience is half a minute."""
+        gets, login = encode("GET", "big") * 32, {"password": "sesame"}
+        self.start_with_value(loop_backend="epoll")
+        draining = self.stall(gets, **login)
+        slow = [SlowReader(door(self.replica, **login))]
+        wait_until(lambda: field(self.primary, "total_net_output_bytes") > 3 * MIB)
+        self.other.call("CLUSTER", "FAILOVER")
+        wait_until(lambda: self.shard.primary() is self.other)
+
+        self.start_with_value()
+        paused = self.stall(gets, **login)
+        slow.append(SlowReader(door(self.replica, **login)))
+        killed = self.stall(gets, **login)
+        # Replies to these need no login.
+        stranger = self.stall(b"GET a\r\n" * 60000)
+        quitter = self.stall(encode("GET", "big") + encode("QUIT"), **login)
+        seen = []
+        wait_until(lambda: seen.append(field(self.replica, "eir_relay_reply_bytes")) or
+                   (seen[-1] > MIB and seen[-5:] == [seen[-1]] * 5))
+        for client in killed, stranger:
+            address = "%s:%d" % client.socket.getsockname()
+            self.assertEqual(self.primary.call("CLIENT", "KILL", "ADDR", address), 1)
+        stalled = {"draining": draining, "killed": killed, "stranger": stranger, "quit": quitter}
+        for name, client in stalled.items():
+            wait_until(lambda: not is_established(client), 90, "%s is closed" % name)
+
+        self.assertEqual([len(paused.read()) for _ in range(32)], [MIB] * 32)
+        self.assertEqual(paused.call("PING"), "PONG")
+        self.assertEqual([reader.finish() for reader in slow], [True, True])
+        self.assertEqual(field(self.primary, "eir_relay_refusals"), 0)
+
+
 class Pipeliner(threading.Thread):
     """Sends INCR without waiting for replies, until the connection ends."""
 

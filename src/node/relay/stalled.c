@@ -1,0 +1,54 @@
+/* Stalled peers: closes the connections whose last bytes nobody takes.
+ *
+ * How long a client may leave its replies unread is the primary's decision, as on the client port.
+ * But the end of a hop that is not read never arrives: it waits behind the replies, in the
+ * primary's kernel. So the relay asks for it on another connection (protocol.h). */
+#include "node/relay/internal.h"
+
+/* A peer that has taken nothing for so long does not read. */
+#define STALLED_MS 30000
+/* Probes are not held to maxclients, so they must fit into NODE_FILES_RESERVED. */
+#define PROBES_MAX 8
+
+static bool is_stalled(struct node *node, struct relayed *relayed, const struct link *link)
+{
+    if (link->output.size != relayed->unsent) relayed->progress_ms = node->clock.now_ms;
+    relayed->unsent = link->output.size;
+    return node->clock.now_ms - relayed->progress_ms >= STALLED_MS;
+}
+
+static void probe_if_due(struct node *node, struct relayed *relayed)
+{
+    struct relay *relay = node->relay;
+    time_ms waited_ms = node->clock.now_ms - relayed->probed_ms;
+    if (waited_ms >= RELAY_WAIT_MS) relayed_drop_probe(node, relayed);
+    if (waited_ms < STALLED_MS || relay->probe_count == PROBES_MAX) return;
+    ptrdiff_t index = cluster_peer_find(node->cluster, &relayed->primary);
+    if (index < 0) return; /* it is about to drain */
+    struct cluster_peer_view primary;
+    cluster_peer_view(node->cluster, (size_t)index, &primary);
+    relayed->probed_ms = node->clock.now_ms;
+    hop_probe(node, relayed, &primary);
+    /* Those that have waited for a free probe come first next time. */
+    list_remove(&relayed->in_held);
+    list_append(&relay->held, &relayed->in_held);
+}
+
+void relay_check_stalled(struct node *node)
+{
+    LIST_EACH(&node->relay->held, struct relayed, relayed, in_held)
+    {
+        if (relayed->hop == NULL || !relayed->hop->is_held) continue;
+        if (!is_stalled(node, relayed, relayed->client))
+            relayed_drop_probe(node, relayed);
+        else if (relayed->state == RELAYED_OPEN)
+            probe_if_due(node, relayed);
+        else
+            relayed_abort(node, relayed); /* DRAINING: its end is decided already */
+    }
+    LIST_EACH(&node->relay->states[RELAYED_CLOSING], struct relayed, relayed, in_state)
+    {
+        if (is_stalled(node, relayed, relayed->client != NULL ? relayed->client : relayed->hop))
+            relayed_abort(node, relayed);
+    }
+}
