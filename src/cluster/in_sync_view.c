@@ -24,6 +24,11 @@ struct process cluster_process(const struct cluster *cluster)
     return in_sync_own_process(cluster);
 }
 
+bool cluster_vouches_for_aof(const struct cluster *cluster)
+{
+    return durability_is_vouching(cluster);
+}
+
 bool cluster_may_add_in_sync(const struct cluster *cluster, const struct process *process)
 {
     return in_sync_may_add(cluster, process);

@@ -39,6 +39,9 @@ struct process cluster_process(const struct cluster *cluster);
 bool cluster_may_add_in_sync(const struct cluster *cluster, const struct process *process);
 /* The size of the committed set of the shard that this node id is in; 0 if there is none. */
 unsigned cluster_in_sync_count(const struct cluster *cluster, const struct node_id *node);
+/* nodes.conf may say that the AOF has all that this process acknowledges, whatever the options say
+ * by now. This may change in any step. */
+bool cluster_vouches_for_aof(const struct cluster *cluster);
 /* For /ready: this node has a copy to keep, and is not in the set although there is room. */
 bool cluster_awaits_in_sync(const struct cluster *cluster);
 

@@ -4,14 +4,20 @@
  * An offset cannot tell: nobody remembers how far a dead process had acknowledged. So each process
  * vouches for its files in nodes.conf, while it syncs every write and when it stops cleanly:
  *
- *   eir-durable  FIRST:LAST:EPOCH:OFFSET
+ *   eir-durable  FIRST:LAST:EPOCH:OFFSET[:EPOCH:OFFSET]
  *
  * If the next process loads at least that position, it has all that the processes with incarnations
  * from FIRST to LAST have acknowledged. LAST is the writer, so the record says nothing about
- * the processes that followed. */
+ * the processes that followed.
+ *
+ * A running process vouches only for its AOF, and adds the position that is synced there. That
+ * shows an AOF which was cut or replaced by an older one. The offset of election/lineage.c would
+ * not do: it can be ahead of the disk, by writes that nobody has acknowledged. */
 #include "base/number.h"
 #include "cluster/codec/conf.h"
 #include "cluster/group/internal.h"
+
+#define REFRESH_MS 1000
 
 static struct shard_position own_position(const struct cluster *cluster)
 {
@@ -21,6 +27,19 @@ static struct shard_position own_position(const struct cluster *cluster)
 void durability_forget(struct cluster *cluster)
 {
     cluster->group->durability = (struct durability){ .is_checked = true };
+}
+
+static bool has_loaded_all(const struct cluster *cluster, const struct durable_record *record)
+{
+    struct shard_position loaded = own_position(cluster);
+    if (cluster->lineage.loaded_offset > 0) loaded.offset = cluster->lineage.loaded_offset;
+    if (!position_exists(cluster) || !position_reaches(loaded, record->floor)) return false;
+    if (!record->needs_aof) return true;
+    /* A power cut tears a write that was not acknowledged. Without one, the cause is unknown. */
+    bool is_same_boot = cluster->options.boot_id != 0 && !cluster->lineage.is_boot_unsaved;
+    if (cluster->facts.lacks_aof || (cluster->facts.has_torn_aof && is_same_boot)) return false;
+    /* A full sync from a later primary can lower the offset. */
+    return loaded.offset >= record->synced.offset || loaded.epoch > record->synced.epoch;
 }
 
 /* The first facts are those of the files. */
@@ -33,8 +52,7 @@ void durability_on_facts(struct cluster *cluster)
     if (record->last != 0) group_review_soon(cluster);
     /* A clock that has been set back would put this process among the earlier ones. */
     if (record->last == 0 || record->last >= cluster->incarnation) return;
-    if (!position_exists(cluster) || !position_reaches(own_position(cluster), record->floor))
-        return;
+    if (!has_loaded_all(cluster, record)) return;
     durability->first = record->first;
     durability->last = record->last;
 }
@@ -47,6 +65,29 @@ static void write_record(struct cluster *cluster, struct shard_position floor)
     durability->record = (struct durable_record){ first, cluster->incarnation, floor };
 }
 
+static void note_synced(struct cluster *cluster)
+{
+    struct durability *durability = &cluster->group->durability;
+    durability->record.needs_aof = true;
+    durability->record.synced =
+        (struct shard_position){ cluster->facts.epoch.config_epoch, cluster->facts.aof_offset };
+    durability->written_ms = cluster->now_ms;
+}
+
+static void refresh_record(struct cluster *cluster)
+{
+    const struct durability *durability = &cluster->group->durability;
+    uint64_t offset = cluster->facts.aof_offset;
+    if (!durability->record.needs_aof || in_sync_copies(cluster) == 0) return;
+    if (offset == 0 || offset == durability->record.synced.offset) return;
+    if (cluster->now_ms - durability->written_ms < REFRESH_MS) {
+        group_review_at(cluster, durability->written_ms + REFRESH_MS);
+        return;
+    }
+    note_synced(cluster);
+    cluster_save_later(cluster);
+}
+
 /* A process that cannot vouch removes the record, or the next one's range would span it. */
 void durability_review(struct cluster *cluster)
 {
@@ -57,14 +98,25 @@ void durability_review(struct cluster *cluster)
         durability->has_run_unsynced = true;
         if (record->last == 0) return;
         durability->record = (struct durable_record){ 0 };
+    } else if (record->last == cluster->incarnation) {
+        refresh_record(cluster);
+        return;
     } else {
-        if (record->last == cluster->incarnation) return;
         if (record->last == 0 && in_sync_copies(cluster) == 0) return;
         /* What was acknowledged before is safe only when the files have caught up with it. */
         write_record(cluster, durability->has_run_unsynced ? own_position(cluster)
                                                            : (struct shard_position){ 0 });
+        note_synced(cluster);
+        durability->has_vouched = true;
     }
     cluster_save_first(cluster);
+}
+
+/* After a failed save, nodes.conf may still have a record that was removed here. */
+bool durability_is_vouching(const struct cluster *cluster)
+{
+    const struct durability *durability = &cluster->group->durability;
+    return durability->has_vouched && (durability->record.last != 0 || cluster->save_failed);
 }
 
 bool durability_covers(const struct cluster *cluster, uint64_t incarnation)
@@ -78,7 +130,6 @@ bool group_note_clean_stop(struct cluster *cluster)
 {
     const struct durability *durability = &cluster->group->durability;
     if (in_sync_copies(cluster) == 0 || !durability->is_checked) return false;
-    if (durability->record.last == cluster->incarnation) return false;
     write_record(cluster, own_position(cluster));
     return true;
 }
@@ -92,16 +143,26 @@ void group_write_durable(const struct cluster *cluster, struct buffer *into)
     buffer_printf(into, "%llu:%llu:%llu:%llu", (unsigned long long)record->first,
                   (unsigned long long)record->last, (unsigned long long)record->floor.epoch,
                   (unsigned long long)record->floor.offset);
+    if (!record->needs_aof) return;
+    buffer_printf(into, ":%llu:%llu", (unsigned long long)record->synced.epoch,
+                  (unsigned long long)record->synced.offset);
+}
+
+static bool take_position(struct bytes *text, struct shard_position *position)
+{
+    return number_parse_unsigned(conf_take_field(text, ':'), &position->epoch) &&
+           number_parse_unsigned(conf_take_field(text, ':'), &position->offset);
 }
 
 bool group_read_durable(struct cluster *cluster, struct bytes text)
 {
-    struct durable_record record;
+    struct durable_record record = { 0 };
     bool is_valid = number_parse_unsigned(conf_take_field(&text, ':'), &record.first) &&
                     number_parse_unsigned(conf_take_field(&text, ':'), &record.last) &&
-                    number_parse_unsigned(conf_take_field(&text, ':'), &record.floor.epoch) &&
-                    number_parse_unsigned(text, &record.floor.offset) && record.first != 0 &&
+                    take_position(&text, &record.floor) && record.first != 0 &&
                     record.first <= record.last;
+    record.needs_aof = text.size > 0;
+    if (record.needs_aof) is_valid &= take_position(&text, &record.synced) && text.size == 0;
     if (is_valid) cluster->group->durability.record = record;
     return is_valid;
 }

@@ -210,6 +210,7 @@ void in_sync_on_commit(struct cluster *cluster);
 void in_sync_review(struct cluster *cluster);
 /* This node has all that its process with this incarnation has acknowledged, if it has data. */
 bool durability_covers(const struct cluster *cluster, uint64_t incarnation);
+bool durability_is_vouching(const struct cluster *cluster);
 void durability_on_facts(struct cluster *cluster);
 void durability_forget(struct cluster *cluster);
 void durability_review(struct cluster *cluster);

@@ -99,12 +99,15 @@ struct in_sync_state {
 struct durable_record {
     uint64_t first, last; /* incarnations; 0: there is no record */
     struct shard_position floor;
+    bool needs_aof;               /* the writer has not stopped cleanly */
+    struct shard_position synced; /* then: what its AOF held a moment ago */
 };
 
 struct durability {
     struct durable_record record;
     uint64_t first, last; /* of the earlier processes whose writes this one has loaded; 0: none */
-    bool is_checked, has_run_unsynced;
+    time_ms written_ms;
+    bool is_checked, has_run_unsynced, has_vouched;
 };
 
 /* What a node of this shard holds, while the shard has no primary. */
@@ -126,7 +129,8 @@ struct recovery {
     struct node_id awaited; /* as last logged */
     bool is_waiting;        /* for a node of the set, since no process of it can take over */
     bool is_loss_known;
-    bool is_behind;           /* then: another node has more of what is left */
+    bool is_behind;           /* another node has more of what is left */
+    bool lacks_report;        /* of a running node, which may have more */
     time_ms consent_until_ms; /* an operator's, that this node takes over with what it has */
     uint64_t consent_tenure;  /* the version of the tenure that it is to replace */
     bool is_wanted;           /* this node is to request its promotion, of this kind: */

@@ -158,6 +158,9 @@ struct cluster_facts {
     bool is_drained;            /* replica: everything that the dead primary sent is applied */
     bool lost_lineage;          /* owner that started without the data of its recorded lineage */
     bool has_data_files;        /* start: not fresh */
+    bool lacks_aof;             /* start: no AOF with data was read */
+    bool has_torn_aof;          /* start: its end was incomplete, and was cut off */
+    uint64_t aof_offset;        /* a restart would load at least this much of the AOF; 0: unknown */
     bool brings_data;           /* start: a cluster that forms is to begin with this node's data */
     bool is_loading;            /* start: the facts about data are not valid yet */
     bool is_stopping;           /* SIGTERM was received */

@@ -9,6 +9,7 @@
 #include "node/aof/aof.h"
 
 #include "base/log.h"
+#include "cluster/state/inputs.h"
 #include "engine/wait/uncommitted.h"
 #include "node/aof/jobs.h"
 #include "node/core/effects.h"
@@ -358,6 +359,16 @@ static bool aof_needs_base(const struct node *node)
     return node->aof->state == AOF_NEEDS_BASE;
 }
 
+static void aof_add_facts(const struct node *node, struct cluster_facts *facts,
+                          const struct cluster_facts *told)
+{
+    const struct aof *aof = node->aof;
+    (void)told;
+    facts->lacks_aof = !aof->was_read;
+    facts->has_torn_aof = aof->was_torn;
+    if (aof->state == AOF_ON) facts->aof_offset = (uint64_t)MAX(aof->status.safe_offset, 0);
+}
+
 const struct service aof_service = {
     .name = "aof",
     SERVICE_FIELD(aof),
@@ -366,6 +377,7 @@ const struct service aof_service = {
     .turn[PHASE_BEFORE_CLIENTS] = aof_before_clients,
     .turn[PHASE_AFTER_CLIENTS] = aof_turn,
     .deadline = aof_deadline,
+    .add_facts = aof_add_facts,
     .append_records = aof_append_records,
     .awaits_snapshot_file = aof_needs_base,
 };

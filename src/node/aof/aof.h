@@ -44,6 +44,7 @@ struct aof {
     enum aof_move move;
     enum config_fsync policy;  /* `appendfsync`, or `no` while syncs are suspended */
     bool has_finished;         /* the process is about to end */
+    bool was_read, was_torn;   /* at startup */
     bool is_relied_on;         /* it has been AOF_ON, or was enabled at startup */
     struct aof_writer *writer; /* owned; used by the worker while a job runs */
     struct aof_feed feed;

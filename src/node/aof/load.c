@@ -357,5 +357,8 @@ enum err aof_load_finish(struct aof_load *load, struct node *node)
     size_t removed = aof_directory_clean(&load->replay.location);
     if (removed > 0)
         log_notice("Removed %zu temporary files from %s", removed, load->replay.location.directory);
+    node->aof->was_read =
+        load->has_data || load->manifest.base_sequence > 1 || load->replay.summary.commands > 0;
+    node->aof->was_torn = load->replay.is_torn;
     return load->has_data ? resume_aof(load, node) : begin_aof(load, node);
 }

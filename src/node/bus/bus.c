@@ -336,6 +336,7 @@ static void bus_tell_changes(struct node *node)
         facts.has_successor = node->bus->facts.has_successor;
         facts.successor_offset = node->bus->facts.successor_offset;
     }
+    facts.aof_offset = node->bus->facts.aof_offset; /* nothing waits for it */
     bool is_awaited = node->is_stopping || node_is_replica(node) ||
                       engine_stream_is_paused(node->engine);
     if (!is_awaited && !cluster_failover_is_deferred(node->cluster)) {

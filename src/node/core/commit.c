@@ -230,7 +230,8 @@ enum commit_remote commit_judge_remote(const struct node *node, ptrdiff_t primar
 
 bool commit_syncs_always(const struct node *node)
 {
-    return node->config->appendonly && node->config->appendfsync == CONFIG_FSYNC_ALWAYS;
+    if (node->config->appendonly && node->config->appendfsync == CONFIG_FSYNC_ALWAYS) return true;
+    return node->cluster != NULL && cluster_vouches_for_aof(node->cluster);
 }
 
 bool commit_replica_process(const struct follower_view *replica, struct process *process)

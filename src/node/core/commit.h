@@ -133,7 +133,7 @@ void commit_on_tenure(struct node *node, uint64_t tenure);
 void commit_on_joining(struct node *node, const struct processes *joining);
 /* Appends a barrier in this turn or the next, even if no reply needs one. */
 void commit_request_barrier(struct node *node);
-/* The configuration promises that what this node acknowledges is synced. */
+/* The configuration or nodes.conf promises that what this node acknowledges is synced. */
 bool commit_syncs_always(const struct node *node);
 /* False if the replica has not named its process. */
 bool commit_replica_process(const struct follower_view *replica, struct process *process);

@@ -29,6 +29,7 @@ struct follow {
     bool has_been_primary; /* this process has accepted writes as a cluster primary */
     time_ms log_error_ms;  /* stream_errors.c: earliest time of the next log line */
     bool has_panicked;
+    bool syncs_always; /* commit_syncs_always, as of the last turn */
     bool has_own_id; /* it forked its replication id at startup, and has not been a replica since */
 
     /* See source.h. */

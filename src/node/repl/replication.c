@@ -124,6 +124,11 @@ static void repl_timers(struct node *node)
 
 static void repl_apply(struct node *node)
 {
+    /* After a CONFIG SET, this changes only when nodes.conf has been saved. */
+    if (node->follow->syncs_always != commit_syncs_always(node)) {
+        node->follow->syncs_always = !node->follow->syncs_always;
+        repl_configure(node, CONFIG_STAGE_APPLY, 0);
+    }
     if (node_keyspace_is_consistent(node)) follow_apply(node);
     repl_perform(node);
 }

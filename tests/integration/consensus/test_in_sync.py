@@ -1,4 +1,10 @@
 """In-sync sets when all their nodes have restarted, and the setting that all nodes share."""
+import contextlib
+import glob
+import os
+import re
+import shutil
+
 import eirtest
 import voters
 from eirtest import wait_until
@@ -24,9 +30,20 @@ def stop_all(cluster):
         node.stop()
 
 
+def aof_of(node):
+    return max(glob.glob(os.path.join(node.folder, "appendonlydir", "*.incr.aof")))
+
+
+def saved_aof_offset(node):
+    with open(os.path.join(node.folder, "nodes.conf")) as file:
+        found = re.search(r"eir-durable (?:\d+:){5}(\d+)", file.read())
+    return int(found[1]) if found else 0
+
+
 class AllRestart(voters.VotersCase):
     def start(self, **options):
         cluster = self.new_cluster(1, 3, cluster_sync_copies=2, **options).start()
+        wait_until(lambda: voters.info(cluster.primary_of(0))["eir_in_sync_copies"] == "3", 30)
         self.assertEqual(increment(cluster), 1)
         return cluster
 
@@ -47,14 +64,17 @@ class AllRestart(voters.VotersCase):
     def test_a_stop_heals_by_itself_with_a_snapshot(self):
         self.expect_healing(stop_all, save="3600 1")
 
-    def expect_consent_after_a_crash(self, cluster):
-        primary = cluster.primary_of(0)
+    def expect_consent_after_a_crash(self, cluster, spoil=lambda node: None):
         voters.kill_all(cluster)
         for node in cluster.nodes:
+            spoil(node)
             node.start()
-        with primary.client() as client:
-            wait_until(lambda: "all synchronous writes" in str(client.ask("GET", "counter")), 30)
-        primary.call("CLUSTER", "SERVE-EMPTY")
+
+        def consent(node):
+            with node.client() as client:
+                return ("all synchronous writes" in str(client.ask("GET", "counter"))
+                        and client.ask("CLUSTER", "SERVE-EMPTY") == "OK")
+        wait_until(lambda: any(map(consent, cluster.nodes)), 30, "a request for consent")
 
     def test_a_crash_that_may_have_taken_writes_waits_for_consent(self):
         cluster = self.start(appendonly="yes", appendfsync="everysec")
@@ -67,6 +87,56 @@ class AllRestart(voters.VotersCase):
             node.call("CONFIG", "SET", "appendfsync", "everysec")
         self.assertEqual(increment(cluster), 2)
         self.expect_consent_after_a_crash(cluster)
+
+    def test_nothing_unsynced_is_acknowledged_until_nodes_conf_has_stopped_vouching(self):
+        cluster = self.start(appendonly="yes", appendfsync="always",
+                             cluster_config_save_behavior="best-effort")
+        primary = cluster.primary_of(0)
+        replica = cluster.replicas_of(primary)[0]
+        path = os.path.join(replica.folder, "nodes.conf")
+
+        def block_saves():
+            os.remove(path)
+            with contextlib.suppress(FileExistsError):
+                os.mkdir(path)
+            return os.path.isdir(path)
+        wait_until(block_saves)
+        replica.call("CONFIG", "SET", "appendonly", "no")
+        with primary.client() as client:
+            client.call("CLIENT", "SYNC", "ON")
+            self.assertEqual(client.call("INCR", "counter"), 2)
+        self.assertEqual(voters.info(primary)["eir_in_sync_copies"], "2")
+        os.rmdir(path)
+        wait_until(lambda: voters.info(primary)["eir_in_sync_copies"] == "3", 30)
+
+    def test_a_snapshot_does_not_stand_in_for_an_aof_that_is_gone(self):
+        cluster = self.start(appendonly="yes", appendfsync="always")
+        for node in cluster.nodes:
+            node.call("SAVE")
+        self.assertEqual(increment(cluster), 2)
+        self.expect_consent_after_a_crash(
+            cluster, lambda node: shutil.rmtree(os.path.dirname(aof_of(node))))
+
+    def test_an_aof_that_is_torn_without_a_power_cut_is_no_complete_copy(self):
+        cluster = self.start(appendonly="yes", appendfsync="always")
+        self.assertEqual(increment(cluster), 2)
+
+        def tear(node):
+            with open(aof_of(node), "r+b") as file:
+                file.truncate(max(file.read().rfind(b"counter"), 0))
+        self.expect_consent_after_a_crash(cluster, tear)
+
+    def test_an_older_aof_is_no_complete_copy(self):
+        cluster = self.start(appendonly="yes", appendfsync="always")
+        primary = cluster.primary_of(0)
+        self.assertEqual(increment(cluster), 2)
+        sizes = {node: os.path.getsize(aof_of(node)) for node in cluster.nodes}
+        primary.call("SET", "long", "x" * 1000)
+        offset = int(primary.client().info()["master_repl_offset"])
+        self.assertEqual(increment(cluster), 3)
+        wait_until(lambda: min(map(saved_aof_offset, cluster.nodes)) >= offset, 10)
+        self.expect_consent_after_a_crash(
+            cluster, lambda node: os.truncate(aof_of(node), sizes[node]))
 
 
 class Setting(voters.VotersCase):
