@@ -6,8 +6,8 @@
  *   a process of the set may take over  -> the one that has most does
  *   a node of the set is not heard      -> they wait: it may have the only complete copy
  *   one of them has a complete copy     -> the one that has most is promoted, as the set alone
- *   none has                            -> the loss is known: they wait for CLUSTER SERVE-EMPTY,
- *                                          unless the cluster is a cache
+ *   none has                            -> the loss is known: they wait for CLUSTER SERVE-EMPTY
+ *                                          at one that has most, unless the cluster is a cache
  *
  * A copy is complete if it has all that the node's process in the set has acknowledged
  * (durability.c). That replaces the checks of election/lineage.c and loss.c for such a shard. */
@@ -112,10 +112,12 @@ struct copies {
     const struct copy_report *node;     /* the best of any node of the set that may stand */
     const struct copy_report *newest;   /* the same, also among those that may not */
     const struct copy_report *any;      /* the best of all that may stand */
+    const struct copy_report *best;     /* the same, also among those that may not */
     const struct copy_report *complete; /* the complete copy with the lowest position */
     const struct peer *absent;          /* a node of the set that has not reported */
     bool awaits_process;                /* a running process of the set has not reported */
     bool awaits_any;                    /* some running node of the shard has not */
+    bool lacks_report;                  /* the same, however long it takes */
 };
 
 static int compare(const struct cluster *cluster, const struct copy_report *a,
@@ -148,6 +150,7 @@ static void add_report(const struct cluster *cluster, struct copies *copies,
         copies->complete = report;
     bool is_of_set = peer->in_sync_incarnation != 0 && !report->position.has_diverged;
     if (is_of_set) keep_best(cluster, &copies->newest, report);
+    keep_best(cluster, &copies->best, report);
     if (!report->may_stand) return;
     keep_best(cluster, &copies->any, report);
     if (!is_of_set) return;
@@ -164,7 +167,9 @@ static void add_silence(const struct cluster *cluster, struct copies *copies,
     if (peer->in_sync_incarnation != 0) copies->absent = peer;
     bool is_late =
         cluster->now_ms - cluster->group->recovery.since_ms >= group_silence_ms(cluster) / 2;
-    if (group_peer_is_silent(cluster, peer) || is_late) return;
+    if (group_peer_is_silent(cluster, peer)) return;
+    copies->lacks_report |= !group_peer_is_incapable(cluster, peer);
+    if (is_late) return;
     copies->awaits_any = true;
     copies->awaits_process |= peer_is_in_sync(cluster, peer);
 }
@@ -238,6 +243,10 @@ static bool decide(struct cluster *cluster, const struct metadata_shard *shard,
 {
     struct copies copies = find_copies(cluster, shard, mine);
     const struct peer *primary = peer_shard_primary(cluster->me);
+    bool is_behind = compare(cluster, copies.best, mine) > 0;
+    if (cluster->group->recovery.is_behind != is_behind) cluster_changed(cluster);
+    cluster->group->recovery.is_behind = is_behind;
+    cluster->group->recovery.lacks_report = copies.lacks_report;
     if (copies.process != NULL) {
         /* Against a primary that is not heard, the replicas hold an election. */
         bool is_heard = primary == cluster->me || find_report(cluster, primary, shard) != NULL;
@@ -256,12 +265,9 @@ static bool decide(struct cluster *cluster, const struct metadata_shard *shard,
             want(cluster, PROMOTION_RECOVERY);
         return false;
     }
-    bool is_behind = copies.any != NULL && compare(cluster, copies.any, mine) > 0;
-    if (cluster->group->recovery.is_behind != is_behind) cluster_changed(cluster);
-    cluster->group->recovery.is_behind = is_behind;
     if (cluster->terms.accepts_loss && copies.any == mine && !copies.awaits_any)
         accept_loss(cluster, "cluster-accept-loss is yes");
-    return group_has_quorum(cluster);
+    return group_has_quorum(cluster) && !copies.lacks_report;
 }
 
 static bool lacks_primary(const struct cluster *cluster, const struct metadata_shard *shard)
@@ -299,6 +305,12 @@ bool group_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer
     bool is_primary = peer_is_primary(cluster->me);
     if (is_primary && group_is_started(cluster)) {
         order_refuse(answer, "ERR This node serves its slots already");
+    } else if (recovery->is_behind) {
+        order_refuse(answer, "ERR Another node of this shard has newer data, which this would "
+                             "discard. Run CLUSTER SERVE-EMPTY there, or stop that node");
+    } else if (recovery->lacks_report) {
+        order_refuse(answer, "ERR A running node of this shard has not told yet whether it has "
+                             "newer data. Try again, or stop that node");
     } else if (recovery->is_loss_known || (is_primary && recovery->is_waiting)) {
         accept_loss(cluster, "CLUSTER SERVE-EMPTY was run");
         order_confirm(answer, "OK");

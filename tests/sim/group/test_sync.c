@@ -320,6 +320,30 @@ START_TEST(after_a_rescue_a_shard_that_has_lost_nodes_waits_for_consent)
 }
 END_TEST
 
+/* The two that are gone may have removed it from the set, and acknowledged writes without it. */
+START_TEST(after_a_rescue_only_the_replica_that_remains_takes_consent)
+{
+    struct sim *sim = world_with_copies((struct sim_options){
+        .primaries = 1, .replicas = 2, .sync_copies = 2, .by_formation = true, .has_names = true });
+    unsigned survivor = (sim_owner_of(sim, 0) + 1) % 3;
+    struct cluster_order consent = { .type = ORDER_SERVE_EMPTY };
+    sim_node(sim, survivor)->options.replica_no_failover = _i == 1;
+    sim_set_consensus(sim, survivor, CONSENSUS_YES);
+    for (unsigned i = 0; i < 3; i++)
+        if (i != survivor) sim_restart(sim, i, RESTART_WIPED);
+    for (unsigned ms = 0; ms < 15000; ms++) {
+        sim_run(sim, 1);
+        for (unsigned i = 0; i < 3; i++) ck_assert(i == survivor || !asks_for_consent(sim, i));
+    }
+    ck_assert(asks_for_consent(sim, survivor));
+    expect_refusal(sim, (survivor + 1) % 3, consent, "newer data");
+    expect_refusal(sim, (survivor + 2) % 3, consent, "newer data");
+    ck_assert(sim_order(sim, survivor, &consent, NULL));
+    expect_within(sim, serves(sim, survivor), 10000);
+    heal_and_finish(sim, has_all_copies);
+}
+END_TEST
+
 /* --- leaving, and what is refused --- */
 
 START_TEST(a_replica_leaves_the_set_before_it_stops_or_is_reset)
@@ -525,6 +549,7 @@ int main(void)
     tcase_add_test(tcase, a_recovery_needs_no_member_that_may_stand);
     tcase_add_test(tcase, a_member_stands_however_old_its_data_are);
     tcase_add_test(tcase, after_a_rescue_a_shard_that_has_lost_nodes_waits_for_consent);
+    tcase_add_loop_test(tcase, after_a_rescue_only_the_replica_that_remains_takes_consent, 0, 2);
     tcase_add_loop_test(tcase, a_replica_leaves_the_set_before_it_stops_or_is_reset, 0, 2);
     tcase_add_test(tcase, what_would_leave_too_few_copies_is_refused);
     tcase_add_test(tcase, copies_are_not_set_while_a_slot_is_open);
