@@ -45,7 +45,9 @@ static enum order_progress forget(struct cluster *cluster, struct group_order *p
         if (pending->has_acted) tombstone_put(cluster, id);
         return pending->has_acted ? ORDER_IS_DONE : ORDER_IS_CLASSIC;
     }
-    if (peer == cluster->me || (peer == cluster->me->primary && !pending->has_acted))
+    /* A recovery that waits for the primary may have no other nodes than its replicas. */
+    bool may_be_primary = pending->has_acted || cluster->group->recovery.is_waiting;
+    if (peer == cluster->me || (peer == cluster->me->primary && !may_be_primary))
         return ORDER_IS_CLASSIC; /* which refuses */
     const struct metadata_shard *shard = metadata_shard_of(metadata, id);
     if (peer != NULL && peer_has_slots(peer) && shard->state != SHARD_VACANT) {

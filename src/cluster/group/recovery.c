@@ -227,14 +227,31 @@ static void accept_loss(struct cluster *cluster, const char *cause)
     recovery_take_over(cluster);
 }
 
-/* After a power cut the nodes find the voters at different times. One that has more, which are
- * writes of the asynchronous class, gets a heartbeat timeout to do so. */
-static bool awaits_newer(struct cluster *cluster, const struct copies *copies)
+/* After a power cut the nodes find the voters at different times. One that is a better choice gets
+ * a heartbeat timeout to do so. */
+static bool is_yielding(struct cluster *cluster)
 {
     struct recovery *recovery = &cluster->group->recovery;
-    if (compare(cluster, copies->newest, copies->node) <= 0) return false;
     if (recovery->yielding_ms == 0) recovery->yielding_ms = cluster->now_ms;
     return cluster->now_ms - recovery->yielding_ms < group_silence_ms(cluster);
+}
+
+/* As in the restart check, cluster-replica-no-failover gives way when the primary is back without
+ * its data: nobody else could ever serve the shard. */
+static void recover(struct cluster *cluster, const struct copies *copies,
+                    const struct copy_report *mine, const struct copy_report *of_primary)
+{
+    if (copies->node != NULL && compare(cluster, copies->node, copies->complete) >= 0) {
+        if (copies->node != mine) return;
+        /* What another has more are writes of the asynchronous class. */
+        if (compare(cluster, copies->newest, mine) <= 0 || !is_yielding(cluster))
+            want(cluster, PROMOTION_RECOVERY);
+        return;
+    }
+    if (copies->newest != mine || compare(cluster, mine, copies->complete) < 0) return;
+    if (of_primary == NULL || compare(cluster, of_primary, copies->complete) >= 0) return;
+    if (!cluster->facts.is_stopping && group_has_quorum(cluster) && !is_yielding(cluster))
+        want(cluster, PROMOTION_RECOVERY);
 }
 
 /* True if the loss is known. */
@@ -243,14 +260,15 @@ static bool decide(struct cluster *cluster, const struct metadata_shard *shard,
 {
     struct copies copies = find_copies(cluster, shard, mine);
     const struct peer *primary = peer_shard_primary(cluster->me);
+    const struct copy_report *of_primary =
+        primary == cluster->me ? mine : find_report(cluster, primary, shard);
     bool is_behind = compare(cluster, copies.best, mine) > 0;
     if (cluster->group->recovery.is_behind != is_behind) cluster_changed(cluster);
     cluster->group->recovery.is_behind = is_behind;
     cluster->group->recovery.lacks_report = copies.lacks_report;
     if (copies.process != NULL) {
         /* Against a primary that is not heard, the replicas hold an election. */
-        bool is_heard = primary == cluster->me || find_report(cluster, primary, shard) != NULL;
-        if (copies.process == mine && is_heard && !copies.awaits_process)
+        if (copies.process == mine && of_primary != NULL && !copies.awaits_process)
             want(cluster, primary == cluster->me ? PROMOTION_RESTART : PROMOTION_FORCED);
         return false;
     }
@@ -260,9 +278,7 @@ static bool decide(struct cluster *cluster, const struct metadata_shard *shard,
         return false;
     }
     if (copies.complete != NULL) {
-        if (copies.node == mine && compare(cluster, mine, copies.complete) >= 0 &&
-            !awaits_newer(cluster, &copies))
-            want(cluster, PROMOTION_RECOVERY);
+        recover(cluster, &copies, mine, of_primary);
         return false;
     }
     if (cluster->terms.accepts_loss && copies.any == mine && !copies.awaits_any)

@@ -123,7 +123,7 @@ struct recovery {
     struct copy_report *reports; /* owned */
     size_t report_count;
     time_ms since_ms;    /* the shard has had no primary since then; 0: it has one */
-    time_ms yielding_ms; /* since then this node could recover, but another has more; 0: never */
+    time_ms yielding_ms; /* since then this node could recover, but lets another; 0: never */
     time_ms told_ms;
     uint64_t told_revision;
     struct node_id awaited; /* as last logged */

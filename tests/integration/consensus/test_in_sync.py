@@ -58,6 +58,16 @@ class AllRestart(voters.VotersCase):
     def test_a_crash_heals_by_itself_with_appendfsync_always(self):
         self.expect_healing(voters.kill_all, appendonly="yes", appendfsync="always")
 
+    def test_a_crash_heals_by_itself_if_appendfsync_always_was_set_at_run_time(self):
+        cluster = self.start(appendonly="yes", appendfsync="everysec")
+        for node in cluster.nodes:
+            node.call("CONFIG", "SET", "appendfsync", "always")
+        self.assertEqual(increment(cluster), 2)
+        wait_until(lambda: all(map(saved_aof_offset, cluster.nodes)))
+        voters.kill_all(cluster)
+        cluster.start()
+        self.assertEqual(increment(cluster), 3)
+
     def test_a_stop_heals_by_itself_with_an_append_only_file(self):
         self.expect_healing(stop_all, appendonly="yes", appendfsync="everysec")
 

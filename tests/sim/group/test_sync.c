@@ -263,6 +263,22 @@ START_TEST(a_recovery_waits_for_every_node_of_the_set_until_it_is_forgotten)
 }
 END_TEST
 
+START_TEST(a_replica_forgets_the_primary_that_a_recovery_waits_for)
+{
+    struct sim *sim = one_shard(2, 0, ALL_NODES);
+    struct cluster_order forget = { .type = ORDER_FORGET, .id = sim_id(sim, 0) };
+    expect_refusal(sim, 1, forget, "my master");
+    cut_power(sim);
+    for (unsigned i = 1; i < 3; i++) sim_restart(sim, i, RESTART_WITH_DATA);
+    expect_throughout(sim, writer_of(sim, 0) == NOBODY, 10000);
+    sim_order(sim, 1, &forget, NULL);
+    expect_done(sim, 1);
+    expect_within(sim, serves(sim, 1) || serves(sim, 2), 8000);
+    sim_expect_no_violation(sim);
+    sim_destroy(sim);
+}
+END_TEST
+
 /* An empty set is not the same as none. */
 START_TEST(an_outsider_is_not_elected_when_the_set_runs_empty)
 {
@@ -290,6 +306,21 @@ START_TEST(a_recovery_needs_no_member_that_may_stand)
     sim_restart(sim, 0, RESTART_WITH_DATA);
     expect_within(sim, serves(sim, 0), 5000);
     ck_assert_uint_eq(view_of(sim, 0).recoveries, 1);
+    heal_and_finish(sim, has_all_copies);
+}
+END_TEST
+
+START_TEST(the_only_complete_copy_replaces_a_restarted_primary_despite_no_failover)
+{
+    struct sim *sim = one_shard(2, 0, 0);
+    sim_node(sim, 1)->options.replica_no_failover = true;
+    sim_set_consensus(sim, 1, CONSENSUS_YES);
+    sim_crash(sim, 0);
+    sim_crash(sim, 2);
+    sim_restart(sim, 2, RESTART_EMPTY);
+    expect_throughout(sim, writer_of(sim, 0) == NOBODY, 3000);
+    sim_restart(sim, 0, RESTART_EMPTY);
+    expect_within(sim, serves(sim, 1), 10000);
     heal_and_finish(sim, has_all_copies);
 }
 END_TEST
@@ -547,6 +578,8 @@ int main(void)
     tcase_add_test(tcase, a_recovery_waits_for_every_node_of_the_set_until_it_is_forgotten);
     tcase_add_test(tcase, an_outsider_is_not_elected_when_the_set_runs_empty);
     tcase_add_test(tcase, a_recovery_needs_no_member_that_may_stand);
+    tcase_add_test(tcase, a_replica_forgets_the_primary_that_a_recovery_waits_for);
+    tcase_add_test(tcase, the_only_complete_copy_replaces_a_restarted_primary_despite_no_failover);
     tcase_add_test(tcase, a_member_stands_however_old_its_data_are);
     tcase_add_test(tcase, after_a_rescue_a_shard_that_has_lost_nodes_waits_for_consent);
     tcase_add_loop_test(tcase, after_a_rescue_only_the_replica_that_remains_takes_consent, 0, 2);
