@@ -47,6 +47,10 @@ static enum order_progress forget(struct cluster *cluster, struct group_order *p
     }
     /* A recovery that waits for the primary may have no other nodes than its replicas. */
     bool may_be_primary = pending->has_acted || cluster->group->recovery.is_waiting;
+    if (peer != NULL && peer == cluster->me->primary && !may_be_primary &&
+        peer_needs_in_sync(peer) && group_peer_is_silent(cluster, peer) && !peer_is_failed(peer))
+        return REFUSE(answer, "ERR Can't forget my master before it is flagged fail. Try again "
+                              "after cluster-node-timeout");
     if (peer == cluster->me || (peer == cluster->me->primary && !may_be_primary))
         return ORDER_IS_CLASSIC; /* which refuses */
     const struct metadata_shard *shard = metadata_shard_of(metadata, id);

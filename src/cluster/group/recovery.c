@@ -177,7 +177,7 @@ static void add_silence(const struct cluster *cluster, struct copies *copies,
 static struct copies find_copies(const struct cluster *cluster, const struct metadata_shard *shard,
                                  const struct copy_report *mine)
 {
-    struct copies copies = { 0 };
+    struct copies copies = { .best = mine };
     PEERS_EACH(cluster, peer)
     {
         if (!is_in_shard(cluster, peer)) continue;

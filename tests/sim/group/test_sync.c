@@ -265,11 +265,18 @@ END_TEST
 
 START_TEST(a_replica_forgets_the_primary_that_a_recovery_waits_for)
 {
-    struct sim *sim = one_shard(2, 0, ALL_NODES);
+    struct sim *sim = world_with_copies((struct sim_options){ .primaries = 1,
+                                                              .replicas = 2,
+                                                              .sync_copies = 2,
+                                                              .always_sync = ALL_NODES,
+                                                              .node_timeout_ms = 8000,
+                                                              .silence_timeout_ms = 600 });
     struct cluster_order forget = { .type = ORDER_FORGET, .id = sim_id(sim, 0) };
     expect_refusal(sim, 1, forget, "my master");
     cut_power(sim);
     for (unsigned i = 1; i < 3; i++) sim_restart(sim, i, RESTART_WITH_DATA);
+    sim_run(sim, 3000);
+    expect_refusal(sim, 1, forget, "before it is flagged fail");
     expect_throughout(sim, writer_of(sim, 0) == NOBODY, 10000);
     sim_order(sim, 1, &forget, NULL);
     expect_done(sim, 1);
