@@ -159,6 +159,41 @@ class WayIn(one_shard.TestCase, encrypted.EncryptedCase):
         return shard, self.wait_following(shard, source)
 
 
+class Saving(WayIn):
+    def test_the_copied_data_are_saved_without_another_write(self):
+        old = self.new_valkey().start()
+        self.fill(old)
+        shard, primary = self.begin(old, self.start_shard(save=(3600, 1)))
+        self.assertEqual(ask(primary, "CLUSTER", "CUTOVER"), "OK")
+        shard.wait_ok()
+
+        def is_saved(node):
+            path = os.path.join(node.folder, "dump.rdb")
+            if not os.path.exists(path):
+                return False
+            with open(path, "rb") as file:
+                return b"lasting" in file.read()
+
+        for node in shard.nodes:
+            wait_until(lambda: is_saved(node), 20, "%s has saved" % node.name)
+        for node in shard.nodes:
+            node.signal(signal.SIGSTOP)
+        for node in shard.nodes:
+            node.kill()
+        for node in shard.nodes:
+            node.start()
+        self.expect_everywhere(shard)
+
+    def test_a_full_sync_counts_towards_the_save_points_of_any_replica(self):
+        old = self.new_valkey().start()
+        self.fill(old)
+        replica = self.start_server(save=(1, 3), replicaof=("127.0.0.1", old.port))
+        wait_until(lambda: replica.client().info()["rdb_saves"] == "1", 20, "it has saved")
+        replica.kill()
+        del replica.options["replicaof"]
+        self.expect_filled(replica.start())
+
+
 class Offline(WayIn):
     def stopped_valkey(self):
         old = self.new_valkey().start()

@@ -442,6 +442,7 @@ void follow_load_end(struct node *node)
     commit_on_history_replaced(node);
     aof_data_replaced(node);
     data_adopt(node, node->follow->incoming);
+    snapshots_data_replaced(node, result->keys_loaded);
     node->follow->incoming = NULL;
     engine_set_loading(node->engine, LOADING_FULL_SYNC, false);
     node->has_lineage = true;

@@ -56,6 +56,8 @@ enum snapshot_start { SNAPSHOT_STARTED, SNAPSHOT_BUSY, SNAPSHOT_SCHEDULED };
 enum snapshot_start snapshots_save_in_background(struct node *node, bool may_wait);
 /* With save points: saves soon, after any save that is running, whatever they say. */
 void snapshots_renew(struct node *node);
+/* A full sync has brought so many keys, which no file of this node has. */
+void snapshots_data_replaced(struct node *node, uint64_t key_count);
 /* Starts at once; no other file may be in progress. */
 void snapshots_save_for_replicas(struct node *node, bool may_pack, snapshots_saved then);
 bool snapshots_is_saving(const struct node *node);
