@@ -139,7 +139,11 @@ static enum err read_preamble(struct aof_replay *replay, struct node *node)
     enum err err = rdb_load_slice(rdb_load, node, replay->file);
     replay->loaded = replay->size_before + rdb_load->offset;
     if (err) log_conversion(replay);
-    if (err)
+    if (rdb_load_needs_other_options(err))
+        log_warning("Error reading the RDB base file %s, AOF loading aborted: %s. Nothing was "
+                    "changed.",
+                    replay->part->name, rdb_load->reason);
+    else if (err)
         log_warning("Error reading the RDB base file %s, AOF loading aborted: %s. Restore it from "
                     "a backup or a replica, or see what 'eir-check --fix %s' can save.",
                     replay->part->name, rdb_load->reason,

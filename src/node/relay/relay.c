@@ -143,6 +143,9 @@ static void place_waiting(struct node *node, const struct shard_primary *primary
             why_not = "this node and the primary have not proved the same cluster-secret, "
                       "requirepass or primaryauth";
     }
+    bool is_in_other_mode =
+        primary->doubt == NULL && !primary->is_myself && !primary->peer.standalone.is_present;
+    if (is_in_other_mode) why_not = "the primary does not have cluster-client-mode standalone";
     EACH_IN(RELAYED_WAITING)
     {
         bool is_first = !node_id_equal(&relayed->primary, &primary->peer.id);

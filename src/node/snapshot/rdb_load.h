@@ -18,6 +18,11 @@ void rdb_load_init(struct rdb_load *rdb_load, struct node *node, bool keeps_expi
 void rdb_load_fini(struct rdb_load *rdb_load);
 /* On an error `reason` says why. */
 NODISCARD enum err rdb_load_slice(struct rdb_load *rdb_load, struct node *node, struct file *file);
+/* The file may be sound, and the options do not fit it: a repair would only lose keys. */
+static inline bool rdb_load_needs_other_options(enum err err)
+{
+    return err == ERR_INVALID;
+}
 /* How many bytes one turn loads, of an RDB or an AOF file. */
 size_t rdb_load_slice_size(const struct node *node);
 

@@ -95,6 +95,30 @@ class Switching(one_shard.TestCase):
         node.options["cluster-client-mode"] = "standalone"
         self.assertIn(ONE_SHARD, self.refuse_to_start(node))
 
+    def test_a_snapshot_with_too_many_databases_is_not_called_damaged(self):
+        for appendonly in "yes", "no":
+            node = self.start_shard(replicas=0, appendonly=appendonly).nodes[0]
+            node.client().pipeline([["SELECT", 5], ["SET", "a", 1]])
+            if appendonly == "yes":
+                aof_files.rewrite(node)
+            else:
+                node.call("SAVE")
+            node.stop()
+            node.options["databases"] = 2
+            log = self.refuse_to_start(node)
+            self.assertIn("raise 'databases'", log)
+            self.assertNotRegex(log, "--fix|backup|move that file")
+
+    def test_the_relay_tells_that_its_primary_is_not_switched_yet(self):
+        shard = self.start_shard(replicas=1, cluster_shards=1, cluster_client_mode="cluster")
+        replica, = shard.replicas_of(shard.primary())
+        replica.options["primary-port"] = eirtest.free_port()
+        restart_as(replica, "standalone")
+        shard.wait_ok()
+        self.assertEqual(str(eirtest.Client(replica.options["primary-port"]).ask("PING")),
+                         "MASTERDOWN No primary is available: the primary does not have "
+                         "cluster-client-mode standalone")
+
     def test_files_that_the_other_mode_cannot_load_whole_are_refused(self):
         node = self.start_shard(replicas=0, appendonly="yes", cluster_databases=2).nodes[0]
 
