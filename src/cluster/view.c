@@ -79,6 +79,7 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
         .flags = peer->flags,
         .config_epoch = claims->config_epoch,
         .offset = is_me ? position_offset_shown(cluster) : peer->offset,
+        .incarnation = peer_is_connected(peer) ? peer->outbound->incarnation : 0,
         .ping_sent_wall_ms = wall_of(cluster, peer->ping_sent_ms),
         .pong_received_wall_ms = wall_of(cluster, peer->pong_received_ms),
         .is_connected = is_me || peer_is_connected(peer),

@@ -14,6 +14,7 @@ struct cluster_peer_view {
     uint16_t flags; /* enum node_flag */
     uint64_t config_epoch;
     uint64_t offset;
+    uint64_t incarnation; /* of the process that has spoken on the outbound link; 0: none has */
     time_ms ping_sent_wall_ms; /* 0: none pending */
     time_ms pong_received_wall_ms;
     bool is_connected; /* outbound link up (myself: true) */

@@ -39,8 +39,16 @@ static const char *doubt_peer(const struct node *node, const struct cluster_peer
     if (!peer->is_connected || !peer->has_answered) return "the primary is not connected";
     struct group_view group;
     cluster_group_view(node->cluster, &group);
+    if (group.mode != MODE_CONSENSUS) return NULL;
     /* The others may have replaced it without this node hearing of that. */
-    if (group.mode == MODE_CONSENSUS && !group.has_quorum) return "the cluster has no quorum";
+    if (!group.has_quorum) return "the cluster has no quorum";
+    if (peer->incarnation == 0) return "the primary is not connected";
+    const struct metadata_shard *shard = metadata_shard_of(group.metadata, &peer->id);
+    if (shard == NULL || !node_id_equal(&shard->primary.node, &peer->id))
+        return "the voters have not confirmed the primary";
+    /* A quick restart leaves no failure flag, and the new process answers while it loads. */
+    if (shard->primary.incarnation != peer->incarnation) return "the primary has restarted";
+    if (shard->state != SHARD_SERVING) return "the primary is being replaced";
     return NULL;
 }
 

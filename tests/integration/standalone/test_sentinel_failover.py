@@ -36,6 +36,28 @@ class Failover(sentinels.TestCase):
                          "slave 127.0.0.1:%d 127.0.0.1 %d @ %s 127.0.0.1 %d"
                          % (old.port, old.port, NAME, new.port))
 
+    def test_a_primary_that_has_restarted_is_not_named_while_it_loads(self):
+        shard = self.start_sentinels(replica_priority=0, cluster_node_timeout=60000)
+        primary = shard.primary()
+        replicas = shard.replicas_of(primary)
+        primary.call("DEBUG", "POPULATE", 3000)
+        primary.call("SAVE")
+        primary.kill()
+        primary.options["key-load-delay"] = 50000
+        primary.start(wait=False)
+
+        def shows_healthy(node):
+            return any(b":%d@" % primary.port in line and b" master,nofailover " in line
+                       and b" connected" in line
+                       for line in node.call("CLUSTER", "NODES").splitlines())
+
+        for node in replicas:
+            wait_until(lambda: shows_healthy(node), 30, "the primary is back on the bus")
+        self.assertEqual([named_port(node) for node in replicas], [None, None])
+        self.assertEqual(int(primary.client().info()["loading"]), 1)
+        primary.call("CONFIG", "SET", "key-load-delay", 0)
+        wait_named(shard.nodes, primary)
+
     def test_failover_at_any_node_loses_nothing_and_gives_all_four_signals(self):
         shard = self.start_sentinels(sentinel_password="s")
         for role in "primary", "successor", "other replica":
