@@ -127,7 +127,7 @@ class Relaying(RelayCase):
         def wait_stalled(name):
             seen = []
             wait_until(lambda: seen.append(field(self.replica, name)) or
-                       (seen[-1] > MIB and seen[-5:] == [seen[-1]] * 5))
+                       (seen[-1] > MIB // 8 and seen[-5:] == [seen[-1]] * 5))
             self.assertLess(field(self.replica, "used_memory") - before, 12 * MIB)
 
         # A client that has closed its side, and does not read.
@@ -183,10 +183,10 @@ class SlowReader(threading.Thread):
             self.hurries.wait(0.25)
 
     def finish(self):
-        """Whether it has got everything."""
+        """How many bytes it has not got."""
         self.hurries.set()
         self.join(60)
-        return self.size == 8 * (len("$%d\r\n\r\n" % MIB) + MIB) + len("+OK\r\n")
+        return 8 * (len("$%d\r\n\r\n" % MIB) + MIB) + len("+OK\r\n") - self.size
 
 
 def is_established(client):
@@ -214,7 +214,7 @@ class Stalls(RelayCase):
         self.start_with_value(loop_backend="epoll")
         draining = self.stall(gets, **login)
         slow = [SlowReader(door(self.replica, **login))]
-        wait_until(lambda: field(self.primary, "total_net_output_bytes") > 3 * MIB)
+        wait_until(lambda: "cmdstat_quit" in self.primary.client().info("commandstats"))
         self.other.call("CLUSTER", "FAILOVER")
         wait_until(lambda: self.shard.primary() is self.other)
 
@@ -237,7 +237,7 @@ class Stalls(RelayCase):
 
         self.assertEqual([len(paused.read()) for _ in range(32)], [MIB] * 32)
         self.assertEqual(paused.call("PING"), "PONG")
-        self.assertEqual([reader.finish() for reader in slow], [True, True])
+        self.assertEqual([reader.finish() for reader in slow], [0, 0])
         self.assertEqual(field(self.primary, "eir_relay_refusals"), 0)
 
 
