@@ -128,7 +128,7 @@ static bool secret_is_possible(struct call *call, struct config_set_result *resu
     return false;
 }
 
-/* The same for a change that would leave shared settings on an open bus. */
+/* The same for a change that would leave shared settings on an open bus, or without effect. */
 static bool sharing_is_possible(struct call *call, struct config_set_result *result)
 {
     struct node *node = node_of(call);

@@ -132,6 +132,7 @@ cluster_lib = static_library('eir_cluster',
     'state/roles.c',
     'state/shown.c',
     'state/voters.c',
+    'sync_settings.c',
     'view.c',
   ),
   include_directories: src_inc, dependencies: [base_dep])

@@ -16,10 +16,12 @@
  *   eir-group       its present or last group
  *   eir-rescue      its vote for a rescue of that group
  *   eir-durable     processes whose acknowledged writes the files hold (group/durability.c)
+ *   eir-sync        cluster-sync-copies and cluster-sync-default (sync_settings.c)
  *   eir-farewells   nodes that were forgotten for good, or asked back (gossip/tombstones.c) */
 #include "cluster/ours.h"
 #include "cluster/group/group.h"
 #include "cluster/state/rules.h"
+#include "cluster/sync_settings.h"
 
 static void write_id(const struct cluster *cluster, struct buffer *into)
 {
@@ -72,6 +74,7 @@ static const struct field {
     { "eir-group", group_write_record, group_read_record },
     { "eir-rescue", group_write_rescue, group_read_rescue },
     { "eir-durable", group_write_durable, group_read_durable },
+    { "eir-sync", sync_settings_write, sync_settings_read },
     { "eir-farewells", tombstone_write, tombstone_read },
 };
 

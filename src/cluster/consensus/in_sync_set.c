@@ -17,6 +17,11 @@ unsigned shared_sync_copies(const struct shared_items *items)
     return copies <= IN_SYNC_MAX ? (unsigned)copies : 0;
 }
 
+bool shared_sync_default(const struct shared_items *items)
+{
+    return shared_items_have(items, SHARED_OPTION, BYTES(SHARED_SYNC_DEFAULT), BYTES("yes"));
+}
+
 /* --- reading --- */
 
 static bool is_in_shard(const struct metadata *metadata, const struct metadata_member *member,

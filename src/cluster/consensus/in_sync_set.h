@@ -12,6 +12,7 @@
 
 /* cluster-sync-copies among these items; 0 if it is not set, or is no valid number. */
 unsigned shared_sync_copies(const struct shared_items *items);
+bool shared_sync_default(const struct shared_items *items);
 static inline unsigned metadata_sync_copies(const struct metadata *metadata)
 {
     return shared_sync_copies(&metadata->shared.items);

@@ -121,14 +121,29 @@ static bool do_most_say(const struct metadata *metadata, const struct note_entry
     return count > metadata->member_count / 2;
 }
 
+/* The digest of the default, for the settings that files can change although no list names them.
+ * False for all others. */
+static bool find_preset(struct bytes setting, uint32_t *digest)
+{
+    static const char *const presets[][2] = { { SHARED_LIST, "" },
+                                              { SHARED_SYNC_COPIES, "0" },
+                                              { SHARED_SYNC_DEFAULT, "no" } };
+    for (size_t i = 0; i < COUNT_OF(presets); i++) {
+        *digest = shared_digest(bytes_text(presets[i][1]));
+        if (bytes_equal(setting, bytes_text(presets[i][0]))) return true;
+    }
+    return false;
+}
+
 /* Nobody writes notes in a cluster that has never shared anything. There, a file without a note
- * has had an empty list. */
+ * has had the default. */
 static bool has_changed(const struct shared_items *items, struct bytes before,
                         const struct note_entry *entry)
 {
     struct note_entry old;
     if (find_entry(before, entry->setting, &old)) return old.digest != entry->digest;
-    return bytes_equal(entry->setting, BYTES(SHARED_LIST)) && entry->digest != 0 &&
+    uint32_t preset;
+    return find_preset(entry->setting, &preset) && entry->digest != preset &&
            shared_items_find(items, SHARED_OPTION, entry->setting) == NULL;
 }
 
@@ -137,8 +152,9 @@ static bool review_setting(struct metadata *metadata, struct bytes before,
                            const struct note_entry *entry)
 {
     struct shared_items *items = &metadata->shared.items;
-    bool is_shared = bytes_equal(entry->setting, BYTES(SHARED_LIST)) ||
-                     shared_list_has(shared_list(items), entry->setting);
+    uint32_t preset;
+    bool is_shared =
+        find_preset(entry->setting, &preset) || shared_list_has(shared_list(items), entry->setting);
     bool is_changed = has_changed(items, before, entry);
     const struct shared_item *agreed = shared_items_find(items, SHARED_AGREED, entry->setting);
     if (!is_shared) return false;

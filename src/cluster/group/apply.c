@@ -6,6 +6,7 @@
 #include "cluster/gossip/rules.h"
 #include "cluster/group/internal.h"
 #include "cluster/liveness/rules.h"
+#include "cluster/sync_settings.h"
 
 struct application {
     const struct metadata *metadata;
@@ -264,6 +265,7 @@ void apply_metadata(struct cluster *cluster)
     group->is_self_formed |= metadata->group.is_self_formed;
     cluster->current_epoch = MAX(cluster->current_epoch, metadata->highest_epoch);
 
+    sync_settings_follow(cluster);
     apply_members(cluster, metadata);
     cluster->me->is_member = metadata_find_member(metadata, &cluster->me->id) != NULL;
     apply_primaries(cluster, &application);

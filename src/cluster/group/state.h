@@ -89,6 +89,13 @@ struct rescue {
     struct node_id awaited;  /* as last logged */
 };
 
+/* See cluster/sync_settings.h. */
+struct sync_record {
+    uint64_t group_number; /* whose values these are */
+    unsigned copies;
+    bool is_default;
+};
+
 struct in_sync_state {
     struct processes committed; /* of this node's shard */
     struct processes wanted;    /* in doubt, while the shard has this revision: */
@@ -194,6 +201,7 @@ struct group {
     bool is_loss_known; /* this replica has found that its shard has no copy left */
     uint64_t recoveries;
     struct in_sync_state in_sync;
+    struct sync_record sync_record;
     struct durability durability;
     struct recovery recovery;
     struct node_id place;        /* the primary that this node has asked to follow */

@@ -28,21 +28,35 @@ void engine_set_synchronous_default(struct engine *engine, bool is_default)
     }
 }
 
+/* These show keys or libraries, although COMMAND INFO does not call them reads. */
+static bool is_listing(const struct command_entry *entry)
+{
+    static const char *const names[] = { "function|list", "function|dump", "cluster|getkeysinslot",
+                                         "cluster|countkeysinslot" };
+    for (size_t i = 0; i < COUNT_OF(names) && entry->parent != NULL; i++)
+        if (strcmp(entry->name, names[i]) == 0) return true;
+    return false;
+}
+
 /* An EXEC tells whether watched keys have changed, even if nothing is queued. */
 static bool uses_data(const struct call *call)
 {
     const struct session *session = call->session;
     uint32_t flags = call->entry->flags;
-    if (!(session->flags & SESSION_MULTI)) return flags & USES_DATA;
+    if (!(session->flags & SESSION_MULTI)) return flags & USES_DATA || is_listing(call->entry);
     if (!(flags & CMD_IS_EXEC) || session->flags & SESSION_DIRTY_EXEC) return false;
-    return session->queue_flags_any & USES_DATA || session->watch_count > 0;
+    if (session->queue_flags_any & USES_DATA || session->watch_count > 0) return true;
+    for (const struct queued_command *queued = session->queue_first; queued != NULL;
+         queued = queued->next)
+        if (is_listing(queued->entry)) return true;
+    return false;
 }
 
 /* Scripts, commands without keys, and SORT with its patterns can read keys of any slot. */
 static bool may_read_any_slot(const struct command_entry *entry)
 {
     if (entry->flags & CMD_RUNS || strcmp(entry->command->name, "sort_ro") == 0) return true;
-    return entry->flags & USES_DATA && entry->key_shape == KEYS_ABSENT;
+    return (entry->flags & USES_DATA && entry->key_shape == KEYS_ABSENT) || is_listing(entry);
 }
 
 static bool request_may_read_any_slot(const struct call *call)

@@ -7,6 +7,7 @@
 #include "node/clients/limits.h"
 
 #include "base/log.h"
+#include "engine/wait/uncommitted.h"
 #include "node/clients/client_memory.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
@@ -117,6 +118,9 @@ static void check_idle(struct node *node)
     node->limits->idle_checked_ms = node->clock.now_ms;
     for (struct session *session = engine_session_next(node->engine, NULL); session != NULL;
          session = engine_session_next(node->engine, session)) {
+        /* Its idle time begins with the reply. Not now_ms, which marks a request of this turn. */
+        if (session_depends_on(node->engine, session, DEPENDS_ON_BARRIER))
+            session->active_ms = MAX(session->active_ms, node->clock.now_ms - 1);
         if (node->clock.now_ms - session->active_ms <= timeout_ms) continue;
         if (session->kind != SESSION_CLIENT || session_is_subscriber(session)) continue;
         if (session->flags & SESSION_MONITOR) continue;

@@ -81,11 +81,15 @@ static struct buffer settings_of(const struct shared_items *items)
 
 /* --- the note --- */
 
+#define BY_COMMAND_OR_FILES "a command changes it, or most members' files change alike"
+
 static void compare(struct node *node, const struct shared_items *items, struct bytes setting,
                     const char *remedy)
 {
     struct note_entry entry;
     if (!entry_of(&share_of(node)->files, setting, &entry)) return;
+    if (sync_option_is_weaker(share_of(node)->files.config, items, setting))
+        remedy = SHARE_BY_COMMAND;
     if (entry.digest != digest_in_effect(items, setting))
         node_emit(node, EVENT_SHARED_FILE_DIFFERS, .name = setting, .cause = remedy);
 }
@@ -101,16 +105,25 @@ void own_files_review(struct node *node, const struct shared_items *items)
     for (struct bytes name; is_used && bytes_next_part(&rest, ' ', &name);) {
         struct note_entry entry;
         if (entry_of(files, name, &entry)) put_note_entry(&files->note, &entry);
-        if (!files->is_compared)
-            compare(node, items, name, "a command changes it, or most members' files change alike");
+        if (!files->is_compared) compare(node, items, name, BY_COMMAND_OR_FILES);
     }
     buffer_fini(&names);
-    for (size_t i = 0; i < SHARE_GUARANTEE_COUNT; i++)
-        if (!files->is_compared && !share_is_founder(node))
-            compare(node, items, bytes_text(share_guarantees[i]), "CONFIG SET changes it");
-    files->is_compared = true;
     /* Digests of passwords are not for an open bus. */
     if (!share_bus_is_protected(node->config)) buffer_clear(&files->note);
+    /* A note that has named the sync options must be replaced when the file drops them. */
+    bool notes_sync = files->note.size > 0 || shared_items_size(items, SHARED_NOTE) > 0 ||
+                      sync_options_are_used(files->config, items);
+    for (size_t i = 0; i < SYNC_OPTION_COUNT && notes_sync; i++) {
+        struct note_entry entry;
+        if (entry_of(files, bytes_text(sync_options[i]), &entry))
+            put_note_entry(&files->note, &entry);
+    }
+    if (!files->is_compared && !share_is_founder(node)) {
+        compare(node, items, BYTES(SHARED_ACCEPT_LOSS), SHARE_BY_COMMAND);
+        for (size_t i = 0; i < SYNC_OPTION_COUNT; i++)
+            compare(node, items, bytes_text(sync_options[i]), BY_COMMAND_OR_FILES);
+    }
+    files->is_compared = true;
 }
 
 /* --- proposals --- */
@@ -160,13 +173,15 @@ static void propose_from_files(struct node *node, struct proposal *proposal,
     if (bytes_equal(entry->setting, BYTES(SHARED_USERS))) {
         shared_users_replace(proposal, &files->users);
         shared_option_propose(node, proposal, files->config, "requirepass");
-    } else {
+    } else if (!sync_option_is_weaker(files->config, proposal->base, entry->setting)) {
         shared_option_propose(node, proposal, files->config, config_row_find(entry->setting)->name);
     }
-    share_of(node)->is_refusal_logged = false;
+    /* Only the core refuses a sync option, and it is then proposed again and again. */
+    bool is_repeated = share_is_guarantee(entry->setting) && share_of(node)->is_refusal_logged;
+    share_of(node)->is_refusal_logged = is_repeated;
     check(node, proposal, entry->setting);
     shared_change_reduce(&proposal->change, proposal->base);
-    if (proposal->change.count > 0)
+    if (proposal->change.count > 0 && !is_repeated)
         node_emit(node, EVENT_SHARED_FILES_AGREE, .name = entry->setting);
     shared_change_settle(&proposal->change, entry->setting, entry->digest);
 }
@@ -178,6 +193,7 @@ static void propose_due(struct node *node, struct proposal *proposal)
         struct note_entry entry;
         if (!shared_is_due(item) || !entry_of(&share_of(node)->files, item->name, &entry)) continue;
         if (entry.digest != shared_agreed_digest(item)) continue;
+        if (!share_bus_is_protected(node->config) && !share_is_guarantee(item->name)) continue;
         propose_from_files(node, proposal, &entry);
         return;
     }
@@ -186,10 +202,12 @@ static void propose_due(struct node *node, struct proposal *proposal)
 bool own_files_propose(struct node *node, struct proposal *proposal)
 {
     if (share_is_founder(node)) propose_first_values(node, proposal);
+    sync_options_propose_missing(node, proposal);
     if (proposal->change.count > 0) return true;
-    if (!share_bus_is_protected(node->config) || share_awaits_founder(node)) return false;
+    if (share_awaits_founder(node)) return false;
     propose_due(node, proposal);
-    if (proposal->change.count > 0 || share_of(node)->is_refusal_logged)
+    if (proposal->change.count > 0 || share_of(node)->is_refusal_logged ||
+        !share_bus_is_protected(node->config))
         return proposal->change.count > 0;
     if (share_is_in(proposal->base, SHARED_FUNCTIONS) && shared_functions_start(node, proposal))
         check(node, proposal, BYTES(SHARED_FUNCTIONS));

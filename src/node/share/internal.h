@@ -2,6 +2,7 @@
  *
  *   share.c      the service: follows the metadata, and proposes one change at a time
  *   files.c      changes that no client asks for: founding, and files that most members agree on
+ *   sync_options.c   cluster-sync-copies and cluster-sync-default never fall without a command
  *   options.c    CONFIG SET, and the list itself
  *   users.c      ACL SETUSER, DELUSER and LOAD;  functions.c: the FUNCTION command
  *   source_commands.c   CLUSTER SOURCE and CLUSTER CUTOVER
@@ -13,6 +14,7 @@
 #include "cluster/consensus/shared_files.h"
 #include "cluster/shared_view.h"
 #include "cluster/state/order.h"
+#include "cluster/sync_settings.h"
 #include "node/core/state.h"
 #include "node/share/share.h"
 #include "script/scripts.h"
@@ -73,6 +75,7 @@ struct share {
     bool is_due; /* a review, in the next turn */
 
     struct own_files files;
+    struct sync_settings configured; /* at the last change of the configuration */
 };
 
 static inline struct share *share_of(const struct node *node)
@@ -88,7 +91,7 @@ enum share_route {
 };
 enum share_route share_route(const struct node *node, const char *setting);
 /* The options that say what may be lost. They are always shared, on an open bus too. The founder's
- * values are the first, and later only a command changes one. */
+ * values are the first, and later only a command weakens one. */
 #define SHARE_GUARANTEE_COUNT 3
 extern const char *const share_guarantees[SHARE_GUARANTEE_COUNT];
 bool share_is_guarantee(struct bytes setting);
@@ -107,6 +110,7 @@ void share_finish(struct node *node, struct share_command *command, const char *
 void share_command_destroy(struct share_command *command);
 
 #define SHARE_UNPROTECTED "cluster-share needs cluster-secret-required yes, or tls-cluster yes"
+#define SHARE_BY_COMMAND  "CONFIG SET changes it"
 #define SHARE_TOO_LARGE   "the shared settings must not exceed 512 KB in all"
 
 /* --- users.c --- */
@@ -131,6 +135,21 @@ void shared_option_propose(struct node *node, struct proposal *proposal,
                            const struct config *config, const char *name);
 /* False if it has to wait for a CONFIG SET that is under way. */
 bool shared_options_apply(struct node *node, const struct shared_items *items);
+
+/* --- sync_options.c --- */
+#define SYNC_OPTION_COUNT 2
+extern const char *const sync_options[SYNC_OPTION_COUNT];
+/* Whether `setting` is one of them, and `config` has a weaker value than the items. */
+bool sync_option_is_weaker(const struct config *config, const struct shared_items *items,
+                           struct bytes setting);
+/* Whether this configuration or the items have a value of one. */
+bool sync_options_are_used(const struct config *config, const struct shared_items *items);
+/* At the start: raises the configuration to what nodes.conf has kept. */
+void sync_options_restore(struct node *node);
+void sync_options_on_configure(struct node *node);
+/* Whether an earlier group had more than the items; the second proposes that. */
+bool sync_options_are_missing(const struct node *node, const struct shared_items *items);
+void sync_options_propose_missing(struct node *node, struct proposal *proposal);
 
 /* --- source_commands.c --- */
 void source_run_replicaof(struct call *call);

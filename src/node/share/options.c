@@ -1,6 +1,7 @@
 /* Shared options, and the list cluster-share, which is one of them. */
 #include "node/core/options.h"
 #include "base/memory.h"
+#include "cluster/consensus/in_sync_set.h"
 #include "node/aof/aof.h"
 #include "node/core/events.h"
 #include "node/share/internal.h"
@@ -31,11 +32,16 @@ const char *share_check_config(const struct node *node, const struct config *bef
 {
     const struct config *config = node->config;
     if (node->cluster == NULL) return NULL;
+    const struct metadata *metadata = cluster_shared_metadata(node->cluster);
+    *blamed = "cluster-consensus";
+    if (config->cluster_consensus == CONFIG_CONSENSUS_NO &&
+        before->cluster_consensus != CONFIG_CONSENSUS_NO && metadata != NULL &&
+        metadata_sync_copies(metadata) > 0)
+        return "synchronous commands need consensus mode: set cluster-sync-copies to 0 first";
     *blamed = config->tls_cluster != before->tls_cluster ? "tls-cluster" : SHARED_LIST;
     if (config->cluster_secret_required != before->cluster_secret_required)
         *blamed = "cluster-secret-required";
     if (shared_list_obstacle(before, bytes_text(before->cluster_share)) != NULL) return NULL;
-    const struct metadata *metadata = cluster_shared_metadata(node->cluster);
     if (metadata != NULL && before->tls_cluster && !config->tls_cluster)
         SHARED_EACH(&metadata->shared.items, SHARED_OPTION, item)
         {

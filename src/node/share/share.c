@@ -13,7 +13,8 @@
 #include "node/share/internal.h"
 #include <stdio.h>
 
-#define RETRY_MS 1000 /* of a change of files.c that has failed */
+#define RETRY_MS       1000 /* of a change of files.c that has failed */
+#define COPIES_REFUSED "ERR " SHARED_SYNC_COPIES
 
 /* --- following the metadata --- */
 
@@ -105,6 +106,13 @@ static void take_answer(struct node *node)
     struct share_command *command = share->ordered;
     if (command == NULL) {
         if (share->answer.is_error) share->files.next_ms = node->clock.now_ms + RETRY_MS;
+        /* The core refuses nothing else for good. */
+        if (strncmp(share->answer.text, COPIES_REFUSED, strlen(COPIES_REFUSED)) == 0 &&
+            !share->is_refusal_logged) {
+            node_emit(node, EVENT_SHARED_REFUSED, .name = BYTES(SHARED_SYNC_COPIES),
+                      .cause = "a slot is migrating or importing");
+            share->is_refusal_logged = true;
+        }
     } else if (share->answer.is_error) {
         char line[1 + sizeof(share->answer.text)];
         (void)snprintf(line, sizeof(line), "-%s", share->answer.text);
@@ -173,7 +181,9 @@ static void propose_own(struct node *node, const struct metadata *metadata)
 {
     struct share *share = share_of(node);
     struct bytes note = buffer_bytes(&share->files.note);
-    if (note.size == 0 && !share_is_founder(node)) return;
+    if (note.size == 0 && !share_is_founder(node) &&
+        !sync_options_are_missing(node, &metadata->shared.items))
+        return;
     struct group_view group;
     cluster_group_view(node->cluster, &group);
     if (!group.has_quorum || !group.is_member || node->clock.now_ms < share->files.next_ms) return;
@@ -261,6 +271,7 @@ static void share_configure(struct node *node, enum config_stage stage, uint32_t
     /* The bus may be protected now. */
     if (stage == CONFIG_STAGE_FINAL && areas & (CONFIG_AREA_SECRET | CONFIG_AREA_TLS))
         share_of(node)->is_current = false;
+    if (stage == CONFIG_STAGE_FINAL && node->cluster != NULL) sync_options_on_configure(node);
 }
 
 static void share_create(struct node *node)
@@ -280,6 +291,7 @@ static enum err share_open(struct node *node, char *why)
         return ERR_INVALID;
     }
     own_files_init(node);
+    sync_options_restore(node);
     share_of(node)->group_number = bus_group_number(node);
     if (shared_list_has(list, BYTES(SHARED_USERS)))
         engine_permit(node->engine)->not_admitting =

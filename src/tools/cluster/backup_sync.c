@@ -65,7 +65,9 @@ static bool describe_data(struct server *server, struct backup_part *part)
 
 static void describe_libraries(struct server *server, struct backup_manifest *manifest)
 {
-    struct resp_value *list = server_ask(server, "FUNCTION", "LIST", NULL);
+    struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LIST") };
+    struct resp_value *list = server_try_read(server, COUNT_OF(argv), argv);
+    if (list != NULL && list->type == RESP_ERROR) server_print_error(server, list);
     for (size_t i = 0; list != NULL && i < list->count; i++)
         backup_manifest_add_library(manifest,
                                     bytes_text(field_text(&list->items[i], "library_name")));

@@ -41,7 +41,7 @@ static bool copy_functions(struct server *from, struct server *to)
     struct bytes ask_dump[] = { BYTES("FUNCTION"), BYTES("DUMP") };
     struct bytes ask_list[] = { BYTES("FUNCTION"), BYTES("LIST") };
     console_print(from->console, CONSOLE_TITLE, ">>> Getting functions from cluster\n");
-    struct resp_value *dump = server_try(from, 2, ask_dump);
+    struct resp_value *dump = server_try_read(from, 2, ask_dump);
     if (dump == NULL || dump->type != RESP_BULK) {
         bool is_alive = dump != NULL;
         resp_value_destroy(dump);
@@ -50,7 +50,7 @@ static bool copy_functions(struct server *from, struct server *to)
     console_print(from->console, CONSOLE_TITLE,
                   ">>> Send FUNCTION LIST to %s to verify there is no functions in it\n",
                   to->address);
-    struct resp_value *list = server_try(to, 2, ask_list);
+    struct resp_value *list = server_try_read(to, 2, ask_list);
     bool is_good = list != NULL && list->count == 0;
     if (list != NULL && !is_good)
         console_print(to->console, CONSOLE_BAD,

@@ -176,17 +176,29 @@ int64_t server_count(struct server *server, ...)
     return count;
 }
 
+struct resp_value *server_try_read(struct server *server, size_t argc, const struct bytes *argv)
+{
+    struct resp_value *value = server_try(server, argc, argv);
+    if (value == NULL || value->type != RESP_ERROR) return value;
+    if (!bytes_starts_with(value->text, BYTES("READONLY")) &&
+        !bytes_starts_with(value->text, BYTES("NOREPLICAS")) &&
+        !bytes_starts_with(value->text, BYTES("UNCONFIRMED")))
+        return value;
+    resp_value_destroy(value);
+    struct bytes off[] = { BYTES("CLIENT"), BYTES("SYNC"), BYTES("OFF") };
+    resp_value_destroy(server_try(server, COUNT_OF(off), off));
+    return server_try(server, argc, argv);
+}
+
 int64_t server_database_size(struct server *server)
 {
     struct bytes request = BYTES("DBSIZE");
-    struct resp_value *value = server_try(server, 1, &request);
+    struct resp_value *value = server_try_read(server, 1, &request);
     if (value == NULL) return -1;
     int64_t size = value->type == RESP_INTEGER ? value->integer : -1;
+    if (value->type == RESP_ERROR) server_print_error(server, value);
     resp_value_destroy(value);
-    if (size >= 0) return size;
-    struct bytes argv[] = { BYTES("CLIENT"), BYTES("SYNC"), BYTES("OFF") };
-    resp_value_destroy(server_try(server, COUNT_OF(argv), argv));
-    return server_count(server, "DBSIZE", NULL);
+    return size;
 }
 
 const char *field_text(const struct resp_value *map, const char *field)

@@ -43,6 +43,9 @@ int64_t server_count(struct server *server, ...) __attribute__((sentinel));
 /* Like server_ask, but returns an error reply without printing it. NULL: the connection was
  * lost. */
 struct resp_value *server_try(struct server *server, size_t argc, const struct bytes *argv);
+/* Like server_try, for a read. Where synchronous commands are the default and cannot run, it turns
+ * them off for this connection. */
+struct resp_value *server_try_read(struct server *server, size_t argc, const struct bytes *argv);
 /* Like server_try, for a request that may legitimately take `work_ms` longer. */
 struct resp_value *server_try_long(struct server *server, size_t argc, const struct bytes *argv,
                                    time_ms work_ms);

@@ -73,7 +73,9 @@ class Replies(Case):
                  (["LPOP", "text"], "WRONGTYPE"), (["KEYS", "tex*"], [b"text"]),
                  (["EVAL", "return 7", 0], 7), (["EVAL", long_script, 1, "count"], 1),
                  (["BLPOP", "empty", 0.01], None), (["BLPOP", "queue", 0], [b"queue", b"job"]),
-                 (["FUNCTION", "FLUSH"], "OK")]
+                 (["FUNCTION", "FLUSH"], "OK"), (["FUNCTION", "LIST"], []),
+                 (["FUNCTION", "DUMP"], other.call("FUNCTION", "DUMP")),
+                 (["CLUSTER", "COUNTKEYSINSLOT", 0], 0), (["CLUSTER", "GETKEYSINSLOT", 0, 1], [])]
         clients = [synchronous(primary) for _ in cases]
         in_multi, watcher, pipeline = (synchronous(primary) for _ in range(3))
         in_multi.pipeline([["MULTI"], ["INCR", "{m}a"], ["INCR", "{m}b"]])
@@ -110,15 +112,19 @@ class Replies(Case):
         reader.call("READONLY")
         self.assertEqual(code_of(reader.ask("GET", "text")), "MOVED")
         self.assertEqual(code_of(reader.ask("DBSIZE")), "READONLY")
+        listed = reader.pipeline([["MULTI"], ["FUNCTION", "LIST"], ["EXEC"]])[-1]
+        self.assertRegex(str(listed), "^EXECABORT.*READONLY")
+        self.assertIn("SYNC (ON|OFF)", reader.call("CLIENT", "HELP"))
         reader.call("CLIENT", "SYNC", "OFF")
         self.assertEqual(reader.call("GET", "text"), b"old")
 
     def test_a_member_that_must_stay_causes_unconfirmed_and_then_noreplicas(self):
         primary, _, replica = self.start_shard(3)
-        client, late = synchronous(primary), synchronous(primary)
+        client = synchronous(primary)
         with not_applying(replica):
             client.send_bytes(encode("INCR", "n") * 2 + encode("PING") + encode("GET", "n"))
             wait_until(lambda: "refuses synchronous commands" in primary.log())
+            late = synchronous(primary)
             self.assertEqual(code_of(late.ask("INCR", "n")), "NOREPLICAS")
             aborted = late.pipeline([["MULTI"], ["INCR", "n"], ["EXEC"]])[-1]
             self.assertRegex(str(aborted), "^EXECABORT.*NOREPLICAS")
@@ -126,8 +132,10 @@ class Replies(Case):
             run = cluster_cli.Tool(eirtest.eir_cli(), "check", "127.0.0.1:%d" % primary.port).end()
             self.assertRegex(run.out, r"\[ERR\] The shard .* has 2 in-sync copies and needs 3")
             self.assertEqual(run.status, 1)
+            primary.call("CONFIG", "SET", "timeout", 2)  # a client that waits is not idle
             self.assertEqual([code_of(client.read()) for _ in range(4)],
                              ["UNCONFIRMED", "UNCONFIRMED", "PONG", "UNCONFIRMED"])
+        primary.call("CONFIG", "SET", "timeout", 0)
         self.assertEqual(field(primary, "eir_sync_replies_unconfirmed"), 3)
         wait_copies(primary, 3)
         self.assertEqual(client.call("INCR", "n"), 3)
