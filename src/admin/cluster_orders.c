@@ -4,6 +4,7 @@
 #include "cluster/view.h"
 #include "node/bus/bus.h"
 #include "node/bus/pending_orders.h"
+#include "node/core/data.h"
 #include "node/core/state.h"
 #include "node/repl/replication.h"
 
@@ -83,6 +84,24 @@ static bool collect_slots(struct call *call, bool is_range, struct slot_set *slo
     return true;
 }
 
+/* Another primary could then add the slot, and serve it without the confirmed writes. */
+static bool refuses_to_give_up(struct call *call, const struct slot_set *slots)
+{
+    const struct node *node = node_of(call);
+    if (engine_permit(node->engine)->sync <= SYNC_OFF) return false;
+    const int16_t *owners = cluster_slot_owners(node->cluster);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        if (!slot_set_has(slots, slot) || owners[slot] != 0) continue;
+        if (data_slot_key_count(node, slot) == 0) continue;
+        reply_error_format(call,
+                           "ERR Slot %u has keys, and cluster-sync-copies is set. Use CLUSTER "
+                           "MIGRATESLOTS, or delete them by CLUSTER FLUSHSLOT",
+                           slot);
+        return true;
+    }
+    return false;
+}
+
 void change_slots(struct call *call, enum cluster_order_type type, bool is_range)
 {
     if (is_range && call->argc % 2 != 0) {
@@ -91,6 +110,7 @@ void change_slots(struct call *call, enum cluster_order_type type, bool is_range
     }
     struct slot_set slots;
     if (!collect_slots(call, is_range, &slots)) return;
+    if (type == ORDER_DEL_SLOTS && refuses_to_give_up(call, &slots)) return;
     struct cluster_order order = order_of(call, type);
     order.slots = &slots;
     give_order(call, &order);

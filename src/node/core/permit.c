@@ -300,7 +300,9 @@ void permit_refresh(struct node *node)
     if (permit->is_replica && !permit->is_cluster)
         snprintf(permit->redirect, sizeof(permit->redirect), "REDIRECT %s:%u", view.host,
                  (unsigned)view.port);
-    permit->is_replica_read_only = config->replica_read_only || follows_source(node);
+    /* A member of an in-sync set vouches for its primary's data. */
+    bool is_copy = node->cluster != NULL && config->synchronous.copies > 0;
+    permit->is_replica_read_only = config->replica_read_only || follows_source(node) || is_copy;
     permit->follows_source = follows_source(node);
     permit->is_stale =
         permit->is_replica && view.state != REPLICA_CONNECTED && !config->replica_serve_stale_data;

@@ -105,7 +105,7 @@ class Replies(Case):
         with not_applying(replica):
             pipeline.send_bytes(encode("GET", "large") * 20)
             wait_until(lambda: "eir-wait=barrier" in other.text("CLIENT", "LIST"))
-            self.assertEqual(field(primary, "eir_sync_replies_waiting"), 4)
+            wait_withheld(primary, 4)
         self.assertEqual({len(pipeline.read()) for _ in range(20)}, {2**20})
 
         reader = synchronous(replica)
@@ -251,6 +251,20 @@ class Refusals(Case, one_shard.TestCase):
         primary.call("CONFIG", "SET", "cluster-sync-copies", 2)
         wait_copies(primary, 3)
         self.assertEqual(client.call("SET", "a", 1), "OK")
+
+    def test_confirmed_keys_are_not_given_up_on_the_side(self):
+        shard = self.new_shard(replica_read_only="no").start()
+        primary = shard.primary()
+        replica = shard.replicas_of(primary)[0]
+        self.assertEqual(replica.application().ask("FLUSHALL"), "OK")
+        primary.call("CONFIG", "SET", "cluster-sync-copies", 2)
+        wait_copies(primary, 3)
+        synchronous(primary).call("SET", "k", 1)
+        self.assertEqual(code_of(replica.application().ask("FLUSHALL")), "READONLY")
+        request = "CLUSTER", "DELSLOTSRANGE", 0, 16383
+        self.assertRegex(str(primary.client().ask(*request)), "^ERR Slot 7629 has keys")
+        primary.call("DEL", "k")
+        self.assertEqual(primary.call(*request), "OK")
 
     def test_standalone_client_mode_and_its_relay(self):
         shard = self.new_shard(cluster_sync_copies=3, cluster_sync_default="yes",
