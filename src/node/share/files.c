@@ -193,7 +193,9 @@ static void propose_due(struct node *node, struct proposal *proposal)
         struct note_entry entry;
         if (!shared_is_due(item) || !entry_of(&share_of(node)->files, item->name, &entry)) continue;
         if (entry.digest != shared_agreed_digest(item)) continue;
-        if (!share_bus_is_protected(node->config) && !share_is_guarantee(item->name)) continue;
+        if (share_is_guarantee(item->name) ? share_is_founders_time(node)
+                                           : !share_bus_is_protected(node->config))
+            continue;
         propose_from_files(node, proposal, &entry);
         return;
     }

@@ -99,8 +99,9 @@ bool share_is_always(const char *setting);
 bool share_is_in(const struct shared_items *items, const char *setting);
 /* This node has a list, and its group has none yet. */
 bool share_awaits_list(const struct node *node);
-/* That, for the short time in which the founder's values come before those of most files. */
-bool share_awaits_founder(const struct node *node);
+/* The short time in which the founder's values come before those of most files. */
+bool share_is_founders_time(const struct node *node);
+bool share_awaits_founder(const struct node *node); /* both */
 bool share_is_founder(const struct node *node);
 bool share_bus_is_protected(const struct config *config);
 /* False for ROUTE_LOCAL. It copies the words, and takes the users unless it returns false. */

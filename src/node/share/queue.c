@@ -60,11 +60,15 @@ bool share_awaits_list(const struct node *node)
            shared_items_find(&metadata->shared.items, SHARED_OPTION, BYTES(SHARED_LIST)) == NULL;
 }
 
-bool share_awaits_founder(const struct node *node)
+bool share_is_founders_time(const struct node *node)
 {
     time_ms entered_ms = share_of(node)->entered_ms;
-    return entered_ms != 0 && node->clock.now_ms - entered_ms < FOUNDER_MS &&
-           share_awaits_list(node);
+    return entered_ms != 0 && node->clock.now_ms - entered_ms < FOUNDER_MS;
+}
+
+bool share_awaits_founder(const struct node *node)
+{
+    return share_is_founders_time(node) && share_awaits_list(node);
 }
 
 /* A local change of what is about to be shared would be acknowledged, and then overwritten. */

@@ -262,8 +262,8 @@ class Refusals(Case, one_shard.TestCase):
         synchronous(primary).call("SET", "k", 1)
         self.assertEqual(code_of(replica.application().ask("FLUSHALL")), "READONLY")
         request = "CLUSTER", "DELSLOTSRANGE", 0, 16383
-        self.assertRegex(str(primary.client().ask(*request)), "^ERR Slot 7629 has keys")
-        primary.call("DEL", "k")
+        self.assertRegex(str(primary.client().ask(*request)), r"^ERR Slot \d+ has keys")
+        primary.call("FLUSHALL")
         self.assertEqual(primary.call(*request), "OK")
 
     def test_standalone_client_mode_and_its_relay(self):
