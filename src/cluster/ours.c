@@ -16,12 +16,12 @@
  *   eir-group       its present or last group
  *   eir-rescue      its vote for a rescue of that group
  *   eir-durable     processes whose acknowledged writes the files hold (group/durability.c)
- *   eir-sync        cluster-sync-copies and cluster-sync-default (sync_settings.c)
+ *   eir-sync        cluster-sync-copies and cluster-sync-default (group/sync_settings.c)
  *   eir-farewells   nodes that were forgotten for good, or asked back (gossip/tombstones.c) */
 #include "cluster/ours.h"
 #include "cluster/group/group.h"
 #include "cluster/state/rules.h"
-#include "cluster/sync_settings.h"
+#include "cluster/group/sync_settings.h"
 
 static void write_id(const struct cluster *cluster, struct buffer *into)
 {

@@ -6,7 +6,7 @@
 #include "cluster/gossip/rules.h"
 #include "cluster/group/internal.h"
 #include "cluster/liveness/rules.h"
-#include "cluster/sync_settings.h"
+#include "cluster/group/sync_settings.h"
 
 struct application {
     const struct metadata *metadata;

@@ -89,7 +89,7 @@ struct rescue {
     struct node_id awaited;  /* as last logged */
 };
 
-/* See cluster/sync_settings.h. */
+/* See cluster/group/sync_settings.h. */
 struct sync_record {
     uint64_t group_number; /* whose values these are */
     unsigned copies;

@@ -14,7 +14,7 @@
 #include "cluster/consensus/shared_files.h"
 #include "cluster/shared_view.h"
 #include "cluster/state/order.h"
-#include "cluster/sync_settings.h"
+#include "cluster/group/sync_settings.h"
 #include "node/core/state.h"
 #include "node/share/share.h"
 #include "script/scripts.h"

@@ -1,5 +1,5 @@
 /* cluster-sync-copies and cluster-sync-default never fall without a command: neither by a file, nor
- * with the metadata or the group (cluster/sync_settings.h). */
+ * with the metadata or the group (cluster/group/sync_settings.h). */
 #include "cluster/consensus/in_sync_set.h"
 #include "engine/wait/synchronous.h"
 #include "node/bus/nodes_conf.h"

@@ -1,7 +1,7 @@
 /* The record of the sync settings in nodes.conf:
  *
  *   eir-sync   GROUP:COPIES:yes|no */
-#include "cluster/sync_settings.h"
+#include "cluster/group/sync_settings.h"
 
 #include "base/number.h"
 #include "cluster/codec/conf.h"

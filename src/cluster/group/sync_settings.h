@@ -1,7 +1,7 @@
 /* cluster-sync-copies and cluster-sync-default as nodes.conf keeps them, so that they outlast the
  * metadata and the group. Only a command lowers them. */
-#ifndef EIR_CLUSTER_SYNC_SETTINGS_H
-#define EIR_CLUSTER_SYNC_SETTINGS_H
+#ifndef EIR_CLUSTER_GROUP_SYNC_SETTINGS_H
+#define EIR_CLUSTER_GROUP_SYNC_SETTINGS_H
 
 #include "base/buffer.h"
 #include "base/err.h"
