@@ -82,7 +82,8 @@ static void print_following(const struct node *node, const struct replica_view *
     const struct info_row rows[] = {
         { "slave_priority", INT(follow->source.port != 0 ? 0 : config->replica_priority),
           GAUGE("slave_priority", "Priority for Sentinel; lower is preferred") },
-        { "slave_read_only", INT(config->replica_read_only || follow->is_from_source) },
+        { "slave_read_only",
+          INT(engine_permit(node->engine)->is_replica_read_only || follow->is_from_source) },
         { "replica_announced", INT(config->replica_announced) },
         { "eir_sync_error", TEXT(follow->keeps_own_data ? SOURCE_OWN_DATA : view->error) },
         { "eir_replica_diverged", INT(backlog_has_diverged(node->backlog)),

@@ -10,9 +10,11 @@
 void failover_request_send(struct cluster *cluster, const struct cluster_order *order,
                            struct cluster_answer *answer)
 {
-    ensure(order->failover == FAILOVER_PLAIN);
     struct peer *replica = peers_find(cluster, &order->id);
-    ensure(replica != cluster->me);
+    if (order->failover != FAILOVER_PLAIN || replica == cluster->me) {
+        order_refuse(answer, "ERR Only a planned failover can be asked of another node");
+        return;
+    }
     if (replica == NULL || replica->primary == NULL || !replica->is_eir ||
         !peer_is_connected(replica)) {
         order_refuse(answer, "ERR The chosen replica is not connected");

@@ -98,7 +98,7 @@ static bool has_majority(const struct deep *deep, const struct consensus_value *
 }
 
 /* A proposal cannot be withdrawn, so its voters may be the ones that count. */
-static bool is_majority_lost(const struct deep *deep)
+bool commits_have_lost_majority(const struct deep *deep)
 {
     const struct commits *commits = deep->commits;
     const struct consensus_value *newest = commits->newest.value;
@@ -113,7 +113,8 @@ void commits_note_lost_store(struct deep *deep, unsigned who)
 {
     const struct voter_identity *voter = &deep->nodes[who].voter;
     buffer_append(&deep->commits->lost, bytes_of(voter, sizeof(*voter)));
-    if (commits_are_on(deep) && is_majority_lost(deep)) deep->ledger->has_lost_voters = true;
+    if (commits_are_on(deep) && commits_have_lost_majority(deep))
+        deep->ledger->has_lost_voters = true;
 }
 
 void commits_note_abandonment(struct deep *deep)
@@ -234,7 +235,7 @@ static void take_abandonment(struct deep *deep, unsigned who, uint64_t group_num
 {
     struct commits *commits = deep->commits;
     if (!commits_are_on(deep) || commits->newest.group.number != group_number) return;
-    if (!is_majority_lost(deep))
+    if (!commits_have_lost_majority(deep))
         deep_violate(deep, "classic decision: n%u leaves a group that has not ended", who);
     commits->newest.group.phase = GROUP_OFF;
 }

@@ -26,5 +26,7 @@ node_set commits_shard(const struct deep *deep, unsigned group);
 unsigned commits_primary(const struct deep *deep, unsigned group); /* or DEEP_NOBODY */
 /* Whether the voters are a majority without these nodes. */
 bool commits_survive(const struct deep *deep, node_set away);
+/* Lost stores leave no majority of the voters of the newest value, or of one that a node holds. */
+bool commits_have_lost_majority(const struct deep *deep);
 
 #endif

@@ -148,6 +148,8 @@ static void repair_open_slot(struct deep *deep, const struct move *move)
         unsigned target = primary_now(deep, move->nodes[TARGET]);
         /* A restore waits for the slot to be closed, and will replace its keys. */
         if (owner == source && source != target && !restoring_is_due(deep)) {
+            /* A node that has just returned may be FAIL at the target for a moment more. */
+            if (tries > 0) deep_run(deep, 100);
             migrate_keys(deep, move, source, target, true);
             continue;
         }

@@ -238,7 +238,8 @@ static void abandon_unless_rescued(struct deep *deep)
 {
     if (deep->options.sync_copies == 0 || !deep->ledger->has_lost_voters) return;
     deep_run_until(deep, is_healthy_once_started, RESCUE_MS);
-    if (commits_are_on(deep) && !commits_survive(deep, 0)) operator_abandon(deep);
+    /* The newest commit may name a voter that has never heard of it. */
+    if (commits_are_on(deep) && commits_have_lost_majority(deep)) operator_abandon(deep);
 }
 
 bool operator_heal(struct deep *deep)
