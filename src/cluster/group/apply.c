@@ -5,8 +5,8 @@
  * fenced: replicas keep its stream, and clients its address, until a successor can serve. */
 #include "cluster/gossip/rules.h"
 #include "cluster/group/internal.h"
-#include "cluster/liveness/rules.h"
 #include "cluster/group/sync_settings.h"
+#include "cluster/liveness/rules.h"
 
 struct application {
     const struct metadata *metadata;

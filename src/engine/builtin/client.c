@@ -359,8 +359,6 @@ static const char *const help_lines[] = {
     "    Mark this connection as an import source if import-mode is enabled.",
     "    Sync tools can set their connections into 'import-source' state to visit",
     "    expired keys.",
-    "SYNC (ON|OFF)",
-    "    Reply to commands of this connection only when the in-sync copies have confirmed them.",
     NULL,
 };
 

@@ -12,9 +12,9 @@
 #define EIR_NODE_SHARE_INTERNAL_H
 
 #include "cluster/consensus/shared_files.h"
+#include "cluster/group/sync_settings.h"
 #include "cluster/shared_view.h"
 #include "cluster/state/order.h"
-#include "cluster/group/sync_settings.h"
 #include "node/core/state.h"
 #include "node/share/share.h"
 #include "script/scripts.h"
