@@ -25,6 +25,7 @@ struct file_end {
     char id[AOF_ID_SIZE];
     struct data_epoch epoch;
     int64_t offset;
+    int64_t records_offset; /* that of the last batch with records */
     uint64_t writes;
 };
 
@@ -247,6 +248,7 @@ void aof_writer_stop(struct aof_writer *writer)
         false;
     writer->status.err = ERR_NONE;
     writer->status.safe_offset = -1;
+    writer->status.synced_offset = 0;
 }
 
 void aof_writer_close(struct aof_writer *writer)
@@ -324,6 +326,7 @@ static void append_batch(struct append *append, const struct aof_batch *batch)
         append_bytes(append, aof_annotation_epoch(line, &batch->epoch));
     append->end.epoch = batch->epoch;
     append->end.offset = batch->offset;
+    if (batch->size > 0) append->end.records_offset = batch->offset;
     append->end.writes = batch->writes;
     append->is_offset_due = batch->size > 0 || batch->offset != batch->offset_before;
 }
@@ -489,6 +492,7 @@ static void publish_synced(struct aof_writer *writer)
 {
     if (!writer->is_listed) return;
     writer->status.safe_offset = writer->good.offset;
+    writer->status.synced_offset = writer->good.records_offset;
     writer->status.safe_writes = writer->good.writes;
 }
 
@@ -570,6 +574,7 @@ static enum err leave_file(struct aof_writer *writer)
     writer->size_before += writer->end.tail.size;
     writer->end = (struct file_end){ .tail.synced = head.size,
                                      .offset = next->offset_before,
+                                     .records_offset = next->offset_before,
                                      .writes = writer->end.writes };
     memcpy(writer->end.id, next->id, AOF_ID_SIZE);
     aof_tail_add(&writer->end.tail, head);

@@ -49,6 +49,8 @@ struct aof_status {
     uint64_t written_writes;     /* written to the kernel, in a file that a restart would load */
     uint64_t safe_writes;
     int64_t safe_offset;
+    /* What a load reaches after a power cut. Batches without records are safe without a sync. */
+    int64_t synced_offset;
     uint64_t size;
     uint64_t base_size;
     uint64_t syncs;

@@ -33,6 +33,8 @@ deep_runs = {
     '--histories', '6'],
   'changes of the shape': ['--shape', '--histories', '10'],
   'shared settings': ['--shared', '--histories', '9'],
+  # The power fails after a failover, when the AOF ends with annotations that needed no sync.
+  'synchronous history 1798296884593': ['--sync', '--mode', 'consensus', '--seed', '1798296884593'],
   'the way in': ['--way-in', '--histories', '20'],
   'a source and a torn AOF': ['--way-in', '--seed', '766'],
   'standalone client mode': ['--standalone', '--backup', '--histories', '12'],

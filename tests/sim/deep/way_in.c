@@ -75,6 +75,7 @@ static bool is_settled(struct deep *deep)
     for (unsigned who = first_member(deep); who < deep->node_count; who++) {
         if (!node_shell_runs(&deep->nodes[who]) || deep->nodes[who].node->is_stopping) return false;
         if (who == owner && would_write(deep, who)) continue;
+        if (owner == DEEP_NOBODY) return false;
         if (who != owner && look_primary_of(deep, who) != owner) return false;
         struct replica_view view;
         replica_look(deep->nodes[who].node->replica, &view);
