@@ -3,7 +3,8 @@
  * When the primary merely fails, a process of the set is elected (election/). In all other cases
  * the shard's nodes tell each other what they hold, and each comes to the same result:
  *
- *   a process of the set may take over  -> the one that has most does
+ *   a process of the set may take over  -> the one that has most does, unless the restarted
+ *                                          primary has a complete copy with more
  *   a node of the set is not heard      -> they wait: it may have the only complete copy
  *   one of them has a complete copy     -> the one that has most is promoted, as the set alone
  *   none has                            -> the loss is known: they wait for CLUSTER SERVE-EMPTY
@@ -266,6 +267,13 @@ static bool decide(struct cluster *cluster, const struct metadata_shard *shard,
     if (cluster->group->recovery.is_behind != is_behind) cluster_changed(cluster);
     cluster->group->recovery.is_behind = is_behind;
     cluster->group->recovery.lacks_report = copies.lacks_report;
+    /* A primary that has stopped cleanly may have more than any replica: asynchronous writes. */
+    if (copies.process != NULL && copies.node->is_complete &&
+        node_id_equal(&copies.node->process.node, &primary->id) &&
+        compare(cluster, copies.node, copies.process) > 0) {
+        if (copies.node == mine && !copies.awaits_process) want(cluster, PROMOTION_RECOVERY);
+        return false;
+    }
     if (copies.process != NULL) {
         /* Against a primary that is not heard, the replicas hold an election. */
         if (copies.process == mine && of_primary != NULL && !copies.awaits_process)

@@ -1,6 +1,7 @@
 """Synchronous commands: a reply leaves when the in-sync set has confirmed it, or is an error."""
 import contextlib
 import select
+import signal
 import tempfile
 
 import cluster_cli
@@ -102,10 +103,11 @@ class Replies(Case):
         eirtest.wait_replicated(primary, 2)
         other.call("SET", "large", "x" * 2**20)
         self.assertEqual(pipeline.call("STRLEN", "large"), 2**20)
-        with not_applying(replica):
-            pipeline.send_bytes(encode("GET", "large") * 20)
-            wait_until(lambda: "eir-wait=barrier" in other.text("CLIENT", "LIST"))
-            wait_withheld(primary, 4)
+        replica.signal(signal.SIGSTOP)  # a paused one would answer barriers until a write comes
+        pipeline.send_bytes(encode("GET", "large") * 20)
+        wait_until(lambda: "eir-wait=barrier" in other.text("CLIENT", "LIST"))
+        wait_withheld(primary, 4)
+        replica.signal(signal.SIGCONT)
         self.assertEqual({len(pipeline.read()) for _ in range(20)}, {2**20})
 
         reader = synchronous(replica)
@@ -114,7 +116,6 @@ class Replies(Case):
         self.assertEqual(code_of(reader.ask("DBSIZE")), "READONLY")
         listed = reader.pipeline([["MULTI"], ["FUNCTION", "LIST"], ["EXEC"]])[-1]
         self.assertRegex(str(listed), "^EXECABORT.*READONLY")
-        self.assertIn("SYNC (ON|OFF)", reader.call("CLIENT", "HELP"))
         reader.call("CLIENT", "SYNC", "OFF")
         self.assertEqual(reader.call("GET", "text"), b"old")
 

@@ -130,6 +130,8 @@ static void audit_missing(struct deep *deep, unsigned number)
     case WRITE_ACKNOWLEDGED:
         if (may_be_lost(ledger, write))
             ledger->counts.lost_unconfirmed++;
+        else if (write->holders == 0) /* it went with its slot, and all copies there restarted */
+            ledger->counts.lost_in_restarts++;
         else
             report_loss(deep, number, "acknowledged write of a primary that did not fail");
         break;

@@ -35,6 +35,8 @@ deep_runs = {
   'shared settings': ['--shared', '--histories', '9'],
   # The power fails after a failover, when the AOF ends with annotations that needed no sync.
   'synchronous history 1798296884593': ['--sync', '--mode', 'consensus', '--seed', '1798296884593'],
+  # The primary stops cleanly while its only replica, which is in the set, waits for a full sync.
+  'synchronous history 1798296884579': ['--sync', '--mode', 'consensus', '--seed', '1798296884579'],
   'the way in': ['--way-in', '--histories', '20'],
   'a source and a torn AOF': ['--way-in', '--seed', '766'],
   'standalone client mode': ['--standalone', '--backup', '--histories', '12'],
