@@ -77,12 +77,10 @@ static void debug_events(struct call *call)
     const struct events *events = node_of(call)->events;
     reply_array(call, events_count(events));
     for (size_t i = 0; i < events_count(events); i++) {
-        const struct event *event = events_at(events, i);
-        char *text = event_text(event);
+        const struct event_record *record = events_at(events, i);
         reply_array(call, 2);
-        reply_integer(call, event->wall_ms);
-        reply_text(call, text);
-        memory_free(text);
+        reply_integer(call, record->wall_ms);
+        reply_text(call, record->message);
     }
 }
 

@@ -1,7 +1,6 @@
 /* The sections of a crash report that describe the node. */
 #include "admin/admin.h"
 #include "admin/info.h"
-#include "base/memory.h"
 #include "node/core/events.h"
 #include "node/core/state.h"
 
@@ -13,11 +12,8 @@ static void report_running(struct node *node, struct buffer *into)
 static void report_events(struct node *node, struct buffer *into)
 {
     for (size_t i = 0; i < events_count(node->events); i++) {
-        struct event event = *events_at(node->events, i);
-        event.quote = BYTES("*redacted*"); /* the report is meant to be passed on */
-        char *text = event_text(&event);
-        buffer_printf(into, "%lld %s\n", (long long)event.wall_ms, text);
-        memory_free(text);
+        const struct event_record *record = events_at(node->events, i);
+        buffer_printf(into, "%lld %s\n", (long long)record->wall_ms, record->message);
     }
 }
 

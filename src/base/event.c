@@ -190,11 +190,10 @@ static void print_placeholder(struct line *line, struct bytes word, const struct
         ensure_unreachable(); /* the unit test prints every kind */
 }
 
-char *event_text(const struct event *event)
+char *event_format(const struct event *event, const char *sentence)
 {
-    ensure(event->kind < EVENT_KIND_COUNT);
     struct line line = { 0 };
-    for (const char *at = rows[event->kind].sentence; *at != 0; at++) {
+    for (const char *at = sentence; *at != 0; at++) {
         if (*at != '{') {
             buffer_append_byte(&line.text, *at);
             continue;
@@ -206,4 +205,10 @@ char *event_text(const struct event *event)
     }
     size_t size;
     return buffer_take(&line.text, &size);
+}
+
+char *event_text(const struct event *event)
+{
+    ensure(event->kind < EVENT_KIND_COUNT);
+    return event_format(event, rows[event->kind].sentence);
 }

@@ -43,7 +43,6 @@ struct event_slots {
  * in a copy. */
 struct event {
     enum event_kind kind;
-    time_ms wall_ms;         /* set by the node when it records the event */
     struct event_node node;  /* the node that it is about, if that is not this one */
     struct event_node other; /* a second one: who reported it, whom it replaces */
     struct event_slots slots;
@@ -67,5 +66,7 @@ enum log_level event_level(enum event_kind kind);
 /* The sentence with the event's facts filled in, owned by the caller. It is one line of valid
  * UTF-8 whatever the texts hold: other bytes appear as \xHH. */
 char *event_text(const struct event *event);
+/* The same with a sentence of the caller's. */
+char *event_format(const struct event *event, const char *sentence);
 
 #endif

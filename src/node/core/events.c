@@ -1,12 +1,25 @@
-/* The node's events: the one way from an event into the log and into the ring of recent ones. */
+/* The node's events: the one way from an event into the log and into the records. */
 #include "node/core/events.h"
 
+#include "base/crc32c.h"
 #include "base/memory.h"
 #include "node/core/state.h"
 
+/* An id is at least the Unix time in microseconds, so ids also grow over a restart that has lost
+ * the last records, or all of them. */
+#define IDS_PER_MS 1000
+
+struct kind {
+    uint32_t hash; /* of its name */
+    uint32_t count;
+};
+
 struct events {
-    struct event *ring[EVENTS_KEPT]; /* owned; event number n is at n % EVENTS_KEPT */
-    uint64_t total;                  /* recorded since the start */
+    struct event_record *records[EVENTS_KEPT]; /* owned; oldest first */
+    uint16_t kind_of[EVENTS_KEPT];             /* for each record an index into `kinds` */
+    struct kind kinds[EVENTS_KEPT];            /* free where the count is 0 */
+    size_t count;
+    uint64_t last_id;
 };
 
 struct events *events_create(void)
@@ -16,8 +29,49 @@ struct events *events_create(void)
 
 void events_destroy(struct events *events)
 {
-    for (size_t i = 0; i < EVENTS_KEPT; i++) memory_free(events->ring[i]);
+    for (size_t i = 0; i < events->count; i++) memory_free(events->records[i]);
     memory_free(events);
+}
+
+/* Of the kinds with the most records, the one with the oldest record loses it. */
+static void drop_one(struct events *events)
+{
+    size_t victim = 0;
+    for (size_t i = 1; i < events->count; i++)
+        if (events->kinds[events->kind_of[i]].count > events->kinds[events->kind_of[victim]].count)
+            victim = i;
+    events->kinds[events->kind_of[victim]].count--;
+    memory_free(events->records[victim]);
+    events->count--;
+    for (size_t i = victim; i < events->count; i++) {
+        events->records[i] = events->records[i + 1];
+        events->kind_of[i] = events->kind_of[i + 1];
+    }
+}
+
+/* By name and not by enum event_kind, since a record may come from another version. */
+static uint16_t find_kind(struct events *events, const char *name)
+{
+    uint32_t hash = crc32c(0, bytes_text(name));
+    size_t unused = EVENTS_KEPT;
+    for (size_t i = 0; i < EVENTS_KEPT; i++) {
+        if (events->kinds[i].hash == hash) return (uint16_t)i;
+        if (events->kinds[i].count == 0 && unused == EVENTS_KEPT) unused = i;
+    }
+    ensure(unused < EVENTS_KEPT);
+    events->kinds[unused].hash = hash;
+    return (uint16_t)unused;
+}
+
+static void events_adopt(struct events *events, struct event_record *record)
+{
+    ensure(record->id > events->last_id);
+    if (events->count == EVENTS_KEPT) drop_one(events);
+    uint16_t kind = find_kind(events, record->kind);
+    events->kinds[kind].count++;
+    events->kind_of[events->count] = kind;
+    events->records[events->count++] = record;
+    events->last_id = record->id;
 }
 
 static void log_event(const struct event *event)
@@ -36,24 +90,22 @@ void node_emit_event(struct node *node, const struct event *event)
 {
     /* The log shows the copy, whose long texts are cut, so that all readers see the same. */
     struct event *copy = event_copy(event);
-    copy->wall_ms = node->clock.wall_ms;
     log_event(copy);
-    if (event_level(copy->kind) < LOG_LEVEL_NOTICE) {
-        memory_free(copy);
-        return;
+    if (event_level(copy->kind) >= LOG_LEVEL_NOTICE) {
+        time_ms wall_ms = MAX(node->clock.wall_ms, 0);
+        uint64_t id = MAX(node->events->last_id + 1, (uint64_t)wall_ms * IDS_PER_MS);
+        events_adopt(node->events, event_record_create(copy, id, wall_ms));
     }
-    struct event **place = &node->events->ring[node->events->total++ % EVENTS_KEPT];
-    memory_free(*place);
-    *place = copy;
+    memory_free(copy);
 }
 
 size_t events_count(const struct events *events)
 {
-    return MIN(events->total, (uint64_t)EVENTS_KEPT);
+    return events->count;
 }
 
-const struct event *events_at(const struct events *events, size_t index)
+const struct event_record *events_at(const struct events *events, size_t index)
 {
-    ensure(index < events_count(events));
-    return events->ring[(events->total - events_count(events) + index) % EVENTS_KEPT];
+    ensure(index < events->count);
+    return events->records[index];
 }

@@ -26,23 +26,26 @@ START_TEST(the_log_level_decides_what_is_logged_but_not_what_is_kept)
     buffer_append_byte(&log, 0);
     ck_assert_str_eq(log.data, "3 Process was paused for 5 ms\n0 Lease acquired\n");
     ck_assert_uint_eq(events_count(node.events), 2);
-    ck_assert_int_eq(events_at(node.events, 0)->kind, EVENT_SHUTDOWN_ABORTED);
-    ck_assert_int_eq(events_at(node.events, 1)->kind, EVENT_PAUSED);
+    ck_assert_str_eq(events_at(node.events, 0)->kind, "shutdown-aborted");
+    ck_assert_str_eq(events_at(node.events, 1)->kind, "paused");
     ck_assert_int_eq(events_at(node.events, 1)->wall_ms, 1234);
     buffer_fini(&log);
     events_destroy(node.events);
 }
 END_TEST
 
-START_TEST(the_newest_events_are_kept_oldest_first)
+START_TEST(a_flood_of_one_kind_displaces_only_its_own_oldest)
 {
     struct node node = { .events = events_create() };
     log_set_level(LOG_LEVEL_NOTHING);
+    node_emit(&node, EVENT_SHUTDOWN_ABORTED);
     for (int i = 0; i < EVENTS_KEPT + 10; i++) node_emit(&node, EVENT_PAUSED, .duration_ms = i);
     log_set_level(LOG_LEVEL_NOTICE);
     ck_assert_uint_eq(events_count(node.events), EVENTS_KEPT);
-    for (size_t i = 0; i < EVENTS_KEPT; i++)
-        ck_assert_int_eq(events_at(node.events, i)->duration_ms, i + 10);
+    ck_assert_str_eq(events_at(node.events, 0)->kind, "shutdown-aborted");
+    ck_assert_str_eq(events_at(node.events, 1)->message, "Process was paused for 11 ms");
+    for (size_t i = 1; i < EVENTS_KEPT; i++)
+        ck_assert_uint_eq(events_at(node.events, i)->id, i + 12);
     events_destroy(node.events);
 }
 END_TEST
@@ -51,6 +54,6 @@ int main(void)
 {
     TCase *tests = tcase_create("events");
     tcase_add_test(tests, the_log_level_decides_what_is_logged_but_not_what_is_kept);
-    tcase_add_test(tests, the_newest_events_are_kept_oldest_first);
+    tcase_add_test(tests, a_flood_of_one_kind_displaces_only_its_own_oldest);
     return suite_run("node/core/events", tests);
 }

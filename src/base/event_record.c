@@ -1,0 +1,105 @@
+/* Records of events (event_record.h): the facts of an event as text that may be shown to anyone. */
+#include "base/event_record.h"
+
+#include "base/buffer.h"
+#include "base/ensure.h"
+#include "base/memory.h"
+
+#define KIND_PREFIX "EVENT_"
+
+static const char *const kind_names[EVENT_KIND_COUNT] = {
+#define EVENT(kind, level, sentence) [kind] = #kind,
+#include "base/event_table.def"
+#undef EVENT
+};
+
+/* The size of the text, cut between two characters. */
+static size_t kept_size(const char *text)
+{
+    size_t size = strlen(text);
+    if (size <= EVENT_RECORD_TEXT_MAX) return size;
+    size = EVENT_RECORD_TEXT_MAX;
+    while (size > 0 && (text[size] & 0xc0) == 0x80) size--;
+    return size;
+}
+
+struct event_record *event_record_copy(const struct event_record *record)
+{
+    struct event_record fields = *record;
+    const char **texts[] = { &fields.kind, &fields.message, &fields.cause,
+                             &fields.node, &fields.other,   &fields.slots };
+    size_t total = sizeof(fields);
+    for (size_t i = 0; i < COUNT_OF(texts); i++) total += kept_size(*texts[i]) + 1;
+    struct event_record *copy = memory_alloc(total);
+    char *at = (char *)(copy + 1);
+    for (size_t i = 0; i < COUNT_OF(texts); i++) {
+        size_t size = kept_size(*texts[i]);
+        memcpy(at, *texts[i], size);
+        at[size] = 0;
+        *texts[i] = at;
+        at += size + 1;
+    }
+    *copy = fields;
+    return copy;
+}
+
+static char *kind_text(enum event_kind kind)
+{
+    struct buffer text = { 0 };
+    size_t size;
+    for (const char *at = kind_names[kind] + strlen(KIND_PREFIX); *at != 0; at++)
+        buffer_append_byte(&text, (char)(*at == '_' ? '-' : *at | 0x20));
+    return buffer_take(&text, &size);
+}
+
+static char *node_text(const struct event_node *node)
+{
+    struct event event = { .node = *node };
+    if (node->id != NULL && node->id[0] != 0) return event_format(&event, "{id}");
+    return event_format(&event, node->host != NULL && node->host[0] != 0 ? "{address}" : "");
+}
+
+static char *slots_text(const struct event_slots *slots)
+{
+    struct buffer text = { 0 };
+    unsigned shown = 0;
+    for (unsigned i = 0; i < slots->range_count; i++) {
+        unsigned first = slots->ranges[i].first, last = slots->ranges[i].last;
+        buffer_printf(&text, "%s%u", i == 0 ? "" : ",", first);
+        if (last != first) buffer_printf(&text, "-%u", last);
+        shown += last - first + 1;
+    }
+    if (shown < slots->count) buffer_append_text(&text, ",...");
+    size_t size;
+    return buffer_take(&text, &size);
+}
+
+struct event_record *event_record_create(const struct event *event, uint64_t id, time_ms wall_ms)
+{
+    ensure(event_level(event->kind) >= LOG_LEVEL_NOTICE);
+    struct event shown = *event;
+    shown.quote = BYTES("*redacted*");
+    char *texts[] = {
+        kind_text(event->kind),  event_text(&shown),       event_format(&shown, "{cause}"),
+        node_text(&event->node), node_text(&event->other), slots_text(&event->slots),
+    };
+    struct event_record *record = event_record_copy(&(struct event_record){
+        .id = id,
+        .wall_ms = wall_ms,
+        .level = event_level(event->kind),
+        .epoch = event->epoch,
+        .kind = texts[0],
+        .message = texts[1],
+        .cause = texts[2],
+        .node = texts[3],
+        .other = texts[4],
+        .slots = texts[5],
+    });
+    for (size_t i = 0; i < COUNT_OF(texts); i++) memory_free(texts[i]);
+    return record;
+}
+
+const char *event_record_level(const struct event_record *record)
+{
+    return record->level == LOG_LEVEL_WARNING ? "warning" : "notice";
+}

@@ -1,0 +1,42 @@
+/* The record of an event (event.h): what a node keeps of it, and shows in CLUSTER EVENTS.
+ *
+ * A record is finished text, so it outlives the version that made it: a kind may be reworded or
+ * unknown by the time it is read. It never holds the event's `quote`, and so no key, argument or
+ * user name. */
+#ifndef EIR_BASE_EVENT_RECORD_H
+#define EIR_BASE_EVENT_RECORD_H
+
+#include "base/event.h"
+
+#define EVENT_RECORD_TEXT_MAX 1024 /* longer texts are cut */
+
+/* The steps of a failover on the new primary, in Unix ms. 0: it does not apply, or not yet. */
+struct event_timeline {
+    time_ms last_heard_ms; /* the last sign of life of the old primary */
+    time_ms detected_ms;   /* it was marked FAIL, or the failover was asked for */
+    time_ms elected_ms;
+    time_ms first_write_ms;
+};
+
+/* Each text is one line of valid UTF-8, and "" where it does not apply; none is NULL. */
+struct event_record {
+    uint64_t id; /* grows on a node, also over restarts; below 2^53 */
+    time_ms wall_ms;
+    enum log_level level; /* NOTICE or WARNING */
+    uint64_t epoch;       /* 0: does not apply */
+    struct event_timeline timeline;
+    const char *kind; /* the name of its row: "vote-refused" for EVENT_VOTE_REFUSED */
+    const char *message;
+    const char *cause;
+    const char *node, *other; /* an id, or HOST:PORT where the id is not known */
+    const char *slots;        /* "0-99,200"; ends with ",..." if ranges are left out */
+};
+
+/* These return one block that owns its texts: memory_free() frees it. */
+struct event_record *event_record_create(const struct event *event, uint64_t id, time_ms wall_ms);
+struct event_record *event_record_copy(const struct event_record *record);
+
+/* "notice" or "warning" */
+const char *event_record_level(const struct event_record *record);
+
+#endif
