@@ -13,6 +13,7 @@ void repl_effects_init(struct repl_effects *effects)
 void repl_effects_clear(struct repl_effects *effects)
 {
     for (size_t i = 0; i < effects->count; i++) {
+        memory_free(effects->items[i].host);
         memory_free(effects->items[i].text);
         memory_free(effects->items[i].event);
     }

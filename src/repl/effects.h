@@ -46,7 +46,7 @@ struct repl_effect {
     uint64_t job;
     struct repl_snapshot snapshot;
     struct bytes bytes; /* borrowed: valid until the next step of the same core */
-    const char *host;   /* borrowed from the core: until it is told to follow another */
+    char *host;         /* owned by the list: the core may follow another before it is performed */
     uint16_t port;
     char *text;          /* HAND_OVER_REFUSED; owned by the list */
     struct event *event; /* EMIT (base/event.h); owned by the list */

@@ -285,7 +285,7 @@ static void connect(struct replica *replica, time_ms now_ms, struct repl_effects
         repl_emit(effects, EVENT_PRIMARY_CONNECTING, .node = event_primary(replica));
     struct repl_effect *effect = repl_effect_add(effects, REPL_CONNECT);
     effect->link = replica->link;
-    effect->host = replica->host;
+    effect->host = memory_copy_text(replica->host);
     effect->port = replica->port;
 }
 

@@ -474,6 +474,14 @@ START_TEST(another_primary_is_asked_to_go_on_at_the_same_place)
 }
 END_TEST
 
+START_TEST(two_primaries_in_one_iteration_keep_their_addresses)
+{
+    replica_follow(replica, "10.0.0.8", 7008, true, now_ms, &effects);
+    follow("10.0.0.9", 7009, true);
+    expect_story("connect 10.0.0.8:7008 close connect 10.0.0.9:7009 ");
+}
+END_TEST
+
 START_TEST(a_promoted_replica_leads_under_a_new_id)
 {
     sync_at(100);
@@ -699,6 +707,7 @@ int main(void)
     tcase_add_test(tcase, draining_ends_by_itself_when_nobody_gives_an_order);
     tcase_add_test(tcase, draining_without_a_stream_is_over_at_once);
     tcase_add_test(tcase, another_primary_is_asked_to_go_on_at_the_same_place);
+    tcase_add_test(tcase, two_primaries_in_one_iteration_keep_their_addresses);
     tcase_add_test(tcase, a_promoted_replica_leads_under_a_new_id);
     tcase_add_test(tcase, events_of_a_link_that_was_given_up_mean_nothing);
     tcase_add_test(tcase, a_stream_that_is_no_protocol_is_not_asked_again_in_a_loop);
