@@ -159,6 +159,21 @@ class Samples(eirtest.TestCase):
         last.start()
         eirtest.wait_until(lambda: former_id not in first.call("CLUSTER", "NODES").decode(), 30)
 
+    def test_a_shard_with_an_in_sync_set_recovers_without_consent(self):
+        """That takes the set from the metadata, and eir-durable from nodes.conf."""
+        cluster = eirtest.Cluster(shards=1, replicas=2, appendonly="yes", appendfsync="always",
+                                  repl_diskless_sync_delay=0)
+        self._servers += cluster.nodes
+        for node in cluster.nodes:
+            self.copy_into(node, os.path.join(SAMPLES, "synchronous", node.name))
+        voters.wait_voters(cluster.start(), 3)
+        primary = cluster.primary_of(0)
+        eirtest.wait_until(lambda: voters.info(primary)["eir_in_sync_copies"] == "3", 30)
+        self.assertEqual(primary.call("INCR", "counter"), 42)
+        self.assertEqual(voters.info(primary)["eir_recoveries"], "1")
+        for name, value in ("cluster-sync-copies", b"2"), ("cluster-sync-default", b"yes"):
+            self.assertEqual(primary.call("CONFIG", "GET", name)[1], value)
+
 
 if __name__ == "__main__":
     eirtest.main()
