@@ -366,7 +366,7 @@ static void aof_add_facts(const struct node *node, struct cluster_facts *facts,
     (void)told;
     facts->lacks_aof = !aof->was_read;
     facts->has_torn_aof = aof->was_torn;
-    if (aof->state == AOF_ON) facts->aof_offset = (uint64_t)MAX(aof->status.synced_offset, 0);
+    if (aof->state == AOF_ON) facts->aof_offset = (uint64_t)MAX(aof->status.loadable_offset, 0);
 }
 
 const struct service aof_service = {

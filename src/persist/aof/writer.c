@@ -248,7 +248,7 @@ void aof_writer_stop(struct aof_writer *writer)
         false;
     writer->status.err = ERR_NONE;
     writer->status.safe_offset = -1;
-    writer->status.synced_offset = 0;
+    writer->status.loadable_offset = 0;
 }
 
 void aof_writer_close(struct aof_writer *writer)
@@ -492,7 +492,7 @@ static void publish_synced(struct aof_writer *writer)
 {
     if (!writer->is_listed) return;
     writer->status.safe_offset = writer->good.offset;
-    writer->status.synced_offset = writer->good.records_offset;
+    writer->status.loadable_offset = writer->good.records_offset;
     writer->status.safe_writes = writer->good.writes;
 }
 

@@ -50,7 +50,7 @@ struct aof_status {
     uint64_t safe_writes;
     int64_t safe_offset;
     /* What a load reaches after a power cut. Batches without records are safe without a sync. */
-    int64_t synced_offset;
+    int64_t loadable_offset;
     uint64_t size;
     uint64_t base_size;
     uint64_t syncs;
