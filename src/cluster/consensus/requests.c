@@ -81,8 +81,8 @@ static bool may_lead(const struct change *change)
     const struct metadata_request *request = change->request;
     if (change->shard->has_in_sync_set && request->incarnation == 0) return false;
     if (!in_sync_set_binds(change->metadata, change->shard)) return true;
-    if (request->promotion == PROMOTION_TAKEOVER) return true;
-    if (request->promotion == PROMOTION_RECOVERY) return change->member->in_sync_incarnation != 0;
+    if (request->promotion == PROMOTION_TAKEOVER || request->promotion == PROMOTION_RECOVERY)
+        return true;
     return in_sync_set_has(change->metadata,
                            &(struct process){ request->node, request->incarnation });
 }

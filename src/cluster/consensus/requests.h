@@ -37,7 +37,7 @@ enum promotion_kind {
     PROMOTION_FORCED,  /* by an operator, or by a primary that has lost data */
     PROMOTION_RESTART, /* of the last primary itself */
     /* Only these two promote a process outside an in-sync set. It becomes the set alone. */
-    PROMOTION_RECOVERY, /* a node of the set has restarted, and lacks no acknowledged write */
+    PROMOTION_RECOVERY, /* no process of the set can lead, and this lacks no acknowledged write */
     PROMOTION_TAKEOVER, /* an operator accepts that such writes are lost */
     PROMOTION_KIND_COUNT
 };

@@ -6,7 +6,8 @@
  *   a process of the set may take over  -> the one that has most does, unless the restarted
  *                                          primary has a complete copy with more
  *   a node of the set is not heard      -> they wait: it may have the only complete copy
- *   one of them has a complete copy     -> the one that has most is promoted, as the set alone
+ *   one of them has a complete copy     -> the heard node that has most is promoted, as the set
+ *                                          alone; outside the set it may have asynchronous writes
  *   none has                            -> the loss is known: they wait for CLUSTER SERVE-EMPTY
  *                                          at one that has most, unless the cluster is a cache
  *
@@ -111,11 +112,13 @@ static const struct copy_report *find_report(const struct cluster *cluster, cons
 struct copies {
     const struct copy_report *process;  /* the best process of the set that may stand */
     const struct copy_report *node;     /* the best of any node of the set that may stand */
-    const struct copy_report *newest;   /* the same, also among those that may not */
+    const struct copy_report *heir;     /* the same, also among nodes outside the set */
+    const struct copy_report *newest;   /* the same, also among those that may not stand */
     const struct copy_report *any;      /* the best of all that may stand */
     const struct copy_report *best;     /* the same, also among those that may not */
     const struct copy_report *complete; /* the complete copy with the lowest position */
     const struct peer *absent;          /* a node of the set that has not reported */
+    bool lacks_outsider;                /* a node outside the set has not */
     bool awaits_process;                /* a running process of the set has not reported */
     bool awaits_any;                    /* some running node of the shard has not */
     bool lacks_report;                  /* the same, however long it takes */
@@ -149,12 +152,13 @@ static void add_report(const struct cluster *cluster, struct copies *copies,
     if (report->is_complete &&
         (copies->complete == NULL || compare(cluster, report, copies->complete) < 0))
         copies->complete = report;
-    bool is_of_set = peer->in_sync_incarnation != 0 && !report->position.has_diverged;
-    if (is_of_set) keep_best(cluster, &copies->newest, report);
+    if (!report->position.has_diverged) keep_best(cluster, &copies->newest, report);
     keep_best(cluster, &copies->best, report);
     if (!report->may_stand) return;
     keep_best(cluster, &copies->any, report);
-    if (!is_of_set) return;
+    if (report->position.has_diverged) return;
+    keep_best(cluster, &copies->heir, report);
+    if (peer->in_sync_incarnation == 0) return;
     keep_best(cluster, &copies->node, report);
     bool is_living = report->is_complete || IS_PLANTED(cluster, PLANT_MEMBER_BY_NODE_ID);
     if (is_living && peer_is_in_sync(cluster, peer)) keep_best(cluster, &copies->process, report);
@@ -166,6 +170,7 @@ static void add_silence(const struct cluster *cluster, struct copies *copies,
     const struct metadata_member *member = metadata_find_member(group_metadata(cluster), &peer->id);
     if (loss_member_has_vanished(cluster, member) || loss_is_given_up(cluster, peer)) return;
     if (peer->in_sync_incarnation != 0) copies->absent = peer;
+    copies->lacks_outsider |= peer->in_sync_incarnation == 0;
     bool is_late =
         cluster->now_ms - cluster->group->recovery.since_ms >= group_silence_ms(cluster) / 2;
     if (group_peer_is_silent(cluster, peer)) return;
@@ -228,8 +233,8 @@ static void accept_loss(struct cluster *cluster, const char *cause)
     recovery_take_over(cluster);
 }
 
-/* After a power cut the nodes find the voters at different times. One that is a better choice gets
- * a heartbeat timeout to do so. */
+/* After a power cut the nodes find the voters at different times. One that is or may be a better
+ * choice gets a heartbeat timeout to do so. */
 static bool is_yielding(struct cluster *cluster)
 {
     struct recovery *recovery = &cluster->group->recovery;
@@ -242,11 +247,11 @@ static bool is_yielding(struct cluster *cluster)
 static void recover(struct cluster *cluster, const struct copies *copies,
                     const struct copy_report *mine, const struct copy_report *of_primary)
 {
-    if (copies->node != NULL && compare(cluster, copies->node, copies->complete) >= 0) {
-        if (copies->node != mine) return;
+    if (copies->heir != NULL && compare(cluster, copies->heir, copies->complete) >= 0) {
+        if (copies->heir != mine) return;
         /* What another has more are writes of the asynchronous class. */
-        if (compare(cluster, copies->newest, mine) <= 0 || !is_yielding(cluster))
-            want(cluster, PROMOTION_RECOVERY);
+        bool is_newest = !copies->lacks_outsider && compare(cluster, copies->newest, mine) <= 0;
+        if (is_newest || !is_yielding(cluster)) want(cluster, PROMOTION_RECOVERY);
         return;
     }
     if (copies->newest != mine || compare(cluster, mine, copies->complete) < 0) return;

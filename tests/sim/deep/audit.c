@@ -141,6 +141,8 @@ static void audit_missing(struct deep *deep, unsigned number)
             ledger->counts.lost_in_restarts++;
         else if (write->is_moved)
             report_loss(deep, number, "moved key");
+        else if ((write->holders & ~ledger->unawaited[write->key / KEYS_A_GROUP]) == 0)
+            ledger->counts.lost_in_restarts++;
         else
             report_loss(deep, number, write->state == WRITE_OLD ? "older key" : "confirmed write");
         break;
@@ -182,6 +184,7 @@ static void close_period(struct ledger *ledger)
     ledger->forced_group = GROUP_COUNT;
     ledger->moves_by_keys = ledger->is_rolling = false;
     ledger->has_void_leases = ledger->has_lost_voters = false;
+    for (unsigned group = 0; group < GROUP_COUNT; group++) ledger->unawaited[group] = 0;
     buffer_clear(&ledger->reads);
     buffer_clear(&ledger->read_values);
 }

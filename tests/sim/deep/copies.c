@@ -115,6 +115,18 @@ void copies_observe(struct deep *deep, unsigned who)
     buffer_append(&deep->copies->runs, bytes_of(&run, sizeof(run)));
 }
 
+/* A recovery waits only for the nodes of the set. What others alone hold may be lost. */
+static void note_recovery(struct deep *deep, unsigned group, struct run winner)
+{
+    node_set members = 0;
+    for (unsigned i = 0; i < deep->copies->sets[group].count; i++) {
+        const struct run *run = &deep->copies->sets[group].members[i];
+        if (run->who == winner.who && run->incarnation == winner.incarnation) return;
+        members |= NODE_BIT(run->who);
+    }
+    if (members != 0) deep->ledger->unawaited[group] |= ~(members | NODE_BIT(winner.who));
+}
+
 void copies_take_commit(struct deep *deep, const struct metadata *metadata)
 {
     struct copies *copies = deep->copies;
@@ -124,6 +136,7 @@ void copies_take_commit(struct deep *deep, const struct metadata *metadata)
         struct processes set;
         in_sync_set_read(metadata, &metadata->shards[owner], &set);
         ensure(set.count <= IN_SYNC_MAX);
+        if (set.count == 1) note_recovery(deep, group, run_of(copies, &set.items[0]));
         copies->sets[group].count = set.count;
         for (unsigned i = 0; i < set.count; i++)
             copies->sets[group].members[i] = run_of(copies, &set.items[i]);

@@ -73,6 +73,7 @@ struct ledger {
     bool has_void_leases;  /* clocks or evidence are false, so two primaries may serve */
     bool has_lost_voters;  /* most of them, and maybe the newest in-sync sets with them */
     bool is_rolling;       /* nodes restart one by one, which excuses no loss */
+    node_set unawaited[GROUP_COUNT]; /* outside the in-sync set when a recovery replaced it */
     struct ledger_counts counts;
 };
 

@@ -91,6 +91,18 @@ void check_barrier(struct sim *sim, struct sim_node *node)
 
 /* --- commits --- */
 
+static bool has_running_node(const struct sim *sim, const struct metadata *metadata,
+                             const struct metadata_shard *shard)
+{
+    struct processes set;
+    in_sync_set_read(metadata, shard, &set);
+    for (unsigned i = 0; i < set.count; i++) {
+        const struct sim_node *node = sim_find_node(sim, &set.items[i].node);
+        if (node != NULL && node->core != NULL) return true;
+    }
+    return false;
+}
+
 /* True if the winner may lack writes. */
 static bool check_promotion(struct sim *sim, const struct metadata *before,
                             const struct metadata_shard *old, const struct metadata_shard *shard)
@@ -104,7 +116,8 @@ static bool check_promotion(struct sim *sim, const struct metadata *before,
     if (node == NULL || node->sync.copy.consent == winner->incarnation) return true;
     if (metadata_accepts_loss(before)) return true;
     sim->sync.recovery_count++;
-    if (member == NULL || member->in_sync_incarnation == 0)
+    /* A recovery waits for all nodes of the set, and in-sync-has-writes checks its winner. */
+    if (member == NULL || (member->in_sync_incarnation == 0 && !has_running_node(sim, before, old)))
         sim_fail(sim, "only-members-promoted", "node %u is not in the in-sync set", node->index);
     return false;
 }

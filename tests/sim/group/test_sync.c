@@ -304,6 +304,25 @@ START_TEST(an_outsider_is_not_elected_when_the_set_runs_empty)
 }
 END_TEST
 
+/* What it has more are asynchronous writes, which WAIT may have counted. */
+START_TEST(a_recovery_promotes_an_outsider_that_has_more)
+{
+    struct sim *sim = one_shard(2, 0, ALL_NODES);
+    leave_out(sim, 2);
+    sim_power_off(sim, 0);
+    sim_power_off(sim, 1);
+    struct sim_data *data = &sim_node(sim, 2)->data;
+    data->keys = data->received_keys = sim_node(sim, 0)->data.keys;
+    sim_set_offset(sim, 2, sim_node(sim, 0)->data.offset + 1000);
+    sim_heal(sim);
+    if (_i == 1) sim_restart(sim, 2, RESTART_WITH_DATA);
+    sim_restart(sim, 0, RESTART_WITH_DATA);
+    sim_restart(sim, 1, RESTART_WITH_DATA);
+    expect_within(sim, serves(sim, 2), 10000);
+    heal_and_finish(sim, has_all_copies);
+}
+END_TEST
+
 /* The one member that has not restarted may not stand, so no election can be held. */
 START_TEST(a_recovery_needs_no_member_that_may_stand)
 {
@@ -584,6 +603,7 @@ int main(void)
     tcase_add_test(tcase, a_later_process_does_not_vouch_for_an_earlier_one);
     tcase_add_test(tcase, a_recovery_waits_for_every_node_of_the_set_until_it_is_forgotten);
     tcase_add_test(tcase, an_outsider_is_not_elected_when_the_set_runs_empty);
+    tcase_add_loop_test(tcase, a_recovery_promotes_an_outsider_that_has_more, 0, 2);
     tcase_add_test(tcase, a_recovery_needs_no_member_that_may_stand);
     tcase_add_test(tcase, a_replica_forgets_the_primary_that_a_recovery_waits_for);
     tcase_add_test(tcase, the_only_complete_copy_replaces_a_restarted_primary_despite_no_failover);

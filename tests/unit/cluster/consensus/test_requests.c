@@ -426,8 +426,11 @@ START_TEST(another_process_of_a_member_is_promoted_only_by_a_recovery_and_is_the
     expect_in_sync('a', "12");
     complete_fence('a');
     expect_in_sync('a', "2");
-    ck_assert_int_eq(PROMOTE(RECOVERY, 'a', '1'), REQUEST_IMPOSSIBLE);
-    ck_assert_int_eq(PROMOTE(TAKEOVER, 'a', '1'), REQUEST_APPLIED);
+    ck_assert_int_eq(PROMOTE(FORCED, 'a', '1'), REQUEST_IMPOSSIBLE);
+    ck_assert_int_eq(PROMOTE(RECOVERY, 'a', '1'), REQUEST_APPLIED);
+    complete_fence('a');
+    expect_in_sync('a', "1");
+    ck_assert_int_eq(PROMOTE(TAKEOVER, 'a', '2'), REQUEST_APPLIED);
 }
 END_TEST
 
