@@ -99,6 +99,21 @@ void cluster_reply_consensus(struct call *call)
     reply_text(call, sentence);
 }
 
+static void info_own_shard(const struct node *node, struct info_sink *sink)
+{
+    const size_t myself = 0;
+    unsigned slots = cluster_peer_slot_count(node->cluster, myself);
+    /* clang-format off */
+    const struct info_row rows[] = {
+        { "eir_slots_owned", INT(slots), GAUGE("eir_slots_owned", "Slots that this node owns") },
+        { "eir_successors", INT(voters_count_successors(node, myself)),
+          GAUGE("eir_successors", "Replicas that could take over from this primary") },
+    };
+    /* clang-format on */
+    /* Only an owner of slots needs a successor: an alert on 0 must not fire for the others. */
+    info_add(sink, rows, slots > 0 ? 2 : 1);
+}
+
 void info_consensus(const struct node *node, struct info_sink *sink)
 {
     struct group_view group;
@@ -139,4 +154,5 @@ void info_consensus(const struct node *node, struct info_sink *sink)
     };
     /* clang-format on */
     info_add(sink, rows, COUNT_OF(rows));
+    info_own_shard(node, sink);
 }

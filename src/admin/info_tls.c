@@ -21,6 +21,8 @@ static void print_certificate(const struct node *node, struct info_sink *sink,
         { names[use].left, INT(MAX(one->ends_s - node->clock.wall_ms / 1000, 0)),
           GAUGE("eir_tls_cert_expires_in_seconds", "Time until a loaded certificate expires"),
           .label = { "cert", names[use].label } },
+        { NULL, INT(one->ends_s - one->begins_s), .label = { "cert", names[use].label },
+          GAUGE("eir_tls_cert_lifetime_seconds", "Length of a loaded certificate's validity") },
     };
     info_add(sink, rows, COUNT_OF(rows));
 }

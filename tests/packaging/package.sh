@@ -113,6 +113,10 @@ for page in $(grep -o 'docs/[a-z/-]*\.md' "$root/valkey.conf" | sort -u) valkey.
     grep -q "/usr/share/doc/eir/$page\$" <<< "$contents" || { echo "FAILED: no $page" && exit 1; }
 done
 echo "ok: the package has the pages that its configuration cites"
+for file in alerts.yml dashboard.json; do
+    cmp "$root/packaging/monitoring/$file" "$system/usr/share/eir/monitoring/$file"
+done
+echo "ok: the package has the alert rules and the dashboard"
 if command -v systemd-analyze > /dev/null; then
     for unit in eir-server eir-valkey eir-backup; do
         file=$system/tmp/$unit.service

@@ -96,6 +96,19 @@ void voters_judge_survival(const struct node *node, struct survival *survival)
     memory_free(nodes);
 }
 
+unsigned voters_count_successors(const struct node *node, size_t primary)
+{
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    unsigned count = 0;
+    for (size_t i = 0; i < cluster_peer_count(node->cluster); i++) {
+        if (cluster_peer_primary(node->cluster, i) != (ptrdiff_t)primary) continue;
+        struct survival_node replica = describe(node, &group, i);
+        count += replica.is_up && replica.owner == (ptrdiff_t)primary;
+    }
+    return count;
+}
+
 static void log_survival(struct node *node)
 {
     struct voters_log *log = service_state(node, &voters_service);

@@ -13,6 +13,8 @@ enum voter_state { VOTER_NOT, VOTER_UNREACHABLE, VOTER_REACHABLE };
 enum voter_state voters_state_of(const struct node *node, const struct group_view *group,
                                  size_t index);
 void voters_judge_survival(const struct node *node, struct survival *survival);
+/* The running replicas that could take over from the primary with this index. */
+unsigned voters_count_successors(const struct node *node, size_t primary);
 
 /* Logs what the cluster survives, and notes when there last was a quorum. */
 extern const struct service voters_service;

@@ -3,23 +3,21 @@
 tests/data/metrics.txt holds the names that existing dashboards ask for. Where Debian's packages
 prometheus and prometheus-redis-exporter are installed, a real Prometheus scrapes a cluster over a
 failover, and what the exporter makes of INFO is compared with what the server says itself."""
-import json
 import os
 import re
 import shutil
 import subprocess
 import time
 import unittest
-import urllib.parse
 
 import eirtest
 from eirtest import wait_until
 from pages import PagesCase, ask
+from prometheus import PROMETHEUS, PROMTOOL, Prometheus
 
 MANUAL = os.path.join(eirtest.ROOT, "docs", "monitoring.md")
 DATA = os.path.join(eirtest.ROOT, "tests", "data", "metrics.txt")
 EXPORTER = shutil.which("prometheus-redis-exporter")
-PROMETHEUS, PROMTOOL = shutil.which("prometheus"), shutil.which("promtool")
 
 
 def names_of(part):
@@ -209,33 +207,10 @@ class Metrics(MetricsCase):
 
 @unittest.skipUnless(PROMETHEUS, "prometheus is not installed")
 class RealPrometheus(MetricsCase):
-    SETTINGS = """
-global: {{scrape_interval: 1s, scrape_timeout: 1s}}
-scrape_configs: [{{job_name: eir, static_configs: [{{targets: {targets}}}]}}]
-"""
-
-    def start_prometheus(self, targets):
-        folder = self.new_server().folder
-        settings = os.path.join(folder, "prometheus.yml")
-        with open(settings, "w", encoding="utf-8") as file:
-            file.write(self.SETTINGS.format(targets=json.dumps(targets)))
-        port = eirtest.free_port()
-        self.log = os.path.join(folder, "prometheus.log")
-        with open(self.log, "wb") as log:
-            process = subprocess.Popen(
-                [PROMETHEUS, "--config.file", settings, "--storage.tsdb.path", folder + "/data",
-                 "--web.listen-address", "127.0.0.1:%d" % port], stderr=log)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
-        wait_until(lambda: ask(port, "/-/ready")[0] == 200, 30, "Prometheus is ready")
-        return port
-
-    def query(self, port, text):
+    def query(self, prometheus, text):
         """{instance: values} of a query."""
-        status, answer = ask(port, "/api/v1/query?" + urllib.parse.urlencode({"query": text}))
-        self.assertEqual(status, 200, answer)
         return {row["metric"].get("instance"): row.get("values") or [row["value"]]
-                for row in json.loads(answer)["data"]["result"]}
+                for row in prometheus.query(text)}
 
     def test_a_failover_leaves_no_gap(self):
         ports = [eirtest.free_port() for _ in range(6)]
@@ -243,7 +218,8 @@ scrape_configs: [{{job_name: eir, static_configs: [{{targets: {targets}}}]}}]
                        cluster_shards=3, cluster_replicas_per_shard=1)
         nodes = [self.start_with_pages(port=port, **options) for port in ports]
         names = {node: "127.0.0.1:%d" % node.pages for node in nodes}
-        prometheus = self.start_prometheus(list(names.values()))
+        prometheus = Prometheus(self, [{"job_name": "eir",
+                                        "static_configs": [{"targets": list(names.values())}]}])
         wait_until(lambda: len(self.query(prometheus, "redis_cluster_state == 1")) == 6, 60)
         wait_until(lambda: len(self.query(prometheus, "redis_connected_slaves == 1")) == 3, 60)
         victim = next(node for node in nodes if node.client().info()["role"] == "master")
@@ -260,12 +236,12 @@ scrape_configs: [{{job_name: eir, static_configs: [{{targets: {targets}}}]}}]
                 values = {value for _, value in scraped[names[node]]}
                 self.assertEqual(values, {"1"}, "%s was missed" % node.name)
                 self.assertEqual(errors[names[node]], "")
-        with open(self.log, encoding="utf-8") as log:
+        with open(prometheus.log, encoding="utf-8") as log:
             self.assertEqual([line for line in log if "level=info" not in line], [])
 
-    def scrape_errors(self, port):
+    def scrape_errors(self, prometheus):
         """{instance: what went wrong with its last page}."""
-        targets = json.loads(ask(port, "/api/v1/targets")[1])["data"]["activeTargets"]
+        targets = prometheus.get("targets")["activeTargets"]
         return {target["labels"]["instance"]: target["lastError"] for target in targets}
 
 

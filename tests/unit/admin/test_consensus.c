@@ -81,7 +81,9 @@ START_TEST(in_classic_mode_the_voters_are_the_primaries_with_slots)
     start("cluster-enabled yes");
     expect("CLUSTER CONSENSUS\r\n", "*18\r\n$4\r\nmode\r\n$7\r\nclassic\r\n");
     expect("CLUSTER CONSENSUS\r\n", "$6\r\nvoters\r\n*0\r\n");
+    expect("CLUSTER INFO\r\n", "\r\neir_slots_owned:0\r\neir_shape_state:");
     expect("CLUSTER ADDSLOTSRANGE 0 16383\r\n", "+OK");
+    expect("CLUSTER INFO\r\n", "\r\neir_slots_owned:16384\r\neir_successors:0\r\n");
     expect("CLUSTER CONSENSUS\r\n", shell.node->node_id);
     expect("CLUSTER CONSENSUS\r\n", "\r\nThis cluster does not survive the loss of a primary: ");
     expect("CLUSTER INFO\r\n", "\r\neir_consensus:off\r\n");
