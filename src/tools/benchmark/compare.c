@@ -2,6 +2,7 @@
  * else the machine does falls on all alike; medians and quartiles say what is left. */
 #include "tools/benchmark/compare.h"
 
+#include "base/ensure.h"
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/probe.h"
@@ -31,7 +32,7 @@ struct pair {
 static size_t pairs_of(const struct comparison *comparison, struct pair *pairs)
 {
     static const struct pair four[] = { { 0, 1 }, { 2, 3 }, { 2, 0 }, { 3, 1 } };
-    bool has_other = comparison->options->other != NULL;
+    bool has_other = comparison->options->others.count > 0;
     size_t count = comparison->count == 4 ? 4 : comparison->count == 2 ? 1 : 0;
     for (size_t i = 0; i < count; i++) pairs[i] = four[i];
     if (count == 1 && !has_other) pairs[0] = (struct pair){ 1, 0 };
@@ -100,22 +101,31 @@ static bool start_one(struct comparison *comparison, const char *program, const 
     return contestant_start(&comparison->contestants[comparison->count++], &setup, label);
 }
 
-bool comparison_start(struct comparison *comparison, bool with_clusters)
+bool comparison_start_each(struct comparison *comparison, bool is_clustered)
 {
+    static const char *const suffixes[PEERS_MAX] = { " (other)", " (other 2)", " (other 3)" };
     const struct benchmark_options *options = comparison->options;
-    comparison->contestants = memory_alloc_zero(CONTESTANTS_MAX * sizeof(struct contestant));
-    comparison->count = 0;
+    const struct peer_list *others = &options->others;
+    if (comparison->contestants == NULL)
+        comparison->contestants = memory_alloc_zero(CONTESTANTS_MAX * sizeof(struct contestant));
+    ensure(comparison->count + 1 + others->count <= CONTESTANTS_MAX);
     const char *ours = comparison->server_path;
-    const char *suffix = "";
-    if (options->other != NULL && strcmp(base_name(ours), base_name(options->other)) == 0)
-        suffix = " (other)";
-    for (int is_clustered = 0; is_clustered <= (with_clusters ? 1 : 0); is_clustered++) {
-        if (!start_one(comparison, ours, options->server_arguments, "", is_clustered)) return false;
-        if (options->other != NULL &&
-            !start_one(comparison, options->other, options->other_arguments, suffix, is_clustered))
+    if (!start_one(comparison, ours, options->server_arguments, "", is_clustered)) return false;
+    for (size_t i = 0; i < others->count; i++) {
+        const char *name = base_name(others->paths[i]);
+        bool is_taken = strcmp(name, base_name(ours)) == 0;
+        for (size_t j = 0; j < i; j++) is_taken |= strcmp(name, base_name(others->paths[j])) == 0;
+        if (!start_one(comparison, others->paths[i], options->other_arguments,
+                       is_taken ? suffixes[i] : "", is_clustered))
             return false;
     }
     return true;
+}
+
+bool comparison_start(struct comparison *comparison, bool with_clusters)
+{
+    return comparison_start_each(comparison, false) &&
+           (!with_clusters || comparison_start_each(comparison, true));
 }
 
 void comparison_stop(struct comparison *comparison)

@@ -26,7 +26,9 @@ struct comparison {
 bool comparison_init(struct comparison *comparison, const struct benchmark_options *options);
 void comparison_fini(struct comparison *comparison);
 
-/* Ours first, then the other if there is one; with clusters, both again as nodes of clusters. */
+/* Adds ours, then the others. */
+bool comparison_start_each(struct comparison *comparison, bool is_clustered);
+/* Each alone; with clusters, each again as the node of a cluster. */
 bool comparison_start(struct comparison *comparison, bool with_clusters);
 void comparison_stop(struct comparison *comparison);
 

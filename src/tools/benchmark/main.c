@@ -15,7 +15,7 @@ static int run(const struct benchmark_options *options)
         printf("eir-benchmark %s\n", EIR_VERSION);
         return 0;
     }
-    if (options->other != NULL || options->scenario != NULL) return benchmark_scenario(options);
+    if (options->others.count > 0 || options->scenario != NULL) return benchmark_scenario(options);
     return benchmark_run(options);
 }
 

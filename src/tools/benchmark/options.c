@@ -16,6 +16,7 @@ enum option_kind {
     OPTION_NUMBERS,
     OPTION_TEXT,
     OPTION_OWN_TEXT,
+    OPTION_PEER,
     OPTION_URI,
     OPTION_UNSUPPORTED,
 };
@@ -94,14 +95,14 @@ static const struct option_row rows[] = {
     { "--version", OPTION_FLAG, PLACE(shows_version), NULL, 0, 0, "Print the version" },
     { "--sync", OPTION_FLAG, PLACE(is_synchronous), NULL, 0, 0,
       "Send CLIENT SYNC ON before the tests; needs Eir with cluster-sync-copies" },
-    { "--compare", OPTION_TEXT, PLACE(other), "<path>", 0, 0,
+    { "--compare", OPTION_PEER, PLACE(others), "<path>", 0, 0,
       "Start this server and Eir, and measure them alternately; -c, -d and -P may be lists" },
     { "--server", OPTION_TEXT, PLACE(server), "<path>", 0, 0,
       "Eir's server for --compare (default: eir-server next to this program)" },
     { "--server-args", OPTION_TEXT, PLACE(server_arguments), "<options>", 0, 0,
       "Extra options for Eir's server" },
     { "--compare-args", OPTION_TEXT, PLACE(other_arguments), "<options>", 0, 0,
-      "Extra options for the other server" },
+      "Extra options for the other servers" },
     { "--rounds", OPTION_NUMBER, PLACE(rounds), "<num>", 1, 1000,
       "Rounds of a comparison (default 15)" },
     { "--scenario", OPTION_TEXT, PLACE(scenario), "<name>", 0, 0,
@@ -192,6 +193,13 @@ static bool read_uri(struct benchmark_options *options, const char *text)
     return fault == NULL || refuse("%s%s", fault, "");
 }
 
+static bool add_peer(struct peer_list *peers, const char *path)
+{
+    if (peers->count == PEERS_MAX) return refuse("Too many servers for %s: %s", "--compare", path);
+    peers->paths[peers->count++] = path;
+    return true;
+}
+
 static bool apply(struct benchmark_options *options, const struct option_row *row,
                   const char *value)
 {
@@ -202,6 +210,7 @@ static bool apply(struct benchmark_options *options, const struct option_row *ro
     case OPTION_NUMBERS: return read_numbers(row, bytes_text(value), place);
     case OPTION_TEXT: *(const char **)place = value; return true;
     case OPTION_OWN_TEXT: replace_text(place, bytes_text(value)); return true;
+    case OPTION_PEER: return add_peer(place, value);
     case OPTION_URI: return read_uri(options, value);
     case OPTION_UNSUPPORTED: break;
     }
@@ -243,6 +252,9 @@ void benchmark_options_print_help(void)
            "  replica  a replica's CPU time per SET and its time to catch up, after ten seconds\n"
            "           of SETs at full speed with pipeline 16 on a million keys\n"
            "  scripts  CPU time of EVALSHA; -t return,get,limiter,ten,loop selects the scripts\n"
+           "  sweep    CPU time of about 160 workloads; ends with those in which a peer is ahead.\n"
+           "           Takes --compare up to three times. -t selects groups or rows, as in\n"
+           "           -t geo,get,lrange-10; --rounds (default 7) and -n shorten the run\n"
            "Further options narrow a scenario: --scenario cpu -c 50 -P 1,16 -r 100000\n\n"
            "On a busy machine, CPU time per request stays accurate, but rates and latencies do\n"
            "not. To measure those, run as root: chrt -r 1 eir-benchmark --compare ...\n\n"
@@ -273,11 +285,14 @@ static bool check(const struct benchmark_options *options)
     if (options->is_json && (options->is_idle || options->is_endless))
         return refuse("Option %s prints its result at the end, and %s has none", "--json",
                       options->is_idle ? "-I" : "-l");
-    bool is_comparison = options->other != NULL || options->scenario != NULL;
+    bool is_comparison = options->others.count > 0 || options->scenario != NULL;
     bool has_lists =
         options->clients.count > 1 || options->sizes.count > 1 || options->pipelines.count > 1;
     if (has_lists && !is_comparison)
         return refuse("Lists of numbers need %s%s", "--compare", "");
+    bool is_sweep = options->scenario != NULL && strcmp(options->scenario, "sweep") == 0;
+    if (options->others.count > 1 && !is_sweep)
+        return refuse("More than one %s needs %s", "--compare", "--scenario sweep");
     if (is_comparison && options->is_synchronous)
         return refuse("Option %s needs a cluster, and %s starts single servers", "--sync",
                       "--compare");

@@ -14,6 +14,14 @@ struct number_list {
     size_t count;
 };
 
+#define PEERS_MAX 3
+
+/* --compare: one server, or several for the sweep. */
+struct peer_list {
+    const char *paths[PEERS_MAX];
+    size_t count;
+};
+
 struct benchmark_options {
     struct channel_tls tls;
     /* Where to. */
@@ -57,7 +65,7 @@ struct benchmark_options {
     /* Comparing servers. */
     const char *server;
     const char *server_arguments;
-    const char *other; /* --compare */
+    struct peer_list others;
     const char *other_arguments;
     const char *scenario;
     int64_t rounds;

@@ -9,6 +9,7 @@
 #include "tools/benchmark/fairness.h"
 #include "tools/benchmark/replica.h"
 #include "tools/benchmark/scripts.h"
+#include "tools/benchmark/sweep.h"
 #include "tools/benchmark/types.h"
 #include <stdio.h>
 
@@ -345,6 +346,7 @@ static const struct scenario scenarios[] = {
     { "fairness", benchmark_fairness },
     { "replica", benchmark_replica },
     { "scripts", benchmark_scripts },
+    { "sweep", benchmark_sweep },
 };
 
 static const struct scenario *scenario_find(const char *name)
