@@ -1,3 +1,8 @@
+status_files = custom_target('status_files.c', output: 'status_files.c', capture: true,
+  input: files('status/page/icon.svg', 'status/page/index.html', 'status/page/status.css',
+    'status/page/status.js'),
+  command: [find_program('status/embed.py'), '@INPUT@'])
+
 admin_lib = static_library('eir_admin',
   files(
     'acl.c',
@@ -34,7 +39,12 @@ admin_lib = static_library('eir_admin',
     'metrics.c',
     'report.c',
     'slot_stats.c',
+    'status/access.c',
+    'status/capture.c',
+    'status/files.c',
+    'status/health.c',
+    'status/print.c',
     'value_digest.c',
-  ),
+  ), status_files,
   include_directories: src_inc, dependencies: node_dep)
 admin_dep = declare_dependency(link_with: admin_lib, include_directories: src_inc, dependencies: node_dep)

@@ -109,7 +109,7 @@ static bool option_read(struct parser *parser, const struct config_row *row,
     *named = true;
     if (row->offset == offsetof(struct config, cluster_secret_required))
         parser->config->names_secret_required = true;
-    if (row->offset == offsetof(struct config, http_port)) parser->config->names_http_port = true;
+    if (row->offset == offsetof(struct config, http.port)) parser->config->http.names_port = true;
     if (is_read && row->flags & CONFIG_NEVER) open_add(parser, row);
     return is_read;
 }

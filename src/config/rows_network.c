@@ -10,6 +10,13 @@ static const struct config_word loop_words[] = {
     { NULL, 0 },
 };
 
+static const struct config_word status_words[] = {
+    { "auto", CONFIG_STATUS_AUTO },
+    { "public", CONFIG_STATUS_PUBLIC },
+    { "no", CONFIG_STATUS_NO },
+    { NULL, 0 },
+};
+
 static const struct config_row rows[] = {
     { .name = "bind", .kind = &config_list, CONFIG_FIELD(bind), .preset = "* -::*",
       .area = CONFIG_AREA_LISTEN,
@@ -41,15 +48,22 @@ static const struct config_row rows[] = {
       .text = "Refuses clients from other hosts while the default user has no password.",
       .more = "Clients on loopback addresses and on the Unix socket are always accepted. To serve "
               "other hosts, set a password or disable this option." },
-    { .name = "http-port", .kind = &config_int, CONFIG_FIELD(http_port),
+    { .name = "http-port", .kind = &config_int, CONFIG_FIELD(http.port),
       .preset = PRESET_HTTP_PORT, .max = 65535, .flags = CONFIG_OURS, .area = CONFIG_AREA_HTTP,
-      .text = "HTTP port for Prometheus (/metrics) and for health probes (/live, /ready); 0 "
-              "disables it.",
+      .text = "HTTP port for the status page (/), Prometheus (/metrics) and health probes (/live, "
+              "/ready); 0 disables it.",
       .more = "Redis exporters usually use 9121. There is no authentication: the pages show "
               "metrics and names, but no keys or values." },
-    { .name = "http-bind", .kind = &config_list, CONFIG_FIELD(http_bind), .preset = "* -::*",
+    { .name = "http-bind", .kind = &config_list, CONFIG_FIELD(http.bind), .preset = "* -::*",
       .flags = CONFIG_OURS, .area = CONFIG_AREA_HTTP,
       .text = "Addresses on which http-port listens, in the syntax of bind." },
+    { .name = "http-status", .kind = &config_enum, CONFIG_FIELD(http.status), .preset = "auto",
+      .words = status_words, .flags = CONFIG_OURS, .area = CONFIG_AREA_SECURITY,
+      .text = "Who may see the status page and /status.json of http-port: auto, public (everybody) "
+              "or no (nobody).",
+      .more = "With auto, a password or protected-mode limits them to requests from loopback "
+              "addresses for localhost, 127.0.0.1 or [::1], as ssh -L and kubectl port-forward "
+              "make them." },
     { .name = "mptcp", .kind = &config_bool, CONFIG_FIELD(mptcp), .preset = "no",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_LISTEN,
       .text = "Lets listeners accept Multipath TCP.",

@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "config/types.h"
+#include "config/values_http.h"
 #include "config/values_standalone.h"
 #include "config/values_synchronous.h"
 
@@ -21,9 +22,7 @@ struct config {
     int64_t tcp_keepalive_s;
     int64_t timeout_s;
     bool protected_mode;
-    struct config_words http_bind;
-    int64_t http_port;
-    bool names_http_port; /* a line of the start did; else it is the build's preset */
+    struct config_http http;
     bool mptcp;
     int64_t socket_mark_id;
     char *unixsocket;

@@ -21,6 +21,7 @@
 #include "node/bus/load_report.h"
 #include "node/bus/metadata_file.h"
 #include "node/bus/nodes_conf.h"
+#include "node/bus/peer_stats.h"
 #include "node/bus/pending_orders.h"
 #include "node/bus/position.h"
 #include "node/bus/set_aside.h"
@@ -134,6 +135,7 @@ static const struct service *const services[] = {
     &set_aside_service,
     &pending_orders_service,
     &voters_service,
+    &peer_stats_service,
     &secret_service,
     &slot_stats_service,
     &sentinel_service,

@@ -1,6 +1,6 @@
 /* The HTTP server: one thread with a small event loop and a table of clients.
  *
- * A connection serves one request and is closed; monitors poll too rarely for keep-alive to matter.
+ * A connection serves one request and is closed; clients poll too rarely for keep-alive to matter.
  * The table has a fixed size, and every client has a deadline. When it is full, a client is
  * evicted: first by state (enum client_state), then by earliest deadline. So idle connections
  * cannot keep a probe from being answered.
@@ -39,6 +39,7 @@ struct client {
     enum client_state state;
     loop_handle handle;
     time_ms until_ms;
+    unsigned source; /* that it waits for */
     bool wants_head_only;
     bool has_more_input; /* more input may follow the request head */
     struct buffer input;
@@ -53,7 +54,7 @@ struct http {
     struct client clients[CLIENTS_MAX];
     atomic_size_t clients_allowed;
     atomic_bool is_ending;
-    _Atomic(void *) delivered; /* owned; NULL: nothing new */
+    _Atomic(void *) delivered[HTTP_SOURCES_MAX]; /* owned; NULL: nothing new */
 };
 
 /* ---- answers ------------------------------------------------------------------------------ */
@@ -63,6 +64,7 @@ static const char *status_text(int status)
     switch (status) {
     case 200: return "OK";
     case 400: return "Bad Request";
+    case 403: return "Forbidden";
     case 404: return "Not Found";
     case 405: return "Method Not Allowed";
     case 431: return "Request Header Fields Too Large";
@@ -89,8 +91,8 @@ static void client_send(struct http *http, struct client *client)
     if (!client->has_more_input) client_close(http, client);
 }
 
-static void client_answer(struct http *http, struct client *client, int status, const char *type,
-                          struct bytes text)
+static void client_answer(struct http *http, struct client *client,
+                          const struct http_answer *answer)
 {
     struct buffer *output = &client->output;
     char date[CLOCK_HTTP_DATE_SIZE];
@@ -98,10 +100,10 @@ static void client_answer(struct http *http, struct client *client, int status, 
     buffer_printf(output,
                   "HTTP/1.1 %d %s\r\nDate: %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\n"
                   "Cache-Control: no-store\r\nConnection: close\r\n%s\r\n",
-                  status, status_text(status), date,
-                  type != NULL ? type : "text/plain; charset=utf-8", text.size,
-                  status == 405 ? "Allow: GET, HEAD\r\n" : "");
-    if (!client->wants_head_only) buffer_append(output, text);
+                  answer->status, status_text(answer->status), date,
+                  answer->type != NULL ? answer->type : "text/plain; charset=utf-8",
+                  answer->text.size, answer->fields != NULL ? answer->fields : "");
+    if (!client->wants_head_only) buffer_append(output, buffer_bytes(&answer->text));
     client->state = CLIENT_SENDING;
     client->until_ms = clock_now_ms() + SEND_TIMEOUT_MS;
     client_send(http, client);
@@ -109,11 +111,12 @@ static void client_answer(struct http *http, struct client *client, int status, 
 
 static void client_refuse(struct http *http, struct client *client, int status)
 {
-    struct buffer text = { 0 };
-    buffer_printf(&text, "%s\n", status_text(status));
+    struct http_answer answer = { .status = status };
+    if (status == 405) answer.fields = "Allow: GET, HEAD\r\n";
+    buffer_printf(&answer.text, "%s\n", status_text(status));
     client->has_more_input = true;
-    client_answer(http, client, status, NULL, buffer_bytes(&text));
-    buffer_fini(&text);
+    client_answer(http, client, &answer);
+    buffer_fini(&answer.text);
 }
 
 /* ---- requests ----------------------------------------------------------------------------- */
@@ -127,12 +130,17 @@ static void take_request(struct http *http, struct client *client, const struct 
         return;
     }
     struct http_answer answer = { .status = 200 };
-    if (http->pages.answer(http->pages.context, head->path, &answer)) {
-        client_answer(http, client, answer.status, answer.type, buffer_bytes(&answer.text));
+    struct socket_address remote = { .port = 0 }, local;
+    (void)loop_names(http->loop, client->handle, &remote, &local);
+    const struct http_request request = { head->path, head->host, remote.ip };
+    if (http->pages.answer(http->pages.context, &request, &answer)) {
+        client_answer(http, client, &answer);
     } else {
         /* Wait half of the client's timeout, so that the response still reaches it in time. */
         time_ms timeout_ms = head->timeout_ms > 0 ? head->timeout_ms / 2 : PAGE_TIMEOUT_MS;
+        ensure(answer.source < HTTP_SOURCES_MAX);
         client->state = CLIENT_WAITING;
+        client->source = answer.source;
         client->until_ms = clock_now_ms() + timeout_ms;
     }
     buffer_fini(&answer.text);
@@ -192,16 +200,18 @@ static void take_end(struct http *http, struct client *client)
 
 /* ---- the thread --------------------------------------------------------------------------- */
 
-static void answer_waiting(struct http *http, void *what)
+static void answer_waiting(struct http *http)
 {
-    if (what == NULL) return;
-    struct http_answer answer = { .status = 200 };
-    http->pages.delivered(http->pages.context, what, &answer);
-    for (size_t i = 0; i < CLIENTS_MAX; i++)
-        if (http->clients[i].state == CLIENT_WAITING)
-            client_answer(http, &http->clients[i], answer.status, answer.type,
-                          buffer_bytes(&answer.text));
-    buffer_fini(&answer.text);
+    for (unsigned source = 0; source < HTTP_SOURCES_MAX; source++) {
+        void *what = atomic_exchange(&http->delivered[source], NULL);
+        if (what == NULL) continue;
+        struct http_answer answer = { .status = 200, .source = source };
+        http->pages.delivered(http->pages.context, what, &answer);
+        for (size_t i = 0; i < CLIENTS_MAX; i++)
+            if (http->clients[i].state == CLIENT_WAITING && http->clients[i].source == source)
+                client_answer(http, &http->clients[i], &answer);
+        buffer_fini(&answer.text);
+    }
 }
 
 static void take_event(struct http *http, const struct loop_event *event)
@@ -211,7 +221,7 @@ static void take_event(struct http *http, const struct loop_event *event)
         return;
     }
     if (event->type == LOOP_WOKEN) {
-        answer_waiting(http, atomic_exchange(&http->delivered, NULL));
+        answer_waiting(http);
         return;
     }
     if (event->tag == TAG_LISTENER) return; /* the listener was closed from outside */
@@ -235,9 +245,9 @@ static int end_overdue(struct http *http)
         struct client *client = &http->clients[i];
         if (client->state == CLIENT_NONE) continue;
         if (client->until_ms <= now_ms && client->state == CLIENT_WAITING) {
-            struct http_answer answer = { .status = 503 };
+            struct http_answer answer = { .status = 503, .source = client->source };
             http->pages.overdue(http->pages.context, &answer);
-            client_answer(http, client, answer.status, answer.type, buffer_bytes(&answer.text));
+            client_answer(http, client, &answer);
             buffer_fini(&answer.text);
         } else if (client->until_ms <= now_ms) {
             client_close(http, client);
@@ -276,8 +286,8 @@ void http_destroy(struct http *http)
     if (http->thread != NULL) worker_destroy(http->thread);
     for (size_t i = 0; i < CLIENTS_MAX; i++)
         if (http->clients[i].state != CLIENT_NONE) client_close(http, &http->clients[i]);
-    /* No client waits; this frees the page. */
-    answer_waiting(http, atomic_exchange(&http->delivered, NULL));
+    /* No client waits; this frees the pages. */
+    answer_waiting(http);
     loop_destroy(http->loop);
     memory_free(http);
 }
@@ -301,9 +311,10 @@ void http_set_spare_files(struct http *http, size_t count)
                  CLIENTS_MIN + MIN(count, (size_t)(CLIENTS_MAX - CLIENTS_MIN)));
 }
 
-void *http_deliver(struct http *http, void *what)
+void *http_deliver(struct http *http, unsigned source, void *what)
 {
-    void *before = atomic_exchange(&http->delivered, what);
+    ensure(source < HTTP_SOURCES_MAX);
+    void *before = atomic_exchange(&http->delivered[source], what);
     loop_wake(http->loop);
     return before;
 }

@@ -1,5 +1,5 @@
-/* A minimal HTTP server for metrics and health probes. It runs in its own thread, so that it
- * responds however busy the rest of the process is.
+/* A minimal HTTP server for read-only pages and health probes. It runs in its own thread, so that
+ * it responds however busy the rest of the process is.
  *
  * It supports GET and HEAD, with one request per connection. */
 #ifndef EIR_OS_HTTP_H
@@ -10,21 +10,33 @@
 
 struct http;
 
+/* Pages that another thread builds are told apart by a number below this. */
+#define HTTP_SOURCES_MAX 2
+
+/* Borrowed for the call. */
+struct http_request {
+    struct bytes path;
+    struct bytes host;     /* as in struct http_head */
+    const char *remote_ip; /* empty: unknown */
+};
+
 struct http_answer {
-    int status;       /* 200, 404, 503 ... */
-    const char *type; /* Content-Type; NULL: plain text */
+    int status;         /* 200, 404, 503 ... */
+    const char *type;   /* Content-Type; NULL: plain text */
+    const char *fields; /* further header lines, each with its CRLF; NULL: none */
     struct buffer text;
+    unsigned source; /* of a page that is awaited */
 };
 
 /* Callbacks, all called on the HTTP thread. */
 struct http_pages {
-    /* Fills in the response for a path. Returns false if it has asked another thread for the page,
-     * which will call http_deliver. */
-    bool (*answer)(void *context, struct bytes path, struct http_answer *answer);
-    /* Fills in the response when that other thread has not delivered in time. */
+    /* Fills in the response to a request. Returns false if it has asked another thread for the
+     * page, which will call http_deliver for `answer->source`. */
+    bool (*answer)(void *context, const struct http_request *request, struct http_answer *answer);
+    /* Fills in the response when that other thread has not delivered `answer->source` in time. */
     void (*overdue)(void *context, struct http_answer *answer);
-    /* Builds the response for all waiting clients from the delivered object, and frees the
-     * object. */
+    /* Builds the response for all clients that wait for `answer->source` from the delivered
+     * object, and frees the object. */
     void (*delivered)(void *context, void *what, struct http_answer *answer);
     void *context;
 };
@@ -41,6 +53,6 @@ void http_set_spare_files(struct http *http, size_t count);
 
 /* Thread-safe. Delivers the object that waiting clients need. Returns the previously delivered
  * object if it was not consumed yet, which the caller owns again; otherwise NULL. */
-NODISCARD void *http_deliver(struct http *http, void *what);
+NODISCARD void *http_deliver(struct http *http, unsigned source, void *what);
 
 #endif

@@ -32,15 +32,16 @@ static struct bytes before(struct bytes bytes, char end)
 }
 
 /* "/path?query", or "http://host/path?query", which every server must accept (section 3.2.2). */
-static struct bytes path_of(struct bytes target)
+static void read_target(struct bytes target, struct http_head *head)
 {
     static const struct bytes scheme = { .data = "http://", .size = 7 };
     if (bytes_starts_with(target, scheme)) {
         target = bytes_from(target, scheme.size);
+        head->host = before(target, '/');
         ptrdiff_t slash = bytes_index_of(target, '/');
         target = slash < 0 ? BYTES("/") : bytes_from(target, (size_t)slash);
     }
-    return before(target, '?');
+    head->path = before(target, '?');
 }
 
 /* "METHOD target HTTP/1.x", with one space between them. */
@@ -53,7 +54,7 @@ static bool read_first_line(struct bytes line, struct http_head *head)
     if (!is_visible(target) || target.size == rest.size) return false;
     struct bytes version = bytes_from(rest, target.size + 1);
     if (version.size != 8 || !bytes_starts_with(version, BYTES("HTTP/1."))) return false;
-    head->path = path_of(target);
+    read_target(target, head);
     return true;
 }
 
@@ -65,13 +66,21 @@ static time_ms read_timeout(struct bytes text)
     return MAX((time_ms)(seconds * 1000), 1);
 }
 
+/* The Host fields so far. */
+struct hosts {
+    struct bytes last;
+    size_t count;
+};
+
 /* "Name: value". */
-static bool read_field(struct bytes line, struct http_head *head)
+static bool read_field(struct bytes line, struct http_head *head, struct hosts *hosts)
 {
     struct bytes name = before(line, ':');
     if (name.size == line.size || !is_visible(name)) return false;
+    struct bytes value = bytes_trim(bytes_from(line, name.size + 1));
     if (bytes_is_word(name, "x-prometheus-scrape-timeout-seconds"))
-        head->timeout_ms = read_timeout(bytes_trim(bytes_from(line, name.size + 1)));
+        head->timeout_ms = read_timeout(value);
+    if (bytes_is_word(name, "host")) *hosts = (struct hosts){ value, hosts->count + 1 };
     return true;
 }
 
@@ -83,9 +92,13 @@ enum http_verdict http_head_parse(struct bytes input, struct http_head *head)
         if (!take_line(input, &head->size, &line)) return HTTP_PARTIAL;
     } while (line.size == 0); /* leading empty lines are ignored (section 2.2) */
     if (!read_first_line(line, head)) return HTTP_MALFORMED;
+    struct hosts hosts = { .count = 0 };
     for (;;) {
         if (!take_line(input, &head->size, &line)) return HTTP_PARTIAL;
-        if (line.size == 0) return HTTP_COMPLETE;
-        if (!read_field(line, head)) return HTTP_MALFORMED;
+        if (line.size == 0) break;
+        if (!read_field(line, head, &hosts)) return HTTP_MALFORMED;
     }
+    /* A host in the target comes before the field (section 3.2.2). */
+    if (head->host.size == 0 && hosts.count == 1) head->host = hosts.last;
+    return HTTP_COMPLETE;
 }

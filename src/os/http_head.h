@@ -13,6 +13,7 @@ enum http_verdict {
 struct http_head {
     struct bytes method;
     struct bytes path; /* without host and query */
+    struct bytes host; /* with its port, as it was sent; empty: none, or more than one */
     size_t size;       /* including the final empty line */
     /* The client's timeout, from Prometheus's scrape timeout header; 0: not given. */
     time_ms timeout_ms;

@@ -91,7 +91,7 @@ static bool is_forgiven(enum err err, bool is_optional, const struct socket_addr
 static bool listeners_add_port(struct server *server, uint16_t port, enum purpose purpose)
 {
     const struct config *config = node_config(server->node);
-    const struct config_words *bind = purpose == FOR_PAGES ? &config->http_bind : &config->bind;
+    const struct config_words *bind = purpose == FOR_PAGES ? &config->http.bind : &config->bind;
     for (size_t i = 0; i < bind->count; i++) {
         const char *word = bind->items[i];
         bool is_optional = word[0] == '-';
@@ -206,16 +206,16 @@ bool listeners_open_http(struct server *server, bool is_start)
     const struct config *config = node_config(server->node);
     pages_destroy(server->pages);
     server->pages = NULL;
-    if (config->http_port == 0) return true;
+    if (config->http.port == 0) return true;
     server->pages = pages_create(server);
-    if (listeners_add_port(server, (uint16_t)config->http_port, FOR_PAGES)) {
+    if (listeners_add_port(server, (uint16_t)config->http.port, FOR_PAGES)) {
         pages_turn(server->pages, server->node, server->clock.now_ms);
         http_start(pages_http(server->pages));
         return true;
     }
     /* The image's preset is the usual port of an exporter, which may run in the same pod. */
-    bool is_optional = is_start && !config->names_http_port;
-    log_warning("Failed listening on port %d (http), %s", (int)config->http_port,
+    bool is_optional = is_start && !config->http.names_port;
+    log_warning("Failed listening on port %d (http), %s", (int)config->http.port,
                 is_optional ? "continuing without metrics and probes. Set http-port to a free "
                               "port, or to 0"
                             : "aborting.");

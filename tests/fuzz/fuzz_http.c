@@ -21,6 +21,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ensure(whole.size <= size);
     expect_inside(whole.method, data, size);
     expect_inside(whole.path, data, size);
+    expect_inside(whole.host, data, size);
     ensure(whole.timeout_ms >= 0);
 
     struct http_head head;

@@ -1,10 +1,14 @@
 """HTTP requests to http-port, for tests."""
 import http.client
+import json
 import pathlib
 import re
 
 import eirtest
 from eirtest import wait_until
+
+# Without it, a page counts as overdue after two seconds, which a loaded machine may take.
+PATIENT = {"X-Prometheus-Scrape-Timeout-Seconds": "50"}
 
 
 def ask(port, path, method="GET", headers=None):
@@ -39,3 +43,19 @@ class PagesCase(eirtest.TestCase):
         """Checks the status and the text of a page."""
         wait_until(lambda: ask(server.pages, path)[0] == status, 20, "%s is %d" % (path, status))
         self.assertIn(text, ask(server.pages, path)[1])
+
+
+def status(node):
+    """/status.json of a node whose attribute `pages` is its http-port."""
+    code, text = ask(node.pages, "/status.json", headers=PATIENT)
+    assert code == 200, (code, text)
+    return json.loads(text)
+
+
+def give_pages(nodes):
+    """Gives nodes that are not started yet an http-port, and names and zones."""
+    for number, node in enumerate(nodes):
+        node.pages = eirtest.free_port()
+        node.options.update({"http-port": node.pages, "http-bind": "127.0.0.1",
+                             "cluster-announce-human-nodename": "eir-%d" % number,
+                             "availability-zone": "zone-" + "abc"[number % 3]})

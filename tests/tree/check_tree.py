@@ -47,6 +47,7 @@ SUBLAYERS: dict[str, list] = {
              "clients", "relay", "sentinel", "share", ""],
     "cluster": ["codec", "consensus", "planner", "state", "liveness", "gossip", "election",
                 "group", "placement", ""],
+    "admin": ["", "status"],
     "persist": ["", "aof"],
     "tools": ["common", "client", "backup", "cluster", "cli", "benchmark", "check", ""],
     "engine": [("", "acl", "builtin", "pubsub", "wait")],  # grouped by subject

@@ -36,6 +36,7 @@
 #define WIRE_TYPE_HEARTBEAT   0x4570
 /* 0x4571 is taken: auth.c */
 #define WIRE_TYPE_GROUP 0x4572 /* light, and a group message */
+/* 0x4573 is taken: stats.c */
 #define WIRE_NACK_SIZE   16
 #define WIRE_GOSSIP_SIZE 104
 #define WIRE_EIR_VERSION 1

@@ -16,6 +16,7 @@
 #include "node/bus/heartbeat_links.h"
 #include "node/bus/metadata_file.h"
 #include "node/bus/nodes_conf.h"
+#include "node/bus/peer_stats.h"
 #include "node/bus/pending_orders.h"
 #include "node/core/commit.h"
 #include "node/core/data.h"
@@ -504,8 +505,10 @@ static bool bus_admit(struct node *node, struct link *link, struct bytes bytes,
         link->has_spoken = true;
         link->takes_logins = message->eir.is_present && message->eir.capabilities & EIR_CAN_LOGIN;
     }
-    if (!secret_blocks(node, link) && !auth_is_message(bytes))
+    if (!secret_blocks(node, link) && !auth_is_message(bytes)) {
+        if (message == NULL) peer_stats_receive(node, link, bytes);
         return message == NULL || bus_message(node, link->number, message);
+    }
     if (message != NULL) message_destroy(message);
     bool was_proved = secret_admits(node, link);
     if (!secret_receive(node, link, bytes)) {

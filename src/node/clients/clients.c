@@ -3,6 +3,7 @@
 #include "node/clients/clients.h"
 
 #include "base/memory.h"
+#include "cluster/codec/stats.h"
 #include "cluster/view.h"
 #include "engine/acl/acl.h"
 #include "node/aof/aof.h"
@@ -358,10 +359,16 @@ static const struct connection_handler client_connections = {
     .closed = clients_closed,
 };
 
+static void clients_add_stats(const struct node *node, struct node_stats *stats)
+{
+    stats->client_count = (uint32_t)node->clients.count;
+}
+
 const struct service clients_service = {
     .name = "clients",
     .create = clients_create,
     .turn[PHASE_CLIENTS] = clients_turn,
     .turn[PHASE_REPLIES] = clients_take_ready,
     .connections = &client_connections,
+    .add_stats = clients_add_stats,
 };

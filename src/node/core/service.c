@@ -201,6 +201,14 @@ void services_take_effect(struct node *node, const struct cluster_effect *effect
     }
 }
 
+void services_add_stats(const struct node *node, struct node_stats *stats)
+{
+    EACH_ROW(node->services.rows)
+    {
+        if (row->add_stats != NULL) row->add_stats(node, stats);
+    }
+}
+
 /* ---- snapshots ---------------------------------------------------------------------------- */
 
 void services_write_aux(const struct node *node, struct snapshot_options *options, bool is_streamed)

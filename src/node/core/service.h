@@ -15,6 +15,7 @@
 struct cluster_effect;
 struct cluster_facts;
 struct link;
+struct node_stats;
 struct permit;
 struct publication;
 struct snapshot_options;
@@ -111,6 +112,8 @@ struct service {
                       const struct cluster_facts *told);
     /* An effect that the bus service leaves to others. It must not step the cluster core. */
     void (*take_effect)(struct node *node, const struct cluster_effect *effect);
+    /* Adds its part of what the status page shows of this node (bus/peer_stats.c). */
+    void (*add_stats)(const struct node *node, struct node_stats *stats);
 
     /* ---- Snapshots ---- */
     /* Sets its auxiliary fields for a snapshot: one for a file, or one streamed to replicas. */
@@ -167,6 +170,7 @@ void services_slot_lost(struct node *node, unsigned slot);
 void services_add_facts(const struct node *node, struct cluster_facts *facts,
                         const struct cluster_facts *told);
 void services_take_effect(struct node *node, const struct cluster_effect *effect);
+void services_add_stats(const struct node *node, struct node_stats *stats);
 void services_write_aux(const struct node *node, struct snapshot_options *options,
                         bool is_streamed);
 void services_read_aux(struct node *node, const struct snapshot_result *result, bool is_full_sync);

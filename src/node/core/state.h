@@ -81,6 +81,7 @@ struct node {
     struct load_report *load_report;
     struct migrations *migrations;
     struct long_script *long_script;
+    struct peer_table *peer_table; /* bus/peer_stats.c */
     struct relay *relay;
     struct secret *secret;
     struct sentinel_port *sentinel; /* sentinel/sentinel.c */

@@ -20,6 +20,7 @@
 #include "cluster/view.h"
 #include "node/auth/login.h"
 #include "node/bus/nodes_conf.h"
+#include "node/core/data.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
 #include "node/migrate/handover.h"
@@ -252,6 +253,10 @@ static void open_iterator(struct node *node, struct slot_job *job)
                                                      TEST_HOOK(node->debug->slot_iterators_miss) };
     slot_stream_open(&job->export->stream, node->keyspace, options);
     job->listener = &job->export->stream;
+    SLOT_RANGES_EACH(&job->ranges, slot)
+    {
+        job->keys_total += data_slot_key_count(node, slot);
+    }
     slot_job_move(node, job, EXPORT_COPYING);
 }
 
@@ -265,6 +270,7 @@ static void read_iterator(struct node *node, struct slot_job *job)
     while (stream->iterator != NULL && stream->front.size < SLICE_BYTES &&
            export->read_due_us <= now_us) {
         uint64_t keys = slot_stream_read(stream, delay_us > 0 ? 1 : SLICE_BYTES);
+        job->keys_copied += keys;
         export->read_due_us += (time_us)keys * delay_us;
         if (delay_us == 0) break;
     }

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "cluster/codec/stats.h"
 #include "cluster/view.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
@@ -110,6 +111,28 @@ size_t slot_jobs_waiting_bytes(const struct list *running)
     size_t bytes = 0;
     LIST_EACH(running, struct slot_job, job, running_link) bytes += job->waiting_bytes;
     return bytes;
+}
+
+static enum move_phase phase_of(const struct slot_job *job)
+{
+    if (job->state < EXPORT_COPYING) return MOVE_WAITING;
+    if (job->state == EXPORT_COPYING) return MOVE_COPYING;
+    return job->state < EXPORT_PAUSED ? MOVE_CATCHING_UP : MOVE_HANDING_OVER;
+}
+
+void slot_jobs_add_stats(const struct slot_jobs *jobs, struct node_stats *stats)
+{
+    LIST_EACH(&jobs->exports, struct slot_job, job, running_link)
+    {
+        if (stats->move_count == STATS_MOVES_MAX) return;
+        struct move_stats *move = &stats->moves[stats->move_count++];
+        *move = (struct move_stats){ .target = job->target,
+                                     .phase = phase_of(job),
+                                     .keys_copied = job->keys_copied,
+                                     .keys_total = job->keys_total };
+        for (uint32_t i = 0; i < job->ranges.count; i++)
+            move_stats_add_slots(move, job->ranges.items[i].first, job->ranges.items[i].last);
+    }
 }
 
 void slot_jobs_trim(struct slot_jobs *jobs, size_t ended_max)

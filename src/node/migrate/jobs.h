@@ -8,6 +8,7 @@
 #include "cluster/codec/types.h"
 
 struct node;
+struct node_stats;
 
 /* A job's state only advances in this order. */
 enum slot_job_state {
@@ -77,8 +78,9 @@ struct slot_job {
     char *message; /* owned; NULL until the outcome is decided */
     time_ms created_wall_ms, changed_wall_ms, heard_wall_ms;
     time_ms changed_ms, heard_ms;
-    size_t waiting_bytes;         /* to be sent, or applied */
-    struct slot_stream *listener; /* borrowed; gets the writes to the slots, unless NULL */
+    uint64_t keys_total, keys_copied; /* export: of its snapshot */
+    size_t waiting_bytes;             /* to be sent, or applied */
+    struct slot_stream *listener;     /* borrowed; gets the writes to the slots, unless NULL */
     union {
         struct slot_export *export; /* owned by export.c */
         struct slot_import *import; /* owned by import.c; NULL: no connection */
@@ -106,6 +108,8 @@ const char *slot_jobs_why_unsettled(const struct node *node);
 struct slot_job *slot_jobs_with_slot(const struct list *running, unsigned slot);
 struct slot_job *slot_jobs_in_state(const struct list *running, enum slot_job_state state);
 size_t slot_jobs_waiting_bytes(const struct list *running);
+/* Adds the running exports. */
+void slot_jobs_add_stats(const struct slot_jobs *jobs, struct node_stats *stats);
 /* Removes the oldest ended jobs until `ended_max` are left. */
 void slot_jobs_trim(struct slot_jobs *jobs, size_t ended_max);
 

@@ -224,6 +224,11 @@ static void migrations_read_aux(struct node *node, const struct snapshot_result 
     if (is_full_sync) slot_aux_keep_states(node, buffer_bytes(&result->slot_states));
 }
 
+static void migrations_add_stats(const struct node *node, struct node_stats *stats)
+{
+    slot_jobs_add_stats(&node->migrations->jobs, stats);
+}
+
 static const struct connection_handler target_connections = {
     .kind = CONNECTION_TARGET,
     .connected = migrations_connected,
@@ -244,6 +249,7 @@ const struct service migrate_service = {
     .slot_lost = slot_replica_note_orphans,
     .add_facts = migrations_add_facts,
     .take_effect = planned_export_take_effect,
+    .add_stats = migrations_add_stats,
     .write_aux = migrations_write_aux,
     .read_aux = migrations_read_aux,
 };

@@ -1,27 +1,10 @@
-/* A JSON text, written from left to right. */
+/* A JSON text as the output of a program. */
 #ifndef EIR_TOOLS_COMMON_JSON_H
 #define EIR_TOOLS_COMMON_JSON_H
 
-#include "base/buffer.h"
+#include "base/json.h"
 
-/* All zero is an empty text. A name of NULL stands for an element of an array, or the whole. */
-struct json {
-    struct buffer text;
-    bool needs_comma;
-};
-
-void json_fini(struct json *json);
-void json_open(struct json *json, const char *name, char bracket); /* '{' or '[' */
-void json_close(struct json *json, char bracket);                  /* '}' or ']' */
-void json_text(struct json *json, const char *name, const char *value);
-void json_integer(struct json *json, const char *name, int64_t value);
-void json_boolean(struct json *json, const char *name, bool value);
-void json_null(struct json *json, const char *name);
-void json_number(struct json *json, const char *name, double value);
 /* With a line end, to standard output. */
 void json_print(const struct json *json);
-
-/* Any bytes as a JSON string. A byte that is not UTF-8 is written as \u00XX. */
-void json_append_string(struct buffer *into, struct bytes text);
 
 #endif

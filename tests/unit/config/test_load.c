@@ -123,9 +123,9 @@ END_TEST
 START_TEST(an_http_port_is_known_to_be_asked_for)
 {
     ck_assert(parse("http-bind 127.0.0.1\n"));
-    ck_assert(!config->names_http_port);
+    ck_assert(!config->http.names_port);
     ck_assert(parse("http-port 9121\n"));
-    ck_assert(config->names_http_port);
+    ck_assert(config->http.names_port);
 }
 END_TEST
 

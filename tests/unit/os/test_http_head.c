@@ -85,6 +85,21 @@ START_TEST(prometheus_says_how_long_it_waits)
 }
 END_TEST
 
+static void expect_host(const char *request, const char *host)
+{
+    ck_assert_int_eq(parse(request), HTTP_COMPLETE);
+    ck_assert(bytes_equal(head.host, bytes_text(host)));
+}
+
+START_TEST(a_request_has_one_host_or_none)
+{
+    expect_host("GET / HTTP/1.1\r\nhOsT:  a:1 \r\nX-Forwarded-Host: b\r\n\r\n", "a:1");
+    expect_host("GET http://b:2/x HTTP/1.1\r\nHost: a\r\n\r\n", "b:2");
+    expect_host("GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n", "");
+    expect_host("GET / HTTP/1.0\r\n\r\n", "");
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("http_head");
@@ -92,5 +107,6 @@ int main(void)
     tcase_add_test(tests, every_beginning_of_a_request_is_partial);
     tcase_add_test(tests, what_is_no_request_is_malformed);
     tcase_add_test(tests, prometheus_says_how_long_it_waits);
+    tcase_add_test(tests, a_request_has_one_host_or_none);
     return suite_run("os/http_head", tests);
 }

@@ -1,0 +1,55 @@
+/* The access rule of the status page.
+ *
+ * The port has no TLS, so the page takes no password. Where the data are protected it is shown only
+ * to this machine instead. A loopback peer is not enough for that: a web site can make its own name
+ * resolve to 127.0.0.1 (DNS rebinding), and a proxy on this machine speaks for strangers. Both show
+ * in the Host field. */
+#include "admin/status/access.h"
+
+#include "node/core/options.h"
+#include "node/core/state.h"
+#include <arpa/inet.h>
+
+enum status_audience status_audience_of(const struct node *node)
+{
+    const struct config *config = node->config;
+    if (config->http.status == CONFIG_STATUS_NO) return AUDIENCE_NOBODY;
+    if (config->http.status == CONFIG_STATUS_PUBLIC) return AUDIENCE_EVERYBODY;
+    bool is_protected = config->protected_mode || options_has_password(node);
+    return is_protected ? AUDIENCE_LOOPBACK : AUDIENCE_EVERYBODY;
+}
+
+/* Parsed, since 127.0.0.1.example.com is a name. */
+static bool is_loopback_ipv4(struct bytes text)
+{
+    char terminated[INET_ADDRSTRLEN] = "";
+    if (text.size == 0 || text.size >= sizeof(terminated)) return false;
+    memcpy(terminated, text.data, text.size);
+    uint8_t address[4];
+    return strlen(terminated) == text.size && inet_pton(AF_INET, terminated, address) == 1 &&
+           address[0] == 127;
+}
+
+static struct bytes without_port(struct bytes host)
+{
+    size_t size = host.size;
+    while (size > 0 && host.data[size - 1] >= '0' && host.data[size - 1] <= '9') size--;
+    return size > 0 && host.data[size - 1] == ':' ? bytes_of(host.data, size - 1) : host;
+}
+
+static bool is_loopback_host(struct bytes host)
+{
+    struct bytes name = without_port(host);
+    return bytes_is_word(name, "localhost") || bytes_is_word(name, "[::1]") ||
+           is_loopback_ipv4(name);
+}
+
+const char *status_refusal(enum status_audience audience, const char *remote_ip, struct bytes host)
+{
+    if (audience == AUDIENCE_EVERYBODY) return NULL;
+    if (audience == AUDIENCE_NOBODY) return "The status page is switched off by http-status no.";
+    if (clients_is_loopback(remote_ip) && is_loopback_host(host)) return NULL;
+    return "This node has a password or is in protected mode, so it shows its status page only on "
+           "its own machine, as http://localhost:PORT/.\n"
+           "Reach it by ssh -L or kubectl port-forward, or set http-status public.";
+}

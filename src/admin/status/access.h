@@ -1,0 +1,15 @@
+/* Who may see the status page and its data. */
+#ifndef EIR_ADMIN_STATUS_ACCESS_H
+#define EIR_ADMIN_STATUS_ACCESS_H
+
+#include "base/bytes.h"
+
+struct node;
+
+enum status_audience { AUDIENCE_NOBODY, AUDIENCE_LOOPBACK, AUDIENCE_EVERYBODY };
+
+enum status_audience status_audience_of(const struct node *node);
+/* NULL if the request is admitted, else the reason. `host` is its Host field. Needs no node. */
+const char *status_refusal(enum status_audience audience, const char *remote_ip, struct bytes host);
+
+#endif

@@ -1,0 +1,212 @@
+/* Capturing a status on the event loop: it copies, and leaves all else to the thread that prints.
+ */
+#include "admin/status/internal.h"
+
+#include "base/memory.h"
+#include "cluster/plan_view.h"
+#include "cluster/view.h"
+#include "node/bus/own_stats.h"
+#include "node/bus/peer_stats.h"
+#include "node/bus/voters.h"
+#include "node/core/events.h"
+#include "node/core/state.h"
+#include "node/node.h"
+#include "repl/primary.h"
+#include "repl/replica.h"
+
+static status_text keep(struct status *status, const char *text)
+{
+    if (text == NULL || text[0] == 0) return 0;
+    status_text place = (status_text)status->texts.size;
+    buffer_append(&status->texts, bytes_of(text, strlen(text) + 1));
+    return place;
+}
+
+/* ---- a stand-alone server: itself, its primary and its replicas ---- */
+
+struct listing {
+    const struct node *node;
+    struct status *status;
+};
+
+static struct status_node *add_node(struct status *status, const char *host, uint16_t port)
+{
+    status->nodes = memory_realloc(status->nodes, ++status->node_count * sizeof(*status->nodes));
+    struct status_node *added = &status->nodes[status->node_count - 1];
+    *added = (struct status_node){ .host = keep(status, host), .port = port, .primary = -1 };
+    return added;
+}
+
+static void add_replica(void *context, const struct follower_view *view)
+{
+    const struct listing *listing = context;
+    struct status_node *replica = add_node(listing->status, view->ip, view->port);
+    replica->role = ROLE_REPLICA;
+    replica->primary = 0;
+    replica->has_lag = view->state == FOLLOWER_ONLINE;
+    replica->lag = own_stats_of_replica(listing->node, view);
+    replica->stats.stream = replica->has_lag ? STREAM_UP : STREAM_SYNCING;
+}
+
+static void take_server(struct status *status, const struct node *node)
+{
+    const struct config *config = node->config;
+    struct status_node *me = add_node(status, "", (uint16_t)config->port);
+    if (config->port == 0) me->port = (uint16_t)config->tls_port;
+    me->zone = keep(status, config->availability_zone);
+    me->is_eir = true;
+    struct replica_view view;
+    replica_look(node->replica, &view);
+    if (view.state != REPLICA_IDLE) {
+        me->role = ROLE_REPLICA;
+        me->primary = 1;
+        add_node(status, view.host, view.port)->condition =
+            view.state >= REPLICA_SYNC ? CONDITION_UP : CONDITION_UNKNOWN;
+    }
+    struct listing listing = { node, status };
+    primary_each(node->primary, node->clock.now_ms, add_replica, &listing);
+}
+
+/* ---- a cluster ---- */
+
+static enum node_condition condition_of(const struct cluster_peer_view *peer, bool is_silent)
+{
+    if (peer->flags & NODE_FAIL) return CONDITION_DOWN;
+    if (peer->flags & NODE_PFAIL) return CONDITION_SUSPECTED;
+    if (peer->flags & NODE_HANDSHAKE) return CONDITION_UNKNOWN;
+    return peer->is_connected && !is_silent ? CONDITION_UP : CONDITION_UNREACHABLE;
+}
+
+static void take_peer(struct status *status, const struct node *node,
+                      const struct group_view *group, size_t index)
+{
+    struct cluster_peer_view peer;
+    cluster_peer_view(node->cluster, index, &peer);
+    struct peer_stats found = peer_stats_find(node, index);
+    const struct metadata_member *member =
+        group->metadata != NULL ? metadata_find_member(group->metadata, &peer.id) : NULL;
+    const char *name = member != NULL && member->name[0] != 0 ? member->name
+                       : peer.nodename[0] != 0                ? peer.nodename
+                                                              : peer.hostname;
+    struct status_node *taken = &status->nodes[index];
+    *taken = (struct status_node){
+        .id = peer.id,
+        .shard_id = peer.shard_id,
+        .name = keep(status, name),
+        .host = keep(status, peer.address.ip),
+        .zone = keep(status, peer.zone),
+        .port = address_port(&peer.address, node->config->tls_cluster),
+        .role = peer.is_witness             ? ROLE_WITNESS
+                : peer.flags & NODE_REPLICA ? ROLE_REPLICA
+                                            : ROLE_PRIMARY,
+        .condition = condition_of(&peer, found.is_silent),
+        .primary = cluster_peer_primary(node->cluster, index),
+        .slot_count = peer.slot_count,
+        .is_eir = peer.is_eir,
+        .is_voter = voters_state_of(node, group, index) != VOTER_NOT,
+        .is_leader = group->has_quorum && node_id_equal(&group->leader, &peer.id),
+        .is_draining = member != NULL && member->is_draining,
+    };
+    if (found.stats == NULL || !peer.is_connected) return;
+    taken->has_stats = true;
+    taken->stats = *found.stats;
+    taken->stats_age_ms = found.age_ms;
+}
+
+static void take_plan(struct status *status, const struct node *node,
+                      const struct group_view *group)
+{
+    if (group->metadata == NULL || group->metadata->shape.wanted.shards == 0) return;
+    struct plan *plan = cluster_plan(node->cluster);
+    if (plan == NULL) return;
+    status->cluster->has_plan = true;
+    status->cluster->plan_state = plan->state;
+    status->cluster->plan_reason = keep(status, plan->reason);
+    status->cluster->wanted = plan->wanted;
+    status->cluster->slots_to_move = plan->slots_to_move;
+    plan_destroy(plan);
+}
+
+static void take_cluster(struct status *status, const struct node *node)
+{
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    status->node_count = cluster_peer_count(node->cluster);
+    status->nodes = memory_alloc(status->node_count * sizeof(*status->nodes));
+    for (size_t i = 0; i < status->node_count; i++) take_peer(status, node, &group, i);
+
+    struct cluster_status state;
+    cluster_status(node->cluster, &state);
+    struct status_cluster *cluster = status->cluster = memory_alloc(sizeof(*cluster));
+    memset(cluster, 0, offsetof(struct status_cluster, owners));
+    cluster->mode = group.mode == MODE_CONSENSUS ? "consensus" : "classic";
+    cluster->hides_cluster = config_hides_cluster(node->config);
+    cluster->is_ok = state.is_ok;
+    cluster->serves = state.serves;
+    cluster->needs_operator = state.needs_operator;
+    cluster->lacks_quorum = group.mode == MODE_CONSENSUS && !group.has_quorum;
+    cluster->name = keep(status, node->config->cluster_name);
+    cluster->why_not = keep(status, state.serves ? "" : state.why_not);
+    cluster->epoch = state.current_epoch;
+    cluster->shard_count = state.size;
+    cluster->slots_assigned = state.slots_assigned;
+    cluster->slots_fail = state.slots_fail;
+    memcpy(cluster->owners, cluster_slot_owners(node->cluster), sizeof(cluster->owners));
+    voters_judge_survival(node, &cluster->survival);
+    take_plan(status, node, &group);
+}
+
+/* A replica's lag is among the statistics of its primary. */
+static void find_lags(struct status *status)
+{
+    for (size_t i = 0; i < status->node_count; i++) {
+        struct status_node *replica = &status->nodes[i];
+        if (replica->primary < 0 || node_id_is_none(&replica->id)) continue;
+        const struct node_stats *stats = &status->nodes[replica->primary].stats;
+        for (unsigned at = 0; at < stats->replica_count; at++) {
+            if (!node_id_equal(&stats->replicas[at].id, &replica->id)) continue;
+            replica->has_lag = true;
+            replica->lag = stats->replicas[at];
+        }
+    }
+}
+
+/* ---- the whole ---- */
+
+static void take_events(struct status *status, const struct events *events)
+{
+    size_t count = events_count(events);
+    status->event_count = MIN(count, (size_t)STATUS_EVENTS_MAX);
+    for (size_t i = 0; i < status->event_count; i++)
+        status->events[i] = event_record_copy(events_at(events, count - status->event_count + i));
+}
+
+struct status *status_capture(struct node *node)
+{
+    struct status *status = memory_alloc_zero(sizeof(*status));
+    status->wall_ms = node->clock.wall_ms;
+    buffer_append_byte(&status->texts, 0);
+    if (node->cluster != NULL)
+        take_cluster(status, node);
+    else
+        take_server(status, node);
+    status->nodes[0].has_stats = true;
+    own_stats_gather(node, &status->nodes[0].stats);
+    find_lags(status);
+    char loading[128];
+    if (node_describe_loading(node, loading, sizeof(loading)))
+        status->loading = keep(status, loading);
+    take_events(status, node->events);
+    peer_stats_refresh(node);
+    return status;
+}
+
+void status_destroy(struct status *status)
+{
+    if (status == NULL) return;
+    for (size_t i = 0; i < status->event_count; i++) memory_free(status->events[i]);
+    buffer_fini(&status->texts);
+    memory_free(status->cluster);
+    memory_free(status->nodes);
+    memory_free(status);
+}

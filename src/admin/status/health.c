@@ -1,0 +1,219 @@
+/* The one line at the top of the status page: a table of findings, the worst first. */
+#include "admin/status/internal.h"
+
+#include "base/ensure.h"
+
+#define ACK_AGE_MAX_MS 5000 /* five acknowledgements are missing */
+#define FULL_PERCENT   90
+
+void status_print_address(const struct status *status, const struct status_node *node,
+                          struct buffer *into)
+{
+    const char *host = status_text_at(status, node->host);
+    buffer_printf(into, strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host, node->port);
+}
+
+static void say_node(const struct status *status, const struct status_node *node,
+                     struct buffer *summary)
+{
+    if (node->name == 0 && node->host == 0) {
+        buffer_append_text(summary, node == status->nodes ? "This node" : "A node");
+        return;
+    }
+    buffer_append_text(summary, "Node ");
+    if (node->name != 0)
+        buffer_append_text(summary, status_text_at(status, node->name));
+    else
+        status_print_address(status, node, summary);
+}
+
+/* ---- findings about single nodes ---- */
+
+typedef bool (*node_test)(const struct status_node *node);
+
+static bool is_down(const struct status_node *node)
+{
+    return node->condition == CONDITION_DOWN;
+}
+
+static bool is_missing(const struct status_node *node)
+{
+    return node->condition >= CONDITION_UNREACHABLE;
+}
+
+static bool is_missing_owner(const struct status_node *node)
+{
+    return is_missing(node) && node->slot_count > 0;
+}
+
+static bool has_no_stream(const struct status_node *node)
+{
+    return node->stats.stream == STREAM_DOWN && !node->stats.is_loading;
+}
+
+static bool lags(const struct status_node *node)
+{
+    return node->has_lag && node->lag.ack_age_ms > ACK_AGE_MAX_MS;
+}
+
+static bool is_full(const struct status_node *node)
+{
+    const struct node_stats *stats = &node->stats;
+    return !stats->evicts && stats->maxmemory_bytes > 0 &&
+           stats->used_bytes >= stats->maxmemory_bytes / 100 * FULL_PERCENT;
+}
+
+static bool is_loading(const struct status_node *node)
+{
+    return node->stats.is_loading;
+}
+
+static bool syncs(const struct status_node *node)
+{
+    return node->stats.stream == STREAM_SYNCING;
+}
+
+/* ---- findings about the whole: each says its sentence, or returns false ---- */
+
+static bool say_loading(const struct status *status, struct buffer *summary)
+{
+    buffer_append_text(summary, status_text_at(status, status->loading));
+    return status->loading != 0;
+}
+
+static bool say_forming(const struct status *status, struct buffer *summary)
+{
+    const struct status_cluster *cluster = status->cluster;
+    if (cluster == NULL || cluster->shard_count > 0 || cluster->needs_operator) return false;
+    buffer_append_text(summary, cluster->why_not != 0 ? status_text_at(status, cluster->why_not)
+                                                      : "No node has slots yet");
+    return true;
+}
+
+static bool say_outage(const struct status *status, struct buffer *summary)
+{
+    const struct status_cluster *cluster = status->cluster;
+    if (cluster == NULL) return false;
+    unsigned lost = SLOT_COUNT - cluster->slots_assigned + cluster->slots_fail;
+    const struct survival *survival = &cluster->survival;
+    if (cluster->needs_operator && cluster->why_not != 0)
+        buffer_append_text(summary, status_text_at(status, cluster->why_not));
+    else if (cluster->lacks_quorum && survival->voters_reachable > survival->voters / 2)
+        buffer_append_text(summary, "No quorum: the voters have no leader");
+    else if (cluster->lacks_quorum)
+        buffer_printf(summary, "No quorum: this node reaches %u of %u voters",
+                      survival->voters_reachable, survival->voters);
+    else if (lost > 0)
+        buffer_printf(summary, "%s%u %s no working primary",
+                      cluster->is_ok ? "" : "The cluster is down: ", lost,
+                      lost == 1 ? "slot has" : "slots have");
+    else if (!cluster->is_ok)
+        buffer_append_text(summary, "The cluster is down, as this node sees it");
+    return summary->size > 0;
+}
+
+/* Of a node that clients need: a replica or a spare that does not serve yet is no outage. */
+static bool say_refusal(const struct status *status, struct buffer *summary)
+{
+    for (size_t i = 0; i < status->node_count; i++) {
+        const struct status_node *node = &status->nodes[i];
+        if (node->stats.problem[0] == 0 || (status->cluster != NULL && node->slot_count == 0))
+            continue;
+        say_node(status, node, summary);
+        buffer_printf(summary, " refuses writes: %s", node->stats.problem);
+        return true;
+    }
+    return false;
+}
+
+static bool say_shape_missed(const struct status *status, struct buffer *summary)
+{
+    const struct status_cluster *cluster = status->cluster;
+    if (cluster == NULL || !cluster->has_plan) return false;
+    if (cluster->plan_state != SHAPE_DEGRADED && cluster->plan_state != SHAPE_WAITING) return false;
+    buffer_printf(summary, "The cluster is not in its wanted shape: %s",
+                  status_text_at(status, cluster->plan_reason));
+    return true;
+}
+
+static bool say_moves(const struct status *status, struct buffer *summary)
+{
+    unsigned count = 0;
+    for (size_t i = 0; i < status->node_count; i++)
+        for (unsigned at = 0; at < status->nodes[i].stats.move_count; at++)
+            count += status->nodes[i].stats.moves[at].slot_count;
+    if (count > 0)
+        buffer_printf(summary, "%u %s moving", count, count == 1 ? "slot is" : "slots are");
+    return count > 0;
+}
+
+static bool say_shape_changing(const struct status *status, struct buffer *summary)
+{
+    const struct status_cluster *cluster = status->cluster;
+    if (cluster == NULL || !cluster->has_plan || cluster->plan_state == SHAPE_OK) return false;
+    buffer_append_text(summary, cluster->plan_state == SHAPE_PAUSED
+                                    ? "All nodes are up, and the planner is paused"
+                                    : "The cluster is changing its shape");
+    return true;
+}
+
+/* ---- the table ---- */
+
+static const struct finding {
+    enum health_level level;
+    bool (*say)(const struct status *status, struct buffer *summary);
+    node_test test; /* in place of `say`, with the predicates for one node and for several */
+    const char *one, *several;
+} findings[] = {
+    /* clang-format off */
+    { LEVEL_CHANGING, .say = say_loading }, /* this node's view of the others is not current */
+    { LEVEL_CHANGING, .say = say_forming },
+    { LEVEL_CRITICAL, .say = say_outage },
+    { LEVEL_CRITICAL, .say = say_refusal },
+    { LEVEL_CRITICAL, NULL, is_missing_owner, "has slots and does not answer",
+      "have slots and do not answer" },
+    { LEVEL_WARNING, NULL, is_down, "is down", "are down" },
+    { LEVEL_WARNING, NULL, is_missing, "does not answer", "do not answer" },
+    { LEVEL_WARNING, NULL, is_full, "is nearly out of memory", "are nearly out of memory" },
+    { LEVEL_WARNING, NULL, has_no_stream, "is not connected to its primary",
+      "are not connected to their primaries" },
+    { LEVEL_WARNING, NULL, lags, "lags behind its primary", "lag behind their primaries" },
+    { LEVEL_CHANGING, NULL, is_loading, "is loading its data", "are loading their data" },
+    { LEVEL_CHANGING, .say = say_moves },
+    { LEVEL_CHANGING, NULL, syncs, "is in a full sync", "are in a full sync" },
+    { LEVEL_WARNING, .say = say_shape_missed }, /* a sync may be mending that */
+    { LEVEL_CHANGING, .say = say_shape_changing },
+    /* clang-format on */
+};
+
+static bool say_nodes(const struct status *status, const struct finding *finding,
+                      struct buffer *summary)
+{
+    const struct status_node *found = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < status->node_count; i++) {
+        if (!finding->test(&status->nodes[i])) continue;
+        found = &status->nodes[i];
+        count++;
+    }
+    if (found == NULL) return false;
+    if (count == 1)
+        say_node(status, found, summary);
+    else
+        buffer_printf(summary, "%zu of %zu nodes", count, status->node_count);
+    buffer_printf(summary, " %s", count == 1 ? finding->one : finding->several);
+    return true;
+}
+
+enum health_level status_judge(const struct status *status, struct buffer *summary)
+{
+    for (size_t i = 0; i < COUNT_OF(findings); i++) {
+        const struct finding *finding = &findings[i];
+        ensure(summary->size == 0);
+        if (finding->say != NULL ? finding->say(status, summary)
+                                 : say_nodes(status, finding, summary))
+            return finding->level;
+    }
+    buffer_append_text(summary, "All is well");
+    return LEVEL_OK;
+}

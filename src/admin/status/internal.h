@@ -1,0 +1,81 @@
+/* A status as plain values: capture.c fills it in, health.c judges it, print.c makes JSON of it. */
+#ifndef EIR_ADMIN_STATUS_INTERNAL_H
+#define EIR_ADMIN_STATUS_INTERNAL_H
+
+#include "admin/status/status.h"
+#include "base/event_record.h"
+#include "cluster/codec/stats.h"
+#include "cluster/planner/plan.h"
+#include "node/bus/survival.h"
+
+#define STATUS_EVENTS_MAX 30
+
+enum node_role { ROLE_PRIMARY, ROLE_REPLICA, ROLE_WITNESS };
+
+enum node_condition {
+    CONDITION_UP,
+    CONDITION_UNKNOWN,     /* the primary of a stand-alone replica, while the link is down */
+    CONDITION_UNREACHABLE, /* no link, or no answers, but no timeout has passed yet */
+    CONDITION_SUSPECTED,   /* PFAIL */
+    CONDITION_DOWN,        /* FAIL */
+};
+
+/* The place of a terminated text in `texts` of the status. 0 is the empty text. */
+typedef uint32_t status_text;
+
+struct status_node {
+    struct node_id id, shard_id; /* none without a cluster */
+    status_text name, host, zone;
+    uint16_t port;
+    enum node_role role;
+    enum node_condition condition;
+    ptrdiff_t primary; /* the index of a replica's; -1: none or unknown */
+    unsigned slot_count;
+    bool is_eir, is_voter, is_leader, is_draining;
+    bool has_lag;
+    struct replica_stats lag;
+    bool has_stats;
+    time_ms stats_age_ms;
+    struct node_stats stats;
+};
+
+struct status_cluster {
+    const char *mode; /* static */
+    bool hides_cluster;
+    bool is_ok, serves, needs_operator, lacks_quorum;
+    status_text name, why_not;
+    uint64_t epoch;
+    unsigned shard_count, slots_assigned, slots_fail;
+    struct survival survival;
+    bool has_plan; /* a shape is declared */
+    enum shape_state plan_state;
+    status_text plan_reason;
+    struct shape_size wanted;
+    unsigned slots_to_move;
+    int16_t owners[SLOT_COUNT]; /* indexes of nodes; -1: none */
+};
+
+struct status {
+    time_ms wall_ms;
+    struct buffer texts;
+    struct status_node *nodes; /* owned; the first is this node */
+    size_t node_count;
+    struct status_cluster *cluster;                 /* owned; NULL: a stand-alone server */
+    status_text loading;                            /* how far it is */
+    struct event_record *events[STATUS_EVENTS_MAX]; /* owned; oldest first */
+    size_t event_count;
+};
+
+static inline const char *status_text_at(const struct status *status, status_text text)
+{
+    return status->texts.data + text;
+}
+
+enum health_level { LEVEL_OK, LEVEL_CHANGING, LEVEL_WARNING, LEVEL_CRITICAL };
+
+/* Says the worst that is to be said, as one sentence without its full stop. */
+enum health_level status_judge(const struct status *status, struct buffer *summary);
+void status_print_address(const struct status *status, const struct status_node *node,
+                          struct buffer *into);
+
+#endif

@@ -1,0 +1,20 @@
+/* The data of the status page, /status.json.
+ *
+ * The event loop only copies plain values. Any thread may then judge and print them, which is most
+ * of the work. */
+#ifndef EIR_ADMIN_STATUS_STATUS_H
+#define EIR_ADMIN_STATUS_STATUS_H
+
+#include "base/buffer.h"
+#include "base/units.h"
+
+struct node;
+
+/* It also has the other nodes asked for their statistics, which a later call shows. */
+struct status *status_capture(struct node *node);
+void status_destroy(struct status *status); /* NULL is allowed */
+void status_print(const struct status *status, struct buffer *into);
+/* For a node whose event loop has been unresponsive for `silent_ms`. */
+void status_print_blocked(time_ms silent_ms, struct buffer *into);
+
+#endif

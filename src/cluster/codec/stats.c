@@ -1,0 +1,168 @@
+/* The encoding of statistics. Both messages are light ones; the question has no body.
+ *
+ *   header  | RCmb | length 4 | version 2 | 0 0 | c573 | 0 0 |
+ *   answer  | used 8 | maxmemory 8 | keys 8 | commands 8 | clients 4 | uptime 4 | evicts 1 |
+ *           | loading 1 | stream 1 | synced keys 8 | n 4 | problem | n 4 | n x replica |
+ *           | n 4 | n x move |
+ *   replica | id 40 | lag 8 | age 4 |
+ *   move    | target 40 | phase 1 | copied 8 | total 8 | slots 2 | n 4 | n x (first 2, last 2) | */
+#include "cluster/codec/stats.h"
+
+#include "cluster/codec/cursor.h"
+
+#define HEADER_SIZE 16
+#define HEADER_TAIL 0x00010000c5730000 /* from the version on */
+/* No count is higher, and JavaScript represents all up to here exactly. */
+#define COUNT_MAX ((uint64_t)1 << 53)
+
+void move_stats_add_slots(struct move_stats *move, unsigned first, unsigned last)
+{
+    ensure(first <= last);
+    ensure(move->slot_count + (last - first) < SLOT_COUNT);
+    move->slot_count = (uint16_t)(move->slot_count + last - first + 1);
+    if (move->range_count == STATS_RANGES_MAX) return;
+    move->ranges[move->range_count].first = (uint16_t)first;
+    move->ranges[move->range_count++].last = (uint16_t)last;
+}
+
+/* ---- writing ---- */
+
+static void put_header(struct buffer *into, size_t body_size)
+{
+    buffer_append_text(into, "RCmb");
+    put_number(into, HEADER_SIZE + body_size, 4);
+    put_number(into, HEADER_TAIL, 8);
+}
+
+void stats_write_question(struct buffer *into)
+{
+    put_header(into, 0);
+}
+
+static void put_amount(struct buffer *into, uint64_t amount)
+{
+    put_number(into, MIN(amount, COUNT_MAX), 8);
+}
+
+static void put_move(struct buffer *into, const struct move_stats *move)
+{
+    put_id(into, &move->target);
+    put_number(into, move->phase, 1);
+    put_amount(into, move->keys_copied);
+    put_amount(into, move->keys_total);
+    put_number(into, move->slot_count, 2);
+    put_number(into, move->range_count, 4);
+    for (unsigned i = 0; i < move->range_count; i++) {
+        put_number(into, move->ranges[i].first, 2);
+        put_number(into, move->ranges[i].last, 2);
+    }
+}
+
+void stats_write_answer(const struct node_stats *stats, struct buffer *into)
+{
+    struct buffer body = { 0 };
+    put_amount(&body, stats->used_bytes);
+    put_amount(&body, stats->maxmemory_bytes);
+    put_amount(&body, stats->key_count);
+    put_amount(&body, stats->commands_per_s);
+    put_number(&body, stats->client_count, 4);
+    put_number(&body, stats->uptime_s, 4);
+    put_number(&body, stats->evicts, 1);
+    put_number(&body, stats->is_loading, 1);
+    put_number(&body, stats->stream, 1);
+    put_amount(&body, stats->synced_key_count);
+    put_number(&body, strlen(stats->problem), 4);
+    buffer_append_text(&body, stats->problem);
+    put_number(&body, stats->replica_count, 4);
+    for (unsigned i = 0; i < stats->replica_count; i++) {
+        put_id(&body, &stats->replicas[i].id);
+        put_amount(&body, stats->replicas[i].lag_bytes);
+        put_number(&body, stats->replicas[i].ack_age_ms, 4);
+    }
+    put_number(&body, stats->move_count, 4);
+    for (unsigned i = 0; i < stats->move_count; i++) put_move(&body, &stats->moves[i]);
+    put_header(into, body.size);
+    buffer_append(into, buffer_bytes(&body));
+    buffer_fini(&body);
+}
+
+/* ---- reading ---- */
+
+static void take_header(struct cursor *cursor)
+{
+    size_t size = cursor->left.size;
+    bool is_signed = bytes_starts_with(cursor->left, BYTES("RCmb"));
+    (void)take(cursor, 4);
+    bool is_whole = take_number(cursor, 4) == size;
+    if (take_number(cursor, 8) != HEADER_TAIL || !is_signed || !is_whole) cursor->failed = true;
+}
+
+bool stats_is_question(struct bytes message)
+{
+    struct cursor cursor = { .left = message };
+    take_header(&cursor);
+    return cursor_end(&cursor) == ERR_NONE;
+}
+
+static uint64_t take_up_to(struct cursor *cursor, size_t size, uint64_t max)
+{
+    uint64_t value = take_number(cursor, size);
+    if (value > max) cursor->failed = true;
+    return cursor->failed ? 0 : value;
+}
+
+static uint64_t take_amount(struct cursor *cursor)
+{
+    return take_up_to(cursor, 8, COUNT_MAX);
+}
+
+static void take_problem(struct cursor *cursor, char problem[STATS_TEXT_MAX])
+{
+    size_t size = take_count(cursor, STATS_TEXT_MAX - 1, 1);
+    const char *text = take(cursor, size);
+    if (text == NULL) return;
+    if (memchr(text, 0, size) != NULL) cursor->failed = true;
+    memcpy(problem, text, size);
+}
+
+static void take_move(struct cursor *cursor, struct move_stats *move)
+{
+    take_id(cursor, &move->target);
+    move->phase = (enum move_phase)take_up_to(cursor, 1, MOVE_PHASE_COUNT - 1);
+    move->keys_copied = take_amount(cursor);
+    move->keys_total = take_amount(cursor);
+    move->slot_count = (uint16_t)take_up_to(cursor, 2, SLOT_COUNT);
+    move->range_count = (uint8_t)take_count(cursor, STATS_RANGES_MAX, 4);
+    for (unsigned i = 0; i < move->range_count; i++) {
+        move->ranges[i].first = (uint16_t)take_number(cursor, 2);
+        move->ranges[i].last = (uint16_t)take_up_to(cursor, 2, SLOT_COUNT - 1);
+        if (move->ranges[i].first > move->ranges[i].last) cursor->failed = true;
+    }
+}
+
+enum err stats_read_answer(struct bytes message, struct node_stats *stats)
+{
+    struct cursor cursor = { .left = message };
+    *stats = (struct node_stats){ 0 };
+    take_header(&cursor);
+    stats->used_bytes = take_amount(&cursor);
+    stats->maxmemory_bytes = take_amount(&cursor);
+    stats->key_count = take_amount(&cursor);
+    stats->commands_per_s = take_amount(&cursor);
+    stats->client_count = (uint32_t)take_number(&cursor, 4);
+    stats->uptime_s = (uint32_t)take_number(&cursor, 4);
+    stats->evicts = take_bool(&cursor);
+    stats->is_loading = take_bool(&cursor);
+    stats->stream = (enum stream_phase)take_up_to(&cursor, 1, STREAM_PHASE_COUNT - 1);
+    stats->synced_key_count = take_amount(&cursor);
+    take_problem(&cursor, stats->problem);
+    stats->replica_count = (uint8_t)take_count(&cursor, STATS_REPLICAS_MAX, NODE_ID_SIZE);
+    for (unsigned i = 0; i < stats->replica_count; i++) {
+        take_id(&cursor, &stats->replicas[i].id);
+        stats->replicas[i].lag_bytes = take_amount(&cursor);
+        stats->replicas[i].ack_age_ms = (uint32_t)take_number(&cursor, 4);
+    }
+    stats->move_count = (uint8_t)take_count(&cursor, STATS_MOVES_MAX, NODE_ID_SIZE);
+    for (unsigned i = 0; i < stats->move_count; i++) take_move(&cursor, &stats->moves[i]);
+    return cursor_end(&cursor);
+}

@@ -1,0 +1,80 @@
+/* A node's statistics for the status page, and the two bus messages that ask for and carry them.
+ *
+ * They are only shown. The cluster core never sees these messages (node/bus/peer_stats.c), so no
+ * decision depends on whether somebody has the page open. */
+#ifndef EIR_CLUSTER_CODEC_STATS_H
+#define EIR_CLUSTER_CODEC_STATS_H
+
+#include "base/buffer.h"
+#include "base/err.h"
+#include "cluster/codec/types.h"
+
+/* What exceeds these is left out. */
+#define STATS_REPLICAS_MAX 8
+#define STATS_MOVES_MAX    4
+#define STATS_RANGES_MAX   8
+#define STATS_TEXT_MAX     160 /* with the terminator */
+
+/* The numbers of these enums are on the wire. */
+enum stream_phase {
+    STREAM_NONE, /* it is no replica */
+    STREAM_DOWN,
+    STREAM_SYNCING, /* a full sync */
+    STREAM_UP,
+    STREAM_PHASE_COUNT
+};
+
+enum move_phase {
+    MOVE_WAITING,
+    MOVE_COPYING,
+    MOVE_CATCHING_UP,
+    MOVE_HANDING_OVER,
+    MOVE_BY_KEY, /* CLUSTER SETSLOT MIGRATING */
+    MOVE_PHASE_COUNT
+};
+
+/* An online replica, as its primary sees it. */
+struct replica_stats {
+    struct node_id id;
+    uint64_t lag_bytes;  /* that it has not acknowledged */
+    uint32_t ack_age_ms; /* it acknowledges once a second */
+};
+
+/* Slots that leave the node. */
+struct move_stats {
+    struct node_id target;
+    enum move_phase phase;
+    uint64_t keys_copied, keys_total;
+    uint16_t slot_count;
+    uint8_t range_count;
+    struct {
+        uint16_t first, last;
+    } ranges[STATS_RANGES_MAX];
+};
+
+struct node_stats {
+    uint64_t used_bytes;
+    uint64_t maxmemory_bytes; /* 0: no limit */
+    uint64_t key_count;
+    uint64_t commands_per_s;
+    uint32_t client_count;
+    uint32_t uptime_s;
+    bool evicts; /* so it is normal that its memory is full */
+    bool is_loading;
+    enum stream_phase stream;
+    uint64_t synced_key_count;    /* STREAM_SYNCING: received so far */
+    char problem[STATS_TEXT_MAX]; /* why it refuses keys or writes; empty: it does not */
+    uint8_t replica_count, move_count;
+    struct replica_stats replicas[STATS_REPLICAS_MAX];
+    struct move_stats moves[STATS_MOVES_MAX];
+};
+
+void move_stats_add_slots(struct move_stats *move, unsigned first, unsigned last);
+
+/* Whole messages, with the bus header. */
+void stats_write_question(struct buffer *into);
+void stats_write_answer(const struct node_stats *stats, struct buffer *into);
+bool stats_is_question(struct bytes message);
+NODISCARD enum err stats_read_answer(struct bytes message, struct node_stats *stats);
+
+#endif

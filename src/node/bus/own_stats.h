@@ -1,0 +1,15 @@
+/* This node's statistics for the status page: its own, and that of any other node that asks. */
+#ifndef EIR_NODE_BUS_OWN_STATS_H
+#define EIR_NODE_BUS_OWN_STATS_H
+
+#include "cluster/codec/stats.h"
+
+struct follower_view;
+struct node;
+
+void own_stats_gather(const struct node *node, struct node_stats *stats);
+/* Of an online replica. Its id is none if it has not told one. */
+struct replica_stats own_stats_of_replica(const struct node *node,
+                                          const struct follower_view *view);
+
+#endif

@@ -1,0 +1,205 @@
+/* Asking the other nodes for their statistics, and answering them.
+ *
+ * The planner's reports would not do: they exist only in consensus mode, and make a node measure
+ * its keys. This exchange uses the bus links and bypasses the cluster core, so it is no sign of
+ * life, and changes no decision.
+ *
+ * A question and its answer cost the asker two system calls and a turn. So a round asks a fixed
+ * number of nodes, those with the oldest statistics, and a large cluster costs no more than a small
+ * one; its figures are older instead. Only the first round asks more, to fill the page. */
+#include "node/bus/peer_stats.h"
+
+#include "base/memory.h"
+#include "cluster/view.h"
+#include "node/auth/secret.h"
+#include "node/bus/own_stats.h"
+#include "node/core/state.h"
+#include "node/core/switches.h"
+
+#define ROUND_SIZE       8
+#define FIRST_ROUND_SIZE 128
+#define ROUND_PAUSE_MS   500
+/* A node that syncs, moves slots or has a problem is asked so many times as often. */
+#define BUSY_WEIGHT 8
+/* Measured from one question to a later one, so that it does not grow while nobody asks. */
+#define SILENT_MS 1900
+/* Everything is forgotten when nobody has looked for so long. */
+#define IDLE_MS 30000
+
+/* Rows are indexed like the known nodes. When that order changes, a row finds its id wrong, and
+ * begins anew. */
+struct row {
+    struct node_id id;
+    time_ms asked_ms, answered_ms; /* last; 0: never */
+    time_ms awaited_ms;            /* since the first unanswered question; 0: there is none */
+    struct node_stats stats;
+};
+
+struct peer_table {
+    struct row *rows; /* owned; NULL while nobody looks */
+    size_t count;
+    bool is_round_due;
+    time_ms round_ms;
+};
+
+/* The index of the node at the other end, or -1. */
+static ptrdiff_t find_peer(const struct node *node, const struct link *link)
+{
+    struct node_id id;
+    if (!cluster_link_peer(node->cluster, link->bus_link, &id)) return -1;
+    return cluster_peer_find(node->cluster, &id);
+}
+
+static struct row *find_row(const struct node *node, const struct peer_table *table,
+                            ptrdiff_t index)
+{
+    if (index < 0 || (size_t)index >= table->count) return NULL;
+    struct row *row = &table->rows[index];
+    return node_id_equal(&row->id, cluster_peer_id(node->cluster, (size_t)index)) ? row : NULL;
+}
+
+static void send_message(struct node *node, struct link *link, struct buffer *message)
+{
+    output_append(&link->output, buffer_bytes(message));
+    buffer_fini(message);
+    node_link_wants_send(node, link);
+}
+
+/* ---- asking ---- */
+
+struct candidate {
+    struct link *link;
+    struct row *row;
+    time_ms urgency;
+};
+
+static void align_rows(const struct node *node, struct peer_table *table)
+{
+    size_t count = cluster_peer_count(node->cluster);
+    if (count != table->count)
+        table->rows = memory_realloc(table->rows, count * sizeof(struct row));
+    for (size_t i = 0; i < count; i++) {
+        const struct node_id *id = cluster_peer_id(node->cluster, i);
+        if (i >= table->count || !node_id_equal(&table->rows[i].id, id))
+            table->rows[i] = (struct row){ .id = *id };
+    }
+    table->count = count;
+}
+
+/* Logins came with the same release. Valkey and earlier releases are sent nothing. */
+static bool may_ask(const struct node *node, const struct link *link)
+{
+    bool is_outbound = (link->bus_link & 1) != 0;
+    return node_link_is_open_bus(link) && is_outbound && link->takes_logins &&
+           !link->is_for_heartbeats && !secret_blocks(node, link);
+}
+
+static time_ms urgency_of(const struct row *row, time_ms now_ms)
+{
+    if (row->asked_ms == 0) return TIME_NEVER;
+    const struct node_stats *stats = &row->stats;
+    bool is_busy = stats->move_count > 0 || stats->is_loading || stats->problem[0] != 0 ||
+                   stats->stream == STREAM_DOWN || stats->stream == STREAM_SYNCING ||
+                   row->awaited_ms != 0;
+    return (now_ms - row->asked_ms) * (is_busy ? BUSY_WEIGHT : 1);
+}
+
+/* Inserts into a list of at most `size`, the most urgent first. Returns its new length. */
+static size_t rank(struct candidate *list, size_t count, size_t size, struct candidate candidate)
+{
+    size_t at = count;
+    for (; at > 0 && list[at - 1].urgency < candidate.urgency; at--)
+        if (at < size) list[at] = list[at - 1];
+    if (at < size) list[at] = candidate;
+    return MIN(count + 1, size);
+}
+
+static void ask_round(struct node *node, struct peer_table *table)
+{
+    time_ms now_ms = node->clock.now_ms;
+    size_t size = table->rows == NULL ? FIRST_ROUND_SIZE : ROUND_SIZE, count = 0;
+    struct candidate chosen[FIRST_ROUND_SIZE];
+    align_rows(node, table);
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        struct row *row = may_ask(node, link) ? find_row(node, table, find_peer(node, link)) : NULL;
+        if (row == NULL) continue;
+        count = rank(chosen, count, size, (struct candidate){ link, row, urgency_of(row, now_ms) });
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct buffer question = { 0 };
+        stats_write_question(&question);
+        send_message(node, chosen[i].link, &question);
+        chosen[i].row->asked_ms = now_ms;
+        if (chosen[i].row->awaited_ms == 0) chosen[i].row->awaited_ms = now_ms;
+    }
+    table->is_round_due = false;
+    table->round_ms = now_ms;
+}
+
+void peer_stats_refresh(struct node *node)
+{
+    node->peer_table->is_round_due = node->cluster != NULL;
+}
+
+struct peer_stats peer_stats_find(const struct node *node, size_t index)
+{
+    const struct row *row = find_row(node, node->peer_table, (ptrdiff_t)index);
+    if (row == NULL) return (struct peer_stats){ .stats = NULL };
+    bool is_silent = row->awaited_ms != 0 && row->asked_ms - row->awaited_ms >= SILENT_MS;
+    if (is_silent || row->answered_ms == 0) return (struct peer_stats){ .is_silent = is_silent };
+    return (struct peer_stats){ &row->stats, node->clock.now_ms - row->answered_ms, false };
+}
+
+/* ---- receiving ---- */
+
+static void answer(struct node *node, struct link *link)
+{
+    struct node_stats stats;
+    own_stats_gather(node, &stats);
+    struct buffer message = { 0 };
+    stats_write_answer(&stats, &message);
+    send_message(node, link, &message);
+}
+
+void peer_stats_receive(struct node *node, struct link *link, struct bytes message)
+{
+    if (node->debug->drops_messages && node->debug->dropped_type == -2) return;
+    ptrdiff_t index = find_peer(node, link);
+    if (index < 0) return;
+    if (stats_is_question(message)) {
+        answer(node, link);
+        return;
+    }
+    struct row *row = find_row(node, node->peer_table, index);
+    struct node_stats stats;
+    if (row == NULL || !may_ask(node, link) || stats_read_answer(message, &stats)) return;
+    row->stats = stats;
+    row->answered_ms = node->clock.now_ms;
+    row->awaited_ms = 0;
+}
+
+/* ---- the service ---- */
+
+static void peer_stats_forget(struct node *node)
+{
+    struct peer_table *table = node->peer_table;
+    memory_free(table->rows);
+    table->rows = NULL;
+    table->count = 0;
+}
+
+static void peer_stats_cron(struct node *node)
+{
+    struct peer_table *table = node->peer_table;
+    time_ms passed_ms = node->clock.now_ms - table->round_ms;
+    if (table->rows != NULL && passed_ms > IDLE_MS) peer_stats_forget(node);
+    if (table->is_round_due && passed_ms >= ROUND_PAUSE_MS) ask_round(node, table);
+}
+
+const struct service peer_stats_service = {
+    .name = "peer_stats",
+    SERVICE_FIELD(peer_table),
+    .destroy = peer_stats_forget,
+    .turn[PHASE_CRON] = peer_stats_cron,
+};

@@ -1,0 +1,27 @@
+/* The other nodes' statistics, fetched over the bus while somebody has the status page open. */
+#ifndef EIR_NODE_BUS_PEER_STATS_H
+#define EIR_NODE_BUS_PEER_STATS_H
+
+#include "base/units.h"
+#include "cluster/codec/stats.h"
+
+struct link;
+struct node;
+
+struct peer_stats {
+    const struct node_stats *stats; /* borrowed until the next turn; NULL: unknown */
+    time_ms age_ms;
+    bool is_silent; /* it has left several questions unanswered */
+};
+
+/* Some nodes are asked soon, once. Call it whenever the statistics are shown. */
+void peer_stats_refresh(struct node *node);
+/* Of the known node with this index. */
+struct peer_stats peer_stats_find(const struct node *node, size_t index);
+
+/* A bus message of a type that the cluster core does not know. */
+void peer_stats_receive(struct node *node, struct link *link, struct bytes message);
+
+extern const struct service peer_stats_service;
+
+#endif

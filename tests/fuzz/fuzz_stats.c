@@ -1,0 +1,32 @@
+/* Fuzzes the statistics that nodes send each other: any bytes are refused or understood, and what
+ * is understood is written again as the same bytes. */
+#include "cluster/codec/cursor.h"
+#include "cluster/codec/stats.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void check(struct bytes message)
+{
+    struct buffer again = { 0 };
+    struct node_stats stats;
+    if (stats_is_question(message))
+        stats_write_question(&again);
+    else if (stats_read_answer(message, &stats) == ERR_NONE)
+        stats_write_answer(&stats, &again);
+    ensure(again.size == 0 || bytes_equal(buffer_bytes(&again), message));
+    buffer_fini(&again);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    check(bytes_of(data, size));
+    /* The input as a body too, or few mutations would get past the header's length. */
+    struct buffer message = { 0 };
+    buffer_append_text(&message, "RCmb");
+    put_number(&message, 16 + size, 4);
+    put_number(&message, 0x00010000c5730000, 8);
+    buffer_append(&message, bytes_of(data, size));
+    check(buffer_bytes(&message));
+    buffer_fini(&message);
+    return 0;
+}

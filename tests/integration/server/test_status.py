@@ -1,0 +1,123 @@
+"""/status.json and the files of the status page: who may see them, and what they say."""
+import http.client
+import json
+import signal
+
+import eirtest
+from eirtest import SLOT_COUNT, wait_until
+from pages import PATIENT, PagesCase, ask, give_pages, status
+
+PATHS = "/", "/status.js", "/status.css", "/icon.svg", "/status.json"
+FOREIGN = {"Host": "127.0.0.1.example.com", **PATIENT}
+
+
+def entry(viewer, node):
+    return next(found for found in status(viewer)["nodes"]
+                if found["address"] == "127.0.0.1:%d" % node.port)
+
+
+class Access(PagesCase):
+    def expect(self, server, local, foreign):
+        wait_until(lambda: ask(server.pages, "/")[0] == local and
+                   ask(server.pages, "/", headers=FOREIGN)[0] == foreign, 20)
+        for path in PATHS:
+            self.assertEqual(ask(server.pages, path, headers=PATIENT)[0], local, path)
+            self.assertEqual(ask(server.pages, path, headers=FOREIGN)[0], foreign, path)
+        for path in "/metrics", "/live", "/ready":
+            self.assertEqual(ask(server.pages, path, headers=FOREIGN)[0], 200, path)
+
+    def test_a_password_or_protected_mode_keeps_the_page_on_this_machine(self):
+        server = self.start_with_pages(protected_mode="yes")
+        client = server.client()
+        self.expect(server, 200, 403)
+        self.assertIn("http-status public", ask(server.pages, "/", headers=FOREIGN)[1])
+        client.call("CONFIG", "SET", "protected-mode", "no")
+        self.expect(server, 200, 200)
+        client.call("ACL", "SETUSER", "default", ">secret")
+        self.expect(server, 200, 403)
+        client.call("CONFIG", "SET", "http-status", "public")
+        self.expect(server, 200, 200)
+        client.call("CONFIG", "SET", "http-status", "no")
+        self.expect(server, 403, 403)
+
+    def test_no_other_site_may_use_the_responses(self):
+        server = self.start_with_pages()
+        for path in PATHS:
+            connection = http.client.HTTPConnection("127.0.0.1", server.pages, timeout=30)
+            self.addCleanup(connection.close)
+            connection.request("GET", path, headers={"Origin": "http://example.com"})
+            fields = connection.getresponse().headers
+            self.assertIn("default-src 'none'", fields["Content-Security-Policy"])
+            self.assertNotIn("unsafe", fields["Content-Security-Policy"])
+            self.assertEqual(fields["X-Content-Type-Options"], "nosniff")
+            self.assertNotIn("access-control", str(fields).lower())
+            self.assertEqual(ask(server.pages, path, "POST")[0], 405)
+
+
+class Content(PagesCase):
+    def start_named_cluster(self, **options):
+        cluster = eirtest.Cluster(node_timeout_ms=60000, **options)
+        self._servers += cluster.nodes
+        give_pages([node for node in cluster.nodes if node.program == eirtest.eir_server()])
+        return cluster.start()
+
+    def test_any_zone_is_valid_json_and_no_key_is_shown(self):
+        server = self.start_with_pages()
+        server.call("CONFIG", "SET", "availability-zone", b'"\\\x01\xff\xc3\xa9')
+        server.call("SET", "private-key", "private-value")
+        found = status(server)
+        self.assertEqual(found["nodes"][0]["zone"], '"\\\x01\xff\xe9')
+        self.assertEqual(found["nodes"][0]["stats"]["keys"], 1)
+        self.assertEqual((found["cluster"], found["health"]["level"]), (None, "ok"))
+        self.assertNotIn("private", json.dumps(found))
+
+    def test_a_server_tells_of_full_memory_and_of_a_lost_primary(self):
+        server = self.start_with_pages(maxmemory=1000)
+        self.assertEqual(status(server)["health"]["summary"], "This node is nearly out of memory")
+        server.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        wait_until(lambda: status(server)["health"]["level"] == "ok", 20)
+        server.call("REPLICAOF", "127.0.0.1", eirtest.free_port())
+        wait_until(lambda: "not connected to its primary" in status(server)["health"]["summary"])
+        self.assertEqual([node["state"] for node in status(server)["nodes"]], ["up", "unknown"])
+
+    def test_one_node_shows_all_although_the_bus_has_a_secret(self):
+        cluster = self.start_named_cluster(shards=2, replicas=1, cluster_secret="s" * 32)
+        viewer = cluster.primary_of(0)
+        primary = cluster.primary_of(SLOT_COUNT - 1)
+        replica = cluster.replicas_of(primary)[0]
+        primary.call("SET", eirtest.keys_of_slots([SLOT_COUNT - 1])[SLOT_COUNT - 1], "value")
+        replica.call("CONFIG", "SET", "maxmemory", 1 << 30)
+        wait_until(lambda: (entry(viewer, replica)["stats"] or {}).get("keys") == 1)
+        wait_until(lambda: (entry(viewer, replica)["lag"] or {}).get("bytes") == 0)
+        found = entry(viewer, replica)
+        self.assertEqual((found["role"], found["link"], found["zone"]),
+                         ("replica", "up", replica.options["availability-zone"]))
+        self.assertEqual(found["stats"]["maxmemory_bytes"], 1 << 30)
+
+        # Long before the node timeout.
+        replica.signal(signal.SIGSTOP)
+        self.addCleanup(replica.signal, signal.SIGCONT)
+        wait_until(lambda: entry(viewer, replica)["state"] != "up", 30)
+        self.assertIsNone(entry(viewer, replica)["stats"])
+        self.assertIn(status(viewer)["health"]["level"], ("warning", "critical"))
+
+    @eirtest.needs_peer
+    @eirtest.needs_released
+    def test_valkey_and_a_release_are_listed_without_figures_in_classic_mode(self):
+        ours = eirtest.eir_server()
+        programs = [ours, ours, eirtest.peer("valkey-server"), eirtest.released_server()]
+        cluster = self.start_named_cluster(shards=4, replicas=0, form="commands", programs=programs)
+        viewer, other, valkey, released = cluster.nodes
+        slot = max(eirtest.owned_slots(other.client()))
+        other.call("CLUSTER", "SETSLOT", slot, "MIGRATING", valkey.client().text("CLUSTER", "MYID"))
+        wait_until(lambda: status(viewer)["health"]["summary"] == "1 slot is moving")
+        move, = entry(viewer, other)["stats"]["moves"]
+        self.assertEqual((move["phase"], move["slots"]), ("key by key", [[slot, slot]]))
+        self.assertEqual(status(viewer)["cluster"]["mode"], "classic")
+        for node, is_eir in (valkey, False), (released, True):
+            found = entry(viewer, node)
+            self.assertEqual((found["state"], found["eir"], found["stats"]), ("up", is_eir, None))
+
+
+if __name__ == "__main__":
+    eirtest.main()

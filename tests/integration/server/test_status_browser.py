@@ -1,0 +1,220 @@
+"""The status page in headless Chromium: a failover, a rebalance, 100 nodes, and hostile names.
+
+With EIR_SCREENSHOTS=DIRECTORY each scene is saved there: wide and narrow, light and dark."""
+import copy
+import http.server
+import json
+import os
+import pathlib
+import threading
+
+import eirtest
+import one_shard
+import planner
+from browser import Browser
+from eirtest import SLOT_COUNT, wait_until
+from pages import PagesCase, ask, give_pages, status
+
+MARKUP = "<img/src=x/onerror=alert(1)>&amp;</script>"
+
+
+def hundred_nodes(sample):
+    """A real status, with its node made into 33 shards of three and a witness."""
+    made = copy.deepcopy(sample)
+    made["health"] = {"level": "warning", "summary": "Node eir-40 is down",
+                      "survival": "This cluster survives the loss of any one node."}
+    made["cluster"].update(mode="consensus", voters=7, voters_reachable=7, slots=[
+        [shard * SLOT_COUNT // 33, (shard + 1) * SLOT_COUNT // 33 - 1, 3 * shard]
+        for shard in range(33)])
+    made["nodes"] = [copy.deepcopy(sample["nodes"][0]) for _ in range(100)]
+    for number, node in enumerate(made["nodes"]):
+        node.update(id="%040x" % number, name="eir-%d" % number, shard="%040x" % (number // 3),
+                    address="10.4.%d.%d:6379" % (number % 3, number + 10), voter=number % 16 == 3,
+                    zone="eu-north-1" + "abc"[number % 3])
+        node["stats"].update(used_bytes=(2000 + number // 3 * 37 % 900) << 20, age_ms=number * 120,
+                             maxmemory_bytes=4 << 30, keys=9_000_000 + number // 3 * 77_777,
+                             commands_per_s=41_000 + number * 997 % 9000)
+        if number % 3:
+            node.update(role="replica", primary=number - number % 3, link="up",
+                        lag={"bytes": number * 7919 % 90000, "ack_age_ms": 300})
+    for first, last, owner in made["cluster"]["slots"]:
+        made["nodes"][owner]["slot_count"] = last - first + 1
+    made["nodes"][99].update(role="witness")
+    made["nodes"][40].update(state="down", stats=None, lag=None, link=None)
+    made["nodes"][71].update(link="syncing", lag=None)
+    made["nodes"][71]["stats"].update(synced_keys=4_000_000)
+    return made
+
+
+class Page(PagesCase, planner.PlannerCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.browser = Browser()
+        cls.addClassCleanup(cls.browser.close)
+
+    def open(self, port):
+        self.browser.open("http://127.0.0.1:%d/" % port)
+        self.addCleanup(self.browser.open, "about:blank")
+        self.browser.complaints.clear()
+
+    def scene(self, name):
+        """Nothing has gone wrong in the page, and it fits a phone."""
+        directory = os.environ.get("EIR_SCREENSHOTS")
+        for width, shape in (360, "narrow"), (1200, "wide"):
+            for scheme in ("dark", "light") if directory else ("light",):
+                self.browser.resize(width, scheme=scheme)
+                self.assertFalse(self.browser.overflows(), "%s, %s" % (name, shape))
+                if directory:
+                    self.browser.screenshot(
+                        pathlib.Path(directory, "%s-%s-%s.png" % (name, shape, scheme)))
+        self.assertEqual(self.browser.complaints, [])
+
+    def start_named_cluster(self, **options):
+        cluster = eirtest.Cluster(maxmemory="64mb", cluster_name="shop", **options)
+        self._servers += cluster.nodes
+        give_pages(cluster.nodes)
+        return cluster.start()
+
+    def row(self, node):
+        address = "127.0.0.1:%d" % node.port
+        return next((text for text in self.browser.texts("tr.node") if address in text), "")
+
+    def wait_row(self, node, *words):
+        wait_until(lambda: all(word in self.row(node) for word in words), 30,
+                   "the row of %s shows %s" % (node.name, words))
+
+    def test_a_failover_is_shown_as_it_happens(self):
+        cluster = self.start_named_cluster(node_timeout_ms=15000)
+        planner.Data(cluster).write(6000)
+        primary = cluster.primary_of(0)
+        replica = cluster.replicas_of(primary)[0]
+        self.open(replica.pages)
+        self.browser.wait_text("#summary", "All is well")
+        self.browser.wait_text("#survival", "survives the loss of any one node")
+        self.browser.wait_text("#totals", "Keys 4,096")
+        for node in cluster.nodes:
+            self.wait_row(node, node.options["availability-zone"], "Up", "MiB")
+        self.wait_row(replica, "Replica", "this node", " B ")
+        self.scene("well")
+
+        self.browser.evaluate("window.kept = document.querySelector('tr.node')")
+        primary.kill()
+        self.wait_row(replica, "Primary")
+        self.wait_row(primary, "Down", "unknown")
+        name = primary.options["cluster-announce-human-nodename"]
+        self.browser.wait_text("#summary", "Node %s is down" % name)
+        self.browser.wait_text("#survival", "does not survive")
+        self.browser.wait_text("#events li", name)
+        self.assertTrue(self.browser.evaluate("kept.isConnected"), "rows are updated in place")
+        self.scene("failover")
+
+        primary.start()
+        self.wait_row(primary, "Replica", "Up", "MiB")
+        self.browser.wait_text("#summary", "All is well")
+
+    def test_a_rebalance_is_shown_with_its_progress(self):
+        cluster = self.start_named_cluster(shards=3, replicas=0, node_timeout_ms=15000)
+        data = planner.Data(cluster).write(4000)
+        sources = list(cluster.nodes)
+        self.join(cluster)
+        for node in sources:
+            node.call("CONFIG", "SET", "rdb-key-save-delay", 100000)
+        self.open(sources[0].pages)
+        self.browser.wait_text("tr.node", "Spare")
+        planner.order(sources[0], "SCALE", "SHARDS", 4)
+        self.browser.wait_text("#summary", "slots are moving")
+        self.browser.wait_text("#work-note", "towards 4 shards")
+        self.browser.wait_text("#slots-note", "moving")
+        wait_until(lambda: self.browser.evaluate(
+            "[...document.querySelectorAll('[role=progressbar]')]"
+            ".some(bar => bar.ariaValueNow > 5 && bar.ariaValueNow < 100)"), 30, "some progress")
+        self.scene("rebalance")
+
+        for node in sources:
+            node.call("CONFIG", "SET", "rdb-key-save-delay", 0)
+        self.expect_shape(cluster, 4, 0)
+        self.browser.wait_text("#summary", "All is well")
+        self.browser.wait_text("#slots", "Shard 4")
+        wait_until(lambda: self.browser.texts("#work") == [], 20, "no move is left")
+        self.scene("rebalanced")
+        data.check()
+
+    def test_a_stand_alone_server_that_blocks_and_stops(self):
+        server = self.start_with_pages(availability_zone=MARKUP)
+        replica = self.start_server(replicaof=("127.0.0.1", server.port))
+        self.open(server.pages)
+        self.browser.wait_text("#subject", "Stand-alone server")
+        self.wait_row(replica, "Replica", "Up", "unknown")
+        self.browser.wait_text("td.zone", MARKUP)
+        self.assertEqual(self.browser.evaluate("document.querySelectorAll('main img').length"), 0)
+        self.assertEqual(self.browser.texts("#slots-section"), [])
+        self.scene("server")
+
+        with server.client() as client:
+            client.send("DEBUG", "SLEEP", 100)
+            self.browser.wait_text("#summary", "This node is busy")
+            server.kill()
+        self.browser.wait_text("#summary", "This node does not answer")
+        self.wait_row(replica, "Replica")
+        self.scene("gone")
+        server.start()
+        self.browser.wait_text("#summary", "All is well")
+
+    def test_standalone_client_mode_has_no_slots_to_show(self):
+        cluster = one_shard.Shard(cluster_node_timeout=15000)
+        self._servers += cluster.nodes
+        give_pages(cluster.nodes)
+        cluster.start()
+        self.open(cluster.nodes[0].pages)
+        self.browser.wait_text("#subject", "standalone client mode")
+        for node in cluster.nodes:
+            self.wait_row(node, "Up", "MiB")
+        self.assertEqual(self.browser.texts("#slots-section"), [])
+        self.scene("one-shard")
+
+    def serve_instead(self, server, made):
+        """The port of a proxy for the server's files, with a made-up status."""
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                is_status = self.path == "/status.json"
+                text = json.dumps(made) if is_status else ask(server.pages, self.path)[1]
+                self.send_response(200)
+                self.send_header("Content-Type", self.TYPES.get(self.path, "text/html"))
+                self.end_headers()
+                self.wfile.write(text.encode())
+
+            def log_message(self, *_):
+                pass
+
+            TYPES = {"/status.js": "text/javascript", "/status.css": "text/css",
+                     "/icon.svg": "image/svg+xml"}
+
+        proxy = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        self.addCleanup(proxy.server_close)
+        self.addCleanup(proxy.shutdown)
+        return proxy.server_address[1]
+
+    def test_a_hundred_nodes_can_be_narrowed_down_by_keyboard(self):
+        server = self.start_with_pages(cluster_enabled="yes")
+        self.open(self.serve_instead(server, hundred_nodes(status(server))))
+        self.browser.wait_text("#totals", "99 of 100")
+        self.assertEqual(len(self.browser.texts("tr.node")), 100)
+        self.assertEqual(len(self.browser.texts("#overview b")), 33)
+        self.scene("hundred")
+
+        for key in "Tab", "Enter", "Tab", " ":
+            self.browser.press(key)
+        self.browser.wait_text("#source", "Paused")
+        self.assertEqual(self.browser.texts("tr.shard b"), ["Shard 14", "Shard 24"])
+        self.browser.press("Tab")
+        self.browser.call("Input.insertText", text="eir-71")
+        self.assertEqual(self.browser.texts("tr.shard b"), ["Shard 24"])
+        for key in "Tab", "Enter":
+            self.browser.press(key)
+        self.assertEqual(len(self.browser.texts("tr.node")), 100)
+        wait_until(lambda: self.browser.evaluate("location.hash") == "#shard-1", 10)
+
+
+if __name__ == "__main__":
+    eirtest.main()
