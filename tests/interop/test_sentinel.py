@@ -5,26 +5,17 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import eirtest  # noqa: E402
+import sentinels  # noqa: E402
 from eirtest import wait_until  # noqa: E402
 
 
 @eirtest.needs_peer
 class Sentinel(eirtest.TestCase):
-    def start_sentinel(self, primary):
-        sentinel = self.new_server(program=eirtest.peer("valkey-server"),
-                                   words=["{folder}/sentinel.conf", "--sentinel"])
-        with open(os.path.join(sentinel.folder, "sentinel.conf"), "w", encoding="utf-8") as file:
-            file.write(sentinel.fill("port {port}\nbind 127.0.0.1\n"
-                                     "sentinel monitor shop 127.0.0.1 %d 1\n"
-                                     "sentinel down-after-milliseconds shop 1000\n"
-                                     "sentinel failover-timeout shop 20000\n" % primary.port))
-        return sentinel.start()
-
     def test_it_replaces_a_dead_primary(self):
         primary = self.start_server()
         replicas = [self.start_server(replicaof="127.0.0.1 %d" % primary.port) for _ in range(2)]
         eirtest.wait_replicated(primary, 2)
-        with self.start_sentinel(primary).client() as client:
+        with sentinels.start_peer(self, primary, quorum=1, name="shop").client() as client:
             wait_until(lambda: len(client.call("SENTINEL", "REPLICAS", "shop")) == 2, 60,
                        "both replicas are found")
             primary.call("SET", "k", "v")

@@ -1,6 +1,5 @@
 """The Sentinel port beside three of Valkey's Sentinels: the same replies, records and events. And
 nodes of Valkey and of the releases skip the bus extension that announces the port."""
-import os
 import re
 
 import eirtest
@@ -75,22 +74,13 @@ class Side:
 
 @eirtest.needs_peer
 class Compared(sentinels.TestCase):
-    def start_sentinel(self, primary):
-        sentinel = self.new_server(program=eirtest.peer("valkey-server"),
-                                   words=["{folder}/sentinel.conf", "--sentinel"])
-        with open(os.path.join(sentinel.folder, "sentinel.conf"), "w", encoding="utf-8") as file:
-            file.write(sentinel.fill("port {port}\nbind 127.0.0.1\n"
-                                     "sentinel monitor mymaster 127.0.0.1 %d 2\n"
-                                     "sentinel down-after-milliseconds mymaster 2000\n"
-                                     "sentinel failover-timeout mymaster 10000\n" % primary.port))
-        return sentinel.start()
-
     def start_valkey(self):
         primary = self.start_peer(repl_diskless_sync_delay=0)
         replicas = [self.start_peer(replicaof=("127.0.0.1", primary.port)) for _ in range(2)]
         primary.call("SET", "k", "v")
         eirtest.wait_replicated(primary, 2)
-        return Side(primary, replicas, [self.start_sentinel(primary).port for _ in range(3)])
+        watchers = [sentinels.start_peer(self, primary, quorum=2) for _ in range(3)]
+        return Side(primary, replicas, [watcher.port for watcher in watchers])
 
     def start_eir(self):
         shard = self.start_sentinels()

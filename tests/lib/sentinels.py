@@ -1,4 +1,5 @@
 """Shards whose nodes have a Sentinel port, and clients of such a port or of Valkey's Sentinel."""
+import pathlib
 import socket
 
 import eirtest
@@ -6,6 +7,18 @@ import one_shard
 from eirtest import Client, wait_until
 
 NAME = "mymaster"
+
+
+def start_peer(case, primary, quorum, name=NAME):
+    """Starts Valkey's Sentinel, which watches the primary."""
+    sentinel = case.new_server(program=eirtest.peer("valkey-server"),
+                               words=["{folder}/sentinel.conf", "--sentinel"])
+    pathlib.Path(sentinel.folder, "sentinel.conf").write_text(
+        f"port {sentinel.port}\nbind 127.0.0.1\n"
+        f"sentinel monitor {name} 127.0.0.1 {primary.port} {quorum}\n"
+        f"sentinel down-after-milliseconds {name} 2000\n"
+        f"sentinel failover-timeout {name} 10000\n", "utf-8")
+    return sentinel.start()
 
 
 def port_of(node):
