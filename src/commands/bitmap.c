@@ -173,18 +173,21 @@ static struct source *sources_read(struct call *call, uint32_t first, size_t *si
 }
 
 struct combination {
-    enum bits_operation operation;
-    bool inverts; /* NOT: of one source only */
+    enum simd_operation operation;
     uint32_t source_count;
 };
 
 static bool combination_parse(struct call *call, struct combination *combination)
 {
     *combination = (struct combination){ .source_count = call->argc - 3 };
-    combination->inverts = call_arg_is(call, 1, "not");
-    if (combination->inverts || call_arg_is(call, 1, "and")) return true;
-    combination->operation = call_arg_is(call, 1, "or") ? BITS_OR : BITS_XOR;
-    return combination->operation == BITS_OR || call_arg_is(call, 1, "xor");
+    static const char *const names[] = {
+        [SIMD_AND] = "and", [SIMD_OR] = "or", [SIMD_XOR] = "xor", [SIMD_NOT] = "not"
+    };
+    for (size_t i = 0; i < COUNT_OF(names); i++) {
+        combination->operation = (enum simd_operation)i;
+        if (call_arg_is(call, 1, names[i])) return true;
+    }
+    return false;
 }
 
 /* A piece that stays in the cache while all sources go over it. */
@@ -195,17 +198,21 @@ static void combine_all(char *into, size_t size, const struct source *sources, u
 {
     for (size_t at = 0; at < size; at += BITOP_PIECE) {
         size_t piece = MIN(size - at, BITOP_PIECE);
+        struct bytes result = bytes_of(sources[longest].text.data + at, piece);
+        if (combination->source_count == 1) /* NOT, or a copy */
+            bits_combine(into + at, result, combination->operation == SIMD_NOT ? SIMD_NOT : SIMD_OR,
+                         BYTES_EMPTY);
         for (uint32_t i = 0; i < combination->source_count; i++) {
             struct bytes text = sources[i].text;
             if (i == longest) continue;
             text = at < text.size ? bytes_from(text, at) : BYTES_EMPTY;
-            bits_combine(into + at, piece, combination->operation, text);
+            bits_combine(into + at, result, combination->operation, text);
+            result.data = into + at;
         }
-        if (combination->inverts) bits_invert(into + at, piece);
     }
 }
 
-/* The result starts as a copy of the longest source, whose order does not matter. It is made
+/* The result starts from the longest source, whose order does not matter. It is made
  * apart, because the destination may be a source; a long one is handed over without a copy. */
 static void put_combined(struct call *call, const struct key *key, const struct source *sources,
                          const struct combination *combination)
@@ -218,11 +225,10 @@ static void put_combined(struct call *call, const struct key *key, const struct 
 
     if (text.size <= STRING_INLINE_MAX) {
         char result[STRING_INLINE_MAX];
-        memcpy(result, text.data, text.size);
         combine_all(result, text.size, sources, longest, combination);
         keyspace_put_string(call->keyspace, call->access, key, bytes_of(result, text.size), &put);
     } else {
-        struct string *result = string_create(text);
+        struct string *result = string_create_unset(text.size);
         combine_all(string_open(&result, text.size), text.size, sources, longest, combination);
         keyspace_put_value(call->keyspace, call->access, key, VALUE_STRING, result, &put);
     }
@@ -236,7 +242,7 @@ static void bitop(struct call *call)
         reply_syntax_error(call);
         return;
     }
-    if (combination.inverts && combination.source_count != 1) {
+    if (combination.operation == SIMD_NOT && combination.source_count != 1) {
         reply_error(call, "ERR BITOP NOT must be called with a single source key.");
         return;
     }

@@ -176,6 +176,30 @@ static void pfcount(struct call *call)
 
 /* ---- PFMERGE ---- */
 
+static void merge_dense(struct call *call, const struct key *key, uint8_t *registers)
+{
+    char *text = keyspace_open_string(call->keyspace, call->access, key, HLL_DENSE_SIZE);
+    hll_dense_raise_all(text, registers);
+    hll_count_forget(text);
+}
+
+/* False: corrupt, and nothing was changed. */
+static bool merge_sparse(struct call *call, const struct key *key, struct bytes text,
+                         uint8_t *registers, bool becomes_dense)
+{
+    struct buffer merged = { 0 };
+    if (text.size > 0)
+        buffer_append(&merged, text);
+    else
+        hll_create(&merged);
+    bool is_sound = !becomes_dense || hll_to_dense(&merged);
+    if (is_sound) is_sound = hll_raise_all(&merged, sparse_size_max(call), registers);
+    hll_count_forget(merged.data);
+    if (is_sound) put_back(call, key, &merged);
+    buffer_fini(&merged);
+    return is_sound;
+}
+
 static void pfmerge(struct call *call)
 {
     uint8_t registers[HLL_REGISTERS] = { 0 };
@@ -183,26 +207,17 @@ static void pfmerge(struct call *call)
     struct key key = call_key(call, 1);
     struct entry *entry;
     struct scratch scratch;
-    struct bytes text;
-    struct buffer merged = { 0 };
+    struct bytes text = BYTES_EMPTY;
     if (!merge_keys(call, 1, registers, &is_dense)) return;
     if (!find_for_write(call, &key, &entry, &scratch, &text)) return;
-    hll_create(&merged);
-    if (entry != NULL) {
-        buffer_clear(&merged);
-        buffer_append(&merged, text);
-    }
-    bool is_sound = !is_dense || hll_to_dense(&merged);
-    if (is_sound) is_sound = hll_raise_all(&merged, sparse_size_max(call), registers);
-    if (is_sound) {
-        hll_count_forget(merged.data);
-        put_back(call, &key, &merged);
-        call_notify(call, NOTIFY_STRING, "pfadd", &key);
-        reply_ok(call);
-    } else {
+    if (entry != NULL && hll_is_dense(text)) {
+        merge_dense(call, &key, registers);
+    } else if (!merge_sparse(call, &key, text, registers, is_dense)) {
         reply_corrupt(call);
+        return;
     }
-    buffer_fini(&merged);
+    call_notify(call, NOTIFY_STRING, "pfadd", &key);
+    reply_ok(call);
 }
 
 /* ---- PFDEBUG ---- */
@@ -254,7 +269,7 @@ static void debug_decode(struct call *call, struct bytes text)
     buffer_fini(&words);
 }
 
-/* There is one way to count here: the switch is answered and does nothing. */
+/* The processor decides how registers are counted: the switch is answered and does nothing. */
 static void debug_simd(struct call *call)
 {
     if (call_arg_is(call, 2, "on"))

@@ -1,15 +1,8 @@
-/* Bits: eight bytes at a time wherever the range allows it. */
+/* Bits: whole bytes go to the loops of base/simd.h. */
 #include "types/bits.h"
 
 #include "base/ensure.h"
 #include "base/number.h"
-
-static uint64_t word_at(const char *text)
-{
-    uint64_t word; /* bytes in memory order: only counted, compared or combined */
-    memcpy(&word, text, sizeof(word));
-    return word;
-}
 
 bool bits_get(struct bytes text, uint64_t at)
 {
@@ -19,49 +12,12 @@ bool bits_get(struct bytes text, uint64_t at)
 
 /* --- counting ---------------------------------------------------------------------------- */
 
-#define ALWAYS_INLINE inline __attribute__((always_inline))
-
-static ALWAYS_INLINE uint64_t count_word(const char *text)
-{
-    return (uint64_t)__builtin_popcountll(word_at(text));
-}
-
-static ALWAYS_INLINE uint64_t count_words(const char *text, size_t size)
-{
-    uint64_t count = 0;
-    size_t at = 0;
-    for (; at + 32 <= size; at += 32) /* unrolled, which the compiler does not do by itself */
-        count += count_word(text + at) + count_word(text + at + 8) + count_word(text + at + 16) +
-                 count_word(text + at + 24);
-    for (; at < size; at++) count += (uint64_t)__builtin_popcount((unsigned char)text[at]);
-    return count;
-}
-
-#if defined(__x86_64__)
-/* The plain instruction set of x86-64 has no POPCNT, but every processor since 2009 does. */
-__attribute__((target("popcnt"))) static uint64_t count_with_popcnt(const char *text, size_t size)
-{
-    return count_words(text, size);
-}
-
-static uint64_t count_bytes(const char *text, size_t size)
-{
-    if (__builtin_cpu_supports("popcnt")) return count_with_popcnt(text, size);
-    return count_words(text, size);
-}
-#else
-static uint64_t count_bytes(const char *text, size_t size)
-{
-    return count_words(text, size);
-}
-#endif
-
 uint64_t bits_count(struct bytes text, uint64_t from, uint64_t until)
 {
     ensure(until <= (uint64_t)text.size * 8);
     if (from >= until) return 0;
     size_t first = from / 8, end = (until + 7) / 8;
-    uint64_t count = count_bytes(text.data + first, end - first);
+    uint64_t count = simd()->popcount((const uint8_t *)text.data + first, end - first);
     /* What the first and the last byte hold outside of the range was counted as well. */
     unsigned before = (unsigned char)text.data[first] & ~(0xffu >> from % 8);
     unsigned behind = until % 8 == 0 ? 0 : (unsigned char)text.data[end - 1] & 0xffu >> until % 8;
@@ -75,8 +31,9 @@ uint64_t bits_find(struct bytes text, uint64_t from, uint64_t until, bool wanted
     ensure(until <= (uint64_t)text.size * 8);
     for (; from < until && from % 8 != 0; from++)
         if (bits_get(text, from) == wanted) return from;
-    uint64_t boring = wanted ? 0 : UINT64_MAX;
-    while (from + 64 <= until && word_at(text.data + from / 8) == boring) from += 64;
+    if (from >= until) return until;
+    from += 8 * (uint64_t)simd()->span((const uint8_t *)text.data + from / 8, (until - from) / 8,
+                                       wanted ? 0 : UINT8_MAX);
     for (; from < until; from++)
         if (bits_get(text, from) == wanted) return from;
     return until;
@@ -84,39 +41,18 @@ uint64_t bits_find(struct bytes text, uint64_t from, uint64_t until, bool wanted
 
 /* --- combining --------------------------------------------------------------------------- */
 
-/* One loop an operation: the compiler makes vectors of it. */
-#define COMBINE(into, from, size, operator)                                                        \
-    do {                                                                                           \
-        size_t at = 0;                                                                             \
-        for (; at + 8 <= (size); at += 8) {                                                        \
-            uint64_t word = word_at((into) + at) operator word_at((from) + at);                    \
-            memcpy((into) + at, &word, sizeof(word));                                              \
-        }                                                                                          \
-        for (; at < (size); at++) (into)[at] = (char)((into)[at] operator(from)[at]);              \
-    } while (0)
-
-void bits_combine(char *into, size_t size, enum bits_operation operation, struct bytes text)
+void bits_combine(char *into, struct bytes first, enum simd_operation operation,
+                  struct bytes second)
 {
-    size_t common = MIN(size, text.size);
-    switch (operation) {
-    case BITS_AND:
-        COMBINE(into, text.data, common, &);
-        memset(into + common, 0, size - common);
-        return;
-    case BITS_OR: COMBINE(into, text.data, common, |); return;
-    case BITS_XOR: COMBINE(into, text.data, common, ^); return;
-    }
-    ensure(false);
-}
-
-void bits_invert(char *text, size_t size)
-{
-    size_t at = 0;
-    for (; at + 8 <= size; at += 8) {
-        uint64_t word = ~word_at(text + at);
-        memcpy(text + at, &word, sizeof(word));
-    }
-    for (; at < size; at++) text[at] = (char)~text[at];
+    if (operation == SIMD_NOT) second = first;
+    size_t common = MIN(first.size, second.size);
+    if (common > 0)
+        simd()->combine((uint8_t *)into, (const uint8_t *)first.data, (const uint8_t *)second.data,
+                        common, operation);
+    if (operation == SIMD_AND)
+        memset(into + common, 0, first.size - common);
+    else if (into != first.data)
+        memcpy(into + common, first.data + common, first.size - common);
 }
 
 /* --- integers of 1 to 64 bits ------------------------------------------------------------ */

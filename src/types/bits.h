@@ -6,6 +6,7 @@
 #define EIR_TYPES_BITS_H
 
 #include "base/bytes.h"
+#include "base/simd.h"
 
 /* False beyond the end, as for a string that was grown with zeros. */
 bool bits_get(struct bytes text, uint64_t at);
@@ -14,11 +15,10 @@ uint64_t bits_count(struct bytes text, uint64_t from, uint64_t until);
 /* The first one that is `wanted`; `until` when there is none. */
 uint64_t bits_find(struct bytes text, uint64_t from, uint64_t until, bool wanted);
 
-enum bits_operation { BITS_AND, BITS_OR, BITS_XOR };
-/* Combines another text into the first `size` bytes; a shorter one has zeros behind its end. */
-void bits_combine(char *into, size_t size, enum bits_operation operation, struct bytes text);
-/* Every bit becomes its opposite. */
-void bits_invert(char *text, size_t size);
+/* Writes as many bytes as `first` has, which may stand at `into`. A shorter `second` has zeros
+ * behind its end; NOT ignores it. */
+void bits_combine(char *into, struct bytes first, enum simd_operation operation,
+                  struct bytes second);
 
 /* --- integers of 1 to 64 bits ------------------------------------------------------------ */
 

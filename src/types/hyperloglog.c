@@ -2,6 +2,7 @@
 #include "types/hyperloglog.h"
 
 #include "base/ensure.h"
+#include "base/simd.h"
 #include <math.h>
 
 #define INDEX_BITS 14
@@ -122,17 +123,20 @@ void hll_dense_raise(char *text, struct hll_place place)
     if (dense_get(text, place.index) < place.value) dense_set(text, place.index, place.value);
 }
 
-/* Four registers stand in three bytes. */
-static void dense_merge(struct bytes text, uint8_t *registers)
+static void dense_merge(const char *text, uint8_t *registers)
 {
-    const uint8_t *bytes = (const uint8_t *)text.data + HLL_HEADER_SIZE;
-    for (size_t i = 0; i < HLL_REGISTERS; i += 4, bytes += 3) {
-        uint32_t word = bytes[0] | (uint32_t)bytes[1] << 8 | (uint32_t)bytes[2] << 16;
-        for (size_t j = 0; j < 4; j++) {
-            uint8_t value = word >> VALUE_BITS * j & VALUE_MASK;
-            registers[i + j] = MAX(registers[i + j], value);
-        }
-    }
+    simd()->sextets_max(registers, (const uint8_t *)text + HLL_HEADER_SIZE, HLL_REGISTERS);
+}
+
+static void dense_write(char *text, const uint8_t *registers)
+{
+    simd()->sextets_pack((uint8_t *)text + HLL_HEADER_SIZE, registers, HLL_REGISTERS);
+}
+
+void hll_dense_raise_all(char *text, uint8_t registers[HLL_REGISTERS])
+{
+    dense_merge(text, registers);
+    dense_write(text, registers);
 }
 
 /* ---- runs ---- */
@@ -236,12 +240,10 @@ bool hll_to_dense(struct buffer *text)
     uint8_t registers[HLL_REGISTERS] = { 0 };
     if (!runs_merge(buffer_bytes(text), registers)) return false;
     text->size = HLL_HEADER_SIZE;
-    size_t more = HLL_DENSE_SIZE - HLL_HEADER_SIZE;
-    memset(buffer_reserve(text, more), 0, more);
+    buffer_reserve(text, HLL_DENSE_SIZE - HLL_HEADER_SIZE);
     text->size = HLL_DENSE_SIZE;
     text->data[ENCODING_AT] = DENSE;
-    for (uint32_t i = 0; i < HLL_REGISTERS; i++)
-        if (registers[i] > 0) dense_set(text->data, i, registers[i]);
+    dense_write(text->data, registers);
     return true;
 }
 
@@ -329,42 +331,24 @@ enum hll_result hll_raise(struct buffer *text, size_t sparse_size_max, struct hl
     return result;
 }
 
-/* What is there is taken into the registers first, so that all can be written at once. */
-static void dense_raise_all(char *text, const uint8_t *registers)
-{
-    uint8_t all[HLL_REGISTERS];
-    memcpy(all, registers, sizeof(all));
-    dense_merge(bytes_of(text, HLL_DENSE_SIZE), all);
-    uint8_t *bytes = (uint8_t *)text + HLL_HEADER_SIZE;
-    for (size_t i = 0; i < HLL_REGISTERS; i += 4, bytes += 3) {
-        uint32_t word = all[i] | (uint32_t)all[i + 1] << 6 | (uint32_t)all[i + 2] << 12 |
-                        (uint32_t)all[i + 3] << 18;
-        bytes[0] = (uint8_t)word;
-        bytes[1] = (uint8_t)(word >> 8);
-        bytes[2] = (uint8_t)(word >> 16);
-    }
-}
-
-bool hll_raise_all(struct buffer *text, size_t sparse_size_max,
-                   const uint8_t registers[HLL_REGISTERS])
+bool hll_raise_all(struct buffer *text, size_t sparse_size_max, uint8_t registers[HLL_REGISTERS])
 {
     struct run_place from = first_run;
-    for (uint32_t i = 0; i < HLL_REGISTERS; i++) {
-        struct hll_place place = { .index = i, .value = registers[i] };
-        if (hll_is_dense(buffer_bytes(text))) {
-            dense_raise_all(text->data, registers);
-            return true;
-        }
-        if (place.value == 0) continue;
+    for (size_t i = 0; !hll_is_dense(buffer_bytes(text)); i++) {
+        if (i < HLL_REGISTERS && registers[i] == 0)
+            i += simd()->span(registers + i, HLL_REGISTERS - i, 0);
+        if (i == HLL_REGISTERS) return true;
+        struct hll_place place = { .index = (uint32_t)i, .value = registers[i] };
         if (sparse_raise(text, sparse_size_max, place, &from) == HLL_CORRUPT) return false;
     }
+    hll_dense_raise_all(text->data, registers);
     return true;
 }
 
 bool hll_merge(struct bytes text, uint8_t registers[HLL_REGISTERS])
 {
     if (!hll_is_dense(text)) return runs_merge(text, registers);
-    dense_merge(text, registers);
+    dense_merge(text.data, registers);
     return true;
 }
 
@@ -414,7 +398,7 @@ uint64_t hll_count(const uint8_t registers[HLL_REGISTERS])
     static const double alpha = 0.721347520444481703680; /* 1 / (2 ln 2) */
     const double count = HLL_REGISTERS;
     uint32_t histogram[VALUE_MASK + 1] = { 0 };
-    for (size_t i = 0; i < HLL_REGISTERS; i++) histogram[registers[i] & VALUE_MASK]++;
+    simd()->sextets_histogram(registers, HLL_REGISTERS, histogram);
     double z = count * tau((count - histogram[ZEROS_MAX + 1]) / count);
     for (int value = ZEROS_MAX; value >= 1; value--) {
         z += histogram[value];

@@ -3,6 +3,7 @@
 
 #include "base/ensure.h"
 #include "base/number.h"
+#include "base/simd.h"
 #include "base/slabs.h"
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "numbers stand as in snapshots");
@@ -113,18 +114,26 @@ int64_t intset_at(const struct intset *set, size_t index)
     return number_at(set->numbers, set->width, index);
 }
 
+/* Each step of a binary search waits for the one before. So many bytes are compared at once. */
+#define WINDOW_SIZE 64
+
 /* Compiled for each width: the loop has no branch on it. */
 static inline __attribute__((always_inline)) size_t lower_bound(const struct intset *set,
                                                                 size_t width, int64_t value)
 {
     size_t low = 0, count = set->count;
-    while (count > 0) {
+    size_t window = WINDOW_SIZE / width;
+    if (count < window || width_for(value) > width) window = 0;
+    while (count > window) {
         size_t half = count / 2;
         bool is_below = number_at(set->numbers, width, low + half) < value;
         low = is_below ? low + half + 1 : low;
         count = is_below ? count - half - 1 : half;
     }
-    return low;
+    if (window == 0) return low;
+    low = MIN(low, set->count - window);
+    return low + simd()->count_below((const uint8_t *)set->numbers + width * low, window, width,
+                                     value);
 }
 
 bool intset_find(const struct intset *set, int64_t value, size_t *index)

@@ -93,6 +93,11 @@ struct string *string_create(struct bytes bytes)
     return string;
 }
 
+struct string *string_create_unset(size_t size)
+{
+    return create(size, size);
+}
+
 struct string *string_create_zero(size_t size)
 {
     struct string *string = create(size, size);

@@ -33,6 +33,8 @@ struct string *string_create(struct bytes bytes);
 struct string *string_adopt(struct buffer *buffer, struct bytes bytes);
 /* They do, and it takes no more memory than a block of their own. */
 bool string_may_adopt(const struct buffer *buffer, struct bytes bytes);
+/* `size` bytes that the caller writes, all of them, through string_open. */
+struct string *string_create_unset(size_t size);
 /* `size` zero bytes. */
 struct string *string_create_zero(size_t size);
 /* Drops the owner's reference; frees with the last one. Any thread may do this. */

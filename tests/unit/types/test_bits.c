@@ -67,16 +67,16 @@ START_TEST(combining_agrees_with_the_model)
         struct bytes text = random_text();
         size_t size = text.size + (size_t)prng_below(&prng, TEXT_MAX + 1 - text.size);
         for (size_t i = 0; i < size; i++) before[i] = into[i] = (char)prng_below(&prng, 256);
-        enum bits_operation operation = (enum bits_operation)prng_below(&prng, 3);
-        bits_combine(into, size, operation, text);
+        enum simd_operation operation = (enum simd_operation)prng_below(&prng, 3);
+        bits_combine(into, bytes_of(round % 2 == 0 ? into : before, size), operation, text);
         uint64_t wrong = 0;
         for (uint64_t at = 0; at < size * 8; at++) {
             bool a = model_get(bytes_of(before, size), at), b = model_get(text, at);
-            bool expected = operation == BITS_AND ? a && b : operation == BITS_OR ? a || b : a != b;
+            bool expected = operation == SIMD_AND ? a && b : operation == SIMD_OR ? a || b : a != b;
             wrong += bits_get(bytes_of(into, size), at) != expected;
         }
         memcpy(before, into, size);
-        bits_invert(into, size);
+        bits_combine(into, bytes_of(into, size), SIMD_NOT, BYTES_EMPTY);
         for (uint64_t at = 0; at < size * 8; at++)
             wrong += bits_get(bytes_of(into, size), at) == bits_get(bytes_of(before, size), at);
         ck_assert_uint_eq(wrong, 0);

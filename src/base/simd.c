@@ -1,0 +1,17 @@
+/* The choice of an instruction set. */
+#include "base/simd.h"
+
+#include <stdbool.h>
+
+const struct simd *simd(void)
+{
+#if defined(__x86_64__)
+    /* This also checks that the kernel saves the registers. */
+    bool has_avx2 = __builtin_cpu_supports("avx2") && __builtin_cpu_supports("popcnt");
+    return has_avx2 ? &simd_avx2 : &simd_scalar;
+#elif defined(__aarch64__)
+    return &simd_neon; /* every such processor has it */
+#else
+    return &simd_scalar;
+#endif
+}
