@@ -65,10 +65,14 @@ def print_block(block: list[str]) -> Iterator[str]:
         yield from verbatim(preformatted)
 
 
+def read_help(*command: str) -> list[list[str]]:
+    done = subprocess.run([*command, "--help"], stdout=subprocess.PIPE, text=True, check=True)
+    return [block.splitlines() for block in done.stdout.strip("\n").split("\n\n")]
+
+
 def program_page(program: str, purpose: str) -> Iterator[str]:
     name = os.path.basename(program)
-    done = subprocess.run([program, "--help"], stdout=subprocess.PIPE, text=True, check=True)
-    blocks = [block.splitlines() for block in done.stdout.strip("\n").split("\n\n")]
+    blocks = read_help(program)
     first = next(index for index, block in enumerate(blocks) if block[0].startswith("Usage: "))
     usage = [line for line in blocks[first] if not OPTION.fullmatch(line)]
     blocks[first] = blocks[first][len(usage):]  # options may follow without an empty line
@@ -79,6 +83,10 @@ def program_page(program: str, purpose: str) -> Iterator[str]:
     yield ".SH DESCRIPTION"
     for block in filter(None, blocks[first:]):
         yield from print_block(block)
+    if name == "eir-cli":
+        yield ".SH LOCAL CLUSTER"
+        for block in read_help(program, "--cluster", "local"):
+            yield from print_block(block)
     yield from see_also(name)
 
 

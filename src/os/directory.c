@@ -2,6 +2,7 @@
 #include "os/directory.h"
 
 #include "base/memory.h"
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -36,6 +37,53 @@ enum err directory_remove(const char *path)
 {
     if (rmdir(path) == 0) return ERR_NONE;
     return errno == ENOTEMPTY ? ERR_EXISTS : err_from_errno(errno);
+}
+
+#define TREE_DEPTH_MAX 64
+
+/* By descriptors, so that a directory which is replaced by a link meanwhile leads nowhere else. */
+static enum err remove_entry(int parent, const char *name, const dev_t *device, unsigned depth)
+{
+    struct stat about;
+    if (depth > TREE_DEPTH_MAX) return ERR_TOO_LARGE;
+    if (unlinkat(parent, name, 0) == 0 || errno == ENOENT) return ERR_NONE;
+    enum err err = err_from_errno(errno);
+    int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0) return err;
+    /* Only rmdir recognizes a bind mount from the same file system. */
+    bool is_gone = unlinkat(parent, name, AT_REMOVEDIR) == 0;
+    bool is_mounted = !is_gone && errno == EBUSY;
+    is_mounted |= fstat(fd, &about) < 0 || (device != NULL && about.st_dev != *device);
+    DIR *entries = is_gone || is_mounted ? NULL : fdopendir(fd);
+    if (entries == NULL) {
+        close(fd);
+        return is_gone ? ERR_NONE : ERR_BUSY;
+    }
+    err = ERR_NONE;
+    for (const struct dirent *entry; !err && (entry = readdir(entries)) != NULL;)
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+            err = remove_entry(fd, entry->d_name, &about.st_dev, depth + 1);
+    closedir(entries);
+    if (!err && unlinkat(parent, name, AT_REMOVEDIR) < 0) err = err_from_errno(errno);
+    return err;
+}
+
+enum err directory_remove_tree(const char *path)
+{
+    return remove_entry(AT_FDCWD, path, NULL, 0);
+}
+
+bool directory_has_entry(const char *path)
+{
+    struct stat about;
+    return lstat(path, &about) == 0;
+}
+
+bool directory_is_other(const char *path, const char *other)
+{
+    struct stat a, b;
+    return stat(path, &a) == 0 && stat(other, &b) == 0 &&
+           (a.st_dev != b.st_dev || a.st_ino != b.st_ino);
 }
 
 bool directory_is_real(const char *path)

@@ -9,6 +9,13 @@
 NODISCARD enum err directory_create_private(const char *path);
 /* Only if it is empty. */
 NODISCARD enum err directory_remove(const char *path);
+/* With all that is in it. Symbolic links are removed and not followed. ERR_BUSY: another file
+ * system is mounted in it, and is left alone. */
+NODISCARD enum err directory_remove_tree(const char *path);
+/* Is there anything of this name, be it a dangling link? */
+bool directory_has_entry(const char *path);
+/* Do both exist, and differ? Links are followed. */
+bool directory_is_other(const char *path, const char *other);
 /* False also for a symbolic link to a directory. */
 bool directory_is_real(const char *path);
 /* An advisory lock on the directory itself; ERR_LOCKED if another process has it. On a file system

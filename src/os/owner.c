@@ -6,6 +6,8 @@
 
 #include "os/process.h"
 #include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -27,4 +29,30 @@ enum err owner_change(const char *name, unsigned user, unsigned group)
     if ((user == OWNER_UNCHANGED || user == about.st_uid) && group == about.st_gid) return ERR_NONE;
     struct ownership wanted = { name, user, group };
     return process_has_filter() ? process_try_in_child(change, &wanted) : change(&wanted);
+}
+
+static enum err become_owner(int fd)
+{
+    struct stat about;
+    if (fstat(fd, &about) < 0) return err_from_errno(errno);
+    if (!S_ISREG(about.st_mode)) return ERR_INVALID;
+    if (about.st_uid == geteuid()) return ERR_NONE;
+    bool has_changed = geteuid() == 0 && setgroups(0, NULL) == 0 && setgid(about.st_gid) == 0 &&
+                       setuid(about.st_uid) == 0;
+    return has_changed ? ERR_NONE : ERR_PERMISSION;
+}
+
+enum err owner_read_as(const char *name, size_t size_max, struct buffer *into)
+{
+    int fd = open(name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) return errno == ELOOP ? ERR_INVALID : err_from_errno(errno);
+    enum err err = become_owner(fd);
+    for (ssize_t got = 1; !err && got > 0;) {
+        got = read(fd, buffer_reserve(into, 4 * KIB), 4 * KIB);
+        if (got < 0) err = err_from_errno(errno);
+        if (got > 0) into->size += (size_t)got;
+        if (into->size > size_max) err = ERR_TOO_LARGE;
+    }
+    close(fd);
+    return err;
 }

@@ -2,6 +2,7 @@
 #ifndef EIR_OS_OWNER_H
 #define EIR_OS_OWNER_H
 
+#include "base/buffer.h"
 #include "base/err.h"
 #include "base/units.h"
 
@@ -10,5 +11,9 @@
 /* Does not follow symbolic links. ERR_PERMISSION: the kernel or the filter forbids it. Under a
  * filter this forks, which a server with a large dataset must avoid while it serves clients. */
 NODISCARD enum err owner_change(const char *name, unsigned user, unsigned group);
+/* Reads a regular file, and makes sure that the process runs as the file's owner: root becomes that
+ * user for good, and anybody else gets ERR_PERMISSION. This is for a file that says what to run.
+ * ERR_INVALID: it is a symbolic link, or no regular file. */
+NODISCARD enum err owner_read_as(const char *name, size_t size_max, struct buffer *into);
 
 #endif

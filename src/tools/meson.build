@@ -2,6 +2,7 @@
 #
 #   cli/        eir-cli: main, the prompt and the modes
 #   cluster/    the subcommands of eir-cli --cluster
+#   local/      eir-cli --cluster local: a cluster on this machine
 #   backup/     the formats of a backup: its manifest and its tar stream
 #   client/     what those two share: options, the connection, reply formats, snapshot transfer
 #   benchmark/  eir-benchmark
@@ -25,9 +26,19 @@ backup_format_lib = static_library('eir_backup_format',
 backup_format_dep = declare_dependency(link_with: backup_format_lib, include_directories: src_inc,
   dependencies: [cluster_plan_dep, base_dep])
 
+json_read_lib = static_library('eir_json_read', files('common/json_read.c'),
+  include_directories: src_inc, dependencies: base_dep)
+
+# The parsers of --cluster local, for a fuzzer.
+local_input_lib = static_library('eir_local_input',
+  files('local/options.c', 'local/state.c', 'local/words.c'),
+  include_directories: src_inc, link_with: json_read_lib, dependencies: base_dep)
+local_input_dep = declare_dependency(link_with: local_input_lib, include_directories: src_inc,
+  dependencies: base_dep)
+
 # What restore and verify need beyond those formats.
 backup_read_lib = static_library('eir_backup_read',
-  files('backup/nodes_json.c', 'backup/survey.c'),
+  files('backup/nodes_json.c', 'backup/survey.c'), link_with: json_read_lib,
   include_directories: src_inc, dependencies: [backup_format_dep, persist_dep])
 backup_read_dep = declare_dependency(link_with: backup_read_lib, include_directories: src_inc,
   dependencies: [backup_format_dep, persist_dep])
@@ -107,10 +118,22 @@ if edit_dep.found()
       'cluster/verify.c',
       'cluster/view.c',
       'common/json.c',
+      'local/ask.c',
+      'local/certificates.c',
+      'local/demo.c',
+      'local/form.c',
+      'local/nodes.c',
+      'local/output.c',
+      'local/run.c',
+      'local/status.c',
+      'local/store.c',
+      'local/supervise.c',
+      'local/up.c',
+      'local/verbs.c',
     ),
     include_directories: src_inc,
     dependencies: [backup_read_dep, cluster_plan_dep, tool_input_dep, resp_dep, os_dep, base_dep,
-      edit_dep],
+      local_input_dep, edit_dep],
     install: true)
 endif
 

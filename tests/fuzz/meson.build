@@ -19,6 +19,7 @@ fuzz_harnesses = [
   ['functions', [commands_dep, script_dep]],
   ['group', cluster_dep],
   ['http', os_dep],
+  ['local_input', local_input_dep],
   ['msgpack', interpreter_dep],
   ['nodes_conf', cluster_dep, '5000'],
   ['packed', base_dep],

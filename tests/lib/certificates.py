@@ -1,4 +1,4 @@
-"""Certificates for tests and for `tools/cluster up --tls`, made by the openssl program."""
+"""Certificates for tests, made by the openssl program."""
 import os
 import ssl
 import subprocess

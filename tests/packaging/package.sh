@@ -159,6 +159,31 @@ is 'eir-valkey goes on without it' newer eir-cli get key
 stop
 SHELL
 
+inside << 'SHELL'
+is 'the system has no Python' '' sh -c 'command -v python3 python'
+mkdir -m 777 /tmp/user
+cd /tmp/user
+local_cluster() {
+    setpriv --reuid=nobody --regid=nogroup --clear-groups eir-cli --cluster local "$@"
+}
+local_cluster up
+# One key in each shard, and on its replica.
+for key in a b c; do
+    is 'the local cluster takes a write' 1 \
+        sh -c "printf 'set $key $key\nwait 1 60000\n' | eir-cli -c -p 7000 | tail -1"
+done
+local_cluster kill primary:0
+timeout 60 sh -c 'until eir-cli --cluster local status --check > /dev/null 2>&1; do sleep 0.1; done'
+is 'one node is down' 1 sh -c 'eir-cli --cluster local status | grep -c down'
+port=$(local_cluster status | awk '$4 == "primary" { print $2; exit }')
+for key in a b c; do
+    timeout 60 sh -c "until eir-cli -e -c -p $port append $key + > /dev/null 2>&1; do sleep 0.1; done"
+    is 'it survives kill primary:0' "$key+" eir-cli -c -p "$port" get "$key"
+done
+is 'down ends it' '5 nodes stopped, their data removed.' local_cluster down
+is 'down leaves nothing' '' ls -A
+SHELL
+
 fetch purge eir
 inside << 'SHELL'
 is 'the data of valkey-server outlives eir' valkey stat -c %U /var/lib/valkey/dump.rdb

@@ -49,7 +49,7 @@ SUBLAYERS: dict[str, list] = {
                 "group", "placement", ""],
     "admin": ["", "status"],
     "persist": ["", "aof"],
-    "tools": ["common", "client", "backup", "cluster", "cli", "benchmark", "check", ""],
+    "tools": ["common", "client", "backup", "cluster", "local", "cli", "benchmark", "check", ""],
     "engine": [("", "acl", "builtin", "pubsub", "wait")],  # grouped by subject
 }
 

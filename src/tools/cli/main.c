@@ -7,6 +7,7 @@
 #include "tools/cli/session.h"
 #include "tools/client/link.h"
 #include "tools/cluster/subcommands.h"
+#include "tools/local/run.h"
 #include <stdio.h>
 
 static bool read_all(struct buffer *into)
@@ -85,7 +86,9 @@ static int run(struct cli_link *link)
     case CLI_MODE_REPLICA: return cli_replica(link);
     case CLI_MODE_HINT: return cli_print_hint(link);
     case CLI_MODE_EVAL: return cli_eval(link);
-    case CLI_MODE_CLUSTER: return cluster_run_subcommand(link->options);
+    case CLI_MODE_CLUSTER:
+        if (cluster_options_is_local(&link->options->cluster)) return local_run(link->options);
+        return cluster_run_subcommand(link->options);
     case CLI_MODE_COMMAND: break;
     }
     return link->options->argc > 0 ? run_command(link) : cli_session(link);

@@ -76,11 +76,17 @@ static size_t words_before_option(size_t argc, char **argv)
     return count;
 }
 
+bool cluster_options_is_local(const struct cluster_options *options)
+{
+    return options->subcommand != NULL && strcmp(options->subcommand, "local") == 0;
+}
+
 size_t cluster_options_take_words(struct cluster_options *options, size_t argc, char **argv)
 {
     if (options->subcommand == NULL || options->word_count > 0) return 0;
     options->words = argv;
-    options->word_count = words_before_option(argc, argv);
+    options->word_count =
+        cluster_options_is_local(options) ? argc : words_before_option(argc, argv);
     return options->word_count;
 }
 

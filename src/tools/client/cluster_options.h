@@ -6,6 +6,7 @@
 
 struct cluster_options {
     const char *subcommand; /* NULL: no --cluster */
+    const char *program;    /* argv[0] */
     /* Borrowed: the arguments after the subcommand or, if there are none, after the options. */
     char **words;
     size_t word_count;
@@ -40,6 +41,8 @@ struct cluster_options {
 };
 
 void cluster_options_init(struct cluster_options *options);
+/* That subcommand has options of its own, so all that follows it counts as its arguments. */
+bool cluster_options_is_local(const struct cluster_options *options);
 /* Takes the subcommand's arguments, if it has none yet. Returns how many of `argv` it consumed. */
 size_t cluster_options_take_words(struct cluster_options *options, size_t argc, char **argv);
 /* Parses the option argv[0] with its values, and returns how many arguments it consumed. Returns 0

@@ -516,6 +516,7 @@ void cli_options_print_help(void)
            "  eir-cli -x SET greeting < greeting.txt\n"
            "  eir-cli --scan --pattern 'user:*'\n"
            "  eir-cli --eval script.lua key1 key2 , argument1\n"
+           "  eir-cli --cluster local up\n"
            "\nWithout a command, eir-cli starts an interactive prompt; type 'help' there.\n");
 }
 
@@ -558,6 +559,7 @@ bool cli_options_read(struct cli_options *options, int argc, char **argv)
                                      .hotkeys_count = 16,
                                      .pipe_timeout_ms = 30000 };
     cluster_options_init(&options->cluster);
+    options->cluster.program = argv[0];
     read_environment(options);
     int index = 1;
     for (; index < argc && argv[index][0] == '-'; ++index) {

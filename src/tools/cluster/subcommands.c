@@ -75,6 +75,8 @@ static const struct subcommand_row rows[] = {
       "--cluster-flush <id of the cluster whose keys are to be deleted>\n"
       "--cluster-abort\n"
       "--cluster-timeout <milliseconds to wait for replicas and AOFs>\n" },
+    /* Only for the help: tools/local runs it. */
+    { "local", NULL, 0, ANY, false, "up|status|kill|start|pause|logs|down|help ...", "" },
     { "help", NULL, 0, ANY, false, "", "" },
 };
 /* clang-format on */

@@ -23,6 +23,9 @@ class Manual(unittest.TestCase):
             page = make(program(), "does something")
             text = subprocess.run([program(), "--help"], check=True, stdout=subprocess.PIPE,
                                   text=True).stdout
+            if program == eirtest.eir_cli:
+                text += subprocess.check_output([program(), "--cluster", "local", "help"],
+                                                text=True)
             options = re.findall(r"^ {1,3}(--?[\w-]+)", text, re.M)
             if program != eirtest.eir_server:
                 self.assertGreater(len(options), 4)

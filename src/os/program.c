@@ -1,0 +1,220 @@
+/* Starting other programs, and telling them from later processes with the same id. */
+#include "os/program.h"
+
+#include "base/memory.h"
+#include "base/number.h"
+#include "os/clock.h"
+#include "os/terminal.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define OUTPUT_MAX (64 * KIB)
+
+/* Fields of /proc/PID/stat, counted from the one after the name. */
+enum { STAT_STATE = 0, STAT_THREADS = 17, STAT_START_TIME = 19, STAT_COUNT };
+
+static enum program_state read_stat(int64_t pid, int64_t *start_time)
+{
+    char text[1024];
+    (void)snprintf(text, sizeof(text), "/proc/%lld/stat", (long long)pid);
+    int fd = open(text, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return PROGRAM_ENDED;
+    ssize_t got = read(fd, text, sizeof(text) - 1);
+    close(fd);
+    text[got > 0 ? got : 0] = '\0';
+    const char *name_end = strrchr(text, ')');
+    if (name_end == NULL) return PROGRAM_ENDED;
+
+    struct bytes rest = bytes_trim(bytes_text(name_end + 1)), fields[STAT_COUNT];
+    for (size_t i = 0; i < STAT_COUNT; i++)
+        if (!bytes_next_part(&rest, ' ', &fields[i])) return PROGRAM_ENDED;
+    if (!number_parse(fields[STAT_START_TIME], start_time)) return PROGRAM_ENDED;
+    if (bytes_equal(fields[STAT_STATE], BYTES("T"))) return PROGRAM_STOPPED;
+    /* The first thread is a zombie while the others still hold the sockets and files. */
+    int64_t threads;
+    bool is_dead = bytes_is_word(fields[STAT_STATE], "z") || bytes_is_word(fields[STAT_STATE], "x");
+    bool has_threads = number_parse(fields[STAT_THREADS], &threads) && threads > 1;
+    return is_dead && !has_threads ? PROGRAM_ENDED : PROGRAM_RUNNING;
+}
+
+static struct program identify(pid_t pid)
+{
+    struct program program = { .pid = pid };
+    (void)read_stat(pid, &program.start_time);
+    return program;
+}
+
+void program_prepare(void)
+{
+    (void)signal(SIGCHLD, SIG_DFL);
+    (void)signal(SIGPIPE, SIG_IGN);
+}
+
+struct program program_self(void)
+{
+    return identify(getpid());
+}
+
+enum program_state program_state(struct program program)
+{
+    int64_t start_time = -1;
+    if (program.pid <= 0) return PROGRAM_ENDED;
+    enum program_state state = read_stat(program.pid, &start_time);
+    return start_time == program.start_time ? state : PROGRAM_ENDED;
+}
+
+enum err program_signal(struct program program, int signal)
+{
+    if (program_state(program) == PROGRAM_ENDED) return ERR_NOT_FOUND;
+    long result = -1;
+#ifdef SYS_pidfd_open
+    /* The descriptor stays with its process, so the id cannot change hands after the check. */
+    int fd = (int)syscall(SYS_pidfd_open, (pid_t)program.pid, 0);
+    if (fd >= 0 && program_state(program) != PROGRAM_ENDED)
+        result = syscall(SYS_pidfd_send_signal, fd, signal, NULL, 0);
+    if (fd >= 0) close(fd);
+#endif
+    if (result == 0) return ERR_NONE;
+    if (program_state(program) == PROGRAM_ENDED) return ERR_NOT_FOUND;
+    if (kill((pid_t)program.pid, signal) == 0) return ERR_NONE; /* kernels before 5.3 */
+    return errno == ESRCH ? ERR_NOT_FOUND : err_from_errno(errno);
+}
+
+int program_signal_number(const char *name)
+{
+    /* clang-format off */
+#define ROW(name) { #name, SIG##name }
+    const struct { const char *name; int number; } rows[] = {
+        ROW(ABRT), ROW(ALRM), ROW(BUS), ROW(CHLD), ROW(CONT), ROW(FPE), ROW(HUP), ROW(ILL),
+        ROW(INT), ROW(IO), ROW(IOT), ROW(KILL), ROW(PIPE), ROW(POLL), ROW(PROF), ROW(PWR),
+        ROW(QUIT), ROW(RTMAX), ROW(RTMIN), ROW(SEGV), ROW(STKFLT), ROW(STOP), ROW(SYS), ROW(TERM),
+        ROW(TRAP), ROW(TSTP), ROW(TTIN), ROW(TTOU), ROW(URG), ROW(USR1), ROW(USR2), ROW(VTALRM),
+        ROW(WINCH), ROW(XCPU), ROW(XFSZ),
+    };
+    /* clang-format on */
+    for (size_t i = 0; i < COUNT_OF(rows); i++)
+        if (strcmp(rows[i].name, name) == 0) return rows[i].number;
+    return 0;
+}
+
+/* A node that kept a pipe or a lock of the caller's shell would block whoever waits for it. */
+static void close_others_on_exec(void)
+{
+#ifdef SYS_close_range
+    const unsigned on_exec = 4; /* CLOSE_RANGE_CLOEXEC, which older headers lack */
+    if (syscall(SYS_close_range, 3, ~0U, on_exec) == 0) return;
+#endif
+    long limit = sysconf(_SC_OPEN_MAX);
+    for (int fd = 3; fd < MIN(limit, 65536); fd++) (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
+}
+
+/* In the child. Returns only on failure, with the reason in errno. */
+static void become(char *const *argv, const char *directory, int output, pid_t parent)
+{
+    if (parent != 0 && (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent)) return;
+    int input = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    /* A bare chroot has no /dev/null; reading from the output then fails, which does as well. */
+    if (setsid() < 0 || dup2(input >= 0 ? input : output, STDIN_FILENO) < 0) return;
+    if (dup2(output, STDOUT_FILENO) < 0 || dup2(output, STDERR_FILENO) < 0) return;
+    if (directory != NULL && chdir(directory) < 0) return;
+    close_others_on_exec();
+    (void)signal(SIGPIPE, SIG_DFL);
+    execv(argv[0], argv);
+}
+
+static int wait_for(pid_t child)
+{
+    int status = -1;
+    while (waitpid(child, &status, 0) < 0 && errno == EINTR) continue;
+    return status;
+}
+
+static enum err spawn(char *const *argv, const char *directory, int output, bool ends_with_caller,
+                      pid_t *child)
+{
+    int report[2], reason = 0; /* a successful exec closes the pipe */
+    if (pipe2(report, O_CLOEXEC) < 0) return err_from_errno(errno);
+    pid_t parent = ends_with_caller ? getpid() : 0;
+    *child = fork();
+    if (*child == 0) {
+        become(argv, directory, output, parent);
+        reason = errno;
+        _exit(write(report[1], &reason, sizeof(reason)) < 0 ? 126 : 127);
+    }
+    if (*child < 0) reason = errno;
+    close(report[1]);
+    while (read(report[0], &reason, sizeof(reason)) < 0 && errno == EINTR) continue;
+    close(report[0]);
+    if (reason != 0 && *child > 0) (void)wait_for(*child);
+    return reason == 0 && *child > 0 ? ERR_NONE : err_from_errno(reason);
+}
+
+enum err program_start(char *const *argv, const char *directory, const char *log,
+                       bool ends_with_caller, struct program *program)
+{
+    int place = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (place < 0) return err_from_errno(errno);
+    int output = openat(place, log, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0666);
+    enum err err = output < 0 ? err_from_errno(errno) : ERR_NONE;
+    close(place);
+    if (output < 0) return err;
+    pid_t child = 0;
+    err = spawn(argv, directory, output, ends_with_caller, &child);
+    close(output);
+    if (!err) *program = identify(child);
+    return err;
+}
+
+static bool read_to_end(int fd, time_ms deadline_ms, struct buffer *output)
+{
+    while (clock_now_ms() < deadline_ms && !terminal_is_interrupted()) {
+        char piece[4 * KIB];
+        if (poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, 100) <= 0) continue;
+        ssize_t got = read(fd, piece, sizeof(piece));
+        if (got <= 0) return got == 0;
+        if (output->size < OUTPUT_MAX) buffer_append(output, bytes_of(piece, (size_t)got));
+    }
+    return false;
+}
+
+enum err program_run(char *const *argv, const char *directory, time_ms timeout_ms,
+                     struct buffer *output)
+{
+    int ends[2];
+    pid_t child = 0;
+    if (pipe2(ends, O_CLOEXEC) < 0) return err_from_errno(errno);
+    enum err err = spawn(argv, directory, ends[1], true, &child);
+    close(ends[1]);
+    bool has_ended = !err && read_to_end(ends[0], clock_now_ms() + timeout_ms, output);
+    close(ends[0]);
+    if (err || child <= 0) return err;
+    if (!has_ended) kill(child, SIGKILL);
+    int status = wait_for(child);
+    if (!has_ended) return ERR_UNREACHABLE;
+    return status == 0 ? ERR_NONE : ERR_INVALID;
+}
+
+char *program_find(const char *name, const char *directories)
+{
+    struct bytes rest = bytes_text(directories != NULL ? directories : ""), directory;
+    while (bytes_next_part(&rest, ':', &directory)) {
+        struct buffer text = { 0 };
+        struct stat about;
+        size_t size;
+        if (directory.size == 0) continue;
+        buffer_printf(&text, "%.*s/%s", (int)directory.size, directory.data, name);
+        char *path = buffer_take(&text, &size);
+        if (stat(path, &about) == 0 && S_ISREG(about.st_mode) && access(path, X_OK) == 0)
+            return path;
+        memory_free(path);
+    }
+    return NULL;
+}

@@ -1,0 +1,37 @@
+/* Other programs that a tool starts, and finds again in a later run. */
+#ifndef EIR_OS_PROGRAM_H
+#define EIR_OS_PROGRAM_H
+
+#include "base/buffer.h"
+#include "base/err.h"
+
+/* The kernel reuses process ids, so an id counts only together with the time of the start. */
+struct program {
+    int64_t pid;        /* 0: none */
+    int64_t start_time; /* in clock ticks since the boot */
+};
+
+enum program_state { PROGRAM_ENDED, PROGRAM_RUNNING, PROGRAM_STOPPED };
+
+/* For a tool that starts programs: it can wait for them, and SIGPIPE does not end it half way. */
+void program_prepare(void);
+struct program program_self(void);
+enum program_state program_state(struct program program);
+/* ERR_NOT_FOUND: it has ended. A process that has got its id since is never signalled. */
+NODISCARD enum err program_signal(struct program program, int signal);
+/* For a name in upper case and without "SIG"; 0 if there is no such signal. */
+int program_signal_number(const char *name);
+
+/* Starts argv[0] in a session of its own, in `directory`, and appends its output to the file `log`
+ * there. It inherits no other descriptor. With `ends_with_caller` it cannot outlive the caller. */
+NODISCARD enum err program_start(char *const *argv, const char *directory, const char *log,
+                                 bool ends_with_caller, struct program *program);
+/* Runs argv[0] to its end, and collects the beginning of its output. ERR_INVALID: its exit status
+ * is not 0. ERR_UNREACHABLE: it was killed, at the timeout or because of Ctrl-C. */
+NODISCARD enum err program_run(char *const *argv, const char *directory, time_ms timeout_ms,
+                               struct buffer *output);
+/* The first executable file of this name in `directories`, which are separated as in PATH and may
+ * be NULL. The caller owns the result; NULL: there is none. */
+char *program_find(const char *name, const char *directories);
+
+#endif

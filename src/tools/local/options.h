@@ -1,0 +1,49 @@
+/* The command line of eir-cli --cluster local. */
+#ifndef EIR_TOOLS_LOCAL_OPTIONS_H
+#define EIR_TOOLS_LOCAL_OPTIONS_H
+
+#include "tools/local/words.h"
+
+enum local_verb {
+    VERB_UP,
+    VERB_STATUS,
+    VERB_KILL,
+    VERB_STOP,
+    VERB_PAUSE,
+    VERB_START,
+    VERB_RESTART,
+    VERB_ADD,
+    VERB_LOGS,
+    VERB_DOWN,
+    VERB_DEMO,
+    VERB_HELP,
+    VERB_COUNT
+};
+
+/* Texts are borrowed from the arguments. */
+struct local_options {
+    enum local_verb verb;
+    const char *argument; /* a node, or the count of `add` */
+    const char *directory;
+    const char *server; /* NULL: look for one */
+    const char *form;
+    const char *signal;
+    struct words server_options; /* NAME=VALUE */
+    int64_t shards, replicas;    /* -1: not given */
+    int64_t port, http_port;
+    int64_t lines, keys;
+    time_ms timeout_ms;
+    bool has_tls;
+    bool is_standalone;
+    bool is_foreground;
+    bool is_json;
+    bool checks;
+};
+
+void local_options_init(struct local_options *options);
+void local_options_fini(struct local_options *options);
+/* Returns NULL, or what is wrong; the caller owns that text. */
+char *local_options_read(struct local_options *options, size_t argc, char **argv);
+void local_options_append_help(struct buffer *into);
+
+#endif

@@ -1,0 +1,92 @@
+/* The table of verbs, with what each needs before it runs. */
+#include "tools/local/run.h"
+
+#include "base/memory.h"
+#include "os/terminal.h"
+#include "tools/local/internal.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+#define STATUS_INTERRUPTED 130
+
+enum need { NEED_LOCK = 1, NEED_STATE = 2, NEED_NODES = 4 };
+#define CHANGES (NEED_LOCK | NEED_STATE | NEED_NODES)
+
+static bool print_help(struct local *local)
+{
+    struct buffer text = { 0 };
+    local_options_append_help(&text);
+    local_write(local, buffer_bytes(&text));
+    buffer_fini(&text);
+    return true;
+}
+
+static const struct {
+    bool (*run)(struct local *local);
+    unsigned needs;
+} verbs[VERB_COUNT] = {
+    [VERB_UP] = { local_up, 0 },
+    [VERB_STATUS] = { local_status, NEED_STATE | NEED_NODES },
+    [VERB_KILL] = { local_kill, CHANGES },
+    [VERB_STOP] = { local_stop, CHANGES },
+    [VERB_PAUSE] = { local_pause, CHANGES },
+    [VERB_START] = { local_start, CHANGES },
+    [VERB_RESTART] = { local_restart, CHANGES },
+    [VERB_ADD] = { local_add, CHANGES },
+    [VERB_LOGS] = { local_logs, NEED_STATE | NEED_NODES },
+    [VERB_DOWN] = { local_down, NEED_LOCK | NEED_STATE },
+    [VERB_DEMO] = { local_demo, NEED_LOCK | NEED_STATE },
+    [VERB_HELP] = { print_help, 0 },
+};
+
+static bool read_options(struct local *local)
+{
+    const struct cli_options *cli = local->cli;
+    struct local_options *options = &local->options;
+    local_options_init(options);
+    /* Options of eir-cli that mean the same here count also before --cluster. */
+    options->is_json = cli_options_wants_json(cli);
+    options->has_tls = cli->tls.is_wanted;
+    options->shards = cli->cluster.shards;
+    options->replicas = cli->cluster.replicas;
+    if (cli->port != 6379 && cli->port != 0) options->port = cli->port;
+    char *fault = local_options_read(options, cli->cluster.word_count, cli->cluster.words);
+    if (fault == NULL) return true;
+    local_fail(local, "%s; see `%s --help`", fault, local->command);
+    memory_free(fault);
+    return false;
+}
+
+static bool run_verb(struct local *local)
+{
+    unsigned needs = verbs[local->options.verb].needs;
+    local->directory = store_absolute(local->options.directory);
+    if ((needs & NEED_LOCK) != 0 && !store_lock(local)) return false;
+    if ((needs & NEED_STATE) != 0 && !store_load(local)) return false;
+    if ((needs & NEED_NODES) != 0 && local->state.node_count == 0)
+        return local_fail(local, "there is no cluster in %s; start one with `%s up`",
+                          local->directory, local->command);
+    return verbs[local->options.verb].run(local);
+}
+
+int local_run(const struct cli_options *cli)
+{
+    /* tools/cluster names itself, so that hints are commands which its user can type. */
+    const char *wrapper = getenv("EIR_LOCAL_COMMAND");
+    struct local local = { .cli = cli,
+                           .command = wrapper != NULL ? wrapper : "eir-cli --cluster local",
+                           .is_wrapped = wrapper != NULL,
+                           .lock = -1 };
+    program_prepare();
+    int status = read_options(&local) && run_verb(&local) ? 0 : 1;
+    if (status != 0 && terminal_is_interrupted()) {
+        (void)fputs("\ninterrupted\n", stderr);
+        status = STATUS_INTERRUPTED;
+    }
+    store_unlock(&local);
+    tls_setup_destroy(local.client.tls.setup);
+    local_state_fini(&local.state);
+    local_options_fini(&local.options);
+    memory_free(local.directory);
+    return status;
+}

@@ -1,0 +1,51 @@
+/* What is known about a local cluster between two runs of the tool, and its file, cluster.json. */
+#ifndef EIR_TOOLS_LOCAL_STATE_H
+#define EIR_TOOLS_LOCAL_STATE_H
+
+#include "os/program.h"
+#include "tools/local/words.h"
+
+#define LOCAL_STATE_SIZE_MAX (16 * MIB)
+/* From a node's port to its others. */
+#define LOCAL_PRIMARY_OFFSET  100
+#define LOCAL_SENTINEL_OFFSET 200
+#define LOCAL_BUS_OFFSET      10000
+#define LOCAL_PORT_MAX        (UINT16_MAX - LOCAL_BUS_OFFSET)
+
+enum local_form { FORM_AUTO, FORM_SEEDS, FORM_COMMANDS, FORM_VALKEY_CLI, FORM_COUNT };
+
+struct local_node {
+    int index;
+    int port;
+    struct program process;
+    bool is_paused;  /* by `pause` */
+    bool stays_down; /* `kill` or `stop` ended it, so a supervisor does not restart it */
+};
+
+struct local_state {
+    int64_t shards, replicas;
+    int64_t port;      /* of node 0; the others follow */
+    int64_t http_port; /* likewise; 0: none */
+    int64_t boot_id;   /* of the boot that the start times count from; 0: not known */
+    char *server;      /* owned */
+    char *first_node;  /* owned: the directory of node 0 when the file was written; may be NULL */
+    enum local_form form;
+    struct words options; /* NAME=VALUE */
+    bool is_standalone;
+    bool has_tls;
+    bool is_forming; /* `up` has not finished */
+    struct program supervisor;
+    struct local_node *nodes; /* owned */
+    size_t node_count;
+};
+
+/* FORM_COUNT for an unknown name. */
+enum local_form local_form_find(struct bytes name);
+void local_state_fini(struct local_state *state);
+/* Pointers to nodes become invalid. */
+void local_state_add_node(struct local_state *state);
+/* False if it is no file of this tool; nothing needs to be freed then. */
+bool local_state_parse(struct bytes text, struct local_state *state);
+void local_state_print(const struct local_state *state, const char *directory, struct buffer *into);
+
+#endif

@@ -1,0 +1,133 @@
+/* The verbs that act on existing nodes. */
+#include "tools/local/internal.h"
+
+#include "base/memory.h"
+#include <ctype.h>
+
+#define STOP_GRACE_MS   10000
+#define KILL_TIMEOUT_MS 10000
+
+static bool send_signal(struct local *local, const char *name, bool is_pause)
+{
+    struct node_range range;
+    if (!nodes_find(local, local->options.argument, &range)) return false;
+    bool is_job_control = strcmp(name, "STOP") == 0 || strcmp(name, "CONT") == 0;
+    const struct local_node *missing = NULL;
+    for (struct local_node *node = range.first; node != range.end; node++) {
+        if (!local_is_running(node)) {
+            if (missing == NULL) missing = node;
+            continue;
+        }
+        if (!nodes_signal(local, node, name)) return false;
+        if (is_job_control) node->is_paused = is_pause;
+        node->stays_down |= !is_job_control;
+        local_say(local, "SIG%s sent to node %d (port %d, process %lld)\n", name, node->index,
+                  node->port, (long long)node->process.pid);
+    }
+    /* So that the next command finds it gone. */
+    if (strcmp(name, "KILL") == 0) (void)nodes_await_end(range, KILL_TIMEOUT_MS);
+    if (!store_save(local)) return false;
+    return missing == NULL || local_fail(local, "node %d does not run", missing->index);
+}
+
+bool local_kill(struct local *local)
+{
+    char *upper = memory_copy_text(local->options.signal);
+    for (char *at = upper; *at != '\0'; at++) *at = (char)toupper((unsigned char)*at);
+    const char *name = bytes_starts_with(bytes_text(upper), BYTES("SIG")) ? upper + 3 : upper;
+    bool is_good = program_signal_number(name) != 0
+                       ? send_signal(local, name, false)
+                       : local_fail(local, "no signal is called '%s'", local->options.signal);
+    memory_free(upper);
+    return is_good;
+}
+
+bool local_pause(struct local *local)
+{
+    return send_signal(local, "STOP", true);
+}
+
+/* One after the other, so that each primary can fail over first. */
+static bool stop_nodes(struct local *local, struct node_range range)
+{
+    for (struct local_node *node = range.first; node != range.end; node++) {
+        node->stays_down = true;
+        if (!store_save(local) ||
+            !nodes_end(local, (struct node_range){ node, node + 1 }, STOP_GRACE_MS))
+            return false;
+        local_say(local, "node %d (port %d) has ended\n", node->index, node->port);
+    }
+    return true;
+}
+
+static bool start_nodes(struct local *local, struct node_range range)
+{
+    if (!ask_prepare(local)) return false;
+    int *started = memory_alloc(local->state.node_count * sizeof(int));
+    size_t count = 0;
+    for (const struct local_node *node = range.first; node != range.end; node++)
+        if (node->is_paused || !local_is_running(node)) started[count++] = node->index;
+    struct step step = step_begin("Starting %zu nodes", count);
+    bool is_good = true;
+    for (size_t i = 0; i < count && is_good; i++) {
+        struct local_node *node = &local->state.nodes[started[i]];
+        node->is_paused = false;
+        is_good = local_is_running(node) ? nodes_signal(local, node, "CONT") && store_save(local)
+                                         : nodes_start(local, node);
+    }
+    store_unlock(local);
+    for (size_t i = 0; i < count && is_good; i++) {
+        struct local_node *node = &local->state.nodes[started[i]];
+        is_good =
+            nodes_await(local, &step, (struct node_range){ node, node + 1 }, ask_answers, "start");
+    }
+    memory_free(started);
+    if (is_good) step_end(local, &step, "all answer");
+    return is_good;
+}
+
+bool local_stop(struct local *local)
+{
+    struct node_range range;
+    return nodes_find(local, local->options.argument, &range) && stop_nodes(local, range);
+}
+
+bool local_start(struct local *local)
+{
+    struct node_range range;
+    return nodes_find(local, local->options.argument, &range) && start_nodes(local, range);
+}
+
+bool local_restart(struct local *local)
+{
+    struct node_range range;
+    return nodes_find(local, local->options.argument, &range) && stop_nodes(local, range) &&
+           start_nodes(local, range);
+}
+
+bool local_logs(struct local *local)
+{
+    struct node_range range;
+    if (!nodes_find(local, local->options.argument, &range)) return false;
+    for (const struct local_node *node = range.first; node != range.end; node++) {
+        struct buffer log = { 0 };
+        store_read_log(local, node->index, local->options.lines, &log);
+        local_write(local, buffer_bytes(&log));
+        buffer_fini(&log);
+    }
+    return true;
+}
+
+bool local_down(struct local *local)
+{
+    if (local->state.node_count == 0) {
+        local_say(local, "There is no cluster in %s.\n", local->directory);
+        return true;
+    }
+    size_t count = nodes_count_running(local);
+    /* The data are removed, so nothing has to be handed over or saved. */
+    if (!nodes_end(local, local_nodes_from(local, 0), 0) || !store_remove(local)) return false;
+    store_remove_directory(local);
+    local_say(local, "%zu nodes stopped, their data removed.\n", count);
+    return true;
+}

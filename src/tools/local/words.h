@@ -1,0 +1,22 @@
+/* A growing list of texts: a command line, or a part of one. */
+#ifndef EIR_TOOLS_LOCAL_WORDS_H
+#define EIR_TOOLS_LOCAL_WORDS_H
+
+#include "base/buffer.h"
+
+/* All zero is the empty list. */
+struct words {
+    char **items; /* owned, and so is each; NULL follows the last */
+    size_t count;
+};
+
+void words_fini(struct words *words);
+void words_adopt(struct words *words, char *word);
+/* Copies the texts up to a NULL. */
+void words_add(struct words *words, ...) __attribute__((sentinel));
+/* The line that a shell reads as these words; the caller owns it. */
+char *words_quote(const struct words *words);
+/* The caller owns the result. */
+char *word_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+#endif

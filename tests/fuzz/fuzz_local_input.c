@@ -1,0 +1,57 @@
+/* Fuzzes what eir-cli --cluster local reads: cluster.json, and a command line with one argument on
+ * each line. */
+#include "base/ensure.h"
+#include "base/memory.h"
+#include "tools/local/options.h"
+#include "tools/local/state.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void read_state(struct bytes text)
+{
+    struct local_state state, again;
+    struct buffer printed = { 0 };
+    if (!local_state_parse(text, &state)) return;
+    local_state_print(&state, "/a \"directory\"", &printed);
+    ensure(local_state_parse(buffer_bytes(&printed), &again));
+    ensure(strcmp(state.server, again.server) == 0);
+    ensure(state.options.count == again.options.count);
+    for (size_t i = 0; i < state.options.count; i++)
+        ensure(strcmp(state.options.items[i], again.options.items[i]) == 0);
+    ensure(state.node_count == again.node_count);
+    for (size_t i = 0; i < state.node_count; i++) {
+        ensure(state.nodes[i].process.pid >= 0); /* a negative one would name a group */
+        ensure(state.nodes[i].process.pid == again.nodes[i].process.pid);
+        ensure(state.nodes[i].port <= LOCAL_PORT_MAX);
+    }
+    local_state_fini(&again);
+    local_state_fini(&state);
+    buffer_fini(&printed);
+}
+
+static void read_options(struct bytes text)
+{
+    struct words argv = { 0 };
+    struct local_options options;
+    for (struct bytes line; bytes_next_part(&text, '\n', &line);)
+        words_adopt(&argv, bytes_copy_text(line));
+    local_options_init(&options);
+    char *fault = local_options_read(&options, argv.count, argv.items);
+    if (fault == NULL && options.verb != VERB_HELP) {
+        ensure(options.verb < VERB_COUNT);
+        ensure(options.shards > 0);
+        ensure(options.replicas >= 0);
+        ensure(options.timeout_ms >= 0);
+    }
+    memory_free(fault);
+    local_options_fini(&options);
+    words_fini(&argv);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    if (size == 0) return 0;
+    read_state(bytes_of(data, size));
+    read_options(bytes_of(data, size));
+    return 0;
+}
