@@ -17,6 +17,21 @@ case ${1-} in
     '' | -* | *.conf) set -- valkey-server "$@" ;;
 esac
 
+# The word `cluster` runs a whole cluster for tests. Its nodes listen on the container's address, where
+# published ports arrive, and redirect clients to 127.0.0.1, where the host has those ports.
+is_cluster=no
+if [ "$1" = cluster ]; then
+    shift
+    for word; do
+        case $word in
+            --dir | --dir=*) warn "the cluster is kept in the working directory; use --workdir" && exit 1 ;;
+        esac
+    done
+    is_cluster=yes
+    set -- eir-cli --cluster local up --foreground --option bind=0.0.0.0 --option protected-mode=no \
+        --option cluster-announce-ip=127.0.0.1 --option http-port=0 "$@" --
+fi
+
 case ${1##*/} in
     valkey-server | redis-server | eir-server) is_server=yes ;;
     *) is_server=no ;;
@@ -30,7 +45,7 @@ fi
 # Make data files private to the server's user, unless the container was given its own umask.
 if [ "$(umask)" = 0022 ]; then umask 0077; fi
 
-[ $is_server = yes ] || exec "$@"
+[ $is_server = yes ] || [ $is_cluster = yes ] || exec "$@"
 
 # Disable globbing: the unquoted variables below are only split at spaces.
 set -f
