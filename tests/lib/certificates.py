@@ -61,9 +61,11 @@ class Authority:
         return path + ".crt", path + ".key"
 
     def issue(self, name: str, begins: int = -60, ends: int = MONTH,
-              uris: tuple[str, ...] = (), uses: str = "") -> tuple[str, str]:
+              uris: tuple[str, ...] = (), uses: str = "",
+              hosts: tuple[str, ...] = ()) -> tuple[str, str]:
         """Paths of a new certificate and its key; the validity is in seconds from now."""
-        names = ["IP:127.0.0.1", "DNS:localhost", *("URI:" + uri for uri in uris)]
+        names = ["IP:127.0.0.1", "DNS:localhost", *("URI:" + uri for uri in uris),
+                 *("DNS:" + host for host in hosts)]
         return self._make(name, begins, ends, ["-cert", "ca.crt"],
                           ["subjectAltName=" + ",".join(names),
                            *(["extendedKeyUsage=" + uses] if uses else [])])

@@ -1,0 +1,6 @@
+apiVersion: v2
+name: eir
+description: A sharded in-memory data store that forms its own cluster, compatible with Valkey
+type: application
+version: 0.3.0
+kubeVersion: ">=1.27.0-0"

@@ -1,0 +1,10 @@
+#!/bin/sh
+# Takes a backup into DIRECTORY, and keeps the newest KEEP.
+
+for pod in $PODS; do
+    if info "$pod.$DOMAIN" | grep -q '^cluster_state:ok'; then
+        cli --cluster backup "$pod.$DOMAIN:6379" "$DIRECTORY" --cluster-keep "$KEEP"
+        exit
+    fi
+done
+fail "No node serves. ${PODS%% *} says: $(info "${PODS%% *}.$DOMAIN" | head -n 1)"

@@ -1,0 +1,39 @@
+#!/bin/sh
+# Starts a node, with the options that differ from pod to pod. The arguments are further options.
+set -eu
+umask 0077
+
+for key in password cluster-secret; do
+    if ! grep -q . "/secrets/auth/$key"; then
+        echo "The key $key of the Secret is empty" >&2
+        exit 1
+    fi
+done
+
+# Each line is a password of the default user, so that clients can change theirs one by one. Nodes log in
+# at each other by the cluster secret.
+{
+    printf 'user default on'
+    grep . /secrets/auth/password | while IFS= read -r password; do
+        printf ' #%s' "$(printf %s "$password" | sha256sum | cut -d ' ' -f 1)"
+    done
+    echo ' ~* &* +@all'
+    if [ -d /secrets/users ]; then cat /secrets/users/users.acl; fi
+} > /run/eir/users.acl
+
+# A scale-in has emptied and reset this node, which would therefore stay out of the cluster. The pod is
+# wanted again, so it starts as a new node.
+if grep -qs '^vars .* eir-membership removed' /data/node/nodes.conf; then
+    echo "This volume's node was removed from the cluster. Moving its files to /data/removed"
+    rm -rf /data/removed
+    mv /data/node /data/removed
+fi
+mkdir -p /data/node
+
+exec eir-server /etc/eir/eir.conf \
+    --cluster-member-name "$POD_NAME" \
+    --cluster-announce-hostname "$POD_NAME.$DOMAIN" \
+    --cluster-announce-ip "$POD_IP" \
+    --availability-zone "${ZONE:-$NODE_NAME}" \
+    --maxmemory $((MEMORY_LIMIT * MAXMEMORY_PERCENT / 100)) \
+    "$@"

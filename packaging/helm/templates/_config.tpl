@@ -1,0 +1,49 @@
+{{/* eir.conf. It leaves out the shape, so that scaling restarts no pod. */}}
+{{- define "eir.config" -}}
+dir /data/node
+http-port 9121
+aclfile /run/eir/users.acl
+
+cluster-enabled yes
+cluster-name {{ printf "%s.%s" (include "eir.name" .) .Release.Namespace | trunc 64 }}
+cluster-seeds {{ include "eir.domain" . }}:6379
+cluster-secret-file /secrets/auth/cluster-secret
+cluster-secret-required yes
+include /etc/eir/shape.conf
+{{- if eq .Values.mode "standalone" }}
+cluster-client-mode standalone
+primary-port 6380
+{{- end }}
+{{ if .Values.tls.secret }}
+port 0
+tls-port 6379
+tls-cert-file /secrets/tls/tls.crt
+tls-key-file /secrets/tls/tls.key
+tls-ca-cert-file /secrets/tls/ca.crt
+tls-auth-clients {{ ternary "yes" "no" .Values.tls.authClients }}
+tls-replication yes
+tls-cluster yes
+# A certificate cannot name the pods' changing addresses.
+cluster-preferred-endpoint-type hostname
+{{- else }}
+port 6379
+{{- end }}
+
+save ""
+{{- if .Values.persistence.enabled }}
+appendonly yes
+{{- else }}
+maxmemory-policy allkeys-lru
+cluster-accept-loss yes
+{{- end }}
+{{ range $name, $value := .Values.config }}
+{{- /* YAML reads yes and no as booleans, and Helm prints large numbers with an exponent. */}}
+{{- if kindIs "bool" $value }}
+{{ $name }} {{ ternary "yes" "no" $value }}
+{{- else if kindIs "string" $value }}
+{{ $name }} {{ default "\"\"" $value }}
+{{- else }}
+{{ $name }} {{ int64 $value }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,28 @@
+{{- /* Refuses values that the schema cannot judge, or could not explain. Renders nothing. */ -}}
+{{- if not (and .Values.image.repository .Values.image.tag) }}
+{{- fail "set image.repository and image.tag: no registry has Eir's image yet" }}
+{{- end }}
+{{- if not .Values.auth.secret }}
+{{- fail "set auth.secret to the name of a Secret with the keys password and cluster-secret" }}
+{{- end }}
+{{- if and (eq .Values.mode "standalone") (ne (int .Values.shards) 1) }}
+{{- fail "mode standalone has one shard: set shards to 1" }}
+{{- end }}
+{{- if eq (include "eir.dataPods" .) "1" }}
+{{- fail "a cluster needs two data pods: raise replicas or shards" }}
+{{- end }}
+{{- if and (or .Values.backup.schedule .Values.restore.from) (not .Values.backup.claim) }}
+{{- fail "backup.schedule and restore.from need backup.claim" }}
+{{- end }}
+{{- if and .Values.tls.authClients (not .Values.tls.secret) }}
+{{- fail "tls.authClients needs tls.secret" }}
+{{- end }}
+{{- range list "port" "tls-port" "primary-port" "http-port" "cluster-port" "dir" "daemonize" "maxmemory"
+  "requirepass" "primaryauth" "masterauth" "aclfile" "user" "availability-zone" "cluster-enabled"
+  "cluster-client-mode" "cluster-consensus" "cluster-config-file" "cluster-seeds" "cluster-shards"
+  "cluster-replicas-per-shard" "cluster-name" "cluster-member-name" "cluster-voter-only" "cluster-announce-ip"
+  "cluster-announce-hostname" "cluster-secret" "cluster-secret-file" "cluster-secret-required" }}
+{{- if hasKey $.Values.config . }}
+{{- fail (printf "config.%s cannot be set: the chart depends on its own value" .) }}
+{{- end }}
+{{- end }}

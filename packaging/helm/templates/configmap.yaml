@@ -1,0 +1,16 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "eir.name" . }}
+  labels: {{- include "eir.labels" . | nindent 4 }}
+data:
+  eir.conf: |
+    {{- include "eir.config" . | nindent 4 }}
+  shape.conf: |
+    cluster-shards {{ int .Values.shards }}
+    cluster-replicas-per-shard {{ int .Values.replicas }}
+  start: |
+    {{- .Files.Get "files/start.sh" | nindent 4 }}
+  cli: |
+    {{- .Files.Get "files/cli.sh" | nindent 4 }}
+    cli "$@"

@@ -1,0 +1,291 @@
+"""Tests the chart in packaging/helm without Kubernetes: what it renders, what it refuses, and its
+scripts. tests/kubernetes/scenario.py runs it on a real one."""
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import unittest
+
+import eirtest
+from eirtest import wait_until
+
+try:
+    import yaml
+except ImportError:
+    print("skipped: python3-yaml is not installed")
+    sys.exit(eirtest.SKIPPED)
+if not shutil.which("helm"):
+    print("skipped: helm is not installed")
+    sys.exit(eirtest.SKIPPED)
+
+CHART = pathlib.Path(eirtest.ROOT, "packaging", "helm")
+REQUIRED = {"image": {"repository": "eir", "tag": "1"}, "auth": {"secret": "auth"}}
+EVERYTHING = {
+    "shards": 1, "mode": "standalone", "auth": {"secret": "auth", "usersSecret": "users"},
+    "image": {"repository": "eir", "tag": "1", "pullSecrets": ["pull"]},
+    "tls": {"secret": "tls", "authClients": True}, "persistence": {"storageClass": "fast"},
+    "backup": {"claim": "backups", "schedule": "0 3 * * *"}, "restore": {"from": "old"},
+    "serviceMonitor": {"enabled": True, "labels": {"release": "prometheus"}},
+    "networkPolicy": {"clients": [{"podSelector": {"matchLabels": {"app": "shop"}}}],
+                      "metrics": [{"namespaceSelector": {}}]},
+    "failureDomain": "zone", "strictSpread": True, "priorityClassName": "high",
+    "nodeSelector": {"disk": "ssd"}, "tolerations": [{"operator": "Exists"}],
+    "affinity": {"nodeAffinity": {}}, "podAnnotations": {"a": "b"},
+    "podLabels": {"team": "shop", "eir/role": "other"}}
+
+
+def helm(words, values):
+    return subprocess.run(["helm", *words, CHART, "--values", "-"], capture_output=True, text=True,
+                          input=json.dumps({**REQUIRED, **values}), check=False)
+
+
+def render(**values):
+    """The objects by "Kind/name"."""
+    done = helm(["template", "eir", "--namespace", "shop"], values)
+    assert done.returncode == 0, done.stderr
+    return {"%s/%s" % (item["kind"], item["metadata"]["name"]): item
+            for item in yaml.safe_load_all(done.stdout) if item}
+
+
+def pods_of(objects):
+    specs = {name: item.get("spec", {}) for name, item in objects.items()}
+    specs = {name: spec.get("jobTemplate", {}).get("spec", spec) for name, spec in specs.items()}
+    return {name: spec["template"] for name, spec in specs.items() if "template" in spec}
+
+
+def selected(objects, labels):
+    return {name for name, pod in pods_of(objects).items()
+            if labels.items() <= pod["metadata"]["labels"].items()}
+
+
+class Templates(unittest.TestCase):
+    NODES = {"StatefulSet/eir", "StatefulSet/eir-witness"}
+
+    @classmethod
+    def setUpClass(cls):
+        cls.usual, cls.full = render(), render(**EVERYTHING)
+
+    def test_lint(self):
+        for values in ({}, EVERYTHING):
+            done = helm(["lint", "--strict"], values)
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_the_defaults_are_six_pods_with_volumes_that_stay(self):
+        self.assertEqual(set(self.usual), {
+            "StatefulSet/eir", "Service/eir", "Service/eir-nodes", "ConfigMap/eir", "Job/eir-scale",
+            "NetworkPolicy/eir", "PodDisruptionBudget/eir"})
+        spec = self.usual["StatefulSet/eir"]["spec"]
+        self.assertEqual((spec["replicas"], len(spec["volumeClaimTemplates"])), (6, 1))
+        self.assertEqual(set(spec["persistentVolumeClaimRetentionPolicy"].values()), {"Retain"})
+
+    def test_scaling_restarts_no_pod_but_an_option_does(self):
+        scaled = render(shards=5, replicas=2)
+        self.assertEqual(scaled["StatefulSet/eir"]["spec"]["replicas"], 15)
+        before, after, configured = (pods_of(objects)["StatefulSet/eir"] for objects in
+                                     (self.usual, scaled, render(config={"timeout": 5})))
+        self.assertEqual(before, after)
+        self.assertNotEqual(before, configured)
+
+    def test_the_hook_runs_before_upgrade_and_rollback_and_knows_the_pods_that_stay(self):
+        job = self.full["Job/eir-scale"]
+        self.assertEqual(job["metadata"]["annotations"]["helm.sh/hook"], "pre-upgrade,pre-rollback")
+        self.assertIn({"name": "PODS", "value": "eir-0 eir-1 eir-witness-0"},
+                      job["spec"]["template"]["spec"]["containers"][0]["env"])
+
+    def test_every_pod_is_restricted_and_has_no_token(self):
+        pods = pods_of(self.full)
+        self.assertEqual(len(pods), 5)
+        for pod in pods.values():
+            spec = pod["spec"]
+            container, = spec["containers"]
+            self.assertIs(spec["automountServiceAccountToken"], False)
+            self.assertIs(spec["securityContext"]["runAsNonRoot"], True)
+            self.assertEqual(spec["securityContext"]["seccompProfile"], {"type": "RuntimeDefault"})
+            self.assertEqual(container["securityContext"], {
+                "allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True,
+                "capabilities": {"drop": ["ALL"]}})
+
+    def test_secrets_are_files_that_the_chart_never_makes(self):
+        text = json.dumps(self.full)
+        for word in ('"kind": "Secret"', "secretKeyRef", "subPath"):
+            self.assertNotIn(word, text)
+        self.assertEqual(render(**EVERYTHING), self.full)
+        for name, pod in pods_of(self.full).items():
+            self.assertEqual('"key": "cluster-secret"' in json.dumps(pod), name in self.NODES)
+
+    def test_the_seed_has_all_nodes_and_clients_get_only_data_pods(self):
+        seed, service = (self.full["Service/" + name]["spec"] for name in ("eir-nodes", "eir"))
+        self.assertEqual((seed["clusterIP"], seed["publishNotReadyAddresses"]), ("None", True))
+        self.assertEqual(selected(self.full, seed["selector"]), self.NODES)
+        self.assertEqual(selected(self.full, service["selector"]), {"StatefulSet/eir"})
+        self.assertEqual(service["ports"][0]["targetPort"], "primary")
+        budget = self.full["PodDisruptionBudget/eir"]["spec"]
+        self.assertEqual(selected(self.full, budget["selector"]["matchLabels"]), self.NODES)
+
+    def test_only_nodes_reach_the_bus(self):
+        policy = self.full["NetworkPolicy/eir"]["spec"]
+        self.assertEqual(selected(self.full, policy["podSelector"]["matchLabels"]), self.NODES)
+        peers = {port["port"]: rule["from"] for rule in policy["ingress"] for port in rule["ports"]}
+        self.assertEqual(set(peers), {6379, 6380, 9121, 16379})
+        (bus,), (own, clients) = peers[16379], peers[6379]
+        self.assertEqual(selected(self.full, bus["podSelector"]["matchLabels"]), self.NODES)
+        self.assertEqual(selected(self.full, own["podSelector"]["matchLabels"]),
+                         set(pods_of(self.full)))
+        self.assertEqual([clients], EVERYTHING["networkPolicy"]["clients"])
+
+    def test_each_node_is_scraped_once(self):
+        labels = self.full["ServiceMonitor/eir"]["spec"]["selector"]["matchLabels"]
+        self.assertEqual([name for name, item in self.full.items() if item["kind"] == "Service"
+                          and labels.items() <= item["metadata"]["labels"].items()],
+                         ["Service/eir-nodes"])
+
+    def test_only_a_cache_accepts_a_loss(self):
+        cache = render(persistence={"enabled": False})
+        self.assertNotIn("volumeClaimTemplates", cache["StatefulSet/eir"]["spec"])
+        self.assertIn("cluster-accept-loss yes", cache["ConfigMap/eir"]["data"]["eir.conf"])
+        self.assertNotIn("cluster-accept-loss", self.usual["ConfigMap/eir"]["data"]["eir.conf"])
+
+    def test_wrong_values_are_refused_with_the_reason(self):
+        for values, reason in (
+                ({"auth": {}}, "set auth.secret"), ({"image": {}}, "set image.repository"),
+                ({"shards": 0}, "shards"), ({"shard": 5}, "shard"),
+                ({"mode": "standalone"}, "set shards to 1"),
+                ({"shards": 1, "replicas": 0}, "two data pods"),
+                ({"resources": {"limits": {"memory": None}}}, "memory"),
+                ({"backup": {"schedule": "@daily"}}, "need backup.claim"),
+                ({"config": {"requirepass": "x"}}, "config.requirepass cannot be set"),
+                ({"config": {"timeout": "1\nport 1"}}, "timeout")):
+            with self.subTest(values):
+                done = helm(["template", "eir"], values)
+                self.assertNotEqual(done.returncode, 0)
+                self.assertIn(reason, done.stderr)
+
+
+class Start(eirtest.TestCase):
+    """The rendered start script and configuration, with the mounts in a directory."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        config = {"cluster-rebalance": True, "repl-backlog-size": 20000000}
+        cls.data = render(shards=1, config=config)["ConfigMap/eir"]["data"]
+
+    def pod(self, password, name="eir-0", seed="{port}"):
+        node = self.new_server(
+            program="sh", words=["{folder}/etc/eir/start", "--port", "{port}", "--http-port", "0",
+                                 "--bind", "127.0.0.1", "--cluster-seeds", "127.0.0.1:%s" % seed],
+            environment={"POD_NAME": name, "DOMAIN": "nodes", "POD_IP": "127.0.0.1",
+                         "NODE_NAME": "host-a", "MEMORY_LIMIT": str(10 << 30),
+                         "MAXMEMORY_PERCENT": "60",
+                         "PATH": os.path.dirname(eirtest.eir_server()) + ":" + os.environ["PATH"]})
+        files = {"etc/eir/" + file: re.sub(r"(?<=[ \"])/(data|etc|run|secrets)/",
+                                           node.folder + r"\g<0>", text)
+                 for file, text in self.data.items()}
+        files.update({"secrets/auth/password": password, "secrets/auth/cluster-secret": "secret",
+                      "secrets/users/users.acl": "user app on >app +ping", "run/eir/users.acl": ""})
+        for file, text in files.items():
+            path = pathlib.Path(node.folder, file)
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(text)
+        return node
+
+    def test_options_and_passwords(self):
+        node = self.pod("one \"'$#\\x\n\ntwo").start()
+        node.client(password="one \"'$#\\x").close()
+        node.client(user="app", password="app").close()
+        with node.client() as client:
+            self.assertEqual(client.ask("AUTH", "").code, "WRONGPASS")
+            client.call("AUTH", "two")
+            for name, value in {"maxmemory": str(6 << 30), "availability-zone": "host-a",
+                                "cluster-shards": "1", "cluster-rebalance": "yes",
+                                "repl-backlog-size": "20000000"}.items():
+                self.assertEqual(client.call("CONFIG", "GET", name)[1].decode(), value)
+
+    def test_only_a_removed_node_starts_afresh(self):
+        def call(node, *words):
+            return wait_until(lambda: node.client(password="a").text(*words))
+
+        def is_member(node):
+            return "eir_consensus:on" in call(node, "CLUSTER", "INFO")
+
+        def restart(node):
+            node.process.terminate()
+            node.process.wait()
+            return call(node.start(), "CLUSTER", "MYID")
+
+        first = self.pod("a").start()
+        self.pod("a", "eir-1", first.port).start()
+        wait_until(lambda: is_member(first), what="the cluster forms")
+        spare = self.pod("a", "eir-2", first.port).start()
+        wait_until(lambda: is_member(spare), what="the spare joins")
+        self.assertEqual(call(spare, "CLUSTER", "MYID"), restart(spare))
+        call(spare, "CLUSTER", "RESET")
+        self.assertNotEqual(call(spare, "CLUSTER", "MYID"), restart(spare))
+        self.assertTrue(os.path.exists(os.path.join(spare.folder, "data/removed/nodes.conf")))
+
+    def test_an_empty_password_is_refused(self):
+        self.assertIn("password of the Secret is empty", self.refuse_to_start(self.pod("\n")))
+
+
+class Hook(unittest.TestCase):
+    """files/scale.sh, with a cluster's replies in place of eir-cli. It wants eir-0 and eir-1."""
+
+    MOCK = """set -eu
+        fail() { echo "$*"; exit 1; }
+        sleep() { :; }
+        info() { printf '%s\\n' "$INFO"; }
+        cli() {
+            case $* in
+                *NODES) printf '%s\\n' "$NODES" ;;
+                *'--cluster scale'*) echo "cli $*"; return "$SCALE_STATUS" ;;
+                *) echo "cli $*" ;;
+            esac
+        }
+    """
+    STAYING = ["a 10.0.0.1:6379@16379,eir-0.nodes myself,master - 0 0 1 connected 0-16000",
+               "b 10.0.0.2:6379@16379,eir-1.nodes slave a 0 0 1 connected"]
+    INFO = "cluster_state:%s\neir_consensus:on\neir_shards_wanted:%d\neir_replicas_wanted:1"
+
+    def hook(self, others, info=INFO % ("ok", 2), scale_status=0):
+        """(status, the commands that change something)"""
+        done = subprocess.run(
+            ["sh", "-c", self.MOCK + (CHART / "files" / "scale.sh").read_text()], check=False,
+            capture_output=True, text=True,
+            env={"PATH": os.environ["PATH"], "INFO": info, "SCALE_STATUS": str(scale_status),
+                 "NODES": "\n".join(self.STAYING + others), "PODS": "eir-0 eir-1", "SHARDS": "1",
+                 "REPLICAS": "1", "DOMAIN": "nodes", "WITNESS": "eir-witness-0",
+                 "TIMEOUT_SECONDS": "1"})
+        self.assertEqual(done.stderr, "")
+        return done.returncode, re.findall(r"(?m)^cli .*(SCALE.*|del-node \S+ \w+)", done.stdout)
+
+    def test_empty_pods_are_removed_unless_they_are_down(self):
+        self.assertEqual(self.hook(["c 10.0.0.3:6379@16379,eir-10.nodes master - 0 0 0 connected",
+                                    "d :0@0,eir-3.nodes master,fail - 0 0 0 disconnected"]),
+                         (0, ["del-node eir-0.nodes:6379 c"]))
+
+    def test_a_departing_pod_with_data_fails_the_release_and_restores_the_shape(self):
+        for line in ("c 10.0.0.3:6379@16379,eir-10.nodes master - 0 0 2 connected 16001-16383",
+                     "c 10.0.0.3:6379@16379,eir-2.nodes slave a 0 0 1 connected",
+                     "c :0@0 master,fail - 0 0 2 disconnected 16001-16383"):
+            self.assertEqual(self.hook([line]), (1, ["SCALE SHARDS 2 REPLICAS 1"]), line)
+
+    def test_a_shape_that_is_not_reached_removes_nobody(self):
+        self.assertEqual(self.hook(["c 10.0.0.3:6379@16379,eir-2.nodes master - 0 0 0 connected"],
+                                   scale_status=1), (1, ["SCALE SHARDS 2 REPLICAS 1"]))
+
+    def test_a_scale_out_does_not_wait_for_pods_that_start_after_it(self):
+        self.assertEqual(self.hook(["d :0@0,eir-3.nodes master,fail - 0 0 0 disconnected"],
+                                   scale_status=1), (0, ["SCALE SHARDS 1 REPLICAS 1"]))
+
+    def test_a_cluster_that_is_down_can_be_upgraded_in_its_shape(self):
+        self.assertEqual(self.hook([], self.INFO % ("fail", 1)), (0, []))
+
+    def test_without_an_answer_the_release_fails(self):
+        self.assertEqual(self.hook([], "Connection refused"), (1, []))
+
+
+if __name__ == "__main__":
+    eirtest.main()

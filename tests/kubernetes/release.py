@@ -1,0 +1,165 @@
+"""A release of the chart. It is changed only by helm and kubectl, as docs/kubernetes.md says."""
+import json
+import os
+import subprocess
+import sys
+import time
+from typing import Any, Callable, Optional
+
+from application import Login
+from resp_client import Client, ReplyError
+
+CHART = os.path.normpath(os.path.join(os.path.dirname(__file__), "..", "..", "packaging", "helm"))
+IMAGE = {"image.repository": "localhost/eir", "image.tag": "test", "image.pullPolicy": "Never"}
+# Ten pods must fit on a small node.
+SIZE = {"resources.requests.cpu": "10m", "resources.limits.memory": "256Mi", "maxmemoryPercent": 25}
+PATIENCE_SECONDS = 300
+
+
+class Failure(Exception):
+    pass
+
+
+def require(condition: object, message: str) -> None:
+    if not condition:
+        raise Failure(message)
+
+
+def progress(text: str) -> None:
+    print(time.strftime("    %H:%M:%S"), text, file=sys.stderr, flush=True)
+
+
+def wait_for(obstacle: Callable[[], str], seconds: float = PATIENCE_SECONDS) -> None:
+    """Waits until the function names no obstacle, and shows the present one now and then."""
+    started = shown = time.monotonic()
+    while True:
+        try:
+            reason = obstacle()
+        except (OSError, ReplyError) as error:
+            reason = repr(error)
+        if not reason:
+            return
+        now = time.monotonic()
+        require(now - started < seconds, f"after {seconds} s: {reason}")
+        if now - shown > 15:
+            progress("waiting: " + reason)
+            shown = now
+        time.sleep(0.5)
+
+
+class Namespace:
+    def __init__(self, name: str) -> None:
+        self.name = name
+
+    def run(self, program: str, *words: str, text: Optional[str] = None) -> str:
+        done = subprocess.run([program, "--namespace", self.name, *words], input=text, text=True,
+                              capture_output=True, check=False, timeout=2 * PATIENCE_SECONDS)
+        require(done.returncode == 0, f"{program} {' '.join(words)}: {done.stdout}{done.stderr}")
+        return done.stdout
+
+    def kubectl(self, *words: str) -> str:
+        return self.run("kubectl", *words)
+
+    def items(self, kind: str, *words: str) -> dict[str, Any]:
+        found = json.loads(self.kubectl("get", kind, "--output=json", *words))["items"]
+        return {item["metadata"]["name"]: item for item in found}
+
+    def apply(self, kind: str, name: str, **fields: object) -> None:
+        document = dict(fields, apiVersion="v1", kind=kind, metadata={"name": name})
+        self.run("kubectl", "apply", "--filename=-", text=json.dumps(document))
+
+    def create(self) -> None:
+        self.delete()
+        self.kubectl("create", "namespace", self.name)
+        self.kubectl("label", "namespace", self.name,
+                     "pod-security.kubernetes.io/enforce=restricted")
+
+    def delete(self) -> None:
+        # A namespace that finds pods waits for half their grace period, however soon they end.
+        self.kubectl("delete", "cronjobs,jobs,statefulsets", "--all")
+        self.kubectl("delete", "pods", "--all")
+        self.kubectl("delete", "namespace", self.name, "--ignore-not-found")
+
+
+class Release:
+    def __init__(self, namespace: Namespace, name: str, login: Login,
+                 values: dict[str, object]) -> None:
+        self.namespace, self.name, self.login = namespace, name, login
+        self.values: dict[str, Any] = {"shards": 3, "replicas": 1, **IMAGE, **SIZE, **values}
+        self.selector = f"--selector=app.kubernetes.io/instance={name},eir/role"
+
+    def helm(self, verb: str, *words: str) -> str:
+        progress(" ".join(["helm", verb, self.name, *words]))
+        return self.namespace.run("helm", verb, self.name, *words)
+
+    def deploy(self, verb: str, changes: dict[str, object]) -> None:
+        """Installs or upgrades. The values count as changed only if that succeeds."""
+        progress(" ".join(["helm", verb, self.name, *(f"{k}={v}" for k, v in changes.items())]))
+        values = {**self.values, **changes}
+        self.namespace.run("helm", verb, self.name, CHART, "--wait",
+                           *(f"--set={name}={value}" for name, value in values.items()))
+        self.values = values
+
+    def revision(self) -> str:
+        status = self.namespace.run("helm", "status", self.name, "--output=json")
+        return str(json.loads(status)["version"])
+
+    def pods(self) -> dict[str, Any]:
+        return self.namespace.items("pods", self.selector)
+
+    def pod_ids(self) -> set[str]:
+        return {pod["metadata"]["uid"] for pod in self.pods().values()}
+
+    def wanted_pods(self) -> list[str]:
+        count = self.values["shards"] * (1 + self.values["replicas"])
+        witness = [f"{self.name}-witness-0"] if count == 2 else []
+        return sorted([f"{self.name}-{index}" for index in range(count)] + witness)
+
+    def restart(self) -> None:
+        progress("kubectl rollout restart")
+        before = self.pod_ids()
+        selector = f"--selector=app.kubernetes.io/instance={self.name}"
+        self.namespace.kubectl("rollout", "restart", "statefulset", selector)
+        self.namespace.kubectl("rollout", "status", "statefulset", selector,
+                               f"--timeout={PATIENCE_SECONDS}s")
+        require(not before & self.pod_ids(), "some pods were not replaced")
+
+    def node(self, pod: str) -> Client:
+        client = self.login.connect(
+            f"{pod}.{self.name}-nodes.{self.namespace.name}.svc.cluster.local", timeout=3)
+        client.call("CLIENT", "CAPA", "cluster-view")
+        return client
+
+    def node_obstacle(self, pod: str) -> str:
+        with self.node(pod) as client:
+            info = {**client.info("replication"), **client.cluster_info()}
+            nodes = [line.split() for line in client.text("CLUSTER", "NODES").splitlines()]
+        wanted = {"cluster_state": "ok", "eir_shape_state": "ok", "eir_spares": 0,
+                  "cluster_size": self.values["shards"],
+                  "eir_replicas_wanted": self.values["replicas"]}
+        for name, value in wanted.items():
+            if info[name] != str(value):
+                return f"{pod} has {name}:{info[name]}"
+        if info["role"] == "slave" and info["master_link_status"] != "up":
+            return f"{pod} does not replicate"
+        listed = sorted(node[1].partition(",")[2].partition(".")[0] for node in nodes)
+        if listed != self.wanted_pods():
+            return f"{pod} lists {listed}"
+        dead = [node[:3] for node in nodes if "fail" in node[2] or node[7] != "connected"]
+        return f"{pod} lists the dead nodes {dead}" if dead else ""
+
+    def obstacle(self) -> str:
+        """Empty if the pods are ready, and each lists just these pods, in the wanted shape."""
+        pods = self.pods()
+        if sorted(pods) != self.wanted_pods():
+            return f"the pods are {sorted(pods)}"
+        for name, pod in pods.items():
+            container, = pod["status"].get("containerStatuses", [{}])
+            require(not container.get("restartCount"), f"the container of {name} has restarted")
+            if not container.get("ready") or "deletionTimestamp" in pod["metadata"]:
+                return f"{name} is not ready"
+        return next(filter(None, map(self.node_obstacle, pods)), "")
+
+    def settle(self) -> None:
+        # Well below the ten minutes after which the cluster itself would remove dead nodes.
+        wait_for(self.obstacle, 180)

@@ -1,0 +1,326 @@
+#!/usr/bin/python3
+"""Runs the Helm chart through an operator's tasks on a real Kubernetes, under a writing client.
+
+    tests/kubernetes/node up
+    tests/kubernetes/scenario.py [STEP]...
+    tests/kubernetes/node down
+
+After each step, every acknowledged key must be there, and every node must list exactly the running
+pods. A step installs the release that it needs, so any can run alone. The first failure ends the
+run, and leaves its namespace for `tests/kubernetes/node run kubectl`. CI does not run this.
+"""
+import argparse
+import hashlib
+import os
+import pathlib
+import secrets
+import ssl
+import sys
+import tempfile
+import time
+from typing import Callable, Optional
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "..", "lib"))
+sys.dont_write_bytecode = True
+
+from application import Connections, Login, Writer, lost_keys  # noqa: E402
+from certificates import Authority, context_of  # noqa: E402
+from release import Failure, Namespace, Release, progress, require, wait_for  # noqa: E402
+from resp_client import ReplyError  # noqa: E402
+
+KINDS: dict[str, dict[str, object]] = {
+    "store": {"tls.secret": "tls", "tls.authClients": "true", "auth.usersSecret": "users",
+              "scaling.timeoutSeconds": 15},
+    "cache": {"persistence.enabled": "false"},
+    "standalone": {"mode": "standalone", "shards": 1},
+}
+
+
+class Site:
+    """A namespace with the Secrets, the release `eir` of one kind, and a writer."""
+
+    def __init__(self, kind: str, folder: str) -> None:
+        self.kind = kind
+        self.namespace = Namespace("scenario-" + kind)
+        self.namespace.create()
+        # The characters that a shell or a configuration file could mistake.
+        self.password = secrets.token_hex(16) + " \"'$#\\x"
+        self.cluster_secret = secrets.token_hex(32)
+        self.set_auth([self.password], [self.cluster_secret])
+        self.namespace.apply("Secret", "users", stringData={
+            "users.acl": "user reader on >reading ~key:* +get\n"})
+        self.authority = Authority(os.path.join(folder, secrets.token_hex(4)))
+        self.set_certificate("first")
+        self.release = self.new_release("eir", {})
+        self.release.deploy("install", {})
+        self.release.settle()
+        self.writer = Writer(self.release.login)
+        self.first_key = 0  # those before it were lost by right
+        self.writer.start()
+        self.await_writes()
+
+    def new_release(self, name: str, values: dict[str, object]) -> Release:
+        values = {"auth.secret": "auth", **KINDS[self.kind], **values}
+        tls: Optional[ssl.SSLContext] = None
+        if "tls.secret" in values:
+            tls = context_of(self.authority.ca, self.authority.identity)
+        login = Login(f"{name}.{self.namespace.name}.svc.cluster.local", self.password, tls)
+        return Release(self.namespace, name, login, values)
+
+    def set_auth(self, passwords: list[str], cluster_secrets: list[str]) -> None:
+        self.namespace.apply("Secret", "auth", stringData={
+            "password": "\n".join(passwords), "cluster-secret": "\n".join(cluster_secrets)})
+
+    def set_certificate(self, name: str) -> bytes:
+        """Returns it, as a client would receive it."""
+        domain = f"{self.namespace.name}.svc.cluster.local"
+        hosts = tuple(pattern % (release, domain) for release in ("eir", "eir-copy")
+                      for pattern in ("%s.%s", "*.%s-nodes.%s"))
+        paths = (*self.authority.issue(name, hosts=hosts), self.authority.ca)
+        texts = [pathlib.Path(path).read_text("ascii") for path in paths]
+        self.namespace.apply("Secret", "tls",
+                             stringData=dict(zip(("tls.crt", "tls.key", "ca.crt"), texts)))
+        return ssl.PEM_cert_to_DER_cert(texts[0])
+
+    def await_writes(self) -> None:
+        goal = self.writer.acknowledged + 200
+        wait_for(lambda: "" if self.writer.acknowledged >= goal else "the writer is stuck", 60)
+
+    def check(self) -> None:
+        self.release.settle()
+        self.await_writes()
+        require(not self.writer.errors, f"the writer got {dict(self.writer.errors)}")
+        lost = lost_keys(self.release.login, range(self.first_key, self.writer.acknowledged))
+        require(not lost, f"{len(lost)} acknowledged keys are lost, first {lost[:10]}")
+
+    def upgrade(self, **values: object) -> None:
+        if any(self.release.values.get(name) != value for name, value in values.items()):
+            self.release.deploy("upgrade", values)
+            self.check()
+
+    def refused_upgrade(self, values: dict[str, object]) -> str:
+        try:
+            self.release.deploy("upgrade", values)
+        except Failure as failure:
+            return str(failure)
+        raise Failure("the upgrade has succeeded")
+
+    def volumes(self) -> set[str]:
+        return {claim["spec"]["volumeName"] for claim in self.namespace.items("pvc").values()}
+
+    def close(self) -> None:
+        self.writer.stopping.set()
+        self.writer.join()
+        self.namespace.delete()
+
+
+def install(site: Site) -> None:
+    """three shards with volumes, TLS and users, under the restricted Pod Security Standard"""
+    with site.release.node("eir-0") as client:
+        require(client.info("memory")["maxmemory"] == str(64 << 20), "maxmemory is not 25 %")
+        client.call("AUTH", "reader", "reading")
+        require(client.ask("FLUSHALL").code == "NOPERM", "the user's rules do not apply")
+    site.namespace.kubectl("exec", "eir-0", "--", "sh", "-c",
+                           "! test -e /var/run/secrets/kubernetes.io")
+    site.namespace.kubectl("exec", "eir-0", "--", "/etc/eir/cli", "--cluster", "check",
+                           "localhost:6379")
+
+
+def restart(site: Site) -> None:
+    """kubectl rollout restart"""
+    site.release.restart()
+
+
+def delete_pods(site: Site) -> None:
+    """all pods are deleted at once"""
+    progress("kubectl delete pods")
+    site.namespace.kubectl("delete", "pods", site.release.selector)
+    if site.kind == "cache":
+        site.release.settle()
+        site.first_key = site.writer.acknowledged + 1
+
+
+def scale(site: Site) -> None:
+    """3 to 5 to 2 to 5 shards, without restarting a pod that stays"""
+    site.upgrade(shards=3)
+    before = site.release.pod_ids()
+    site.upgrade(shards=5)
+    volumes = site.volumes()
+    site.upgrade(shards=2)
+    require(site.release.pod_ids() <= before, "scaling has restarted a pod")
+    site.upgrade(shards=5)
+    require(site.volumes() == volumes, "the old volumes were not used again")
+
+
+def rollback(site: Site) -> None:
+    """helm rollback across a scale-out"""
+    site.upgrade(shards=3)
+    revision = site.release.revision()
+    site.upgrade(shards=4)
+    site.release.helm("rollback", revision, "--wait")
+    site.release.values["shards"] = 3
+
+
+def no_fit(site: Site) -> None:
+    """a scale-in that does not fit fails the release, and removes no pod"""
+    site.upgrade(shards=3)
+    ballast, value = [f"ballast:{number}" for number in range(1200)], b"x" * 60000
+    with Connections(site.release.login) as client:
+        for key in ballast:
+            client.call("SET", key, value)
+    before, revision = site.release.pod_ids(), site.release.revision()
+    site.refused_upgrade({"shards": 1})
+    log = site.namespace.kubectl("logs", "job/eir-scale")
+    progress("the hook said: " + " | ".join(log.splitlines()[-4:]))
+    require("no pod is removed" in log, log)
+    site.check()
+    require(site.release.pod_ids() == before, "a pod was replaced")
+    with Connections(site.release.login) as client:
+        require(all(client.call("GETDEL", key) == value for key in ballast), "ballast is lost")
+    site.release.helm("rollback", revision, "--wait")
+
+
+def failed_upgrade(site: Site) -> None:
+    """Kubernetes refuses a scale-in after the hook has emptied the pods; a rollback refills them"""
+    site.upgrade(shards=3)
+    revision = site.release.revision()
+    reason = site.refused_upgrade({"shards": 2, "persistence.size": "9Gi"})
+    require("Forbidden" in reason, reason)
+    site.release.helm("rollback", revision, "--wait")
+
+
+def backup(site: Site) -> None:
+    """the CronJob takes a backup, and a new release with two shards restores it"""
+    site.namespace.apply("PersistentVolumeClaim", "backups", spec={
+        "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}})
+    saved = range(site.writer.acknowledged)
+    site.release.deploy("upgrade", {"backup.claim": "backups", "backup.schedule": "* * * * *"})
+    wait_for(lambda: "" if "lastSuccessfulTime" in site.namespace.items("cronjobs")["eir-backup"]
+             .get("status", {}) else "the CronJob has not succeeded yet", 150)
+    site.release.deploy("upgrade", {"backup.schedule": ""})
+    copy = site.new_release("eir-copy", {"shards": 2, "backup.claim": "backups"})
+    copy.deploy("install", {"restore.from": "eir"})
+    copy.settle()
+    lost = lost_keys(copy.login, saved)
+    require(not lost, f"the restored cluster lacks {len(lost)} of {len(saved)} keys")
+    copy.helm("uninstall", "--wait")
+
+
+def rotate_password(site: Site) -> None:
+    """both passwords, a restart, the client changes, the new one alone, a restart"""
+    old, site.password = site.password, secrets.token_hex(16)
+    site.set_auth([old, site.password], [site.cluster_secret])
+    site.release.restart()
+    site.release.login.password = site.password
+    site.set_auth([site.password], [site.cluster_secret])
+    site.release.restart()
+    site.release.settle()
+    for pod in site.release.wanted_pods():
+        with site.release.node(pod) as client:
+            require(isinstance(client.ask("AUTH", old), ReplyError), pod + " has the old password")
+
+
+def rotate_secret(site: Site) -> None:
+    """the cluster secret changes in three steps; then a new pod, which has only the new one"""
+    old, site.cluster_secret = site.cluster_secret, secrets.token_hex(32)
+    for lines in ([old, site.cluster_secret], [site.cluster_secret, old], [site.cluster_secret]):
+        site.set_auth([site.password], lines)
+        digest = hashlib.sha256("\n".join(lines).encode()).hexdigest()
+        for pod in site.release.wanted_pods():
+            wait_for(lambda: "" if digest in site.namespace.kubectl(
+                "exec", pod, "--", "sha256sum", "/secrets/auth/cluster-secret"
+            ) else pod + " has the former file")
+        time.sleep(3)  # nodes read the file every two seconds, and do not show when they have
+        site.check()
+    site.namespace.kubectl("delete", "pod", "eir-1")
+
+
+def rotate_certificate(site: Site) -> None:
+    """a new certificate in the Secret is served without a restart"""
+    before, certificate = site.release.pod_ids(), site.set_certificate(secrets.token_hex(4))
+
+    def obstacle() -> str:
+        for pod in site.release.wanted_pods():
+            with site.release.node(pod) as client:
+                if client.socket.getpeercert(binary_form=True) != certificate:
+                    return pod + " serves the former certificate"
+        return ""
+    wait_for(obstacle)
+    require(site.release.pod_ids() == before, "a pod was replaced")
+
+
+def reinstall(site: Site) -> None:
+    """helm uninstall, and helm install on the volumes that are left"""
+    site.release.helm("uninstall", "--wait")
+    wait_for(lambda: "pods are left" if site.release.pods() else "")
+    site.release.deploy("install", {})
+
+
+def witness(site: Site) -> None:
+    """a second replica takes the place of the witness, and gives it back"""
+    site.upgrade(replicas=2)
+    site.upgrade(replicas=1)
+
+
+Step = Callable[[Site], None]
+PLAN: dict[str, list[Step]] = {
+    "store": [install, restart, delete_pods, scale, rollback, no_fit, failed_upgrade, backup,
+              rotate_password, rotate_secret, rotate_certificate, reinstall],
+    "cache": [restart, rollback, delete_pods],
+    "standalone": [restart, delete_pods, witness],
+}
+STEPS = {f"{kind}/{step.__name__.replace('_', '-')}": (kind, step)
+         for kind, steps in PLAN.items() for step in steps}
+
+
+def run(names: list[str], folder: str) -> bool:
+    site: Optional[Site] = None
+    for index, name in enumerate(names):
+        kind, step = STEPS[name]
+        print(f"[{index + 1}/{len(names)}] {name}: {step.__doc__}", file=sys.stderr, flush=True)
+        if site is not None and site.kind != kind:
+            site.close()
+            site = None
+        started = time.monotonic()
+        try:
+            site = site or Site(kind, folder)
+            site.writer.longest_pause = 0
+            step(site)
+            site.check()
+        except (Failure, OSError, ReplyError) as failure:
+            print(f"FAILED {name} after {time.monotonic() - started:.0f} s: {failure!r}")
+            return False
+        print(f"ok {name}: {time.monotonic() - started:.0f} s, "
+              f"{site.writer.acknowledged - site.first_key} keys checked, "
+              f"writes paused for at most {site.writer.longest_pause:.1f} s", flush=True)
+    if site is not None:
+        site.close()
+    return True
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
+        epilog="steps:\n" + "\n".join(f"  {name:25} {step.__doc__}"
+                                      for name, (_, step) in STEPS.items()))
+    parser.add_argument("steps", nargs="*", metavar="STEP",
+                        help="a step, or store, cache or standalone for all of theirs")
+    parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
+    arguments = parser.parse_args()
+    names = []
+    for word in arguments.steps or PLAN:
+        found = [name for name, (kind, _) in STEPS.items() if word in (name, kind)]
+        if not found:
+            parser.error("there is no step " + word)
+        names += found
+    # It deletes namespaces, so it never uses the caller's own kubeconfig.
+    if not arguments.inside:
+        node = os.path.join(HERE, "node")
+        os.execv(node, [node, "run", sys.executable, __file__, "--inside", *arguments.steps])
+    with tempfile.TemporaryDirectory() as folder:
+        return 0 if run(names, folder) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
