@@ -2,6 +2,7 @@
  *
  * Arguments are checked here; whether an order makes sense is the core's to say. */
 #include "admin/cluster_moves.h"
+#include "admin/cluster_events.h"
 #include "admin/cluster_orders.h"
 #include "admin/cluster_replies.h"
 #include "admin/cluster_shape.h"
@@ -445,6 +446,8 @@ static const char *const help_lines[] = {
     "DELSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]",
     "    Delete slots information which are between <start-slot> and <end-slot> from current "
     "node.",
+    "EVENTS [<count>]",
+    "    Return this node's last events, oldest first: failovers, syncs, moves, stalls, limits.",
     "FAILOVER [FORCE|TAKEOVER]",
     "    Promote current replica node to being a master.",
     "FORGET <node-id>",
@@ -708,6 +711,12 @@ static const struct command cluster_commands[] = {
       .flags = CMD_LOADING | CMD_STALE, .group = GROUP_CLUSTER,
       .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
       .summary = "Returns the cluster's mode, its voters, and the losses that it survives.",
+      .tips = "nondeterministic_output" },
+    { .name = "events", .run = cluster_run_events, .arity = -2,
+      .flags = CMD_ADMIN | CMD_LOADING | CMD_STALE, .group = GROUP_CLUSTER,
+      .args = "[count:integer]", .since = "9.1.0",
+      .complexity = "O(N) where N is the number of events returned",
+      .summary = "Returns the node's last events, each with its cause.",
       .tips = "nondeterministic_output" },
     { .name = "scale", .run = cluster_run_scale, .arity = -4,
       .flags = ORDER_FLAGS | CMD_NO_SCRIPT, .group = GROUP_CLUSTER,

@@ -97,6 +97,16 @@ static bool is_control(struct bytes character)
     return at[0] < ' ' || at[0] == 0x7f || (at[0] == 0xc2 && at[1] < 0xa0);
 }
 
+bool event_text_is_plain(struct bytes text)
+{
+    while (text.size > 0) {
+        struct bytes character = bytes_of(text.data, text_character_size(text));
+        if (character.size == 0 || is_control(character)) return false;
+        text = bytes_from(text, character.size);
+    }
+    return true;
+}
+
 /* Every text may come from a client or from another node, and must not forge a line of the log. */
 static void print_text(struct line *line, struct bytes text)
 {

@@ -1,7 +1,7 @@
 /* Events: what has happened on a node, as a value with a kind and the facts that belong to it.
  *
  * The cores and the node's services emit events; node/core/events.c logs them and keeps the recent
- * ones. event_table.def gives each kind its log level and its sentence, so the log, DEBUG EVENTS,
+ * ones. event_table.def gives each kind its log level and its sentence, so the log, CLUSTER EVENTS,
  * the crash report and the simulators show the same text. A reader that needs the facts rather than
  * the text reads the fields. (`struct cluster_event` and its like are the inputs of a core.) */
 #ifndef EIR_BASE_EVENT_H
@@ -50,10 +50,14 @@ struct event {
     uint64_t cluster_id;
     int64_t offset, other_offset; /* in the replication stream */
     time_ms duration_ms;
+    /* EVENT_FAILOVER: the old primary was last heard so long before the failover began, which was
+     * `duration_ms` ago. Negative: not known. */
+    time_ms silence_ms;
     int64_t count, total;
     const char *cause;             /* a clause in lower case, or an error of another node */
     struct bytes name, other_name; /* of a job, a history, an option; a client's address */
     struct bytes quote;            /* may hold what clients chose: a channel, a user's name */
+    bool is_cause_private;         /* so may the cause */
 };
 
 /* Ranges are added in ascending order. */
@@ -68,5 +72,7 @@ enum log_level event_level(enum event_kind kind);
 char *event_text(const struct event *event);
 /* The same with a sentence of the caller's. */
 char *event_format(const struct event *event, const char *sentence);
+/* Whether the text is such a line. */
+bool event_text_is_plain(struct bytes text);
 
 #endif

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 
 #define KIND_PREFIX "EVENT_"
+#define REDACTED    "*redacted*"
 
 static const char *const kind_names[EVENT_KIND_COUNT] = {
 #define EVENT(kind, level, sentence) [kind] = #kind,
@@ -74,11 +75,52 @@ static char *slots_text(const struct event_slots *slots)
     return buffer_take(&text, &size);
 }
 
+/* A cause may pass through several nodes as text, and end with words that are not Eir's own: an
+ * error reply, which can name a user or repeat arguments, a key of a snapshot, or an error in a
+ * script. These words introduce them. Of an error reply the code is kept. */
+static char *public_cause(const struct event *event)
+{
+    static const struct {
+        const char *text;
+        bool is_error;
+    } marks[] = {
+        { ": -", true },       { "answered: ", true }, { "follows: ", true },
+        { ". NOPERM", false }, { "key ", false },      { "function library", false },
+    };
+    if (event->is_cause_private) return memory_copy_text(REDACTED);
+    const char *cause = event->cause != NULL ? event->cause : "";
+    size_t size = strlen(cause), kept = size;
+    for (size_t i = 0; i < COUNT_OF(marks); i++) {
+        const char *at = strstr(cause, marks[i].text);
+        if (at == NULL) continue;
+        at += strlen(marks[i].text);
+        if (marks[i].is_error) at += strspn(at, "-ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+        kept = MIN(kept, (size_t)(at - cause));
+    }
+    struct buffer text = { 0 };
+    buffer_append(&text, bytes_of(cause, kept));
+    if (kept < size) buffer_append_text(&text, cause[kept - 1] == ' ' ? REDACTED : " " REDACTED);
+    return buffer_take(&text, &size);
+}
+
+static struct event_timeline timeline_of(const struct event *event, time_ms wall_ms)
+{
+    if (event->kind != EVENT_FAILOVER) return (struct event_timeline){ 0 };
+    time_ms detected_ms = MAX(wall_ms - event->duration_ms, 0);
+    return (struct event_timeline){
+        .last_heard_ms = event->silence_ms >= 0 ? MAX(detected_ms - event->silence_ms, 0) : 0,
+        .detected_ms = detected_ms,
+        .elected_ms = wall_ms,
+    };
+}
+
 struct event_record *event_record_create(const struct event *event, uint64_t id, time_ms wall_ms)
 {
     ensure(event_level(event->kind) >= LOG_LEVEL_NOTICE);
     struct event shown = *event;
-    shown.quote = BYTES("*redacted*");
+    char *cause = public_cause(event);
+    shown.quote = BYTES(REDACTED);
+    shown.cause = cause;
     char *texts[] = {
         kind_text(event->kind),  event_text(&shown),       event_format(&shown, "{cause}"),
         node_text(&event->node), node_text(&event->other), slots_text(&event->slots),
@@ -88,6 +130,7 @@ struct event_record *event_record_create(const struct event *event, uint64_t id,
         .wall_ms = wall_ms,
         .level = event_level(event->kind),
         .epoch = event->epoch,
+        .timeline = timeline_of(event, wall_ms),
         .kind = texts[0],
         .message = texts[1],
         .cause = texts[2],
@@ -96,6 +139,7 @@ struct event_record *event_record_create(const struct event *event, uint64_t id,
         .slots = texts[5],
     });
     for (size_t i = 0; i < COUNT_OF(texts); i++) memory_free(texts[i]);
+    memory_free(cause);
     return record;
 }
 

@@ -1,8 +1,8 @@
 /* The record of an event (event.h): what a node keeps of it, and shows in CLUSTER EVENTS.
  *
  * A record is finished text, so it outlives the version that made it: a kind may be reworded or
- * unknown by the time it is read. It never holds the event's `quote`, and so no key, argument or
- * user name. */
+ * unknown by the time it is read. It holds neither the event's `quote` nor what its cause quotes,
+ * and so no key, argument or user name. */
 #ifndef EIR_BASE_EVENT_RECORD_H
 #define EIR_BASE_EVENT_RECORD_H
 

@@ -133,7 +133,7 @@ static void accept_missed_promotion(struct cluster *cluster, struct peer *sender
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (slot_owner(cluster, slot) == sender && !slot_set_has(slots, slot))
             slot_bind(cluster, slot, NULL);
-    role_promote(cluster, message->config_epoch);
+    role_promote(cluster, message->config_epoch, "the voters had promoted it earlier");
     lineage_check_again(cluster);
 }
 

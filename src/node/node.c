@@ -30,6 +30,7 @@
 #include "node/clients/acl_store.h"
 #include "node/clients/client_memory.h"
 #include "node/clients/clients.h"
+#include "node/clients/limit_events.h"
 #include "node/clients/limits.h"
 #include "node/clients/long_script_turn.h"
 #include "node/clients/renames.h"
@@ -39,6 +40,7 @@
 #include "node/core/defrag.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
+#include "node/core/events_file.h"
 #include "node/core/long_script.h"
 #include "node/core/options.h"
 #include "node/core/permit.h"
@@ -79,7 +81,8 @@
  * place of a row depends on. A new service goes last, unless it writes keys or changes the role in
  * PHASE_AFTER_CLIENTS: then it goes before stop_service, and calls propagate_all after writing. */
 static const struct service *const services[] = {
-    /* Opened first: ACL rules use the new names of commands, and nothing is loaded or locked for a
+    &events_file_service, /* reads the earlier events before anything adds one */
+    /* Opened next: ACL rules use the new names of commands, and nothing is loaded or locked for a
      * configuration that is refused. */
     &renames_service,
     &acl_store_service,
@@ -129,6 +132,8 @@ static const struct service *const services[] = {
     &relay_hop_service,
     &role_change_service,
     &limits_service,
+    &limit_events_service,
+    &events_service,
     &client_memory_service,
     &nodes_conf_service,
     &metadata_file_service,

@@ -22,6 +22,7 @@
 #include "node/core/commit.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
+#include "node/core/events_file.h"
 #include "node/core/long_script.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
@@ -292,6 +293,8 @@ static void stop_turn(struct node *node)
     bool is_synced = aof_flush(node) == AOF_FLUSHED;
     aof_finish(node);
     nodes_conf_finish(node, is_synced);
+    if (node->cluster != NULL) node_emit(node, EVENT_STOPPED);
+    events_file_finish(node);
     log_warning("Eir is now ready to exit, bye bye...");
     node_add_effect(node, NODE_EXIT)->count = 0;
 }

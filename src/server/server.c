@@ -286,6 +286,7 @@ static bool server_create_node(struct server *server, struct config *config)
         .executable = server->executable,
         .config_path = config->file,
         .memory_total = memory_total,
+        .saves_events = true,
         .is_contained = memory_total < installed,
     };
     char why[256];

@@ -97,6 +97,7 @@ if edit_dep.found()
       'cluster/contact.c',
       'cluster/copies.c',
       'cluster/create.c',
+      'cluster/events.c',
       'cluster/fix.c',
       'cluster/import.c',
       'cluster/join.c',

@@ -16,6 +16,7 @@ fuzz_harnesses = [
   ['consensus', cluster_dep],
   ['eir', cluster_dep],
   ['engine', commands_dep],
+  ['events', node_dep, '5000'],
   ['functions', [commands_dep, script_dep]],
   ['group', cluster_dep],
   ['http', os_dep],

@@ -125,7 +125,8 @@ static inline const char *shell_ask(struct shell *shell, int who, const char *li
 }
 
 /* Starts the node, and runs it until it has loaded its data or has exited. */
-static inline void shell_start(struct shell *shell, struct memory_disk *disk, const char *lines)
+static inline void shell_start_with(struct shell *shell, struct memory_disk *disk,
+                                    const char *lines, bool saves_events)
 {
     *shell = (struct shell){ .disk = disk, .now_ms = 100000 };
     list_init(&shell->jobs);
@@ -134,6 +135,7 @@ static inline void shell_start(struct shell *shell, struct memory_disk *disk, co
                                     .disk = memory_disk_disk(disk),
                                     .rows = admin_rows,
                                     .seed = 1,
+                                    .saves_events = saves_events,
                                     .ticks = shell_no_ticks,
                                     .executable = "eir-server",
                                     .config_path = "" };
@@ -149,6 +151,11 @@ static inline void shell_start(struct shell *shell, struct memory_disk *disk, co
         shell->clients[who] =
             node_accept(shell->node, CONNECTION_CLIENT, &names, shell_clock(shell));
     while (!shell->node->has_begun && !shell->has_exited) shell_pass(shell, 1);
+}
+
+static inline void shell_start(struct shell *shell, struct memory_disk *disk, const char *lines)
+{
+    shell_start_with(shell, disk, lines, false);
 }
 
 static inline void shell_kill(struct shell *shell)

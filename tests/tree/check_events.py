@@ -10,6 +10,7 @@ import sys
 from typing import Dict, Iterator, List, Set
 
 TABLE = "src/base/event_table.def"
+RELEASED_KINDS = "tests/data/released/events/kinds.txt"  # users' scripts know these names
 STRING = r'"(?:[^"\\]|\\.)*"'
 # The placeholders that are not the name of a field; {s} needs none.
 FIELD_OF = {"id": "node", "address": "node", "Role": "node"}
@@ -56,6 +57,10 @@ def main() -> int:
     sources = {str(path.relative_to(root)): path.read_text(encoding="utf-8")
                for path in root.glob("src/**/*.c")}
     problems = check(table, sources)
+    for kind in (root / RELEASED_KINDS).read_text(encoding="utf-8").split():
+        name = "EVENT_" + kind.upper().replace("-", "_")
+        if not re.search(r"^EVENT\(%s, (NOTICE|WARNING)" % name, table, re.M):
+            problems.append("%s: CLUSTER EVENTS no longer shows the kind %s" % (TABLE, kind))
     print("\n".join(problems + ["%d events, %d problems" % (len(fields_by_kind(table)),
                                                             len(problems))]))
     return 1 if problems else 0

@@ -319,7 +319,8 @@ static void win(struct cluster *cluster, unsigned votes)
     uint64_t epoch = epoch_won;
     ensure(epoch > 0);
     ensure(cluster->me->primary != NULL);
-    cluster->counters.takeovers[election_takeover_reason(cluster)]++;
+    enum takeover_reason reason = election_takeover_reason(cluster);
+    cluster->counters.takeovers[reason]++;
     give_up(cluster); /* nothing of it runs any more */
     cluster_emit(cluster, EVENT_ELECTION_WON, .count = votes, .total = lease_quorum(cluster),
                  .epoch = epoch);
@@ -327,7 +328,7 @@ static void win(struct cluster *cluster, unsigned votes)
         epoch = MAX(cluster->me->config_epoch, cluster->me->primary->config_epoch);
     }
     vote_inherit(cluster, epoch_won);
-    role_promote(cluster, epoch);
+    role_promote(cluster, epoch, role_takeover_cause(reason));
 }
 
 static void count_votes(struct cluster *cluster)
@@ -588,6 +589,7 @@ void election_on_primary_failed(struct cluster *cluster)
     *election = (struct election){ .kind = ELECTION_FAILURE,
                                    .until_ms = TIME_NEVER,
                                    .bound_ms = cluster->now_ms };
+    role_note_takeover(cluster, true);
     bool has_order = !IS_PLANTED(cluster, PLANT_RANK_IGNORED);
     if (!has_order) try_to_stand(cluster);
     else if (IS_CLASSIC(cluster)) line_up(cluster);
@@ -619,6 +621,7 @@ void election_start_manual(struct cluster *cluster, enum election_kind kind,
     cluster->election = (struct election){ .kind = kind, .reason = reason, .until_ms = until_ms };
     cluster->election.due_ms = TIME_NEVER;
     cluster->election.primary = cluster->me->primary->id;
+    if (kind == ELECTION_FORCED) role_note_takeover(cluster, false);
     cluster_emit(cluster, EVENT_ELECTION_REQUESTED, .epoch = epochs_highest(cluster) + 1,
                  .node = event_peer(cluster->me->primary));
     try_to_stand(cluster);

@@ -32,6 +32,7 @@ static void move_to(struct cluster *cluster, enum manual_state state, time_ms un
     struct manual_failover *manual = &cluster->manual;
     ensure(state_may_become[manual->state] & 1u << state);
     ensure((state == MANUAL_IDLE) == (until_ms == 0));
+    if (state == MANUAL_ASKED) role_note_takeover(cluster, false);
     manual->state = state;
     cluster->shown.is_paused = state == MANUAL_PAUSED;
     manual->until_ms = until_ms;
@@ -94,7 +95,8 @@ static void take_over(struct cluster *cluster)
                  .epoch = epoch);
     cluster->current_epoch = epoch;
     cluster->counters.takeovers[TAKEOVER_ORDER]++;
-    role_promote(cluster, epoch);
+    role_note_takeover(cluster, false);
+    role_promote(cluster, epoch, "CLUSTER FAILOVER TAKEOVER was run");
 }
 
 static void start_plain(struct cluster *cluster, struct peer *primary)

@@ -167,12 +167,14 @@ static void lead(struct cluster *cluster, const struct metadata_shard *shard)
             effects_add(cluster, CLUSTER_FLUSH);
         return;
     }
+    const char *cause = "the voters had promoted it earlier";
     if (group_tenure_is_mine(cluster, &shard->primary)) {
+        cause = role_takeover_cause(group->takeover);
         cluster->counters.takeovers[group->takeover]++;
         group->recoveries += group->is_recovering;
         cluster_emit(cluster, EVENT_PROMOTION_COMMITTED, .epoch = shard->config_epoch);
     }
-    role_promote(cluster, shard->config_epoch);
+    role_promote(cluster, shard->config_epoch, cause);
 }
 
 static void follow(struct cluster *cluster, struct peer *primary)

@@ -45,6 +45,24 @@ static bool may_grant(const struct cluster *cluster, const struct metadata *meta
     return request->type == REQUEST_END_TENURE || !is_too_early_for(cluster, primary, request);
 }
 
+/* Says once why may_grant lets a replica wait. */
+static void emit_refusal(struct cluster *cluster, const struct metadata *metadata,
+                         struct kept_request *kept)
+{
+    const struct metadata_request *request = &kept->request;
+    if (request->type != REQUEST_PROMOTE || kept->is_refusal_emitted) return;
+    const struct metadata_shard *shard = metadata_find_shard(metadata, &request->shard.id);
+    if (shard == NULL || node_id_equal(&shard->successor.node, &request->node)) return;
+    const struct peer *primary = peers_find(cluster, &shard->primary.node);
+    const char *cause = "too few voters report its primary as failed";
+    if (primary != NULL && peer_is_failed(primary))
+        cause = "it lacks writes that another replica had, which has the node timeout to ask";
+    if (!node_id_is_none(&shard->successor.node)) cause = "another node is being promoted";
+    kept->is_refusal_emitted = true;
+    cluster_emit(cluster, EVENT_PROMOTION_REFUSED, .cause = cause,
+                 .node = event_peer(peers_find(cluster, &request->node)));
+}
+
 static void ignore_revision(const struct metadata *metadata, struct shard_revision *named)
 {
     const struct metadata_shard *shard = metadata_find_shard(metadata, &named->id);
@@ -70,6 +88,7 @@ static void grant_requests(struct cluster *cluster, struct draft *draft)
             ignore_revision(draft->base, &request->target);
         bool is_open = !request_is_settled(draft->base, request);
         if (is_open && !may_grant(cluster, draft->base, request)) {
+            emit_refusal(cluster, draft->base, &group->kept[i]);
             i++;
             continue;
         }

@@ -53,6 +53,9 @@ static void review_replica(struct cluster *cluster, const struct metadata_shard 
         election->state == ELECTION_REQUESTING && node_id_is_none(&shard->successor.node);
     if (is_wanted && election->kind == ELECTION_PAUSED) is_wanted = has_all_writes(cluster, shard);
     is_wanted |= group->recovery.is_wanted;
+    if (is_wanted && election->state == ELECTION_IDLE &&
+        group->promotion_revision != shard->revision)
+        role_note_takeover(cluster, false);
     if (is_wanted) group->promotion_revision = shard->revision;
     /* A request cannot be taken back, and a full sync would discard the data that it was made for.
      * So the replica opens no new stream until it knows the outcome. */

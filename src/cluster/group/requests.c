@@ -51,13 +51,15 @@ static void keep(struct cluster *cluster, const struct metadata_request *request
     while (at < group->kept_count && (group->kept[at].request.type != request->type ||
                                       !node_id_equal(&group->kept[at].origin, origin)))
         at++;
+    bool is_emitted = at < group->kept_count && group->kept[at].is_refusal_emitted;
     if (at == group->kept_count)
         group->kept = memory_realloc(group->kept, ++group->kept_count * sizeof(*group->kept));
     else
         request_fini(&group->kept[at].request);
     group->kept[at] = (struct kept_request){ .origin = *origin,
                                              .until_ms = cluster->now_ms + KEPT_MS,
-                                             .is_passed_on = is_passed_on };
+                                             .is_passed_on = is_passed_on,
+                                             .is_refusal_emitted = is_emitted };
     request_assign(&group->kept[at].request, request);
     group->is_survey_due |= request->type == REQUEST_REMOVE_MEMBER;
     group_review_soon(cluster);

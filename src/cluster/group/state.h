@@ -36,6 +36,7 @@ struct kept_request {
     struct node_id origin;
     time_ms until_ms;
     bool is_passed_on;
+    bool is_refusal_emitted;
 };
 
 struct fence_confirmation {

@@ -148,7 +148,8 @@ void switch_leave(struct cluster *cluster, enum group_standing standing, const c
     /* Its view may be old, and a successor may have served since. */
     if (standing == STANDING_OFF && !has_last_word) lineage_check_again(cluster);
     if (takes_slots) {
-        role_promote(cluster, epochs_highest(cluster) + 1);
+        role_promote(cluster, epochs_highest(cluster) + 1,
+                     "consensus mode ended during its promotion");
         lineage_on_slots_committed(cluster);
     }
     /* Claims were ignored in the group, and count again now. */

@@ -164,6 +164,8 @@ struct cluster {
     struct election election;
     struct voting voting;
     struct manual_failover manual;
+    /* Of this replica's last attempt to take over; only for its event. 0: not known. */
+    time_ms takeover_began_ms, primary_heard_ms;
     struct lease lease;
     struct promises promises;
     struct heartbeats heartbeats;

@@ -109,7 +109,43 @@ void role_lead(struct cluster *cluster)
     ensure(peer_is_primary(me));
 }
 
-void role_promote(struct cluster *cluster, uint64_t config_epoch)
+const char *role_takeover_cause(enum takeover_reason reason)
+{
+    static const char *const causes[TAKEOVER_REASON_COUNT] = {
+        [TAKEOVER_CRASH] = "the old primary crashed (connection refused)",
+        [TAKEOVER_SILENCE] = "the old primary did not answer the voters in time",
+        [TAKEOVER_STOP] = "the old primary asked for it, to shut down or because of a fault",
+        [TAKEOVER_ORDER] = "it was ordered, by a command or by the planner",
+        [TAKEOVER_LOST_DATA] = "the old primary restarted or was replaced, without its latest data",
+    };
+    ensure(reason < TAKEOVER_REASON_COUNT);
+    return causes[reason];
+}
+
+void role_note_takeover(struct cluster *cluster, bool is_failure)
+{
+    const struct peer *primary = cluster->me->primary;
+    cluster->takeover_began_ms = cluster->now_ms;
+    cluster->primary_heard_ms = 0;
+    if (!is_failure) return;
+    ensure(primary != NULL);
+    if (primary->failed_ms != 0) cluster->takeover_began_ms = primary->failed_ms;
+    time_ms heard_ms = MAX(primary->data_received_ms, cluster->facts.link_active_ms);
+    cluster->primary_heard_ms = MIN(heard_ms, cluster->takeover_began_ms);
+}
+
+static void emit_failover(struct cluster *cluster, const struct peer *old, const char *cause)
+{
+    struct peer *me = cluster->me;
+    time_ms began_ms = cluster->takeover_began_ms, heard_ms = cluster->primary_heard_ms;
+    cluster_emit(cluster, EVENT_FAILOVER, .node = event_peer(me), .other = event_peer(old),
+                 .slots = event_slot_set(peer_slots(cluster, me)), .epoch = me->config_epoch,
+                 .cause = cause, .duration_ms = began_ms != 0 ? cluster->now_ms - began_ms : 0,
+                 .silence_ms = heard_ms != 0 ? began_ms - heard_ms : -1);
+    cluster->takeover_began_ms = cluster->primary_heard_ms = 0;
+}
+
+void role_promote(struct cluster *cluster, uint64_t config_epoch, const char *cause)
 {
     struct peer *me = cluster->me;
     struct peer *old = me->primary;
@@ -130,7 +166,6 @@ void role_promote(struct cluster *cluster, uint64_t config_epoch)
 
     cluster_save_first(cluster); /* the epoch and its slots, before the first packet or write */
     effects_add(cluster, CLUSTER_LEAD);
-    cluster_emit(cluster, EVENT_PROMOTED, .node = event_peer(me), .other = event_peer(old),
-                 .slots = event_slot_set(peer_slots(cluster, me)), .epoch = config_epoch);
+    emit_failover(cluster, old, cause);
     role_changed(cluster);
 }

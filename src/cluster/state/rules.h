@@ -114,7 +114,10 @@ void role_follow(struct cluster *cluster, struct peer *primary, enum event_kind 
 void role_lead(struct cluster *cluster);
 /* Takes over all slots of this node's primary with this config epoch: saves, then PONG to all. For
  * elections, TAKEOVER and forced failovers. */
-void role_promote(struct cluster *cluster, uint64_t config_epoch);
+void role_promote(struct cluster *cluster, uint64_t config_epoch, const char *cause);
+/* For the event of a promotion: its cause, and that an attempt begins, after a FAIL or without. */
+const char *role_takeover_cause(enum takeover_reason reason);
+void role_note_takeover(struct cluster *cluster, bool is_failure);
 
 /* --- links.c --- */
 

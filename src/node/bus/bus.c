@@ -531,9 +531,8 @@ static void bus_cut_backlogs(struct node *node)
     for (uint32_t place = 0; limit > 0 && place < node->links.count; place++) {
         struct link *link = node->links.items[place];
         if (!node_link_is_open_bus(link) || link->output.size <= limit) continue;
-        log_warning("Cluster link with %s:%u closed: %zu bytes were queued on it, more than "
-                    "cluster-link-sendbuf-limit",
-                    link->names.remote_ip, link->names.remote_port, (size_t)link->output.size);
+        node_emit(node, EVENT_BUS_LINK_LIMIT, .count = (int64_t)link->output.size,
+                  .node = { .host = link->names.remote_ip, .port = link->names.remote_port });
         node->traffic.bus_links_over_output++;
         bus_cut(node, link);
     }
@@ -749,9 +748,8 @@ static enum err bus_create(struct node *node, char *why)
     buffer_fini(&text);
     node->bus->has_password = options.has_password;
     bus_learn_id(node);
-    log_notice("%s, I'm %s",
-               is_new ? "No cluster configuration found" : "Node configuration loaded",
-               node->node_id);
+    node_emit(node, EVENT_STARTED, .node = { .id = node->node_id },
+              .cause = is_new ? "No cluster configuration found" : "Node configuration loaded");
     options_apply(node, CONFIG_AREA_REPLICATION | CONFIG_AREA_CLUSTER); /* they show the id */
     return ERR_NONE;
 }

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "cluster/consensus/store.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 
 struct metadata_file {
@@ -61,10 +62,10 @@ static void job_done(struct node *node, struct node_job *job)
     const struct metadata_job *save = CONTAINER_OF(job, struct metadata_job, job);
     struct metadata_file *file = service_state(node, &metadata_file_service);
     if (save->err && save->err != file->last_err)
-        log_warning("Can't save %s: %s. This node cannot vote until that works again. Check the "
-                    "disk",
-                    save->name, err_text(save->err));
-    if (!save->err && file->last_err) log_notice("Saving %s works again", save->name);
+        node_emit(node, EVENT_METADATA_UNSAVED, .name = bytes_text(save->name),
+                  .cause = err_text(save->err));
+    if (!save->err && file->last_err)
+        node_emit(node, EVENT_FILE_SAVED_AGAIN, .name = bytes_text(save->name));
     file->last_err = save->err;
     save->on_saved(node, save->err != ERR_NONE);
 }

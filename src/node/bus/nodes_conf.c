@@ -14,6 +14,7 @@
 #include "cluster/codec/conf.h"
 #include "node/bus/bus.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 #include <stdio.h>
 
@@ -32,9 +33,9 @@ static void log_outcome(struct node *node, enum err err)
     if (err == node->conf_writing->last_err) return;
     node->conf_writing->last_err = err;
     if (err)
-        log_warning("Can't save %s: %s", name, err_text(err));
+        node_emit(node, EVENT_NODES_CONF_UNSAVED, .name = bytes_text(name), .cause = err_text(err));
     else
-        log_notice("Saving %s works again", name);
+        node_emit(node, EVENT_FILE_SAVED_AGAIN, .name = bytes_text(name));
 }
 
 static void exit_unless_best_effort(struct node *node)

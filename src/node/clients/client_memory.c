@@ -8,8 +8,10 @@
 
 #include "base/log.h"
 #include "node/clients/stalled.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
+#include <stdio.h>
 
 #define LIMIT_MIN     ((size_t)128 * KIB) /* as Valkey: less than this would be nobody */
 #define SLICES        10                  /* the cron comes ten times a second */
@@ -109,10 +111,13 @@ bool client_memory_evict(struct node *node)
     while (limit > 0 && all->of[false] > limit) {
         struct link *link = largest(all);
         if (link == NULL) break; /* the others are protected */
-        log_notice("Evicting client id=%llu addr=%s name=%s: it uses %zu bytes; all clients use "
-                   "%zu, more than maxmemory-clients",
-                   (unsigned long long)link->session->id, link->session->address,
-                   link->session->name, link->memory_counted, all->of[false]);
+        const struct session *session = link->session;
+        char cause[128];
+        (void)snprintf(cause, sizeof(cause),
+                       "it uses %zu bytes; all clients use %zu, more than maxmemory-clients",
+                       link->memory_counted, all->of[false]);
+        node_emit(node, EVENT_CLIENT_EVICTED, .count = (int64_t)session->id, .cause = cause,
+                  .name = bytes_text(session->address), .quote = bytes_text(session->name));
         all->evicted++;
         client_memory_forget(node, link);
         session_close(node->engine, link->session, SESSION_CLOSES_NOW);

@@ -13,6 +13,7 @@
 #include "node/clients/stalled.h"
 #include "node/core/commit.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/migrate/import.h"
 #include "node/migrate/migrate.h"
@@ -295,7 +296,8 @@ bool clients_are_heard(void *host, uint64_t *offset)
     const struct node *node = host;
     *offset = (uint64_t)backlog_lineage(node->backlog)->offset;
     if (node->aof->feed.batch != NULL) return true; /* the log hears a replica, too */
-    bool has_reader = backlog_is_started(node->backlog) || slot_jobs_run(&node->migrations->jobs);
+    bool has_reader = backlog_is_started(node->backlog) || slot_jobs_run(&node->migrations->jobs) ||
+                      events_await_write(node->events);
     return has_reader && !node_is_replica(node);
 }
 

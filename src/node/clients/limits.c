@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "engine/wait/uncommitted.h"
 #include "node/clients/client_memory.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
 
@@ -31,9 +32,8 @@ static bool is_over(int64_t limit_bytes, size_t size)
 
 static void report_over(struct node *node, const struct session *session, size_t size)
 {
-    log_warning("Client id=%llu addr=%s closed: %zu bytes of replies were queued, more than "
-                "client-output-buffer-limit allows",
-                (unsigned long long)session->id, session->address, size);
+    node_emit(node, EVENT_CLIENT_OUTPUT_LIMIT, .count = (int64_t)session->id,
+              .name = bytes_text(session->address), .total = (int64_t)size);
     node->traffic.clients_over_output++;
 }
 
@@ -44,8 +44,8 @@ void limits_tell_fault(struct node *node, struct session *session)
     bool is_browser = session->fault == FAULT_BROWSER;
     session->fault = FAULT_NONE;
     if (!is_browser) {
-        log_warning("Client id=%llu addr=%s closed: it reached the max query buffer length", id,
-                    session->address);
+        node_emit(node, EVENT_CLIENT_QUERY_LIMIT, .count = (int64_t)id,
+                  .name = bytes_text(session->address));
     } else if (node->limits->browser_told_ms == 0 ||
                now_ms - node->limits->browser_told_ms >= BROWSER_MS) {
         node->limits->browser_told_ms = now_ms;

@@ -137,11 +137,8 @@ static void log_slow(struct node *node, const struct script_coroutine *coroutine
     if (node->long_script->logged_slow == coroutine->long_count) return;
     node->long_script->logged_slow = coroutine->long_count;
     const char *command = coroutine->script->is_function ? "FUNCTION" : "SCRIPT";
-    log_warning("Slow script detected: still in execution after %lld milliseconds. You can try "
-                "killing the script using the %s KILL command. Script name is: %.200s. If it has "
-                "written, use %s KILL FORCE.",
-                (long long)(node->clock.now_ms - coroutine->started_ms), command,
-                coroutine->script->name, command);
+    node_emit(node, EVENT_SCRIPT_SLOW, .duration_ms = node->clock.now_ms - coroutine->started_ms,
+              .name = bytes_text(command), .quote = bytes_text(coroutine->script->name));
 }
 
 /* A script that has written continues past the lease until a successor is known (bus.c): without

@@ -12,9 +12,11 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "node/clients/client_memory.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 #include "repl/backlog.h"
 #include "script/scripts.h"
+#include <stdio.h>
 
 #define BOUND_MIN      ((size_t)64 * MIB)
 #define BOUND_PART     10    /* of maxmemory */
@@ -56,12 +58,14 @@ void stalled_note_progress(struct node *node, struct link *link)
 static void close_stalled(struct node *node, struct link *link, size_t all)
 {
     struct session *session = link->session;
-    log_warning("Client id=%llu addr=%s name=%s closed: it has not read its replies for %lld s; "
-                "%zu bytes were queued for it and %zu for all clients, more than the limit of "
-                "%zu",
-                (unsigned long long)session->id, session->address, session->name,
-                (long long)(node->clock.now_ms - link->stalled_since_ms) / 1000,
-                link->memory_counted, all, bound_of(node));
+    char cause[192];
+    (void)snprintf(cause, sizeof(cause),
+                   "it has not read its replies for %lld s; %zu bytes were queued for it and %zu "
+                   "for all clients, more than the limit of %zu",
+                   (long long)(node->clock.now_ms - link->stalled_since_ms) / 1000,
+                   link->memory_counted, all, bound_of(node));
+    node_emit(node, EVENT_CLIENT_STALLED, .count = (int64_t)session->id, .cause = cause,
+              .name = bytes_text(session->address), .quote = bytes_text(session->name));
     node->traffic.clients_stalled++;
     session_close(node->engine, session, SESSION_CLOSES_NOW);
 }

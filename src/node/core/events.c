@@ -20,6 +20,11 @@ struct events {
     struct kind kinds[EVENTS_KEPT];            /* free where the count is 0 */
     size_t count;
     uint64_t last_id;
+    bool has_news;
+
+    bool awaits_write; /* a failover has made this node a primary, and no client has written */
+    uint64_t promoted_epoch;
+    time_ms promoted_ms;
 };
 
 struct events *events_create(void)
@@ -63,15 +68,33 @@ static uint16_t find_kind(struct events *events, const char *name)
     return (uint16_t)unused;
 }
 
-static void events_adopt(struct events *events, struct event_record *record)
+/* The file is only appended to, so it too completes a failover's timeline by the later record. */
+static void complete_timeline(struct events *events, const struct event_record *first_write)
 {
-    ensure(record->id > events->last_id);
+    for (size_t i = events->count; i-- > 0;) {
+        struct event_record *record = events->records[i];
+        if (record->timeline.elected_ms == 0) continue;
+        if (record->epoch == first_write->epoch && record->timeline.first_write_ms == 0)
+            record->timeline.first_write_ms = first_write->wall_ms;
+        return;
+    }
+}
+
+bool events_adopt(struct events *events, struct event_record *record)
+{
+    if (record->id <= events->last_id) {
+        memory_free(record);
+        return false;
+    }
+    if (strcmp(record->kind, "first-write") == 0) complete_timeline(events, record);
     if (events->count == EVENTS_KEPT) drop_one(events);
     uint16_t kind = find_kind(events, record->kind);
     events->kinds[kind].count++;
     events->kind_of[events->count] = kind;
     events->records[events->count++] = record;
     events->last_id = record->id;
+    events->has_news = true;
+    return true;
 }
 
 static void log_event(const struct event *event)
@@ -94,7 +117,13 @@ void node_emit_event(struct node *node, const struct event *event)
     if (event_level(copy->kind) >= LOG_LEVEL_NOTICE) {
         time_ms wall_ms = MAX(node->clock.wall_ms, 0);
         uint64_t id = MAX(node->events->last_id + 1, (uint64_t)wall_ms * IDS_PER_MS);
-        events_adopt(node->events, event_record_create(copy, id, wall_ms));
+        bool is_kept = events_adopt(node->events, event_record_create(copy, id, wall_ms));
+        ensure(is_kept);
+    }
+    if (copy->kind == EVENT_FAILOVER) {
+        node->events->awaits_write = true;
+        node->events->promoted_epoch = copy->epoch;
+        node->events->promoted_ms = node->clock.now_ms;
     }
     memory_free(copy);
 }
@@ -109,3 +138,41 @@ const struct event_record *events_at(const struct events *events, size_t index)
     ensure(index < events->count);
     return events->records[index];
 }
+
+bool events_take_news(struct events *events)
+{
+    bool has_news = events->has_news;
+    events->has_news = false;
+    return has_news;
+}
+
+/* ---- the first write after a failover ------------------------------------------------------ */
+
+bool events_await_write(const struct events *events)
+{
+    return events->awaits_write;
+}
+
+/* Called once for all writes of a turn. Expiry and eviction have no session. */
+static void note_writes(struct node *node)
+{
+    struct events *events = node->events;
+    for (size_t i = 0; events->awaits_write && i < engine_propagation_count(node->engine); i++) {
+        const struct session *session = engine_propagation_at(node->engine, i).session;
+        if (session == NULL || session->kind != SESSION_CLIENT) continue;
+        events->awaits_write = false;
+        node_emit(node, EVENT_FIRST_WRITE, .epoch = events->promoted_epoch,
+                  .duration_ms = node->clock.now_ms - events->promoted_ms);
+    }
+}
+
+static void note_role(struct node *node)
+{
+    if (node_is_replica(node)) node->events->awaits_write = false;
+}
+
+const struct service events_service = {
+    .name = "events",
+    .take_records = note_writes,
+    .role_changed = note_role,
+};

@@ -21,5 +21,14 @@ void node_emit_event(struct node *node, const struct event *event);
 /* The records, oldest first. Borrowed until the next event. */
 size_t events_count(const struct events *events);
 const struct event_record *events_at(const struct events *events, size_t index);
+/* True from a failover until a client's first write, which is found among the propagated ones. */
+bool events_await_write(const struct events *events);
+
+/* For events_file.c. False, and the record is freed: its id is not above the last one. */
+bool events_adopt(struct events *events, struct event_record *record);
+/* Whether a record was added since the last call. */
+bool events_take_news(struct events *events);
+
+extern const struct service events_service;
 
 #endif

@@ -21,6 +21,7 @@ enum node_queue {
     QUEUE_CLEANUP,  /* removing files, which takes long for large ones */
     QUEUE_SNAPSHOT, /* snapshot files and AOF base files */
     QUEUE_STREAM,   /* snapshots for other nodes */
+    QUEUE_EVENTS,   /* the file of events */
     /* For jobs of the shell itself. */
     QUEUE_CLIENT_HANDSHAKES,
     QUEUE_PEER_HANDSHAKES,

@@ -178,6 +178,7 @@ struct node_options {
     const char *config_path; /* absolute, or empty */
     size_t memory_total;     /* of the machine, or what its container allows */
     bool is_contained;       /* that is less than the machine has */
+    bool saves_events;       /* core/events_file.h; simulated nodes keep them in memory only */
 
     bool TEST_FIELD(plants_kept_id);      /* a restarted primary keeps its replication id */
     bool TEST_FIELD(plants_expired_hold); /* likewise: an expired hold counts for a cut */

@@ -5,8 +5,12 @@
 #include "node/core/turns.h"
 
 #include "base/memory.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 #include <stdio.h>
+
+/* A turn that is this long makes clients time out, and is an event. */
+#define STALL_NS 250000000
 
 void turns_init(struct node *node)
 {
@@ -95,6 +99,8 @@ static void note_notable(struct node *node, uint64_t taken)
     else
         snprintf(cause, sizeof(cause), "%s", turns->longest_part);
     if (taken >= SLOW_TURN_NS) note_slow(turns, cause, taken);
+    if (taken >= STALL_NS)
+        node_emit(node, EVENT_STALLED, .duration_ms = (time_ms)(taken / 1000000), .cause = cause);
     if (taken <= turns->worst_ns) return;
     turns->worst_ns = taken;
     turns->notable_ns = MIN(taken, SLOW_TURN_NS - 1);

@@ -81,7 +81,7 @@ bool slot_libraries_take(struct node *node, const struct slot_job *job, struct s
         node_emit(node, EVENT_LIBRARY_IMPORTED, .name = job_name, .quote = buffer_bytes(&name));
     else if (match != LIBRARY_SAME)
         node_emit(node, EVENT_LIBRARY_NOT_IMPORTED, .name = job_name, .quote = buffer_bytes(&name),
-                  .cause = printable(&error));
+                  .cause = printable(&error), .is_cause_private = true);
     buffer_fini(&name);
     buffer_fini(&error);
     return true;

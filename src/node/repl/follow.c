@@ -420,8 +420,9 @@ void follow_load_end(struct node *node)
         return;
     }
     const struct snapshot_result *result = snapshot_reader_result(reader);
-    if (!scripts_load_libraries(node->scripts, result->libraries, result->library_count, reason,
-                                sizeof(reason))) {
+    size_t at = (size_t)snprintf(reason, sizeof(reason), "invalid function library: ");
+    if (!scripts_load_libraries(node->scripts, result->libraries, result->library_count,
+                                reason + at, sizeof(reason) - at)) {
         load_failed(node, reason);
         return;
     }

@@ -140,7 +140,8 @@ static void check(struct node *node, struct proposal *proposal, struct bytes set
     struct share *share = share_of(node);
     if (!share->is_refusal_logged)
         node_emit(node, EVENT_SHARED_REFUSED, .name = setting,
-                  .cause = reason != NULL ? reason + 1 : SHARE_TOO_LARGE);
+                  .cause = reason != NULL ? reason + 1 : SHARE_TOO_LARGE,
+                  .is_cause_private = reason != NULL);
     share->is_refusal_logged = true;
     buffer_clear(&proposal->reply);
     shared_items_fini(&proposal->change);

@@ -55,8 +55,8 @@ static void load_missing(struct node *node, const struct bytes *codes, size_t co
     char reason[256];
     if (!scripts_replace_libraries(node->scripts, codes, count, reason, sizeof(reason))) {
         share_of(node)->have_functions_failed = true;
-        node_emit(node, EVENT_SHARED_NOT_APPLIED, .quote = BYTES(SHARED_FUNCTIONS),
-                  .cause = reason);
+        node_emit(node, EVENT_SHARED_NOT_APPLIED, .quote = BYTES(SHARED_FUNCTIONS), .cause = reason,
+                  .is_cause_private = true);
         return;
     }
     struct buffer payload = { 0 };

@@ -12,6 +12,7 @@
 #include "node/core/commit.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
 #include "persist/dump.h"
@@ -207,7 +208,7 @@ static void save_ended(struct node *node, struct snapshot_job *snapshot, enum er
         log_notice("Background saving cancelled");
     } else if (err) {
         log_warning("%s", snapshot->error.reason);
-        log_warning("Background saving error");
+        node_emit(node, EVENT_SAVE_FAILED, .cause = snapshot->error.reason);
     } else {
         log_notice("DB saved on disk");
         log_notice("Background saving terminated with success");

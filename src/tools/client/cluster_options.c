@@ -32,6 +32,7 @@ static const struct option_row rows[] = {
     { "--cluster-from-askpass", OPTION_FLAG, FIELD(asks_from_password), 0, 0 },
     { "--cluster-to", OPTION_TEXT, FIELD(to), 0, 0 },
     { "--cluster-slots", OPTION_INTEGER, FIELD(slots), 0, INT32_MAX },
+    { "--follow", OPTION_FLAG, FIELD(follows), 0, 0 },
     { "--cluster-yes", OPTION_FLAG, FIELD(says_yes), 0, 0 },
     { "--cluster-timeout", OPTION_INTEGER, FIELD(timeout_ms), 1, INT32_MAX },
     { "--cluster-pipeline", OPTION_INTEGER, FIELD(pipeline), 1, 100000 },

@@ -28,6 +28,7 @@ struct cluster_options {
     bool aborts;
     bool asks_from_password;
     bool says_yes;
+    bool follows;
     bool replaces;
     bool copies;
     bool simulates;

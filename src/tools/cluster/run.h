@@ -17,6 +17,7 @@ int subcommand_check(struct cluster_run *run);
 int subcommand_info(struct cluster_run *run);
 /* Prints the output of info, which fix also starts with. Returns false if a node did not answer. */
 bool subcommand_report(struct view *view);
+int subcommand_events(struct cluster_run *run);
 int subcommand_fix(struct cluster_run *run);
 int subcommand_reshard(struct cluster_run *run);
 int subcommand_rebalance(struct cluster_run *run);

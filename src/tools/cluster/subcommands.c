@@ -25,6 +25,8 @@ static const struct subcommand_row rows[] = {
       "--cluster-timeout <milliseconds to wait for progress while nodes join>\n" },
     { "check", subcommand_check, 1, 2, true, NODE, "--cluster-search-multiple-owners\n" },
     { "info", subcommand_info, 1, 2, true, NODE, "" },
+    { "events", subcommand_events, 1, 2, true, NODE,
+      "--follow (with --json: one object per line)\n" },
     { "fix", subcommand_fix, 1, 2, true, NODE,
       "--cluster-search-multiple-owners\n"
       "--cluster-fix-with-unreachable-primaries\n" },
@@ -94,8 +96,8 @@ static void print_help(void)
     }
     printf("\nWhere a subcommand takes one address, it may be any node of the cluster.\n"
            "--cluster-yes answers yes to confirmation prompts. --json makes check, info, call,\n"
-           "scale, drain, backup, verify, restore and rebalance --cluster-simulate print one\n"
-           "JSON document.\n");
+           "events, scale, drain, backup, verify, restore and rebalance --cluster-simulate print\n"
+           "one JSON document.\n");
 }
 
 static bool read_node(struct cluster_run *run, const struct subcommand_row *row)

@@ -19,15 +19,15 @@ class Crashes(eirtest.TestCase):
         server = self.start_server()
         with server.client() as client:
             client.call("BGREWRITEAOF")
-            wait_until(lambda: len(client.call("DEBUG", "EVENTS")) == 2)
+            wait_until(lambda: "rewrite finished" in str(client.call("DEBUG", "EVENTS")))
             events = client.call("DEBUG", "EVENTS")
             client.send("DEBUG", "SEGFAULT")
             self.assertEqual(client.read_until_closed(), b"")
         before, report = self.crash(server, signal.SIGSEGV).split("------ RECENT EVENTS ------\n")
-        self.assertEqual(events[1][1], b"Background AOF rewrite finished successfully")
-        self.assertEqual(report.splitlines()[:2],
+        self.assertIn(b"Background AOF rewrite finished successfully", [t for _, t in events])
+        self.assertEqual(report.splitlines()[:len(events)],
                          ["%d %s" % (at_ms, text.decode()) for at_ms, text in events])
-        for _, text in events:
+        for text in (text for _, text in events if b"AOF" in text or b"append only" in text):
             self.assertEqual(before.count(" * %s\n" % text.decode()), 1)
 
     def test_a_report_names_the_place_and_the_command_but_no_data(self):

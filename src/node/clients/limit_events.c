@@ -1,0 +1,78 @@
+/* Events for limits (limit_events.h). The cron reads the counters that exist anyway, so a request
+ * costs no more, and a limit that stays reached makes one event in ten minutes. */
+#include "node/clients/limit_events.h"
+
+#include "engine/wait/statistics.h"
+#include "node/core/events.h"
+#include "node/core/state.h"
+
+#define REPEAT_MS    (10 * 60 * 1000)
+#define AOF_STALL_MS 1000
+
+struct limit_watch {
+    uint64_t told; /* the counter at the last event */
+    time_ms quiet_until_ms;
+};
+
+struct limit_events {
+    struct limit_watch rejected, evicted, refused, aof;
+    time_ms aof_waits_since_ms; /* 0: no write waits for it */
+};
+
+/* By how much the counter has grown since the last event, if the next one is due; else 0. */
+static int64_t take_growth(const struct node *node, struct limit_watch *watch, uint64_t counter)
+{
+    if (counter < watch->told) watch->told = 0; /* CONFIG RESETSTAT */
+    if (counter == watch->told || node->clock.now_ms < watch->quiet_until_ms) return 0;
+    int64_t growth = (int64_t)(counter - watch->told);
+    *watch = (struct limit_watch){ counter, node->clock.now_ms + REPEAT_MS };
+    return growth;
+}
+
+static void count_refusals(void *context, const char *code, uint64_t count)
+{
+    if (strcmp(code, "OOM") == 0) *(uint64_t *)context = count;
+}
+
+static void watch_memory(struct node *node, struct limit_events *watches)
+{
+    int64_t limit = node->config->maxmemory_bytes;
+    if (limit == 0) return;
+    struct keyspace_stats stats;
+    keyspace_stats_read(node->keyspace, &stats);
+    int64_t count = take_growth(node, &watches->evicted, stats.evicted);
+    if (count > 0) node_emit(node, EVENT_MAXMEMORY_EVICTS, .count = count, .total = limit);
+
+    uint64_t refused = 0;
+    engine_visit_errors(node->engine, count_refusals, &refused);
+    count = take_growth(node, &watches->refused, refused);
+    if (count > 0) node_emit(node, EVENT_MAXMEMORY_REFUSES, .count = count, .total = limit);
+}
+
+static void watch_aof(struct node *node, struct limit_events *watches)
+{
+    time_ms now_ms = node->clock.now_ms;
+    uint64_t clients = wait_totals(node->engine, WAIT_AOF_BACKLOG).clients;
+    if (clients == 0 || watches->aof_waits_since_ms == 0)
+        watches->aof_waits_since_ms = clients > 0 ? now_ms : 0;
+    if (clients == 0 || now_ms - watches->aof_waits_since_ms < AOF_STALL_MS) return;
+    if (now_ms < watches->aof.quiet_until_ms) return;
+    watches->aof.quiet_until_ms = now_ms + REPEAT_MS;
+    node_emit(node, EVENT_AOF_STALLS_WRITES, .count = (int64_t)clients,
+              .duration_ms = now_ms - watches->aof_waits_since_ms);
+}
+
+static void limit_events_cron(struct node *node)
+{
+    struct limit_events *watches = service_state(node, &limit_events_service);
+    int64_t count = take_growth(node, &watches->rejected, node->traffic.connections_rejected);
+    if (count > 0) node_emit(node, EVENT_CONNECTIONS_REJECTED, .count = count);
+    watch_memory(node, watches);
+    watch_aof(node, watches);
+}
+
+const struct service limit_events_service = {
+    .name = "limit_events",
+    .size = sizeof(struct limit_events),
+    .turn[PHASE_CRON] = limit_events_cron,
+};

@@ -1,0 +1,24 @@
+/* The format of the file of events, to and from bytes. Numbers are big-endian.
+ *
+ *   file:    | "EIREVENT" | version 2 | record ... |
+ *   record:  | size of the body 2 | CRC-32C of the body 4 | body |
+ *   body:    | id 8 | time 8 | is a warning 1 | epoch 8 | last heard 8 | detected 8 | elected 8 |
+ *            | first write 8 | kind | message | cause | node | other | slots |
+ *   text:    | size 2 | bytes |
+ *
+ * A reader ignores what follows the last text of a body, so a later version can add fields. */
+#ifndef EIR_NODE_CORE_EVENTS_CODEC_H
+#define EIR_NODE_CORE_EVENTS_CODEC_H
+
+#include "base/buffer.h"
+#include "base/event_record.h"
+
+#define EVENTS_HEADER     BYTES("EIREVENT\0\1")
+#define EVENTS_RECORD_MAX 6400 /* bytes: 6 + 57 + 6 texts of 2 + 1024, and some room */
+
+void events_codec_write(const struct event_record *record, struct buffer *into);
+/* Takes one record from the front of `rest`; memory_free() frees it. NULL, and `rest` stays as it
+ * is: no complete and valid record begins there. */
+struct event_record *events_codec_take(struct bytes *rest);
+
+#endif

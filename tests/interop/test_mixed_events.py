@@ -1,0 +1,29 @@
+"""eir-cli --cluster events in a cluster whose other nodes have no CLUSTER EVENTS."""
+import cluster_cli
+import eirtest
+import events
+from cluster_cli import node_id, place
+
+
+@eirtest.needs_peer
+@eirtest.needs_released
+class Mixed(eirtest.TestCase):
+    def test_valkey_and_the_releases_are_named_as_missing(self):
+        programs = [eirtest.eir_server(), eirtest.peer("valkey-server"),
+                    eirtest.released_server(1), eirtest.released_server(2)]
+        today, *others = self.start_cluster(shards=4, replicas=0, form="commands",
+                                            programs=programs).nodes
+        for entry in today, others[0]:
+            history = events.history(entry)
+            self.assertEqual({event["reporter"] for event in history["events"]}, {node_id(today)})
+            self.assertEqual({node["id"]: node["reason"] for node in history["missing"]},
+                             dict.fromkeys(map(node_id, others),
+                                           "it runs Valkey, or a release without CLUSTER EVENTS"))
+        today.kill()
+        self.assertIn("No events from node", cluster_cli.eir("events", place(others[0]), status=1))
+        today.program = programs[3]  # it leaves the file alone
+        self.assertEqual(today.start().call("PING"), "PONG")
+
+
+if __name__ == "__main__":
+    eirtest.main()
