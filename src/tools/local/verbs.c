@@ -2,10 +2,21 @@
 #include "tools/local/internal.h"
 
 #include "base/memory.h"
+#include "os/clock.h"
+#include "os/process.h"
 #include <ctype.h>
 
 #define STOP_GRACE_MS   10000
 #define KILL_TIMEOUT_MS 10000
+
+/* A process stops only when it next gets the CPU, and `status` should already say so. */
+static void await_pause(struct node_range range)
+{
+    time_ms deadline_ms = clock_now_ms() + KILL_TIMEOUT_MS;
+    for (const struct local_node *node = range.first; node != range.end; node++)
+        while (program_state(node->process) == PROGRAM_RUNNING && clock_now_ms() < deadline_ms)
+            process_wait(1000);
+}
 
 static bool send_signal(struct local *local, const char *name, bool is_pause)
 {
@@ -26,6 +37,7 @@ static bool send_signal(struct local *local, const char *name, bool is_pause)
     }
     /* So that the next command finds it gone. */
     if (strcmp(name, "KILL") == 0) (void)nodes_await_end(range, KILL_TIMEOUT_MS);
+    if (is_pause) await_pause(range);
     if (!store_save(local)) return false;
     return missing == NULL || local_fail(local, "node %d does not run", missing->index);
 }

@@ -75,14 +75,14 @@ class Local(unittest.TestCase):
 class Verbs(Local):
     def test_a_cluster_survives_a_killed_and_a_paused_primary(self):
         self.local("up")
-        self.assertTrue(self.is_healthy())
+        wait_until(self.is_healthy)
         with eirtest.Client(self.port) as client:
             self.assertEqual(client.call("CONFIG", "GET", "bind")[1], b"127.0.0.1")
         self.assertIn("SIGKILL sent", self.local("kill", "primary:0"))
         self.assertEqual(self.column("role").count("down"), 1)
         wait_until(self.is_healthy)
-        self.assertIn("SIGSTOP sent", self.local("pause", "primary:2"))
-        wait_until(lambda: "paused" in self.column("role"))
+        self.assertIn("SIGSTOP sent", self.local("pause", "primary:0"))
+        self.assertIn("paused", self.column("role"))
         pids = self.column("pid")
         self.assertIn("Starting 2 nodes", self.local("start", "all"))
         self.assertEqual(len(set(self.column("pid")) & set(pids)), 5)
