@@ -341,13 +341,15 @@ static void count_votes(struct cluster *cluster)
 
 /* FAIL goes before the request on each link, so that no voter has to be asked twice. But nobody is
  * told that a node has failed by one who hears it: two candidates that tell each other again what
- * the other has just forgotten would keep their primary dead for ever. */
+ * the other has just forgotten would keep their primary dead for ever. Nor is an old FAIL passed
+ * on: while it is true the voters know it, and this node may have been away when it ended. */
 static void send_fail(struct cluster *cluster)
 {
     const struct peer *primary = cluster->me->primary;
     if (cluster->election.kind != ELECTION_FAILURE) return;
     ensure(primary != NULL);
-    if (peer_is_failed(primary) && failure_is_answered(primary)) return;
+    bool is_old = cluster->now_ms - primary->failed_ms > cluster->options.node_timeout_ms / 2;
+    if (peer_is_failed(primary) && (is_old || failure_is_answered(primary))) return;
     struct cluster_message *message = message_start(cluster, MESSAGE_FAIL);
     message->subject = primary->id;
     send_to_all(cluster, message);

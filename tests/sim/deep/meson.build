@@ -69,6 +69,7 @@ deep_runs = {
   'synchronous histories while the shape changes': ['--sync', '--shape', '--histories', '3'],
   'an epoch in a torn AOF': ['--sync', '--seed', '193'],
   'a newer copy that has no quorum yet': ['--sync', '--seed', '203'],
+  'an old FAIL of a former primary': ['--sync', '--mode', 'consensus', '--seed', '1798303528109'],
   'a newer copy outside the set': ['--sync', '--mode', 'consensus', '--seed', '1798296884711'],
 }
 # The plant, the kind of fault that finds it, and the first seed to try.
