@@ -150,14 +150,16 @@ static bool is_given_up(const struct census *census, const struct census_shard *
  * False: no other has one yet. */
 static bool pass_mark_on(struct census *census)
 {
+    enum step_reason reason = REASON_GROW;
     SHARDS_EACH(census, shard)
     {
         if (shard->entry->mark != MARK_NONE && shard_is_used(shard)) return true;
+        if (shard->entry->mark == MARK_LEAVING) reason = REASON_SHRINK;
     }
     SHARDS_EACH(census, shard)
     {
         if (shard->slots >= shard->quota || shard->is_taken || shard->is_busy) continue;
-        mark(census, shard, STEP_ADD_SHARD, REASON_SHRINK);
+        mark(census, shard, STEP_ADD_SHARD, reason);
         break;
     }
     return false;
