@@ -2,6 +2,7 @@
 #include "admin/rows.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "cluster/group/sync_settings.h"
 #include "node/aof/aof.h"
 #include "node/auth/secret.h"
 #include "node/bus/nodes_conf.h"
@@ -141,6 +142,19 @@ static bool sharing_is_possible(struct call *call, struct config_set_result *res
     return false;
 }
 
+/* The files that stay behind would pass for a complete copy if the node restarted on them. */
+static bool directory_is_possible(struct call *call, struct config_set_result *result)
+{
+    struct node *node = node_of(call);
+    if (node->cluster == NULL || cluster_sync_settings(node->cluster).copies == 0) return true;
+    if (strcmp(node->config->dir, result->before->dir) == 0) return true;
+    config_swap(node->config, result->before);
+    config_destroy(result->before);
+    reply_error(call, "ERR CONFIG SET failed (possibly related to argument 'dir') - "
+                      "cluster-sync-copies is set. Stop the node, and move its directory");
+    return false;
+}
+
 static void run_set(struct call *call)
 {
     struct node *node = node_of(call);
@@ -162,8 +176,8 @@ static void run_set(struct call *call)
     struct buffer error = { 0 };
     bool is_set = config_set(node->config, call->argv + 2, (call->argc - 2) / 2,
                              session_is_local(call->session), &result, &error);
-    if (is_set && sharing_is_possible(call, &result) && clients_are_possible(call, &result) &&
-        secret_is_possible(call, &result))
+    if (is_set && directory_is_possible(call, &result) && sharing_is_possible(call, &result) &&
+        clients_are_possible(call, &result) && secret_is_possible(call, &result))
         carry_out(call, &result);
     if (!is_set) reply_error_format(call, "%.*s", (int)error.size, error.data);
     buffer_fini(&error);

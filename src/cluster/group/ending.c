@@ -132,6 +132,17 @@ static bool is_beyond_rescue(struct cluster *cluster, const struct outlook *outl
     return !rescue_try(cluster);
 }
 
+/* Without the in-sync sets nobody knows who has every synchronous write, so an operator decides. */
+static void give_up(struct cluster *cluster)
+{
+    if (in_sync_copies(cluster) == 0) {
+        switch_leave(cluster, STANDING_ABANDONED, "most voters have lost their metadata files");
+    } else if (!cluster->group->rescue.is_impossible) {
+        cluster->group->rescue.is_impossible = true;
+        cluster_emit(cluster, EVENT_RESCUE_IMPOSSIBLE);
+    }
+}
+
 /* With every member heard, no primary can be serving out of reach, so nothing is given up. */
 static void review_without_quorum(struct cluster *cluster)
 {
@@ -145,9 +156,8 @@ static void review_without_quorum(struct cluster *cluster)
         switch_leave(cluster, STANDING_OFF, "it has ended while this node was away");
     else if (has_value && may_switch_off && are_voters_lost(cluster, true))
         switch_leave(cluster, STANDING_ABANDONED, "most voters have returned in classic mode");
-    else if (is_beyond_rescue(cluster, &outlook) && outlook.are_all_heard &&
-             in_sync_copies(cluster) == 0)
-        switch_leave(cluster, STANDING_ABANDONED, "most voters have lost their metadata files");
+    else if (is_beyond_rescue(cluster, &outlook) && outlook.are_all_heard)
+        give_up(cluster);
 }
 
 static void log_quorum(struct cluster *cluster, bool has_quorum)

@@ -88,6 +88,7 @@ struct rescue {
     uint64_t needed_version; /* a member has acted on this commit, and lost it with its store */
     time_ms unfit_ms;        /* since when all are heard, and no candidate is fit; 0: not so */
     struct node_id awaited;  /* as last logged */
+    bool is_impossible;      /* as last logged */
 };
 
 /* See cluster/group/sync_settings.h. */

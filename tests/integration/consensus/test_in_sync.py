@@ -11,18 +11,20 @@ from eirtest import wait_until
 from resp_client import ReplyError
 
 
+def increment_at(nodes):
+    for node in nodes:
+        with node.client() as client:
+            client.call("CLIENT", "SYNC", "ON")
+            reply = client.ask("INCR", "counter")
+            if not isinstance(reply, ReplyError):
+                return reply
+            assert reply.code != "UNCONFIRMED", reply
+    return None
+
+
 def increment(cluster):
     """The counter after a synchronous INCR, at whichever node takes it."""
-    def attempt():
-        for node in cluster.nodes:
-            with node.client() as client:
-                client.call("CLIENT", "SYNC", "ON")
-                reply = client.ask("INCR", "counter")
-                if not isinstance(reply, ReplyError):
-                    return reply
-                assert reply.code != "UNCONFIRMED", reply
-        return None
-    return wait_until(attempt, 60, "a synchronous write")
+    return wait_until(lambda: increment_at(cluster.nodes), 60, "a synchronous write")
 
 
 def stop_all(cluster):
@@ -147,6 +149,33 @@ class AllRestart(voters.VotersCase):
         wait_until(lambda: min(map(saved_aof_offset, cluster.nodes)) >= offset, 10)
         self.expect_consent_after_a_crash(
             cluster, lambda node: os.truncate(aof_of(node), sizes[node]))
+
+    def test_no_directory_with_a_complete_copy_is_left_behind(self):
+        node = self.start(enable_protected_configs="yes").nodes[0]
+        other = os.path.join(node.folder, "other")
+        os.mkdir(other)
+        with node.client() as client:
+            before = client.call("CONFIG", "GET", "dir")
+            self.assertIn("cluster-sync-copies", str(client.ask("CONFIG", "SET", "dir", other)))
+            self.assertEqual(client.call("CONFIG", "GET", "dir"), before)
+            client.call("CONFIG", "SET", "dir", before[1])
+
+    def test_the_log_names_the_way_out_when_only_an_old_metadata_file_remains(self):
+        cluster = self.start(appendonly="yes", appendfsync="always")
+        primary = cluster.primary_of(0)
+        old, other = cluster.replicas_of(primary)
+        old.kill()
+        wait_until(lambda: voters.info(primary)["eir_in_sync_copies"] == "2", 30)
+        self.assertEqual(wait_until(lambda: increment_at([primary]), 30), 2)
+        primary.call("CLUSTER", "SAVECONFIG")
+        for node in primary, other:
+            node.kill()
+            os.remove(voters.metadata_path(node))
+        for node in cluster.nodes:
+            node.start()
+        wait_until(lambda: "cannot recover by itself. CLUSTER ABANDON" in old.log(), 60)
+        old.call("CLUSTER", "ABANDON")
+        self.assertEqual(increment(cluster), 3)
 
 
 class Setting(voters.VotersCase):
