@@ -73,7 +73,8 @@ class Failovers(eirtest.TestCase):
         self.crash_and_return("yes")
 
     def test_follow_shows_each_event_once_while_nodes_fall_silent_and_restart(self):
-        cluster, primary, replica = self.shard("yes", node_timeout_ms=2000)
+        cluster, primary, replica = self.shard("yes", node_timeout_ms=2000,
+                                               cluster_silence_timeout=2000)
         tool = cluster_cli.Tool(eirtest.eir_cli(), "events", place(primary), "--follow",
                                 options=["--json"])
         self.addCleanup(tool.process.kill)
@@ -91,6 +92,23 @@ class Failovers(eirtest.TestCase):
         shown = [json.loads(line) for line in tool.end().out.split("\n")[:-1]]
         self.assertEqual(len({(event["reporter"], event["id"]) for event in shown}), len(shown))
         self.assertEqual([event["kind"] for event in shown].count("started"), 7)
+
+
+class Planner(eirtest.TestCase):
+    def test_its_steps_and_their_moves_are_in_the_history(self):
+        cluster = self.start_cluster(shards=3, replicas=0, cluster_consensus="yes")
+        voters.wait_voters(cluster, 3)
+        node = cluster.nodes[0]
+        cluster_cli.eir("scale", place(node), 2, 0)
+
+        def by_kind():
+            found = {event["kind"]: event for event in events.history(node)["events"]}
+            kinds = {"plan-removes-shard", "plan-moves-slots", "export-succeeded", "import-started"}
+            return kinds <= set(found) and found
+        step = wait_until(by_kind)["plan-moves-slots"]
+        self.assertLessEqual({step["node"], step["other"]}, set(map(node_id, cluster.nodes)))
+        self.assertRegex(step["slots"], r"^\d+")
+        self.assertTrue(step["message"].endswith("; " + step["cause"]))
 
 
 class OneNode(eirtest.TestCase):
