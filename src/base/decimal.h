@@ -17,4 +17,9 @@ struct decimal {
  * cases. */
 void decimal_of(double value, struct decimal *decimal);
 
+/* What printf's "%.*f" gives, several times as fast, for 1 to 17 places. Returns the length; there
+ * is no terminator. The largest double has 309 digits before the point. */
+#define DECIMAL_FIXED_MAX 330
+size_t decimal_print_fixed(double value, unsigned places, char text[DECIMAL_FIXED_MAX]);
+
 #endif

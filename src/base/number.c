@@ -280,5 +280,9 @@ void number_print_human(uint64_t value, char *text)
         scaled /= 1024;
         unit++;
     }
-    snprintf(text, NUMBER_TEXT_MAX, "%.2f%c", scaled, letters[unit]);
+    char digits[DECIMAL_FIXED_MAX];
+    size_t size = decimal_print_fixed(scaled, 2, digits); /* "1024.00" at most */
+    memcpy(text, digits, size);
+    text[size] = letters[unit];
+    text[size + 1] = '\0';
 }

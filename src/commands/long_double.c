@@ -1,7 +1,9 @@
 /* Long doubles as text. */
 #include "commands/long_double.h"
+#include "base/decimal.h"
 #include "base/ensure.h"
 #include <errno.h>
+#include <float.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,7 +28,9 @@ bool long_double_parse(struct bytes text, long double *value)
 
 size_t long_double_print(long double value, char text[LONG_DOUBLE_MAX])
 {
-    int size = snprintf(text, LONG_DOUBLE_MAX, "%.17Lf", value);
+    bool is_double = fabsl(value) <= DBL_MAX && (double)value == value;
+    int size = is_double ? (int)decimal_print_fixed((double)value, 17, text)
+                         : snprintf(text, LONG_DOUBLE_MAX, "%.17Lf", value);
     ensure(size > 0 && size < LONG_DOUBLE_MAX);
     while (text[size - 1] == '0') size--;
     if (text[size - 1] == '.') size--;

@@ -1,6 +1,7 @@
 /* Numbers as text, both ways: the protocol's forms, the boundaries, and there and back. */
 #include "base/number.h"
 
+#include "base/decimal.h"
 #include "base/prng.h"
 #include "lib/expect.h"
 #include "lib/suite.h"
@@ -290,6 +291,38 @@ START_TEST(sizes_print_for_people)
 }
 END_TEST
 
+static void expect_fixed(double value)
+{
+    static const unsigned places[] = { 1, 2, 3, 4, 6, 17 };
+    for (size_t i = 0; i < COUNT_OF(places); i++) {
+        char text[DECIMAL_FIXED_MAX], expected[DECIMAL_FIXED_MAX];
+        text[decimal_print_fixed(value, places[i], text)] = 0;
+        snprintf(expected, sizeof(expected), "%.*f", (int)places[i], value);
+        if (strcmp(text, expected) != 0) ck_abort_msg("%a: %s, not %s", value, text, expected);
+    }
+}
+
+START_TEST(fixed_places_print_as_printf_prints_them)
+{
+    static const double edges[] = { 0, 0.05, 0.95, 0.995, 1, 9.99995, 5e-18, 0x1p-1074, 0x1p52,
+                                    0x1p53, 0x1p63, 0x1p64, 0x1.fffffffffffffp1023, INFINITY, NAN };
+    for (size_t i = 0; i < COUNT_OF(edges); i++) {
+        expect_fixed(edges[i]);
+        expect_fixed(-edges[i]);
+        expect_fixed(nextafter(edges[i], 0));
+        expect_fixed(nextafter(edges[i], INFINITY));
+    }
+    for (int shift = 0; shift < 20; shift++) /* ties */
+        for (int i = 0; i < 100; i++) expect_fixed(ldexp(i, -shift));
+    struct prng prng;
+    prng_init(&prng, 5);
+    for (int i = 0; i < 10000; i++) {
+        double mantissa = (double)prng_below(&prng, UINT64_C(1) << 53);
+        expect_fixed(ldexp(i % 2 ? mantissa : -mantissa, 15 - (int)prng_below(&prng, 140)));
+    }
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("number");
@@ -303,5 +336,6 @@ int main(void)
     tcase_add_test(tests, any_double_survives_the_way_there_and_back);
     tcase_add_test(tests, sizes_have_units);
     tcase_add_test(tests, sizes_print_for_people);
+    tcase_add_test(tests, fixed_places_print_as_printf_prints_them);
     return suite_run("base/number", tests);
 }
