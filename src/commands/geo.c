@@ -1,5 +1,6 @@
 /* Places on earth in sorted sets: GEOADD, GEOPOS, GEODIST, GEOHASH. */
 #include "commands/geo.h"
+#include "base/decimal.h"
 #include "base/memory.h"
 #include "base/number.h"
 #include "commands/long_double.h"
@@ -39,6 +40,12 @@ static void reply_degrees(struct call *call, double degrees)
 {
     char text[LONG_DOUBLE_MAX];
     resp_double_text(call->writer, bytes_of(text, long_double_print(degrees, text)));
+}
+
+void reply_geo_distance(struct call *call, double distance)
+{
+    char text[DECIMAL_FIXED_MAX];
+    reply_bytes(call, bytes_of(text, decimal_print_fixed(distance, 4, text)));
 }
 
 void reply_geo_point(struct call *call, struct geo_point point)
@@ -164,7 +171,7 @@ static void geodist(struct call *call)
     if (!find_point(zset, call_arg(call, 2), &from) || !find_point(zset, call_arg(call, 3), &to))
         reply_null(call);
     else
-        resp_bulk_format(call->writer, "%.4f", geo_distance(from, to) / metres);
+        reply_geo_distance(call, geo_distance(from, to) / metres);
 }
 
 /* clang-format off */

@@ -253,6 +253,8 @@ struct hits {
     struct hit *items; /* owned */
     size_t count;
     size_t capacity;
+    size_t added; /* also those that were dropped */
+    bool is_cut;  /* some were dropped, and the first COUNT are sorted */
 };
 
 static struct bytes hit_member(const struct hit *hit)
@@ -266,35 +268,9 @@ static struct hit *hits_add(struct hits *hits)
         hits->capacity = MAX(16, 2 * hits->capacity);
         hits->items = memory_realloc(hits->items, hits->capacity * sizeof(*hits->items));
     }
-    struct hit *hit = &hits->items[hits->count];
-    hit->index = hits->count++;
+    struct hit *hit = &hits->items[hits->count++];
+    hit->index = hits->added++;
     return hit;
-}
-
-/* True when there are as many as are wanted. */
-static bool collect_area(const struct search *search, const struct geo_area *area,
-                         struct hits *hits)
-{
-    struct zset_cursor cursor;
-    struct zset_item item;
-    struct btree_bound bound = { .kind = BTREE_SCORE_FIRST, .score = area->min };
-    zset_seek(search->zset, &bound, &cursor);
-    while (zset_next(&cursor, &item) && item.score < area->max) {
-        double distance_m;
-        struct geo_point point = geo_point_of(item.score);
-        if (!geo_shape_contains(&search->shape, point, &distance_m)) continue;
-        struct hit *hit = hits_add(hits);
-        hit->member = item.member;
-        if (item.member.data == item.scratch.text) {
-            hit->scratch = item.scratch;
-            hit->member.data = NULL;
-        }
-        hit->point = point;
-        hit->score = item.score;
-        hit->distance_m = distance_m;
-        if (search->is_any && hits->count >= (size_t)search->count) return true;
-    }
-    return false;
 }
 
 static int nearer_first(const void *a, const void *b)
@@ -311,16 +287,61 @@ static int farther_first(const void *a, const void *b)
     return left->index < right->index ? -1 : 1;
 }
 
+/* Sorts them, and drops those beyond COUNT. */
+static void hits_select(const struct search *search, struct hits *hits)
+{
+    if (search->order != ORDER_NONE && hits->count > 1)
+        qsort(hits->items, hits->count, sizeof(*hits->items),
+              search->order == ORDER_ASC ? nearer_first : farther_first);
+    if (search->count == 0 || hits->count <= (size_t)search->count) return;
+    hits->count = (size_t)search->count;
+    hits->is_cut = true;
+}
+
+/* Do COUNT earlier hits come before one at this distance? */
+static bool is_outranked(const struct search *search, const struct hits *hits, double distance_m)
+{
+    if (!hits->is_cut) return false;
+    double last_m = hits->items[search->count - 1].distance_m;
+    return search->order == ORDER_ASC ? distance_m >= last_m : distance_m <= last_m;
+}
+
+/* True when there are as many as are wanted. */
+static bool collect_area(const struct search *search, const struct geo_area *area,
+                         struct hits *hits)
+{
+    struct zset_cursor cursor;
+    struct zset_item item;
+    struct btree_bound bound = { .kind = BTREE_SCORE_FIRST, .score = area->min };
+    zset_seek(search->zset, &bound, &cursor);
+    while (zset_next(&cursor, &item) && item.score < area->max) {
+        double distance_m;
+        struct geo_point point = geo_point_of(item.score);
+        if (!geo_shape_contains(&search->shape, point, &distance_m)) continue;
+        if (is_outranked(search, hits, distance_m)) continue;
+        struct hit *hit = hits_add(hits);
+        hit->member = item.member;
+        if (item.member.data == item.scratch.text) {
+            hit->scratch = item.scratch;
+            hit->member.data = NULL;
+        }
+        hit->point = point;
+        hit->score = item.score;
+        hit->distance_m = distance_m;
+        if (search->is_any && hits->count >= (size_t)search->count) return true;
+        if (search->count > 0 && hits->count / 2 >= (size_t)search->count)
+            hits_select(search, hits);
+    }
+    return false;
+}
+
 static void collect(const struct search *search, struct hits *hits)
 {
     struct geo_area areas[GEO_AREAS_MAX];
     size_t count = geo_shape_areas(&search->shape, areas);
     for (size_t i = 0; i < count; i++)
         if (collect_area(search, &areas[i], hits)) break;
-    if (search->order != ORDER_NONE && hits->count > 1)
-        qsort(hits->items, hits->count, sizeof(*hits->items),
-              search->order == ORDER_ASC ? nearer_first : farther_first);
-    if (search->count > 0) hits->count = MIN(hits->count, (size_t)search->count);
+    hits_select(search, hits);
 }
 
 /* --- answering --------------------------------------------------------------------------- */
@@ -333,8 +354,7 @@ static void reply_hits(struct call *call, const struct search *search, const str
         const struct hit *hit = &hits->items[i];
         if (details > 0) reply_array(call, 1 + details);
         reply_bytes(call, hit_member(hit));
-        if (search->has_distance)
-            resp_bulk_format(call->writer, "%.4f", hit->distance_m / search->metres);
+        if (search->has_distance) reply_geo_distance(call, hit->distance_m / search->metres);
         if (search->has_hash) reply_integer(call, (int64_t)hit->score);
         if (search->has_coordinates) reply_geo_point(call, hit->point);
     }

@@ -186,6 +186,11 @@ static bool polygon_contains(const struct geo_shape *polygon, struct geo_point p
 
 bool geo_shape_contains(const struct geo_shape *shape, struct geo_point point, double *distance_m)
 {
+    /* No way is shorter than the one along a meridian, which needs no trigonometry. A metre is more
+     * than rounding can make of the difference. */
+    if (shape->kind == GEO_CIRCLE &&
+        latitude_distance(point.latitude, shape->center.latitude) > shape->radius_m + 1)
+        return false;
     if (shape->kind == GEO_BOX && !box_contains(shape, point)) return false;
     if (shape->kind == GEO_POLYGON && !polygon_contains(shape, point)) return false;
     *distance_m = geo_distance(shape->center, point);
