@@ -1,11 +1,11 @@
-/* The usual table of lengths, of which one row is kept at a time.
+/* The usual table of lengths, 64 columns at a time: the bit-vector method of Crochemore and others.
  *
- * For the way back only one bit of each pair (i, j) of different bytes is needed: whether leaving
- * out the i-th byte of `a` gives more than leaving out the j-th of `b`. So two texts of 11 KB
- * take 16 MB here where the table of lengths would take 512. */
+ * Along a row the length grows by 0 or 1, so a row is one bit for each byte of `b`. That bit also
+ * shows the way back: where two bytes differ, the length grows exactly if leaving out the byte of
+ * `a` gives more than leaving out the byte of `b`. So two texts of 11 KB take 16 MB here where the
+ * table of lengths would take 512. */
 #include "types/lcs.h"
 
-#include "base/ensure.h"
 #include "base/memory.h"
 
 static size_t turns_row_size(struct bytes b)
@@ -13,33 +13,42 @@ static size_t turns_row_size(struct bytes b)
     return (b.size + 7) / 8;
 }
 
-/* One row: `lengths[j]` is that of the beginnings of i and j bytes. */
-static void row_next(uint32_t *lengths, char a, struct bytes b, uint8_t *turns)
+/* All rows of up to 64 columns, which are the bytes of `strip`. `carries` has a bit for each row
+ * from the strip before, and gets those for the next. Returns how much the length grows here. */
+static size_t fill_strip(struct bytes a, struct bytes strip, uint8_t *carries, uint8_t *turns,
+                         size_t row_size)
 {
-    uint32_t diagonal = 0; /* of i - 1 and j - 1 */
-    for (size_t j = 1; j <= b.size; j++) {
-        uint32_t above = lengths[j], left = lengths[j - 1];
-        bool is_above = above > left;
-        lengths[j] = a == b.data[j - 1] ? diagonal + 1 : is_above ? above : left;
-        if (turns != NULL) turns[(j - 1) / 8] |= (uint8_t)((unsigned)is_above << (j - 1) % 8);
-        diagonal = above;
+    uint64_t columns_of[256] = { 0 };
+    for (size_t j = 0; j < strip.size; j++) columns_of[(uint8_t)strip.data[j]] |= (uint64_t)1 << j;
+    uint64_t level = UINT64_MAX; /* the columns in which the length does not grow */
+    for (size_t i = 0; i < a.size; i++) {
+        uint64_t equal = columns_of[(uint8_t)a.data[i]];
+        unsigned __int128 sum = (unsigned __int128)level + (level & equal) + carries[i];
+        carries[i] = (uint8_t)(sum >> 64);
+        level = (uint64_t)sum | (level & ~equal);
+        for (size_t k = 0; turns != NULL && k < turns_row_size(strip); k++)
+            turns[i * row_size + k] = (uint8_t)(~level >> 8 * k);
     }
+    return (size_t)__builtin_popcountll(~level);
 }
 
 static size_t fill(struct bytes a, struct bytes b, uint8_t *turns)
 {
-    ensure(a.size <= UINT32_MAX);
-    uint32_t *lengths = memory_alloc_zero((b.size + 1) * sizeof(*lengths));
-    for (size_t i = 0; i < a.size; i++)
-        row_next(lengths, a.data[i], b, turns == NULL ? NULL : turns + i * turns_row_size(b));
-    size_t length = lengths[b.size];
-    memory_free(lengths);
+    if (a.size == 0 || b.size == 0) return 0;
+    uint8_t *carries = memory_alloc_zero(a.size);
+    size_t length = 0;
+    for (size_t j = 0; j < b.size; j += 64) {
+        struct bytes strip = bytes_of(b.data + j, MIN(b.size - j, (size_t)64));
+        length += fill_strip(a, strip, carries, turns == NULL ? NULL : turns + j / 8,
+                             turns_row_size(b));
+    }
+    memory_free(carries);
     return length;
 }
 
 size_t lcs_length(struct bytes a, struct bytes b)
 {
-    return a.size < b.size ? fill(b, a, NULL) : fill(a, b, NULL); /* the shorter one is the row */
+    return a.size < b.size ? fill(a, b, NULL) : fill(b, a, NULL); /* fewer carries */
 }
 
 void lcs_init(struct lcs *lcs, struct bytes a, struct bytes b)

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 
-/* Its length alone: needs memory for one row. */
+/* Its length alone: needs as much memory as the shorter text. */
 size_t lcs_length(struct bytes a, struct bytes b);
 
 /* A walk over the runs, from the last to the first. */

@@ -82,10 +82,61 @@ START_TEST(of_several_longest_ones_it_is_valkeys)
 }
 END_TEST
 
+#define LONG_MAX_SIZE 200
+
+/* Walks back through the whole table, and to the left where both ways are as good. */
+static void expect_the_tables_runs(struct bytes a, struct bytes b)
+{
+    static uint8_t lengths[LONG_MAX_SIZE + 1][LONG_MAX_SIZE + 1];
+    for (size_t i = 1; i <= a.size; i++)
+        for (size_t j = 1; j <= b.size; j++)
+            lengths[i][j] = a.data[i - 1] == b.data[j - 1]
+                                ? (uint8_t)(lengths[i - 1][j - 1] + 1)
+                                : MAX(lengths[i - 1][j], lengths[i][j - 1]);
+    struct lcs lcs;
+    struct lcs_run run = { 0 };
+    lcs_init(&lcs, a, b);
+    ck_assert_uint_eq(lcs.length, lengths[a.size][b.size]);
+    ck_assert_uint_eq(lcs_length(a, b), lcs.length);
+    bool is_same = true;
+    for (size_t i = a.size, j = b.size; i > 0 && j > 0 && is_same;) {
+        if (a.data[i - 1] == b.data[j - 1]) {
+            is_same = (run.size > 0 || lcs_next(&lcs, &run)) && run.a_start + run.size == i &&
+                      run.b_start + run.size == j;
+            run.size--, i--, j--;
+        } else if (lengths[i - 1][j] > lengths[i][j - 1]) {
+            i--;
+        } else {
+            j--;
+        }
+    }
+    ck_assert(is_same && run.size == 0 && !lcs_next(&lcs, &run));
+    lcs_fini(&lcs);
+}
+
+START_TEST(long_texts_give_the_runs_that_the_table_of_lengths_gives)
+{
+    static const unsigned alphabets[] = { 1, 2, 5, 26, 256 };
+    struct prng prng;
+    prng_init(&prng, 4);
+    for (size_t b_size = 0; b_size <= LONG_MAX_SIZE; b_size++)
+        for (size_t k = 0; k < COUNT_OF(alphabets); k++) {
+            char a[LONG_MAX_SIZE], b[LONG_MAX_SIZE];
+            for (size_t i = 0; i < LONG_MAX_SIZE; i++) {
+                a[i] = (char)prng_below(&prng, alphabets[k]);
+                b[i] = (char)prng_below(&prng, alphabets[k]);
+            }
+            size_t a_size = (size_t)prng_below(&prng, LONG_MAX_SIZE + 1);
+            expect_the_tables_runs(bytes_of(a, a_size), bytes_of(b, b_size));
+        }
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("lcs");
     tcase_add_test(tests, the_runs_are_common_disjoint_ordered_and_as_long_as_possible);
     tcase_add_test(tests, of_several_longest_ones_it_is_valkeys);
+    tcase_add_test(tests, long_texts_give_the_runs_that_the_table_of_lengths_gives);
     return suite_run("types/lcs", tests);
 }
