@@ -11,6 +11,7 @@
 #include "base/memory.h"
 #include "base/slabs.h"
 #include "base/table_inline.h"
+#include "base/table_reserve.h"
 
 #define LOAD_MAX_HALVES 15
 /* A table holds half a bucket's load more than that: so small tables, as slots have many, are as
@@ -446,13 +447,24 @@ void table_settle(struct table *table)
     table->lines = lines;
 }
 
+static inline bool is_too_small(const struct table *table, uint64_t count)
+{
+    uint64_t load_max = (uint64_t)LOAD_MAX_HALVES * table->bucket_count + LOAD_MORE_HALVES;
+    return 2 * count > load_max && table->bucket_count < BUCKETS_MAX;
+}
+
+void table_reserve(struct table *table, const struct table_rules *rules, size_t count)
+{
+    ensure(table_count(table) > 0);
+    while (is_too_small(table, count)) split(table, rules);
+}
+
 struct table_cell *table_insert_in(struct table *table, const struct table_rules *rules,
                                    uint64_t hash, void *entry)
 {
-    uint64_t load_max = (uint64_t)LOAD_MAX_HALVES * table->bucket_count + LOAD_MORE_HALVES;
     if (table->bucket_count == 0)
         table_open(table);
-    else if (2 * (table->count + 1) > load_max && table->bucket_count < BUCKETS_MAX)
+    else if (is_too_small(table, table->count + 1))
         split(table, rules);
 
     size_t bucket = table_bucket_at(table, hash);

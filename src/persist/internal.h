@@ -11,6 +11,10 @@
 #include "types/set.h"
 #include "types/zset.h"
 
+/* A count in a file or payload may be false, so room is made ahead for no more elements than this:
+ * about 150 KB. */
+#define RDB_RESERVE_MAX ((uint64_t)16384)
+
 /* First bytes of records; what is below is the type of a value. */
 enum rdb_opcode {
     RDB_SLOT_IMPORT = 243,

@@ -37,7 +37,8 @@ static enum rdb_token take_fields(struct rdb_decoder *decoder, struct rdb_cursor
         return rdb_bad(cursor, ERR_MALFORMED, "a hash field with a negative expiry time");
 
     struct hash *hash = decoder->value.object;
-    if (hash == NULL) {
+    bool is_first = hash == NULL;
+    if (is_first) {
         hash = hash_create();
         if (decoder->left > decoder->rules->hash_max_listpack_entries)
             hash_expect(&hash, decoder->rules, SIZE_MAX);
@@ -46,6 +47,7 @@ static enum rdb_token take_fields(struct rdb_decoder *decoder, struct rdb_cursor
         hash_put(&hash, decoder->rules, field, value, HASH_SEES_ALL, expiry_ms);
     decoder->value.object = hash;
     if (result != HASH_ADDED) return rdb_bad(cursor, ERR_MALFORMED, twice);
+    if (is_first) hash_reserve(hash, MIN(decoder->left, RDB_RESERVE_MAX));
     decoder->is_done = --decoder->left == 0;
     return RDB_OK;
 }

@@ -18,7 +18,9 @@ static enum rdb_token take_count(struct rdb_decoder *decoder, struct rdb_cursor 
     decoder->value.type = VALUE_ZSET;
     decoder->is_done = decoder->left == 0;
     if (decoder->is_done) return RDB_OK;
-    decoder->value.object = zset_create();
+    struct zset *zset = zset_create();
+    zset_expect(&zset, decoder->rules, decoder->left, 0);
+    decoder->value.object = zset;
     decoder->phase = 1;
     return RDB_OK;
 }
@@ -64,6 +66,7 @@ static enum rdb_token pair_step(struct rdb_decoder *decoder, struct rdb_cursor *
     if (zset_find(zset, member, &place))
         return rdb_bad(cursor, ERR_MALFORMED, "a member of a sorted set twice");
     zset_insert(&zset, decoder->rules, &place, member, score);
+    if (zset_count(zset) == 1) zset_reserve(zset, MIN(decoder->left, RDB_RESERVE_MAX));
     decoder->value.object = zset;
     ensure(decoder->left > 0);
     decoder->is_done = --decoder->left == 0;

@@ -513,23 +513,48 @@ static void make_room(struct btree *tree, struct btree_cursor *cursor)
     for (; level < cursor->depth; level++) split(tree, cursor, level);
 }
 
+static inline void insert_at(struct btree *tree, struct btree_cursor *cursor,
+                             struct element *element)
+{
+    if (cursor->nodes[cursor->depth - 1]->count == LEAF_MAX) make_room(tree, cursor);
+
+    unsigned last = cursor->depth - 1;
+    unsigned place = cursor->places[last];
+    struct leaf *leaf = leaf_of(cursor->nodes[last]);
+    memmove(leaf->elements + place + 1, leaf->elements + place,
+            (leaf->node.count - place) * sizeof(*leaf->elements));
+    leaf->elements[place] = element;
+    leaf->node.count++;
+    counts_add(cursor, 1);
+    if (place == 0) refresh_firsts(cursor);
+}
+
 void btree_insert(struct btree *tree, struct element *element)
 {
     struct btree_cursor cursor;
     struct btree_bound bound = { BTREE_ELEMENT, element->score, element_member(element) };
     if (tree->root == NULL) tree->root = node_create(tree, 0);
     seek_bound(tree, &bound, &cursor);
-    if (cursor.nodes[cursor.depth - 1]->count == LEAF_MAX) make_room(tree, &cursor);
+    insert_at(tree, &cursor, element);
+}
 
-    unsigned last = cursor.depth - 1;
-    unsigned place = cursor.places[last];
-    struct leaf *leaf = leaf_of(cursor.nodes[last]);
-    memmove(leaf->elements + place + 1, leaf->elements + place,
-            (leaf->node.count - place) * sizeof(*leaf->elements));
-    leaf->elements[place] = element;
-    leaf->node.count++;
-    counts_add(&cursor, 1);
-    if (place == 0) refresh_firsts(&cursor);
+void btree_append(struct btree *tree, struct element *element)
+{
+    struct btree_cursor cursor;
+    if (tree->root == NULL) tree->root = node_create(tree, 0);
+    struct btree_node *root = tree->root;
+    cursor.depth = root->level + 1u;
+    cursor.nodes[0] = root;
+    cursor.places[0] = (uint16_t)(root->level == 0 ? root->count : root->count - 1u);
+    descend(&cursor, 0, true);
+
+    const struct leaf *leaf = leaf_of(cursor.nodes[cursor.depth - 1]);
+    if (leaf->node.count > 0) {
+        const struct element *last = leaf->elements[leaf->node.count - 1];
+        struct btree_bound bound = { BTREE_ELEMENT, element->score, element_member(element) };
+        ensure(compare(&bound, last->score, last) < 0);
+    }
+    insert_at(tree, &cursor, element);
 }
 
 /* ---- removing ---- */

@@ -54,6 +54,8 @@ void btree_fini(struct btree *tree);
 
 /* The element is in its place from now on; none equals it. */
 void btree_insert(struct btree *tree, struct element *element);
+/* The same without a search, for an element that is greater than all others. */
+void btree_append(struct btree *tree, struct element *element);
 /* Takes out this element. */
 void btree_remove(struct btree *tree, const struct element *element);
 /* Takes out what stands at this rank. */

@@ -3,6 +3,7 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "base/table_reserve.h"
 #include "types/hash_inside.h"
 #include "types/value_kind.h"
 
@@ -145,6 +146,14 @@ void hash_expect(struct hash **hash, const struct value_rules *rules, size_t fie
     if (fields > rules->hash_max_listpack_entries) hash_enlarge(hash, rules);
 }
 
+void hash_reserve(struct hash *hash, size_t count)
+{
+    if (!hash_is_large(hash)) return;
+    struct fields *fields = hash_fields(hash);
+    if (fields->volatile_count > 0) return; /* its index of times must see every split */
+    table_reserve(fields->table, &fields->rules, count);
+}
+
 /* False when the pack is no place for it. */
 static bool pack_put(struct hash **place, const struct value_rules *rules, struct bytes name,
                      struct bytes value, enum hash_put_result *result)
@@ -263,6 +272,7 @@ static void *copy_hash(const void *value)
     while ((cell = table_walk_next(fields->table, &walk)) != NULL) {
         struct field *field = field_copy(table_cell_entry(cell));
         fields_insert(copy, fields_hash(copy, field_name(field)), field);
+        if (table_count(copy->table) == 1) hash_reserve(hash_of_fields(copy), hash_count(hash));
     }
     return hash_of_fields(copy);
 }

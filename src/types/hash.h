@@ -77,6 +77,8 @@ void hash_sample(const struct hash *hash, struct prng *prng, time_ms wall_ms, si
 
 /* So many fields are about to be put by one command: converts at once where that is too many. */
 void hash_expect(struct hash **hash, const struct value_rules *rules, size_t fields);
+/* It has its first field, and will have `count` in the end: see table_reserve. */
+void hash_reserve(struct hash *hash, size_t count);
 
 enum hash_put_result {
     HASH_ADDED,

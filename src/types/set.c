@@ -9,6 +9,7 @@
 #include "base/ensure.h"
 #include "base/slabs.h"
 #include "base/table_inline.h"
+#include "base/table_reserve.h"
 #include "types/intset.h"
 #include "types/pack.h"
 #include "types/value_kind.h"
@@ -180,6 +181,8 @@ static struct set *large_copy(const struct large *large)
         struct bytes text = member_text(table_cell_entry(cell));
         uint64_t hash = hash_bytes(&into->hash_key, text);
         table_insert(&into->table, &rules, hash, member_create(text));
+        if (table_count(into->table) == 1)
+            table_reserve(into->table, &rules, table_count(large->table));
     }
     return copy;
 }

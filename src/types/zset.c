@@ -4,6 +4,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/table_inline.h"
+#include "base/table_reserve.h"
 #include "types/pack.h"
 #include "types/value_kind.h"
 
@@ -165,6 +166,13 @@ static void large_insert(struct large *large, uint64_t hash, struct bytes member
     btree_insert(&large->tree, element);
 }
 
+static void large_append(struct large *large, struct bytes member, double score)
+{
+    struct element *element = element_create(member, score);
+    table_insert(&large->table, &large->rules, hash_bytes(&large->rules.hash_key, member), element);
+    btree_append(&large->tree, element);
+}
+
 /* A large one with what the pack holds, which is gone. */
 static void enlarge(struct zset **zset, const struct hash_key *hash_key)
 {
@@ -174,7 +182,7 @@ static void enlarge(struct zset **zset, const struct hash_key *hash_key)
     struct zset_item item;
     for (size_t at = 0; at < body.size;) {
         at = read_item(body, at, &item);
-        large_insert(large, hash_bytes(hash_key, item.member), item.member, item.score);
+        large_append(large, item.member, item.score);
     }
     pack_destroy(pack);
     *zset = large_tagged(large);
@@ -186,6 +194,11 @@ void zset_expect(struct zset **zset, const struct value_rules *rules, size_t cou
     if (is_large(*zset)) return;
     if (count > rules->zset_max_listpack_entries || member_size > rules->zset_max_listpack_value)
         enlarge(zset, &rules->hash_key);
+}
+
+void zset_reserve(struct zset *zset, size_t count)
+{
+    if (is_large(zset)) table_reserve(large_of(zset)->table, &large_of(zset)->rules, count);
 }
 
 /* ---- by member ---- */
@@ -227,6 +240,22 @@ void zset_insert(struct zset **zset, const struct value_rules *rules,
         hash = hash_bytes(&rules->hash_key, member);
     }
     large_insert(large_of(*zset), hash, member, score);
+}
+
+void zset_append(struct zset **zset, const struct value_rules *rules, struct bytes member,
+                 double score)
+{
+    ensure(!isnan(score));
+    if (!is_large(*zset) && !small_has_room(*zset, rules, member.size))
+        enlarge(zset, &rules->hash_key);
+    if (is_large(*zset)) {
+        large_append(large_of(*zset), member, score);
+        return;
+    }
+    struct pack *pack = small_of(*zset);
+    char text[NUMBER_DOUBLE_MAX];
+    pack_insert_pair(&pack, pack_body(pack).size, member, score_text(score, text));
+    *zset = (struct zset *)pack;
 }
 
 void zset_rescore(struct zset **zset, const struct zset_place *place, struct bytes member,
@@ -363,8 +392,10 @@ static struct zset *zset_copy(const struct zset *zset)
     struct zset_cursor cursor;
     struct zset_item item;
     zset_seek_rank(zset, 0, &cursor);
-    while (zset_next(&cursor, &item))
-        large_insert(copy, hash_bytes(hash_key, item.member), item.member, item.score);
+    while (zset_next(&cursor, &item)) {
+        large_append(copy, item.member, item.score);
+        if (table_count(copy->table) == 1) zset_reserve(large_tagged(copy), zset_count(zset));
+    }
     return large_tagged(copy);
 }
 
@@ -456,7 +487,7 @@ struct zset *zset_create_from(struct bytes body, size_t count, const struct valu
             zset_destroy(zset);
             return NULL;
         }
-        zset_insert(&zset, &by_count, &place, item.member, item.score);
+        zset_append(&zset, &by_count, item.member, item.score);
     }
     return zset;
 }

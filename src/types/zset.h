@@ -29,6 +29,9 @@ bool zset_is_small(const struct zset *zset);
 void zset_expect(struct zset **zset, const struct value_rules *rules, size_t count,
                  size_t member_size);
 
+/* It has its first member, and will have `count` in the end: see table_reserve. */
+void zset_reserve(struct zset *zset, size_t count);
+
 /* ---- by member ---- */
 
 /* Where a member is, or that it is not there. */
@@ -44,6 +47,9 @@ bool zset_find(const struct zset *zset, struct bytes member, struct zset_place *
 /* The member was looked for and not found. It may not lie in the zset itself. */
 void zset_insert(struct zset **zset, const struct value_rules *rules,
                  const struct zset_place *place, struct bytes member, double score);
+/* As zset_insert without any search: the member is new, and comes after all others in the order. */
+void zset_append(struct zset **zset, const struct value_rules *rules, struct bytes member,
+                 double score);
 /* It was found, and gets another score. */
 void zset_rescore(struct zset **zset, const struct zset_place *place, struct bytes member,
                   double score);

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "base/slabs.h"
 #include "base/table_inline.h"
+#include "base/table_reserve.h"
 #include "lib/expect.h"
 #include <pthread.h>
 #include <stdio.h>
@@ -359,11 +360,33 @@ START_TEST(prefetching_touches_nothing)
 }
 END_TEST
 
+START_TEST(reserving_gives_the_buckets_that_inserting_gives)
+{
+    static const size_t counts[] = { 1, 11, 12, 1000, 20000 };
+    for (size_t k = 0; k < COUNT_OF(counts); k++) {
+        for (size_t i = 0; i < counts[k]; i++) item_insert(&items[i]);
+        size_t buckets = table_bucket_count(table);
+        for (size_t i = 0; i < counts[k]; i++) item_remove(&items[i]);
+
+        item_insert(&items[0]);
+        table_reserve(table, &rules, counts[k]);
+        ck_assert_uint_eq(table_bucket_count(table), buckets);
+        for (size_t i = 1; i < counts[k]; i++) item_insert(&items[i]);
+        ck_assert_uint_eq(table_bucket_count(table), buckets);
+        check_all(counts[k]);
+        for (size_t i = 0; i < counts[k]; i++) item_remove(&items[i]);
+    }
+    item_insert(&items[0]);
+    table_reserve(table, &rules, 20000); /* tear_down destroys it unfilled */
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("table");
     tcase_add_checked_fixture(tests, set_up, tear_down);
     tcase_add_test(tests, what_went_in_is_found_until_it_goes_out);
+    tcase_add_test(tests, reserving_gives_the_buckets_that_inserting_gives);
     tcase_add_test(tests, a_table_in_its_owners_storage_is_all_zero_when_empty);
     tcase_add_test(tests, an_entry_may_move_without_leaving);
     tcase_add_test(tests, a_scan_of_a_still_table_sees_each_entry_once);

@@ -365,6 +365,36 @@ START_TEST(a_scan_sees_every_member)
 }
 END_TEST
 
+START_TEST(appending_gives_what_inserting_gives)
+{
+    static const size_t counts[] = { 1, 128, 129, 5000 }; /* the last: a tree of three levels */
+    for (size_t k = 0; k < COUNT_OF(counts); k++) {
+        struct zset *appended = zset_create(), *inserted = zset_create();
+        struct zset_place place;
+        for (size_t i = 0; i < counts[k]; i++) {
+            char text[NUMBER_TEXT_MAX];
+            struct bytes member = bytes_of(text, number_print_unsigned(10000 + i, text));
+            double score = (double)(i - i % 3) / 2 - 9;
+            zset_append(&appended, &rules, member, score);
+            zset_find(inserted, member, &place);
+            zset_insert(&inserted, &rules, &place, member, score);
+        }
+        ck_assert_uint_eq(zset_count(appended), counts[k]);
+        ck_assert(zset_is_small(appended) == zset_is_small(inserted));
+        if (zset_is_small(inserted))
+            ck_assert(bytes_equal(zset_small_body(appended), zset_small_body(inserted)));
+        struct zset_cursor cursor;
+        struct zset_item item;
+        zset_seek_rank(inserted, 0, &cursor);
+        for (size_t rank = 0; zset_next(&cursor, &item); rank++)
+            ck_assert(zset_find(appended, item.member, &place) && place.score == item.score &&
+                      zset_rank(appended, &place) == rank);
+        zset_destroy(appended);
+        zset_destroy(inserted);
+    }
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("zset");
@@ -376,5 +406,6 @@ int main(void)
     tcase_add_test(tests, a_listpack_that_is_no_sorted_set_is_refused);
     tcase_add_test(tests, a_listpack_stays_one_whatever_its_members_size);
     tcase_add_test(tests, a_scan_sees_every_member);
+    tcase_add_test(tests, appending_gives_what_inserting_gives);
     return suite_run("types/zset", tests);
 }

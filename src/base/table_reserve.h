@@ -1,0 +1,11 @@
+/* Growing a table ahead of its entries. */
+#ifndef EIR_BASE_TABLE_RESERVE_H
+#define EIR_BASE_TABLE_RESERVE_H
+
+#include "base/table.h"
+
+/* Gives the table the buckets that it would have with `count` entries: splitting them is cheap
+ * while they are empty. It must hold an entry already, and should then be filled, or destroyed. */
+void table_reserve(struct table *table, const struct table_rules *rules, size_t count);
+
+#endif
