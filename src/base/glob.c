@@ -40,7 +40,7 @@ static bool class_holds(struct bytes pattern, size_t *at, unsigned char c, bool 
 }
 
 /* Does the pattern's element at `*at`, which is no star, match `c`? Moves behind it. */
-static bool element_matches(struct bytes pattern, size_t *at, char c, bool nocase)
+static inline bool element_matches(struct bytes pattern, size_t *at, char c, bool nocase)
 {
     char element = pattern.data[(*at)++];
     if (element == '?') return true;
@@ -49,10 +49,27 @@ static bool element_matches(struct bytes pattern, size_t *at, char c, bool nocas
     return fold(element, nocase) == fold(c, nocase);
 }
 
-static bool matches(struct bytes pattern, struct bytes text, bool nocase)
+static inline bool is_literal(char element)
+{
+    return element != '*' && element != '?' && element != '[' && element != '\\';
+}
+
+/* The first place from `t` on at which a match that begins with this element can start. */
+static inline size_t next_start(char element, struct bytes text, size_t t, bool nocase)
+{
+    if (!is_literal(element)) return t;
+    while (t < text.size && fold(text.data[t], nocase) != fold(element, nocase)) t++;
+    return t;
+}
+
+/* Inlined, so that each caller gets a loop without the test of `nocase`. */
+__attribute__((always_inline)) static inline bool matches(struct bytes pattern, struct bytes text,
+                                                          bool nocase)
 {
     size_t p = 0;
-    size_t t = 0;
+    size_t common = MIN(pattern.size, text.size);
+    while (p < common && pattern.data[p] == text.data[p] && is_literal(text.data[p])) p++;
+    size_t t = p;
     size_t star_p = SIZE_MAX; /* behind the last star; and where its run of text ends for now */
     size_t star_t = 0;
 
@@ -69,7 +86,7 @@ static bool matches(struct bytes pattern, struct bytes text, bool nocase)
         }
         if (star_p == SIZE_MAX) return false;
         p = star_p;
-        t = ++star_t;
+        t = star_t = next_start(pattern.data[p], text, star_t + 1, nocase);
     }
     while (p < pattern.size && pattern.data[p] == '*') p++;
     return p == pattern.size;
