@@ -189,6 +189,11 @@ static bool next_owned_range(const int16_t *owners, unsigned *slot, unsigned *fi
     while (*slot < SLOT_COUNT && owners[*slot] < 0) ++*slot;
     if (*slot == SLOT_COUNT) return false;
     *first = *slot;
+    /* A stretch that equals itself shifted by one has a single owner. */
+    const unsigned stretch = 64;
+    while (*slot + stretch < SLOT_COUNT &&
+           memcmp(owners + *slot, owners + *slot + 1, stretch * sizeof(*owners)) == 0)
+        *slot += stretch;
     while (*slot < SLOT_COUNT && owners[*slot] == owners[*first]) ++*slot;
     *last = *slot - 1;
     return true;

@@ -85,6 +85,7 @@ void info_measure(struct node *node, struct info_sink *sink)
 static void run_info(struct call *call)
 {
     struct buffer text = { 0 };
+    buffer_reserve(&text, 8 * KIB); /* the default sections, without growing seven times */
     struct info_sink sink = { .info = &text, .hides_cluster = !call_sees_cluster(call),
  .hides_primary = !call_sees_primary(call) };
     print_sections(node_of(call), call->argv + 1, call->argc - 1, sink);

@@ -1,15 +1,26 @@
 /* Where a row goes: a field of INFO, or a sample of a metric. */
 #include "admin/info.h"
 
+#include "base/decimal.h"
+#include "base/number.h"
+
 /* Clients cut a line that has both commas and equal signs into pairs, and some fail on a part that
  * is none: redis-py then cannot connect to a cluster at all. So no text brings a comma there. */
 static void print_text(const char *text, bool is_in_pairs, struct buffer *into)
 {
     bool has_pairs = is_in_pairs || strchr(text, '=') != NULL;
-    for (; *text != 0; text++) {
-        bool is_separator = *text == '\r' || *text == '\n' || (has_pairs && *text == ',');
-        buffer_append_byte(into, (char)(is_separator ? ';' : *text));
+    size_t at = into->size;
+    buffer_append_text(into, text);
+    for (; at < into->size; at++) {
+        char byte = into->data[at];
+        if (byte == '\r' || byte == '\n' || (has_pairs && byte == ',')) into->data[at] = ';';
     }
+}
+
+static void print_real(double value, unsigned places, struct buffer *into)
+{
+    char text[DECIMAL_FIXED_MAX];
+    buffer_append(into, bytes_of(text, decimal_print_fixed(value, places, text)));
 }
 
 static void print_value(const struct info_row *row, bool is_in_pairs, struct buffer *into)
@@ -17,9 +28,28 @@ static void print_value(const struct info_row *row, bool is_in_pairs, struct buf
     if (row->text != NULL)
         print_text(row->text, is_in_pairs, into);
     else if (row->is_real)
-        buffer_printf(into, "%.*f", row->places, row->real);
+        print_real(row->real, row->places, into);
     else
         buffer_append_int(into, row->integer);
+}
+
+/* INFO has some 300 of these, most with an integer, for which room is made only once. */
+static void print_field(const struct info_row *row, struct buffer *into)
+{
+    size_t size = strlen(row->name);
+    char *at = buffer_reserve(into, size + 1 + NUMBER_TEXT_MAX + 2);
+    memcpy(at, row->name, size);
+    at[size++] = ':';
+    if (row->text == NULL && !row->is_real) {
+        size += number_print(row->integer, at + size);
+        at[size++] = '\r';
+        at[size++] = '\n';
+        into->size += size;
+        return;
+    }
+    into->size += size;
+    print_value(row, false, into);
+    buffer_append_text(into, "\r\n");
 }
 
 static void add_sample(struct info_sink *sink, const struct info_row *row)
@@ -46,10 +76,7 @@ void info_add(struct info_sink *sink, const struct info_row *rows, size_t count)
     }
     for (size_t i = 0; i < count; i++) {
         if (rows[i].name == NULL) continue;
-        buffer_append_text(sink->info, rows[i].name);
-        buffer_append_byte(sink->info, ':');
-        print_value(&rows[i], false, sink->info);
-        buffer_append_text(sink->info, "\r\n");
+        print_field(&rows[i], sink->info);
     }
 }
 

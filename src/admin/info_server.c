@@ -12,13 +12,6 @@
 #include "script/scripts.h"
 #include <stdio.h>
 
-static struct node_measures measure(const struct node *node)
-{
-    struct node_measures measures = { .resident_bytes = 0 };
-    if (node->options.measure != NULL) node->options.measure(&measures);
-    return measures;
-}
-
 /* ---- Server ------------------------------------------------------------------------------- */
 
 static void print_port(const struct config *config, const char *name, int64_t port,
@@ -295,9 +288,9 @@ static void print_freeing(struct node *node, const char *allocator, struct info_
 
 void info_memory(struct node *node, struct info_sink *sink)
 {
-    struct node_measures measures = measure(node);
-    struct memory_stats stats;
-    defrag_measure(&stats);
+    const struct process_sample *sample = defrag_sample(node);
+    struct node_measures measures = sample->measures;
+    struct memory_stats stats = sample->stats;
     struct memory_shares shares;
     memory_shares_measure(node, &shares);
     char text[NUMBER_TEXT_MAX];
@@ -320,7 +313,7 @@ void info_memory(struct node *node, struct info_sink *sink)
 
 void info_cpu(struct node *node, struct info_sink *sink)
 {
-    struct node_measures measures = measure(node);
+    struct node_measures measures = defrag_sample(node)->measures;
     double system_s = (double)measures.cpu_system_us / 1e6;
     double user_s = (double)measures.cpu_user_us / 1e6;
     const struct info_row rows[] = {

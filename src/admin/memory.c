@@ -132,10 +132,9 @@ static size_t reply_keys(struct call *call, const struct node *node, size_t over
 
 static size_t reply_allocator(struct call *call, const struct node *node)
 {
-    struct node_measures measures = { .resident_bytes = 0 };
-    if (node->options.measure != NULL) node->options.measure(&measures);
-    struct memory_stats stats;
-    defrag_measure(&stats);
+    const struct process_sample *sample = defrag_sample(node);
+    struct node_measures measures = sample->measures;
+    struct memory_stats stats = sample->stats;
     double active = (double)stats.active, resident = (double)stats.resident;
     double all = (double)measures.resident_bytes, used = (double)memory_used();
     const struct item items[] = {
@@ -191,6 +190,7 @@ static void memory_malloc_stats(struct call *call)
 static void memory_purge_command(struct call *call)
 {
     memory_purge();
+    defrag_forget_sample(node_of(call));
     reply_ok(call);
 }
 

@@ -37,13 +37,19 @@ size_t config_row_index(const struct config_row *row)
     return index;
 }
 
+/* The first letter rules out most of some 300 rows without a call. */
+static inline bool is_named(struct bytes name, const char *word)
+{
+    return word != NULL && (name.data[0] | 0x20) == (word[0] | 0x20) && bytes_is_word(name, word);
+}
+
 const struct config_row *config_row_find(struct bytes name)
 {
+    if (name.size == 0) return NULL;
     for (size_t i = 0; i < CONFIG_TABLE_COUNT; i++)
         for (size_t j = 0; j < config_tables[i]->count; j++) {
             const struct config_row *row = &config_tables[i]->rows[j];
-            if (bytes_is_word(name, row->name)) return row;
-            if (row->alias != NULL && bytes_is_word(name, row->alias)) return row;
+            if (is_named(name, row->name) || is_named(name, row->alias)) return row;
         }
     return NULL;
 }
@@ -212,12 +218,14 @@ struct match {
 struct matches {
     struct match *items; /* owned */
     size_t count;
+    size_t earlier_count; /* put by the patterns before the current one */
 };
 
-/* Two spellings of one option are two names; one name in two cases is one. */
+/* Two spellings of one option are two names; one name in two cases is one. Only an earlier
+ * pattern can have put the same name. */
 static void matches_put(struct matches *matches, struct bytes name, const struct config_row *row)
 {
-    for (size_t i = 0; i < matches->count; i++)
+    for (size_t i = 0; i < matches->earlier_count; i++)
         if (bytes_equal_nocase(matches->items[i].name, name)) return;
     matches->items[matches->count++] = (struct match){ .name = name, .row = row };
 }
@@ -248,6 +256,7 @@ void config_get(const struct config *config, const struct bytes *patterns, size_
     matches.items = memory_alloc(2 * config_row_count() * sizeof(*matches.items));
     for (size_t i = 0; i < count; i++) {
         const struct config_row *row = NULL;
+        matches.earlier_count = matches.count;
         if (config_is_pattern(patterns[i]))
             matches_add_pattern(&matches, patterns[i]);
         else

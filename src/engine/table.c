@@ -27,8 +27,17 @@ static void entry_fini(struct command_entry *entry)
     memory_free(entry->name);
 }
 
+static void forget_descriptions(struct command_table *table)
+{
+    for (size_t i = 0; i < COUNT_OF(table->descriptions); i++) {
+        if (table->descriptions[i] != NULL) shared_drop(&table->descriptions[i]->shared);
+        table->descriptions[i] = NULL;
+    }
+}
+
 void command_table_fini(struct command_table *table)
 {
+    forget_descriptions(table);
     for (uint32_t i = 0; i < table->count; i++) {
         entry_fini(table->entries[i]);
         memory_free(table->entries[i]);
@@ -193,6 +202,7 @@ static void places_grow(struct command_table *table)
 
 void command_table_add(struct command_table *table, const struct command *row)
 {
+    forget_descriptions(table);
     if (table->count == table->capacity) {
         table->capacity = MAX(64, table->capacity * 2);
         table->entries = memory_realloc(table->entries, table->capacity * sizeof(*table->entries));
@@ -291,6 +301,7 @@ enum err command_table_rename(struct command_table *table, struct bytes from, st
     if (taken == entry) return ERR_NONE; /* its own name, as people write to keep a command */
     if (taken != NULL) return ERR_EXISTS;
 
+    forget_descriptions(table);
     struct command_renamed *renamed = find_renamed(table, from);
     if (renamed == NULL) {
         places_remove(table, entry);

@@ -59,6 +59,11 @@ struct command_renamed {
     char *name;                  /* owned; NULL: removed */
 };
 
+struct kept_reply {
+    struct shared shared;
+    struct buffer text;
+};
+
 struct command_table {
     struct command_entry **entries; /* owned; in the order of registration */
     uint32_t count;
@@ -69,6 +74,9 @@ struct command_table {
     uint32_t renamed_count;
     uint32_t numbered; /* commands and subcommands so far */
     struct command_set of_category[ACL_CATEGORY_COUNT];
+    /* The reply to COMMAND in RESP2 and RESP3; one reference each. NULL: nobody has asked since the
+     * table changed. */
+    struct kept_reply *descriptions[2];
 };
 
 void command_statistics_reset(struct command_statistics *statistics);

@@ -168,6 +168,29 @@ static void print_wait(const struct call *call, const struct session *session, s
                   (long long)MAX(call->now_ms - since_ms, 0));
 }
 
+/* printf would take most of the time of CLIENT LIST. `label` is " name=". */
+static inline void print_number(struct buffer *into, const char *label, int64_t value)
+{
+    struct bytes head = bytes_text(label);
+    char *at = buffer_reserve(into, head.size + NUMBER_TEXT_MAX);
+    memcpy(at, head.data, head.size);
+    into->size += head.size + number_print(value, at + head.size);
+}
+
+static inline void print_unsigned(struct buffer *into, const char *label, uint64_t value)
+{
+    struct bytes head = bytes_text(label);
+    char *at = buffer_reserve(into, head.size + NUMBER_TEXT_MAX);
+    memcpy(at, head.data, head.size);
+    into->size += head.size + number_print_unsigned(value, at + head.size);
+}
+
+static inline void print_text(struct buffer *into, const char *label, const char *text)
+{
+    buffer_append(into, bytes_text(label));
+    buffer_append(into, bytes_text(text));
+}
+
 void client_print(const struct call *call, const struct session *session, struct buffer *into)
 {
     time_ms now_ms = call->now_ms;
@@ -180,29 +203,42 @@ void client_print(const struct call *call, const struct session *session, struct
         output.first_size = 0;
     }
     size_t argument_memory = argument_bytes(call, session);
-    buffer_printf(into, "id=%llu addr=%s laddr=%s fd=%d name=%s age=%lld idle=%lld flags=",
-                  (unsigned long long)session->id, session->address, session->local_address,
-                  session->fd, session->name, (long long)((now_ms - session->created_ms) / 1000),
-                  (long long)((now_ms - session->active_ms) / 1000));
+    print_unsigned(into, "id=", session->id);
+    print_text(into, " addr=", session->address);
+    print_text(into, " laddr=", session->local_address);
+    print_number(into, " fd=", session->fd);
+    print_text(into, " name=", session->name);
+    print_number(into, " age=", (now_ms - session->created_ms) / 1000);
+    print_number(into, " idle=", (now_ms - session->active_ms) / 1000);
+    buffer_append_text(into, " flags=");
     print_flags(session, into);
-    buffer_printf(into, " capa=%s db=%d sub=%u psub=%u ssub=%u multi=%lld watch=%u",
-                  session->flags & SESSION_CAPA_REDIRECT ? "r" : "", session->db,
-                  session->channel_count, session->pattern_count, session->shard_channel_count,
-                  multi_shown(session), watch_count(session));
-    buffer_printf(into, " qbuf=%zu qbuf-free=%zu argv-mem=%zu multi-mem=%zu rbs=%zu rbp=%zu",
-                  session_unread(session), spare, argument_memory, session->queue_bytes,
-                  output.first_capacity, session->output_peak);
-    buffer_printf(into, " obl=%zu oll=%zu omem=%zu tot-mem=%zu events=%s cmd=%s user=%s",
-                  output.first_size, output.more_count, output.more_memory,
-                  session_memory(session) + argument_memory, waits_for_socket(session) ? "rw" : "r",
-                  session->last_command != NULL ? session->last_command->name : "NULL",
-                  session_user_name(session));
-    buffer_printf(into, " redir=%lld resp=%d", (long long)client_redirect(session),
-                  session->writer.protocol);
-    buffer_printf(into, " lib-name=%s lib-ver=%s tot-net-in=%llu tot-net-out=%llu tot-cmds=%llu",
-                  session->library_name, session->library_version,
-                  (unsigned long long)session->bytes_in, (unsigned long long)session->bytes_out,
-                  (unsigned long long)session->command_count);
+    print_text(into, " capa=", session->flags & SESSION_CAPA_REDIRECT ? "r" : "");
+    print_number(into, " db=", session->db);
+    print_number(into, " sub=", session->channel_count);
+    print_number(into, " psub=", session->pattern_count);
+    print_number(into, " ssub=", session->shard_channel_count);
+    print_number(into, " multi=", multi_shown(session));
+    print_number(into, " watch=", watch_count(session));
+    print_unsigned(into, " qbuf=", session_unread(session));
+    print_unsigned(into, " qbuf-free=", spare);
+    print_unsigned(into, " argv-mem=", argument_memory);
+    print_unsigned(into, " multi-mem=", session->queue_bytes);
+    print_unsigned(into, " rbs=", output.first_capacity);
+    print_unsigned(into, " rbp=", session->output_peak);
+    print_unsigned(into, " obl=", output.first_size);
+    print_unsigned(into, " oll=", output.more_count);
+    print_unsigned(into, " omem=", output.more_memory);
+    print_unsigned(into, " tot-mem=", session_memory(session) + argument_memory);
+    print_text(into, " events=", waits_for_socket(session) ? "rw" : "r");
+    print_text(into, " cmd=", session->last_command != NULL ? session->last_command->name : "NULL");
+    print_text(into, " user=", session_user_name(session));
+    print_number(into, " redir=", (int64_t)client_redirect(session));
+    print_number(into, " resp=", session->writer.protocol);
+    print_text(into, " lib-name=", session->library_name);
+    print_text(into, " lib-ver=", session->library_version);
+    print_unsigned(into, " tot-net-in=", session->bytes_in);
+    print_unsigned(into, " tot-net-out=", session->bytes_out);
+    print_unsigned(into, " tot-cmds=", session->command_count);
     print_wait(call, session, into);
     buffer_append_byte(into, '\n');
 }

@@ -166,11 +166,46 @@ static void reply_info(struct call *call, const struct command_entry *entry)
     for (uint32_t i = 0; i < entry->sub_count; i++) reply_info(call, &entry->subs[i]);
 }
 
-static void command(struct call *call)
+static void reply_all_infos(struct call *call)
 {
     const struct command_table *table = &call->engine->table;
     reply_array(call, table->count);
     for (uint32_t i = 0; i < table->count; i++) reply_info(call, table->entries[i]);
+}
+
+static void kept_reply_release(struct shared *shared)
+{
+    struct kept_reply *reply = (struct kept_reply *)shared;
+    buffer_fini(&reply->text);
+    memory_free(reply);
+}
+
+static struct kept_reply *description_create(const struct call *call)
+{
+    struct output output;
+    output_init(&output);
+    struct resp_writer writer = { .output = &output, .protocol = call->writer->protocol };
+    struct call aside = *call;
+    aside.writer = &writer;
+    reply_all_infos(&aside);
+
+    struct kept_reply *reply = memory_alloc_zero(sizeof(*reply));
+    reply->shared = (struct shared){ .references = 1, .release = kept_reply_release };
+    output_copy(&output, &reply->text);
+    output_fini(&output);
+    return reply;
+}
+
+/* Many client libraries ask on every new connection, so the 100 KB are written only once. */
+static void command(struct call *call)
+{
+    if (call->writer->is_taped) {
+        reply_all_infos(call);
+        return;
+    }
+    struct kept_reply **kept = &call->engine->table.descriptions[call->writer->protocol == 3];
+    if (*kept == NULL) *kept = description_create(call);
+    output_append_shared(call->writer->output, &(*kept)->shared, buffer_bytes(&(*kept)->text));
 }
 
 static void command_info(struct call *call)

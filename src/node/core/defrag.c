@@ -13,6 +13,9 @@
 #define REST_MS        60000 /* after a pass that won less than a twentieth */
 #define KEYS_A_STEP    64
 
+#define SAMPLE_AGE_MAX_NS 10000000 /* Valkey's are up to 100 ms old */
+#define SAMPLE_DRIFT_MAX  (256 * KIB)
+
 static size_t slab_holes(void)
 {
     struct slabs_stats slabs;
@@ -25,6 +28,25 @@ void defrag_measure(struct memory_stats *stats)
 {
     memory_stats_read(stats);
     stats->allocated -= MIN(slab_holes(), stats->allocated);
+}
+
+const struct process_sample *defrag_sample(const struct node *node)
+{
+    struct process_sample *sample = &node->defrag->sample;
+    uint64_t now_ns = node->options.ticks();
+    size_t used = memory_used();
+    size_t drift = MAX(used, sample->used) - MIN(used, sample->used);
+    if (now_ns < sample->valid_until_ns && drift <= SAMPLE_DRIFT_MAX) return sample;
+
+    *sample = (struct process_sample){ .used = used, .valid_until_ns = now_ns + SAMPLE_AGE_MAX_NS };
+    if (node->options.measure != NULL) node->options.measure(&sample->measures);
+    defrag_measure(&sample->stats);
+    return sample;
+}
+
+void defrag_forget_sample(const struct node *node)
+{
+    node->defrag->sample.valid_until_ns = 0;
 }
 
 static size_t unused_bytes(const struct memory_stats *stats)
@@ -133,6 +155,7 @@ static void defrag_turn(struct node *node)
         taken = node->options.ticks() - start;
     }
     defrag->ns += taken;
+    defrag_forget_sample(node);
     /* The rest of the time is for others: so much that the spell is its share. */
     uint64_t pause_ns = taken * (100 - MIN(defrag->effort, 99u)) / MAX(defrag->effort, 1u);
     defrag->next_ms = node->clock.now_ms + (time_ms)MAX(pause_ns / 1000000, UINT64_C(1));

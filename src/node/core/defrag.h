@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "keyspace/defrag.h"
+#include "node/core/shell.h"
 
 struct node;
 
@@ -11,6 +12,14 @@ enum defrag_phase {
     DEFRAG_PLANS, /* which memory is to be vacated */
     DEFRAG_WALKS, /* over all keys */
     DEFRAG_ENDS,
+};
+
+/* What the kernel and the allocator say of the process. */
+struct process_sample {
+    struct node_measures measures;
+    struct memory_stats stats; /* by defrag_measure */
+    size_t used;               /* memory_used() at that time */
+    uint64_t valid_until_ns;   /* 0: it is out of date */
 };
 
 /* Active defragmentation. */
@@ -27,10 +36,17 @@ struct defrag {
     uint64_t ns;          /* of all spells */
     uint64_t started_ns;  /* of it before the last pass began */
     size_t active_before; /* bytes in active pages when the pass began */
+    struct process_sample sample;
 };
 
 /* As memory_stats_read, but holes in slabs are not allocated. */
 void defrag_measure(struct memory_stats *stats);
+
+/* For reports. Taking a sample costs as much as all the rest of INFO, so requests that follow each
+ * other closely share one, unless memory in use has changed much. */
+const struct process_sample *defrag_sample(const struct node *node);
+/* Memory was moved or given back to the system. */
+void defrag_forget_sample(const struct node *node);
 
 extern const struct service defrag_service;
 

@@ -67,7 +67,9 @@ END_TEST
 
 START_TEST(an_empty_name_removes_the_command)
 {
+    ck_assert_ptr_nonnull(strstr(world_ask(world, "command"), "\r\nlook\r\n"));
     ck_assert_int_eq(rename_to("look", ""), ERR_NONE);
+    ck_assert_ptr_null(strstr(world_ask(world, "command"), "\r\nlook\r\n"));
     ASK("look a", UNKNOWN("look"));
     ASK("command info look", "*1\r\n$-1");
     ck_assert_int_eq(rename_to("look", "x"), ERR_NOT_FOUND);

@@ -1,0 +1,69 @@
+"""Commands that take a short cut give what the plain way gives."""
+import random
+
+import eirtest
+
+
+class FastPaths(eirtest.TestCase):
+    def test_the_kept_reply_to_command_describes_each_command(self):
+        server = self.start_server()
+        for protocol in (2, 3, 2, 3):
+            with server.client(protocol=protocol) as client:
+                kept = client.call("COMMAND")
+                self.assertEqual(len(kept), client.call("COMMAND", "COUNT"))
+                self.assertEqual(kept, client.call("COMMAND", "INFO", *[row[0] for row in kept]))
+        self.assertEqual(server.call("EVAL", "return #redis.call('COMMAND')", 0), len(kept))
+
+    def test_geosearch_agrees_with_distances_and_count_with_the_whole_result(self):
+        chance = random.Random(1)
+        with self.start_server().client() as client:
+            for i in range(400):  # on a grid, so that many distances are equal
+                client.call("GEOADD", "g", 13 + chance.randrange(9) / 50,
+                            52 + chance.randrange(15) / 50, i)
+            client.call("GEOADD", "g", 13.08, 52.14, "centre")
+            search = ("GEOSEARCH", "g", "FROMMEMBER", "centre", "BYRADIUS", 9000, "m")
+            near = {b"%d" % i for i in range(400)
+                    if float(client.call("GEODIST", "g", "centre", i)) <= 9000}
+            self.assertEqual(set(client.call(*search)), near | {b"centre"})
+            for order in ("ASC", "DESC"):
+                whole = client.call(*search, order)
+                for count in (1, 2, 3, 10, len(near) // 2, len(near), 2**63 - 1):
+                    self.assertEqual(client.call(*search, order, "COUNT", count), whole[:count])
+
+    def test_copies_of_large_collections_equal_their_sources(self):
+        with self.start_server().client() as client:
+            client.call("ZADD", "z", *[word for i in range(1000) for word in (i % 7, i)])
+            client.call("SADD", "s", *range(1000))
+            for key in ("h", "late", "all"):
+                client.call("HSET", key, *range(2000))
+            client.call("HEXPIRE", "late", 9999, "FIELDS", 1, 500)
+            client.call("HEXPIRE", "all", 9999, "FIELDS", 1000, *range(0, 2000, 2))
+            for key in ("z", "s", "h", "late", "all"):
+                client.call("COPY", key, "copied", "REPLACE")
+                client.call("RESTORE", "restored", 0, client.call("DUMP", key), "REPLACE")
+                digests = client.call("DEBUG", "DIGEST-VALUE", key, "copied", "restored")
+                self.assertEqual(len(set(digests)), 1, key)
+            for count, encoding in ((128, b"listpack"), (129, b"skiplist")):
+                client.call("ZRANGESTORE", "part", "z", 0, count - 1, "REV")
+                self.assertEqual(client.call("ZRANGE", "part", 0, -1, "WITHSCORES"),
+                                 client.call("ZRANGE", "z", -count, -1, "WITHSCORES"))
+                self.assertEqual(client.call("OBJECT", "ENCODING", "part"), encoding)
+
+    def test_cluster_slots_finds_the_end_of_a_range_of_any_length(self):
+        ranges, first = [], 0
+        for length in range(1, 140):
+            ranges.append([first, first + length - 1])
+            first += length + 1
+        ranges.append([first, 16383])
+        server = self.start_server(cluster_enabled="yes")
+        server.call("CLUSTER", "ADDSLOTSRANGE", *[slot for pair in ranges for slot in pair])
+        self.assertEqual([row[:2] for row in server.call("CLUSTER", "SLOTS")], ranges)
+
+    def test_config_get_names_an_option_once_whatever_matches_it(self):
+        names = self.start_server().call("CONFIG", "GET", "*", "max*", "MAXMEMORY", "")[::2]
+        self.assertEqual(len(names), len({name.lower() for name in names}))
+        self.assertIn(b"maxmemory", names)
+
+
+if __name__ == "__main__":
+    eirtest.main()
