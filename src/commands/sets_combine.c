@@ -86,11 +86,8 @@ static void intersect(struct inputs *inputs, struct outlet *outlet)
     struct scratch scratch;
     struct bytes member;
     while (outlet->count < outlet->count_max &&
-           set_walk_next(inputs->sets[0], &walk, &scratch, &member)) {
-        uint32_t i = 1;
-        while (i < inputs->count && set_has(inputs->sets[i], member)) i++;
-        if (i == inputs->count) put(outlet, member);
-    }
+           set_walk_next_common(inputs->sets, inputs->count, &walk, &scratch, &member))
+        put(outlet, member);
 }
 
 static void add_members(struct call *call, struct set **into, const struct set *set)

@@ -248,6 +248,45 @@ bool set_walk_next(const struct set *set, struct set_walk *walk, struct scratch 
     return true;
 }
 
+static bool has_integer(const struct set *set, int64_t value)
+{
+    size_t index;
+    struct scratch scratch;
+    if (set_form(set) == SET_INTSET) return intset_find(intset_of(set), value, &index);
+    return set_has(set, print(value, &scratch));
+}
+
+/* Integers are compared as such, and printed only when they are found in all. */
+static bool next_common_integer(const struct set *const *sets, size_t count, struct set_walk *walk,
+                                int64_t *value)
+{
+    const struct intset *integers = intset_of(sets[0]);
+    while (walk->at < intset_count(integers)) {
+        *value = intset_at(integers, walk->at++);
+        size_t i = 1;
+        while (i < count && has_integer(sets[i], *value)) i++;
+        if (i == count) return true;
+    }
+    return false;
+}
+
+bool set_walk_next_common(const struct set *const *sets, size_t count, struct set_walk *walk,
+                          struct scratch *scratch, struct bytes *member)
+{
+    if (set_form(sets[0]) == SET_INTSET) {
+        int64_t value;
+        if (!next_common_integer(sets, count, walk, &value)) return false;
+        *member = print(value, scratch);
+        return true;
+    }
+    while (set_walk_next(sets[0], walk, scratch, member)) {
+        size_t i = 1;
+        while (i < count && set_has(sets[i], *member)) i++;
+        if (i == count) return true;
+    }
+    return false;
+}
+
 struct bytes set_random(const struct set *set, struct prng *prng, struct scratch *scratch)
 {
     if (set_form(set) == SET_TABLE)

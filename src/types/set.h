@@ -47,6 +47,10 @@ struct set_walk {
 bool set_walk_next(const struct set *set, struct set_walk *walk, struct scratch *scratch,
                    struct bytes *member);
 
+/* The same of the first set, but only members that all the others have. */
+bool set_walk_next_common(const struct set *const *sets, size_t count, struct set_walk *walk,
+                          struct scratch *scratch, struct bytes *member);
+
 /* Any member, each with the same chance. The set is not empty. */
 struct bytes set_random(const struct set *set, struct prng *prng, struct scratch *scratch);
 

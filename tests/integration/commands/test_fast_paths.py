@@ -49,6 +49,16 @@ class FastPaths(eirtest.TestCase):
                                  client.call("ZRANGE", "z", -count, -1, "WITHSCORES"))
                 self.assertEqual(client.call("OBJECT", "ENCODING", "part"), encoding)
 
+    def test_an_integer_set_intersects_with_sets_of_every_encoding(self):
+        sets = {"small": range(-20, 40, 2), "integers": range(-300, 300, 3),
+                "packed": [*range(-30, 30), "x"], "table": range(-2000, 2000, 5)}
+        with self.start_server().client() as client:
+            for key, members in sets.items():
+                client.call("SADD", key, *members)
+            for others in ([], ["integers"], ["packed"], ["table"], list(sets)):
+                common = [b"%d" % i for i in sets["small"] if all(i in sets[k] for k in others)]
+                self.assertEqual(client.call("SINTER", "small", *others), common)
+
     def test_cluster_slots_finds_the_end_of_a_range_of_any_length(self):
         ranges, first = [], 0
         for length in range(1, 140):
