@@ -7,6 +7,8 @@
 
 #include <math.h>
 
+#define FEW 8 /* members, for which the small form is the quicker one to fill */
+
 enum operation { UNION, INTERSECTION, DIFFERENCE };
 enum aggregate { AGGREGATE_SUM, AGGREGATE_MIN, AGGREGATE_MAX };
 
@@ -189,6 +191,11 @@ static struct zset *combine(struct call *call, const struct combination *combina
         [DIFFERENCE] = subtract,
     };
     struct zset *result = zset_create();
+    /* Filling the small form out of order takes quadratic time; zset_store converts back to it. */
+    if (combination->sources[0].count > FEW ||
+        (combination->operation == UNION &&
+         combination->sources[combination->source_count - 1].count > FEW))
+        zset_expect(&result, keyspace_value_rules(call->keyspace), SIZE_MAX, 0);
     operations[combination->operation](combination, keyspace_value_rules(call->keyspace), &result);
     return result;
 }

@@ -49,6 +49,18 @@ class FastPaths(eirtest.TestCase):
                                  client.call("ZRANGE", "z", -count, -1, "WITHSCORES"))
                 self.assertEqual(client.call("OBJECT", "ENCODING", "part"), encoding)
 
+    def test_a_stored_combination_has_the_encoding_that_zadd_would_give(self):
+        with self.start_server().client() as client:
+            for count in (3, 9, 128, 129):
+                client.call("ZADD", "z", *[word for i in range(count) for word in (i / 4, i)])
+                client.call("ZADD", "one", 0, 0)
+                for words in (("ZUNIONSTORE", "to", 2, "one", "z"), ("ZINTERSTORE", "to", 1, "z"),
+                              ("ZDIFFSTORE", "to", 2, "z", "absent")):
+                    self.assertEqual(client.call(*words), count)
+                    self.assertEqual(client.call("DUMP", "to"), client.call("DUMP", "z"))
+                self.assertEqual(client.call("ZDIFFSTORE", "to", 2, "z", "z"), 0)
+                self.assertEqual(client.call("ZDIFF", 2, "z", "z"), [])
+
     def test_an_integer_set_intersects_with_sets_of_every_encoding(self):
         sets = {"small": range(-20, 40, 2), "integers": range(-300, 300, 3),
                 "packed": [*range(-30, 30), "x"], "table": range(-2000, 2000, 5)}
