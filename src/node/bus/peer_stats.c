@@ -16,7 +16,7 @@
 #include "node/core/state.h"
 #include "node/core/switches.h"
 
-#define ROUND_SIZE       8
+#define ROUND_SIZE       5 /* about 60 us each */
 #define FIRST_ROUND_SIZE 128
 #define ROUND_PAUSE_MS   500
 /* A node that syncs, moves slots or has a problem is asked so many times as often. */
@@ -76,6 +76,7 @@ struct candidate {
 static void align_rows(const struct node *node, struct peer_table *table)
 {
     size_t count = cluster_peer_count(node->cluster);
+    ensure(table->rows != NULL || table->count == 0);
     if (count != table->count)
         table->rows = memory_realloc(table->rows, count * sizeof(struct row));
     for (size_t i = 0; i < count; i++) {
