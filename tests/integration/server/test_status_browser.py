@@ -104,6 +104,7 @@ class Page(PagesCase, planner.PlannerCase):
         name = primary.options["cluster-announce-human-nodename"]
         self.browser.wait_text("#summary", "Node %s is down" % name)
         self.browser.wait_text("#survival", "does not survive")
+        self.browser.evaluate("document.getElementById('more').click()")  # stalls add events too
         self.browser.wait_text("#events li", name)
         self.assertTrue(self.browser.evaluate("kept.isConnected"), "rows are updated in place")
         self.scene("failover")
