@@ -13,15 +13,33 @@ if not lua_bitop_dep.found()
   lua_bitop_dep = declare_dependency(link_args: lua_bitop_module)
 endif
 
-# These are called millions of times a second, and jemalloc's shared library brings all of C++'s
-# along. Their archives are taken where the system has them; README.md says what that saves.
-if get_option('static-libraries') and not meson.is_cross_build()
+# Only a Lua that is linked statically lets src/script/string_table.c replace its string hash.
+static_lua = get_option('static-lua').disable_auto_if(not get_option('static-libraries'))
+lua_version = lua_dep.version()
+math_dep = cc.find_library('m')
+if static_lua.allowed() and lua_dep.get_variable('libdir', default_value: '') != ''
   lua_archive = cc.find_library('lua5.1', static: true, required: false)
   bitop_archive = cc.find_library('lua5.1-bitop', static: true, required: false)
   if lua_archive.found() and bitop_archive.found() # both, or there would be two copies of Lua
     lua_dep = [lua_dep.partial_dependency(compile_args: true, includes: true), lua_archive]
     lua_bitop_dep = bitop_archive
   endif
+endif
+# A shared Lua hides this function.
+if (static_lua.allowed() and lua_version == '5.1.5'
+    and cc.has_function('luaS_newlstr', dependencies: [lua_dep, math_dep]))
+  lua_dep = declare_dependency(dependencies: lua_dep,
+    link_args: '-Wl,--wrap=luaS_newlstr,--wrap=luaS_resize')
+  lua_c_args = ['-DEIR_STATIC_LUA']
+else
+  lua_c_args = []
+  assert(not static_lua.enabled(), 'static-lua needs the archives of Lua 5.1.5 and Lua BitOp')
+  warning('Lua keeps its own string hash: scripts are slow with many similar long strings')
+endif
+
+# It is called millions of times a second, and its shared library brings all of C++'s along. Its
+# archive is taken where the system has it; README.md says what that saves.
+if get_option('static-libraries') and not meson.is_cross_build()
   jemalloc_archive = cc.find_library('jemalloc_pic', static: true, required: false)
   if jemalloc_archive.found() and not system_malloc
     jemalloc_dep = [jemalloc_dep.partial_dependency(compile_args: true, includes: true),
@@ -30,7 +48,6 @@ if get_option('static-libraries') and not meson.is_cross_build()
 endif
 
 lz4_dep = dependency('liblz4', version: '>=1.9')
-math_dep = cc.find_library('m')
 threads_dep = dependency('threads')
 edit_dep = dependency('libedit', required: get_option('cli'))
 uring_dep = dependency('liburing', version: '>=2.3', required: get_option('io-uring'))

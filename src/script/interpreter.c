@@ -7,6 +7,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "engine/coroutine.h"
+#include "script/string_table.h"
 
 /* Garbage counts as used memory and could cause keys to be evicted. Up to this much is left to the
  * incremental collector. */
@@ -121,6 +122,7 @@ void interpreter_open(struct interpreter *interpreter)
     ensure(interpreter->scripts->limit_lifts > 0);
     lua_State *lua = interpreter->lua = lua_newstate(allocate, interpreter);
     lua_atpanic(lua, panic);
+    string_table_verify(lua);
     for (size_t i = 1; i < COUNT_OF(names); i++) {
         lua_pushstring(lua, names[i] != NULL ? names[i] : "");
         lua_rawseti(lua, LUA_REGISTRYINDEX, (int)i);

@@ -32,11 +32,12 @@ script_lib = static_library('eir_script',
     'scripts.c',
     'server_table.c',
     'steps.c',
+    'string_table.c',
     'text.c',
     'values_in.c',
     'values_out.c',
     'views.c',
   ),
-  include_directories: src_inc, dependencies: script_needs)
+  include_directories: src_inc, dependencies: script_needs, c_args: lua_c_args)
 script_dep = declare_dependency(link_with: script_lib, include_directories: src_inc,
   dependencies: script_needs)

@@ -1,0 +1,51 @@
+/* The table in which Lua interns its strings, with a hash that reads every byte.
+ *
+ * Lua 5.1 samples at most 31 bytes of a string for its hash. Long strings that differ in a few
+ * bytes, such as the jobs of a queue, then share one chain, and creating n of them takes n^2
+ * comparisons. No API changes the hash. But where Lua is linked statically (EIR_STATIC_LUA), the
+ * linker can send its calls of luaS_newlstr and luaS_resize to string_table.c.
+ *
+ * Lua installs no header for its objects. The structs here describe the fields of release 5.1.5,
+ * the last of its line, that those two functions touch. */
+#ifndef EIR_SCRIPT_STRING_TABLE_H
+#define EIR_SCRIPT_STRING_TABLE_H
+
+#include "base/units.h"
+#include <lua.h>
+
+/* A string. Its bytes and a terminating zero follow. */
+struct interned {
+    _Alignas(double) struct interned *next; /* in its bucket */
+    uint8_t type;
+    uint8_t color;     /* the collector's mark */
+    uint8_t keyword;   /* set by the lexer; 0: none */
+    uint32_t key_hash; /* places it in a Lua table, and so decides the order of `pairs` */
+    size_t size;
+};
+
+/* The start of the state that all coroutines of an interpreter share. */
+struct string_table {
+    struct interned **buckets;
+    uint32_t count;
+    int bucket_count; /* a power of two */
+    lua_Alloc allocate;
+    void *allocate_context;
+    uint8_t white; /* the color of new objects; the other white marks garbage */
+    uint8_t collector_phase;
+};
+
+static inline struct string_table *string_table_of(lua_State *lua)
+{
+    struct {
+        void *next;
+        uint8_t type, color, status;
+        void *top, *base;
+        struct string_table *shared;
+    } *start = (void *)lua;
+    return start->shared;
+}
+
+/* Aborts unless a new interpreter has the layout above. Does nothing with a shared Lua. */
+void string_table_verify(lua_State *lua);
+
+#endif
