@@ -5,6 +5,7 @@
  * hook never runs if they are made in C. For remove and foreachi, thirty entries at the powers of
  * two make a table whose length is a billion. */
 #include "script/libs.h"
+#include "script/sort.h"
 #include "script/steps.h"
 #include "script/views.h"
 #include <lauxlib.h>
@@ -127,6 +128,7 @@ static int compare(lua_State *lua)
 static int table_sort(lua_State *lua)
 {
     lua_CFunction sort = lua_tocfunction(lua, lua_upvalueindex(1));
+    if (lua_isnoneornil(lua, 2) && lua_istable(lua, 1) && sort_plain_array(lua)) return 0;
     bool is_counted = lua_isnoneornil(lua, 2) || lua_iscfunction(lua, 2);
     if (is_counted && lua_istable(lua, 1) && !is_quickly_sorted(lua)) {
         lua_settop(lua, 2);

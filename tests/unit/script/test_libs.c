@@ -66,11 +66,56 @@ START_TEST(under_any_limit_there_is_the_result_or_an_error)
 }
 END_TEST
 
+/* Each makes the i-th value of an array. */
+static const char *const sorted[] = {
+    "math.random(-50, 50) / 4",
+    "({ 1/0, -1/0, 0, 2^-1074, -2^-1074, 2^53, -1e300 })[math.random(7)]",
+    "math.random(3) == 1 and 0 * -i or math.random(0, 1)", /* both zeros */
+    "i == 9 and 0/0 or math.random(9)",
+    "'job:' .. math.random(1e6)",
+    "('\\0'):rep(math.random(0, 10)) .. ('\\255'):rep(math.random(0, 2)) .. ('\\0a'):rep(i % 3)",
+    "'a long common prefix' .. string.char(math.random(0, 255)):rep(math.random(0, 2))",
+    "i == 9 and '9' or i",
+    "i ~= 3 and i or nil",
+};
+
+/* With a comparison function, table.sort is Lua's own. */
+START_TEST(sorting_gives_what_lua_gives)
+{
+    static const char code[] =
+        "local make = loadstring('local i = ... return ' .. ...) "
+        "for count = 0, 140 do "
+        "  local a, b = {}, {} "
+        "  for i = 1, count do a[i] = make(i) b[i] = a[i] end "
+        "  assert(pcall(table.sort, a) == pcall(table.sort, b, function(x, y) return x < y end)) "
+        "  for i = 1, count do assert(tostring(a[i]) == tostring(b[i]), count) end "
+        "end";
+    struct interpreter *interpreter = interpreter_create();
+    struct bytes maker = bytes_text(sorted[_i]);
+    ck_assert(interpreter_check(interpreter, code, &maker, 1));
+    interpreter_destroy(interpreter);
+}
+END_TEST
+
+START_TEST(sorting_needs_no_memory)
+{
+    struct interpreter *interpreter = interpreter_create();
+    ck_assert(interpreter_check(interpreter, "t = {} for i = 1, 1e4 do t[i] = -i end", NULL, 0));
+    interpreter->used_max = interpreter->used + 10000;
+    ck_assert(interpreter_check(
+        interpreter, "table.sort(t) for i = 1, 1e4 do assert(t[i] == i - 10001) end", NULL, 0));
+    ck_assert_uint_eq(interpreter->failures, 1);
+    interpreter_destroy(interpreter);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("libs");
     tcase_add_loop_test(tests, long_work_in_a_library_can_be_ended, 0, COUNT_OF(endless));
     tcase_add_loop_test(tests, under_any_limit_there_is_the_result_or_an_error, 0,
                         COUNT_OF(hungry));
+    tcase_add_loop_test(tests, sorting_gives_what_lua_gives, 0, COUNT_OF(sorted));
+    tcase_add_test(tests, sorting_needs_no_memory);
     return suite_run("script/libs", tests);
 }

@@ -1,0 +1,142 @@
+/* A merge sort of strings or numbers, outside of their Lua table.
+ *
+ * The stock sort goes through the API and strcoll for every comparison. Equal strings or numbers
+ * cannot be told apart, so any algorithm gives the same result as it does. NaN and negative zero
+ * are the exceptions, and are left to it. The server never sets a locale, so strcoll compares
+ * bytes. */
+#include "script/sort.h"
+
+#include "base/bytes.h"
+#include "script/steps.h"
+#include <math.h>
+
+#define COUNT_MIN 8 /* fewer do not repay the allocation */
+#define SIGN_BIT  (UINT64_C(1) << 63)
+
+struct item {
+    uint64_t rank;    /* orders numbers, and strings by their first eight bytes */
+    const char *data; /* borrowed from the table; empty for a number */
+    uint32_t size;
+    int index; /* in the table, before the sort */
+};
+
+/* Describes the top value. Returns false if it cannot be sorted here. */
+static bool read_item(lua_State *lua, int type, struct item *item)
+{
+    if (lua_type(lua, -1) != type) return false;
+    if (type == LUA_TNUMBER) {
+        double number = lua_tonumber(lua, -1);
+        uint64_t bits;
+        memcpy(&bits, &number, sizeof(bits));
+        *item = (struct item){ .rank = bits & SIGN_BIT ? ~bits : bits | SIGN_BIT, .data = "" };
+        return !isnan(number) && bits != SIGN_BIT;
+    }
+    size_t size;
+    const char *data = lua_tolstring(lua, -1, &size);
+    *item = (struct item){ .data = data, .size = (uint32_t)size };
+    for (size_t i = 0; i < MIN(size, sizeof(item->rank)); i++)
+        item->rank |= (uint64_t)(uint8_t)data[i] << (56 - 8 * i);
+    return size <= UINT32_MAX;
+}
+
+static bool is_before(const struct item *a, const struct item *b, struct steps *steps)
+{
+    if (a->rank != b->rank) return a->rank < b->rank;
+    size_t common = MIN(a->size, b->size);
+    steps_add(steps, common / 16);
+    int order = memcmp(a->data, b->data, common);
+    return order != 0 ? order < 0 : a->size < b->size;
+}
+
+/* Merges the sorted runs from[0, middle) and from[middle, end). */
+static void merge(const struct item *from, size_t middle, size_t end, struct item *to,
+                  struct steps *steps)
+{
+    const struct item *left = from, *right = from + middle;
+    for (size_t i = 0; i < end; i++) {
+        bool takes_right =
+            left == from + middle || (right < from + end && is_before(right, left, steps));
+        to[i] = takes_right ? *right++ : *left++;
+        steps_add(steps, 1);
+    }
+}
+
+/* Returns whichever of the two arrays holds the result. */
+static struct item *merge_sort(struct item *items, struct item *spare, size_t count,
+                               struct steps *steps)
+{
+    for (size_t run = 1; run < count; run *= 2) {
+        for (size_t at = 0; at < count; at += 2 * run)
+            merge(items + at, MIN(run, count - at), MIN(2 * run, count - at), spare + at, steps);
+        struct item *merged = spare;
+        spare = items;
+        items = merged;
+    }
+    return items;
+}
+
+/* Moves the table's values along the cycles of the permutation. Every index exists already, so
+ * nothing is allocated and nothing can fail. */
+static void rearrange(lua_State *lua, struct item *sorted, int count)
+{
+    size_t moves = 0;
+    for (int start = 1; start <= count; start++) {
+        if (sorted[start - 1].index == start) continue;
+        lua_rawgeti(lua, 1, start);
+        for (int to = start, from = 0; from != start; to = from) {
+            from = sorted[to - 1].index;
+            sorted[to - 1].index = to;
+            if (from != start) lua_rawgeti(lua, 1, from);
+            lua_rawseti(lua, 1, to);
+            steps_amid_moves(lua, moves++);
+        }
+    }
+}
+
+static int allocate_items(lua_State *lua)
+{
+    lua_newuserdata(lua, 2 * lua_objlen(lua, 1) * sizeof(struct item));
+    return 1;
+}
+
+/* Returns the type of all elements, or LUA_TNONE. It comes before the allocation, because a table
+ * with holes may be far longer than it is large. */
+static int common_type(lua_State *lua, int count, struct steps *steps)
+{
+    int common = LUA_TNONE;
+    for (int index = 1; index <= count; index++) {
+        lua_rawgeti(lua, 1, index);
+        int type = lua_type(lua, -1);
+        lua_pop(lua, 1);
+        if (index == 1 && (type == LUA_TSTRING || type == LUA_TNUMBER)) common = type;
+        if (type != common) return LUA_TNONE;
+        steps_add(steps, 1);
+    }
+    return common;
+}
+
+bool sort_plain_array(lua_State *lua)
+{
+    size_t count = lua_objlen(lua, 1);
+    if (count < COUNT_MIN || count > INT32_MAX / (2 * sizeof(struct item))) return false;
+    struct steps steps = { .lua = lua };
+    int type = common_type(lua, (int)count, &steps);
+    if (type == LUA_TNONE) return false;
+
+    /* The stock sort needs no memory, so a script must not fail for the lack of it here. */
+    lua_pushcfunction(lua, allocate_items);
+    lua_pushvalue(lua, 1);
+    bool is_possible = lua_pcall(lua, 1, 1, 0) == 0;
+    struct item *items = lua_touserdata(lua, -1);
+    for (size_t i = 0; i < count && is_possible; i++) {
+        lua_rawgeti(lua, 1, (int)i + 1);
+        is_possible = read_item(lua, type, &items[i]);
+        items[i].index = (int)i + 1;
+        lua_pop(lua, 1);
+        steps_add(&steps, 1);
+    }
+    if (is_possible) rearrange(lua, merge_sort(items, items + count, count, &steps), (int)count);
+    lua_pop(lua, 1);
+    steps_flush(&steps); /* it may be called in a loop */
+    return is_possible;
+}
