@@ -119,8 +119,7 @@ static enum token read_string(struct decoder *decoder)
     string->size = 0;
     for (;;) {
         const char *plain = decoder->at;
-        const char *at = plain;
-        while (*at != '"' && *at != '\\' && *at != '\0') ++at;
+        const char *at = plain + strcspn(plain, "\"\\");
         decoder->at = at;
         if (*at == '\0') return found_problem(decoder, at, "unexpected end of string");
         if (*at == '"' && plain == start) { /* no escapes: push it straight from the input */
@@ -151,18 +150,33 @@ static bool is_invalid_number(const char *at)
     return *at == '+' || (*at | 0x20) == 'i' || (*at | 0x20) == 'n';
 }
 
+static bool is_digit(char byte)
+{
+    return byte >= '0' && byte <= '9';
+}
+
+static bool may_continue_number(char byte)
+{
+    return is_digit(byte) || byte == '.' || (byte | 0x20) == 'e' || (byte | 0x20) == 'x';
+}
+
 static enum token read_number(struct decoder *decoder)
 {
     if (!decoder->options->decode_invalid && is_invalid_number(decoder->at))
         return found_problem(decoder, decoder->at, "invalid number");
-    /* Fast path for integers of up to 15 digits, which are exact in a double. */
+    /* Fast path for up to 15 digits. They and the power of ten are exact in a double, so the
+     * division rounds as strtod does. */
     const char *digits = decoder->at + (*decoder->at == '-');
     const char *at = digits;
-    int64_t integer = 0;
-    for (; at < digits + 15 && *at >= '0' && *at <= '9'; ++at) integer = integer * 10 + (*at - '0');
+    int64_t integer = 0, scale = 1;
+    for (; at < digits + 15 && is_digit(*at); ++at) integer = integer * 10 + (*at - '0');
+    if (at > digits && *at == '.' && is_digit(at[1]))
+        for (++at; at < digits + 16 && is_digit(*at); ++at, scale *= 10)
+            integer = integer * 10 + (*at - '0');
     double number;
-    if (at > digits && (*at == '\0' || strchr("0123456789.eExX", *at) == NULL)) {
-        number = digits > decoder->at ? -(double)integer : (double)integer;
+    if (at > digits && !may_continue_number(*at)) {
+        number = (double)integer / (double)scale;
+        if (digits > decoder->at) number = -number;
         decoder->at = at;
     } else {
         char *end;

@@ -43,6 +43,19 @@ static char escape_of(uint8_t byte)
     }
 }
 
+/* Whether one of eight bytes needs an escape. Subtracting n from every byte sets a top bit that was
+ * clear only if some byte is below n. */
+static bool has_escape(const char *data)
+{
+    const uint64_t ones = 0x0101010101010101;
+    uint64_t word;
+    memcpy(&word, data, sizeof(word));
+    uint64_t below = (word - ones * 32) | ((word ^ ones * '"') - ones) |
+                     ((word ^ ones * '\\') - ones) | ((word ^ ones * '/') - ones) |
+                     ((word ^ ones * 127) - ones);
+    return (below & ~word & ones * 128) != 0;
+}
+
 static void write_string(struct encoder *encoder, int index)
 {
     size_t size;
@@ -53,6 +66,7 @@ static void write_string(struct encoder *encoder, int index)
     while (data < end) {
         const char *plain = data;
         char escape = '\0';
+        while (end - data >= 8 && !has_escape(data)) data += 8;
         while (data < end && (escape = escape_of((uint8_t)*data)) == '\0') ++data;
         text_append(json, plain, (size_t)(data - plain));
         if (data == end) break;
@@ -72,14 +86,40 @@ static _Noreturn void refuse(struct encoder *encoder, int index, const char *rea
     __builtin_unreachable();
 }
 
-static void write_number(struct encoder *encoder, int index)
+/* Prints what `%.*g` would, for the common numbers: those that a decimal of at most `precision`
+ * digits gives exactly, and that need no exponent. Returns 0 for the others. */
+static size_t print_short(double number, int precision, char *text)
 {
     static const double powers[] = { 1e0, 1e1, 1e2,  1e3,  1e4,  1e5,  1e6, 1e7,
                                      1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14 };
+    const size_t decimals_max = 6;
+    double magnitude = fabs(number);
+    if (magnitude < 1e-4 && (number != 0 || signbit(number))) return 0;
+    for (size_t decimals = 0; decimals <= decimals_max; decimals++) {
+        double scaled = magnitude * powers[decimals] + 0.5;
+        if (scaled >= powers[precision]) break;
+        int64_t digits = (int64_t)scaled;
+        if ((double)digits / powers[decimals] != magnitude) continue;
+        if (decimals == 0) return number_print((int64_t)number, text);
+        int64_t unit = (int64_t)powers[decimals];
+        size_t size = number < 0;
+        text[0] = '-';
+        size += number_print(digits / unit, text + size);
+        /* The leading 1 keeps the fraction's zeros, and the point replaces it. */
+        char fraction[NUMBER_TEXT_MAX];
+        number_print(unit + digits % unit, fraction);
+        fraction[0] = '.';
+        memcpy(text + size, fraction, 1 + decimals);
+        return size + 1 + decimals;
+    }
+    return 0;
+}
+
+static void write_number(struct encoder *encoder, int index)
+{
     double number = lua_tonumber(encoder->lua, index);
     int precision = encoder->options->precision;
     char text[NUMBER_TEXT_MAX];
-    size_t size;
     if (!isfinite(number)) {
         int invalid = encoder->options->encode_invalid;
         if (invalid == CJSON_REFUSE) refuse(encoder, index, "must not be NaN or Inf");
@@ -88,12 +128,8 @@ static void write_number(struct encoder *encoder, int index)
         text_append(&encoder->json, name, strlen(name));
         return;
     }
-    /* Fast path for integers within the precision, except negative zero. */
-    if (fabs(number) < powers[precision] && number == trunc(number) &&
-        (number != 0 || !signbit(number)))
-        size = number_print((int64_t)number, text);
-    else
-        size = (size_t)snprintf(text, sizeof(text), "%.*g", precision, number);
+    size_t size = print_short(number, precision, text);
+    if (size == 0) size = (size_t)snprintf(text, sizeof(text), "%.*g", precision, number);
     text_append(&encoder->json, text, size);
 }
 

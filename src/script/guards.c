@@ -49,6 +49,11 @@ static int by_both(lua_State *lua)
     return by_result(lua);
 }
 
+static int format(lua_State *lua)
+{
+    return script_format_plain(lua) ? 1 : by_both(lua);
+}
+
 /* Charges a fixed number of steps, since a table's number of entries is unknown. */
 static int by_call(lua_State *lua)
 {
@@ -288,7 +293,7 @@ void guards_install(lua_State *lua)
         { "_G", "xpcall", call_with_handler },
         { "coroutine", "wrap", wrap, "resume" },
         { "coroutine", "resume", resume },
-        { "string", "format", by_both },
+        { "string", "format", format },
         { "string", "lower", by_argument },
         { "string", "reverse", by_argument },
         { "string", "sub", by_result },

@@ -27,6 +27,10 @@ void script_open_patterns(lua_State *lua);
 void script_open_repeat(lua_State *lua);
 void script_open_table(lua_State *lua);
 
+/* Pushes the result of string.format for the arguments on the stack, if that is simple and short.
+ * Otherwise returns false and changes nothing. */
+bool script_format_plain(lua_State *lua);
+
 /* The state of math.random. It is shared by all scripts and outlives the interpreters. */
 struct script_random {
     uint64_t state;

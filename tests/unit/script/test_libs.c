@@ -109,6 +109,71 @@ START_TEST(sorting_needs_no_memory)
 }
 END_TEST
 
+/* Lua's string.format and tonumber call the C library. */
+START_TEST(json_numbers_are_those_of_the_c_library)
+{
+    static const char code[] =
+        "for round = 1, 30000 do "
+        "  local digits = '' "
+        "  for i = 1, math.random(18) do digits = digits .. math.max(0, math.random(-3, 9)) end "
+        "  local point = math.random(#digits) "
+        "  local text = (round % 2 == 0 and '-' or '') .. digits:sub(1, point) "
+        "  if point < #digits then text = text .. '.' .. digits:sub(point + 1) end "
+        "  if round % 7 == 0 then text = text .. 'e' .. math.random(-9, 9) end "
+        "  local number, precision = cjson.decode(text), round % 3 == 0 and math.random(14) or 14 "
+        "  assert(number == tonumber(text) and 1 / number == 1 / tonumber(text), text) "
+        "  cjson.encode_number_precision(precision) "
+        "  assert(cjson.encode(number) == ('%.' .. precision .. 'g'):format(number), text) "
+        "end";
+    struct interpreter *interpreter = interpreter_create();
+    ck_assert(interpreter_check(interpreter, code, NULL, 0));
+    interpreter_destroy(interpreter);
+}
+END_TEST
+
+START_TEST(json_escapes_a_byte_wherever_it_stands)
+{
+    static const char code[] =
+        "for byte = 0, 255 do for at = 0, 17 do for _, other in ipairs{ 'a', '\\255', ' ' } do "
+        "  local alone, left, right = string.char(byte), other:rep(at), other:rep(17 - at) "
+        "  local json = cjson.encode(left .. alone .. right) "
+        "  assert(json == '\"' .. left .. cjson.encode(alone):sub(2, -2) .. right .. '\"') "
+        "  assert(cjson.decode(json) == left .. alone .. right) "
+        "end end end";
+    struct interpreter *interpreter = interpreter_create();
+    ck_assert(interpreter_check(interpreter, code, NULL, 0));
+    interpreter_destroy(interpreter);
+}
+END_TEST
+
+static int format_plain(lua_State *lua)
+{
+    return script_format_plain(lua) ? 1 : 0;
+}
+
+START_TEST(a_plain_format_gives_what_lua_gives_or_nothing)
+{
+    static const char code[] =
+        "local pieces = { '%d', '%s', '%d', '%s', 'a:', '%', '%%', '%5d', '\\0', ('b'):rep(127) } "
+        "local values = { 0, -7, 2.9, -2.9, -0.5, 2^53, 2^63, -2^63, 1/0, 0/0, '', '12', 'a\\0b', "
+        "                 ('c'):rep(128), ('d'):rep(256), true } "
+        "local function any(list) return list[math.random(#list)] end "
+        "local taken = 0 "
+        "for round = 1, 20000 do "
+        "  local call = { '' } "
+        "  for i = 1, math.random(0, 4) do call[1] = call[1] .. any(pieces) end "
+        "  for i = 1, math.random(0, 3) do call[i + 1] = any(values) end "
+        "  local result = plain(unpack(call)) "
+        "  if result then taken = taken + 1 assert(result == string.format(unpack(call))) end "
+        "end "
+        "assert(taken > 5000 and plain('%s:%d', 'job', 7) == 'job:7')";
+    struct interpreter *interpreter = interpreter_create();
+    lua_register(interpreter->lua, "plain", format_plain);
+    ck_assert(interpreter_check(interpreter, code, NULL, 0));
+    interpreter_destroy(interpreter);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("libs");
@@ -117,5 +182,8 @@ int main(void)
                         COUNT_OF(hungry));
     tcase_add_loop_test(tests, sorting_gives_what_lua_gives, 0, COUNT_OF(sorted));
     tcase_add_test(tests, sorting_needs_no_memory);
+    tcase_add_test(tests, json_numbers_are_those_of_the_c_library);
+    tcase_add_test(tests, json_escapes_a_byte_wherever_it_stands);
+    tcase_add_test(tests, a_plain_format_gives_what_lua_gives_or_nothing);
     return suite_run("script/libs", tests);
 }
