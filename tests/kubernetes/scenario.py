@@ -138,6 +138,8 @@ def delete_pods(site: Site) -> None:
     site.namespace.kubectl("delete", "pods", site.release.selector)
     if site.kind == "cache":
         site.release.settle()
+        # This also shows that the check after each step can see a loss.
+        require(lost_keys(site.release.login, range(1)) == [0], "the cache has kept its first key")
         site.first_key = site.writer.acknowledged + 1
 
 
@@ -267,7 +269,7 @@ Step = Callable[[Site], None]
 PLAN: dict[str, list[Step]] = {
     "store": [install, restart, delete_pods, scale, rollback, no_fit, failed_upgrade, backup,
               rotate_password, rotate_secret, rotate_certificate, reinstall],
-    "cache": [restart, rollback, delete_pods],
+    "cache": [restart, scale, delete_pods],
     "standalone": [restart, delete_pods, witness],
 }
 STEPS = {f"{kind}/{step.__name__.replace('_', '-')}": (kind, step)
