@@ -15,6 +15,8 @@
 #define INPUT_KEPT (16 * KIB)
 /* Memory that a partial request may reserve before its bytes have arrived. */
 #define AHEAD_MIN (256 * KIB)
+/* The same for a client that has sent this much before. A longer block grows without a copy. */
+#define AHEAD_EARNED_MAX (2 * MIB)
 
 struct request_limits request_limits_of(const struct engine *engine, const struct session *session)
 {
@@ -24,11 +26,14 @@ struct request_limits request_limits_of(const struct engine *engine, const struc
 
 /* If `coming` bytes do not fit, reserves room for all `wanted` bytes, but beyond AHEAD_MIN never
  * more than twice what has arrived. Announcing a length costs a client nothing; this way it must
- * send half of the memory that it makes the server allocate. */
-static void reserve_wanted(struct buffer *input, size_t wanted, size_t coming)
+ * send half of the memory that it makes the server allocate. Earlier requests count up to
+ * AHEAD_EARNED_MAX, because each step of growth below that copies the value. */
+static void reserve_wanted(struct session *session, size_t wanted, size_t coming)
 {
+    struct buffer *input = &session->input;
     if (input->capacity - input->size >= coming) return;
-    size_t ahead = MAX((size_t)AHEAD_MIN, input->size + coming);
+    size_t earned = (size_t)MIN(session->bytes_in, (uint64_t)AHEAD_EARNED_MAX);
+    size_t ahead = MAX(MAX((size_t)AHEAD_MIN, earned), input->size + coming);
     wanted = MAX(wanted, coming);
     buffer_reserve_towards(input, MAX(coming, MIN(wanted, ahead)), wanted);
 }
@@ -36,7 +41,7 @@ static void reserve_wanted(struct buffer *input, size_t wanted, size_t coming)
 void input_append(struct session *session, struct bytes bytes, bool is_partial)
 {
     if (is_partial && session->input.size == 0)
-        reserve_wanted(&session->input, session->parser.needed, bytes.size);
+        reserve_wanted(session, session->parser.needed, bytes.size);
     buffer_append(&session->input, bytes);
 }
 
@@ -78,10 +83,11 @@ struct session *engine_take_flow(struct engine *engine)
     return session;
 }
 
-static bool is_direct(const struct session *session)
+/* True if the next bytes begin a request, and nothing has to run before it. */
+static bool is_idle(const struct session *session)
 {
     return session->input.size == 0 && session->blocked.reason == BLOCK_NONE &&
-           !list_link_is_in(&session->work_link) && session->fed_pieces == 1;
+           !list_link_is_in(&session->work_link);
 }
 
 /* True if the buffer holds a partial request and nothing else. */
@@ -109,7 +115,7 @@ static size_t complete_partial(struct engine *engine, struct session *session, s
     while (result == REQUEST_MORE && joined < bytes.size) {
         bool is_known = session->parser.needed > input->size + 1;
         size_t wanted = is_known ? session->parser.needed - input->size : input->size;
-        reserve_wanted(input, wanted, MIN(wanted, bytes.size - joined));
+        reserve_wanted(session, wanted, MIN(wanted, bytes.size - joined));
         wanted = MAX(wanted, MIN((size_t)PARTIAL_STEP, input->capacity - input->size));
         size_t taken = MIN(wanted, bytes.size - joined);
         buffer_append(input, bytes_of(bytes.data + joined, taken));
@@ -125,10 +131,27 @@ static size_t complete_partial(struct engine *engine, struct session *session, s
     return joined;
 }
 
+/* Keeps the first of several pieces, if it is a partial request, and returns its size; else 0. The
+ * parser then knows the request's size, so the following pieces go into a block that fits it. */
+static size_t begin_partial(struct engine *engine, struct session *session, struct bytes bytes)
+{
+    struct request *request = &engine->batch.request;
+    struct request_limits limits = request_limits_of(engine, session);
+    enum request_result result = request_parse(&session->parser, bytes, &limits, request);
+    buffer_clear(&request->unquoted);
+    if (result != REQUEST_MORE) return 0;
+    input_append(session, bytes, true);
+    return bytes.size;
+}
+
 struct bytes input_keep(struct engine *engine, struct session *session, struct bytes bytes)
 {
-    if (is_direct(session)) return bytes;
-    size_t kept = has_partial_request(session) ? complete_partial(engine, session, bytes) : 0;
+    if (is_idle(session) && session->fed_pieces == 1) return bytes;
+    size_t kept = 0;
+    if (has_partial_request(session))
+        kept = complete_partial(engine, session, bytes);
+    else if (is_idle(session))
+        kept = begin_partial(engine, session, bytes);
     /* The rest is parsed in place only if this is the turn's only piece; a later piece would have
      * to come after it. */
     if (kept == 0 || session->fed_pieces > 1) {

@@ -1,4 +1,5 @@
 /* Turns: what arrives in which pieces, what runs in which order, what must wait. */
+#include "base/blocks.h"
 #include "unit/engine/runner.h"
 #include <stdio.h>
 
@@ -288,6 +289,48 @@ START_TEST(half_a_request_takes_little_more_than_twice_what_has_come)
     world_feed(world, world->me, BYTES("\r\n"));
     ck_assert_str_eq(world_heard(world, world->me), "+OK\r\n");
     buffer_fini(&text);
+}
+END_TEST
+
+/* Feeds a request with a value of `size` bytes, but for its last byte, in turns of three pieces.
+ * Returns how often the query buffer had grown after a turn. */
+static int growths_for(size_t size)
+{
+    struct buffer text = { 0 };
+    buffer_printf(&text, "*3\r\n$3\r\nput\r\n$1\r\nk\r\n$%zu\r\n", size);
+    memset(buffer_reserve(&text, size), 'v', size);
+    text.size += size;
+    buffer_append_byte(&text, '\r');
+    int growths = 0;
+    for (struct bytes rest = buffer_bytes(&text); rest.size > 0;) {
+        struct engine_input inputs[3];
+        size_t count = 0;
+        for (; count < COUNT_OF(inputs) && rest.size > 0; count++) {
+            struct bytes piece = bytes_of(rest.data, MIN(rest.size, (size_t)50000));
+            inputs[count] = (struct engine_input){ world->me, piece };
+            rest = bytes_from(rest, piece.size);
+        }
+        size_t before = world->me->input.capacity;
+        engine_turn(world->engine, world->clock, inputs, count);
+        growths += world->me->input.capacity != before;
+    }
+    ck_assert_uint_eq(world->me->input.capacity, block_size(text.size + 1));
+    world_feed(world, world->me, BYTES("\n"));
+    ck_assert_str_eq(world_heard(world, world->me), "+OK\r\n");
+    buffer_fini(&text);
+    return growths;
+}
+
+START_TEST(a_request_in_several_pieces_of_one_turn_gets_a_block_that_fits)
+{
+    ck_assert_int_eq(growths_for(140000), 1);
+}
+END_TEST
+
+START_TEST(a_client_that_has_sent_as_much_before_gets_its_block_at_once)
+{
+    ck_assert_int_gt(growths_for(MIB), 1);
+    ck_assert_int_eq(growths_for(MIB), 1);
 }
 END_TEST
 
@@ -619,6 +662,8 @@ int main(void)
         nobody_has_a_second_slice_before_everybody_had_one,
         a_session_is_full_until_little_of_its_input_is_left,
         half_a_request_takes_little_more_than_twice_what_has_come,
+        a_request_in_several_pieces_of_one_turn_gets_a_block_that_fits,
+        a_client_that_has_sent_as_much_before_gets_its_block_at_once,
         a_request_of_many_arguments_makes_room_for_itself,
         a_query_buffer_over_its_limit_closes_without_a_word,
         many_keys_of_one_command_are_looked_up_where_its_session_is,
