@@ -65,8 +65,8 @@ void engine_end_imports(struct engine *engine)
 }
 
 enum import_result engine_import(struct engine *engine, struct session *session,
-                                 const struct request *request, const uint8_t *slots,
-                                 struct buffer *error)
+                                 const struct request *request, struct buffer *source,
+                                 const uint8_t *slots, struct buffer *error)
 {
     ensure(session->kind == SESSION_PRIMARY && engine->running == NULL);
     struct command_entry *entry = find_valid(engine, request);
@@ -80,6 +80,7 @@ enum import_result engine_import(struct engine *engine, struct session *session,
     struct call call;
     call_init(&call, engine, session, entry, request->argv, request->argc);
     call.slot = slot;
+    call.source = source;
     call.writer = &engine->nowhere_writer;
     engine->access.keeps_clock = engine->access.may_expire = false;
     engine->access.ignores_expiry = true;

@@ -15,10 +15,10 @@ enum import_result { IMPORT_DONE, IMPORT_FOREIGN, IMPORT_NO_ROOM, IMPORT_FAILED 
 
 /* Runs the request as a replica would, in a SESSION_PRIMARY session, and propagates it unchanged.
  * Only SELECT and writes to the slots in the bitmap are accepted. After IMPORT_FAILED, `error`
- * holds the reply. */
+ * holds the reply. `source` is as in struct call. */
 enum import_result engine_import(struct engine *engine, struct session *session,
-                                 const struct request *request, const uint8_t *slots,
-                                 struct buffer *error);
+                                 const struct request *request, struct buffer *source,
+                                 const uint8_t *slots, struct buffer *error);
 /* Records a change in the memory used by imports. That memory causes no eviction until the imports
  * have ended and the data of a failed one have been freed: until then it is only an estimate. */
 void engine_count_imported(struct engine *engine, int64_t bytes);

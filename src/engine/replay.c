@@ -20,15 +20,33 @@ static bool is_of_other_mode(const struct engine *engine, const struct command_e
     return engine->permit.hides_cluster && strcmp(entry->name, "cluster|flushslot") == 0;
 }
 
+/* Lends `source` to the session as its query buffer, which is where batch_item_source looks. */
+static void execute_from(struct engine *engine, struct session *session, struct batch_item item,
+                         const struct bytes *argv, struct buffer *source)
+{
+    ensure(session->input.data == NULL);
+    session->input = *source;
+    struct feed feed = { .session = session, .view = buffer_bytes(source) };
+    item.feed = &feed;
+    item.end = source->size;
+    engine_run_request(engine, session, &item, argv);
+    *source = session->input;
+    buffer_init(&session->input);
+}
+
 enum replay_result engine_replay(struct engine *engine, struct session *session,
-                                 const struct bytes *argv, uint32_t argc)
+                                 const struct bytes *argv, uint32_t argc, struct buffer *source)
 {
     ensure(session->kind == SESSION_LOADING);
-    const struct command_entry *entry = engine_find_streamed(engine, argv, argc);
+    struct command_entry *entry = engine_find_streamed(engine, argv, argc);
     if (entry == NULL) return REPLAY_UNKNOWN_COMMAND;
     if (!command_takes(entry->command, argc)) return REPLAY_WRONG_ARITY;
     if (is_of_other_mode(engine, entry)) return REPLAY_OTHER_MODE;
-    if (belongs_in_aof(entry) || restore_mark_is_record(argv, argc))
+    if (!belongs_in_aof(entry) && !restore_mark_is_record(argv, argc)) return REPLAY_DONE;
+    if (source != NULL)
+        execute_from(engine, session, (struct batch_item){ .entry = entry, .argc = argc }, argv,
+                     source);
+    else
         engine_execute(engine, session, argv, argc);
     return REPLAY_DONE;
 }

@@ -21,7 +21,7 @@ static void import_all(struct world *world, struct bytes input, const uint8_t *s
         if (result != REQUEST_READY && result != REQUEST_SKIP) break;
         input = bytes_from(input, request.consumed);
         if (result == REQUEST_READY)
-            (void)engine_import(world->engine, applier, &request, slots, &error);
+            (void)engine_import(world->engine, applier, &request, NULL, slots, &error);
         ensure(applier->blocked.reason == BLOCK_NONE);
     }
     buffer_fini(&error);

@@ -232,10 +232,10 @@ static enum err handle_damage(struct aof_replay *replay, struct node *node)
 /* A failure is reported only at the end of the file: the command may turn out to be damaged
  * data. */
 static void run_one(struct aof_replay *replay, struct node *node, const struct bytes *argv,
-                    uint32_t argc)
+                    uint32_t argc, struct buffer *source)
 {
     replay->session->db = replay->reader->run.db;
-    enum replay_result result = engine_replay(node->engine, replay->session, argv, argc);
+    enum replay_result result = engine_replay(node->engine, replay->session, argv, argc, source);
     if (result == REPLAY_DONE) return;
     struct buffer *refusal = &replay->refusal;
     buffer_append_text(refusal, result == REPLAY_WRONG_ARITY  ? "wrong number of arguments for "
@@ -245,6 +245,16 @@ static void run_one(struct aof_replay *replay, struct node *node, const struct b
     buffer_append_quoted(refusal, bytes_of(argv[0].data, MIN(argv[0].size, NAME_SHOWN_MAX)));
     refusal->data[quote_at] = refusal->data[refusal->size - 1] = '\'';
     buffer_append_text(refusal, ". Let the server that wrote the AOF rewrite it (BGREWRITEAOF).");
+}
+
+/* A long string takes over the block that it was read into. */
+static void run_record(struct aof_replay *replay, struct node *node)
+{
+    struct aof_reader *reader = replay->reader;
+    struct buffer alone = { 0 };
+    bool is_alone = aof_reader_split_off(reader, &alone);
+    run_one(replay, node, reader->record.argv, reader->record.argc, is_alone ? &alone : NULL);
+    buffer_fini(&alone);
 }
 
 static void run_step(struct aof_replay *replay, struct node *node, enum aof_step step)
@@ -259,12 +269,12 @@ static void run_step(struct aof_replay *replay, struct node *node, enum aof_step
             &replay->refusal, "a write to database %d, but there are only %u. Raise '%s'.", run->db,
             databases, config_has_slots(node->config) ? "cluster-databases" : "databases");
     } else if (step == AOF_READ_COMMAND) {
-        run_one(replay, node, reader->record.argv, reader->record.argc);
+        run_record(replay, node);
     } else if (!engine_replay_run(node->engine, replay->session, run)) {
         const struct bytes *argv = run->argv;
         for (uint32_t i = 0; i < run->count && replay->refusal.size == 0; argv += run->argc[i++]) {
             replay->refused_at = reader->step_at + (i > 0 ? run->end[i - 1] : 0);
-            run_one(replay, node, argv, run->argc[i]);
+            run_one(replay, node, argv, run->argc[i], NULL);
         }
     }
 }

@@ -6,6 +6,7 @@
  * be elected in its place has the keys. */
 #include "node/migrate/import.h"
 
+#include "base/buffer_split.h"
 #include "base/compress.h"
 #include "base/log.h"
 #include "base/memory.h"
@@ -39,6 +40,7 @@ struct slot_import {
     struct buffer received;    /* as received, possibly compressed */
     struct unpacker *unpacker; /* owned */
     struct buffer commands;    /* decompressed */
+    struct buffer alone;       /* a long command while it runs; its value may take the block */
     struct request_parser parser;
     size_t memory_reported;
     bool has_more; /* more input may be ready to apply */
@@ -62,12 +64,17 @@ void slot_import_start(struct node *node, struct session *session, const struct 
     slot_replica_hide(node, job, true);
 }
 
+static void report_memory(struct slot_import *import)
+{
+    size_t memory = import->received.capacity + import->commands.capacity + import->alone.capacity;
+    memory_waits_now(MEMORY_QUERIES, &import->memory_reported, memory);
+}
+
 static void control_flow(struct node *node, struct slot_job *job, struct link *link)
 {
     struct slot_import *import = job->import;
     job->waiting_bytes = import->received.size + import->commands.size;
-    memory_waits_now(MEMORY_QUERIES, &import->memory_reported,
-                     import->received.capacity + import->commands.capacity);
+    report_memory(import);
     bool is_full = import->received.size > RECEIVED_MAX;
     if (is_full == link->is_held) return;
     link->is_held = is_full;
@@ -177,7 +184,15 @@ static void take_command(struct node *node, struct slot_job *job, const struct r
 {
     struct buffer error = { 0 };
     struct bytes name = bytes_of(request->argv[0].data, MIN(request->argv[0].size, 32));
-    switch (engine_import(node->engine, job->import->applier, request, job->slots->bits, &error)) {
+    struct slot_import *import = job->import;
+    struct buffer *alone = import->alone.size > 0 ? &import->alone : NULL;
+    /* Replicas and the AOF read the backlog. Without one, the record would be a copy for nobody. */
+    engine_propagation_switch(node->engine, backlog_is_started(node->backlog));
+    enum import_result result =
+        engine_import(node->engine, import->applier, request, alone, job->slots->bits, &error);
+    engine_propagation_switch(node->engine, true);
+    if (alone != NULL) report_memory(import); /* a block that was taken over counts as data */
+    switch (result) {
     case IMPORT_DONE:
         if (job->is_planned) check_planned_limit(node, job);
         return;
@@ -209,6 +224,16 @@ static bool has_permission(struct node *node, struct slot_job *job, struct sessi
     return false;
 }
 
+static void take_request(struct node *node, struct slot_job *job, struct session *source,
+                         const struct request *request)
+{
+    if (!has_permission(node, job, source, request)) return;
+    if (!slot_job_is_syncslots(request->argv, request->argc))
+        take_command(node, job, request);
+    else if (!slot_libraries_take(node, job, source, job->import->applier, request))
+        take_syncslots(node, job, request);
+}
+
 /* Decompresses one slice at most, since a few bytes may expand to very many. */
 static void unpack_slice(struct slot_job *job)
 {
@@ -227,6 +252,19 @@ static void unpack_slice(struct slot_job *job)
     } while (piece.size > 0 && import->commands.size < until);
     buffer_consume(&import->received, offered - rest.size);
     import->has_more = piece.size > 0 || import->received.size > 0;
+}
+
+/* Moves the first request into a buffer of its own, so that its value need not be copied. Returns
+ * the bytes after it. */
+static struct bytes split_off(struct slot_import *import, const struct request_limits *limits,
+                              struct request *request)
+{
+    buffer_split(&import->commands, request->consumed, &import->alone);
+    report_memory(import);
+    enum request_result result =
+        request_parse(&import->parser, buffer_bytes(&import->alone), limits, request);
+    ensure(result == REQUEST_READY);
+    return buffer_bytes(&import->commands);
 }
 
 static void apply_slice(struct node *node, struct slot_job *job, struct session *source)
@@ -250,12 +288,15 @@ static void apply_slice(struct node *node, struct slot_job *job, struct session 
             slot_job_decide(job, END_PROTOCOL, "The source sent an invalid command");
             break;
         }
-        rest = bytes_from(rest, request.consumed);
-        if (result == REQUEST_SKIP || !has_permission(node, job, source, &request)) continue;
-        if (!slot_job_is_syncslots(request.argv, request.argc))
-            take_command(node, job, &request);
-        else if (!slot_libraries_take(node, job, source, import->applier, &request))
-            take_syncslots(node, job, &request);
+        bool is_long = result == REQUEST_READY && request.consumed >= BUFFER_SPLIT_MIN;
+        if (is_long && rest.data == import->commands.data)
+            rest = split_off(import, &limits, &request);
+        else
+            rest = bytes_from(rest, request.consumed);
+        if (result == REQUEST_READY) take_request(node, job, source, &request);
+        if (!is_long) continue;
+        buffer_fini(&import->alone);
+        report_memory(import);
     }
     request_fini(&request);
     if (rest.size > engine_settings(node->engine)->query_buffer_max)

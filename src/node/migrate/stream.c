@@ -49,11 +49,26 @@ static struct entry_commands *begin_key(struct slot_stream *stream, const struct
     return cursor;
 }
 
+/* The queue refers to a long string. A write to the key then copies it, if it is still unsent. */
+static size_t encode_shared(struct slot_stream *stream, const struct entry *entry,
+                            struct shared *shared)
+{
+    struct scratch scratch;
+    struct bytes text = entry_string(entry, &scratch);
+    entry_commands_write_before_value(entry, &stream->scratch);
+    size_t size = scratch_to(stream, &stream->front) + text.size;
+    output_append_shared(&stream->front, shared, text);
+    entry_commands_write_after_value(entry, &stream->scratch);
+    return size + scratch_to(stream, &stream->front);
+}
+
 static size_t encode_key(struct snapshot_iterator_encoder *encoder,
                          const struct snapshot_iterator_key *key)
 {
     struct slot_stream *stream = CONTAINER_OF(encoder, struct slot_stream, encoder);
     select_db(stream, &stream->front_db, key->db);
+    struct shared *shared = entry_string_shared(key->entry);
+    if (shared != NULL) return encode_shared(stream, key->entry, shared);
     if (has_groups(key->entry)) {
         struct entry_commands *cursor = begin_key(stream, key->entry);
         while (entry_commands_next(cursor, &stream->scratch)) continue;

@@ -3,6 +3,7 @@
  * before the window moves, so that it is computed over long ranges. */
 #include "persist/aof/reader.h"
 
+#include "base/buffer_split.h"
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
@@ -234,7 +235,7 @@ static enum aof_step take_one(struct aof_reader *reader)
         reader->summary->lineage.is_known = false; /* see OFFSET in annotations.h */
     }
     if (is_own) return AOF_READ_OTHER;
-    if (record->argc > RUN_ARGV) return AOF_READ_COMMAND;
+    if (record->argc > RUN_ARGV || record->size >= BUFFER_SPLIT_MIN) return AOF_READ_COMMAND;
     memcpy(reader->run.argv, record->argv, record->argc * sizeof(*record->argv));
     reader->run.argc[0] = record->argc;
     reader->run.end[0] = (size_t)record->size;
@@ -275,4 +276,18 @@ enum aof_step aof_reader_next(struct aof_reader *reader)
     if (take_run(reader)) return AOF_READ_RUN;
     update_checksum(reader);
     return reader->at == reader->window.end ? ended(reader) : take_one(reader);
+}
+
+bool aof_reader_split_off(struct aof_reader *reader, struct buffer *into)
+{
+    struct aof_window *window = &reader->window;
+    size_t size = (size_t)reader->record.size;
+    ensure(size == reader->at - reader->step_at);
+    if (size < BUFFER_SPLIT_MIN || window->start != reader->step_at) return false;
+    update_checksum(reader);
+    buffer_split(&window->held, size, into);
+    window->start = reader->at;
+    enum aof_shape shape = aof_record_parse(buffer_bytes(into), &reader->record);
+    ensure(shape == AOF_COMMAND);
+    return true;
 }

@@ -14,7 +14,7 @@
 
 enum aof_step {
     AOF_READ_RUN,        /* `run` */
-    AOF_READ_COMMAND,    /* `record`, in run.db: too many arguments for a run */
+    AOF_READ_COMMAND,    /* `record`, in run.db: too long, or too many arguments, for a run */
     AOF_READ_ANNOTATION, /* `annotation`, outside transactions */
     AOF_READ_OTHER,      /* nothing to do for the caller */
     AOF_READ_END,        /* this and the following are final */
@@ -52,6 +52,10 @@ struct aof_reader *aof_reader_create(struct file *file, uint64_t start, uint64_t
                                      struct aof_summary *summary);
 void aof_reader_destroy(struct aof_reader *reader); /* NULL is allowed */
 enum aof_step aof_reader_next(struct aof_reader *reader);
+/* After AOF_READ_COMMAND: moves a long record into the empty buffer `into`, without copying it, and
+ * points `record` there. Returns false, and changes nothing, for a short record or one inside a
+ * transaction. */
+bool aof_reader_split_off(struct aof_reader *reader, struct buffer *into);
 
 /* Does this AOF file start with an RDB preamble? Commands may follow it. */
 NODISCARD enum err aof_has_preamble(struct file *file, const char *name, bool *has_preamble);

@@ -37,6 +37,40 @@ class Moves(eirtest.TestCase):
         self.assertIn(1, owned_slots(self.source.client()))
 
 
+class LongStrings(Moves):
+    def test_neither_side_copies_one(self):
+        self.form()
+        size = 16 << 20
+        self.source.call("SET", KEY, random.randbytes(size), "PXAT", 9000000000000)
+        self.source.call("SET", KEY + "short", 1)
+        digest = self.source.call("DEBUG", "DIGEST-VALUE", KEY, KEY + "short")
+        nodes = (self.source, self.target)
+        before = [int(node.client().info("memory")["used_memory_peak"]) for node in nodes]
+        move(self.source, self.target, 0, 9)
+        after = [int(node.client().info("memory")["used_memory_peak"]) for node in nodes]
+        self.assertLess(after[0] - before[0], size // 2)
+        self.assertLess(after[1] - before[1], size * 1.9)  # its buffer grows by a half
+        self.assertEqual(self.target.call("DEBUG", "DIGEST-VALUE", KEY, KEY + "short"), digest)
+        self.assertEqual(self.target.call("PEXPIRETIME", KEY), 9000000000000)
+
+    def test_writes_do_not_change_the_bytes_that_wait_to_be_sent(self):
+        self.form(replicas=1, repl_compression="yes")
+        self.source, self.target = (
+            next(node for node in self.cluster.nodes if slot in owned_slots(node.client()))
+            for slot in (1, 16000))
+        self.source.call("SET", KEY, bytes(9 << 20))
+        self.source.call("DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", 1)
+        begin(self.source, self.target, 0, 9)
+        client = self.source.client()
+        while jobs(self.source)[0]["state"] != "waiting-to-pause":
+            client.call("BITFIELD", KEY, "INCRBY", "u32", (9 << 23) - 32, 1)
+        client.pipeline([("SET", KEY + "new", bytes(8 << 20)), ("APPEND", KEY + "new", "x")])
+        digest = self.source.call("DEBUG", "DIGEST")
+        self.go_on()
+        wait_until(lambda: [node.call("DEBUG", "DIGEST")
+                            for node in self.cluster.nodes].count(digest) == 2, 30)
+
+
 class Meanwhile(Moves):
     def test_imported_keys_are_not_shown_and_do_not_expire(self):
         self.form()

@@ -54,6 +54,28 @@ class Loading(aof_files.TestCase):
         self.assertEqual(self.server.call("STRLEN", "k"), 700000)
         self.assertEqual(self.server.call("LLEN", "l"), 90000)
 
+    def test_a_long_string_is_loaded_without_a_copy(self):
+        value = os.urandom(6 << 20).hex()
+        self.write_log("SET before 1", "SET k %s PXAT 9000000000000" % value, "SET after 2")
+        self.server.start()
+        memory = self.server.client().info("memory")
+        self.assertLess(int(memory["used_memory_peak"]) - int(memory["used_memory"]),
+                        len(value) // 2)
+        self.assertEqual(self.server.call("PEXPIRETIME", "k"), 9000000000000)
+        self.assertEqual(self.server.stop(), 0)
+        self.loads_to(before="1", k=value, after="2")
+
+    def test_long_records_of_every_kind_follow_each_other(self):
+        value = os.urandom(4 << 20).hex()
+        self.put_log(records("SET a " + value, "SET a x%s NX" % value, "APPEND a z", "MULTI",
+                             "SET b " + value, "EXEC", "APPEND c " + value, "SET d " + value)[:-1])
+        self.loads_to(a=value + "z", b=value, c=value)
+
+    def test_damage_in_a_long_string_is_found(self):
+        log = self.write_log("SET k " + "v" * (8 << 20), "SET after 2")
+        self.put(INCREMENT, log.replace(b"vvvv", b"vwvv", 1))
+        self.refused("checksum")
+
     def test_what_cannot_be_run_is_refused_with_its_place(self):
         for line, text in (("JSON.SET k v", "unknown command 'JSON.SET'"), ("SET k", "arguments")):
             self.put_log(SET + records(line))

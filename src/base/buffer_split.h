@@ -1,0 +1,28 @@
+/* Giving a long request at the start of a buffer a block of its own, which a stored string can then
+ * take over (string_adopt). */
+#ifndef EIR_BASE_BUFFER_SPLIT_H
+#define EIR_BASE_BUFFER_SPLIT_H
+
+#include "base/blocks.h"
+#include "base/buffer.h"
+#include "base/ensure.h"
+
+/* Below this size, growing the buffer again would copy about as much as a split can save. */
+#define BUFFER_SPLIT_MIN ((size_t)(8 * MIB))
+
+/* Moves the first `size` bytes into the empty buffer `front`, which takes over the block, cut to
+ * fit. The remaining bytes are copied. Pointers into either part become invalid. */
+static inline void buffer_split(struct buffer *buffer, size_t size, struct buffer *front)
+{
+    ensure(size > 0 && size <= buffer->size);
+    ensure(front->data == NULL);
+    *front = *buffer;
+    buffer_init(buffer);
+    buffer_append(buffer, bytes_from(buffer_bytes(front), size));
+    size_t capacity = block_size(size);
+    front->data = block_resize(front->data, front->capacity, capacity);
+    front->size = size;
+    front->capacity = capacity;
+}
+
+#endif
