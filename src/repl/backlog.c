@@ -354,6 +354,11 @@ void backlog_forget_db(struct backlog *backlog)
 void backlog_append_applied(struct backlog *backlog, struct bytes bytes, int db)
 {
     ensure(backlog_is_started(backlog));
+    /* Trimmed on the way, or a large value would be held once more only to be dropped. */
+    for (; bytes.size > BLOCK_SIZE_MAX; bytes = bytes_from(bytes, BLOCK_SIZE_MAX)) {
+        backlog_write(backlog, bytes_of(bytes.data, BLOCK_SIZE_MAX));
+        backlog_trim(backlog);
+    }
     backlog_write(backlog, bytes);
     backlog->lineage.db = db;
     backlog_trim(backlog);

@@ -245,6 +245,26 @@ START_TEST(every_offset_held_reads_back_what_was_written)
 }
 END_TEST
 
+START_TEST(a_long_applied_command_is_held_only_as_far_as_it_is_wanted)
+{
+    struct buffer text = { 0 };
+    while (text.size < 4 * MIB) buffer_append_int(&text, (int64_t)text.size);
+    backlog_start(backlog);
+    size_t before = memory_used();
+    memory_peak_reset();
+    backlog_append_applied(backlog, buffer_bytes(&text), 0);
+    ck_assert_uint_lt(memory_peak(), before + 2 * MIB);
+    expect_from(offset() - (int64_t)MIB, bytes_from(buffer_bytes(&text), text.size - MIB));
+
+    struct backlog_cursor cursor = { 0 };
+    backlog_cursor_set(backlog, &cursor, offset());
+    backlog_append_applied(backlog, buffer_bytes(&text), 0);
+    expect_from(cursor.offset, buffer_bytes(&text));
+    backlog_cursor_clear(backlog, &cursor);
+    buffer_fini(&text);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("repl/backlog");
@@ -260,6 +280,7 @@ int main(void)
     tcase_add_test(tcase, outputs_refer_to_the_bytes_and_outlive_the_backlog);
     tcase_add_test(tcase, stopping_takes_a_new_id_that_continues_nothing);
     tcase_add_test(tcase, every_offset_held_reads_back_what_was_written);
+    tcase_add_test(tcase, a_long_applied_command_is_held_only_as_far_as_it_is_wanted);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
