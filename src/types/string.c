@@ -83,7 +83,10 @@ bool string_may_adopt(const struct buffer *buffer, struct bytes bytes)
     if (bytes.size < STRING_SHARE_MIN || buffer->data == NULL) return false;
     bool is_inside =
         bytes.data >= buffer->data && bytes.data + bytes.size <= buffer->data + buffer->size;
-    return is_inside && buffer->capacity <= block_size(sizeof(struct string) + bytes.size);
+    /* The rest of the request may just cross into the next block size. */
+    size_t slack = bytes.size / 128;
+    return is_inside && buffer->capacity <= MAX(block_size(sizeof(struct string) + bytes.size),
+                                                bytes.size + slack);
 }
 
 struct string *string_create(struct bytes bytes)

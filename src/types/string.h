@@ -31,7 +31,7 @@ bool string_is_integer(struct bytes text, int64_t *value);
 struct string *string_create(struct bytes bytes);
 /* The bytes stand in the buffer: the string takes over its block, and the buffer is empty. */
 struct string *string_adopt(struct buffer *buffer, struct bytes bytes);
-/* They do, and it takes no more memory than a block of their own. */
+/* They do, and it takes hardly more memory than a block of their own. */
 bool string_may_adopt(const struct buffer *buffer, struct bytes bytes);
 /* `size` bytes that the caller writes, all of them, through string_open. */
 struct string *string_create_unset(size_t size);

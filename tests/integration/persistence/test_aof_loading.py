@@ -55,7 +55,7 @@ class Loading(aof_files.TestCase):
         self.assertEqual(self.server.call("LLEN", "l"), 90000)
 
     def test_a_long_string_is_loaded_without_a_copy(self):
-        value = os.urandom(6 << 20).hex()
+        value = os.urandom(6 << 20).hex()[48:]  # the rest of its command needs another page
         self.write_log("SET before 1", "SET k %s PXAT 9000000000000" % value, "SET after 2")
         self.server.start()
         memory = self.server.client().info("memory")
