@@ -264,12 +264,15 @@ static void zrangestore(struct call *call)
     struct zset_cursor cursor;
     struct zset_item item;
     if (span.count > 0) zset_seek_rank(source, span.first, &cursor);
-    zset_expect(&result, keyspace_value_rules(call->keyspace), span.count, 0);
+    /* As in Valkey, other ranges begin in the small form, which stores a score of -0 as 0. */
+    if (range.order == BY_RANK)
+        zset_expect(&result, keyspace_value_rules(call->keyspace), span.count, 0);
     for (size_t i = 0; i < span.count; i++) {
         bool is_there = zset_next(&cursor, &item);
         ensure(is_there);
+        bool lacks_room = i == 0 || zset_is_small(result);
         zset_append(&result, keyspace_value_rules(call->keyspace), item.member, item.score);
-        if (i == 0) zset_reserve(result, span.count);
+        if (lacks_room) zset_reserve(result, span.count);
     }
     struct key key = call_key(call, 1);
     zset_store(call, &key, result, "zrangestore");

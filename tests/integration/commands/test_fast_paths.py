@@ -61,6 +61,13 @@ class FastPaths(eirtest.TestCase):
                 self.assertEqual(client.call("ZDIFFSTORE", "to", 2, "z", "z"), 0)
                 self.assertEqual(client.call("ZDIFF", 2, "z", "z"), [])
 
+    def test_a_stored_range_has_the_sign_of_zero_that_valkey_gives(self):
+        server = self.start_server()
+        server.call("ZADD", "all", *(word for n in range(1, 200) for word in (n, n)), "-0", "zero")
+        for words, score in ((0, -1), b"-0"), (("-inf", "+inf", "BYSCORE"), b"0"):
+            self.assertEqual(server.call("ZRANGESTORE", "part", "all", *words), 200)
+            self.assertEqual(server.call("ZSCORE", "part", "zero"), score)
+
     def test_an_integer_set_intersects_with_sets_of_every_encoding(self):
         sets = {"small": range(-20, 40, 2), "integers": range(-300, 300, 3),
                 "packed": [*range(-30, 30), "x"], "table": range(-2000, 2000, 5)}
