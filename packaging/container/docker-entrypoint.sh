@@ -29,7 +29,8 @@ if [ "$1" = cluster ]; then
     done
     is_cluster=yes
     set -- eir-cli --cluster local up --foreground --option bind=0.0.0.0 --option protected-mode=no \
-        --option cluster-announce-ip=127.0.0.1 --option http-port=0 "$@" --
+        --option cluster-announce-ip=127.0.0.1 --option http-port=0 \
+        --option http-bind=0.0.0.0 "$@" --
 fi
 
 case ${1##*/} in

@@ -133,8 +133,10 @@ static struct words list_arguments(const struct local *local, const struct local
         certificates_add_options(local, "--tls-ca-cert-file", "--tls-cert-file", "--tls-key-file",
                                  &argv);
     }
+    if (state->http_port != 0) words_add(&argv, "--http-bind", LOCAL_HOST, (char *)NULL);
     for (size_t i = 0; i < state->options.count; i++)
         add_user_option(&argv, state->options.items[i]);
+    words_add(&argv, "--daemonize", "no", (char *)NULL); /* or the node would escape `down` */
     if (state->http_port != 0) add_number(&argv, "--http-port", state->http_port + node->index);
     return argv;
 }

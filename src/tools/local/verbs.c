@@ -78,7 +78,8 @@ static bool start_nodes(struct local *local, struct node_range range)
     int *started = memory_alloc(local->state.node_count * sizeof(int));
     size_t count = 0;
     for (const struct local_node *node = range.first; node != range.end; node++)
-        if (node->is_paused || !local_is_running(node)) started[count++] = node->index;
+        if (node->is_paused || program_state(node->process) != PROGRAM_RUNNING)
+            started[count++] = node->index;
     struct step step = step_begin("Starting %zu nodes", count);
     bool is_good = true;
     for (size_t i = 0; i < count && is_good; i++) {

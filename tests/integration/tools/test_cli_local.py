@@ -73,6 +73,14 @@ class Local(unittest.TestCase):
 
 
 class Verbs(Local):
+    def test_a_node_stays_on_loopback_and_in_reach(self):
+        self.local("up", *ONE, "--http-port", str(self.port + 1), "--option", "daemonize=yes")
+        self.local("kill", "0", "--signal", "STOP")
+        self.local("start", "0")
+        with eirtest.Client(self.port) as client:
+            self.assertEqual(client.call("CONFIG", "GET", "http-bind")[1], b"127.0.0.1")
+            self.assertEqual(self.column("pid"), [int(client.info()["process_id"])])
+
     def test_a_cluster_survives_a_killed_and_a_paused_primary(self):
         self.local("up")
         wait_until(self.is_healthy)
