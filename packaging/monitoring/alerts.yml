@@ -65,6 +65,7 @@ groups:
         expr: |
           group by (cluster, namespace, job) (
             (eir_slots_owned > 0 and (redis_cluster_state == 0 or eir_serves == 0))
+            or (eir_slots_owned > 0 and redis_cluster_slots_assigned < 16384)
             or min by (cluster, namespace, job) (redis_cluster_slots_fail and eir_voters > 0) > 0
           )
           unless sum by (cluster, namespace, job) (
@@ -88,7 +89,7 @@ groups:
 
       - alert: EirWritesRefused
         expr: |
-          rate(redis_errors_total{err=~"OOM|MISCONF|NOREPLICAS"}[3m]) > 0
+          rate(redis_errors_total{err=~"OOM|MISCONF|NOREPLICAS|BUSY"}[3m]) > 0
           and on (cluster, namespace, job, instance) redis_instance_info{eir_version!=""}
         for: 5m
         labels: {severity: critical}

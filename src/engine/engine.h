@@ -96,6 +96,8 @@ NODISCARD enum err engine_rename(struct engine *engine, struct bytes from, struc
 
 /* A number of this engine's own: cursors that carry another one are not ours. */
 uint64_t engine_fingerprint(const struct engine *engine);
+/* For reports: NULL, or why a primary refuses writes for more than a moment. */
+const char *engine_why_no_writes(const struct engine *engine);
 /* The caller writes into them between turns. */
 struct permit *engine_permit(struct engine *engine);
 struct engine_settings *engine_settings(struct engine *engine);

@@ -9,6 +9,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+static const char out_of_memory[] = "OOM command not allowed when used memory > 'maxmemory'.";
+static const char too_few_replicas[] = "NOREPLICAS Not enough good replicas to write.";
 static const char cluster_down[] = "CLUSTERDOWN The cluster is down";
 static const char slot_unserved[] = "CLUSTERDOWN Hash slot not served";
 static const char cluster_down_reads[] =
@@ -456,19 +458,32 @@ uint32_t refusal_stops(const struct engine *engine)
     return stops;
 }
 
+const char *engine_why_no_writes(const struct engine *engine)
+{
+    const struct permit *permit = &engine->permit;
+    time_ms now_ms = engine->clock.now_ms;
+    if (permit->misconf != NULL) return permit->misconf;
+    if (engine->runner.coroutine.state == COROUTINE_SUSPENDED && now_ms >= busy_from_ms(engine))
+        return "BUSY A script has run for longer than busy-reply-threshold.";
+    if (engine->room.is_lacking && !permit->is_loading) return out_of_memory;
+    if (permit->lacks_replicas) return too_few_replicas;
+    if (permit->sync == SYNC_LACKS_COPIES) return "NOREPLICAS Too few copies are in sync.";
+    if (wait_until_ms(engine, WAIT_CLIENT_PAUSE) > now_ms + 1000) return "CLIENT PAUSE was run.";
+    if (restore_mark_is_closed(&permit->restore_mark)) return RESTORING_TEXT;
+    return NULL;
+}
+
 static const char *refused_by_state(const struct engine *engine, const struct session *session,
                                     uint32_t flags, bool is_stale_ok, bool is_loading_ok)
 {
     const struct permit *permit = &engine->permit;
     bool is_write = flags & CMD_WRITE;
-    if (engine->room.is_lacking && flags & CMD_DENY_OOM)
-        return "OOM command not allowed when used memory > 'maxmemory'.";
+    if (engine->room.is_lacking && flags & CMD_DENY_OOM) return out_of_memory;
     bool is_deletion = is_write && !(flags & CMD_DENY_OOM);
     if (permit->misconf != NULL && !permit->is_replica && (is_write || flags & CMD_IN_MISCONF) &&
         !(is_deletion && permit->takes_deletions))
         return permit->misconf;
-    if (permit->lacks_replicas && is_write && !permit->is_replica)
-        return "NOREPLICAS Not enough good replicas to write.";
+    if (permit->lacks_replicas && is_write && !permit->is_replica) return too_few_replicas;
     if (permit->is_replica && permit->is_replica_read_only && is_write)
         return "READONLY You can't write against a read only replica.";
     if (session->writer.protocol == 2 && session_is_subscriber(session) && !(flags & CMD_IN_PUBSUB))

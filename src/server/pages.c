@@ -224,6 +224,7 @@ void pages_turn(struct pages *pages, struct node *node, time_ms now_ms)
         atomic_store(&pages->turned_ms, now_ms);
         share_files(pages, node_config(node)->maxclients);
     }
+    if (wanted & 1u << SOURCE_STATUS && !status_is_ready(node)) wanted &= ~(1u << SOURCE_STATUS);
     if (wanted == 0) return;
     atomic_fetch_and(&pages->wanted, ~wanted);
     if (wants_metrics) {

@@ -181,6 +181,11 @@ static void take_events(struct status *status, const struct events *events)
         status->events[i] = event_record_copy(events_at(events, count - status->event_count + i));
 }
 
+bool status_is_ready(struct node *node)
+{
+    return peer_stats_are_ready(node);
+}
+
 struct status *status_capture(struct node *node)
 {
     struct status *status = memory_alloc_zero(sizeof(*status));

@@ -157,6 +157,16 @@ static bool say_shape_changing(const struct status *status, struct buffer *summa
     return true;
 }
 
+static bool say_unreported(const struct status *status, struct buffer *summary)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < status->node_count; i++) count += !status->nodes[i].has_stats;
+    if (status->cluster == NULL || count == 0) return false;
+    buffer_printf(summary, "All nodes are up, but %zu of them %s not report on %s health", count,
+                  count == 1 ? "does" : "do", count == 1 ? "its" : "their");
+    return true;
+}
+
 /* ---- the table ---- */
 
 static const struct finding {
@@ -183,6 +193,7 @@ static const struct finding {
     { LEVEL_CHANGING, NULL, syncs, "is in a full sync", "are in a full sync" },
     { LEVEL_WARNING, .say = say_shape_missed }, /* a sync may be mending that */
     { LEVEL_CHANGING, .say = say_shape_changing },
+    { LEVEL_OK, .say = say_unreported },
     /* clang-format on */
 };
 

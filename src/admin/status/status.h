@@ -10,6 +10,8 @@
 
 struct node;
 
+/* False for a moment if the other nodes must be asked first: call it again in each turn. */
+bool status_is_ready(struct node *node);
 /* It also has the other nodes asked for their statistics, which a later call shows. */
 struct status *status_capture(struct node *node);
 void status_destroy(struct status *status); /* NULL is allowed */

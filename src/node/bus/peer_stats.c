@@ -24,7 +24,9 @@
 /* Measured from one question to a later one, so that it does not grow while nobody asks. */
 #define SILENT_MS 1900
 /* Everything is forgotten when nobody has looked for so long. */
-#define IDLE_MS 30000
+#define IDLE_MS 15000
+/* So long the first look waits for the answers of the first round. */
+#define FIRST_WAIT_MS 500
 
 /* Rows are indexed like the known nodes. When that order changes, a row finds its id wrong, and
  * begins anew. */
@@ -39,7 +41,7 @@ struct peer_table {
     struct row *rows; /* owned; NULL while nobody looks */
     size_t count;
     bool is_round_due;
-    time_ms round_ms;
+    time_ms round_ms, first_round_ms;
 };
 
 /* The index of the node at the other end, or -1. */
@@ -141,6 +143,20 @@ static void ask_round(struct node *node, struct peer_table *table)
 void peer_stats_refresh(struct node *node)
 {
     node->peer_table->is_round_due = node->cluster != NULL;
+}
+
+bool peer_stats_are_ready(struct node *node)
+{
+    struct peer_table *table = node->peer_table;
+    if (node->cluster == NULL) return true;
+    if (table->rows == NULL) {
+        ask_round(node, table);
+        table->first_round_ms = node->clock.now_ms;
+    }
+    if (node->clock.now_ms - table->first_round_ms >= FIRST_WAIT_MS) return true;
+    for (size_t i = 0; i < table->count; i++)
+        if (table->rows[i].asked_ms != 0 && table->rows[i].answered_ms == 0) return false;
+    return true;
 }
 
 struct peer_stats peer_stats_find(const struct node *node, size_t index)

@@ -16,6 +16,8 @@ struct peer_stats {
 
 /* Some nodes are asked soon, once. Call it whenever the statistics are shown. */
 void peer_stats_refresh(struct node *node);
+/* Asks all nodes if nobody has looked lately. False while their answers are worth waiting for. */
+bool peer_stats_are_ready(struct node *node);
 /* Of the known node with this index. */
 struct peer_stats peer_stats_find(const struct node *node, size_t index);
 

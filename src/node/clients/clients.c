@@ -364,6 +364,9 @@ static const struct connection_handler client_connections = {
 static void clients_add_stats(const struct node *node, struct node_stats *stats)
 {
     stats->client_count = (uint32_t)node->clients.count;
+    if (stats->problem[0] == 0 && clients_exceed_limit(node, 1))
+        bytes_to_text(BYTES("It has reached maxclients, and accepts no connections."),
+                      stats->problem, sizeof(stats->problem));
 }
 
 const struct service clients_service = {

@@ -99,6 +99,8 @@ tests:
       - {series: 'eir_voters{job="lost-shard", instance="1"}', values: 3x15}
       - {series: 'redis_cluster_state{job="lost-shard", instance="1"}', values: 1x15}
       - {series: 'redis_cluster_slots_fail{job="lost-shard", instance="1"}', values: 8192x15}
+      - {series: 'eir_slots_owned{job="gap", instance="1"}', values: 16000x15}
+      - {series: 'redis_cluster_slots_assigned{job="gap", instance="1"}', values: 16000x15}
       - {series: 'eir_slots_owned{job="replaced", instance="old"}', values: 16384x15}
       - {series: 'eir_serves{job="replaced", instance="old"}', values: 0x15}
       - {series: 'redis_cluster_state{job="replaced", instance="old"}', values: 0x15}
@@ -114,11 +116,13 @@ tests:
         exp_samples:
           - {labels: '{alertname="EirSlotsNotServed", job="no-lease"}', value: 1}
           - {labels: '{alertname="EirSlotsNotServed", job="lost-shard"}', value: 1}
+          - {labels: '{alertname="EirSlotsNotServed", job="gap"}', value: 1}
       - eval_time: 12m
         expr: *firing
         exp_samples:
           - {labels: '{alertname="EirSlotsNotServed", job="no-lease"}', value: 1}
           - {labels: '{alertname="EirSlotsNotServed", job="lost-shard"}', value: 1}
+          - {labels: '{alertname="EirSlotsNotServed", job="gap"}', value: 1}
           - {labels: '{alertname="EirNodeNotServing", job="replaced", instance="old"}', value: 1}
           - {labels: '{alertname="EirNodeNotServing", job="forming", instance="1"}', value: 1}
 

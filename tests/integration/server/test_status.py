@@ -73,12 +73,29 @@ class Content(PagesCase):
 
     def test_a_server_tells_of_full_memory_and_of_a_lost_primary(self):
         server = self.start_with_pages(maxmemory=1000)
-        self.assertEqual(status(server)["health"]["summary"], "This node is nearly out of memory")
-        server.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        self.assertEqual(server.client().ask("SET", "k", "v").code, "OOM")
+        self.assertIn("refuses writes: OOM", status(server)["health"]["summary"])
+        server.call("CONFIG", "SET", "maxmemory", 1 << 30)
         wait_until(lambda: status(server)["health"]["level"] == "ok", 20)
         server.call("REPLICAOF", "127.0.0.1", eirtest.free_port())
         wait_until(lambda: "not connected to its primary" in status(server)["health"]["summary"])
         self.assertEqual([node["state"] for node in status(server)["nodes"]], ["up", "unknown"])
+
+    def test_whatever_stops_writes_is_in_the_first_line(self):
+        server = self.start_with_pages(busy_reply_threshold=10)
+        client, other = self.enterContext(server.client()), self.enterContext(server.client())
+        for words, cause, cure in (
+                ("NOREPLICAS", "CONFIG SET min-replicas-to-write 1",
+                 "CONFIG SET min-replicas-to-write 0"),
+                ("maxclients", "CONFIG SET maxclients 1", "CONFIG SET maxclients 100"),
+                ("CLIENT PAUSE", "CLIENT PAUSE 600000 WRITE", "CLIENT UNPAUSE"),
+                ("BUSY", "EVAL while(1)do;end 0", "SCRIPT KILL")):
+            other.call("PING")
+            client.send(*[word.replace(";", " ") for word in cause.split()])
+            wait_until(lambda words=words: words in status(server)["health"]["summary"], 30)
+            self.assertEqual(status(server)["health"]["level"], "critical")
+            other.call(*cure.split())
+            wait_until(lambda: status(server)["health"]["level"] == "ok", 30)
 
     def test_one_node_shows_all_although_the_bus_has_a_secret(self):
         cluster = self.start_named_cluster(shards=2, replicas=1, cluster_secret="s" * 32)
@@ -117,6 +134,8 @@ class Content(PagesCase):
         for node, is_eir in (valkey, False), (released, True):
             found = entry(viewer, node)
             self.assertEqual((found["state"], found["eir"], found["stats"]), ("up", is_eir, None))
+        other.call("CLUSTER", "SETSLOT", slot, "STABLE")
+        wait_until(lambda: "2 of them do not report" in status(viewer)["health"]["summary"], 30)
 
 
 if __name__ == "__main__":
