@@ -192,6 +192,14 @@ def failed_upgrade(site: Site) -> None:
     site.release.helm("rollback", revision, "--wait")
 
 
+def fixed_values(site: Site) -> None:
+    """an upgrade that would turn a store into a cache is refused before it changes anything"""
+    revision = site.release.revision()
+    error = site.refused_upgrade({"persistence.enabled": "false"})
+    require("cannot be changed" in error, error)
+    require(site.release.revision() == revision, "there is a new revision")
+
+
 def backup(site: Site) -> None:
     """the CronJob takes a backup, and a new release with two shards restores it"""
     site.namespace.apply("PersistentVolumeClaim", "backups", spec={
@@ -267,8 +275,8 @@ def witness(site: Site) -> None:
 
 Step = Callable[[Site], None]
 PLAN: dict[str, list[Step]] = {
-    "store": [install, restart, delete_pods, scale, rollback, no_fit, failed_upgrade, backup,
-              rotate_password, rotate_secret, rotate_certificate, reinstall],
+    "store": [install, restart, delete_pods, scale, rollback, no_fit, failed_upgrade,
+              fixed_values, backup, rotate_password, rotate_secret, rotate_certificate, reinstall],
     "cache": [restart, scale, delete_pods],
     "standalone": [restart, delete_pods, witness],
 }

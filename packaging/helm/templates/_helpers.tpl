@@ -2,7 +2,13 @@
 {{- define "eir.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-eir" .Release.Name) (contains "eir" .Release.Name) -}}
 {{- if gt (len $name) 40 }}{{ fail (printf "the name %s has more than 40 characters" $name) }}{{ end -}}
+{{- if not (regexMatch "^[a-z][-a-z0-9]*$" $name) }}{{ fail (printf "%s is no name for a Service" $name) }}{{ end -}}
 {{- $name -}}
+{{- end }}
+
+{{/* What no upgrade may change. */}}
+{{- define "eir.fixed" -}}
+mode={{ .Values.mode }} persistence={{ .Values.persistence.enabled }} tls={{ not (empty .Values.tls.secret) }}
 {{- end }}
 
 {{/* The headless Service, and the domain of the pods' names. */}}

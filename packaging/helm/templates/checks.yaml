@@ -21,8 +21,17 @@
   "requirepass" "primaryauth" "masterauth" "aclfile" "user" "availability-zone" "cluster-enabled"
   "cluster-client-mode" "cluster-consensus" "cluster-config-file" "cluster-seeds" "cluster-shards"
   "cluster-replicas-per-shard" "cluster-name" "cluster-member-name" "cluster-voter-only" "cluster-announce-ip"
-  "cluster-announce-hostname" "cluster-secret" "cluster-secret-file" "cluster-secret-required" }}
+  "cluster-announce-hostname" "cluster-secret" "cluster-secret-file" "cluster-secret-required"
+  "cluster-announce-port" "cluster-announce-tls-port" "cluster-announce-bus-port" "bind" "http-bind" "include"
+  "replicaof" "slaveof" "rename-command" "appendonly" "tls-cluster" "tls-replication" "tls-auth-clients"
+  "tls-cert-file" "tls-key-file" "tls-ca-cert-file" }}
 {{- if hasKey $.Values.config . }}
 {{- fail (printf "config.%s cannot be set: the chart depends on its own value" .) }}
 {{- end }}
+{{- end }}
+{{- /* Helm would apply the new configuration before Kubernetes refuses the rest, if it does. */}}
+{{- $running := lookup "v1" "ConfigMap" .Release.Namespace (include "eir.name" .) }}
+{{- $installed := dig "metadata" "annotations" "eir/fixed" "" $running }}
+{{- if and $installed (ne $installed (include "eir.fixed" .)) }}
+{{- fail (printf "the release was installed with %s, which cannot be changed: restore a backup into a new release" $installed) }}
 {{- end }}

@@ -3,6 +3,8 @@ kind: ConfigMap
 metadata:
   name: {{ include "eir.name" . }}
   labels: {{- include "eir.labels" . | nindent 4 }}
+  annotations:
+    eir/fixed: {{ include "eir.fixed" . | quote }}
 data:
   eir.conf: |
     {{- include "eir.config" . | nindent 4 }}

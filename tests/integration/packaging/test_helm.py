@@ -157,6 +157,8 @@ class Templates(unittest.TestCase):
                 ({"resources": {"limits": {"memory": None}}}, "memory"),
                 ({"backup": {"schedule": "@daily"}}, "need backup.claim"),
                 ({"config": {"requirepass": "x"}}, "config.requirepass cannot be set"),
+                ({"config": {"tls-cluster": False}}, "config.tls-cluster cannot be set"),
+                ({"config": {"appendonly": False}}, "config.appendonly cannot be set"),
                 ({"config": {"timeout": "1\nport 1"}}, "timeout")):
             with self.subTest(values):
                 done = helm(["template", "eir"], values)
