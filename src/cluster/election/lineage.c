@@ -204,8 +204,11 @@ static bool is_better_successor(const struct cluster *cluster, const struct peer
      * A replica with less data must not overtake it meanwhile. */
     const struct peer *asked = node_id_equal(&peer->id, &lineage->asked) ? peer : best;
     bool is_standing = asked != NULL && (asked->eir_flags & EIR_STANDING);
+    /* One that has restarted may lack confirmed writes, so it lets the other end a shutdown. */
+    const struct peer *rival = asked == peer ? best : peer;
+    bool is_rival_unsure = rival != NULL && has_restarted(cluster, rival);
     bool is_trying =
-        (cluster->current_epoch > lineage->chosen_epoch || is_standing) &&
+        (cluster->current_epoch > lineage->chosen_epoch || is_standing || is_rival_unsure) &&
         cluster->now_ms - lineage->chosen_ms < cluster->options.manual_failover_timeout_ms;
     bool is_stale = cluster->now_ms - lineage->asked_ms >= ASK_MS && !is_trying;
     if (best == NULL || (is_stale && node_id_equal(&best->id, &lineage->asked))) return true;

@@ -61,6 +61,7 @@ deep_runs = {
     'unstarted-source'],
   # A sole voter whom nobody knew as such loses its store, so no rescue has its last commit.
   'history 58113434': ['--seed', '58113434'],
+  'the best replica is shutting down when it is asked': ['--seed', '59211309'],
   'synchronous histories': ['--sync', '--histories', '10'],
   'synchronous histories without leases': ['--sync', '--only', 'stopped-clock,false-evidence',
     '--histories', '4'],
