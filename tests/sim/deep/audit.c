@@ -169,12 +169,18 @@ static void audit_writes(struct deep *deep)
 
 /* Marks the writes that are on every node of their shard as old: later faults must not lose
  * them. */
-static void close_period(struct ledger *ledger)
+static void close_period(struct deep *deep)
 {
+    const time_ms slow_disk_ms = 2500; /* job_later, node.c */
+    struct ledger *ledger = deep->ledger;
     for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
         struct write *write = ledger_write_at(ledger, i);
         write->holders = write->found;
         write->is_moved = false;
+        /* Its reply may still wait for the AOF, and a kill may take it until then. */
+        bool is_unwritten = write->state == WRITE_SENT && deep->options.has_aof &&
+                            deep->now_ms - write->sent_ms < slow_disk_ms;
+        if (write->found != 0 && is_unwritten) continue;
         if (write->found != 0)
             write->state = WRITE_OLD;
         else if (write->state != WRITE_REFUSED)
@@ -201,5 +207,5 @@ void ledger_audit(struct deep *deep)
     for (size_t i = 0; i < ledger->reads.size / sizeof(*reads); i++) audit_read(deep, &reads[i]);
     for (unsigned who = 0; who < deep->node_count; who++)
         if (deep->nodes[who].membership == MEMBER) audit_node(deep, who);
-    close_period(ledger);
+    close_period(deep);
 }

@@ -119,10 +119,10 @@ void fault_say_yes(struct sim *sim, const struct fault *fault)
 
 /* Its nodes.conf calls it a replica of a node that follows it by now. Valkey never leaves such a
  * circle, which is one reason why docs/upgrade.md allows no primary to be downgraded. */
-static bool has_died_in_promotion(const struct sim *sim, const struct sim_node *node)
+static bool has_unsaved_promotion(const struct sim *sim, const struct sim_node *node)
 {
     static const char role[] = "myself,slave";
-    if (sim->group.group_count == 0 || node->core != NULL || node->disk.size == 0) return false;
+    if (sim->group.group_count == 0 || node->disk.size == 0) return false;
     const struct group_record *record = &sim->group.groups[sim->group.group_count - 1];
     if (record->group.phase != GROUP_ON) return false;
     const struct metadata_shard *shard = metadata_shard_of(record->metadata, &node->id);
@@ -133,7 +133,7 @@ static bool has_died_in_promotion(const struct sim *sim, const struct sim_node *
 void fault_downgrade(struct sim *sim, const struct fault *fault)
 {
     if (sim->nodes[fault->a].options.is_witness) return;
-    if (has_died_in_promotion(sim, &sim->nodes[fault->a])) return;
+    if (has_unsaved_promotion(sim, &sim->nodes[fault->a])) return;
     /* Valkey takes no part in a formation. */
     bool is_down = sim->nodes[fault->a].core == NULL;
     if (sim->options.by_formation && (is_down || !sim_is_healthy(sim))) return;
