@@ -171,15 +171,38 @@ static int64_t intersection_count(const struct combination *combination)
     return count;
 }
 
+/* Looking for each member in each of many small sources takes quadratic time. Returns their union
+ * if that is less work, at four lookups for an insertion; else NULL. */
+static struct zset *unite_others(const struct combination *combination,
+                                 const struct value_rules *rules)
+{
+    struct combination others = *combination;
+    others.sources++;
+    others.source_count--;
+    if (others.source_count < FEW) return NULL;
+    size_t count = 0;
+    for (uint32_t i = 0; i < others.source_count; i++) count += others.sources[i].count;
+    if (count / others.source_count >= combination->sources[0].count / 4) return NULL;
+    struct zset *all = zset_create();
+    zset_expect(&all, rules, SIZE_MAX, 0);
+    unite(&others, rules, &all);
+    return all;
+}
+
 static void subtract(const struct combination *combination, const struct value_rules *rules,
                      struct zset **result)
 {
+    struct zset *others = unite_others(combination, rules);
     struct source_walk walk;
     struct zset_item item;
+    struct zset_place place;
     walk_begin(&walk, &combination->sources[0]);
-    while (walk_next(&walk, &item))
-        if (!is_in_any(combination, item.member))
-            result_add(result, rules, item.member, item.score);
+    while (walk_next(&walk, &item)) {
+        bool is_out = others != NULL ? zset_find(others, item.member, &place)
+                                     : is_in_any(combination, item.member);
+        if (!is_out) result_add(result, rules, item.member, item.score);
+    }
+    if (others != NULL) zset_destroy(others);
 }
 
 static struct zset *combine(struct call *call, const struct combination *combination)

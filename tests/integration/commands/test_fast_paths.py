@@ -68,6 +68,15 @@ class FastPaths(eirtest.TestCase):
             self.assertEqual(server.call("ZRANGESTORE", "part", "all", *words), 200)
             self.assertEqual(server.call("ZSCORE", "part", "zero"), score)
 
+    def test_zdiff_of_many_small_keys_does_not_search_each_for_each_member(self):
+        """That would be two billion lookups."""
+        client = self.enterContext(self.start_server().client())
+        client.call("ZADD", "all", *(word for n in range(100000) for word in (n, n)))
+        client.call("EVAL", "for n = 1, 20000 do server.call('SADD', n, n) end", 0)
+        self.assertEqual(client.call("ZDIFFSTORE", "rest", 20002, "all", "absent",
+                                     *range(1, 20001)), 80000)
+        self.assertEqual(client.call("ZRANGE", "rest", 0, 1), [b"0", b"20001"])
+
     def test_an_integer_set_intersects_with_sets_of_every_encoding(self):
         sets = {"small": range(-20, 40, 2), "integers": range(-300, 300, 3),
                 "packed": [*range(-30, 30), "x"], "table": range(-2000, 2000, 5)}
