@@ -63,6 +63,11 @@ static bool is_full(const struct status_node *node)
            stats->used_bytes >= stats->maxmemory_bytes / 100 * FULL_PERCENT;
 }
 
+static bool cannot_save(const struct status_node *node)
+{
+    return bytes_starts_with(bytes_text(node->stats.problem), BYTES("MISCONF"));
+}
+
 static bool is_loading(const struct status_node *node)
 {
     return node->stats.is_loading;
@@ -117,7 +122,8 @@ static bool say_refusal(const struct status *status, struct buffer *summary)
 {
     for (size_t i = 0; i < status->node_count; i++) {
         const struct status_node *node = &status->nodes[i];
-        if (node->stats.problem[0] == 0 || (status->cluster != NULL && node->slot_count == 0))
+        if (node->stats.problem[0] == 0 || (status->cluster != NULL && node->slot_count == 0) ||
+            node->role == ROLE_REPLICA)
             continue;
         say_node(status, node, summary);
         buffer_printf(summary, " refuses writes: %s", node->stats.problem);
@@ -184,6 +190,7 @@ static const struct finding {
       "have slots and do not answer" },
     { LEVEL_WARNING, NULL, is_down, "is down", "are down" },
     { LEVEL_WARNING, NULL, is_missing, "does not answer", "do not answer" },
+    { LEVEL_WARNING, NULL, cannot_save, "cannot write its files", "cannot write their files" },
     { LEVEL_WARNING, NULL, is_full, "is nearly out of memory", "are nearly out of memory" },
     { LEVEL_WARNING, NULL, has_no_stream, "is not connected to its primary",
       "are not connected to their primaries" },

@@ -95,6 +95,7 @@ void own_stats_gather(const struct node *node, struct node_stats *stats)
     };
     const char *problem = permit_why_not_serving(node);
     if (problem == NULL && !node_is_replica(node)) problem = engine_why_no_writes(node->engine);
+    if (problem == NULL) problem = engine_permit(node->engine)->misconf;
     if (problem != NULL) (void)snprintf(stats->problem, sizeof(stats->problem), "%s", problem);
     services_add_stats(node, stats);
     struct gathering gathering = { node, stats };

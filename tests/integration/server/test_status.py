@@ -1,6 +1,7 @@
 """/status.json and the files of the status page: who may see them, and what they say."""
 import http.client
 import json
+import os
 import signal
 
 import eirtest
@@ -96,6 +97,15 @@ class Content(PagesCase):
             self.assertEqual(status(server)["health"]["level"], "critical")
             other.call(*cure.split())
             wait_until(lambda: status(server)["health"]["level"] == "ok", 30)
+
+    def test_a_replica_that_cannot_save_is_a_warning(self):
+        server = self.start_with_pages(replicaof=("127.0.0.1", eirtest.free_port()))
+        os.mkdir(os.path.join(server.folder, "dump.rdb"))
+        server.call("CONFIG", "SET", "save", "3600 1")
+        server.call("BGSAVE")
+        wait_until(lambda: "cannot write its files" in status(server)["health"]["summary"], 30)
+        self.assertEqual(status(server)["health"]["level"], "warning")
+        os.rmdir(os.path.join(server.folder, "dump.rdb"))
 
     def test_one_node_shows_all_although_the_bus_has_a_secret(self):
         cluster = self.start_named_cluster(shards=2, replicas=1, cluster_secret="s" * 32)
