@@ -143,6 +143,7 @@ foreach history : [
   ['--consensus', '89964461'], # two owners have one shard id when the nodes switch on
   ['--consensus', '22482733'], # SETSLOT NODE waits for the owner when consensus mode ends
   ['--consensus', '40233471'], # a wiped member has met a spare, and nobody else
+  ['--consensus', '30702897'], # one shard, and only a Valkey replica has the data
   ['--sync', '1566'], # no rescue is possible, and with copies only an operator abandons the group
   ['--names', '4810905'], # as 4073892, with a spare
 ]

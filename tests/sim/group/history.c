@@ -336,6 +336,16 @@ static void consent_to_loss(struct sim *sim, struct sim_node *node)
         node->data.was_emptied = false;
 }
 
+/* Too few primaries are left to elect a Valkey replica whose primary has lost its data. */
+static void promote_valkey_heir(struct sim *sim, struct sim_node *node)
+{
+    if (!node->is_classic || sim->options.primaries >= 3 || node->data.follows == NOBODY) return;
+    const struct sim_node *primary = &sim->nodes[node->data.follows];
+    if (primary->core == NULL || !primary->core->shown.is_mute) return;
+    sim->checker.lease_holds = false;
+    sim_failover(sim, node->index, FAILOVER_TAKEOVER);
+}
+
 void group_history_operate(struct sim *sim)
 {
     sim->members_may_change |= is_succession_impossible(sim);
@@ -349,6 +359,7 @@ void group_history_operate(struct sim *sim)
         introduce(sim, node);
         close_open_slots(sim, node);
         consent_to_loss(sim, node);
+        promote_valkey_heir(sim, node);
         if (node->status.needs_operator && node->group.orders_pending == 0 &&
             node->group.mode == MODE_CONSENSUS && has_lost_all(sim, node)) {
             sim_order(sim, i, &(struct cluster_order){ .type = ORDER_SERVE_EMPTY }, NULL);
