@@ -1,4 +1,6 @@
 """A cluster in consensus mode that has lost its quorum: what stops, and the ways out."""
+import re
+
 import eirtest
 import pages
 import voters
@@ -30,9 +32,11 @@ class NoQuorum(voters.VotersCase):
                              set(pages.ask(port, "/metrics")[1].splitlines()))
 
         others[0].start()
-        # The refused command may still take effect.
-        wait_until(lambda: primary.call("CLUSTER", "BUMPEPOCH"))
-        primary.client().ask("CLUSTER", "ADDSLOTS", 9)
+        # The refused command may still take effect. Repeating it leaves no doubt.
+        with primary.client() as client:
+            wait_until(lambda: re.search("^OK|already unassigned",
+                                         str(client.ask("CLUSTER", "DELSLOTS", 9))), 60)
+            wait_until(lambda: client.ask("CLUSTER", "ADDSLOTS", 9) == "OK", 60)
         self.expect_healed(cluster)
         wait_until(lambda: pages.ask(port, "/ready")[0] == 200)
 
