@@ -173,8 +173,8 @@ class AllRestart(voters.VotersCase):
             os.remove(voters.metadata_path(node))
         for node in cluster.nodes:
             node.start()
-        wait_until(lambda: "cannot recover by itself. CLUSTER ABANDON" in old.log(), 60)
-        old.call("CLUSTER", "ABANDON")
+        wait_until(lambda: "cannot recover by itself. CLUSTER ABANDON" in primary.log(), 60)
+        primary.call("CLUSTER", "ABANDON")
         self.assertEqual(increment(cluster), 3)
 
 

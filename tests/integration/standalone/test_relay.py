@@ -106,9 +106,11 @@ class Relaying(RelayCase):
         for node in self.replica, self.primary:
             admin = node.client()
             admin.call("CONFIG", "SET", "maxclients", 40)
-            pool = [door(self.replica) for _ in range(40)]
-            lines = [client.socket.sendall(b"PING\r\n") or client.socket.recv(100)
-                     for client in pool]
+            pool, lines = [], []
+            for _ in range(40):  # in turn: all at once could leave no room for any second one
+                pool.append(door(self.replica))
+                pool[-1].socket.sendall(b"PING\r\n")
+                lines.append(pool[-1].socket.recv(100))
             refused = [line for line in lines if line != b"+PONG\r\n"]
             self.assertGreaterEqual(len(refused), 20 if node is self.replica else 1)
             self.assertLess(len(refused), 40)
