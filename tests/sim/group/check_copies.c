@@ -2,7 +2,8 @@
  *
  *   in-sync-has-writes    a running process of an in-sync set has every write that a reply showed
  *   reply-not-stale       a reply shows no less than one that came before its command
- *   only-members-promoted a shard with a set gets its primary from the set, or by consent
+ *   only-members-promoted a shard with a set gets its primary from the set, by consent, or by a
+ *                         recovery in which a node of the set runs
  *   leaves-enough-copies  no running process leaves a set that is then below the wanted copies
  *   heals-by-itself       no shard asks for consent while a node of its set has all on its disk
  *
