@@ -3,11 +3,21 @@
 #include "commands/rows.h"
 #include "engine/engine.h"
 
-static void register_family(struct engine *engine, const struct command *rows)
+static size_t count_of(const struct command *rows)
 {
     size_t count = 0;
     while (rows[count].name != NULL) count++;
-    engine_register(engine, rows, count);
+    return count;
+}
+
+static void register_family(struct engine *engine, const struct command *rows)
+{
+    engine_register(engine, rows, count_of(rows));
+}
+
+static void register_replayed(struct engine *engine, const struct command *rows)
+{
+    engine_register_replayed(engine, rows, count_of(rows));
 }
 
 void commands_register(struct engine *engine)
@@ -46,4 +56,5 @@ void commands_register(struct engine *engine)
     register_family(engine, zset_combine_commands);
     register_family(engine, zset_pop_commands);
     register_family(engine, zset_range_commands);
+    register_replayed(engine, unsupported_commands);
 }

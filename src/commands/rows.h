@@ -39,4 +39,7 @@ extern const struct command zset_combine_commands[];
 extern const struct command zset_pop_commands[];
 extern const struct command zset_range_commands[];
 
+/* For engine_register_replayed. */
+extern const struct command unsupported_commands[];
+
 #endif

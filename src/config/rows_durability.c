@@ -55,6 +55,11 @@ static const struct config_row rows[] = {
       .preset = "strict", .words = version_words, .area = CONFIG_AREA_SNAPSHOT,
       .text = "Whether a snapshot of an unknown RDB version is rejected (strict) or loaded if "
               "possible (relaxed)." },
+    { .name = "skip-unsupported-keys", .kind = &config_bool, CONFIG_FIELD(skip_unsupported_keys),
+      .preset = "no", .flags = CONFIG_OURS, .area = CONFIG_AREA_SNAPSHOT,
+      .text = "Drops keys of types that Eir does not have, such as JSON, vector sets and arrays, "
+              "instead of refusing the file or the primary that holds them.",
+      .more = "The log says how many keys of each type were dropped." },
     { .name = "stop-writes-on-bgsave-error", .kind = &config_bool,
       CONFIG_FIELD(stop_writes_on_bgsave_error), .preset = "yes", .area = CONFIG_AREA_SNAPSHOT,
       .text = "Rejects writes after a failed snapshot, so that the failure is noticed.",

@@ -174,6 +174,7 @@ struct config {
     bool rdb_del_sync_files;
     bool rdb_save_incremental_fsync;
     enum config_version_check rdb_version_check;
+    bool skip_unsupported_keys;
     bool stop_writes_on_bgsave_error;
     bool appendonly;
     char *appendfilename;

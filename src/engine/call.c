@@ -209,6 +209,16 @@ bool call_is_in_cluster(const struct call *call)
     return call->engine->permit.is_cluster;
 }
 
+bool call_is_replayed(const struct call *call)
+{
+    return call->session->kind == SESSION_PRIMARY || call->session->kind == SESSION_LOADING;
+}
+
+void call_note_redis_write(struct call *call)
+{
+    if (call_is_replayed(call)) call->engine->counters.redis_writes++;
+}
+
 bool call_sees_cluster(const struct call *call)
 {
     const struct permit *permit = &call->engine->permit;

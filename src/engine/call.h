@@ -106,6 +106,14 @@ bool call_sees_cluster(const struct call *call);
  * witness, shows itself as a replica that has no primary. */
 bool call_sees_primary(const struct call *call);
 
+/* Whether the command comes from a primary or an AOF. Only these may use what Redis has and Valkey
+ * lacks. */
+bool call_is_replayed(const struct call *call);
+/* Says that Valkey 9.1 and earlier releases could not run this command as it was sent. That counts
+ * only if it is replayed, because those bytes are passed on; a client's is propagated as its
+ * effects. */
+void call_note_redis_write(struct call *call);
+
 /* The object that engine_options.host named, checked by its magic: for rows of the node. */
 void *call_host(const struct call *call);
 

@@ -63,6 +63,7 @@ struct engine *engine_create(const struct engine_options *options)
 
     engine_settings_changed(engine);
     command_table_init(&engine->table);
+    command_table_init(&engine->replayed_table);
     acl_init(engine);
     OWN_ROWS(connection_commands);
     OWN_ROWS(client_rows);
@@ -83,6 +84,7 @@ void engine_destroy(struct engine *engine)
     coroutine_fini(engine);
     acl_fini(engine);
     command_table_fini(&engine->table);
+    command_table_fini(&engine->replayed_table);
     memory_free(engine->places.items);
     own_keys_forget(engine);
     request_fini(&engine->batch.request);
@@ -111,6 +113,11 @@ void engine_destroy(struct engine *engine)
 void engine_register(struct engine *engine, const struct command *rows, size_t count)
 {
     for (size_t i = 0; i < count; i++) command_table_add(&engine->table, &rows[i]);
+}
+
+void engine_register_replayed(struct engine *engine, const struct command *rows, size_t count)
+{
+    for (size_t i = 0; i < count; i++) command_table_add(&engine->replayed_table, &rows[i]);
 }
 
 enum err engine_rename(struct engine *engine, struct bytes from, struct bytes to)
@@ -188,6 +195,7 @@ void engine_statistics_reset(struct engine *engine)
         .clients_timed = kept.clients_timed,
         .clients_watching = kept.clients_watching,
         .has_flushed_all = kept.has_flushed_all,
+        .redis_writes = kept.redis_writes,
     };
     engine->room.over_ticks = 0;
     engine->error_count = 0;

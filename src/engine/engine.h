@@ -43,6 +43,7 @@ struct engine_settings {
     bool output_is_list;    /* DEBUG CLIENT-ENFORCE-REPLY-LIST: no block of replies is the first */
     bool scripts_may_debug; /* DEBUG SET-DISABLE-DENY-SCRIPTS */
     bool dump_is_relaxed;   /* rdb-version-check relaxed */
+    bool skips_unsupported; /* skip-unsupported-keys */
     bool is_lfu;            /* an LFU policy: OBJECT FREQ instead of IDLETIME */
     struct commandlog_limits logs[COMMANDLOG_KINDS];
     int64_t latency_threshold_ms;  /* latency-monitor-threshold; 0: nothing is recorded */
@@ -89,6 +90,9 @@ struct engine *engine_create(const struct engine_options *options);
 void engine_destroy(struct engine *engine);
 /* Adds rows: `count` of them, names unique. The rows must outlive the engine. */
 void engine_register(struct engine *engine, const struct command *rows, size_t count);
+/* The same for commands that Redis replicates and clients do not get. Only a primary's stream and
+ * an AOF find them, and only if no ordinary row takes the request. */
+void engine_register_replayed(struct engine *engine, const struct command *rows, size_t count);
 
 /* rename-command, once all rows are registered; an empty `to` removes the command. ERR_NOT_FOUND:
  * no such command; ERR_EXISTS: there is one of the new name. */
@@ -234,6 +238,7 @@ struct engine_counters {
     uint64_t expire_cut;   /* those of them that left keys which were due */
     uint64_t own_keys;     /* with a time, written by clients of this replica */
     uint64_t payloads_checked; /* by RESTORE */
+    uint64_t redis_writes;     /* see call_note_redis_write; never reset */
     bool has_flushed_all;  /* since the node looked */
     uint64_t read_errors;
     uint64_t queries_over_limit;   /* clients closed for it */

@@ -116,6 +116,7 @@ struct engine {
     uint32_t notified;       /* enum notify_class; 0: nothing is published */
     struct buffer notify_channel;
     struct command_table table;
+    struct command_table replayed_table; /* engine_register_replayed */
     struct snapshot_wait snapshot_wait;
     struct key_places places; /* reused by every search for keys */
     struct set *own_keys;     /* owned; see own_keys.c; NULL: none */

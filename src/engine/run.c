@@ -15,6 +15,10 @@ struct command_entry *engine_find_streamed(const struct engine *engine, const st
                                            uint32_t argc)
 {
     struct command_entry *entry = command_table_find_streamed(&engine->table, argv[0]);
+    if (entry == NULL || !command_takes(entry->command, argc)) {
+        struct command_entry *replayed = command_table_find(&engine->replayed_table, argv[0]);
+        if (replayed != NULL) return replayed;
+    }
     if (entry == NULL || entry->sub_count == 0 || argc < 2) return entry;
     return command_entry_find_sub(entry, argv[1]);
 }

@@ -225,6 +225,12 @@ void stream_pending_move(struct stream_pending *pending, struct stream_consumer 
     id_map_insert(&consumer->pending, pending->id);
 }
 
+struct stream_consumer *stream_consumer_for_released(struct stream_group *group)
+{
+    struct stream_consumer *consumer = stream_consumer_find(group, BYTES(""));
+    return consumer != NULL ? consumer : stream_consumer_create(group, BYTES(""), 0);
+}
+
 bool stream_pending_remove(struct stream_group *group, struct stream_id id)
 {
     struct id_place place;

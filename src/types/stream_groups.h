@@ -58,6 +58,9 @@ struct stream_pending *stream_pending_put(struct stream_group *group,
                                           struct stream_consumer *consumer, struct stream_id id);
 /* Makes it the consumer's, whosever it was. */
 void stream_pending_move(struct stream_pending *pending, struct stream_consumer *consumer);
+/* Redis can release a pending entry (XNACK), so that it has no consumer. Valkey's files cannot say
+ * that, so such entries belong to the consumer with the empty name, which this finds or creates. */
+struct stream_consumer *stream_consumer_for_released(struct stream_group *group);
 /* False when it was not pending. */
 bool stream_pending_remove(struct stream_group *group, struct stream_id id);
 

@@ -110,6 +110,7 @@ void options_engine(const struct node *node, struct engine_settings *settings)
         .scripts_may_debug = node->debug->scripts_may_debug,
         .output_is_list = node->debug->counts_output_as_list,
         .dump_is_relaxed = config->rdb_version_check == CONFIG_VERSION_RELAXED,
+        .skips_unsupported = config->skip_unsupported_keys,
         .availability_zone = config->availability_zone,
     };
 }
