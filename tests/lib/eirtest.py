@@ -3,6 +3,7 @@
 A test is a file of standard unittest cases that ends with `eirtest.main()`. Meson sets
   EIR_SERVER, EIR_CLI, EIR_BENCHMARK, EIR_CHECK    paths of our programs
   EIR_PEER    folder with valkey-server and valkey-cli; peer tests are skipped without it
+  EIR_REDIS   folder with redis-server and redis-cli; the same
   EIR_RELEASES    folders with the eir-server of each release, oldest first, as in PATH; the same
 and `tools/test --loop` EIR_LOOP, the back end of the event loop that servers of ours run with.
 Nothing here sleeps for luck: wait_until polls a condition against a deadline.
@@ -17,6 +18,7 @@ Servers that a test starts end with it, and die with the test process whatever h
 """
 import ctypes
 import fcntl
+import functools
 import os
 import re
 import shutil
@@ -78,6 +80,20 @@ def peer(name):
     return path if path and os.access(path, os.X_OK) else None
 
 
+def redis(name="redis-server"):
+    """Path of a program of Redis (redis-server, redis-cli), or None."""
+    folder = os.environ.get("EIR_REDIS")
+    path = folder and os.path.join(folder, name)
+    return path if path and os.access(path, os.X_OK) else None
+
+
+@functools.cache
+def redis_version():
+    """Such as (8, 8). CI has that one; tests leave out what an older one lacks."""
+    words = subprocess.check_output([redis(), "--version"], text=True)
+    return tuple(map(int, re.search(r" v=(\d+)\.(\d+)", words).groups()))
+
+
 def released_server(number=1):
     """Path of the eir-server of the first release (ad034d2), the second (3ff8a21)..., or None."""
     folders = os.environ.get("EIR_RELEASES", "").split(os.pathsep)
@@ -94,6 +110,11 @@ def needs_released(decorated):
 def needs_peer(decorated):
     """Decorator of a test or a class that needs a real Valkey."""
     return unittest.skipUnless(peer("valkey-server"), "skipped: EIR_PEER is not set")(decorated)
+
+
+def needs_redis(decorated):
+    """Decorator of a test or a class that needs a real Redis."""
+    return unittest.skipUnless(redis(), "skipped: EIR_REDIS is not set")(decorated)
 
 
 def _is_free(port):
@@ -630,6 +651,11 @@ class TestCase(unittest.TestCase):
     def start_peer(self, **options):
         """A real Valkey server."""
         return self.start_server(program=peer("valkey-server"), **options)
+
+    def start_redis(self, **options):
+        """A real Redis server."""
+        assert redis(), "the test lacks @needs_redis"
+        return self.start_server(program=redis(), **options)
 
     def start_cluster(self, **options):
         cluster = Cluster(**options)

@@ -12,6 +12,9 @@ process_env.set('EIR_CHECK', eir_check.full_path())
 if get_option('peer') != ''
   process_env.set('EIR_PEER', get_option('peer'))
 endif
+if get_option('redis') != ''
+  process_env.set('EIR_REDIS', get_option('redis'))
+endif
 
 # What unit tests and the simulator share.
 test_lib = static_library('eir_test_lib',
